@@ -117,7 +117,7 @@ static int64_t held(int64_t time) { return std::clamp(time, -TIME_MAX, TIME_MAX)
 // The timestamps of a batch by their deltas, so that the walk adds nothing up.
 struct Deltas {
   // That of a record without a timestamp.
-  const int64_t none;
+  int64_t none;
   int64_t least = std::numeric_limits<int64_t>::max();
   int64_t most = std::numeric_limits<int64_t>::min();
 
@@ -133,52 +133,80 @@ static constexpr uint32_t ZIGZAG_NULL = 1;
 // At most this much is read before, or from the last byte before, a record's end is looked at.
 static constexpr size_t PLAIN_SLACK_BYTES = 16;
 
-// Reads a varint of at most three bytes, unsigned; false if it is longer.
-static inline bool read_short(const uint8_t* data, size_t& at, uint32_t& value) {
-  uint32_t byte = data[at++];
-  value = byte;
-  if (byte < 0x80) return true;
-  byte = data[at++];
-  value += (byte << 7) - 0x80;
-  if (byte < 0x80) return true;
-  byte = data[at++];
-  value += (byte << 14) - 0x4000;
-  return byte < 0x80;
+// The varint of a record that is not plain. It is odd, as no length is, and greater than any varint of three bytes.
+static constexpr uint32_t NOT_SHORT = UINT32_MAX;
+
+// Reads a varint of at most three bytes, unsigned. A longer one is NOT_SHORT.
+static inline uint32_t read_short(const uint8_t*& at) {
+  const uint32_t first = at[0];
+  if (first < 0x80) {
+    at += 1;
+    return first;
+  }
+  const uint32_t second = at[1];
+  const uint32_t both = first - 0x80 + (second << 7);
+  if (second < 0x80) [[likely]] {
+    at += 2;
+    return both;
+  }
+  const uint32_t third = at[2];
+  at += 3;
+  return third < 0x80 ? both - 0x4000 + (third << 14) : NOT_SHORT;
 }
 
-// Over a short length (-1: null) and as many bytes; false if there is none before `end`. Ends anywhere.
-static inline bool skip_short_field(const uint8_t* data, size_t& at, size_t end, uint32_t& zigzag) {
-  if (at >= end || !read_short(data, at, zigzag) || ((zigzag & 1) != 0 && zigzag != ZIGZAG_NULL)) return false;
+// Goes over a short length (-1: null) and as many bytes. False unless a byte of the record is left behind them.
+static inline bool skip_short_field(const uint8_t*& at, const uint8_t* end, uint32_t& zigzag) {
+  zigzag = read_short(at);
+  if (zigzag == ZIGZAG_NULL) return at < end;
+  if ((zigzag & 1) != 0 || static_cast<ptrdiff_t>(zigzag >> 1) >= end - at) [[unlikely]] return false;
   at += zigzag >> 1;
   return true;
 }
 
-// Accepts the record that most are: varints of three bytes at most, the offset delta that was expected, and not among
-// the last bytes of the piece, so that no varint needs a look at how much is left. Nearly halves the walk. Returns its
-// bytes, or 0 if the record must be looked at closely: it is never refused here.
-static inline size_t accept_plain_record(const uint8_t* data, size_t size, uint32_t delta, bool& has_null_key, Deltas& times) {
-  size_t at = 0;
-  uint32_t zigzag;
-  if (size < PLAIN_SLACK_BYTES || !read_short(data, at, zigzag) || (zigzag & 1) != 0) return 0;
-  const size_t length = zigzag >> 1;
-  if (length + PLAIN_SLACK_BYTES > size - at) return 0;
-  const size_t end = at + length;
-
-  at += 1;
-  uint32_t timestamp;
-  if (!read_short(data, at, timestamp) || !read_short(data, at, zigzag) || zigzag != delta << 1) return 0;
-  uint32_t key;
-  if (!skip_short_field(data, at, end, key) || !skip_short_field(data, at, end, zigzag)) return 0;
-  uint32_t headers;
-  if (at >= end || !read_short(data, at, headers) || (headers & 1) != 0) return 0;
-  for (; headers > 0; headers -= 2) {
-    if (!skip_short_field(data, at, end, zigzag) || zigzag == ZIGZAG_NULL) return 0;
-    if (!skip_short_field(data, at, end, zigzag)) return 0;
+// Whether short headers fill the record from `at` to `end`.
+static bool are_plain_headers(const uint8_t* at, const uint8_t* end) {
+  uint32_t count = read_short(at);
+  if ((count & 1) != 0) return false;
+  for (uint32_t zigzag; count > 0; count -= 2) {
+    if (at >= end || !skip_short_field(at, end, zigzag) || zigzag == ZIGZAG_NULL) return false;
+    if (!skip_short_field(at, end + 1, zigzag)) return false;
   }
-  if (at != end) return 0;
-  has_null_key |= key == ZIGZAG_NULL;
-  times.add(static_cast<int32_t>((timestamp >> 1) ^ (0 - (timestamp & 1))));
-  return end;
+  return at == end;
+}
+
+// Accepts up to `count_max` records of the usual kind, and returns how many. Their varints have three bytes at most, and their
+// offset deltas count up from `delta`. They are not among the last bytes of the piece, so no varint needs a look at how much is
+// left. The record that ends the run is never refused here: it is looked at closely.
+//
+// The loop works on copies. A byte may be an alias of anything, so what lies in memory would be stored before each load.
+static int32_t accept_plain_records(Cursor& cursor, uint32_t delta, int32_t count_max, bool& has_null_key, Deltas& times) {
+  if (cursor.left() <= PLAIN_SLACK_BYTES) return 0;
+  const uint8_t* const limit = cursor.end - PLAIN_SLACK_BYTES;
+  const uint8_t* record = cursor.at;
+  Deltas seen = times;
+  uint32_t last_timestamp = NOT_SHORT;
+  bool is_any_key_null = false;
+  int32_t count = 0;
+  for (; count < count_max; count++) {
+    const uint8_t* at = record;
+    const uint32_t length = read_short(at);
+    if ((length & 1) != 0 || static_cast<ptrdiff_t>(length >> 1) > limit - at) [[unlikely]] break;
+    const uint8_t* const end = at + (length >> 1);
+    at += 1;
+    const uint32_t timestamp = read_short(at);
+    if (timestamp == NOT_SHORT || read_short(at) != (delta + count) << 1) [[unlikely]] break;
+    uint32_t key, value;
+    if (!skip_short_field(at, end, key) || !skip_short_field(at, end, value)) [[unlikely]] break;
+    if ((at + 1 != end || *at != 0) && !are_plain_headers(at, end)) break;
+    is_any_key_null |= key == ZIGZAG_NULL;
+    if (timestamp != last_timestamp) seen.add(static_cast<int32_t>((timestamp >> 1) ^ (0 - (timestamp & 1))));
+    last_timestamp = timestamp;
+    record = end;
+  }
+  cursor.at = record;
+  has_null_key |= is_any_key_null;
+  times = seen;
+  return count;
 }
 
 // Whether the records fill the body exactly, their offset deltas being 0, 1, 2 … or, with gaps allowed, ever greater and at
@@ -186,14 +214,12 @@ static inline size_t accept_plain_record(const uint8_t* data, size_t size, uint3
 static bool are_valid(Cursor& cursor, const RecordRules& rules, SeenRecords& seen, Deltas& times) {
   int64_t delta_min = 0;
   for (int32_t index = 0; index < rules.count; index++) {
-    if (delta_min > rules.last_offset_delta) return false;
-    const size_t plain_bytes =
-        accept_plain_record(cursor.at, cursor.left(), static_cast<uint32_t>(delta_min), seen.has_null_key, times);
-    if (plain_bytes != 0) {
-      cursor.at += plain_bytes;
-      delta_min++;
-      continue;
-    }
+    const int64_t deltas_left = rules.last_offset_delta - delta_min + 1;
+    const int32_t count_max = static_cast<int32_t>(std::min<int64_t>(rules.count - index, deltas_left));
+    const int32_t plain = accept_plain_records(cursor, static_cast<uint32_t>(delta_min), count_max, seen.has_null_key, times);
+    index += plain;
+    delta_min += plain;
+    if (index == rules.count) break;
     const int32_t length = cursor.varint();
     if (cursor.failed || length < 0) return false;
     const uint64_t end = cursor.position() + static_cast<uint64_t>(length);
