@@ -224,8 +224,9 @@ export class Journal {
   }
 
   #finishGroup(): void {
-    const { listener, carried } = this.#options
+    const { listener, carried, spareTime } = this.#options
     let batch = this.#groupFirst
+    spareTime?.onGroupSynced()
     this.#syncedSequence++
     this.groupsSynced++
     this.#isInFlight = false
@@ -296,8 +297,10 @@ export class Journal {
     const { spareTime } = this.#options
     const { descriptor } = this.#files[this.#file]!
     const waits = spareTime?.isThere === true && this.#writer.canWait(this.#bytes) && !this.#isFollowed()
+    const tellsWritten = wantsWritten && !(waits && spareTime.isDiskQuick)
+    spareTime?.onGroupStarted()
     if (waits) spareTime.beginWait()
-    this.#writer.submit(descriptor, this.#position, this.#slices, this.#sliceCount, this.#bytes, wantsWritten, waits)
+    this.#writer.submit(descriptor, this.#position, this.#slices, this.#sliceCount, this.#bytes, tellsWritten, waits)
     if (waits) spareTime.endWait(this.#writer.isWritten)
     this.#isMissed = waits && !this.#writer.isSynced
   }

@@ -2,6 +2,9 @@
 // rings, and is sooner. But whoever comes meanwhile waits too. So a shard waits as long as it has slept, and no longer: a busy one does not.
 // A wait in which nobody has come is free.
 //
+// It also says whether the disk syncs quickly. Then a producer with acks=1 loses less by waiting for the sync than the shard would pay
+// for hearing of the write and of the sync apart.
+//
 // Owner: the shard.
 import type { Clock } from '../lib/env.ts'
 import type { TickClock } from '../observe/histograms.ts'
@@ -10,6 +13,12 @@ import type { TickClock } from '../observe/histograms.ts'
 const SAVED_MS_MAX = 20
 /** A disk is slow at times. If a sync took longer than the wait for it, the shard sleeps for this long before it waits again. */
 const DEBT_MS = 20
+/** Groups that take less on average are quick. The time counts from the tick that begins a group to the tick that sees it synced. */
+const QUICK_GROUP_MICROS = 700
+/** A group counts as this at most, so that one stall of a quick disk changes nothing. */
+const SLOW_GROUP_MICROS = 2 * QUICK_GROUP_MICROS
+/** The newest group is one part in so many of the average. */
+const AVERAGED_GROUPS = 8
 
 export class SpareTime {
   readonly #clock: Clock
@@ -19,6 +28,10 @@ export class SpareTime {
   #sinceMs = Number.POSITIVE_INFINITY
   /** The last wait has cost so much of the saved time. */
   #paidMs = 0
+  /** A reading of the tick's clock. */
+  #groupStartedAt = 0
+  /** A disk is slow until it has shown otherwise. */
+  #averageGroupMicros = SLOW_GROUP_MICROS
 
   constructor(clock: Clock, tick: TickClock) {
     this.#clock = clock
@@ -27,6 +40,19 @@ export class SpareTime {
 
   get isThere(): boolean {
     return this.#savedMs > 0
+  }
+
+  get isDiskQuick(): boolean {
+    return this.#averageGroupMicros < QUICK_GROUP_MICROS
+  }
+
+  onGroupStarted(): void {
+    this.#groupStartedAt = this.#tick.micros
+  }
+
+  onGroupSynced(): void {
+    const micros = Math.min((this.#tick.micros - this.#groupStartedAt) >>> 0, SLOW_GROUP_MICROS)
+    this.#averageGroupMicros += ((micros - this.#averageGroupMicros) / AVERAGED_GROUPS) | 0
   }
 
   /** A tick has ended. */

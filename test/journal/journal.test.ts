@@ -14,6 +14,8 @@ import { ENTRY_APPEND, ENTRY_LOG_START } from '../../src/log/entry-kinds.ts'
 import type { PartitionLog } from '../../src/log/partition-log.ts'
 import { Arena, createArenaMemory } from '../../src/memory/arena.ts'
 import {
+  DISK_RING_WRITTEN,
+  DISK_WAIT,
   PROGRESS_DONE,
   PROGRESS_ERRNO,
   PROGRESS_WORDS,
@@ -45,7 +47,16 @@ class World {
   /** Batches are made here, one behind the other. */
   readonly home: number
   used = 0
-  waits = 0
+  /** Of each group that the ring has got. */
+  readonly ringFlags: number[] = []
+  readonly spareTime = {
+    isThere: false,
+    isDiskQuick: false,
+    beginWait: () => undefined,
+    endWait: () => undefined,
+    onGroupStarted: () => undefined,
+    onGroupSynced: () => undefined,
+  }
 
   static async open(disk = new FakeDisk(), runEpoch = 7, hasTime = false): Promise<World> {
     const files: DiskFile[] = []
@@ -61,6 +72,7 @@ class World {
     this.disk = disk
     this.files = files
     this.home = this.arena.allocate(4 << 20)
+    this.spareTime.isThere = hasTime
     const { carried } = this
     this.journal = new Journal({
       shard: 0,
@@ -84,8 +96,10 @@ class World {
       },
       progress: this.progress,
       // One that is waited for: a group is synced when it was submitted.
-      ring: hasTime ? { submit: () => ++this.waits, poll: () => RING_SYNCED, close: () => undefined } : null,
-      spareTime: { isThere: hasTime, beginWait: () => undefined, endWait: () => undefined } as unknown as SpareTime,
+      ring: hasTime
+        ? { submit: (...given) => this.ringFlags.push(given[4]), poll: () => RING_SYNCED, close: () => undefined }
+        : null,
+      spareTime: this.spareTime as unknown as SpareTime,
       checksum,
       checkpointGeneration: () => this.generation,
       listener: {
@@ -515,12 +529,26 @@ test('what a shard waits for is told within the same tick, group after group, an
   const world = await World.open(new FakeDisk(), 7, true)
   for (let i = 0; i < 3; i++) world.enqueue(100, true)
   world.journal.pump()
-  expect([world.waits, world.journal.isIdle]).toEqual([1, true])
+  expect([world.ringFlags.length, world.journal.isIdle]).toEqual([1, true])
   expect(world.told).toEqual(['written 0', 'written 1', 'written 2', 'durable 0', 'durable 1', 'durable 2', 'group'])
-  while (world.told.at(-1) !== 'no room' && world.waits < 1000) {
+  while (world.told.at(-1) !== 'no room' && world.ringFlags.length < 1000) {
     world.enqueue(10_000)
     world.journal.pump()
   }
   expect(world.told.at(-1)).toBe('no room')
   expect(world.journal.isIdle).toBe(false)
+})
+
+test('acks=1 hears of the write before the sync, unless the shard has time and the disk is quick', async () => {
+  const world = await World.open(new FakeDisk(), 7, true)
+  const flagsWith = (spareTime: { isThere: boolean; isDiskQuick: boolean }) => {
+    Object.assign(world.spareTime, spareTime)
+    const batch = world.enqueue(100, true)
+    world.journal.pump()
+    expect(world.told).toContain(`written ${batch.baseOffset}`)
+    return world.ringFlags.at(-1)
+  }
+  expect(flagsWith({ isThere: true, isDiskQuick: false })).toBe(DISK_WAIT | DISK_RING_WRITTEN)
+  expect(flagsWith({ isThere: false, isDiskQuick: true })).toBe(DISK_RING_WRITTEN)
+  expect(flagsWith({ isThere: true, isDiskQuick: true })).toBe(DISK_WAIT)
 })

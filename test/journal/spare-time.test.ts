@@ -59,3 +59,21 @@ test('a long night is good for some waits only, and a slow disk is left alone fo
   sleep(spareTime, 2)
   expect(spareTime.isThere).toBe(true)
 })
+
+test('a disk is quick after some quick groups; one stall changes nothing, and a few slow groups do', () => {
+  const spareTime = new SpareTime(clock, tick)
+  const sync = (ms: number, count = 1) => {
+    for (let i = 0; i < count; i++) {
+      tick.read(nowMs)
+      spareTime.onGroupStarted()
+      nowMs += ms
+      tick.read(nowMs)
+      spareTime.onGroupSynced()
+    }
+    return spareTime.isDiskQuick
+  }
+  expect([spareTime.isDiskQuick, sync(0.3), sync(2, 50)]).toEqual([false, false, false])
+  // The tick's clock wraps meanwhile.
+  nowMs = 2 ** 31 / 1000 - 3
+  expect([sync(0.3, 20), sync(500), sync(0.3), sync(2, 4)]).toEqual([true, true, true, false])
+})
