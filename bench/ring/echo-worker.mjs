@@ -16,11 +16,11 @@ const reader = new RingReader(requests, (words, at) => {
 })
 
 while (!isOver) {
-  if (reader.poll() > 0) writer.publish()
+  if (flags.takeNews(0) && reader.poll() > 0) writer.publish()
   else if (sleeps) {
     const rung = Atomics.load(word, 0)
     flags.fallAsleep(0)
-    if (reader.isEmpty()) Atomics.wait(word, 0, rung)
+    if (!flags.hasNews(0)) Atomics.wait(word, 0, rung)
     flags.awake(0)
   }
 }

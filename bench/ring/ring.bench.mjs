@@ -49,7 +49,7 @@ class Link {
   }
 
   #wake() {
-    if (!this.#flags.mustWake(0)) return
+    if (!this.#flags.announce(0)) return
     Atomics.add(this.#bell, 0, 1)
     Atomics.notify(this.#bell, 0)
   }

@@ -95,7 +95,7 @@ export class Acceptors {
     Object.assign(this.#accepted, { descriptor, listener, addressSlot: slot }).write(writer.words, writer.claim())
     writer.publish()
     this.#givenCounts[shard]!++
-    if (this.#options.sleep.mustWake(shard)) this.#options.wake(shard)
+    if (this.#options.sleep.announce(shard)) this.#options.wake(shard)
   }
 
   /** Why there may not be one more; null if there may. */

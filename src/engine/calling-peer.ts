@@ -75,6 +75,7 @@ export class CallingPeer {
     this.#sleep = new SleepFlags(shared.sleep)
     this.#reactor = native.createReactor(tablesWithoutSockets(this.arenas, this.own, this.arena), () => this.#tick())
     this.peers = new Peers({
+      own: this.own,
       writers: shared.rings[this.own]!,
       readers: shared.rings.map((ringsFrom) => ringsFrom[this.own]!),
       credits: shared.ringCredits,

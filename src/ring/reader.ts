@@ -17,10 +17,6 @@ export class RingReader {
     this.#taken = Atomics.load(this.#words, HEAD_WORD)
   }
 
-  isEmpty(): boolean {
-    return Atomics.load(this.#words, TAIL_WORD) === this.#taken
-  }
-
   /** Handles what was published when it was called, so that one busy peer can't hold the tick; returns how many. */
   poll(): number {
     // Acquires the words of every slot before the writer's `tail`.

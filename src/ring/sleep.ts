@@ -1,9 +1,12 @@
-// Who sleeps, and how they are woken. A thread is woken only if it said that it sleeps, so that a busy peer costs no
-// system call.
+// Says who sleeps, and who has news in a ring. A thread is woken only if it said that it sleeps, so that a busy peer costs no
+// system call. A thread looks into its rings only if it has news, so that a tick costs the same with any number of peers.
 //
-// The order that loses no wake-up: the sleeper stores its flag, then looks at its rings once more; the waker
-// publishes, then takes the flag. Both steps are sequentially consistent, so at least one sees the other's.
+// The order that loses no wake-up: the sleeper stores its flag, then looks for news once more; the waker publishes, stores the
+// news, then takes the flag. Both steps are sequentially consistent, so at least one sees the other's.
+// The order that loses no message: the receiver takes the news before it reads its rings.
 const WORDS_A_THREAD = 16 // a cache line each
+const SLEEPS = 0
+const HAS_NEWS = 1
 
 export function createSleepMemory(threads: number): SharedArrayBuffer {
   return new SharedArrayBuffer(threads * WORDS_A_THREAD * 4)
@@ -18,16 +21,30 @@ export class SleepFlags {
 
   /** Says that `thread` is about to sleep. It must look for work once more after this. */
   fallAsleep(thread: number): void {
-    Atomics.store(this.#words, thread * WORDS_A_THREAD, 1)
+    Atomics.store(this.#words, thread * WORDS_A_THREAD + SLEEPS, 1)
   }
 
   awake(thread: number): void {
-    Atomics.store(this.#words, thread * WORDS_A_THREAD, 0)
+    Atomics.store(this.#words, thread * WORDS_A_THREAD + SLEEPS, 0)
   }
 
-  /** True for the one waker that must ring the sleeper's doorbell. Call after publishing. */
-  mustWake(thread: number): boolean {
-    const word = thread * WORDS_A_THREAD
+  /** Says that a message to `thread` was published. True for the one sender that must ring the sleeper's doorbell. */
+  announce(thread: number): boolean {
+    if (!this.hasNews(thread)) Atomics.store(this.#words, thread * WORDS_A_THREAD + HAS_NEWS, 1)
+    return this.#take(thread * WORDS_A_THREAD + SLEEPS)
+  }
+
+  /** May be true for a message that was read already. */
+  hasNews(thread: number): boolean {
+    return Atomics.load(this.#words, thread * WORDS_A_THREAD + HAS_NEWS) === 1
+  }
+
+  /** True if `thread` has news. It must read all its rings then. */
+  takeNews(thread: number): boolean {
+    return this.#take(thread * WORDS_A_THREAD + HAS_NEWS)
+  }
+
+  #take(word: number): boolean {
     return Atomics.load(this.#words, word) === 1 && Atomics.exchange(this.#words, word, 0) === 1
   }
 }

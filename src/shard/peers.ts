@@ -17,6 +17,8 @@ export interface Asker {
 }
 
 export interface PeersOptions {
+  /** This thread's number. */
+  own: number
   /** Rings from this thread to thread i, and from thread i to this; null for its own number. */
   writers: readonly (SharedArrayBuffer | null)[]
   readers: readonly (SharedArrayBuffer | null)[]
@@ -37,6 +39,9 @@ export class Peers {
   readonly #stalled: Queue<Int32Array>[]
   /** Messages that found no room yet, for each peer, oldest first. */
   readonly #untold: Int32Array[][]
+  /** The peers for which something is claimed or untold: the first `#addressedCount` words. Each is there once. */
+  readonly #addressed: Int32Array
+  #addressedCount = 0
   readonly #roomMin: number
   /** By ticket. Tickets are used again. */
   readonly #askers: (Asker | null)[] = []
@@ -53,6 +58,7 @@ export class Peers {
     this.#credits = options.writers.map(() => options.credits)
     this.#stalled = options.writers.map(() => new Queue())
     this.#untold = options.writers.map(() => [])
+    this.#addressed = new Int32Array(options.writers.length)
     // Requests, and answers to the peer's.
     this.#roomMin = 2 * options.credits
   }
@@ -75,7 +81,10 @@ export class Peers {
   /** Sends a message without a credit, in order with what else is told, now or when there is room. */
   tell(peer: number, message: Message): void {
     if (this.#untold[peer]!.length === 0 && this.#hasRoom(peer)) this.#write(peer, message)
-    else this.#untold[peer]!.push(wordsOf(message))
+    else {
+      this.#address(peer)
+      this.#untold[peer]!.push(wordsOf(message))
+    }
   }
 
   /** Sends the answer to what was asked: its slot is free. */
@@ -100,33 +109,39 @@ export class Peers {
     asker.onAnswer(words, at)
   }
 
-  /** Handles what has come; true when there was something. */
-  poll(): boolean {
-    let count = 0
-    for (const reader of this.#readers) if (reader !== null) count += reader.poll()
-    return count > 0
+  /** Handles what has come. */
+  poll(): void {
+    if (!this.#options.sleep.takeNews(this.#options.own)) return
+    for (let peer = 0; peer < this.#readers.length; peer++) this.#readers[peer]?.poll()
   }
 
+  /** Whether `poll` may have something to do. */
   hasMessages(): boolean {
-    for (const reader of this.#readers) if (reader !== null && !reader.isEmpty()) return true
-    return false
+    return this.#options.sleep.hasNews(this.#options.own)
   }
 
   /** Whether `publish` has something to do. */
   hasUnsent(): boolean {
-    for (let peer = 0; peer < this.#writers.length; peer++) {
-      if (this.#writers[peer]?.hasClaimed() || this.#untold[peer]!.length > 0) return true
-    }
-    return false
+    return this.#addressedCount > 0
   }
 
   /** Publishes what was claimed, and wakes the receivers that sleep. Once a tick. */
   publish(): void {
     const { sleep, wake } = this.#options
-    for (let peer = 0; peer < this.#writers.length; peer++) {
+    let leftCount = 0
+    for (let i = 0; i < this.#addressedCount; i++) {
+      const peer = this.#addressed[i]!
       if (this.#untold[peer]!.length > 0) this.#tellRest(peer)
-      if (this.#writers[peer]?.publish() && sleep.mustWake(peer)) wake(peer)
+      if (this.#writers[peer]!.publish() && sleep.announce(peer)) wake(peer)
+      if (this.#untold[peer]!.length > 0) this.#addressed[leftCount++] = peer
     }
+    this.#addressedCount = leftCount
+  }
+
+  /** Has `publish` visit the peer. Comes before a message for it is claimed or kept. */
+  #address(peer: number): void {
+    const isAddressed = this.#writers[peer]!.hasClaimed() || this.#untold[peer]!.length > 0
+    if (!isAddressed) this.#addressed[this.#addressedCount++] = peer
   }
 
   #tellRest(peer: number): void {
@@ -142,11 +157,13 @@ export class Peers {
 
   #write(peer: number, message: Message): void {
     const writer = this.#writers[peer]!
+    this.#address(peer)
     message.write(writer.words, writer.claim())
   }
 
   #put(peer: number, message: Int32Array): void {
     const writer = this.#writers[peer]!
+    this.#address(peer)
     writer.words.set(message, writer.claim())
   }
 }

@@ -117,6 +117,7 @@ export abstract class ShardParts {
     this.histograms = new Histograms(shared.histograms, shardIndex)
     this.sleep = new SleepFlags(shared.sleep)
     this.peers = new Peers({
+      own: shardIndex,
       writers: shared.rings[shardIndex]!,
       readers: shared.rings.map((ringsFrom) => ringsFrom[shardIndex]!),
       credits: shared.ringCredits,

@@ -29,7 +29,7 @@ const roles = {
       while (writer.isFull());
       writer.words[writer.claim()] = i
       writer.publish()
-      if (flags.mustWake(0)) {
+      if (flags.announce(0)) {
         Atomics.add(bell, 0, 1)
         Atomics.notify(bell, 0)
       }
@@ -44,10 +44,10 @@ const roles = {
     const reader = new RingReader(ring, () => taken++)
     while (taken < iterations) {
       flags.awake(0)
-      reader.poll()
+      if (flags.takeNews(0)) reader.poll()
       const rung = Atomics.load(bell, 0)
       flags.fallAsleep(0)
-      if (!reader.isEmpty()) continue
+      if (flags.hasNews(0)) continue
       if (taken >= iterations) break
       naps++
       if (Atomics.wait(bell, 0, rung, 5000) === 'timed-out') return { taken, naps, overslept: true }

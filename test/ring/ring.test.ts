@@ -24,14 +24,14 @@ test.each([0, 2 ** 31 - 3, -3])('messages come in order and only once published,
       sent.push(round * 10 + i)
     }
     expect(writer.freeSlots()).toBe(8 - count)
-    expect([reader.isEmpty(), reader.poll()]).toEqual([true, 0])
+    expect(reader.poll()).toBe(0)
     expect([writer.hasClaimed(), writer.publish(), writer.publish(), writer.hasClaimed()]).toEqual([
       true,
       true,
       false,
       false,
     ])
-    expect([reader.isEmpty(), reader.poll(), reader.isEmpty()]).toEqual([false, count, true])
+    expect([reader.poll(), reader.poll()]).toEqual([count, 0])
   }
   expect(taken).toEqual(sent)
 })
@@ -67,10 +67,10 @@ test('what is published while a poll runs is for the next one', () => {
 
 test('one waker wakes a sleeper, and nobody wakes one that is awake', () => {
   const sleep = new SleepFlags(createSleepMemory(2))
-  expect(sleep.mustWake(1)).toBe(false)
+  expect(sleep.announce(1)).toBe(false)
   sleep.fallAsleep(1)
-  expect([sleep.mustWake(0), sleep.mustWake(1), sleep.mustWake(1)]).toEqual([false, true, false])
+  expect([sleep.announce(0), sleep.announce(1), sleep.announce(1)]).toEqual([false, true, false])
   sleep.fallAsleep(1)
   sleep.awake(1)
-  expect(sleep.mustWake(1)).toBe(false)
+  expect(sleep.announce(1)).toBe(false)
 })

@@ -21,6 +21,7 @@ function pair() {
     const writers = own === 0 ? [null, rings[0]!] : [rings[1]!, null]
     const readers = own === 0 ? [null, rings[1]!] : [rings[0]!, null]
     const made: Peers = new Peers({
+      own,
       writers,
       readers,
       credits: CREDITS,
@@ -82,6 +83,25 @@ describe('requests', () => {
     ask(peers[0], 1, 2)
     peers[0].publish()
     expect(woken).toEqual([1])
+  })
+
+  test('a thread has news from when a message is published until it reads, also one that comes while it reads', () => {
+    const { peers, inbox } = pair()
+    ask(peers[0], 1, 1, () => {
+      tell(peers[1], 0, 7)
+      peers[1].publish()
+    })
+    expect([peers[0].hasUnsent(), peers[1].hasMessages()]).toEqual([true, false])
+    peers[0].publish()
+    expect([peers[0].hasUnsent(), peers[1].hasMessages()]).toEqual([false, true])
+    peers[1].poll()
+    expect(peers[1].hasMessages()).toBe(false)
+    answer(peers[1], 0, inbox[1][0]![1]!, 0)
+    peers[1].publish()
+    peers[0].poll()
+    expect([inbox[0], peers[0].hasMessages()]).toEqual([[], true])
+    peers[0].poll()
+    expect([inbox[0], peers[0].hasMessages()]).toEqual([[[TELL, 0, 7]], false])
   })
 })
 
