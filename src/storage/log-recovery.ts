@@ -37,12 +37,15 @@ export interface RecoveryOptions extends WalkOptions {
   logStartOffset: number
   /** See `JournalControls`. */
   restartOffset: number | null
+  /** The caller has seen that the log has no directory, so none is looked for. */
+  hasNoDirectory?: boolean
 }
 
 export async function recoverLog(options: RecoveryOptions): Promise<RecoveredLog> {
   const { disk, checkpointRow, restartOffset } = options
   const { directory } = options.identity
-  const names = (await disk.exists(directory)) ? await settleSwaps(disk, directory, await disk.list(directory)) : []
+  const isThere = !options.hasNoDirectory && (await disk.exists(directory))
+  const names = isThere ? await settleSwaps(disk, directory, await disk.list(directory)) : []
   if (restartOffset !== null) return recoverRestarted(options, names, restartOffset)
   const recovered = await recoverFiles(checkpointRow?.isSparse ? { ...options, isSparse: true } : options, names)
   await removeLaterSnapshots(disk, directory, names, recovered.endOffset)

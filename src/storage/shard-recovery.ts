@@ -232,9 +232,10 @@ async function openLogs(
     const key = partitionKey(route.topic.idWords, identity.partition)
     const control = controls.get(key) ?? NO_CONTROLS
     const { syncedOffset, cutOffset, restartOffset } = control
+    const hasNoDirectory = !present.has(`${identity.topic}-${identity.partition}`)
     // If a row says that something was drained, the directory is this topic's for sure.
-    const isNew =
-      (checkpointRow === undefined || checkpointRow.drainedOffset === 0) && (await clearOtherTopic(disk, identity))
+    const mayBeOther = !hasNoDirectory && (checkpointRow?.drainedOffset ?? 0) === 0
+    const isNew = mayBeOther && (await clearOtherTopic(disk, identity))
     const recoveryPoint = isNew ? 0 : (recoveryPoints.get(`${identity.topic} ${identity.partition}`) ?? 0)
     const config = manager.configOf(identity.topic)
     const cleanOffset = cleanOffsets.get(`${identity.topic} ${identity.partition}`) ?? 0
@@ -248,6 +249,7 @@ async function openLogs(
       logStartOffset: logStartOf(control, starts.get(`${identity.topic} ${identity.partition}`) ?? 0),
       cutOffset,
       restartOffset,
+      hasNoDirectory,
       syncedOffset: Math.max(syncedOffset, recoveryPoint),
       crc32c: native.crc32c,
       isBatchIntact: (bytes) => isBatchIntact(bytes, native.crc32c),
