@@ -242,7 +242,7 @@ export class FetchCall extends Call implements Timed, SessionUser {
     // Held until every part is asked: a read may be done before the next is looked at.
     this.#pendingReads = 1
     this.#isAhead = false
-    let bytesLeft = this.#answerBytesMax
+    let bytesLeft = this.#answerBytesMax()
     let hasRead = false
     for (let i = 0; i < this.#parts.count; i++) {
       const part = this.#parts.at(i)
@@ -309,7 +309,7 @@ export class FetchCall extends Call implements Timed, SessionUser {
     }
     this.deadlineMs = this.#answerByMs
     const bytes = this.#trim()
-    const isDue = this.#isLastRead || bytes >= Math.min(this.#minBytes, this.#answerBytesMax)
+    const isDue = this.#isLastRead || bytes >= Math.min(this.#minBytes(), this.#answerBytesMax())
     const hasNews = this.#hasNews() || (this.#parts.count === 0 && this.#parts.session === null)
     if (isDue && bytes === 0 && !hasNews && this.#commitDeadlineMs !== 0 && this.#parts.wakeUnsynced(this.#context)) {
       this.resume()
@@ -336,7 +336,7 @@ export class FetchCall extends Call implements Timed, SessionUser {
 
   /** Keeps what fits the answer: parts of other shards were read without knowing of each other. Returns the bytes left. */
   #trim(): number {
-    const bytesMax = this.#answerBytesMax
+    const bytesMax = this.#answerBytesMax()
     let bytes = 0
     let rows = 0
     for (let i = 0; i < this.#parts.count; i++) {
@@ -350,11 +350,11 @@ export class FetchCall extends Call implements Timed, SessionUser {
   }
 
   /** A follower gets what there is at once, for producers wait until it has that. */
-  get #minBytes(): number {
+  #minBytes(): number {
     return this.replicaId >= 0 ? Math.min(1, this.request.minBytes) : this.request.minBytes
   }
 
-  get #answerBytesMax(): number {
+  #answerBytesMax(): number {
     return Math.min(this.request.maxBytes, this.#context.fetchBytesMax)
   }
 

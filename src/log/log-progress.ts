@@ -190,7 +190,7 @@ export abstract class LogProgress {
   lead(committedBefore: number, others: OtherReplicas): void {
     this.leads = true
     this.inSync = others.all.length === 0 ? null : new InSync(others)
-    this.leader.begin(committedBefore, others.inSync, this.#inSyncMin)
+    this.leader.begin(committedBefore, others.inSync, this.#inSyncMin())
     this.#onCommitted()
     this.waits.wakeReaders()
   }
@@ -237,9 +237,9 @@ export abstract class LogProgress {
     const isNews = this.inSync === null || this.inSync.settle(others)
     if (this.inSync === null && others.all.length > 0) this.inSync = new InSync(others)
     if (isNews) {
-      this.leader.isrCommitted(others.inSync, this.#inSyncMin)
+      this.leader.isrCommitted(others.inSync, this.#inSyncMin())
       this.waits.wakeFollowers()
-    } else this.leader.requireInSync(this.#inSyncMin)
+    } else this.leader.requireInSync(this.#inSyncMin())
     this.#onCommitted()
   }
 
@@ -247,7 +247,7 @@ export abstract class LogProgress {
    * A partition with fewer replicas needs all of them. New ones count when the move is done: else a partition would refuse producers for
    * as long as its first followers copy it.
    */
-  get #inSyncMin(): number {
+  #inSyncMin(): number {
     const { all, addingCount = 0 } = this.inSync?.others ?? { all: [] }
     return Math.min(this.config.minInSyncReplicas, Math.max(1, 1 + all.length - addingCount))
   }

@@ -87,7 +87,7 @@ export class Transactions {
    * Infinity if there is none.
    */
   firstUnstableOffset(highWatermark: number): number {
-    let first = this.#firstOpenOffset
+    let first = this.#firstOpenOffset()
     for (let i = this.#markers.length - 1; i >= 0 && this.#markers[i]!.offset >= highWatermark; i--) {
       const firstOffset = this.#markers[i]!.before?.firstOffset ?? -1
       if (firstOffset >= 0) first = Math.min(first, firstOffset)
@@ -138,7 +138,7 @@ export class Transactions {
     }
   }
 
-  get #firstOpenOffset(): number {
+  #firstOpenOffset(): number {
     for (const { firstOffset } of this.#open.values()) return firstOffset
     return Number.POSITIVE_INFINITY
   }
@@ -159,7 +159,7 @@ export class Transactions {
     })
     const firstOffset = before?.firstOffset ?? -1
     if (marker.isCommit || firstOffset < 0) return null
-    const lastStableOffset = Math.min(this.#firstOpenOffset, offset + 1)
+    const lastStableOffset = Math.min(this.#firstOpenOffset(), offset + 1)
     return { producerId, firstOffset, lastOffset: offset, lastStableOffset }
   }
 

@@ -76,6 +76,7 @@ export class BrokerQuestions {
 
   /** Once a tick. */
   run(nowMs: number): void {
+    if (this.#brokers.size === 0) return
     const { image } = this.#options
     for (const [id, broker] of this.#brokers) {
       const isThere = image.brokers.isAlive(id) && image.brokers.get(id)!.epoch === broker.epoch
@@ -88,6 +89,7 @@ export class BrokerQuestions {
   /** When `run` must be called at the latest: Infinity for never. */
   nextDeadlineMs(): number {
     let nextMs = Number.POSITIVE_INFINITY
+    if (this.#brokers.size === 0) return nextMs
     for (const { deadlineMs } of this.#brokers.values()) nextMs = Math.min(nextMs, deadlineMs)
     return nextMs
   }

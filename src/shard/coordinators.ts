@@ -131,7 +131,16 @@ export class Coordinators implements CoordinatorHost, ImageListener {
 
   /** Once a tick, after the journal has said what is durable. */
   run(nowMs: number): void {
-    for (const kind of this.#options.kinds) kind.run?.(nowMs)
+    const { kinds } = this.#options
+    for (let i = 0; i < kinds.length; i++) kinds[i]!.run?.(nowMs)
+    if (this.#deadlines.nextMs() <= nowMs) this.#runDue(nowMs)
+    if (this.#appended.length === 0) return
+    const appended = this.#appended
+    this.#appended = []
+    for (const coordinator of appended) coordinator.run()
+  }
+
+  #runDue(nowMs: number): void {
     const due: AnyCoordinator[] = []
     for (let next = this.#deadlines.popDue(nowMs); next !== undefined; next = this.#deadlines.popDue(nowMs)) {
       due.push(next)
@@ -140,10 +149,6 @@ export class Coordinators implements CoordinatorHost, ImageListener {
       coordinator.onTime()
       this.onStepped(coordinator)
     }
-    if (this.#appended.length === 0) return
-    const appended = this.#appended
-    this.#appended = []
-    for (const coordinator of appended) coordinator.run()
   }
 
   onStepped(coordinator: AnyCoordinator): void {

@@ -142,7 +142,7 @@ export class LeaderFetcher implements LinkUser {
 
   /** A consumer reads it here, so the leader is to tell soon what is committed. */
   onRead(partition: FollowedPartition): void {
-    partition.readAtMs = this.#nowMs
+    partition.readAtMs = this.#nowMs()
     if (!partition.isRead) this.#partitions.note(partition)
   }
 
@@ -160,7 +160,7 @@ export class LeaderFetcher implements LinkUser {
     return Math.min(this.#resumeAtMs, this.#partitions.nextDeadlineMs())
   }
 
-  get #nowMs(): number {
+  #nowMs(): number {
     return this.#options.nowMs()
   }
 
@@ -196,7 +196,7 @@ export class LeaderFetcher implements LinkUser {
     this.#partitions.fill(this.#request, isNew)
     if (isNew && this.#request.topics.count === 0) return
     if (!link.send(fetchApi.key, this.#version, this.#writeFetch)) {
-      this.#resumeAtMs = this.#nowMs + NO_ROOM_MS
+      this.#resumeAtMs = this.#nowMs() + NO_ROOM_MS
       return
     }
     this.#question = 'records'
@@ -342,7 +342,7 @@ export class LeaderFetcher implements LinkUser {
       link.send(listOffsetsApi.key, version, (writer) => writeListOffsetsRequest(writer, version, request))
     this.#version = version
     if (isAsked) this.#question = isFirst ? 'ends' : 'starts'
-    else this.#resumeAtMs = this.#nowMs + NO_ROOM_MS
+    else this.#resumeAtMs = this.#nowMs() + NO_ROOM_MS
   }
 
   #takeOffsets(reader: Reader, areEnds: boolean): void {
@@ -396,7 +396,7 @@ export class LeaderFetcher implements LinkUser {
   #rest(why: string): void {
     if (!this.#isTold) this.#options.log.warn({ leader: this.#options.leaderId }, why)
     this.#isTold = true
-    this.#resumeAtMs = this.#nowMs + this.#options.settings.pauseMsMax
+    this.#resumeAtMs = this.#nowMs() + this.#options.settings.pauseMsMax
   }
 }
 

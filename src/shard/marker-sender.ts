@@ -90,6 +90,7 @@ export class MarkerSender {
     for (let due = this.#resting.popDue(nowMs); due !== undefined; due = this.#resting.popDue(nowMs)) {
       this.#arrived.push(due.share)
     }
+    if (!this.isBusy) return
     for (const { id, waiting } of this.#leaders.values()) {
       // Others lead its partitions, or will.
       if (id === nodeId || image.brokers.isAlive(id)) continue

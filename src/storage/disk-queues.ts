@@ -40,7 +40,7 @@ export class DiskQueues {
   /** Tells what is written and synced. */
   poll(): void {
     this.writer.poll()
-    for (const writer of this.syncers) writer.poll()
+    for (let i = 0; i < this.syncers.length; i++) this.syncers[i]!.poll()
   }
 
   close(): void {

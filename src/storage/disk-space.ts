@@ -74,7 +74,7 @@ export class DiskSpace {
   #isWaiting(): boolean {
     const { disk, progress } = this.#options
     if (disk.isWaiting) return true
-    for (const words of progress) if (Atomics.load(words, PROGRESS_WAITING) !== 0) return true
+    for (let i = 0; i < progress.length; i++) if (Atomics.load(progress[i]!, PROGRESS_WAITING) !== 0) return true
     return false
   }
 

@@ -111,7 +111,7 @@ export class Storage {
       arenas,
       batches: this.batches,
       drainBytes: LIMITS.drainBytes,
-      unsyncedSequence: () => this.#unsyncedSequence,
+      unsyncedSequence: () => this.#unsyncedSequence(),
       onFailure,
       onDrained: (bytes) => this.#onDrained(bytes),
     })
@@ -241,7 +241,7 @@ export class Storage {
       rows: this.rows,
       writer,
       logs,
-      unsyncedSequence: () => this.#unsyncedSequence,
+      unsyncedSequence: () => this.#unsyncedSequence(),
       sequenceToFree: () => this.#journal?.sequenceToFree ?? 0,
       storeLogStarts,
       storeLeaderEpochs: (log) => this.directories.storeLeaderEpochs(log),
@@ -428,7 +428,7 @@ export class Storage {
   }
 
   /** Every journal group before it is synced. */
-  get #unsyncedSequence(): number {
+  #unsyncedSequence(): number {
     return this.#journal?.unsyncedSequence ?? 1
   }
 
