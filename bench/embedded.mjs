@@ -30,15 +30,21 @@ const directory = mkdtempSync(join(given.directory, 'millrace-embedded-'))
 const lines = []
 
 say('# Appending within a Node program\n')
-say(`Records of ${RECORD.length} bytes, ${seconds} s of each; \`node bench/embedded.mjs --keep\`.\n`)
+say(
+  `Records of ${RECORD.length} bytes, ${seconds} s of each, after as many that warm it up; \`node bench/embedded.mjs --keep\`.\n`,
+)
 for (const [key, value] of Object.entries(describeMachine(directory))) say(`- ${key}: ${value}`)
 say(`- 4 KiB sync: ${digits(probeSync(directory, 64))} µs\n`)
-say(`| store | not durable, M/s | a call, p50 ns | p99 ns | durable, ${AWAITERS} awaiting, /s |\n|---|---|---|---|---|`)
+say(
+  `| store | not durable, M/s | a call, p50 ns | p99 ns | durable, ${AWAITERS} awaiting, /s | the same while it warms up |`,
+)
+say('|---|---|---|---|---|---|')
 for (const name of given.stores.split(',')) {
   const fast = await measure(name, { isDurable: false }, BURST)
   const durable = await measure(name, { isDurable: true }, AWAITERS)
   const [p50, p99] = fast.times.nanoseconds(0.5, 0.99).map((nanoseconds) => digits(Math.round(nanoseconds)))
-  say(`| ${name} | ${digits(fast.rate / 1e6)} | ${p50} | ${p99} | ${digits(Math.round(durable.rate))} |`)
+  const [warm, cold] = [durable.rate, durable.coldRate].map((rate) => digits(Math.round(rate)))
+  say(`| ${name} | ${digits(fast.rate / 1e6)} | ${p50} | ${p99} | ${warm} | ${cold} |`)
 }
 rmSync(directory, { recursive: true })
 if (given.keep) writeFileSync(new URL('results/embedded.md', import.meta.url), `${lines.join('\n')}\n`)
@@ -48,6 +54,15 @@ async function measure(name, options, burst) {
   const folder = join(directory, `${name}-${options.isDurable}`)
   mkdirSync(folder)
   const store = await stores[name](folder, options)
+  // JavaScript is compiled while it runs, and a new store may fill its files.
+  const cold = await appendBursts(store, burst)
+  const warm = await appendBursts(store, burst)
+  await store.close()
+  rmSync(folder, { recursive: true })
+  return { ...warm, coldRate: cold.rate }
+}
+
+async function appendBursts(store, burst) {
   const times = new CallTimes()
   const startedAt = performance.now()
   let records = 0
@@ -62,10 +77,7 @@ async function measure(name, options, burst) {
     }
     await store.settled()
   }
-  const rate = records / ((performance.now() - startedAt) / 1000)
-  await store.close()
-  rmSync(folder, { recursive: true })
-  return { rate, times }
+  return { rate: records / ((performance.now() - startedAt) / 1000), times }
 }
 
 function say(line) {

@@ -29,6 +29,7 @@ const runs = [
   ['produce 128 x 1 KB', { ...produce, ...big }],
   ['produce 128 x 1 KB verified', { ...produce, ...big, verify: 1 }],
   ['produce 128 x 1 KB written', { ...produce, ...big }, written],
+  ['produce 128 x 1 KB synced', { ...produce, ...big, acks: -1 }, { ...written, durable: 1 }],
   ['produce 1000 x 100 B', { ...produce, records: 1000, recordBytes: 100, verify: 1 }],
   ['produce 1000 x 100 B written', { ...produce, records: 1000, recordBytes: 100 }, written],
   ['produce acks=0', { mode: 'produce', connections: 4, acks: 0 }],
@@ -57,7 +58,7 @@ const rows = []
 if (!asJson) print(`# ${cpus()[0].model}, ${cpus().length} cores; generator and null broker on the same machine`)
 for (const [name, load, broker = {}] of runs) {
   const nullBroker = await startNullBroker({ partitions: 4, ...big, ...broker })
-  const isWritten = broker === written
+  const isWritten = broker.store !== undefined
   const run = (time) =>
     runLoad({ ...load, seconds: time, port: nullBroker.port, ...(isWritten && { bytesMax: WRITTEN_BYTES }) })
   if (!isSmall) await run(WARM_UP_SECONDS)

@@ -30,7 +30,8 @@ export const settings = {
 export const name = 'millrace'
 export const title = 'millrace'
 export const speaksKafka = true
-export const warmUpSeconds = 3
+/** As long as Kafka's: both compile their code while they run. */
+export const warmUpSeconds = 60
 
 export function install(folder = root) {
   return `millrace ${JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')).version} on Node ${process.version}`

@@ -26,18 +26,20 @@ export default {
     { connections: 2, inflight: 2 },
     { connections: 4, inflight: 1 },
   ],
-  async sample(run) {
-    const bytes = run.size(2 * GB, GB / 16)
-    const topic = await run.topic({ partitions: 4 })
-    const { load, cpu } = await run.charged('produce', {
-      topic,
-      partitions: 4,
-      ...run.shape,
-      acks: 1,
-      records: 128,
-      recordBytes: 1000,
-      bytesMax: bytes,
-    })
-    return { values: produceValues(load, cpu), load, cpu }
-  },
+  sample: (run) => produceLargeBatches(run, 1),
+}
+
+export async function produceLargeBatches(run, acks) {
+  const bytes = run.size(2 * GB, GB / 16)
+  const topic = await run.topic({ partitions: 4 })
+  const { load, cpu } = await run.charged('produce', {
+    topic,
+    partitions: 4,
+    ...run.shape,
+    acks,
+    records: 128,
+    recordBytes: 1000,
+    bytesMax: bytes,
+  })
+  return { values: produceValues(load, cpu), load, cpu }
 }

@@ -1,0 +1,104 @@
+// What does a light load cost, 1,000 records a second with one in each request? First beside the C++ server that does the same work and
+// nothing else. Then with more shards, and with a hop between two shards for every other record.
+//
+//   npm run build && node bench/light-load.mjs [--directory PATH] [--small] [--keep]
+//
+// The servers of a table first have the load side by side, for longer than partitions take to gather. Then they have it in turn.
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { parseArgs } from 'node:util'
+import { createTopic } from './compare/admin.mjs'
+import { charge, describeMachine } from './compare/machine.mjs'
+import { processCounts } from './compare/server.mjs'
+import { digits, spreadOf, spreadText } from './compare/statistics.mjs'
+import { cpuOf, startBroker } from './load/broker.mjs'
+import { runLoad, startNullBroker } from './load/generator.mjs'
+
+const PARTITIONS = 4
+const LOAD = { topic: 'light', partitions: PARTITIONS, inflight: 16, acks: 1, records: 1, recordBytes: 100, rate: 1000 }
+/** The journals of many shards would fill the disk. */
+const UNSYNCED = { 'millrace.durability': 'os', 'millrace.journal.bytes': 16 << 20 }
+
+const { values: given } = parseArgs({
+  options: {
+    directory: { type: 'string', default: tmpdir() },
+    small: { type: 'boolean', default: false },
+    keep: { type: 'boolean', default: false },
+  },
+})
+const [warmUpSeconds, seconds, rounds, manyShards] = given.small ? [0.1, 0.2, 1, 3] : [90, 8, 3, 64]
+const directory = mkdtempSync(join(given.directory, 'millrace-light-'))
+const lines = []
+
+say('# A light load\n')
+say(`1,000 records a second of 100 bytes, one a request, acks=1; \`node bench/light-load.mjs --keep\`.`)
+say(`Median [least–greatest] of ${rounds} rounds of ${seconds} s. CPU includes the kernel's threads.`)
+try {
+  await compare('Producers only', { mode: 'produce', connections: PARTITIONS }, [
+    ['C++ server, page cache', (path) => bare({ store: path })],
+    ['millrace, `os`', (path) => millrace(path, 1, UNSYNCED)],
+    ['C++ server, synced', (path) => bare({ store: path, durable: 1 })],
+    ['millrace, durable', (path) => millrace(path, 1)],
+  ])
+  await compare('From producers to consumers, `os`', { mode: 'end-to-end', connections: PARTITIONS }, [
+    ['1 shard', (path) => millrace(path, 1, UNSYNCED)],
+    ['4 shards', (path) => millrace(path, 4, UNSYNCED)],
+    [`${manyShards} shards`, (path) => millrace(path, manyShards, UNSYNCED)],
+  ])
+  await compare('One producer for all partitions, `os`', { mode: 'produce', connections: 1 }, [
+    ['1 shard', (path) => millrace(path, 1, UNSYNCED)],
+    ['2 shards that never gather', (path) => millrace(path, 2, { ...UNSYNCED, 'millrace.shards.gather.ms': -1 })],
+  ])
+} finally {
+  rmSync(directory, { recursive: true })
+}
+say('')
+for (const [key, value] of Object.entries(describeMachine(given.directory))) say(`- ${key}: ${value}`)
+if (given.keep) writeFileSync(new URL('results/light-load.md', import.meta.url), `${lines.join('\n')}\n`)
+
+function bare(options) {
+  return startNullBroker({ partitions: PARTITIONS, ...options })
+}
+
+async function millrace(path, shards, settings = {}) {
+  const broker = await startBroker({ directory: path, settings: { 'millrace.shards': shards, ...settings } })
+  await createTopic({ port: broker.port, servers: [`127.0.0.1:${broker.port}`] }, LOAD.topic, {
+    partitions: PARTITIONS,
+  })
+  return broker
+}
+
+async function compare(title, load, starts) {
+  const sides = []
+  const folder = mkdtempSync(join(directory, 'table-'))
+  try {
+    for (const [name, start] of starts)
+      sides.push({ name, server: await start(join(folder, `${sides.length}`)), samples: [] })
+    await Promise.all(sides.map(({ server }) => sample(server, load, warmUpSeconds)))
+    for (let round = 0; round < rounds; round++) {
+      for (const { server, samples } of round % 2 === 0 ? sides : sides.toReversed()) {
+        samples.push(await sample(server, load, seconds))
+      }
+    }
+    say(`\n## ${title}\n\n| | core | p50, ms | p99, ms | memory, MB |\n|---|---|---|---|---|`)
+    for (const { name, server, samples } of sides) {
+      const cells = ['core', 'p50', 'p99'].map((key) => spreadText(spreadOf(samples.map((each) => each[key]))))
+      say(`| ${name} | ${cells.join(' | ')} | ${digits(processCounts([server.pid]).residentBytes() / 1e6)} |`)
+    }
+  } finally {
+    for (const { server } of sides) await server.stop()
+  }
+}
+
+async function sample({ pid, port }, load, time) {
+  const begun = charge({ pids: [pid], cpuSeconds: () => cpuOf(pid).all }, directory)
+  const { produced, endToEnd } = await runLoad({ ...LOAD, ...load, port, seconds: time })
+  const { p50Ns, p99Ns } = endToEnd ?? produced.latency
+  return { core: begun.end().charged / time, p50: p50Ns / 1e6, p99: p99Ns / 1e6 }
+}
+
+function say(line) {
+  lines.push(line)
+  console.log(line)
+}
