@@ -3,7 +3,7 @@
 // Thread: control. Counters and histograms are read from shared memory; what changes up and down is asked of each shard,
 // which proves that its loop turns, too. A shard that does not answer in time is shown as down and the rest without it.
 
-import { statfs } from 'node:fs/promises'
+import { statfs } from '../lib/node-files.ts'
 import { clearTimeout, setTimeout } from '../lib/timers.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import { errorName } from '../model/error-codes.ts'

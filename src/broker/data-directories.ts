@@ -1,12 +1,13 @@
 // The log directories of this node, as the control thread has them: opened and locked at a start, each with Kafka's
 // checkpoint of log starts. The first holds the metadata log, and without it there is no broker. Any other may fail, at a
 // start or later, and takes only its own partitions with it.
-import { statfs } from 'node:fs/promises'
+
 import type { LogDirDescription, LogSize } from '../api/define-api.ts'
 import { removeOldJournals, syncLastRun } from '../journal/files.ts'
 import { Incarnations } from '../journal/incarnations.ts'
 import { type LockFile, lockDirectory } from '../lib/directory-lock.ts'
 import { type Disk, DiskError, type Env } from '../lib/env.ts'
+import { statfs } from '../lib/node-files.ts'
 import type { TopicsImage } from '../metadata/topics.ts'
 import type { Uuid } from '../model/uuid.ts'
 import {

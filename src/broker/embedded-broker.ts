@@ -3,7 +3,6 @@
 // Thread: the caller's, which is the control thread. It never ends its host: what would end a broker's own process
 // resolves `failed`, and `close` then only lets go.
 import { existsSync, readdirSync, readlinkSync, rmSync } from 'node:fs'
-import { mkdtemp, rm } from 'node:fs/promises'
 import { KAFKA_KEYS } from '../config/kafka-keys.ts'
 import { diskReserveBytes, journalBytesFor } from '../config/limits.ts'
 import { formatAddress } from '../config/listeners.ts'
@@ -11,6 +10,7 @@ import { checkOptions, type OptionKind } from '../config/options.ts'
 import { loadSettings, requireLoneNode } from '../config/settings.ts'
 import { asyncDispose } from '../lib/async-dispose.ts'
 import { requireMemoryFiles } from '../lib/memory-files.ts'
+import { mkdtemp, rm } from '../lib/node-files.ts'
 import { createLog } from '../observe/log.ts'
 import { type Broker as RunningBroker, startBroker } from './broker.ts'
 

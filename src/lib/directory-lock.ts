@@ -5,9 +5,9 @@
 // system that knows locks. The other is a listening socket in Linux's abstract namespace, named for the directory's device and
 // inode: of one network namespace, but without conditions. Both are gone with the process, however it ends.
 import { closeSync, openSync } from 'node:fs'
-import { stat } from 'node:fs/promises'
 import { createServer, type Server } from 'node:net'
 import { DiskError } from './env.ts'
+import { stat } from './node-files.ts'
 
 export class DirectoryInUseError extends Error {
   override name = 'DirectoryInUseError'

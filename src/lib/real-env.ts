@@ -1,8 +1,9 @@
-// The machine's own clock, chance and files (see env.ts). The only place of the control plane that knows node:fs.
+// The machine's own clock, chance and files (see env.ts).
 import { randomBytes, randomFillSync } from 'node:crypto'
 import { constants } from 'node:fs'
-import { type FileHandle, mkdir, open, readdir, rename, rm, stat, statfs } from 'node:fs/promises'
-import { type Clock, type Disk, DiskError, type DiskFile, type Env, type OpenMode, type Random } from './env.ts'
+import type { Clock, Disk, Env, OpenMode, Random } from './env.ts'
+import { close, fsync, mkdir, open, readdir, rename, rm, stat, statfs } from './node-files.ts'
+import { attempt, codeOf, diskError, RealFile } from './real-file.ts'
 import { setTimeout } from './timers.ts'
 
 const { O_RDWR, O_CREAT, O_DIRECT } = constants
@@ -83,9 +84,9 @@ export const realDisk: Disk = {
   async syncDirectory(path) {
     const directory = await attempt('open', path, () => open(path, 'r'))
     try {
-      await attempt('fsync', path, () => directory.sync())
+      await attempt('fsync', path, () => fsync(directory))
     } finally {
-      await directory.close()
+      await close(directory)
     }
   },
 }
@@ -99,77 +100,4 @@ async function makeWithParents(path: string): Promise<void> {
     if (code === 'ENOENT') await mkdir(path, { recursive: true })
     else if (code !== 'EEXIST') throw error
   }
-}
-
-class RealFile implements DiskFile {
-  readonly path: string
-  private readonly handle: FileHandle
-
-  constructor(path: string, handle: FileHandle) {
-    this.path = path
-    this.handle = handle
-  }
-
-  get descriptor(): number {
-    return this.handle.fd
-  }
-
-  async size(): Promise<number> {
-    return (await attempt('stat', this.path, () => this.handle.stat())).size
-  }
-
-  async modifiedMs(): Promise<number> {
-    return Math.floor((await attempt('stat', this.path, () => this.handle.stat())).mtimeMs)
-  }
-
-  async read(into: Uint8Array, position: number): Promise<number> {
-    let done = 0
-    while (done < into.length) {
-      const { bytesRead } = await attempt('read', this.path, () =>
-        this.handle.read(into, done, into.length - done, position + done),
-      )
-      if (bytesRead === 0) break
-      done += bytesRead
-    }
-    return done
-  }
-
-  async write(bytes: Uint8Array, position: number): Promise<void> {
-    let done = 0
-    while (done < bytes.length) {
-      const { bytesWritten } = await attempt('write', this.path, () =>
-        this.handle.write(bytes, done, bytes.length - done, position + done),
-      )
-      done += bytesWritten
-    }
-  }
-
-  async sync(): Promise<void> {
-    await attempt('fdatasync', this.path, () => this.handle.datasync())
-  }
-
-  async truncate(size: number): Promise<void> {
-    await attempt('truncate', this.path, () => this.handle.truncate(size))
-  }
-
-  async close(): Promise<void> {
-    await attempt('close', this.path, () => this.handle.close())
-  }
-}
-
-async function attempt<T>(operation: string, path: string, action: () => Promise<T>): Promise<T> {
-  try {
-    return await action()
-  } catch (error) {
-    throw diskError(operation, path, error)
-  }
-}
-
-function diskError(operation: string, path: string, error: unknown): DiskError {
-  return new DiskError(operation, path, codeOf(error) ?? String(error), error)
-}
-
-/** The error may be of another realm than this module: it is asked for its code, not for its class. */
-function codeOf(error: unknown): string | undefined {
-  return (error as NodeJS.ErrnoException).code
 }

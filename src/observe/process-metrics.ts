@@ -3,7 +3,7 @@
 //
 // Read from /proc at each scrape. What is not there is left out.
 import { readFileSync } from 'node:fs'
-import { readdir, readFile } from 'node:fs/promises'
+import { readdir, readFile } from '../lib/node-files.ts'
 import { counter, type Family, gauge } from './prometheus.ts'
 
 /** The kernel counts times in such ticks for programs: a constant of its interface. */

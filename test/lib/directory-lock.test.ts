@@ -1,17 +1,17 @@
 // One directory, several who want it.
 import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, type Stats } from 'node:fs'
-import { stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { DataDirectories } from '../../src/broker/data-directories.ts'
 import { DirectoryInUseError, lockDirectory } from '../../src/lib/directory-lock.ts'
+import { stat } from '../../src/lib/node-files.ts'
 import { realEnv } from '../../src/lib/real-env.ts'
 import { loadNative } from '../../src/native/load.ts'
 import { standIn } from '../../src/native/stand-in/stand-in.ts'
 
-vi.mock('node:fs/promises', async (load) => {
-  const real = await load<typeof import('node:fs/promises')>()
+vi.mock('../../src/lib/node-files.ts', async (load) => {
+  const real = await load<typeof import('../../src/lib/node-files.ts')>()
   return { ...real, stat: vi.fn(real.stat) }
 })
 

@@ -33,6 +33,12 @@ describe('the project', () => {
   test('no import cycles', () => expect(importCycles(sources)).toEqual([]))
   test('no circle of folders, types included', () => expect(folderCycles(sources)).toEqual([]))
   test('time, chance, timers, BigInt and console stay in their rooms', () => expect(bannedUses(sources)).toEqual([]))
+  test('only the command imports node:fs/promises: see lib/node-files.ts', () => {
+    const importers = [...files].filter(
+      ([path, text]) => path.startsWith('src/') && text.includes("'node:fs/promises'"),
+    )
+    expect(importers.map(([path]) => path).filter((path) => !path.startsWith('src/cli/'))).toEqual([])
+  })
   test('no file is two nouns', () => expect(longFiles(files)).toEqual([]))
   test('no trace of a machine, nothing left for later', () => expect(traces(files)).toEqual([]))
   test('dependencies are pinned and explained', () => expect(looseDependencies(files)).toEqual([]))

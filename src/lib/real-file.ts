@@ -1,0 +1,99 @@
+// An open file of the machine's own disk (see env.ts).
+//
+// Owner: the thread that opened it. Node closes the descriptor when that thread ends.
+// Invariant: no call uses the descriptor once it is closed, since the kernel gives its number to the next file.
+import { DiskError, type DiskFile } from './env.ts'
+import { close, fdatasync, fstat, ftruncate, read, write } from './node-files.ts'
+
+export class RealFile implements DiskFile {
+  readonly path: string
+  /** -1 once the file is closed. */
+  descriptor: number
+  #callsUnderWay = 0
+  /** `close` waits for the calls under way. */
+  #onIdle: (() => void) | null = null
+  #closed: Promise<void> | null = null
+
+  constructor(path: string, descriptor: number) {
+    this.path = path
+    this.descriptor = descriptor
+  }
+
+  async size(): Promise<number> {
+    return (await this.#call('stat', () => fstat(this.descriptor))).size
+  }
+
+  async modifiedMs(): Promise<number> {
+    return Math.floor((await this.#call('stat', () => fstat(this.descriptor))).mtimeMs)
+  }
+
+  async read(into: Uint8Array, position: number): Promise<number> {
+    let done = 0
+    while (done < into.length) {
+      const { bytesRead } = await this.#call('read', () =>
+        read(this.descriptor, into, done, into.length - done, position + done),
+      )
+      if (bytesRead === 0) break
+      done += bytesRead
+    }
+    return done
+  }
+
+  async write(bytes: Uint8Array, position: number): Promise<void> {
+    let done = 0
+    while (done < bytes.length) {
+      const { bytesWritten } = await this.#call('write', () =>
+        write(this.descriptor, bytes, done, bytes.length - done, position + done),
+      )
+      done += bytesWritten
+    }
+  }
+
+  sync(): Promise<void> {
+    return this.#call('fdatasync', () => fdatasync(this.descriptor))
+  }
+
+  truncate(size: number): Promise<void> {
+    return this.#call('truncate', () => ftruncate(this.descriptor, size))
+  }
+
+  close(): Promise<void> {
+    this.#closed ??= this.#close()
+    return this.#closed
+  }
+
+  async #close(): Promise<void> {
+    while (this.#callsUnderWay > 0) await new Promise<void>((resolve) => (this.#onIdle = resolve))
+    const { descriptor } = this
+    this.descriptor = -1
+    await attempt('close', this.path, () => close(descriptor))
+  }
+
+  async #call<Result>(operation: string, action: () => Promise<Result>): Promise<Result> {
+    if (this.descriptor < 0) throw new DiskError(operation, this.path, 'EBADF')
+    this.#callsUnderWay++
+    try {
+      return await attempt(operation, this.path, action)
+    } finally {
+      if (--this.#callsUnderWay === 0) this.#onIdle?.()
+    }
+  }
+}
+
+/** Rejects with a DiskError, whatever the action fails with. */
+export async function attempt<Result>(operation: string, path: string, action: () => Promise<Result>): Promise<Result> {
+  try {
+    return await action()
+  } catch (error) {
+    throw diskError(operation, path, error)
+  }
+}
+
+export function diskError(operation: string, path: string, error: unknown): DiskError {
+  return new DiskError(operation, path, codeOf(error) ?? String(error), error)
+}
+
+/** The error may be of another realm than this module: it is asked for its code, not for its class. */
+export function codeOf(error: unknown): string | undefined {
+  return (error as NodeJS.ErrnoException).code
+}
