@@ -175,7 +175,7 @@ export class PartitionLog extends LogProgress {
       broken('nothing is appended to a log that is closed, or being cut', { closedError, isTruncating })
     }
     const lastOffset = batch.nextOffset - 1
-    if (mustRoll(this.active, lastOffset, batch, this.config, this.#rolls.wallMs)) this.roll()
+    if (mustRoll(this.active, lastOffset, batch, this.config, this.#rolls)) this.roll()
     const segment = this.active
     batch.log = this
     batch.segment = segment
@@ -216,7 +216,9 @@ export class PartitionLog extends LogProgress {
 
   /** Lets the tail go if it has no batches. */
   dropEmptyTail(): void {
-    if (this.tail !== null && this.tail.count === 0) this.tail = null
+    if (this.tail === null || this.tail.count > 0) return
+    this.tail.close()
+    this.tail = null
   }
 
   /**

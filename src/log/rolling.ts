@@ -7,13 +7,16 @@ const RELATIVE_OFFSET_MAX = 2 ** 31 - 1
 const OFFSET_ENTRY_BYTES = 8
 const TIME_ENTRY_BYTES = 12
 
-/** Whether the batch, which ends at `lastOffset`, does not go into the active segment any more. */
+/**
+ * Whether the batch, which ends at `lastOffset`, does not go into the active segment any more. The time comes in an
+ * object, since a call makes a new one for a number that large.
+ */
 export function mustRoll(
   segment: Segment,
   lastOffset: number,
   batch: Batch,
   config: TopicSettings,
-  wallMs: number,
+  time: { readonly wallMs: number },
 ): boolean {
   if (segment.appendedBytes === 0) return false
   return (
@@ -22,7 +25,7 @@ export function mustRoll(
     (segment.offsetIndex!.count + 1) * OFFSET_ENTRY_BYTES > config.segmentIndexBytes ||
     // One entry is kept for the end of the segment.
     (segment.timeIndex!.count + 2) * TIME_ENTRY_BYTES > config.segmentIndexBytes ||
-    isOld(segment, batch, config, wallMs)
+    isOld(segment, batch, config, time)
   )
 }
 
@@ -31,8 +34,8 @@ function isOld(
   { firstTimestamp, openedAtMs, rollChance }: Segment,
   { maxTimestamp }: Batch,
   { segmentMs, segmentJitterMs }: TopicSettings,
-  wallMs: number,
+  time: { readonly wallMs: number },
 ): boolean {
-  const waitedMs = firstTimestamp >= 0 ? maxTimestamp - firstTimestamp : wallMs - openedAtMs
+  const waitedMs = firstTimestamp >= 0 ? maxTimestamp - firstTimestamp : time.wallMs - openedAtMs
   return waitedMs > segmentMs - rollChance * Math.min(segmentJitterMs, segmentMs)
 }

@@ -112,7 +112,8 @@ export class Segment {
     const position = this.appendedBytes
     const relativeOffset = lastOffset - this.baseOffset
     if (position === 0) this.firstTimestamp = maxTimestamp
-    this.countTimestamp(maxTimestamp, relativeOffset)
+    // A call makes an object for a number that large, so most batches do without.
+    if (maxTimestamp > this.largestTimestamp) this.countTimestamp(maxTimestamp, relativeOffset)
     if (this.bytesSinceIndexEntry > indexIntervalBytes) {
       this.offsetIndex!.append(baseOffset - this.baseOffset, relativeOffset, position)
       this.timeIndex!.maybeAppend(this.largestTimestamp, this.largestTimestampOffset)

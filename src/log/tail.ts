@@ -3,6 +3,7 @@
 //
 // Owner: the shard of the partition. It is a growing ring of references, so a batch is found by its offset in O(log n).
 import { assert } from '../lib/assert.ts'
+import { Pool } from '../lib/pool.ts'
 import { SLICE_WORDS } from '../native/contract.ts'
 import type { Batch } from './batch.ts'
 
@@ -10,8 +11,20 @@ import type { Batch } from './batch.ts'
 export const SLICES_A_WRITE = 1024
 const BYTES_A_WRITE = 4 << 20
 
+type Ring = (Batch | undefined)[]
+
+const FIRST_RING_LENGTH = 8
+const SPARE_RING_LENGTH_MAX = 16_384
+const SPARE_RINGS_MAX = 8
+
+/** This thread's empty rings, by their length. A busy log has a new tail after each drain, which grows as long as the last one. */
+const spareRings = new Map<number, Pool<Ring>>()
+for (let length = FIRST_RING_LENGTH * 2; length <= SPARE_RING_LENGTH_MAX; length *= 2) {
+  spareRings.set(length, new Pool<Ring>(() => new Array(length), SPARE_RINGS_MAX))
+}
+
 export class Tail {
-  #ring: (Batch | undefined)[] = new Array(8)
+  #ring: Ring = new Array(FIRST_RING_LENGTH)
   #head = 0
   #count = 0
   byteLength = 0
@@ -104,10 +117,20 @@ export class Tail {
     return low
   }
 
+  /** The tail is empty, and its log lets it go. */
+  close(): void {
+    if (this.#ring.length > FIRST_RING_LENGTH) this.#moveTo(new Array(FIRST_RING_LENGTH))
+  }
+
   #grow(): void {
-    const grown: (Batch | undefined)[] = new Array(this.#ring.length * 2)
-    for (let i = 0; i < this.#count; i++) grown[i] = this.at(i)
-    this.#ring = grown
+    const length = this.#ring.length * 2
+    this.#moveTo(spareRings.get(length)?.take() ?? new Array(length))
+  }
+
+  #moveTo(ring: Ring): void {
+    for (let i = 0; i < this.#count; i++) ring[i] = this.at(i)
+    spareRings.get(this.#ring.length)?.give(this.#ring.fill(undefined))
+    this.#ring = ring
     this.#head = 0
   }
 }

@@ -43,7 +43,9 @@ export class TimeIndex {
 
   /** Adds an entry if it is later than the last one in both columns; false when it is not. */
   maybeAppend(timestamp: number, relativeOffset: number): boolean {
-    if (this.#count > 0 && (timestamp <= this.lastTimestamp() || relativeOffset <= this.lastOffset())) return false
+    const last = this.#count - 1
+    if (last >= 0 && (timestamp <= this.#timestamps[last]! || relativeOffset <= this.#relativeOffsets[last]!))
+      return false
     if (this.#count === this.#timestamps.length) this.#resize(Math.max(16, this.#count * 2))
     this.#timestamps[this.#count] = timestamp
     this.#relativeOffsets[this.#count] = relativeOffset

@@ -100,23 +100,24 @@ export class Shard extends ShardParts {
 
   /** The tick's work, after the frames that came are begun and before what is to be sent leaves. */
   work(): void {
+    const { nowMs } = this.fetches
     this.peers.poll()
     this.produces.run()
-    this.logs.storage.work(this.fetches.nowMs)
+    this.logs.storage.work(nowMs)
     if (this.options.hasOnlyPeers && !this.peers.hasMessages()) this.logs.storage.spareTime.giveBack()
     // Other threads go on with what the disk has done, while this one does the rest.
     this.peers.publish()
-    this.coordinators.run(this.fetches.nowMs)
-    this.logs.upkeep.run(this.fetches.nowMs, this.logs.rolls.wallMs)
-    this.commits.run(this.fetches.nowMs)
-    this.moving.run(this.fetches.nowMs)
-    this.metadataWaits.run(this.fetches.nowMs)
-    this.followers?.run(this.fetches.nowMs)
-    this.transactions.run(this.fetches.nowMs)
-    this.questions.run(this.fetches.nowMs)
-    this.replicaDeletions.run(this.fetches.nowMs)
+    this.coordinators.run(nowMs)
+    this.logs.upkeep.run(nowMs, this.logs.rolls.wallMs)
+    this.commits.run(nowMs)
+    this.moving.run(nowMs)
+    this.metadataWaits.run(nowMs)
+    this.followers?.run(nowMs)
+    this.transactions.run(nowMs)
+    this.questions.run(nowMs)
+    this.replicaDeletions.run(nowMs)
     this.fetches.run()
-    this.isrChanges.run(this.fetches.nowMs)
+    this.isrChanges.run(nowMs)
     this.peers.publish()
     this.isTicking = false
   }

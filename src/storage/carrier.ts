@@ -112,6 +112,7 @@ export class Carrier implements CarriedBatches {
   }
 
   onGroupDurable(sequence: number): void {
+    if (this.#logs.count === 0 && this.#awaiting.length === 0) return
     const { drainer, onCarried } = this.#options
     let batches = 0
     for (let i = 0; i < this.#logs.count; i++) {

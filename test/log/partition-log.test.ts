@@ -463,6 +463,20 @@ test('a follower commits what its leaders say, as far as it is durable here', ()
   expect(log.highWatermark).toBe(6)
 })
 
+test('tails that take over the rings of closed ones have their own batches only', () => {
+  const fill = (tail: Tail, count: number) =>
+    Array.from({ length: count }, (_, offset) => {
+      const batch = Object.assign(new Batch(), { baseOffset: offset, nextOffset: offset + 1 })
+      tail.push(batch)
+      return batch
+    })
+  const closed = new Tail()
+  for (const _batch of fill(closed, 100)) closed.shift()
+  closed.close()
+  const tails = [new Tail(), new Tail(), closed].map((tail) => ({ tail, batches: fill(tail, 100) }))
+  for (const { tail, batches } of tails) for (const batch of batches) expect(tail.shift()).toBe(batch)
+})
+
 test('the tail finds batches by offset while it grows and shrinks', () => {
   const tail = new Tail()
   let next = 5
