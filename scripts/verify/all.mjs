@@ -1,7 +1,10 @@
 // Runs every verify script in order, each in a process of its own, and sums up. Arguments go to all of them.
 //
-//   npm run verify [-- --small]
+//   npm run verify [-- --small] [--resume]
+//
+// All of them take hours. `--resume` leaves out those that have passed with the same commit and arguments.
 import { spawnSync } from 'node:child_process'
+import { appendFileSync, existsSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 
 const SCRIPTS = [
@@ -57,12 +60,28 @@ const SCRIPTS = [
   'install',
 ]
 
+const passedFile = new URL('../../build/verified.txt', import.meta.url)
+const isResumed = process.argv.includes('--resume')
+const passedBefore = isResumed && existsSync(passedFile) ? readFileSync(passedFile, 'utf8').split('\n') : []
+const words = process.argv.slice(2).filter((word) => word !== '--resume')
+const commit = cleanCommit()
+
 const lines = SCRIPTS.map((name) => {
+  const run = [commit, name, ...words].join(' ')
+  if (passedBefore.includes(run)) return `passed   before  ${name}`
   const script = fileURLToPath(new URL(`./${name}.mjs`, import.meta.url))
   const begunAt = performance.now()
-  const { status } = spawnSync(process.execPath, [script, ...process.argv.slice(2)], { stdio: 'inherit' })
+  const { status } = spawnSync(process.execPath, [script, ...words], { stdio: 'inherit' })
   if (status !== 0) process.exitCode = 1
+  else if (commit !== null) appendFileSync(passedFile, `${run}\n`)
   const seconds = ((performance.now() - begunAt) / 1000).toFixed(0)
   return `${status === 0 ? 'passed' : 'FAILED'}  ${seconds.padStart(5)} s  ${name}`
 })
 console.log(`\n${lines.join('\n')}`)
+
+/** Null outside of git, and if files differ from the commit. */
+function cleanCommit() {
+  const git = (...given) => spawnSync('git', given, { cwd: new URL('.', import.meta.url), encoding: 'utf8' })
+  const { status, stdout } = git('rev-parse', 'HEAD')
+  return status === 0 && git('status', '--porcelain').stdout === '' ? stdout.trim() : null
+}
