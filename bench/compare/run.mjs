@@ -94,7 +94,7 @@ export class Run {
 
   /** Runs the row once; resolves to its values with what the disk was like and what else was going on. */
   async sample() {
-    if (!this.isSmall) fillPageCache(this.machineDirectory)
+    if (!this.isSmall && !this.row.writesLittle) fillPageCache(this.machineDirectory)
     this.settle()
     if (!this.isSmall) await untilHostIsQuiet()
     const syncUs = probeSync(this.machineDirectory, this.size(PROBES, PROBES_SMALL))

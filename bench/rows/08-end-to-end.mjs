@@ -24,6 +24,8 @@ export default {
   },
   variants: Object.keys(RATES),
   keepsServer: true,
+  /** The page cache is not filled before: see the rules in README.md. */
+  writesLittle: true,
   shapes: [{ connections: 4, inflight: 16 }],
   async sample(run) {
     const topic = await run.topic({ partitions: 4 })
