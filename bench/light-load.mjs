@@ -1,5 +1,5 @@
-// What does a light load cost, 1,000 records a second with one in each request? First beside the C++ server that does the same work and
-// nothing else. Then with more shards, and with a hop between two shards for every other record.
+// This program measures the cost of a light load: 1,000 records a second, one in each request. It compares millrace with the C++ server
+// that does only the same work. It also measures more shards, and a hop between two shards for every other record.
 //
 //   npm run build && node bench/light-load.mjs [--directory PATH] [--small] [--keep]
 //

@@ -133,7 +133,7 @@ static constexpr uint32_t ZIGZAG_NULL = 1;
 // At most this much is read before, or from the last byte before, a record's end is looked at.
 static constexpr size_t PLAIN_SLACK_BYTES = 16;
 
-// The varint of a record that is not plain. It is odd, as no length is, and greater than any varint of three bytes.
+// Stands for a varint of more than three bytes. The value is odd, so every check of a length refuses it.
 static constexpr uint32_t NOT_SHORT = UINT32_MAX;
 
 // Reads a varint of at most three bytes, unsigned. A longer one is NOT_SHORT.
@@ -178,7 +178,7 @@ static bool are_plain_headers(const uint8_t* at, const uint8_t* end) {
 // offset deltas count up from `delta`. They are not among the last bytes of the piece, so no varint needs a look at how much is
 // left. The record that ends the run is never refused here: it is looked at closely.
 //
-// The loop works on copies. A byte may be an alias of anything, so what lies in memory would be stored before each load.
+// The loop works on copies. A byte may alias anything, so the compiler would store the originals before each load.
 static int32_t accept_plain_records(Cursor& cursor, uint32_t delta, int32_t count_max, bool& has_null_key, Deltas& times) {
   if (cursor.left() <= PLAIN_SLACK_BYTES) return 0;
   const uint8_t* const limit = cursor.end - PLAIN_SLACK_BYTES;

@@ -1,4 +1,4 @@
-// What does row 1 cost with acks=all, the default of clients, on one node?
+// This row is row 1 with acks=all, the default of clients, on one node.
 import largeBatches, { produceLargeBatches } from './01-produce-1k.mjs'
 
 export default {

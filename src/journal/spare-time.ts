@@ -2,8 +2,8 @@
 // rings, and is sooner. But whoever comes meanwhile waits too. So a shard waits as long as it has slept, and no longer: a busy one does not.
 // A wait in which nobody has come is free.
 //
-// It also says whether the disk syncs quickly. Then a producer with acks=1 loses less by waiting for the sync than the shard would pay
-// for hearing of the write and of the sync apart.
+// This class also says whether the disk syncs quickly. On such a disk producers with acks=1 wait for the sync too. They lose little
+// time, and the shard saves a wake-up.
 //
 // Owner: the shard.
 import type { Clock } from '../lib/env.ts'

@@ -1,6 +1,6 @@
 // Node's calls for files, as promises.
 //
-// A host may terminate any thread of ours. Node 20 aborts the whole process if that meets a call of `node:fs/promises`.
+// A host may terminate any thread of ours. Node 20 aborts the whole process if the thread is in a call of `node:fs/promises`.
 // Node's calls with callbacks are safe.
 import * as fs from 'node:fs'
 import { promisify } from 'node:util'

@@ -8,8 +8,8 @@ const OFFSET_ENTRY_BYTES = 8
 const TIME_ENTRY_BYTES = 12
 
 /**
- * Whether the batch, which ends at `lastOffset`, does not go into the active segment any more. The time comes in an
- * object, since a call makes a new one for a number that large.
+ * Whether the batch, which ends at `lastOffset`, does not go into the active segment any more. The time is passed
+ * in an object, because V8 would allocate memory to pass so large a number by itself.
  */
 export function mustRoll(
   segment: Segment,

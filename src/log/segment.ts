@@ -112,7 +112,7 @@ export class Segment {
     const position = this.appendedBytes
     const relativeOffset = lastOffset - this.baseOffset
     if (position === 0) this.firstTimestamp = maxTimestamp
-    // A call makes an object for a number that large, so most batches do without.
+    // V8 may allocate memory to pass a timestamp. This check spares most batches the call.
     if (maxTimestamp > this.largestTimestamp) this.countTimestamp(maxTimestamp, relativeOffset)
     if (this.bytesSinceIndexEntry > indexIntervalBytes) {
       this.offsetIndex!.append(baseOffset - this.baseOffset, relativeOffset, position)
