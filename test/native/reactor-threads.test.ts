@@ -21,9 +21,7 @@ interface Thread {
   counters: Int32Array
 }
 
-async function startThread(
-  options: { waitMs?: number; hangsAfter?: number; hasBlocks?: boolean } = {},
-): Promise<Thread> {
+async function startThread(options: { waitMs?: number; hangs?: boolean; hasBlocks?: boolean } = {}): Promise<Thread> {
   const counters = new Int32Array(new SharedArrayBuffer(COUNTER_WORDS * 4))
   const worker = new Worker(new URL('./reactor-worker.mjs', import.meta.url), {
     workerData: {
@@ -31,7 +29,7 @@ async function startThread(
       arena: new Uint8Array(new SharedArrayBuffer(1024 * 1024)),
       counters,
       waitMs: options.waitMs ?? WAIT_NONE,
-      hangsAfter: options.hangsAfter ?? 0,
+      hangs: options.hangs ?? false,
       hasBlocks: options.hasBlocks ?? true,
     },
   })
@@ -123,12 +121,13 @@ describe('threads', () => {
   test('50 threads terminated with open connections under traffic', async () => {
     for (let round = 0; round < 50; round++) {
       // In every fifth the tick itself never ends: only termination gets it out.
-      const { worker } = await startThread({ waitMs: 0, hangsAfter: round % 5 === 0 ? 3 : 0 })
+      const hangs = round % 5 === 0
+      const { worker } = await startThread({ waitMs: 0, hangs })
       const port = listen((descriptor) => worker.postMessage(descriptor))
       const sockets = Array.from({ length: 4 }, () => dial(port))
       const requests = Buffer.concat(Array.from({ length: 50 }, (_, index) => framed(Buffer.alloc(10 + 7 * index))))
       for (const socket of sockets) socket.write(requests.subarray(0, requests.length - (round % 40)))
-      await once(worker, 'message')
+      await (hangs ? once(worker, 'message') : once(sockets[0]!, 'data'))
       await worker.terminate()
       for (const cleanup of cleanups.splice(0).reverse()) cleanup()
     }

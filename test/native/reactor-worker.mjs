@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module'
 import { parentPort, workerData } from 'node:worker_threads'
 
-const { addonPath, arena, counters, waitMs, hangsAfter, hasBlocks } = workerData
+const { addonPath, arena, counters, waitMs, hangs, hasBlocks } = workerData
 const addon = createRequire(import.meta.url)(addonPath)
 const { EVENT_WORDS, EVENT_FRAME, EVENT_CLOSED, SEND_WORDS, SEND_BYTES, SEND_FORGET } = addon.constants
 
@@ -40,10 +40,12 @@ function refill() {
 }
 
 const echoed = []
-let ticks = 0
 
 function tick(rows) {
-  if (++ticks === hangsAfter) for (;;);
+  if (hangs && rows > 0) {
+    parentPort.postMessage('hangs')
+    for (;;);
+  }
   let sendCount = 0
   for (let row = 0; row < rows; row++) {
     const [kind, connection, offset, length] = events.subarray(row * EVENT_WORDS, (row + 1) * EVENT_WORDS)
@@ -58,7 +60,7 @@ function tick(rows) {
   refill()
   reactor.flush(sendCount, waitMs)
   for (const offset of echoed.splice(0)) blockHolders[Math.floor(offset / blockBytes)]--
-  if (rows === 0) parentPort.postMessage('rung')
+  if (rows === 0 && !hangs) parentPort.postMessage('rung')
 }
 
 const reactor = new addon.Reactor(tables, tick)
