@@ -1,9 +1,11 @@
 // Runs every verify script in order, each in a process of its own, and sums up. Arguments go to all of them.
 //
-//   npm run verify [-- --small] [--resume]
+//   npm run verify [-- --small] [--resume] [NAME …]
 //
-// All of them take hours. `--resume` leaves out those that have passed with the same commit and arguments.
+// All of them take hours. Names choose some. `--resume` leaves out those that have passed with the same arguments and the
+// same sources of the product.
 import { spawnSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
 import { appendFileSync, existsSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 
@@ -59,29 +61,34 @@ const SCRIPTS = [
   'monitoring',
   'install',
 ]
+/** What the product is built of. */
+const SOURCES = ['src', 'native', 'binding.gyp', 'package-lock.json', 'rolldown.config.ts']
 
 const passedFile = new URL('../../build/verified.txt', import.meta.url)
 const isResumed = process.argv.includes('--resume')
 const passedBefore = isResumed && existsSync(passedFile) ? readFileSync(passedFile, 'utf8').split('\n') : []
-const words = process.argv.slice(2).filter((word) => word !== '--resume')
-const commit = cleanCommit()
+const named = SCRIPTS.filter((name) => process.argv.includes(name))
+const words = process.argv.slice(2).filter((word) => word !== '--resume' && !named.includes(word))
+const product = productHash()
 
-const lines = SCRIPTS.map((name) => {
-  const run = [commit, name, ...words].join(' ')
+const lines = (named.length > 0 ? named : SCRIPTS).map((name) => {
+  const run = [product, name, ...words].join(' ')
   if (passedBefore.includes(run)) return `passed   before  ${name}`
   const script = fileURLToPath(new URL(`./${name}.mjs`, import.meta.url))
   const begunAt = performance.now()
   const { status } = spawnSync(process.execPath, [script, ...words], { stdio: 'inherit' })
   if (status !== 0) process.exitCode = 1
-  else if (commit !== null) appendFileSync(passedFile, `${run}\n`)
+  else if (product !== null) appendFileSync(passedFile, `${run}\n`)
   const seconds = ((performance.now() - begunAt) / 1000).toFixed(0)
   return `${status === 0 ? 'passed' : 'FAILED'}  ${seconds.padStart(5)} s  ${name}`
 })
 console.log(`\n${lines.join('\n')}`)
 
-/** Null outside of git, and if files differ from the commit. */
-function cleanCommit() {
-  const git = (...given) => spawnSync('git', given, { cwd: new URL('.', import.meta.url), encoding: 'utf8' })
-  const { status, stdout } = git('rev-parse', 'HEAD')
-  return status === 0 && git('status', '--porcelain').stdout === '' ? stdout.trim() : null
+/** Null outside of git, and if the sources differ from the commit. */
+function productHash() {
+  const cwd = new URL('../..', import.meta.url)
+  const git = (...given) => spawnSync('git', [...given, '--', ...SOURCES], { cwd, encoding: 'utf8' })
+  const { status, stdout } = git('ls-tree', 'HEAD')
+  if (status !== 0 || git('status', '--porcelain').stdout !== '') return null
+  return createHash('sha256').update(stdout).digest('hex').slice(0, 12)
 }
