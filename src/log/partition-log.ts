@@ -444,8 +444,6 @@ export interface RecoveredLog {
   leaderEpoch: number
   logStartOffset: number
   endOffset: number
-  /** As far as it is known that every replica in sync had it; not given if nothing is. */
-  highWatermark?: number
   segments: Segment[]
   leaderEpochs: LeaderEpochs
   producers: ProducerState | null

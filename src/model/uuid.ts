@@ -19,9 +19,20 @@ export function uuidFromBytes(bytes: Uint8Array): Uuid {
   return text + ALPHABET[bytes[15]! >>> 2]! + ALPHABET[(bytes[15]! & 3) << 4]!
 }
 
+/** The last id that was made of words. Partitions of a topic stand together, so the next one is often the same. */
+const lastWords = new Int32Array(4)
+const lastBytes = new Uint8Array(lastWords.buffer)
+let lastUuid = ZERO_UUID
+
 /** Of what `uuidToWords` gave. */
 export function uuidFromWords(words: Int32Array): Uuid {
-  return uuidFromBytes(new Uint8Array(words.buffer, words.byteOffset, 16))
+  let isLast = true
+  for (let i = 0; i < 4; i++) {
+    if (lastWords[i] !== words[i]) isLast = false
+    lastWords[i] = words[i]!
+  }
+  if (!isLast) lastUuid = uuidFromBytes(lastBytes)
+  return lastUuid
 }
 
 /**

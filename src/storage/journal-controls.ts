@@ -3,6 +3,8 @@
 // Recovery reads them before anything else, since they say what not to take from files and journals.
 import type { GroupEntry } from '../journal/group.ts'
 import { ENTRY_LEADER_EPOCH, ENTRY_LOG_START, ENTRY_RESTART, ENTRY_SYNCED, isBatchEntry } from '../log/entry-kinds.ts'
+import { PartitionMap, type ReadonlyPartitionMap } from '../model/partition-map.ts'
+import { type Uuid, uuidFromWords } from '../model/uuid.ts'
 
 /** The control records of one partition, summed up. */
 export interface JournalControls {
@@ -34,32 +36,34 @@ export function logStartOf({ logStartOffset, restartOffset }: JournalControls, s
   return restartOffset === null ? Math.max(logStartOffset, storedStart) : logStartOffset
 }
 
-/** By `partitionKey`. */
-export type ControlsByPartition = ReadonlyMap<string, JournalControls>
-
-export function partitionKey(topicIdWords: Int32Array, partition: number): string {
-  return `${topicIdWords.join(',')}:${partition}`
+/** Whether the records say something of the log's files. A leader epoch does not. */
+export function concernsFiles({ logStartOffset, syncedOffset, truncations }: JournalControls): boolean {
+  return logStartOffset > 0 || syncedOffset > 0 || truncations.length > 0
 }
+
+export type ControlsByPartition = ReadonlyPartitionMap<JournalControls>
 
 /** Puts together what the records say, in the order of the journal. */
 export class ControlsFound {
-  readonly #byPartition = new Map<string, JournalControls>()
+  readonly #byPartition = new PartitionMap<JournalControls>()
 
   get byPartition(): ControlsByPartition {
     return this.#byPartition
   }
 
-  /** By `partitionKey`, for the second pass. */
-  cuts(): Map<string, Cuts> {
-    const cuts = new Map<string, Cuts>()
-    for (const [key, { truncations }] of this.#byPartition) cuts.set(key, new Cuts(truncations))
+  /** For the second pass. Only logs that were cut are there. */
+  cuts(): ReadonlyPartitionMap<Cuts> {
+    const cuts = new PartitionMap<Cuts>()
+    this.#byPartition.forEach(({ truncations }, topicId, partition) => {
+      if (truncations.length > 0) cuts.set(topicId, partition, new Cuts(truncations))
+    })
     return cuts
   }
 
   /** `isInRows`: the checkpoint's rows are newer than the record. */
   note({ kind, topicIdWords, partition, baseOffset, leaderEpoch }: GroupEntry, isInRows: boolean): void {
     if (isBatchEntry(kind)) return
-    const controls = this.#of(partitionKey(topicIdWords, partition))
+    const controls = this.#of(uuidFromWords(topicIdWords), partition)
     if (kind === ENTRY_LOG_START) controls.logStartOffset = Math.max(controls.logStartOffset, baseOffset)
     else if (kind === ENTRY_RESTART) {
       controls.logStartOffset = baseOffset
@@ -77,11 +81,11 @@ export class ControlsFound {
     }
   }
 
-  #of(key: string): JournalControls {
-    let controls = this.#byPartition.get(key)
+  #of(topicId: Uuid, partition: number): JournalControls {
+    let controls = this.#byPartition.get(topicId, partition)
     if (controls === undefined) {
       controls = { ...NO_CONTROLS, truncations: [] }
-      this.#byPartition.set(key, controls)
+      this.#byPartition.set(topicId, partition, controls)
     }
     return controls
   }

@@ -21,7 +21,7 @@ import type { ImageListener } from '../metadata/listener.ts'
 import { serverPropertyOf } from '../metadata/topic-defaults.ts'
 import type { PartitionImage, TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { type Uuid, uuidFromWords } from '../model/uuid.ts'
+import type { Uuid } from '../model/uuid.ts'
 import type { OtherReplicas } from '../replication/in-sync.ts'
 import type { InternTable } from '../wire/intern.ts'
 import type { DirectWrites } from './direct-writes.ts'
@@ -30,7 +30,7 @@ import type { FileChanges } from './file-changes.ts'
 import type { LogDirectories } from './log-directories.ts'
 import { LogRemovals } from './log-removals.ts'
 import type { OffsetChange } from './offset-checkpoint.ts'
-import type { PartitionRoute, Routes, TopicRoute } from './routes.ts'
+import type { PartitionRoute, Routes } from './routes.ts'
 import type { RowChanges } from './row-changes.ts'
 import type { UnknownPartition } from './unknown-partition.ts'
 
@@ -80,7 +80,6 @@ export class LogManager implements ImageListener {
   readonly #server: ServerProperty
   /** The settings of each topic that exists. */
   readonly #configs = new Map<string, TopicSettings>()
-  #replayed: TopicRoute | undefined
   /** Partitions that recovery asked for and metadata does not have, by topic id. */
   readonly #unknown = new Map<Uuid, Set<number>>()
   #isLost = false
@@ -128,7 +127,7 @@ export class LogManager implements ImageListener {
     if (route.shard !== this.#options.shardIndex || route.placement === 'elsewhere') return null
     const identity = this.identityOf(route)
     if (this.#removals.isBusy(identity)) return null
-    const log = this.open(route, emptyLogAt(identity, 0))
+    const log = this.open(route, emptyLogAt(identity, 0), 0)
     // The log may be direct at once: recovery walks a log without a row, and the journal has none of its batches.
     if (log.wantsDirect) log.goDirect()
     this.#beginEpoch(log)
@@ -206,17 +205,15 @@ export class LogManager implements ImageListener {
     }
   }
 
-  /** Opens the log of a partition that the journal has batches of. Null if the partition does not live here. */
-  openForReplay(topicIdWords: Int32Array, partition: number): PartitionLog | null {
-    const { routes } = this.#options
-    // Most often the topic is the same as the last time.
-    if (!this.#replayed?.idWords.every((word, i) => word === topicIdWords[i])) {
-      this.#replayed = routes.topicById(uuidFromWords(topicIdWords))
-    }
-    const route = this.#replayed?.partitions[partition]
-    if (route === undefined) this.#noteUnknown(uuidFromWords(topicIdWords), partition)
+  /**
+   * Opens the log of a partition that the journal has batches of. Null if the partition does not live here. `highWatermark` is that
+   * of its row.
+   */
+  openForReplay(topicId: Uuid, partition: number, highWatermark: number): PartitionLog | null {
+    const route = this.#options.routes.topicById(topicId)?.partitions[partition]
+    if (route === undefined) this.#noteUnknown(topicId, partition)
     if (!this.#isOwn(route)) return null
-    return route.log ?? this.open(route, emptyLogAt(this.identityOf(route), 0))
+    return route.log ?? this.open(route, emptyLogAt(this.identityOf(route), 0), highWatermark)
   }
 
   /** The log directory has failed: its partitions answer with that error. */
@@ -250,24 +247,16 @@ export class LogManager implements ImageListener {
     return unknown
   }
 
-  open(route: PartitionRoute, state: RecoveredLog): PartitionLog {
-    const { image, partition } = { image: route.topic.image, partition: route.partition }
-    const identity = this.identityOf(route)
-    const recovered = { ...state, leaderEpoch: image.partitions[partition]!.leaderEpoch }
-    const config = this.configOf(image.name)
-    const log = new PartitionLog(
-      identity,
-      route.topic.idWords,
-      config,
-      recovered,
-      this.#options.rolls,
-      this.#options.rows,
-    )
-    const { hasFollowers } = this.#options
-    const replicated = image.partitions[partition]!
+  /** `highWatermark`: as far as it is known that every replica in sync had the log. */
+  open(route: PartitionRoute, state: RecoveredLog, highWatermark: number): PartitionLog {
+    const { image, idWords } = route.topic
+    const { hasFollowers, rolls, rows } = this.#options
+    const replicated = image.partitions[route.partition]!
+    const log = new PartitionLog(this.identityOf(route), idWords, this.configOf(image.name), state, rolls, rows)
+    log.enterEpoch(replicated.leaderEpoch)
     if (hasFollowers && replicated.replicas.length > 1) {
       // Deleted records were committed.
-      const committedBefore = Math.max(state.highWatermark ?? 0, state.logStartOffset)
+      const committedBefore = Math.max(highWatermark, state.logStartOffset)
       if (replicated.leader !== this.#options.nodeId) log.follow(committedBefore)
       else {
         log.lead(committedBefore, this.#othersOf(replicated))
@@ -295,11 +284,11 @@ export class LogManager implements ImageListener {
   }
 
   /** Opens the log of a partition that another shard had. */
-  take(route: PartitionRoute, state: RecoveredLog): void {
+  take(route: PartitionRoute, state: RecoveredLog, highWatermark: number): void {
     const { routes, shardIndex } = this.#options
     // Nothing runs between the two calls. Whoever asked for the partition then would open an empty log.
     routes.move(route, shardIndex)
-    this.open(route, state).beforeRowChange()
+    this.open(route, state, highWatermark).beforeRowChange()
   }
 
   identityOf(route: PartitionRoute): LogIdentity {

@@ -130,7 +130,7 @@ export class LogMoves {
       isBatchIntact: (bytes) => isBatchIntact(bytes, crc32c),
       nowMs: wallMs(),
     })
-    manager.take(route, { ...state, highWatermark: checkpointRow.highWatermark })
+    manager.take(route, state, checkpointRow.highWatermark)
     await checkpoint()
   }
 }

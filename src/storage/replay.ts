@@ -25,7 +25,8 @@ import { SEGMENT_GAP_MAX } from '../log/segment.ts'
 import { countProducer } from '../log/segment-walk.ts'
 import type { Arena } from '../memory/arena.ts'
 import { Pieces } from '../memory/pieces.ts'
-import { uuidToWords, ZERO_UUID } from '../model/uuid.ts'
+import { PartitionMap, type ReadonlyPartitionMap } from '../model/partition-map.ts'
+import { type Uuid, uuidFromWords, uuidToWords, ZERO_UUID } from '../model/uuid.ts'
 import {
   BATCH_CRC,
   BATCH_LAST_OFFSET_DELTA,
@@ -50,7 +51,7 @@ import {
   batchRecordCount,
 } from '../wire/record-batch.ts'
 import type { Drainer } from './drainer.ts'
-import { type ControlsByPartition, ControlsFound, partitionKey } from './journal-controls.ts'
+import { type ControlsByPartition, ControlsFound } from './journal-controls.ts'
 
 export interface ReplayOptions {
   shardIndex: number
@@ -104,13 +105,13 @@ export class Replay {
     return this.#controls.byPartition
   }
 
-  /** The lowest offset that journals and rows have of each partition, by `partitionKey`. */
-  async firstOffsets(checkpoints: readonly Checkpoint[]): Promise<ReadonlyMap<string, number>> {
-    const first = new Map<string, number>()
+  /** The lowest offset that journals and rows have of each partition. */
+  async firstOffsets(checkpoints: readonly Checkpoint[]): Promise<ReadonlyPartitionMap<number>> {
+    const first = new PartitionMap<number>()
     const note = ({ kind, topicIdWords, partition, baseOffset }: GroupEntry): void => {
       if (!isBatchEntry(kind)) return
-      const key = partitionKey(topicIdWords, partition)
-      if (baseOffset < (first.get(key) ?? Number.POSITIVE_INFINITY)) first.set(key, baseOffset)
+      const topicId = uuidFromWords(topicIdWords)
+      first.set(topicId, partition, Math.min(baseOffset, first.get(topicId, partition) ?? baseOffset))
     }
     this.#takeKept(checkpoints, note)
     for (const checkpoint of checkpoints) {
@@ -125,16 +126,17 @@ export class Replay {
    */
   async run(
     checkpoints: readonly Checkpoint[],
-    logOf: (topicIdWords: Int32Array, partition: number) => PartitionLog | null,
+    logOf: (topicId: Uuid, partition: number) => PartitionLog | null,
   ): Promise<void> {
     const { shardIndex, shards, makeRoom } = this.#options
     const cuts = this.#controls.cuts()
     const take = (entry: GroupEntry, offset: number, block: number): void => {
       const { topicIdWords, partition, kind, baseOffset } = entry
-      const cut = cuts.size === 0 ? undefined : cuts.get(partitionKey(topicIdWords, partition))
+      const topicId = uuidFromWords(topicIdWords)
+      const cut = cuts.get(topicId, partition)
       if (kind === ENTRY_TRUNCATE || kind === ENTRY_RESTART) cut!.pass()
       if (!isBatchEntry(kind) || cut?.isCut(baseOffset)) return
-      const log = logOf(topicIdWords, partition)
+      const log = logOf(topicId, partition)
       if (log !== null) this.#take(log, entry, offset, block)
     }
     this.#takeKept(checkpoints, take)

@@ -14,15 +14,16 @@ import type { Pool } from '../lib/pool.ts'
 import type { Batch } from '../log/batch.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { Arena } from '../memory/arena.ts'
+import { PartitionMap, type ReadonlyPartitionMap } from '../model/partition-map.ts'
 import type { Native } from '../native/contract.ts'
 import { isBatchIntact } from '../wire/record-batch.ts'
 import type { Drainer } from './drainer.ts'
 import {
   type ControlsByPartition,
+  concernsFiles,
   type JournalControls,
   logStartOf,
   NO_CONTROLS,
-  partitionKey,
 } from './journal-controls.ts'
 import { clearOtherTopic } from './log-directories.ts'
 import type { LogManager } from './log-manager.ts'
@@ -33,6 +34,9 @@ import type { PartitionRoute } from './routes.ts'
 import type { UnknownPartition } from './unknown-partition.ts'
 
 const LOGS_AT_ONCE = 64
+
+/** The rows of the last run's checkpoints. */
+export type Rows = ReadonlyPartitionMap<PartitionCheckpoint>
 
 export interface ShardRecoveryOptions {
   shardIndex: number
@@ -96,13 +100,15 @@ export async function recoverShard(options: ShardRecoveryOptions): Promise<Recov
   const controls = await replay.controls(checkpoints)
   const rows = rowsOf(checkpoints)
   await openLogs(options, checkpoints.length === 0, rows, starts, controls)
-  await replay.run(checkpoints, (topicIdWords, partition) => manager.openForReplay(topicIdWords, partition))
+  await replay.run(checkpoints, (topicId, partition) =>
+    manager.openForReplay(topicId, partition, rows.get(topicId, partition)?.highWatermark ?? 0),
+  )
   await makeRoom()
   for (const log of manager.logs) {
-    const { topicIdWords, identity } = log
-    const control = controls.size === 0 ? undefined : controls.get(partitionKey(topicIdWords, identity.partition))
-    await beginAgain(options, log, starts, control ?? NO_CONTROLS, rows)
-    takeLastEpoch(log, rows.get(`${identity.topicId}:${identity.partition}`), control ?? NO_CONTROLS)
+    const { topicId, partition } = log.identity
+    const control = controls.get(topicId, partition) ?? NO_CONTROLS
+    if (starts.size > 0 || control.logStartOffset > 0) await beginAgain(options, log, starts, control, rows)
+    takeLastEpoch(log, rows.get(topicId, partition), control)
   }
   manager.beginEpochs()
   const own = checkpoints.find(({ shard }) => shard === options.shardIndex)
@@ -159,14 +165,14 @@ export async function beginAgain(
   log: PartitionLog,
   starts: ReadonlyMap<string, number>,
   control: JournalControls,
-  rows: ReadonlyMap<string, PartitionCheckpoint>,
+  rows: Rows,
 ): Promise<void> {
   const { topic, topicId, partition } = log.identity
   const storedStart = starts.get(`${topic} ${partition}`) ?? 0
   const start = logStartOf(control, storedStart)
   if (start > log.logStartOffset) await drainer.drainTo(log, log.endOffset)
   if (start > log.endOffset) {
-    const checkpointRow = rows.get(`${topicId}:${partition}`)
+    const checkpointRow = rows.get(topicId, partition)
     if (checkpointRow !== undefined && !checkpointRow.isWalked) {
       throw new Error(`${topic}-${partition}: it was told to begin at offset ${start}, but ends at ${log.endOffset}`)
     }
@@ -196,12 +202,10 @@ function byPartition(offsets: readonly PartitionOffset[]): Map<string, number> {
   return new Map(offsets.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]))
 }
 
-/** By topic id and partition. */
-export function rowsOf(checkpoints: Checkpoint[]): Map<string, PartitionCheckpoint> {
-  const rows = new Map<string, PartitionCheckpoint>()
-  for (const checkpoint of checkpoints) {
-    for (const checkpointRow of checkpoint.partitions)
-      rows.set(`${checkpointRow.topicId}:${checkpointRow.partition}`, checkpointRow)
+export function rowsOf(checkpoints: Checkpoint[]): Rows {
+  const rows = new PartitionMap<PartitionCheckpoint>()
+  for (const { partitions } of checkpoints) {
+    for (const checkpointRow of partitions) rows.set(checkpointRow.topicId, checkpointRow.partition, checkpointRow)
   }
   return rows
 }
@@ -213,7 +217,7 @@ export function rowsOf(checkpoints: Checkpoint[]): Map<string, PartitionCheckpoi
 async function openLogs(
   options: ShardRecoveryOptions,
   isForeign: boolean,
-  rows: ReadonlyMap<string, PartitionCheckpoint>,
+  rows: Rows,
   starts: ReadonlyMap<string, number>,
   controls: ControlsByPartition,
 ): Promise<void> {
@@ -221,16 +225,16 @@ async function openLogs(
   const cleanOffsets = byPartition(options.cleanOffsets)
   const recoveryPoints = byPartition(options.recoveryPoints)
   const present = new Set(await disk.list(directory))
-  const isKnown = ({ topic: { image, idWords }, partition }: PartitionRoute): boolean => {
-    if (present.has(`${image.name}-${partition}`) || starts.has(`${image.name} ${partition}`)) return true
-    if (controls.size > 0 && controls.has(partitionKey(idWords, partition))) return true
-    return (rows.get(`${image.topicId}:${partition}`)?.drainedOffset ?? 0) > 0
+  const isKnown = ({ topic: { image }, partition }: PartitionRoute): boolean => {
+    if (present.has(`${image.name}-${partition}`)) return true
+    if (starts.size > 0 && starts.has(`${image.name} ${partition}`)) return true
+    if (concernsFiles(controls.get(image.topicId, partition) ?? NO_CONTROLS)) return true
+    return (rows.get(image.topicId, partition)?.drainedOffset ?? 0) > 0
   }
   await forEachLimited(manager.ownRoutes().filter(isKnown), LOGS_AT_ONCE, async (route) => {
     const identity = manager.identityOf(route)
-    const checkpointRow = rows.get(`${identity.topicId}:${identity.partition}`)
-    const key = partitionKey(route.topic.idWords, identity.partition)
-    const control = controls.get(key) ?? NO_CONTROLS
+    const checkpointRow = rows.get(identity.topicId, identity.partition)
+    const control = controls.get(identity.topicId, identity.partition) ?? NO_CONTROLS
     const { syncedOffset, cutOffset, restartOffset } = control
     const hasNoDirectory = !present.has(`${identity.topic}-${identity.partition}`)
     // If a row says that something was drained, the directory is this topic's for sure.
@@ -256,7 +260,7 @@ async function openLogs(
       nowMs,
     })
     const highWatermark = restartOffset ?? Math.min(checkpointRow?.highWatermark ?? 0, cutOffset)
-    const log = manager.open(route, { ...state, highWatermark })
+    const log = manager.open(route, state, highWatermark)
     log.markClean(cleanOffset)
   })
 }

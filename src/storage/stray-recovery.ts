@@ -3,20 +3,20 @@
 //
 // Owner: the first shard of each log directory, at a start that has found some; after all shards have recovered, and before any
 // writes a checkpoint. A start that ends before that finds the same again, and goes over the same directories.
-import type { PartitionCheckpoint } from '../journal/checkpoint.ts'
 import { DamagedJournalError } from '../journal/replay.ts'
 import { DiskError } from '../lib/env.ts'
 import { emptyLogAt } from '../log/empty-log.ts'
 import type { LogIdentity } from '../log/identity.ts'
 import { PartitionLog, type RecoveredLog } from '../log/partition-log.ts'
 import type { SegmentFiles } from '../log/segment-files.ts'
+import { PartitionMap } from '../model/partition-map.ts'
 import { uuidToWords } from '../model/uuid.ts'
 import { isBatchIntact } from '../wire/record-batch.ts'
-import { type ControlsByPartition, NO_CONTROLS, partitionKey } from './journal-controls.ts'
+import { type ControlsByPartition, NO_CONTROLS } from './journal-controls.ts'
 import { recoverLog } from './log-recovery.ts'
 import { strayPath } from './renamed-directories.ts'
 import { Replay } from './replay.ts'
-import { rowsOf, type ShardRecoveryOptions, trustedCheckpoints } from './shard-recovery.ts'
+import { type Rows, rowsOf, type ShardRecoveryOptions, trustedCheckpoints } from './shard-recovery.ts'
 import { listStrays } from './stray-directories.ts'
 import type { UnknownPartition } from './unknown-partition.ts'
 
@@ -31,8 +31,8 @@ export async function recoverStrays(
   partitions: readonly UnknownPartition[],
 ): Promise<void> {
   const { disk, directory, native, drainer, files, onIncomplete } = options
-  const logs = new Map<string, PartitionLog>()
-  const makeRoom = () => drainer.drainAndSync([...logs.values()].filter(({ tail }) => tail !== null))
+  const logs = new PartitionMap<PartitionLog>()
+  const makeRoom = () => drainer.drainAndSync(logs.values().filter(({ tail }) => tail !== null))
   const wanted = new Set(partitions.map(({ topicId, partition }) => `${topicId}:${partition}`))
   const checkpoints = await trustedCheckpoints(disk, directory, native, (topicId, partition) =>
     wanted.has(`${topicId}:${partition}`),
@@ -44,16 +44,13 @@ export async function recoverStrays(
   const opener = new StrayOpener(options, controls, rows)
   await opener.findDirectories()
   for (const each of partitions) {
-    const key = partitionKey(uuidToWords(each.topicId), each.partition)
-    const firstOffset = firstOffsets.get(key)
+    const firstOffset = firstOffsets.get(each.topicId, each.partition)
     // Then its segments have all there is.
-    if (firstOffset !== undefined) logs.set(key, await opener.open(each, firstOffset))
+    if (firstOffset !== undefined) logs.set(each.topicId, each.partition, await opener.open(each, firstOffset))
   }
-  if (logs.size === 0) return
+  if (logs.isEmpty) return
   try {
-    await replay.run(checkpoints, (topicIdWords, partition) => {
-      return logs.get(partitionKey(topicIdWords, partition)) ?? null
-    })
+    await replay.run(checkpoints, (topicId, partition) => logs.get(topicId, partition) ?? null)
   } catch (error) {
     // The shards have read the same journals: only strays lack something.
     if (!(error instanceof DamagedJournalError)) throw error
@@ -69,15 +66,11 @@ export async function recoverStrays(
 class StrayOpener {
   readonly #options: StrayRecoveryOptions
   readonly #controls: ControlsByPartition
-  readonly #rows: ReadonlyMap<string, PartitionCheckpoint>
+  readonly #rows: Rows
   /** By topic id and partition, of those that may not be whole. */
   readonly #directories = new Map<string, string>()
 
-  constructor(
-    options: StrayRecoveryOptions,
-    controls: ControlsByPartition,
-    rows: ReadonlyMap<string, PartitionCheckpoint>,
-  ) {
+  constructor(options: StrayRecoveryOptions, controls: ControlsByPartition, rows: Rows) {
     this.#options = options
     this.#controls = controls
     this.#rows = rows
@@ -103,7 +96,7 @@ class StrayOpener {
     if (found !== undefined) {
       try {
         const identity = identityAt(found)
-        const state = await this.#recover(identity, words, config)
+        const state = await this.#recover(identity, config)
         const hasRecords = state.segments.some(({ appendedBytes }) => appendedBytes > 0)
         const from = hasRecords || firstOffset <= state.endOffset ? state : emptyLogAt(identity, firstOffset)
         return new PartitionLog(identity, words, config, from, rolls)
@@ -116,16 +109,16 @@ class StrayOpener {
     return new PartitionLog(identityAt(made), words, config, emptyLogAt(identityAt(made), firstOffset), rolls)
   }
 
-  #recover(identity: LogIdentity, words: Int32Array, config: PartitionLog['config']): Promise<RecoveredLog> {
+  #recover(identity: LogIdentity, config: PartitionLog['config']): Promise<RecoveredLog> {
     const { disk, native, nowMs } = this.#options
-    const controls = this.#controls.get(partitionKey(words, identity.partition)) ?? NO_CONTROLS
+    const controls = this.#controls.get(identity.topicId, identity.partition) ?? NO_CONTROLS
     return recoverLog({
       disk,
       identity,
       config,
       mayHaveGaps: true,
       leaderEpoch: 0,
-      checkpointRow: this.#rows.get(`${identity.topicId}:${identity.partition}`),
+      checkpointRow: this.#rows.get(identity.topicId, identity.partition),
       logStartOffset: controls.logStartOffset,
       cutOffset: controls.cutOffset,
       restartOffset: controls.restartOffset,

@@ -1,5 +1,13 @@
 import { expect, test } from 'vitest'
-import { isUuid, METADATA_TOPIC_ID, randomUuid, uuidFromBytes, ZERO_UUID } from '../../src/model/uuid.ts'
+import {
+  isUuid,
+  METADATA_TOPIC_ID,
+  randomUuid,
+  uuidFromBytes,
+  uuidFromWords,
+  uuidToWords,
+  ZERO_UUID,
+} from '../../src/model/uuid.ts'
 
 test('bytes become the same text as any base64url encoder makes', () => {
   for (let seed = 1; seed <= 50; seed++) {
@@ -8,6 +16,11 @@ test('bytes become the same text as any base64url encoder makes', () => {
   }
   expect(uuidFromBytes(new Uint8Array(16))).toBe(ZERO_UUID)
   expect(uuidFromBytes(Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1))).toBe(METADATA_TOPIC_ID)
+})
+
+test('words become their id, whichever id came before', () => {
+  const ids = [ZERO_UUID, METADATA_TOPIC_ID, METADATA_TOPIC_ID, 'BAAAAAAAAAAAAAAAAAAAAQ', ZERO_UUID]
+  expect(ids.map((id) => uuidFromWords(uuidToWords(id)))).toEqual(ids)
 })
 
 test('a random id is version 4 and never begins with a dash', () => {

@@ -250,18 +250,31 @@ describe('an epoch that this node leads in, without a record of it', () => {
   })
 })
 
+/** Node 2 leads it, and this one follows. */
+async function startFollower(disk: FakeDisk, run: number): Promise<SmallNode> {
+  const starts = await LogStartCheckpoint.open(disk, 'data', () => uuid(1))
+  const partition = partitionRecord(1, 0, { leader: 2, leaderEpoch: 5, replicas: [1, 2], isr: [1, 2] })
+  const metadata = { offset: 10, epoch: 1, records: [topicRecord('t', 1), partition] }
+  const node = new SmallNode(disk, 1, run, 4 * 16 * 1024, metadata, starts)
+  await node.start()
+  return node
+}
+
+test('a log without files is committed after a start as far as its row says', async () => {
+  const node = await startFollower(new FakeDisk(), 1)
+  await follow(node, batchAt(0, 9, [0]))
+  const log = node.logOf('t', 0)
+  await node.settle(log.durable(9))
+  log.leaderCommitted(9)
+  log.beforeRowChange()
+  await node.settle(node.shards[0]!.checkpoint())
+  expect(node.disk.names.has(SEGMENT)).toBe(false)
+  const next = await startFollower(node.disk.afterProcessKill(), 2)
+  expect(next.logOf('t', 0).highWatermark).toBe(9)
+})
+
 describe('a log that was cut', () => {
   const afterPowerCut = (node: SmallNode) => node.disk.afterPowerCut(() => 0)
-
-  /** Node 2 leads it, and this one follows. */
-  async function startFollower(disk: FakeDisk, run: number): Promise<SmallNode> {
-    const starts = await LogStartCheckpoint.open(disk, 'data', () => uuid(1))
-    const partition = partitionRecord(1, 0, { leader: 2, leaderEpoch: 5, replicas: [1, 2], isr: [1, 2] })
-    const metadata = { offset: 10, epoch: 1, records: [topicRecord('t', 1), partition] }
-    const node = new SmallNode(disk, 1, run, 4 * 16 * 1024, metadata, starts)
-    await node.start()
-    return node
-  }
 
   test('knows after a start that a transaction is open again, whose marker had counted before that start', async () => {
     const node = await startOn(new FakeDisk(), 1)

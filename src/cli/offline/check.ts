@@ -4,7 +4,7 @@
 // would do. What it takes for granted, the segments below the synced point, is read as well, from end to end.
 import { LIMITS } from '../../config/limits.ts'
 import { topicSettings } from '../../config/topic-configs.ts'
-import { type Checkpoint, type PartitionCheckpoint, SHARD_FILE } from '../../journal/checkpoint.ts'
+import { type Checkpoint, SHARD_FILE } from '../../journal/checkpoint.ts'
 import { Incarnations } from '../../journal/incarnations.ts'
 import { DryRunDisk } from '../../lib/dry-run-disk.ts'
 import type { Disk } from '../../lib/env.ts'
@@ -17,19 +17,20 @@ import { MetadataImage } from '../../metadata/image.ts'
 import type { TopicImage } from '../../metadata/topics.ts'
 import { isUnplaced } from '../../model/directory-ids.ts'
 import { METADATA_TOPIC } from '../../model/ids.ts'
-import { type Uuid, uuidFromWords, uuidToWords, ZERO_UUID } from '../../model/uuid.ts'
+import { PartitionMap } from '../../model/partition-map.ts'
+import { type Uuid, uuidToWords, ZERO_UUID } from '../../model/uuid.ts'
 import type { Native } from '../../native/contract.ts'
 import { readLogDirectory } from '../../raft/log-directory.ts'
 import { metadataDirectory } from '../../raft/metadata-log.ts'
 import { recoverMetadata } from '../../raft/recovery.ts'
 import { readRecoveryPoints } from '../../storage/clean-shutdown.ts'
-import { type ControlsByPartition, logStartOf, NO_CONTROLS, partitionKey } from '../../storage/journal-controls.ts'
+import { type ControlsByPartition, logStartOf, NO_CONTROLS } from '../../storage/journal-controls.ts'
 import { recoverLog } from '../../storage/log-recovery.ts'
 import { LogStartCheckpoint } from '../../storage/log-start-checkpoint.ts'
 import { CLEAN_OFFSETS_FILE, OffsetCheckpoint } from '../../storage/offset-checkpoint.ts'
 import { topicIdIn } from '../../storage/renamed-directories.ts'
 import { Replay } from '../../storage/replay.ts'
-import { beginAgain, rowsOf, trustedCheckpoints } from '../../storage/shard-recovery.ts'
+import { beginAgain, type Rows, rowsOf, trustedCheckpoints } from '../../storage/shard-recovery.ts'
 import { listStrays, STRAYS_KEPT_MS } from '../../storage/stray-directories.ts'
 import { isBatchIntact } from '../../wire/record-batch.ts'
 import { withFile } from './dump-context.ts'
@@ -79,7 +80,7 @@ class DirectoryCheck {
   readonly #native: Native
   readonly #report: (finding: Finding) => void
   readonly #image = new MetadataImage()
-  readonly #logs = new Map<string, PartitionLog>()
+  readonly #logs = new PartitionMap<PartitionLog>()
   /** The same of how far another broker had synced them, if it was the last one here. */
   #recoveryPoints: ReadonlyMap<string, number> = new Map()
   /** By topic and partition, where logs begin since records were deleted. */
@@ -101,7 +102,7 @@ class DirectoryCheck {
     let checkpoints: Checkpoint[] = []
     const arena = await this.#arena()
     const journal = new JournalCheck(arena, this.#native, this.#disk, this.#directory, this.#logs)
-    let controls: ControlsByPartition = new Map()
+    let controls: ControlsByPartition = new PartitionMap()
     const isJournalReadable = await this.#attempt('journal', async () => {
       const broker = this.#image.brokers.get(this.#nodeId)
       const { isForeign } = await Incarnations.open(this.#disk, this.#firstDirectory, broker?.incarnationId ?? null)
@@ -128,13 +129,14 @@ class DirectoryCheck {
     }
     if (isJournalReadable) {
       await this.#attempt('journal', async () => {
-        await journal.replay.run(checkpoints, (topicIdWords, partition) => {
-          const log = this.#logs.get(partitionKey(topicIdWords, partition))
-          if (log === undefined) this.#noteUnknown(uuidFromWords(topicIdWords), partition)
+        await journal.replay.run(checkpoints, (topicId, partition) => {
+          const log = this.#logs.get(topicId, partition)
+          if (log === undefined) this.#noteUnknown(topicId, partition)
           return log ?? null
         })
-        for (const [key, log] of this.#logs) {
-          await beginAgain(NOTHING_DRAINS, log, this.#starts, controls.get(key) ?? NO_CONTROLS, rows)
+        for (const log of this.#logs.values()) {
+          const control = controls.get(log.identity.topicId, log.identity.partition) ?? NO_CONTROLS
+          await beginAgain(NOTHING_DRAINS, log, this.#starts, control, rows)
         }
         const { batches, bytes } = journal.replay
         return `${batches} batches with ${bytes} bytes that no segment has yet`
@@ -193,7 +195,7 @@ class DirectoryCheck {
   async #checkLog(
     topic: TopicImage,
     partition: number,
-    rows: ReadonlyMap<string, PartitionCheckpoint>,
+    rows: Rows,
     controls: ControlsByPartition,
   ): Promise<string | null> {
     const { name, topicId } = topic
@@ -205,8 +207,7 @@ class DirectoryCheck {
       partition,
       directory: `${this.#directory}/${name}-${partition}`,
     }
-    const key = partitionKey(uuidToWords(topicId), partition)
-    const control = controls.get(key) ?? NO_CONTROLS
+    const control = controls.get(topicId, partition) ?? NO_CONTROLS
     const { syncedOffset, cutOffset, restartOffset } = control
     const hasGaps = config.cleanupPolicy.compact || (this.#cleanOffsets.get(`${name} ${partition}`) ?? 0) > 0
     this.#disk.reset()
@@ -214,9 +215,9 @@ class DirectoryCheck {
       disk: this.#disk,
       identity,
       config,
-      mayHaveGaps: rows.size === 0 && hasGaps,
+      mayHaveGaps: rows.isEmpty && hasGaps,
       leaderEpoch,
-      checkpointRow: rows.get(`${topicId}:${partition}`),
+      checkpointRow: rows.get(topicId, partition),
       logStartOffset: logStartOf(control, this.#starts.get(`${name} ${partition}`) ?? 0),
       cutOffset,
       restartOffset,
@@ -235,7 +236,7 @@ class DirectoryCheck {
       recovered,
     )
     const rolls = { wallMs: 0, chance: () => 0 }
-    this.#logs.set(key, new PartitionLog(identity, uuidToWords(topicId), config, recovered, rolls))
+    this.#logs.set(topicId, partition, new PartitionLog(identity, uuidToWords(topicId), config, recovered, rolls))
     if (faults.length > 0) throw new Error(faults.join('; '))
     const torn = this.#tornIn(identity.directory)
     if (torn === null) return detailOf(recovered.segments, recovered)
@@ -306,10 +307,10 @@ const NOTHING_DRAINS = { drainer: { drainTo: async () => undefined } }
 /** Replays the journals onto logs whose batches are let go as soon as they are counted in. */
 class JournalCheck {
   readonly replay: Replay
-  readonly #logs: ReadonlyMap<string, PartitionLog>
+  readonly #logs: PartitionMap<PartitionLog>
   readonly #arena: Arena
 
-  constructor(arena: Arena, native: Native, disk: Disk, directory: string, logs: ReadonlyMap<string, PartitionLog>) {
+  constructor(arena: Arena, native: Native, disk: Disk, directory: string, logs: PartitionMap<PartitionLog>) {
     this.#arena = arena
     this.#logs = logs
     this.replay = new Replay({

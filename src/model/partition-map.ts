@@ -1,0 +1,32 @@
+// Keeps a value for each partition, by topic id and number. It makes no key of the two: a start looks up every partition several times.
+import type { Uuid } from './uuid.ts'
+
+export class PartitionMap<Value> {
+  readonly #byTopic = new Map<Uuid, Map<number, Value>>()
+
+  get isEmpty(): boolean {
+    return this.#byTopic.size === 0
+  }
+
+  get(topicId: Uuid, partition: number): Value | undefined {
+    return this.#byTopic.get(topicId)?.get(partition)
+  }
+
+  set(topicId: Uuid, partition: number, value: Value): void {
+    const values = this.#byTopic.get(topicId)
+    if (values === undefined) this.#byTopic.set(topicId, new Map([[partition, value]]))
+    else values.set(partition, value)
+  }
+
+  forEach(visit: (value: Value, topicId: Uuid, partition: number) => void): void {
+    for (const [topicId, values] of this.#byTopic) {
+      for (const [partition, value] of values) visit(value, topicId, partition)
+    }
+  }
+
+  values(): Value[] {
+    return [...this.#byTopic.values()].flatMap((values) => [...values.values()])
+  }
+}
+
+export type ReadonlyPartitionMap<Value> = Omit<PartitionMap<Value>, 'set'>
