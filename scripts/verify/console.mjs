@@ -34,11 +34,12 @@ await verify('console', { images: { type: 'boolean', default: false } }, async (
   await fillWorld(broker.port)
   await checkCost(broker, watch, root, { check, say })
 
+  // The first start installs the browser's driver. This thread stands still meanwhile, so no client runs yet.
+  const browser = await startBrowser()
   const ending = new AbortController()
   const work = keepBusy(broker.port, ending.signal)
   // A failure is told at the end.
   work.catch(() => undefined)
-  const browser = await startBrowser()
   try {
     const context = await browser.newContext({ viewport: { width: 1200, height: 760 } })
     const page = await context.newPage()
