@@ -43,14 +43,16 @@ export class ToolRuns {
 
   /**
    * Runs a tool and holds its words against `expected`, a pattern or a function, and its exit code against `code`. Some tools take
-   * the server after a command of their own: then `parameters` has it.
+   * the server after a command of their own: then `parameters` has it. A tool that may answer too early gets several `tries`.
    */
-  async says(tool, parameters, expected, { code = 0, input, server = this.#server, secondsMax } = {}) {
+  async says(tool, parameters, expected, { code = 0, input, server = this.#server, secondsMax, tries = 1 } = {}) {
     const command = kafkaCommand(TOOLS[tool], [...server, ...parameters])
     const { stdout, stderr, code: exit } = await run(command, { input, secondsMax })
     const text = `${stdout}${withoutLog(stderr)}`
     const isSaid = typeof expected === 'function' ? expected(text) : expected.test(text)
     const holds = isSaid && (code === 'any' || exit === code)
+    if (!holds && tries > 1)
+      return this.says(tool, parameters, expected, { code, input, server, secondsMax, tries: tries - 1 })
     const shown = `${tool} ${parameters.join(' ')}`
     this.transcript.push(`$ ${shown}`, `exit ${exit}`, text, '')
     this.#onChecked(holds, `${shown}${holds ? '' : `\nexit ${exit}\n${text.slice(0, 2000)}`}`)

@@ -176,9 +176,11 @@ export async function tools({ directory, check }) {
       await says('dump-log', [...decoded, files.join()], isRead, { server })
     }
     const snapshot = ['--snapshot', join(folder, filesOf('.checkpoint').at(-1))]
-    await says('metadata-shell', [...snapshot, 'ls', '/image/topics/byName'], /orders/, { server })
-    await says('metadata-shell', [...snapshot, 'cat', '/image/topics/byName/orders/0'], /replicas=\[\d\]/, { server })
-    await says('metadata-shell', [...snapshot, 'find', '/image/cluster'], /\/image\/cluster\/brokers\/3/, { server })
+    // Kafka's shell may run its command before it has the snapshot's image. The file is the same in each try.
+    const shell = { server, tries: 3 }
+    await says('metadata-shell', [...snapshot, 'ls', '/image/topics/byName'], /orders/, shell)
+    await says('metadata-shell', [...snapshot, 'cat', '/image/topics/byName/orders/0'], /replicas=\[\d\]/, shell)
+    await says('metadata-shell', [...snapshot, 'find', '/image/cluster'], /\/image\/cluster\/brokers\/3/, shell)
     await cluster.start(1)
   }
 }
