@@ -8,7 +8,7 @@
 //
 //   node scripts/verify/fail-at.mjs [--error EIO|ENOSPC] [--history WORDS] [--from N] [--small]
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Client } from './lib/client.mjs'
+import { Client, ConnectionEnded } from './lib/client.mjs'
 import { eachHistory, faultOptions, isWanted } from './lib/fault-at.mjs'
 import { verify } from './lib/verify.mjs'
 
@@ -45,7 +45,7 @@ async function judgeStop({ broker, acting }) {
 }
 
 async function judgeNoRoom(played) {
-  const { faults, broker, known, acting, isBrief, isStop } = played
+  const { faults, broker, acting, isBrief, isStop } = played
   let isDone = false
   acting.then(() => {
     isDone = true
@@ -57,6 +57,16 @@ async function judgeNoRoom(played) {
   if (isBrief && !broker.isRunning) return judgeEnd(played)
   const reader = await Client.connect(broker.port).catch(() => null)
   if (reader === null || !broker.isRunning) return judgeEnd(played)
+  return judgeServing(played, reader).catch((error) => {
+    // A write of the start may fail a moment after the broker has begun to listen.
+    if (isBrief && error instanceof ConnectionEnded) return judgeEnd(played)
+    throw error
+  })
+}
+
+/** It can be read while there is no room, and goes on when there is some. */
+async function judgeServing(played, reader) {
+  const { faults, broker, known, acting, isBrief } = played
   const unreadable = await known.unreadable(reader)
   await sleep(FULL_MS)
   faults.disarm()
