@@ -1,4 +1,4 @@
-// Remembers the epoch and the last five batches of each idempotent producer of a partition. So a retry is recognised, and a gap refused
+// Remembers the epoch and the last batches of each idempotent producer of a partition. So a retry is recognised, and a gap refused
 // (KIP-98, KIP-360).
 //
 // Pure. Owner: the shard of the partition. It follows the log: `check` before an append, `record` after it, and the same
@@ -6,7 +6,10 @@
 import { ErrorCode } from '../model/error-codes.ts'
 import type { Transactions } from './transactions.ts'
 
-const BATCHES_REMEMBERED = 5
+/** A retry of one of so many batches is recognised, as by Apache Kafka. A producer has no more under way. */
+const BATCHES_RECOGNISED = 5
+/** A cut may take all batches that were under way. The one before them then says which sequence comes next. */
+const BATCHES_REMEMBERED = BATCHES_RECOGNISED + 1
 const SEQUENCE_LIMIT = 2 ** 31
 
 export interface ProducerBatch {
@@ -52,7 +55,8 @@ export class ProducerState {
     if (epoch < producer.epoch) return ErrorCode.InvalidProducerEpoch
     if (epoch > producer.epoch) return baseSequence === 0 ? SEQUENCE_OK : ErrorCode.OutOfOrderSequenceNumber
     const lastSequence = sequenceAfter(baseSequence, recordCount - 1)
-    for (let i = producer.batches.length - 1; i >= 0; i--) {
+    const oldest = Math.max(0, producer.batches.length - BATCHES_RECOGNISED)
+    for (let i = producer.batches.length - 1; i >= oldest; i--) {
       const batch = producer.batches[i]!
       if (batch.baseSequence !== baseSequence || batch.lastSequence !== lastSequence) continue
       this.duplicateOffset = batch.baseOffset
@@ -148,10 +152,17 @@ export class ProducerState {
     }
   }
 
-  /**
-   * Forgets the batches from `offset` on, which were cut away. Of who has written more since, the batches before are not known: whatever
-   * comes next from there is taken. A producer has five batches under way at most, so all others were acknowledged.
-   */
+  /** Whether the last batch before `offset` is remembered of each producer that has one. If not, only the log's files tell it. */
+  reachesBefore(offset: number): boolean {
+    for (const { epoch, batches } of this.#producers.values()) {
+      const oldest = batches[0]
+      if (oldest === undefined || oldest.baseOffset < offset) continue
+      if (epoch > 0 || oldest.baseSequence > 0) return false
+    }
+    return true
+  }
+
+  /** Forgets the batches from `offset` on, which were cut away. The caller has asked `reachesBefore`. */
   truncateFrom(offset: number): void {
     for (const { batches } of this.#producers.values()) {
       while (batches.length > 0 && batches.at(-1)!.baseOffset >= offset) batches.pop()
@@ -173,9 +184,9 @@ export class ProducerState {
     endOffset: number,
   ): Generator<{ producerId: number; epoch: number; lastTimestamp: number; batches: ProducerBatch[] }> {
     for (const [producerId, { epoch, lastTimestamp, batches }] of this.#producers) {
+      const before = batches.filter((batch) => batch.baseOffset < endOffset).slice(-BATCHES_RECOGNISED)
       // Copied: `record` uses an entry again.
-      const before = batches.filter((batch) => batch.baseOffset < endOffset).map((batch) => ({ ...batch }))
-      yield { producerId, epoch, lastTimestamp, batches: before }
+      yield { producerId, epoch, lastTimestamp, batches: before.map((batch) => ({ ...batch })) }
     }
   }
 }

@@ -28,6 +28,7 @@ export async function cutTail(log: PartitionLog, offset: number, options: TailCu
     return false
   }
   const { baseOffset, position } = tail.at(index)
+  if (log.producers?.reachesBefore(baseOffset) === false) return false
   const times = await timesBefore(active, tail, index, options)
   if (times === null) return false
   let isDone = false

@@ -83,6 +83,7 @@ test('the state as of an offset leaves out what came later', () => {
   expect(
     one!.batches.map(({ baseOffset, baseSequence, lastSequence }) => [baseOffset, baseSequence, lastSequence]),
   ).toEqual([
+    [3, 3, 5],
     [6, 6, 8],
     [9, 9, 11],
     [12, 12, 14],

@@ -76,6 +76,29 @@ test('records that only memory and the journal have are cut there, and no file i
   expect(world.values()).toEqual(['a', 'b', 'new', 'newer'])
 })
 
+test.each([
+  [5, 'all that it can have under way', 0],
+  [6, 'more than are remembered', 2],
+])('a producer of whom %i batches are cut, %s, goes on with the next sequence', async (count, _, drainedOffset) => {
+  const world = await new World({}).start()
+  const batch = (baseSequence: number) => ({ producerId: 7, producerEpoch: 0, baseSequence })
+  for (let i = 0; i < 2 + count; i++) await world.sent('v', -1, batch(i))
+  expect(await world.node.settle(world.node.truncate('t', 0, 2))).toBe(2)
+  expect(world.log.drainedOffset).toBe(drainedOffset)
+  const early = await world.node.settle(world.send('early', -1, batch(3)))
+  expect(early.error).toBe(ErrorCode.OutOfOrderSequenceNumber)
+  expect(await world.sent('v', -1, batch(1)), 'a retry').toBe(1)
+  expect(await world.sent('next', -1, batch(2))).toBe(2)
+})
+
+test('a producer whose new epoch is cut goes on in its old one', async () => {
+  const world = await new World({}).start()
+  await world.sent('old', -1, { producerId: 7, producerEpoch: 0, baseSequence: 0 })
+  await world.sent('new', -1, { producerId: 7, producerEpoch: 1, baseSequence: 0 })
+  await world.node.settle(world.node.truncate('t', 0, 1))
+  expect(await world.sent('next', -1, { producerId: 7, producerEpoch: 0, baseSequence: 1 })).toBe(1)
+})
+
 describe('a log begins anew', () => {
   async function fourRecordsFrom2(): Promise<World> {
     const world = await new World({ 'segment.bytes': '160' }).start()
