@@ -15,7 +15,7 @@
 // that has been quiet. The ticks are counted with it on, as the broker runs.
 //
 // Partitions do not gather here. For that the control thread looks every five seconds at how long the shards have run, whether
-// or not somebody fetches.
+// or not somebody fetches. Nor does retention have its first look, which is due 30 seconds after a start.
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -104,7 +104,7 @@ await verify('sendfile', {}, async ({ small }, { directory, check, say }) => {
   }
 
   async function waitingFetch(name, maxWaitMs, nodeArguments = []) {
-    const settings = { 'millrace.shards.gather.ms': -1 }
+    const settings = { 'millrace.shards.gather.ms': -1, 'log.initial.task.delay.ms': 600_000 }
     const data = join(directory, `idle-${name}`)
     const broker = await startBroker({ directory: data, shards: SHARDS, settings, nodeArguments })
     const client = await Client.connect(broker.port)
