@@ -71,20 +71,20 @@ export class LogReader {
    */
   readOpenFile(log: PartitionLog, offset: number, bytesMax: number, kind: ReaderKind | StableRead): boolean {
     const segment = log.segmentOf(offset)
-    if (segment.damages !== null) return false
+    const offsets = segment.offsetIndex
+    // A file may be open while its index is only on disk.
+    if (offsets === null || segment.damages !== null) return false
     const file = this.#files.fileOf(segment)
     const position = positionOf(log, segment, offset)
     const limit = limitOf(log, kind)
     const readableBytes = fileLimitOf(log, segment, limit)
     if (file === null || position < 0 || position >= readableBytes || !this.#files.mayHold(segment)) return false
-    const end = endOfAnswer(segment.offsetIndex!, readableBytes, position, 0, bytesMax)
+    const end = endOfAnswer(offsets, readableBytes, position, 0, bytesMax)
     // The first batch is longer than `bytesMax`: its header says how long.
     if (end === position || !this.#tables.begin(1, abortedMax(kind))) return false
     this.#tables.addFile(file.descriptor, this.#files.holderOf(segment), position, end - position)
     this.#tables.hasMore = end < readableBytes || hasMoreBehind(log, segment, limit)
-    if (abortedMax(kind) > 0) {
-      addAborted(this.#tables, kind, offsetBehind(log, segment, segment.offsetIndex!, end))
-    }
+    if (abortedMax(kind) > 0) addAborted(this.#tables, kind, offsetBehind(log, segment, offsets, end))
     this.#tables.end()
     return true
   }

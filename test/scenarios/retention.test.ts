@@ -4,7 +4,17 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { TestBroker } from './broker.ts'
-import { alterTopic, batchOf, type Client, createTopic, fetch, offsetAt, produce, readAll } from './client.ts'
+import {
+  alterTopic,
+  batchOf,
+  type Client,
+  createTopic,
+  fetch,
+  offsetAt,
+  produce,
+  readAll,
+  recordsIn,
+} from './client.ts'
 import { commit, findCoordinators } from './group-client.ts'
 
 const EARLIEST = -2
@@ -52,6 +62,27 @@ test('what is too large loses its oldest segments, from the alteration on', asyn
     await broker.start(OPTIONS)
     client = await broker.connect()
     expect([await startOf(client, 'large', 0), await startOf(client, 'large', 1)]).toEqual([30, 30])
+  } finally {
+    await broker.destroy()
+  }
+})
+
+test('a segment whose age was looked up after a start is read from its first record', async () => {
+  const broker = await TestBroker.start(OPTIONS)
+  try {
+    let client = await broker.connect()
+    await createTopic(client, 'aged', 1, { 'segment.bytes': 1 << 20, 'retention.ms': -1 })
+    for (let i = 0; i < 25; i++) {
+      const timestampMs = Date.now() - (i < 10 ? 2 * HOUR_MS : 0)
+      await produce(client, 'aged', 0, batchOf([{ value: `${i}${LARGE}`, timestampMs }]))
+    }
+    await broker.restart(OPTIONS)
+    client = await broker.connect()
+    // Retention opens the second segment's file, and leaves its indexes on disk.
+    await alterTopic(client, 'aged', { 'retention.ms': HOUR_MS })
+    await expect.poll(() => startOf(client, 'aged', 0)).toBe(10)
+    const { errorCode, bytes } = await fetch(client, 'aged', 0, 10, { maxBytes: 250_000 })
+    expect([errorCode, recordsIn(bytes).map(({ offset }) => offset)]).toEqual([ErrorCode.None, [10, 11]])
   } finally {
     await broker.destroy()
   }
