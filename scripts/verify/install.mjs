@@ -1,10 +1,11 @@
 // Does the package install in seconds where there is no compiler, and work then? Package managers that run no scripts of packages are among
 // them. Records are written and read, the broker is killed and started again.
 //
-//   node scripts/verify/install.mjs [--only npm,pnpm,yarn,arm64,musl]     needs what scripts/prebuild.mjs needs; arm64 and musl: apt
+//   node scripts/verify/install.mjs [--only npm,pnpm,yarn,arm64,musl]     needs what scripts/prebuild.mjs needs
 //     --packed millrace-0.1.0.tgz     this package; else it makes one
 //
-// arm64 runs under emulation, and so takes minutes.
+// arm64 runs under emulation, and so takes minutes: apt-get install qemu-user-static libstdc++6-arm64-cross.
+// musl needs the package of that name from Debian 13 or later.
 import { existsSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'

@@ -292,7 +292,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
         'open',
         (original: LogManager['open']) =>
           function (this: LogManager, ...[route, state]: Parameters<LogManager['open']>) {
-            return original.call(this, route, { ...state, highWatermark: state.endOffset })
+            return original.call(this, route, state, state.endOffset)
           },
       ),
   },

@@ -384,16 +384,16 @@ export class Shard {
         continue
       }
       const { startOffset, endOffset, highWatermark } = file
-      const log = this.manager.open(route, {
+      const state = {
         leaderEpoch: 0,
         logStartOffset: startOffset,
         endOffset,
-        highWatermark,
         segments: [new Segment(this.manager.identityOf(route), startOffset, 0)],
         leaderEpochs: file.leaderEpochs(),
         producers: file.producersAt(endOffset),
         transactions: null,
-      })
+      }
+      const log = this.manager.open(route, state, highWatermark)
       if (log.wantsDirect) log.goDirect()
       this.#opened(log)
     }
