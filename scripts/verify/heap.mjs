@@ -33,8 +33,6 @@ const CONNECTIONS = 24
 const WARM_UP_PART = 0.5
 const SAMPLER_START_MS = 500
 const SITES_SHOWN = 12
-/** Partitions stay on their shards. A load is not steady while one moves. */
-const settings = { 'millrace.shards.gather.ms': -1 }
 
 /** Frames that reach the broker, and records in them, at full size. */
 const LOADS = [
@@ -74,12 +72,7 @@ await verify(
 
     async function count(shards, load, frames) {
       const data = join(directory, `count-${shards}-${LOADS.indexOf(load)}`)
-      const broker = await startBroker({
-        directory: data,
-        shards,
-        settings,
-        nodeArguments: ['--trace-gc-nvp', ...newSpace],
-      })
+      const broker = await startBroker({ directory: data, shards, nodeArguments: ['--trace-gc-nvp', ...newSpace] })
       const state = await begin(broker.port)
       await load.run(broker.port, frames * WARM_UP_PART, load, state)
       const before = broker.output.length
@@ -103,7 +96,7 @@ await verify(
       mkdirSync(profiles)
       process.env.MILLRACE_HEAP_PROFILES = profiles
       const sampler = fileURLToPath(new URL('./lib/heap-sampler.cjs', import.meta.url))
-      const broker = await startBroker({ directory: data, shards, settings, nodeArguments: ['--require', sampler] })
+      const broker = await startBroker({ directory: data, shards, nodeArguments: ['--require', sampler] })
       const state = await begin(broker.port)
       await load.run(broker.port, frames * WARM_UP_PART, load, state)
       broker.signal('SIGUSR2')
