@@ -2,8 +2,8 @@
 //
 //   npm run verify [-- --small] [--resume] [NAME …]
 //
-// All of them take hours. Names choose some. `--resume` leaves out those that have passed with the same arguments and the
-// same sources of the product.
+// All of them take hours. If scripts are named, only those run. `--resume` leaves out scripts that have passed with the same
+// arguments and the same sources of the product. It does not notice that a script itself has changed.
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { appendFileSync, existsSync, readFileSync } from 'node:fs'
@@ -61,7 +61,7 @@ const SCRIPTS = [
   'monitoring',
   'install',
 ]
-/** What the product is built of. */
+/** The product is built from these files and folders. */
 const SOURCES = ['src', 'native', 'binding.gyp', 'package-lock.json', 'rolldown.config.ts']
 
 const passedFile = new URL('../../build/verified.txt', import.meta.url)
@@ -84,7 +84,7 @@ const lines = (named.length > 0 ? named : SCRIPTS).map((name) => {
 })
 console.log(`\n${lines.join('\n')}`)
 
-/** Null outside of git, and if the sources differ from the commit. */
+/** The hash is null outside of git, and if the sources differ from the commit. */
 function productHash() {
   const cwd = new URL('../..', import.meta.url)
   const git = (...given) => spawnSync('git', [...given, '--', ...SOURCES], { cwd, encoding: 'utf8' })

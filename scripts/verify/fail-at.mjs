@@ -64,7 +64,7 @@ async function judgeNoRoom(played) {
   })
 }
 
-/** It can be read while there is no room, and goes on when there is some. */
+/** The broker can be read while there is no room, and goes on when there is some. */
 async function judgeServing(played, reader) {
   const { faults, broker, known, acting, isBrief } = played
   const unreadable = await known.unreadable(reader)

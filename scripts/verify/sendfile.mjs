@@ -15,7 +15,7 @@
 // that has been quiet. The ticks are counted with it on, as the broker runs.
 //
 // Partitions do not gather here. For that the control thread looks every five seconds at how long the shards have run, whether
-// or not somebody fetches. Nor does retention have its first look, which is due 30 seconds after a start.
+// or not somebody fetches. Retention's first search is put off too: by default it comes 30 seconds after a start.
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'

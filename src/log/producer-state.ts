@@ -6,7 +6,7 @@
 import { ErrorCode } from '../model/error-codes.ts'
 import type { Transactions } from './transactions.ts'
 
-/** A retry of one of so many batches is recognised, as by Apache Kafka. A producer has no more under way. */
+/** A producer has at most this many batches under way. Apache Kafka recognises a retry of any of them, and so does `check`. */
 const BATCHES_RECOGNISED = 5
 /** A cut may take all batches that were under way. The one before them then says which sequence comes next. */
 const BATCHES_REMEMBERED = BATCHES_RECOGNISED + 1
@@ -152,7 +152,7 @@ export class ProducerState {
     }
   }
 
-  /** Whether the last batch before `offset` is remembered of each producer that has one. If not, only the log's files tell it. */
+  /** Says whether this state has each producer's last batch before `offset`. A producer's very first batch has none before it. */
   reachesBefore(offset: number): boolean {
     for (const { epoch, batches } of this.#producers.values()) {
       const oldest = batches[0]

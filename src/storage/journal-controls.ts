@@ -51,7 +51,7 @@ export class ControlsFound {
     return this.#byPartition
   }
 
-  /** For the second pass. Only logs that were cut are there. */
+  /** The second pass uses these cuts. The map has only logs that were cut. */
   cuts(): ReadonlyPartitionMap<Cuts> {
     const cuts = new PartitionMap<Cuts>()
     this.#byPartition.forEach(({ truncations }, topicId, partition) => {

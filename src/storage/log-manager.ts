@@ -206,8 +206,8 @@ export class LogManager implements ImageListener {
   }
 
   /**
-   * Opens the log of a partition that the journal has batches of. Null if the partition does not live here. `highWatermark` is that
-   * of its row.
+   * Opens the log of a partition that the journal has batches of. Null if the partition does not live here. `highWatermark` comes
+   * from the log's row in the checkpoint.
    */
   openForReplay(topicId: Uuid, partition: number, highWatermark: number): PartitionLog | null {
     const route = this.#options.routes.topicById(topicId)?.partitions[partition]
@@ -247,7 +247,7 @@ export class LogManager implements ImageListener {
     return unknown
   }
 
-  /** `highWatermark`: as far as it is known that every replica in sync had the log. */
+  /** Every replica in sync is known to have had the records before `highWatermark`. */
   open(route: PartitionRoute, state: RecoveredLog, highWatermark: number): PartitionLog {
     const { image, idWords } = route.topic
     const { hasFollowers, rolls, rows } = this.#options

@@ -250,7 +250,7 @@ describe('an epoch that this node leads in, without a record of it', () => {
   })
 })
 
-/** Node 2 leads it, and this one follows. */
+/** Node 2 leads the partition, and this node follows. */
 async function startFollower(disk: FakeDisk, run: number): Promise<SmallNode> {
   const starts = await LogStartCheckpoint.open(disk, 'data', () => uuid(1))
   const partition = partitionRecord(1, 0, { leader: 2, leaderEpoch: 5, replicas: [1, 2], isr: [1, 2] })

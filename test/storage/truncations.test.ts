@@ -78,7 +78,7 @@ test('records that only memory and the journal have are cut there, and no file i
 
 test.each([
   [5, 'all that it can have under way', 0],
-  [6, 'more than are remembered', 2],
+  [6, 'all that are remembered', 2],
 ])('a producer of whom %i batches are cut, %s, goes on with the next sequence', async (count, _, drainedOffset) => {
   const world = await new World({}).start()
   const batch = (baseSequence: number) => ({ producerId: 7, producerEpoch: 0, baseSequence })
