@@ -2,7 +2,7 @@
 // broker by `--import`, it watches each thread, and answers `readThreads` from outside.
 //
 // Only the time counts that the thread itself computed for: the figures are the same on a machine that others keep busy.
-import { readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { BroadcastChannel, isMainThread, threadId } from 'node:worker_threads'
@@ -65,13 +65,12 @@ export async function readThreads(broker, directory, shards, withHeap = false) {
   writeFileSync(join(directory, 'question'), JSON.stringify({ id, withHeap }))
   broker.signal('SIGUSR2')
   const deadlineMs = performance.now() + ANSWER_MS_MAX
+  // The shards are the first workers. Other workers answer too, and may be sooner.
+  const paths = Array.from({ length: 1 + shards }, (_, thread) => join(directory, `answer-${id}-${thread}`))
   for (;;) {
-    const names = readdirSync(directory).filter((name) => name.startsWith(`answer-${id}-`) && !name.endsWith('.part'))
-    if (names.length > shards) {
-      const threads = names.map((name) => JSON.parse(readFileSync(join(directory, name), 'utf8')))
-      return threads.sort((a, b) => a.thread - b.thread).slice(0, 1 + shards)
-    }
-    if (performance.now() > deadlineMs) throw new Error(`${names.length} threads answered`)
+    const missing = paths.filter((path) => !existsSync(path))
+    if (missing.length === 0) return paths.map((path) => JSON.parse(readFileSync(path, 'utf8')))
+    if (performance.now() > deadlineMs) throw new Error(`no answer in ${missing.join(', ')}`)
     await sleep(5)
   }
 }
@@ -79,7 +78,7 @@ export async function readThreads(broker, directory, shards, withHeap = false) {
 function answer(watch, directory) {
   const { id, withHeap } = JSON.parse(readFileSync(join(directory, 'question'), 'utf8'))
   const standStillMs = watch.takeStandStillMs()
-  const content = { thread: threadId, standStillMs, heapBytes: withHeap ? heapBytes() : null }
+  const content = { standStillMs, heapBytes: withHeap ? heapBytes() : null }
   watch.takeStandStillMs()
   const path = join(directory, `answer-${id}-${threadId}`)
   writeFileSync(`${path}.part`, JSON.stringify(content))
