@@ -9,7 +9,7 @@ import { type ApiTable, apisOf } from '../api/table.ts'
 import { LIMITS } from '../config/limits.ts'
 import { isInternalTopic } from '../controller/topic-names.ts'
 import type { Clock } from '../lib/env.ts'
-import { TopicWaiter } from '../metadata/topic-waiter.ts'
+import { OffsetWaiter } from '../metadata/offset-waiter.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { AnswerWriter } from '../net/answer-writer.ts'
 import type { ToControl, ToShard } from '../net/thread-messages.ts'
@@ -18,12 +18,13 @@ import type { ErrorCounts } from '../observe/error-counts.ts'
 import type { LimitedLog } from '../observe/limited-log.ts'
 import { NotLeaderError } from '../raft/proposals.ts'
 import { DecodeError } from '../wire/errors.ts'
+import { describeQuorumApi } from '../wire/generated/55-describe-quorum.ts'
 import { Reader } from '../wire/reader.ts'
 import type { SharedContext } from './control-context.ts'
 import type { Forwarding } from './forwarding.ts'
 import { refusingSubmit } from './refusing-submit.ts'
 
-/** How long a client's request waits for the topics that were made for it. It would ask again. */
+/** How long the active controller's answer waits for this node to have the same metadata. */
 const ARRIVAL_MS_MAX = 5000
 
 export interface ControlRequestsOptions {
@@ -46,11 +47,11 @@ const NO_ANSWER = new Uint8Array(0)
 
 export class ControlRequests {
   readonly #options: ControlRequestsOptions
-  readonly #topics: TopicWaiter
+  readonly #offsets: OffsetWaiter
 
   constructor(options: ControlRequestsOptions) {
     this.#options = options
-    this.#topics = new TopicWaiter(options.shared.image, options.clock)
+    this.#offsets = new OffsetWaiter(options.shared.image, options.clock)
   }
 
   /** Never rejects. */
@@ -89,9 +90,7 @@ export class ControlRequests {
     for (const name of names) counters.add(COUNTER.controlRequestBytes, name.length)
     const errors =
       forwarding === null ? await autoCreateTopics(shared, names) : await forwarding.createTopics(names, caller)
-    const created = names.filter((name) => !errors.has(name))
-    // The active controller may be another node, which knows of them first.
-    await this.#topics.present(created, ARRIVAL_MS_MAX)
+    if (forwarding !== null && names.some((name) => !errors.has(name))) await this.#catchUp(forwarding)
     for (const [topic, error] of errors) {
       // Clients are only told to try again.
       if (isInternalTopic(topic)) {
@@ -110,13 +109,23 @@ export class ControlRequests {
     reader.reset(body, view, 0, body.length, LIMITS.requestDecodeBytesMax)
     // Also what others answer: nobody forwards what is no request.
     const decoded = api.read(reader, apiVersion)
-    if (apis.kind === 'broker' && forwarding !== null && isForwarded(apiKey)) return forwarding.answer(request)
+    if (apis.kind === 'broker' && forwarding !== null && isForwarded(apiKey)) {
+      const answer = await forwarding.answer(request)
+      // The state of the quorum is not in the metadata.
+      if (apiKey !== describeQuorumApi.key) await this.#catchUp(forwarding)
+      return answer
+    }
     const answerForwarded = (inner: BareRequest) => this.#answerForwarded(apis, inner)
     const submit = apis.kind === 'controller' ? refusingSubmit(shared.submit) : shared.submit
     const response = await api.handle(decoded, { ...shared, submit, apiVersion, caller, answerForwarded })
     const writer = new AnswerWriter(errors, apiKey)
     api.write(writer, apiVersion, response)
     return writer.written()
+  }
+
+  /** The active controller may be another node, which has a change first. The client's next request here shall find it too. */
+  #catchUp(forwarding: Forwarding): Promise<void> {
+    return this.#offsets.reached(forwarding.committedEnd(), ARRIVAL_MS_MAX)
   }
 
   /** For another broker's client. Resolves to why there is no answer, if there is none. */

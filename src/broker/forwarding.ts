@@ -4,13 +4,14 @@
 
 import type { InternalTopic } from '../api/define-api.ts'
 import type { BareRequest } from '../api/envelope.ts'
-import { createTopics } from '../client/apis.ts'
+import { createTopics, describeQuorum } from '../client/apis.ts'
 import { allocateProducerIds } from '../client/controller-apis.ts'
 import type { Settings } from '../config/settings.ts'
 import type { Allocate } from '../controller/producer-id-pool.ts'
 import type { Clock } from '../lib/env.ts'
 import type { Caller } from '../model/caller.ts'
 import { ErrorCode, errorName } from '../model/error-codes.ts'
+import { METADATA_PARTITION, METADATA_TOPIC } from '../model/ids.ts'
 import { Reader } from '../wire/reader.ts'
 import { Writer } from '../wire/writer.ts'
 import { type ControllerChannel, NoControllerError } from './controller-channel.ts'
@@ -38,6 +39,15 @@ export class Forwarding {
   /** Resolves to the answer's body. Rejects if no controller takes the request. */
   answer(request: BareRequest): Promise<Uint8Array> {
     return this.#options.channel.forward(request)
+  }
+
+  /** Resolves to where the committed metadata ends now, or to 0 if no controller tells. Never rejects. */
+  committedEnd(): Promise<number> {
+    const asked = [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: METADATA_PARTITION }] }]
+    return this.#options.channel.request(describeQuorum, { topics: asked }).then(
+      ({ topics }) => topics[0]?.partitions[0]?.highWatermark ?? 0,
+      () => 0,
+    )
   }
 
   /** Has topics made that a client asked for, with this broker's defaults. Returns the errors of those that are not there then. */

@@ -57,6 +57,17 @@ test('a topic made through any node is spread over all, and each serves its part
   }
 })
 
+test('the node that has answered an admin request knows the change at once', async () => {
+  for (let round = 0; round < 10; round++) {
+    for (const [i, client] of clients.entries()) {
+      const name = `at-once-${round}-${i}`
+      const topic = { name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }
+      await client.request(createTopics, { topics: [topic], timeoutMs: 20_000, validateOnly: false })
+      expect(await leadersOf(client, name), name).toHaveLength(1)
+    }
+  }
+})
+
 test('a controller names the others, and the active one', async () => {
   const port = Number(/CONTROLLER:\/\/127\.0\.0\.1:(\d+)/.exec(`${settings[0]!.listeners}`)![1])
   const client = await Client.connect({ host: '127.0.0.1', port })

@@ -1,10 +1,10 @@
-// Lets a request wait until its thread's image has topics that another node has made for it.
+// Lets a request wait until its thread's image has what the active controller has committed.
 //
 // Owner: the image's thread. There are at most as many waiters as requests in flight.
 import type { Clock } from '../lib/env.ts'
 import type { MetadataImage } from './image.ts'
 
-export class TopicWaiter {
+export class OffsetWaiter {
   readonly #image: MetadataImage
   readonly #clock: Clock
   readonly #waiting = new Set<() => void>()
@@ -19,18 +19,19 @@ export class TopicWaiter {
     })
   }
 
-  /** Resolves when all of them are there, or after `waitMsMax`: somebody may have deleted one already. */
-  async present(names: readonly string[], waitMsMax: number): Promise<void> {
-    const arePresent = () => names.every((name) => this.#image.topics.byName(name) !== undefined)
-    if (arePresent()) return
+  /** Resolves when the image has every record before `end`, or after `waitMsMax`: this node may be cut off from the controllers. */
+  async reached(end: Promise<number>, waitMsMax: number): Promise<void> {
+    const timeUp = this.#clock.sleep(waitMsMax)
+    const endOffset = await Promise.race([end, timeUp.then(() => 0)])
     let look = () => {}
-    const present = new Promise<void>((resolve) => {
+    const arrived = new Promise<void>((resolve) => {
       look = () => {
-        if (arePresent()) resolve()
+        if (this.#image.offset + 1 >= endOffset) resolve()
       }
     })
+    look()
     this.#waiting.add(look)
-    await Promise.race([present, this.#clock.sleep(waitMsMax)])
+    await Promise.race([arrived, timeUp])
     this.#waiting.delete(look)
   }
 }
