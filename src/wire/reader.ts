@@ -254,8 +254,9 @@ export class Reader {
 
   readInt32s(count: number): number[] {
     let at = this.take(count * 4)
-    const values: number[] = []
-    for (let i = 0; i < count; i++, at += 4) values.push(this.view.getInt32(at))
+    // An array that grows by `push` takes room for 17 items at once.
+    const values = new Array<number>(count)
+    for (let i = 0; i < count; i++, at += 4) values[i] = this.view.getInt32(at)
     return values
   }
 
@@ -267,8 +268,8 @@ export class Reader {
   }
 
   readUuids(count: number): string[] {
-    const values: string[] = []
-    for (let i = 0; i < count; i++) values.push(this.readUuid())
+    const values = new Array<string>(count)
+    for (let i = 0; i < count; i++) values[i] = this.readUuid()
     return values
   }
 
