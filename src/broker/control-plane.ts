@@ -18,7 +18,7 @@ import type { Crc32c } from '../lib/crc32c.ts'
 import type { Env } from '../lib/env.ts'
 import { nextTurn } from '../lib/timers.ts'
 import { type MetadataBatch, MetadataImage } from '../metadata/image.ts'
-import { takeSnapshot } from '../metadata/snapshot-difference.ts'
+import { type MetadataSnapshot, takeSnapshot } from '../metadata/snapshot-difference.ts'
 import { NO_BROKER } from '../model/ids.ts'
 import type { Uuid } from '../model/uuid.ts'
 import { Alarm } from '../raft/alarm-driver.ts'
@@ -188,7 +188,7 @@ export class ControlPlane {
   }
 
   /** The other threads get what is different. While clients are served, it is a part a turn. */
-  #takeSnapshot(snapshot: MetadataBatch): Promise<void> | undefined {
+  #takeSnapshot(snapshot: MetadataSnapshot): Promise<void> | undefined {
     const batches = takeSnapshot(this.image, snapshot)
     const applyInTurns = async () => {
       for (const batch of batches) {

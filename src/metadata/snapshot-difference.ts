@@ -9,19 +9,27 @@ import type { MetadataBatch, MetadataImage } from './image.ts'
 import { brokerRecord } from './image-records.ts'
 import { isSamePartition, partitionState } from './topics.ts'
 
+/** The whole state as of an offset. */
+export interface MetadataSnapshot extends Pick<MetadataBatch, 'offset' | 'epoch'> {
+  /** Each walk may decode the records anew: as objects they take a kilobyte a partition. */
+  readonly records: Iterable<AnyMetadataRecord>
+  /** The same records without those of partitions. */
+  readonly outline: readonly AnyMetadataRecord[]
+}
+
 /** Whoever applies the difference has other work, too: so many records at a time. */
 const PART_RECORDS = 500
 /** To compare so many takes as long. */
 const COMPARED_RECORDS = 5000
 
 /**
- * `snapshot` has the whole state as of its offset, which takes the place of everything in the image. Yields the batches that do the same
- * to the images of the other threads. The image has each of them already, and nothing else changes it before the last.
+ * `snapshot` takes the place of everything in the image. Yields the batches that do the same to the images of the other threads. The
+ * image has each of them already, and nothing else changes it before the last.
  */
-export function* takeSnapshot(image: MetadataImage, snapshot: MetadataBatch): Generator<MetadataBatch, void> {
+export function* takeSnapshot(image: MetadataImage, snapshot: MetadataSnapshot): Generator<MetadataBatch, void> {
   const { offset, epoch } = snapshot
   let records: AnyMetadataRecord[] = []
-  for (const record of differences(image, snapshot.records)) {
+  for (const record of differences(image, snapshot)) {
     if (record !== null) records.push(record)
     if (record !== null && records.length < PART_RECORDS) continue
     const part = { offset, epoch, records, isPart: true }
@@ -29,7 +37,7 @@ export function* takeSnapshot(image: MetadataImage, snapshot: MetadataBatch): Ge
     yield part
     records = []
   }
-  image.replaceKept(snapshot.records.filter((record) => record.type === 'KeptRecord'))
+  image.replaceKept(snapshot.outline.filter((record) => record.type === 'KeptRecord'))
   const last = { offset, epoch, records }
   image.apply(last)
   yield last
@@ -38,11 +46,11 @@ export function* takeSnapshot(image: MetadataImage, snapshot: MetadataBatch): Ge
 /** Null: it is time for a pause. */
 function* differences(
   image: MetadataImage,
-  snapshot: readonly AnyMetadataRecord[],
+  { records, outline }: MetadataSnapshot,
 ): Generator<AnyMetadataRecord | null> {
   if (image.inTransaction) yield { type: 'AbortTransactionRecord', reason: 'a snapshot came' }
   const topicIds = new Set<Uuid>()
-  for (const record of snapshot) if (record.type === 'TopicRecord') topicIds.add(record.topicId)
+  for (const record of outline) if (record.type === 'TopicRecord') topicIds.add(record.topicId)
   const deleted = new Set<string>()
   for (const { name, topicId } of image.topics.all()) {
     if (topicIds.has(topicId)) continue
@@ -50,9 +58,9 @@ function* differences(
     yield { type: 'RemoveTopicRecord', topicId }
   }
   const isDeletedTopic = (type: number, name: string) => type === RESOURCE_TOPIC && deleted.has(name)
-  yield* whatIsGone(image, snapshot, isDeletedTopic)
+  yield* whatIsGone(image, outline, isDeletedTopic)
   let compared = 0
-  for (const record of snapshot) {
+  for (const record of records) {
     if (++compared % COMPARED_RECORDS === 0) yield null
     // A new topic may have the name of a deleted one, which took its configs along.
     const isNew = record.type === 'ConfigRecord' && isDeletedTopic(record.resourceType, record.resourceName)
@@ -63,11 +71,11 @@ function* differences(
 /** Everything that the image has and the snapshot lacks, apart from topics. */
 function* whatIsGone(
   image: MetadataImage,
-  snapshot: readonly AnyMetadataRecord[],
+  outline: readonly AnyMetadataRecord[],
   isDeletedTopic: (type: number, name: string) => boolean,
 ): Generator<AnyMetadataRecord> {
   const there = new Set<string>()
-  for (const record of snapshot) {
+  for (const record of outline) {
     if (record.type === 'ConfigRecord') there.add(configKey(record.resourceType, record.resourceName, record.name))
     else if (record.type === 'RegisterBrokerRecord') there.add(`broker ${record.brokerId}`)
     else if (record.type === 'FeatureLevelRecord') there.add(`feature ${record.name}`)

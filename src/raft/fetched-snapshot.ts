@@ -8,7 +8,7 @@
 import type { Crc32c } from '../lib/crc32c.ts'
 import type { Disk, DiskFile } from '../lib/env.ts'
 import { join } from '../lib/paths.ts'
-import type { MetadataBatch } from '../metadata/image.ts'
+import type { MetadataSnapshot } from '../metadata/snapshot-difference.ts'
 import type { MetadataLog } from './metadata-log.ts'
 import type { MetadataDecoder } from './record-codec.ts'
 import { loadSnapshot, removeSnapshotsBefore, type SnapshotId, snapshotName } from './snapshot.ts'
@@ -36,8 +36,8 @@ export class FetchedSnapshot {
     await this.#file?.write(bytes, position)
   }
 
-  /** Returns the snapshot as one batch. Throws before anything is changed if it is not whole. */
-  async load(id: SnapshotId, crc32c: Crc32c, decoder: MetadataDecoder): Promise<MetadataBatch> {
+  /** Throws before anything is changed if the snapshot is not whole. */
+  async load(id: SnapshotId, crc32c: Crc32c, decoder: MetadataDecoder): Promise<MetadataSnapshot> {
     await this.#file?.sync()
     await this.close()
     return loadSnapshot(this.#disk, join(this.#directory, snapshotName(id) + FETCHED), id, crc32c, decoder)

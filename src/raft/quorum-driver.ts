@@ -14,6 +14,7 @@ import { Client } from '../client/client.ts'
 import type { Crc32c } from '../lib/crc32c.ts'
 import type { Env } from '../lib/env.ts'
 import type { MetadataBatch } from '../metadata/image.ts'
+import type { MetadataSnapshot } from '../metadata/snapshot-difference.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { NO_BROKER } from '../model/ids.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
@@ -72,10 +73,10 @@ export interface QuorumDriverOptions {
   /** In offset order, each once. If it throws, the node fails. */
   onCommitted(batch: MetadataBatch): void
   /**
-   * The whole state as of `batch.offset`, in place of all before. It may come at any time. If it returns a promise, nothing else is
+   * The whole state as of its offset, in place of all before. It may come at any time. If it returns a promise, nothing else is
    * handed over until that resolves; but nobody waits at the start.
    */
-  onSnapshot(batch: MetadataBatch): unknown
+  onSnapshot(snapshot: MetadataSnapshot): unknown
   /** This node leads when it is said so here: everything before its term is handed over, and `endOffset` is where the term begins. */
   onLeader(leader: QuorumLeader): void
   /** Something for the node's log. It may come often. */
@@ -141,7 +142,7 @@ export class QuorumDriver {
         crc32c,
         nodeId: self.id,
         onCommitted: (batch) => options.onCommitted(batch),
-        onSnapshot: (batch) => options.onSnapshot(batch),
+        onSnapshot: (snapshot) => options.onSnapshot(snapshot),
         onSynced: () => {
           this.#hasSynced = true
           this.#wake()

@@ -106,7 +106,7 @@ function wasAlone({ persisted, voterIds, snapshot, batches }: RecoveredMetadata,
   if (persisted === null) return false
   const voted = { id: persisted.votedId, directoryId: persisted.votedDirectoryId }
   if (!isSameReplica(voted, self) || voterIds?.some((id) => id !== self.id)) return false
-  const registered = [...(snapshot?.records ?? []), ...batches.flatMap(({ batch }) => batch.records)].flatMap(
+  const registered = [...(snapshot?.outline ?? []), ...batches.flatMap(({ batch }) => batch.records)].flatMap(
     (record) => {
       if (record.type === 'RegisterBrokerRecord') return record.brokerId
       return record.type === 'RegisterControllerRecord' ? record.controllerId : []

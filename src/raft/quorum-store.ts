@@ -4,6 +4,7 @@ import type { Crc32c } from '../lib/crc32c.ts'
 import type { Env } from '../lib/env.ts'
 import { join } from '../lib/paths.ts'
 import type { MetadataBatch } from '../metadata/image.ts'
+import type { MetadataSnapshot } from '../metadata/snapshot-difference.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { DecodeError } from '../wire/errors.ts'
 import { ControlEncoder } from './control-batches.ts'
@@ -30,7 +31,7 @@ export interface QuorumStoreOptions extends LogWriterEvents {
   readonly crc32c: Crc32c
   readonly nodeId: number
   onCommitted(batch: MetadataBatch): void
-  onSnapshot(batch: MetadataBatch): unknown
+  onSnapshot(snapshot: MetadataSnapshot): unknown
 }
 
 export interface TakenSnapshot {
@@ -142,9 +143,9 @@ export class QuorumStore {
   async takeSnapshot(id: SnapshotId): Promise<TakenSnapshot> {
     await this.writer.idle()
     this.#decoder.voterSets = []
-    let batch: MetadataBatch
+    let snapshot: MetadataSnapshot
     try {
-      batch = await this.#fetched.load(id, this.#options.crc32c, this.#decoder)
+      snapshot = await this.#fetched.load(id, this.#options.crc32c, this.#decoder)
     } catch (error) {
       if (error instanceof DamagedLogError || error instanceof DecodeError) {
         return { refusal: error.message, voters: null }
@@ -154,7 +155,7 @@ export class QuorumStore {
     await this.#fetched.take(id, this.log)
     this.writer.syncedEnd = id.endOffset
     this.#handover.restartAt(id.endOffset)
-    await this.#options.onSnapshot(batch)
+    await this.#options.onSnapshot(snapshot)
     return { refusal: null, voters: this.#decoder.voterSets.at(-1)?.voters ?? null }
   }
 

@@ -5,6 +5,7 @@ import type { Crc32c } from '../lib/crc32c.ts'
 import type { Disk } from '../lib/env.ts'
 import { join } from '../lib/paths.ts'
 import type { MetadataBatch } from '../metadata/image.ts'
+import type { MetadataSnapshot } from '../metadata/snapshot-difference.ts'
 import { batchBaseOffset } from '../wire/record-batch.ts'
 import { finishTaking } from './fetched-snapshot.ts'
 import type { VoterSet } from './log-outline.ts'
@@ -30,8 +31,8 @@ export interface RecoveredMetadata {
   /** Null on a new node. */
   readonly persisted: StoredElection | null
   readonly log: MetadataLog
-  /** The latest, as one batch. Null if there is none with records. */
-  readonly snapshot: MetadataBatch | null
+  /** The latest. Null if there is none with records. */
+  readonly snapshot: MetadataSnapshot | null
   /** Behind the snapshot, in offset order; not known to be committed. */
   readonly batches: readonly FoundBatch[]
   /** The ids of the quorum's voters; null if nothing names them. */

@@ -5,11 +5,12 @@
 import type { Crc32c } from '../lib/crc32c.ts'
 import type { Disk } from '../lib/env.ts'
 import { dirname, join } from '../lib/paths.ts'
-import type { MetadataBatch } from '../metadata/image.ts'
+import type { MetadataSnapshot } from '../metadata/snapshot-difference.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
+import { batchBytes } from '../wire/record-batch.ts'
 import { type BatchStart, ControlEncoder } from './control-batches.ts'
 import { DamagedLogError, scanSegment } from './log-scan.ts'
-import { type MetadataDecoder, MetadataEncoder } from './record-codec.ts'
+import { MetadataDecoder, MetadataEncoder } from './record-codec.ts'
 import type { Voter } from './replicas.ts'
 
 const NAME = /^(\d{20})-(\d{10})\.checkpoint$/
@@ -17,7 +18,7 @@ const NAME = /^(\d{20})-(\d{10})\.checkpoint$/
 const PART = '.part'
 const BATCH_RECORDS_MAX = 1000
 /** One turn of the loop reads so much, unless a batch is longer. */
-const WINDOW_BYTES = 256 << 10
+const WINDOW_BYTES = 64 << 10
 
 export interface SnapshotId {
   /** All records below this are in it. */
@@ -41,14 +42,17 @@ function snapshotId(name: string): SnapshotId | null {
   return match === null ? null : { endOffset: Number(match[1]), epoch: Number(match[2]) }
 }
 
-/** Hands the records over in order, a batch at a time. Throws a DamagedLogError if it is not whole. `decoder` learns the voters. */
+/**
+ * Hands the records over in order, a batch at a time, with the batch's bytes: those are good for the call. Throws a DamagedLogError if the
+ * snapshot is not whole. `decoder` learns the voters.
+ */
 export async function readSnapshot(
   disk: Disk,
   path: string,
   epoch: number,
   crc32c: Crc32c,
   decoder: MetadataDecoder,
-  onRecords: (records: readonly AnyMetadataRecord[]) => void,
+  onRecords: (records: readonly AnyMetadataRecord[], batch: Uint8Array) => void,
 ): Promise<void> {
   const file = await disk.open(path, 'read')
   try {
@@ -57,7 +61,7 @@ export async function readSnapshot(
     const end = await scanSegment(file, state, crc32c, (bytes, view, at) => {
       isComplete = decoder.isSnapshotFooter(bytes, view, at)
       const { records } = decoder.decode(bytes, view, at)
-      if (records.length > 0) onRecords(records)
+      if (records.length > 0) onRecords(records, bytes.subarray(at, at + batchBytes(view, at)))
     })
     if (end < (await file.size()) || !isComplete) throw new DamagedLogError(file.path, end, 'a snapshot ends early')
   } finally {
@@ -65,19 +69,26 @@ export async function readSnapshot(
   }
 }
 
-/** As if all its records had been one batch of the log. */
+/** Checks all records, and keeps them as bytes. */
 export async function loadSnapshot(
   disk: Disk,
   path: string,
   { endOffset, epoch }: SnapshotId,
   crc32c: Crc32c,
   decoder: MetadataDecoder,
-): Promise<MetadataBatch> {
-  const all: AnyMetadataRecord[] = []
-  await readSnapshot(disk, path, epoch, crc32c, decoder, (records) => {
-    for (const record of records) all.push(record)
+): Promise<MetadataSnapshot> {
+  const batches: Uint8Array[] = []
+  const outline: AnyMetadataRecord[] = []
+  await readSnapshot(disk, path, epoch, crc32c, decoder, (records, batch) => {
+    batches.push(new Uint8Array(batch))
+    for (const record of records) if (record.type !== 'PartitionRecord') outline.push(record)
   })
-  return { offset: endOffset - 1, epoch, records: all }
+  return { offset: endOffset - 1, epoch, outline, records: { [Symbol.iterator]: () => recordsIn(batches) } }
+}
+
+function* recordsIn(batches: readonly Uint8Array[]): Generator<AnyMetadataRecord> {
+  const decoder = new MetadataDecoder()
+  for (const bytes of batches) yield* decoder.decode(bytes, new DataView(bytes.buffer), 0).records
 }
 
 /**
@@ -89,7 +100,7 @@ export async function readLatestSnapshot(
   directory: string,
   crc32c: Crc32c,
   decoder: MetadataDecoder,
-): Promise<MetadataBatch | null> {
+): Promise<MetadataSnapshot | null> {
   const latest = (await listSnapshots(disk, directory)).at(-1)
   if (latest === undefined) return null
   const snapshot = await loadSnapshot(disk, join(directory, snapshotName(latest)), latest, crc32c, decoder)

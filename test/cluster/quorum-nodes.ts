@@ -88,10 +88,10 @@ export class QuorumNode {
         isVoter: voters.some(({ id }) => id === this.id),
       },
       onCommitted: take,
-      onSnapshot: (batch) => {
+      onSnapshot: (snapshot) => {
         this.names = []
         this.snapshotsTaken++
-        take(batch)
+        take({ ...snapshot, records: [...snapshot.records] })
       },
       onLeader: (leader) => {
         this.leader = leader

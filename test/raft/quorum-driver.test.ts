@@ -36,7 +36,7 @@ async function start(disk: Disk, seed = 1, segmentBytesMax?: number): Promise<No
     crc32c,
     cluster: null,
     onCommitted: (batch) => batches.push(batch),
-    onSnapshot: (batch) => batches.push(batch),
+    onSnapshot: ({ offset, epoch, records }) => batches.push({ offset, epoch, records: [...records] }),
     onLeader: () => undefined,
     ...(segmentBytesMax === undefined ? {} : { segmentBytesMax }),
   })

@@ -4,8 +4,9 @@ import type { NewTopic } from '../../src/controller/commands.ts'
 import type { Disk } from '../../src/lib/env.ts'
 import { imageRecords } from '../../src/metadata/image-records.ts'
 import { makeSnapshot } from '../../src/raft/make-snapshot.ts'
-import { snapshotName } from '../../src/raft/snapshot.ts'
-import { uuid } from '../metadata/records.ts'
+import { MetadataDecoder } from '../../src/raft/record-codec.ts'
+import { readLatestSnapshot, snapshotName, writeSnapshot } from '../../src/raft/snapshot.ts'
+import { partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
 import { crc32c } from './crc32c.ts'
 import { FakeDisk, fakeEnv, seededRandom, untilCut } from './fake-disk.ts'
 
@@ -150,4 +151,19 @@ test('power is cut at every step while snapshots are made: nothing is lost', asy
     await create(plane, 3, 'c')
     await plane.close()
   }
+})
+
+test('a long snapshot gives its records at each walk, and holds no partition as an object', async () => {
+  const disk = new FakeDisk()
+  await disk.makeDirectory(FOLDER)
+  const topics = [topicRecord('a', 1), topicRecord('b', 2)]
+  const records = topics.flatMap((topic, i) => [
+    topic,
+    ...Array.from({ length: 2500 }, (_, partition) => partitionRecord(i + 1, partition)),
+  ])
+  await writeSnapshot(disk, FOLDER, { endOffset: 9000, epoch: 2 }, { records, voters: null }, crc32c, 0)
+  const snapshot = (await readLatestSnapshot(disk, FOLDER, crc32c, new MetadataDecoder()))!
+  expect(snapshot).toMatchObject({ offset: 8999, epoch: 2, outline: topics })
+  expect([...snapshot.records]).toEqual(records)
+  expect([...snapshot.records]).toEqual(records)
 })

@@ -162,7 +162,8 @@ class DirectoryCheck {
     const metadata = await recoverMetadata({ disk: this.#disk, logDirectory: this.#firstDirectory, crc32c })
     await metadata.log.close()
     const { snapshot, batches } = metadata
-    for (const batch of [...(snapshot === null ? [] : [snapshot]), ...batches.map((each) => each.batch)]) {
+    if (snapshot !== null) this.#image.apply({ ...snapshot, records: [...snapshot.records] })
+    for (const { batch } of batches) {
       this.#image.apply(batch)
       for (const record of batch.records) {
         if (record.type === 'RemoveTopicRecord') this.#deletedTopics.add(record.topicId)

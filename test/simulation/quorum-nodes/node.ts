@@ -90,10 +90,10 @@ export class SimulatedNode {
       onCommitted: (batch) => {
         if (isCurrent()) this.place = world.onCommitted(this, this.place, batch)
       },
-      onSnapshot: (batch) => {
+      onSnapshot: (snapshot) => {
         if (!isCurrent()) return
         if (this.driver !== null) world.outcome.snapshotsTaken++
-        this.place = world.onSnapshot(this, batch)
+        this.place = world.onSnapshot(this, { ...snapshot, records: [...snapshot.records] })
       },
       onLeader: ({ epoch, leaderId }) => {
         if (!isCurrent()) return
