@@ -23,6 +23,8 @@ export interface MetadataBatch {
   readonly offset: number
   readonly epoch: number
   readonly records: readonly AnyMetadataRecord[]
+  /** The same records as one batch of the log, if its bytes are at hand. Nobody changes them. */
+  readonly bytes?: Uint8Array
   /** More follows before the image has everything up to `offset`. */
   readonly isPart?: boolean
 }

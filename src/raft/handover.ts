@@ -77,7 +77,8 @@ export class Handover {
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
     const { endOffset } = this
     for (let at = 0; at < bytes.length && batchLastOffset(view, at) < to; at += batchBytes(view, at)) {
-      if (batchBaseOffset(view, at) >= endOffset) this.#hand(this.#decoder.decode(bytes, view, at))
+      if (batchBaseOffset(view, at) < endOffset) continue
+      this.#hand({ ...this.#decoder.decode(bytes, view, at), bytes: bytes.subarray(at, at + batchBytes(view, at)) })
     }
     return this.endOffset > endOffset
   }

@@ -5,7 +5,7 @@ import { MetadataDecoder, MetadataEncoder } from './record-codec.ts'
 
 /** Plain data, fit for postMessage. */
 export interface PackedMetadata extends Pick<MetadataBatch, 'offset' | 'epoch' | 'isPart'> {
-  /** A batch of the log, but for its checksum; null if there is no record. */
+  /** A batch of the log, whose checksum may be missing; null if there is no record. */
   readonly records: Uint8Array | null
 }
 
@@ -13,8 +13,10 @@ export interface PackedMetadata extends Pick<MetadataBatch, 'offset' | 'epoch' |
 const encoder = new MetadataEncoder(() => 0)
 const decoder = new MetadataDecoder()
 
-export function packMetadata({ records, ...batch }: MetadataBatch): PackedMetadata {
+export function packMetadata({ records, bytes, ...batch }: MetadataBatch): PackedMetadata {
   if (records.length === 0) return { ...batch, records: null }
+  // A message copies all of a view's buffer, so the bytes get a buffer of their own.
+  if (bytes !== undefined) return { ...batch, records: new Uint8Array(bytes) }
   encoder.begin(0, batch.epoch)
   for (const record of records) encoder.add(record, 0)
   // The encoder's memory is used again, and larger.

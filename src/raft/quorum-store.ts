@@ -77,7 +77,9 @@ export class QuorumStore {
 
   append({ epoch, baseOffset, endOffset, content }: LogBatch): void {
     const { bytes, records } = content as BatchContent
-    if (records !== null) this.#handover.keep(baseOffset, { offset: endOffset - 1, epoch, records })
+    if (records !== null) {
+      this.#handover.keep(baseOffset, { offset: endOffset - 1, epoch, records, ...(records.length > 0 && { bytes }) })
+    }
     this.writer.append(bytes)
   }
 
