@@ -12,7 +12,7 @@ import { isSameEndpoints, isSameReplica, type Voter } from './replicas.ts'
 import type { Follower } from './roles.ts'
 import type { SnapshotId } from './snapshot.ts'
 
-const SNAPSHOT_PIECE_BYTES_MAX = 8 << 20
+const SNAPSHOT_PIECE_BYTES_MAX = 1 << 20
 
 export class Following {
   readonly #node: QuorumNode

@@ -7,7 +7,8 @@ import { type SnapshotId, snapshotName } from './snapshot.ts'
 
 /** Files that are open at once: the one that is read now, and one that a slow follower has not finished. */
 const FILES_MAX = 2
-const PIECE_BYTES_MAX = 8 << 20
+/** The control thread copies a piece in one turn of its loop. */
+const PIECE_BYTES_MAX = 1 << 20
 
 interface ServedSnapshot {
   readonly name: string

@@ -22,8 +22,8 @@ export interface FetchedRecords extends FetchAnswer {
 }
 
 const TOPIC_IDS_FROM = 13
-/** An answer's records may not be longer. But a leader sends the first batch whole. */
-export const FETCH_BYTES_MAX = 8 << 20
+/** An answer's records may not be longer, since both control threads copy them in one turn. But a leader sends the first batch whole. */
+export const FETCH_BYTES_MAX = 1 << 20
 /** A follower that does not say it says this. */
 const HIGH_WATERMARK_MISSING = Number.MAX_SAFE_INTEGER
 
