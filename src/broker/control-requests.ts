@@ -123,7 +123,7 @@ export class ControlRequests {
     return writer.written()
   }
 
-  /** The active controller may be another node, which has a change first. The client's next request here shall find it too. */
+  /** The active controller may be another node, and have a change first. The client's next request to this broker shall find that change. */
   #catchUp(forwarding: Forwarding): Promise<void> {
     return this.#offsets.reached(forwarding.committedEnd(), ARRIVAL_MS_MAX)
   }

@@ -9,6 +9,7 @@
 //             with the latter, all at once, or never. Listeners are told after the last record of a batch is applied.
 
 import { assert } from '../lib/assert.ts'
+import { type AboutPartition, alikeRecord } from '../wire/alike-records.ts'
 import type { RegisterControllerRecord } from '../wire/generated/metadata-records.ts'
 import type { AnyMetadataRecord, KeptRecord } from '../wire/metadata-record.ts'
 import { type BrokerImage, BrokersImage } from './brokers.ts'
@@ -23,6 +24,11 @@ export interface MetadataBatch {
   readonly offset: number
   readonly epoch: number
   readonly records: readonly AnyMetadataRecord[]
+  /**
+   * A record that is here stands for so many more, which say the same of the next partitions. Only the start of a lone node reads its log
+   * in this way, and nothing but its image needs those records.
+   */
+  readonly repeats?: ReadonlyMap<AnyMetadataRecord, number>
   /** The same records as one batch of the log, if its bytes are at hand. Nobody changes them. */
   readonly bytes?: Uint8Array
   /** More follows before the image has everything up to `offset`. */
@@ -143,17 +149,28 @@ export class MetadataImage {
     this.notices.deliverAll(this.topics.all(), copy.offset)
   }
 
-  apply({ offset, epoch, records, isPart = false }: MetadataBatch): void {
+  apply({ offset, epoch, records, repeats, isPart = false }: MetadataBatch): void {
     if (offset <= this.appliedOffset) {
       throw new MetadataError(`metadata up to offset ${offset} comes after ${this.appliedOffset}`)
     }
-    for (const record of records) this.applyRecord(record)
+    for (const record of records) {
+      this.applyRecord(record)
+      if (repeats?.has(record)) this.repeat(record as AboutPartition, repeats.get(record)!)
+    }
     this.batchCount++
     if (!isPart) {
       this.appliedOffset = offset
       this.appliedEpoch = epoch
     }
     this.notices.deliver(this.appliedOffset)
+  }
+
+  /** `record` was just applied. */
+  private repeat(record: AboutPartition, count: number): void {
+    const end = record.partitionId + 1 + count
+    const isSeen = this.transaction !== null || this.notices.areHeard
+    let partitionId = isSeen ? record.partitionId + 1 : this.topics.repeat(record, end)
+    for (; partitionId < end; partitionId++) this.applyRecord(alikeRecord(record, partitionId))
   }
 
   private applyRecord(record: AnyMetadataRecord): void {

@@ -30,6 +30,10 @@ export class Notices {
   private readonly heard = new Set<(typeof KINDS)[number]>()
   private pending: Notice[] = []
 
+  get areHeard(): boolean {
+    return this.heard.size > 0
+  }
+
   add(listener: ImageListener): void {
     this.listeners.push(listener)
     for (const kind of KINDS) if (listener[kind] !== undefined) this.heard.add(kind)
@@ -59,15 +63,7 @@ export class Notices {
 
   /** As if each of the topics had just been created. */
   deliverAll(topics: Iterable<TopicImage>, offset: number): void {
-    for (const topic of topics) {
-      for (const listener of this.listeners) {
-        listener.topicCreated?.(topic)
-        if (listener.partitionAdded === undefined) continue
-        for (let partition = 0; partition < topic.partitions.length; partition++) {
-          listener.partitionAdded(topic, partition)
-        }
-      }
-    }
+    for (const topic of topics) for (const listener of this.listeners) deliverTopic(listener, topic)
     this.deliver(offset)
   }
 
@@ -77,4 +73,10 @@ export class Notices {
     for (const notice of notices) for (const listener of this.listeners) notice(listener)
     for (const listener of this.listeners) listener.batchApplied?.(offset)
   }
+}
+
+function deliverTopic(listener: ImageListener, topic: TopicImage): void {
+  listener.topicCreated?.(topic)
+  if (listener.partitionAdded === undefined) return
+  for (let partition = 0; partition < topic.partitions.length; partition++) listener.partitionAdded(topic, partition)
 }

@@ -11,7 +11,7 @@ import { isSamePartition, partitionState } from './topics.ts'
 
 /** The whole state as of an offset. */
 export interface MetadataSnapshot extends Pick<MetadataBatch, 'offset' | 'epoch'> {
-  /** Each walk may decode the records anew: as objects they take a kilobyte a partition. */
+  /** Each walk may decode the records anew: as objects they take many times the memory of their bytes. */
   readonly records: Iterable<AnyMetadataRecord>
   /** The same records without those of partitions. */
   readonly outline: readonly AnyMetadataRecord[]

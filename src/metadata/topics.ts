@@ -4,6 +4,7 @@
 // Invariants: a topic's partitions are numbered 0..n-1 without a hole; a name and an id lead to the same object.
 
 import type { Uuid } from '../model/uuid.ts'
+import type { AboutPartition } from '../wire/alike-records.ts'
 import type { PartitionChangeRecord, PartitionRecord, TopicRecord } from '../wire/generated/metadata-records.ts'
 import { MetadataError } from './metadata-error.ts'
 
@@ -40,6 +41,8 @@ const LEADER_UNCHANGED = -2
 const RECOVERY_STATE_UNCHANGED = -1
 /** A power of two. */
 const STATE_SLOTS = 4096
+/** Replicas are placed in turns, so the first partitions of a copied topic have most of its states. Any other state only takes memory twice. */
+const SAMPLED_PARTITIONS = 32
 
 export class TopicsImage {
   private readonly names = new Map<string, MutableTopicImage>()
@@ -48,6 +51,8 @@ export class TopicsImage {
   private readonly recentStates: PartitionImage[] = []
   /** By state, the last change of it and the state after: partitions in one state mostly change alike. */
   private readonly lastChanges = new WeakMap<PartitionImage, [PartitionChangeRecord, PartitionImage]>()
+  /** The state that the last change found. */
+  private lastChanged: PartitionImage | null = null
   private partitionTotal = 0
 
   get count(): number {
@@ -87,7 +92,7 @@ export class TopicsImage {
     this.names.set(name, topic)
     this.ids.set(topicId, topic)
     this.partitionTotal += partitions.length
-    for (const state of new Set(partitions)) this.shared(state)
+    for (const state of new Set(partitions.slice(0, SAMPLED_PARTITIONS))) this.shared(state)
     return topic
   }
 
@@ -123,8 +128,24 @@ export class TopicsImage {
     const after =
       last !== undefined && isSameChange(last[0], record) ? last[1] : this.shared(changed(partition, record))
     if (after !== last?.[1]) this.lastChanges.set(partition, [record, after])
+    this.lastChanged = partition
     topic.partitions[record.partitionId] = after
     return topic
+  }
+
+  /**
+   * Gives the partitions behind that of `record`, up to before `end`, the state that `record` has just given its own. Returns the first
+   * partition that is left: a change does the same only to partitions that were in the same state.
+   */
+  repeat(record: AboutPartition, end: number): number {
+    const { partitions } = this.known(record.topicId)
+    const after = partitions[record.partitionId]!
+    let next = record.partitionId + 1
+    if (record.type === 'PartitionRecord') {
+      this.partitionTotal += Math.max(0, end - partitions.length)
+      while (next < end) partitions[next++] = after
+    } else while (next < end && partitions[next] === this.lastChanged) partitions[next++] = after
+    return next
   }
 
   /** Of the topic, or of all if it has no name. Answers with the partitions that had any. */
@@ -193,7 +214,7 @@ function changed(partition: PartitionImage, record: PartitionChangeRecord): Part
 }
 
 /** Whether the records do the same to their partitions. */
-function isSameChange(one: PartitionChangeRecord, other: PartitionChangeRecord): boolean {
+export function isSameChange(one: PartitionChangeRecord, other: PartitionChangeRecord): boolean {
   return (
     one.leader === other.leader &&
     one.leaderRecoveryState === other.leaderRecoveryState &&

@@ -73,8 +73,8 @@ export interface QuorumDriverOptions {
   /** In offset order, each once. If it throws, the node fails. */
   onCommitted(batch: MetadataBatch): void
   /**
-   * The whole state as of its offset, in place of all before. It may come at any time. If it returns a promise, nothing else is
-   * handed over until that resolves; but nobody waits at the start.
+   * A snapshot is the whole state as of its offset, in place of all before. One may come at any time. If this function returns a promise,
+   * nothing else is handed over until the promise resolves. At the start nobody waits for the promise.
    */
   onSnapshot(snapshot: MetadataSnapshot): unknown
   /** This node leads when it is said so here: everything before its term is handed over, and `endOffset` is where the term begins. */
@@ -183,6 +183,7 @@ export class QuorumDriver {
       disk: env.disk,
       logDirectory,
       crc32c,
+      isFolded: cluster === null,
       ...(segmentBytesMax === undefined ? {} : { segmentBytesMax }),
     })
     let driver: QuorumDriver | null = null

@@ -20,6 +20,8 @@ export interface MetadataRecoveryOptions {
   readonly logDirectory: string
   readonly crc32c: Crc32c
   readonly segmentBytesMax?: number
+  /** The batches may have `repeats`. */
+  readonly isFolded?: boolean
 }
 
 export interface FoundBatch {
@@ -62,7 +64,7 @@ export async function recoverMetadata(options: MetadataRecoveryOptions): Promise
       replayFrom: snapshot === null ? 0 : snapshot.offset + 1,
     },
     (bytes, view, at) =>
-      batches.push({ baseOffset: batchBaseOffset(view, at), batch: decoder.decode(bytes, view, at) }),
+      batches.push({ baseOffset: batchBaseOffset(view, at), batch: decoder.decode(bytes, view, at, options.isFolded) }),
   )
   const voterIds = persisted?.voterIds ?? decoder.voterIds
   const { voterSets } = decoder

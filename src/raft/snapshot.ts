@@ -43,8 +43,8 @@ function snapshotId(name: string): SnapshotId | null {
 }
 
 /**
- * Hands the records over in order, a batch at a time, with the batch's bytes: those are good for the call. Throws a DamagedLogError if the
- * snapshot is not whole. `decoder` learns the voters.
+ * Hands the records over in order, a batch at a time, with the batch's bytes. The bytes are good only during the call. Throws a
+ * DamagedLogError if the snapshot is not whole. `decoder` learns the voters.
  */
 export async function readSnapshot(
   disk: Disk,
