@@ -221,6 +221,7 @@ class LocalBroker implements PeerBroker {
     await strays.settle()
     tellOfStoredSettings(this.#settings, image, this.#log)
     const recoveryPoints = await run.begin(image)
+    await this.#unlessFailed(this.#membership.prepare())
     await this.#shards.start({
       plane,
       directories,
@@ -358,7 +359,8 @@ class LocalBroker implements PeerBroker {
   #onBatch(batch: MetadataBatch, image: MetadataImage): void {
     this.#run!.look(image, batch.records)
     this.#shards.applyMetadata(batch)
-    this.#caller?.onMetadata(batch)
+    // Earlier batches are in the image that the caller begins with.
+    if (this.#shards.all.length > 0) this.#caller?.onMetadata(batch)
   }
 
   #controlRequests(plane: ControlPlane, directories: DataDirectories): ControlRequests {

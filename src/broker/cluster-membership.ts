@@ -87,6 +87,9 @@ export class ClusterMembership implements Membership {
     this.#changes = new PartitionChanges({ ...asked, nodeId: settings['node.id'] })
   }
 
+  /** Leaderships come only when the broker serves. */
+  async prepare(): Promise<void> {}
+
   async serve(): Promise<void> {
     await this.#session?.unfence()
   }

@@ -19,7 +19,11 @@ export class LoneMembership implements Membership {
 
   async join(): Promise<void> {}
 
-  /** From here on metadata names this broker, and it leads what it can. */
+  async prepare(): Promise<void> {
+    await this.#submit('renew-leaderships', { brokerId: this.#registration().brokerId })
+  }
+
+  /** From here on metadata names this broker. */
   async serve(): Promise<void> {
     const { brokerId, incarnationId, listeners, features, rack, logDirs } = this.#registration()
     const command = { brokerId, incarnationId, endPoints: listeners, features, rack, logDirs }

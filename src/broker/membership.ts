@@ -14,12 +14,14 @@ import type { Forwarding } from './forwarding.ts'
 import { advertisedOf, type BoundListener } from './listeners.ts'
 import type { IsrAsker } from './partition-changes.ts'
 
-/** `join`, `serve` and `leave` in this order. */
+/** `join`, `prepare`, `serve` and `leave` in this order. */
 export interface Membership {
   /** Null: this node answers for itself what only the active controller can do. */
   readonly forwarding: Forwarding | null
   /** Resolves when the controllers know this broker, and `image` has all that was committed before. */
   join(image: MetadataImage, directories: DataDirectories): Promise<void>
+  /** The shards are about to start. Resolves when metadata has the changes that they need not hear of one by one. */
+  prepare(): Promise<void>
   /** Clients can connect. Resolves when they are sent to this broker. */
   serve(): Promise<void>
   /** Resolves when nothing depends on this broker any more. */

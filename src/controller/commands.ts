@@ -109,7 +109,9 @@ export interface Commands {
     answer: { readonly refusal: Refusal | null }
   }
   'alter-partition': { command: AlterPartitionRequest; answer: Refusable<{ readonly topics: AnsweredTopic[] }> }
-  /** The broker leads from now on what it can. Each partition that it leads gets a new leader epoch. */
+  /** A lone broker leads from now on what it can. Each partition that it leads gets a new leader epoch. */
+  'renew-leaderships': { command: { readonly brokerId: number }; answer: null }
+  /** Clients are sent to a lone broker from now on. */
   'unfence-broker': {
     command: { readonly brokerId: number; readonly brokerEpoch: number }
     answer: { readonly refusal: Refusal | null }

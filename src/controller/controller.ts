@@ -24,7 +24,7 @@ import { updateFeatures } from './feature-updates.ts'
 import { bootstrap } from './features.ts'
 import { brokerDied, fence, heartbeat } from './heartbeats.ts'
 import { asWhole } from './log-batches.ts'
-import { changeLogDirs, unfenceBroker } from './lone-broker.ts'
+import { changeLogDirs, renewLeaderships, unfenceBroker } from './lone-broker.ts'
 import { allocateProducerIds } from './producer-ids.ts'
 import { alterReassignments } from './reassignments.ts'
 import { registerBroker, registerController, unregisterBroker } from './registration.ts'
@@ -34,6 +34,7 @@ import {
   type Decision,
   type Outcome,
   PART_RECORDS,
+  PAUSE,
   type Parts,
 } from './state.ts'
 import { collisionKey } from './topic-names.ts'
@@ -52,6 +53,7 @@ const handlers: {
   'unregister-broker': unregisterBroker,
   'register-controller': registerController,
   'alter-partition': alterPartition,
+  'renew-leaderships': renewLeaderships,
   'unfence-broker': unfenceBroker,
   'change-log-dirs': changeLogDirs,
   'create-topics': createTopics,
@@ -125,19 +127,19 @@ export class Controller implements ControllerState {
     let next = parts.next()
     for (; !next.done; next = parts.next()) {
       for (const record of next.value) records.push(record)
-      if (records.length < PART_RECORDS) continue
+      if (records.length < PART_RECORDS && next.value !== PAUSE) continue
       this.#unfinished = unfinished
       return this.#append(records)
     }
     return this.#finish(records, onDecided)
   }
 
-  /** Does one thing that time has made due, or the first part of it. Call it again until it returns no records. */
+  /** Does one thing that time has made due, or the first part of it. Call it again until it returns no records and is not unfinished. */
   expire(nowMs: number): readonly AnyMetadataRecord[] {
     // One broker at a time: the next one is judged by what has become of its partitions.
     for (let id = this.sessions.endOne(nowMs); id !== null; id = this.sessions.endOne(nowMs)) {
       const records = this.#begin({ records: fence(this, id), answer: null })
-      if (records.length > 0) return records
+      if (records.length > 0 || this.isUnfinished) return records
     }
     if (nowMs >= this.#balanceMs) {
       const records = balanceLeaders(this)

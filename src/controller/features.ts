@@ -73,7 +73,7 @@ export function bootstrap(state: ControllerState, command: CommandOf<'bootstrap'
     yield firstRecords(state, command)
     yield* updatePartitions(state, {}, isLeaderless)
   }
-  // On a lone node partitions get their leader when it is ready.
+  // On a lone node partitions get their leader by a command of their own.
   const isLone = (state.settings.cluster ?? null) === null
   return { records: isLone ? firstRecords(state, command) : changes(), answer: null }
 }

@@ -1,11 +1,12 @@
-// The only broker of a lone node comes and leads. Nobody else can lead meanwhile, so its partitions change once: when it is ready. Pure.
+// The only broker of a lone node comes and leads. Nobody else can lead meanwhile, so its partitions change once: before it opens them. Pure.
 //
 // Invariant: a broker's epoch is the offset of its registration's record, so a later incarnation has a higher one.
+import type { TopicImage } from '../metadata/topics.ts'
 import { NO_BROKER } from '../model/ids.ts'
 import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
 import { brokerEpochRefusal } from './broker-epoch.ts'
 import type { AnswerOf, CommandOf } from './commands.ts'
-import type { ControllerState, Outcome } from './state.ts'
+import type { ControllerState, Outcome, Parts } from './state.ts'
 
 /** In BrokerRegistrationChangeRecord. */
 const UNFENCED = -1
@@ -48,19 +49,9 @@ export function unfenceBroker(
   const refusal = brokerEpochRefusal(state, brokerId, brokerEpoch)
   if (refusal !== null) return { records: [], answer: { refusal } }
   if (state.image.brokers.isAlive(brokerId)) return { records: [], answer: { refusal: null } }
-  const records: MetadataRecord[] = [
-    {
-      type: 'BrokerRegistrationChangeRecord',
-      brokerId,
-      brokerEpoch,
-      fenced: UNFENCED,
-      inControlledShutdown: 0,
-      logDirs: [],
-      cordonedLogDirs: null,
-    },
-  ]
-  electLeader(state, brokerId, records)
-  return { records, answer: { refusal: null } }
+  const change = { type: 'BrokerRegistrationChangeRecord', brokerId, brokerEpoch } as const
+  const record = { ...change, fenced: UNFENCED, inControlledShutdown: 0, logDirs: [], cordonedLogDirs: null }
+  return { records: [record], answer: { refusal: null } }
 }
 
 export function changeLogDirs(
@@ -79,27 +70,38 @@ export function changeLogDirs(
  * sync, or was eligible when it went (KIP-966). The new leader epoch lets clients notice that what they read before may
  * have been lost (KIP-320).
  */
-function electLeader(state: ControllerState, brokerId: number, records: MetadataRecord[]): void {
-  for (const topic of state.image.topics.all()) {
-    for (const [partitionId, partition] of topic.partitions.entries()) {
-      const vacant = partition.leader === NO_BROKER || partition.leader === brokerId
-      const isInSync = partition.isr.includes(brokerId)
-      const isEligible = partition.isr.length === 0 && partition.eligibleLeaderReplicas.includes(brokerId)
-      if (!vacant || !(isInSync || isEligible)) continue
-      records.push({
-        type: 'PartitionChangeRecord',
-        partitionId,
-        topicId: topic.topicId,
-        isr: isInSync ? null : [brokerId],
-        leader: brokerId,
-        replicas: null,
-        removingReplicas: null,
-        addingReplicas: null,
-        leaderRecoveryState: -1,
-        directories: null,
-        eligibleLeaderReplicas: isInSync ? null : partition.eligibleLeaderReplicas.filter((id) => id !== brokerId),
-        lastKnownElr: null,
-      })
-    }
+export function renewLeaderships(
+  { image }: ControllerState,
+  { brokerId }: CommandOf<'renew-leaderships'>,
+): Outcome<AnswerOf<'renew-leaderships'>> {
+  function* parts(): Parts {
+    for (const topic of image.topics.all()) yield electLeader(topic, brokerId)
   }
+  return { records: parts(), answer: null }
+}
+
+function electLeader(topic: TopicImage, brokerId: number): MetadataRecord[] {
+  const records: MetadataRecord[] = []
+  for (let partitionId = 0; partitionId < topic.partitions.length; partitionId++) {
+    const partition = topic.partitions[partitionId]!
+    const vacant = partition.leader === NO_BROKER || partition.leader === brokerId
+    const isInSync = partition.isr.includes(brokerId)
+    const isEligible = partition.isr.length === 0 && partition.eligibleLeaderReplicas.includes(brokerId)
+    if (!vacant || !(isInSync || isEligible)) continue
+    records.push({
+      type: 'PartitionChangeRecord',
+      partitionId,
+      topicId: topic.topicId,
+      isr: isInSync ? null : [brokerId],
+      leader: brokerId,
+      replicas: null,
+      removingReplicas: null,
+      addingReplicas: null,
+      leaderRecoveryState: -1,
+      directories: null,
+      eligibleLeaderReplicas: isInSync ? null : partition.eligibleLeaderReplicas.filter((id) => id !== brokerId),
+      lastKnownElr: null,
+    })
+  }
+  return records
 }

@@ -2,11 +2,15 @@
 import { RESOURCE_BROKER } from '../metadata/configs.ts'
 import type { PartitionImage, TopicImage } from '../metadata/topics.ts'
 import { NO_BROKER } from '../model/ids.ts'
+import { sameChange } from '../wire/alike-records.ts'
 import type { PartitionChangeRecord } from '../wire/generated/metadata-records.ts'
 import { DirectoryChoice } from './directory-choice.ts'
 import { IN_SYNC_MIN, isElrEnabled } from './eligible-replicas.ts'
 import { type Circumstances, changePartition, type Election, type Wish } from './partition-change.ts'
-import { type ControllerState, PART_RECORDS } from './state.ts'
+import { type ControllerState, PART_RECORDS, PAUSE } from './state.ts'
+
+/** A walk pauses after so many partitions. */
+const LOOKED_AT_A_TURN = 10_000
 
 /** The records that make it so are on their way: the image does not show it yet. */
 export interface BrokerMove {
@@ -33,6 +37,7 @@ export function* updatePartitions(
   const { leaving, returning } = move
   const isActive = (id: number) => id !== leaving && (id === returning || isActiveBroker(state, id))
   let part: PartitionChangeRecord[] = []
+  let lookedAt = 0
   for (const topic of state.image.topics.all()) {
     const isUnclean = leaving !== undefined && move.lacksRecords?.(topic) === true
     const update = alike((partition) => {
@@ -45,6 +50,7 @@ export function* updatePartitions(
     })
     const { partitions } = topic
     for (let partitionId = 0; partitionId < partitions.length; partitionId++) {
+      if (++lookedAt % LOOKED_AT_A_TURN === 0) yield PAUSE
       const partition = partitions[partitionId]!
       const record = concerns(partition, topic, partitionId) ? update(partition, partitionId) : null
       if (record !== null) part.push(record)
@@ -67,7 +73,7 @@ export function alike(
       record = change(partition)
       changes.set(partition, record)
     }
-    return record === null ? null : { ...record, partitionId }
+    return record === null ? null : sameChange(record, partitionId)
   }
 }
 

@@ -53,6 +53,9 @@ export type Parts = Iterator<readonly AnyMetadataRecord[]>
 /** A part has about so many records: the threads that decide and apply them have other work, too. */
 export const PART_RECORDS = 500
 
+/** A part without records. A long walk that changes little yields it, and the thread turns to its other work. */
+export const PAUSE: readonly never[] = []
+
 export interface Outcome<Answer> {
   /** Those of a list are visible all together or not at all. */
   readonly records: readonly AnyMetadataRecord[] | Parts

@@ -127,6 +127,7 @@ export async function controlContext(
   const registered = await plane.submit('register-broker', registration)
   if (registered.refusal !== null) throw new Error(registered.refusal.message)
   const { brokerEpoch } = registered
+  await plane.submit('renew-leaderships', { brokerId: 1 })
   await plane.submit('unfence-broker', { brokerId: 1, brokerEpoch })
   return {
     apiVersion: 0,

@@ -46,6 +46,7 @@ async function joinCluster(plane: ControlPlane, incarnation = 1): Promise<number
   }
   const registered = await plane.submit('register-broker', registration)
   if (registered.refusal !== null) throw new Error(registered.refusal.message)
+  await plane.submit('renew-leaderships', { brokerId: 1 })
   await plane.submit('unfence-broker', { brokerId: 1, brokerEpoch: registered.brokerEpoch })
   return registered.brokerEpoch
 }

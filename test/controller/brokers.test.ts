@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import type { Registration } from '../../src/controller/commands.ts'
 import { ErrorCode, errorName } from '../../src/model/error-codes.ts'
 import { ZERO_UUID } from '../../src/model/uuid.ts'
-import { uuid } from '../metadata/records.ts'
+import { partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
 import { ClusterPlay } from './cluster-play.ts'
 
 describe('registration', () => {
@@ -112,6 +112,23 @@ describe('heartbeats', () => {
     expect(play.beat(1)).toBe('serve')
     expect(play.beat(1, { brokerEpoch: 0 })).toBe(`error ${ErrorCode.StaleBrokerEpoch}`)
     expect(play.beat(2)).toBe(`error ${ErrorCode.StaleBrokerEpoch}`)
+  })
+
+  test('that stop fence a broker in several turns, if very many partitions have to be looked at', () => {
+    const play = new ClusterPlay().join(1, 2, 3)
+    const others = Array.from({ length: 25_000 }, (_, id) =>
+      partitionRecord(2, id, { replicas: [3], isr: [3], leader: 3 }),
+    )
+    play.commit([topicRecord('others', 2), ...others])
+    play.topic(1, [1, 2, 3])
+    play.pass(4000)
+    play.beat(3)
+    play.nowMs = 9000
+    expect(play.controller.expire(9000)).toEqual([])
+    expect(play.controller.goOn()).toEqual([])
+    play.commit(play.controller.goOn())
+    expect(play.controller.isUnfinished).toBe(false)
+    expect(play.state()).toBe('2@1 [2,3] []')
   })
 
   test('that stop fence one broker after the other, each by what the last has left', () => {

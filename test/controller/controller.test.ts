@@ -46,6 +46,7 @@ class Play {
       logDirs: [uuid(5000 + brokerId)],
     })
     if (answer.refusal !== null) throw new Error(answer.refusal.message)
+    this.do('renew-leaderships', { brokerId })
     this.do('unfence-broker', { brokerId, brokerEpoch: answer.brokerEpoch })
     return answer.brokerEpoch
   }

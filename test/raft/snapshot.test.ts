@@ -45,6 +45,7 @@ async function create(plane: ControlPlane, incarnation: number, name: string): P
   }
   const registered = await plane.submit('register-broker', registration)
   if (registered.refusal !== null) throw new Error(registered.refusal.message)
+  await plane.submit('renew-leaderships', { brokerId: 1 })
   await plane.submit('unfence-broker', { brokerId: 1, brokerEpoch: registered.brokerEpoch })
   const topic: NewTopic = {
     name,
