@@ -305,7 +305,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false)
     await background.close()
     // A doorbell that is closed may be rung no more: every shard is silent before the first one ends.
     isMute = true
-    post({ type: 'closed', ends: shard.reports.logEnds(), logsLeft })
+    post({ type: 'closed', ends: logsLeft > 0 ? [] : shard.reports.logEnds(), logsLeft })
   }
 
   /** What a worker's end does for a shard of its own: nothing is finished, everything is let go. */

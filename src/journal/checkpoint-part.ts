@@ -52,6 +52,8 @@ const FLAG_TRANSACTIONS = 4
 const FLAG_SPARSE = 8
 const FLAG_FOLLOWS_TRANSACTIONS = 16
 const KEPT_LENGTH_BYTES = 4
+/** What a row has before its batches, if it has nothing else. */
+const BARE_BYTES = ROW_BYTES + KEPT_LENGTH_BYTES
 const EPOCH_BYTES = 12
 const PRODUCER_BYTES = 24
 const PRODUCER_BATCH_BYTES = 24
@@ -252,6 +254,12 @@ export interface PartBody {
 export type IsWanted = (topicId: string, partition: number) => boolean
 
 /**
+ * Is offered the batches of a row that has nothing else, as a sleeping log writes it (storage/sleeping-logs.ts). True if it has taken them:
+ * then the row is not decoded.
+ */
+export type TakeBare = (topicId: string, partition: number, batches: Uint8Array) => boolean
+
+/**
  * Only the rows of partitions that are wanted. `body` has the header's checksum. Throws when it is not what the header says all
  * the same.
  */
@@ -260,6 +268,7 @@ export function decodeBody(
   { generation, ...header }: PartHeader,
   path: string,
   isWanted: IsWanted = () => true,
+  takeBare: TakeBare | null = null,
 ): PartBody {
   const view = new DataView(body.buffer, body.byteOffset, body.length)
   const rows: PartitionCheckpoint[] = []
@@ -271,7 +280,10 @@ export function decodeBody(
     // Partitions of a topic stand together.
     if (last < 0 || !isSameTopic(view, last, at)) topicId = decodeKey(view, at).topicId
     const partition = view.getInt32(at + 16, true)
-    if (isWanted(topicId, partition)) {
+    const isRead = isWanted(topicId, partition)
+    const isOffered = isRead && takeBare !== null && isBare(view, at, length)
+    const isTaken = isOffered && takeBare(topicId, partition, body.subarray(at + BARE_BYTES, at + length))
+    if (isRead && !isTaken) {
       const row = decodeRow(view, at, topicId, partition)
       if (row === null) throw new Error(`${path}: row ${i} of generation ${generation} is none`)
       rows.push(row)
@@ -285,6 +297,14 @@ export function decodeBody(
   const removed: PartitionKey[] = []
   for (; at < body.length; at += REMOVED_BYTES) removed.push(decodeKey(view, at))
   return { rows, removed }
+}
+
+/** The row has batches from offset 0 on, and no leader epoch or producer. */
+function isBare(view: DataView, start: number, length: number): boolean {
+  if (length <= BARE_BYTES || start + length > view.byteLength) return false
+  const hasLists = view.getUint32(start + 80, true) !== 0 || view.getUint32(start + 84, true) !== 0
+  if (hasLists || view.getUint32(start + 88, true) !== (FLAG_KEPT | FLAG_FOLLOWS_TRANSACTIONS)) return false
+  return getInt64Little(view, start + 32) === 0 && view.getUint32(start + ROW_BYTES, true) === length - BARE_BYTES
 }
 
 function decodeKey(view: DataView, at: number): PartitionKey {

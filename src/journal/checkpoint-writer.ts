@@ -170,13 +170,14 @@ class Body {
 
   async write(rows: CheckpointRows): Promise<void> {
     for (let row = rows.next(); row !== null; row = rows.next()) {
-      await this.#makeRoom(rowBytes(row))
+      const bytes = rowBytes(row)
+      if (!this.#hasRoom(bytes)) await this.#makeRoom(bytes)
       this.#filled = encodeRow(this.#view, this.#filled, row)
       if (row.isSparse) this.isSparse = true
       this.rows++
     }
     for (const key of rows.removed) {
-      await this.#makeRoom(REMOVED_BYTES)
+      if (!this.#hasRoom(REMOVED_BYTES)) await this.#makeRoom(REMOVED_BYTES)
       encodeKey(this.#view, this.#filled, key)
       this.#filled += REMOVED_BYTES
       this.removed++
@@ -184,8 +185,11 @@ class Body {
     await this.#flush()
   }
 
+  #hasRoom(bytes: number): boolean {
+    return this.#filled + bytes <= this.#piece.length
+  }
+
   async #makeRoom(bytes: number): Promise<void> {
-    if (this.#filled + bytes <= this.#piece.length) return
     await this.#flush()
     if (bytes <= this.#piece.length) return
     this.#piece = new Uint8Array(bytes)

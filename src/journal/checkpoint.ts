@@ -22,6 +22,7 @@ import {
   PART_DELTA,
   PART_HEADER_BYTES,
   type PartHeader,
+  type TakeBare,
 } from './checkpoint-part.ts'
 
 /** A partition's row. */
@@ -98,6 +99,7 @@ export async function readCheckpoints(
   directory: string,
   checksum: Crc32c,
   isWanted: IsWanted = () => true,
+  takeBare: TakeBare | null = null,
 ): Promise<Checkpoint[]> {
   const runs = new Map<number, Map<number, Slot>>()
   for (const shard of await shardsOnDisk(disk, directory)) {
@@ -117,7 +119,7 @@ export async function readCheckpoints(
     const { shards, runEpoch } = slots[0]!.last
     if (slots.length === shards && runEpoch > (last[0]?.last.runEpoch ?? 0)) last = slots
   }
-  return last.map((slot) => checkpointIn(slot, isWanted))
+  return last.map((slot) => checkpointIn(slot, isWanted, takeBare))
 }
 
 /** A slot by the file that has more of it. */
@@ -157,15 +159,21 @@ async function readSlot(
   return { ...most, damagedPath: isDamaged ? (other?.path ?? baseless[0] ?? null) : null }
 }
 
-function checkpointIn({ number, path, parts, last, damagedPath }: Slot, isWanted: IsWanted): Checkpoint {
+function checkpointIn(
+  { number, path, parts, last, damagedPath }: Slot,
+  isWanted: IsWanted,
+  takeBare: TakeBare | null,
+): Checkpoint {
   const partitions: PartitionCheckpoint[] = []
   const known = new Map<string, Set<number>>()
   const isNews: IsWanted = (topicId, partition) =>
     known.get(topicId)?.has(partition) !== true && isWanted(topicId, partition)
   // From the last one on, which has the last word.
   for (const { header, body } of [...parts].reverse()) {
-    const { rows, removed } = decodeBody(body, header, path, isNews)
+    const isBase = header.kind === PART_BASE
+    const { rows, removed } = decodeBody(body, header, path, isNews, isBase ? takeBare : null)
     for (const row of rows) partitions.push(row)
+    if (isBase) break
     for (const { topicId, partition } of [...rows, ...removed]) {
       const numbers = known.get(topicId)
       if (numbers === undefined) known.set(topicId, new Set([partition]))

@@ -24,7 +24,9 @@ import {
   readGroupHeader,
 } from './group.ts'
 
+/** A file is read in pieces. Each is as long as what was read before it, within these bounds. */
 const PIECE_BYTES = 256 * 1024
+const PIECE_BYTES_MAX = 4 << 20
 
 export class DamagedJournalError extends Error {
   override name = 'DamagedJournalError'
@@ -41,6 +43,8 @@ export interface ReplayOptions {
   fromSequence: number
   arena: Arena
   checksum: Crc32c
+  /** The batches that `isBatchIntact` is asked about next are of a group that ends at `end` of the arena. */
+  onGroup?: (end: number) => void
   /** True when the batch of `length` bytes at `offset` of the arena is the one that `entry` describes, its CRC right. */
   isBatchIntact: (offset: number, entry: GroupEntry) => boolean
   /**
@@ -164,7 +168,8 @@ async function replayFile(options: ReplayOptions, path: string, first: number, f
     /** Reads on, so that what is before `to` is there. What no group needs takes no memory. */
     const fill = async (to: number): Promise<void> => {
       if (to <= filled) return
-      const target = Math.min(end, Math.max(to, filled + PIECE_BYTES))
+      const pieceBytes = Math.min(Math.max(PIECE_BYTES, filled - start), PIECE_BYTES_MAX)
+      const target = Math.min(end, Math.max(to, filled + pieceBytes))
       const read = await file.read(arena.bytes.subarray(filled, target), filled - start)
       arena.bytes.fill(0, filled + read, target)
       filled = target
@@ -202,6 +207,7 @@ function isGroupIntact(options: ReplayOptions, start: number, header: GroupHeade
   if (!isTableIntact(arena.bytes, arena.words, start, header, checksum)) return false
   let offset = start + GROUP_HEADER_BYTES + header.entries * GROUP_ENTRY_BYTES
   const end = start + header.byteLength
+  options.onGroup?.(end)
   const entry = newEntry()
   for (let i = 0; i < header.entries; i++) {
     readEntry(arena.words, start + GROUP_HEADER_BYTES + i * GROUP_ENTRY_BYTES, entry)

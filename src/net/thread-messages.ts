@@ -75,7 +75,7 @@ export interface ShardState {
 
 /** What a shard says at a clean stop. */
 export interface ClosedLogs {
-  /** Where the logs end that have ever had a record. */
+  /** Where the logs end that have ever had a record. Empty if logs are left: Apache Kafka cannot be the next one here then. */
   readonly ends: readonly PartitionOffset[]
   /** Of how many there are records in the journal that no segment has. */
   readonly logsLeft: number

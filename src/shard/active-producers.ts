@@ -6,10 +6,10 @@ import type { PartitionLog } from '../log/partition-log.ts'
 import { snapshotOf } from '../log/producer-snapshot.ts'
 import type { Routes } from '../storage/routes.ts'
 
-/** The producers of each partition, in order; none for partitions that live elsewhere, or have no log yet. */
+/** The producers of each partition, in order; none for partitions that live elsewhere. */
 export function activeProducers(routes: Routes, partitions: readonly PartitionName[]): ActiveProducer[][] {
   return partitions.map(({ topic, partition }) => {
-    const log = routes.topicByName(topic)?.partitions[partition]?.log
+    const log = routes.logOf(routes.topicByName(topic)?.partitions[partition])
     return log ? producersOf(log) : []
   })
 }

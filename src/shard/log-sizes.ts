@@ -1,9 +1,9 @@
 // Says how many bytes each log of a shard has, for DescribeLogDirs. Owner: the shard.
 import type { LogSize } from '../api/define-api.ts'
-import type { PartitionLog } from '../log/partition-log.ts'
+import type { LogSummary } from '../log/log-summary.ts'
 
 /** The logs that can be read. */
-export function logSizes(logs: Iterable<PartitionLog>): LogSize[] {
+export function logSizes(logs: Iterable<LogSummary>): LogSize[] {
   const sizes: LogSize[] = []
   for (const { identity, segments, isClosed } of logs) {
     const { topic, partition } = identity

@@ -103,7 +103,7 @@ export class OwnLogs {
       log,
       wake,
     })
-    const { files, drainer, directWrites, directories, records, rows, fileChanges, batches } = this.storage
+    const { files, drainer, directWrites, directories, records, rows, fileChanges, batches, sleeping } = this.storage
     this.rolls = { wallMs: env.clock.wallMs(), chance: () => env.random.uint32() / 2 ** 32 }
     this.manager = new LogManager({
       shardIndex,
@@ -122,6 +122,7 @@ export class OwnLogs {
       fileChanges,
       rolls: this.rolls,
       rows,
+      sleeping,
       storeLogStarts: shard.storeLogStarts,
       storeCleanOffsets: shard.storeCleanOffsets,
       onLeaving: (log) => this.upkeep.leave(log),
@@ -224,7 +225,7 @@ export class OwnLogs {
   get #recoveryOptions(): ShardRecoveryOptions {
     const { shardIndex, shared, env, native, directory, logStarts, cleanOffsets, recoveryPoints, arena } =
       this.#options.shard
-    const { drainer, batches } = this.storage
+    const { drainer, batches, sleeping } = this.storage
     return {
       shardIndex,
       shards: shared.shards,
@@ -233,6 +234,7 @@ export class OwnLogs {
       arena,
       native,
       manager: this.manager,
+      sleeping,
       drainer,
       keep: (log) => this.storage.keep(log),
       batches,
@@ -255,8 +257,11 @@ export class OwnLogs {
   async close(): Promise<number> {
     await this.upkeep.close()
     const { settings, shared } = this.#options.shard
-    const drainsMax = settings['millrace.stop.drains.max']
-    return this.storage.close(drainsMax < 0 ? Number.POSITIVE_INFINITY : drainsMax / shared.shards)
+    const nodeDrainsMax = settings['millrace.stop.drains.max']
+    const drainsMax = nodeDrainsMax < 0 ? Number.POSITIVE_INFINITY : nodeDrainsMax / shared.shards
+    const { sleeping, drainer } = this.storage
+    if (sleeping.count + drainer.dirtyCount <= drainsMax) this.manager.wakeAll()
+    return this.storage.close(drainsMax)
   }
 
   /** Nothing more is done: after a failure, when the process lives on. */

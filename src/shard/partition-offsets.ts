@@ -1,5 +1,5 @@
 // How far the partitions of a shard are durable, readable and written, for metrics. Owner: the shard.
-import type { PartitionLog } from '../log/partition-log.ts'
+import type { LogSummary } from '../log/log-summary.ts'
 
 export interface PartitionOffsets {
   readonly topic: string
@@ -30,7 +30,7 @@ export interface AllPartitionOffsets {
 }
 
 /** Not more than `countMax`: of the partitions that have ever had a record. */
-export function partitionOffsets(logs: Iterable<PartitionLog>, countMax: number, nowMs: number): AllPartitionOffsets {
+export function partitionOffsets(logs: Iterable<LogSummary>, countMax: number, nowMs: number): AllPartitionOffsets {
   const offsets: PartitionOffsets[] = []
   const lags: ReplicaLag[] = []
   let leftOut = 0

@@ -83,13 +83,13 @@ export class ShardReports {
   }
 
   logSizes(): LogSize[] {
-    return logSizes(this.#options.logs.manager.logs)
+    return logSizes(this.#options.logs.manager.summaries())
   }
 
   /** Not more than `countMax`. */
   partitionOffsets(countMax: number): AllPartitionOffsets {
     const { clock, logs } = this.#options
-    return partitionOffsets(logs.manager.logs, countMax, clock.nowMs())
+    return partitionOffsets(logs.manager.summaries(), countMax, clock.nowMs())
   }
 
   /** The ends of the logs that have ever had a record. */

@@ -8,6 +8,7 @@
 // Invariant: a journal file is free when each of its batches is in a synced segment that a checkpoint knows, or lies durably in a
 //            later group too.
 import { type CarryBounds, LIMITS } from '../config/limits.ts'
+import type { PartitionCheckpoint } from '../journal/checkpoint.ts'
 import type { CheckpointWriter } from '../journal/checkpoint-writer.ts'
 import { GROUP_ENTRY_BYTES } from '../journal/group.ts'
 import { forEachLimited } from '../lib/limited.ts'
@@ -28,6 +29,7 @@ export interface CheckpointerOptions {
   rows: RowChanges
   writer: CheckpointWriter
   logs: () => Iterable<PartitionLog>
+  sleepingRows: () => Iterable<PartitionCheckpoint>
   /** The journal needs the files of the groups before this one; 0 if it has free files. */
   sequenceToFree: () => number
   /** Every journal group before it is synced. */
@@ -175,7 +177,7 @@ export class Checkpointer {
     // since no journal group has those.
     const replayFromSequence = Math.max(1, drainer.oldestSequence)
     const isBase = writer.isBaseDue
-    const snapshot = rows.begin(isBase ? logs() : null)
+    const snapshot = isBase ? rows.begin(logs(), this.#options.sleepingRows()) : rows.begin(null)
     const written = [...snapshot.changed]
       // A durable topic's logs have syncs of their own: see stream-syncs.ts.
       .filter(({ isDirect, config }) => isDirect && !config.durable)

@@ -4,6 +4,7 @@
 //
 // Invariant: sequences never fall from front to back. A log joins at the back: with the first sequence that is not synced when its
 //            oldest batch is new, and with the group's own sequence when that group has just carried it.
+import { KEPT } from '../log/batch.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 
 export class DirtyLogs {
@@ -43,7 +44,7 @@ export class DirtyLogs {
     let oldest = this.#unsyncedSequence()
     for (const [log, since] of this.#since) {
       if (since >= oldest) break
-      oldest = Math.min(oldest, this.#oldestOf(log))
+      oldest = Math.min(oldest, this.#oldestOf(log, since))
     }
     return oldest
   }
@@ -52,13 +53,16 @@ export class DirtyLogs {
   *before(sequence: number): Generator<PartitionLog> {
     for (const [log, since] of this.#since) {
       if (since >= sequence) break
-      if (this.#oldestOf(log) < sequence) yield log
+      if (this.#oldestOf(log, since) < sequence) yield log
     }
   }
 
   /** The group of the log's oldest batch. Nothing is needed of a log that is deleted. */
-  #oldestOf(log: PartitionLog): number {
+  #oldestOf(log: PartitionLog, since: number): number {
     if (log.isClosed || log.tail === null || log.tail.count === 0) return Number.POSITIVE_INFINITY
-    return log.tail.at(0).sequence || this.#unsyncedSequence()
+    const { sequence } = log.tail.at(0)
+    // No group has a kept batch. The batches behind it came after the log joined.
+    if (sequence === KEPT) return since
+    return sequence || this.#unsyncedSequence()
   }
 }

@@ -79,6 +79,10 @@ export class Drainer {
     return this.#dirty
   }
 
+  get dirtyCount(): number {
+    return this.#dirty.size
+  }
+
   /** No journal group before it has a batch that no segment has. */
   get oldestSequence(): number {
     return this.#dirty.oldestSequence()

@@ -2,7 +2,7 @@
 // when its partition goes.
 //
 // Owner: the shard. Idle partitions cost next to nothing: one with nothing on disk is a route only. The first request for it makes its
-// log, and the first drain makes its directory and files.
+// log, and the first drain makes its directory and files. After a start, small logs may sleep in the same way: see sleeping-logs.ts.
 
 import { journalBatchBytesMax } from '../config/limits.ts'
 import type { Settings } from '../config/settings.ts'
@@ -12,6 +12,7 @@ import { isInternalTopic } from '../controller/topic-names.ts'
 import type { Disk } from '../lib/env.ts'
 import { emptyLogAt } from '../log/empty-log.ts'
 import type { LogIdentity } from '../log/identity.ts'
+import type { LogSummary } from '../log/log-summary.ts'
 import { PartitionLog, type RecoveredLog } from '../log/partition-log.ts'
 import { removeSegmentFiles, type SegmentFiles } from '../log/segment-files.ts'
 import type { RollSource } from '../log/segment-list.ts'
@@ -32,6 +33,7 @@ import { LogRemovals } from './log-removals.ts'
 import type { OffsetChange } from './offset-checkpoint.ts'
 import type { PartitionRoute, Routes } from './routes.ts'
 import type { RowChanges } from './row-changes.ts'
+import type { SleepingLogs } from './sleeping-logs.ts'
 import type { UnknownPartition } from './unknown-partition.ts'
 
 const NO_OTHERS: OtherReplicas = { all: [], inSync: [], partitionEpoch: -1 }
@@ -54,6 +56,7 @@ export interface LogManagerOptions {
   fileChanges: FileChanges
   rolls: RollSource
   rows: RowChanges
+  sleeping: SleepingLogs
   storeLogStarts: (changes: readonly OffsetChange[]) => Promise<void>
   storeCleanOffsets: (changes: readonly OffsetChange[]) => Promise<void>
   /** A log is closed for deletion: resolves when others have let go of its files. */
@@ -80,6 +83,8 @@ export class LogManager implements ImageListener {
   readonly #server: ServerProperty
   /** The settings of each topic that exists. */
   readonly #configs = new Map<string, TopicSettings>()
+  /** The settings of topics that have none of their own; null until one needs them. */
+  #defaults: TopicSettings | null = null
   /** Partitions that recovery asked for and metadata does not have, by topic id. */
   readonly #unknown = new Map<Uuid, Set<number>>()
   #isLost = false
@@ -97,8 +102,21 @@ export class LogManager implements ImageListener {
     })
   }
 
+  /** The open logs. */
   get logs(): ReadonlySet<PartitionLog> {
     return this.#logs
+  }
+
+  /** Sleeping logs, too: each wakes when its turn comes, and comes once more among the open logs. */
+  *everyLog(): Generator<PartitionLog> {
+    for (const route of this.#options.sleeping.routes()) yield this.#openWithoutFiles(route)
+    yield* this.#logs
+  }
+
+  /** Of open and sleeping logs. */
+  *summaries(): Generator<LogSummary> {
+    yield* this.#logs
+    yield* this.#options.sleeping.summaries()
   }
 
   /** The logs whose policy is `compact`, or that and `delete`. */
@@ -122,16 +140,42 @@ export class LogManager implements ImageListener {
     this.#options.routes.addPartition(topic, partition)
   }
 
-  /** Opens the log of a partition without a record. Null if the partition does not live here. */
+  /** Opens the log of a partition that sleeps, or has no record. Null if the partition does not live here. */
   openNew(route: PartitionRoute): PartitionLog | null {
     if (route.shard !== this.#options.shardIndex || route.placement === 'elsewhere') return null
-    const identity = this.identityOf(route)
-    if (this.#removals.isBusy(identity)) return null
-    const log = this.open(route, emptyLogAt(identity, 0), 0)
-    // The log may be direct at once: recovery walks a log without a row, and the journal has none of its batches.
+    return this.#removals.isBusy(this.identityOf(route)) ? null : this.#openWithoutFiles(route)
+  }
+
+  #openWithoutFiles(route: PartitionRoute): PartitionLog {
+    const log = this.open(route, emptyLogAt(this.identityOf(route), 0), 0)
+    // The log may be direct at once: recovery walks a log without a row, and the journal has none of its batches. A sleeping log has a
+    // row, but it wakes before its topic's settings change, so it does not want to be direct.
     if (log.wantsDirect) log.goDirect()
-    this.#beginEpoch(log)
+    // No row needs this epoch: a start, too, has the epoch begin where the log ends.
+    if (this.#leads(route)) log.leaderEpochs.assign(log.leaderEpoch, log.endOffset)
     return log
+  }
+
+  wakeAll(): void {
+    this.#wake(this.#options.sleeping.routes())
+  }
+
+  #wake(routes: Iterable<PartitionRoute> = []): void {
+    for (const route of routes) if (this.#options.sleeping.has(route)) this.#openWithoutFiles(route)
+  }
+
+  /**
+   * The partition's route if its log may sleep, else null. It may if it is not open, and nothing has to happen to it by itself: no other
+   * broker copies it, and no coordinator, cleaner or group looks at it.
+   */
+  sleeperOf(topicId: Uuid, partition: number): PartitionRoute | null {
+    const { routes, hasFollowers } = this.#options
+    const route = routes.topicById(topicId)?.partitions[partition]
+    if (hasFollowers || !this.#isOwn(route) || route.log !== null || !this.#leads(route)) return null
+    const config = this.configOf(route.topic.image.name)
+    const isJournaled = config.durable && !this.#takesLongBatches(config)
+    const isWatched = route.topic.isInternal || config.cleanupPolicy.compact || config.retentionHold.groups.length > 0
+    return isJournaled && !isWatched ? route : null
   }
 
   /** After recovery, before the first checkpoint: the logs that this node leads know where its epoch began. */
@@ -146,6 +190,7 @@ export class LogManager implements ImageListener {
     const route = routes.changePartition(topic, partition)
     // A new partition, for which this node has now chosen a directory, may be led here at once.
     if (wasElsewhere && this.#isOwn(route) && image.leader !== nodeId) this.#removals.prepare(this.identityOf(route))
+    if (route !== undefined && !(this.#isOwn(route) && image.leader === nodeId)) this.#wake([route])
     if (!route?.log) return
     const { log } = route
     if (route.placement === 'elsewhere') {
@@ -188,6 +233,7 @@ export class LogManager implements ImageListener {
 
   topicDeleted(topic: TopicImage): void {
     const { routes, names, topicIds } = this.#options
+    this.#wake(routes.topicById(topic.topicId)?.partitions)
     names.remove(topic.name)
     topicIds.remove(topic.topicId)
     this.#configs.delete(topic.name)
@@ -200,7 +246,7 @@ export class LogManager implements ImageListener {
   configsChanged(resourceType: number, resourceName: string): void {
     if (resourceType === RESOURCE_TOPIC) this.#configure(resourceName)
     else if (resourceType === RESOURCE_BROKER && (resourceName === '' || resourceName === `${this.#options.nodeId}`)) {
-      // Topics have other defaults now.
+      this.#defaults = null
       for (const { name } of this.#options.image.topics.all()) this.#configure(name)
     }
   }
@@ -219,6 +265,7 @@ export class LogManager implements ImageListener {
   /** The log directory has failed: its partitions answer with that error. */
   loseDirectory(): void {
     this.#isLost = true
+    this.wakeAll()
     for (const log of this.#logs) log.close(ErrorCode.KafkaStorageError)
   }
 
@@ -250,7 +297,7 @@ export class LogManager implements ImageListener {
   /** Every replica in sync is known to have had the records before `highWatermark`. */
   open(route: PartitionRoute, state: RecoveredLog, highWatermark: number): PartitionLog {
     const { image, idWords } = route.topic
-    const { hasFollowers, rolls, rows } = this.#options
+    const { hasFollowers, rolls, rows, sleeping } = this.#options
     const replicated = image.partitions[route.partition]!
     const log = new PartitionLog(this.identityOf(route), idWords, this.configOf(image.name), state, rolls, rows)
     log.enterEpoch(replicated.leaderEpoch)
@@ -266,6 +313,7 @@ export class LogManager implements ImageListener {
     route.log = log
     this.#logs.add(log)
     this.#sort(log)
+    sleeping.wake(route, log)
     if (this.#isLost || route.placement === 'offline') log.close(ErrorCode.KafkaStorageError)
     return log
   }
@@ -301,7 +349,9 @@ export class LogManager implements ImageListener {
   configOf(topic: string): TopicSettings {
     let config = this.#configs.get(topic)
     if (config === undefined) {
-      config = topicSettings(this.#options.image.configs.ofTopic(topic), this.#server)
+      const own = this.#options.image.configs.ofTopic(topic)
+      this.#defaults ??= topicSettings(undefined, this.#server)
+      config = own === undefined ? this.#defaults : topicSettings(own, this.#server)
       if (isInternalTopic(topic)) {
         config = { ...config, durable: true, retentionHold: { ...config.retentionHold, groups: [] } }
       }
@@ -332,9 +382,10 @@ export class LogManager implements ImageListener {
 
   /** The topic's settings may have changed. */
   #configure(name: string): void {
+    const topic = this.#options.routes.topicByName(name)
+    this.#wake(topic?.partitions)
     this.#configs.delete(name)
     const config = this.configOf(name)
-    const topic = this.#options.routes.topicByName(name)
     let isChanged = false
     for (const { log, partition } of topic?.partitions ?? []) {
       if (log === null) continue
@@ -384,8 +435,11 @@ export class LogManager implements ImageListener {
 
   #beginEpoch(log: PartitionLog): void {
     const { topicId, partition } = log.identity
-    const { leader } = this.#options.routes.topicById(topicId)!.image.partitions[partition]!
-    if (leader === this.#options.nodeId) log.beginEpoch()
+    if (this.#leads(this.#options.routes.topicById(topicId)!.partitions[partition]!)) log.beginEpoch()
+  }
+
+  #leads({ topic, partition }: PartitionRoute): boolean {
+    return topic.image.partitions[partition]!.leader === this.#options.nodeId
   }
 
   #isOwn(route: PartitionRoute | undefined): route is PartitionRoute {

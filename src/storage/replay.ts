@@ -8,6 +8,7 @@
 //
 // Damage is found at the end: a log that still ends before a batch that was skipped, or a journal that ends before a group that the
 // checkpoint knew as synced.
+import { BatchCheck } from '../journal/batch-check.ts'
 import type { Checkpoint } from '../journal/checkpoint.ts'
 import type { GroupEntry } from '../journal/group.ts'
 import {
@@ -17,28 +18,13 @@ import {
   replayJournal,
 } from '../journal/replay.ts'
 import type { Disk } from '../lib/env.ts'
-import type { Pool } from '../lib/pool.ts'
-import type { Batch } from '../log/batch.ts'
 import { ENTRY_APPEND, ENTRY_APPEND_SPARSE, ENTRY_RESTART, ENTRY_TRUNCATE, isBatchEntry } from '../log/entry-kinds.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import { SEGMENT_GAP_MAX } from '../log/segment.ts'
-import { countProducer } from '../log/segment-walk.ts'
-import type { Arena } from '../memory/arena.ts'
 import { Pieces } from '../memory/pieces.ts'
 import { PartitionMap, type ReadonlyPartitionMap } from '../model/partition-map.ts'
 import { type Uuid, uuidFromWords, uuidToWords, ZERO_UUID } from '../model/uuid.ts'
-import {
-  BATCH_CRC,
-  BATCH_LAST_OFFSET_DELTA,
-  BATCH_LENGTH,
-  BATCH_WORDS,
-  type BatchValidator,
-  type Native,
-  RUN_OK,
-  RUN_RESULT_WORDS,
-  RUN_TRUSTED,
-  RUN_WORDS,
-} from '../native/contract.ts'
+import type { Native } from '../native/contract.ts'
 import {
   batchBaseOffset,
   batchBytes,
@@ -46,37 +32,36 @@ import {
   batchIsTransactional,
   batchLastOffset,
   batchLeaderEpoch,
-  batchMaxTimestamp,
-  batchProducerId,
   batchRecordCount,
 } from '../wire/record-batch.ts'
-import type { Drainer } from './drainer.ts'
 import { type ControlsByPartition, ControlsFound } from './journal-controls.ts'
+import { appendReplayed, type ReplayTarget } from './replayed-batch.ts'
+import type { PartitionRoute } from './routes.ts'
+import type { SleepingLogs } from './sleeping-logs.ts'
 
-export interface ReplayOptions {
-  shardIndex: number
+export interface ReplayOptions extends ReplayTarget {
   /** Shards in all, now. */
   shards: number
   disk: Disk
   directory: string
-  arena: Arena
   native: Native
-  batches: Pool<Batch>
-  drainer: Pick<Drainer, 'onAppended'>
   /** Frees the arena blocks of replayed batches: the batches go to segments, or elsewhere in memory. */
   makeRoom: () => Promise<void>
-  nowMs: number
+}
+
+/** Takes the batches of logs that are not opened. */
+export interface Sleepers {
+  readonly logs: SleepingLogs
+  /** The partition's route if its log sleeps or may begin to, else null. */
+  routeOf(topicId: Uuid, partition: number): PartitionRoute | null
 }
 
 export class Replay {
   readonly #options: ReplayOptions
-  readonly #validator: BatchValidator
-  readonly #run = new Int32Array(RUN_WORDS)
-  readonly #result = new Int32Array(RUN_RESULT_WORDS)
-  readonly #row = new Int32Array(BATCH_WORDS)
+  readonly #check: BatchCheck
   readonly #controls = new ControlsFound()
   /** Logs that ended before a batch which was skipped, and where they must end at least. */
-  readonly #seen = new Map<PartitionLog, number>()
+  readonly #seen = new PartitionMap<number>()
   batches = 0
   bytes = 0
   /** Skipped, because the batches before them were still to come. */
@@ -84,7 +69,7 @@ export class Replay {
 
   constructor(options: ReplayOptions) {
     this.#options = options
-    this.#validator = options.native.createBatchValidator([options.arena.bytes], 0)
+    this.#check = new BatchCheck(options.native, options.arena)
   }
 
   /** The first pass. Batches are only looked at where there is a control record to be believed. */
@@ -127,6 +112,7 @@ export class Replay {
   async run(
     checkpoints: readonly Checkpoint[],
     logOf: (topicId: Uuid, partition: number) => PartitionLog | null,
+    sleepers: Sleepers | null = null,
   ): Promise<void> {
     const { shardIndex, shards, makeRoom } = this.#options
     const cuts = this.#controls.cuts()
@@ -136,6 +122,8 @@ export class Replay {
       const cut = cuts.get(topicId, partition)
       if (kind === ENTRY_TRUNCATE || kind === ENTRY_RESTART) cut!.pass()
       if (!isBatchEntry(kind) || cut?.isCut(baseOffset)) return
+      const route = sleepers?.routeOf(topicId, partition)
+      if (route && this.#takeAsleep(sleepers!.logs, route, entry, offset)) return
       const log = logOf(topicId, partition)
       if (log !== null) this.#take(log, entry, offset, block)
     }
@@ -151,13 +139,15 @@ export class Replay {
         throw new DamagedJournalError(`journal of shard ${shard}: group ${next} was synced, and is not there`)
       }
     }
-    for (const [log, end] of this.#seen) {
-      if (log.endOffset >= end) continue
-      const { topic, partition } = log.identity
+    this.#seen.forEach((end, topicId, partition) => {
+      const route = sleepers?.routeOf(topicId, partition)
+      if (route && sleepers!.logs.endOffsetOf(route) >= end) return
+      const { identity, endOffset } = logOf(topicId, partition)!
+      if (endOffset >= end) return
       throw new DamagedJournalError(
-        `${topic}-${partition}: ends at offset ${log.endOffset}, but the journal has batches up to ${end}`,
+        `${identity.topic}-${partition}: ends at offset ${endOffset}, but the journal has batches up to ${end}`,
       )
-    }
+    })
   }
 
   #journalOf({ shard, runEpoch, generation, replayFromSequence }: Checkpoint): JournalReplayOptions {
@@ -171,28 +161,11 @@ export class Replay {
       fromSequence: replayFromSequence,
       arena,
       checksum: native.crc32c,
-      isBatchIntact: (offset, entry) => this.#isIntact(offset, entry),
+      onGroup: (end) => this.#check.beginGroup(end),
+      isBatchIntact: (offset, entry) => this.#check.isIntact(offset, entry),
       onEntry: () => undefined,
       onFileEnd: async () => undefined,
     }
-  }
-
-  #isIntact(offset: number, entry: GroupEntry): boolean {
-    this.#run[0] = 0
-    this.#run[1] = offset
-    this.#run[2] = entry.length
-    this.#run[3] = 1 | RUN_TRUSTED
-    this.#validator.validate(this.#run, 1, this.#result, this.#row)
-    const { view } = this.#options.arena
-    return (
-      this.#result[0] === RUN_OK &&
-      this.#row[BATCH_LENGTH] === entry.length &&
-      this.#row[BATCH_CRC] === entry.crc &&
-      (entry.kind === ENTRY_APPEND_SPARSE || this.#row[BATCH_LAST_OFFSET_DELTA]! + 1 === entry.offsetCount) &&
-      // Outside of the CRC.
-      batchBaseOffset(view, offset) === entry.baseOffset &&
-      batchLeaderEpoch(view, offset) === entry.leaderEpoch
-    )
   }
 
   /** Takes the batches that are in the checkpoint's rows, as if a journal had them. */
@@ -239,9 +212,7 @@ export class Replay {
   }
 
   #take(log: PartitionLog, entry: GroupEntry, offset: number, block: number): void {
-    const { shardIndex, arena, batches, drainer, nowMs } = this.#options
-    const { view } = arena
-    const end = batchLastOffset(view, offset) + 1
+    const end = batchLastOffset(this.#options.arena.view, offset) + 1
     // Without a row the log seems to begin with its first segment, and that may begin behind a large gap.
     if (entry.gap > SEGMENT_GAP_MAX && log.logStartOffset === entry.baseOffset) log.beginBefore(entry.gap)
     if (entry.baseOffset < log.endOffset) {
@@ -249,28 +220,35 @@ export class Replay {
       if (end <= log.endOffset) return
       log.stepBackTo(entry.baseOffset)
     }
-    if (entry.baseOffset - entry.gap > log.endOffset) {
-      this.#seen.set(log, Math.max(this.#seen.get(log) ?? 0, end))
-      this.batchesAhead++
-      return
+    if (entry.baseOffset - entry.gap > log.endOffset) this.#skipAhead(log.identity.topicId, entry.partition, end)
+    else {
+      appendReplayed(this.#options, log, offset, block)
+      this.#count(entry)
     }
-    const batch = batches.take()
-    arena.hold(block)
-    batch.arena = shardIndex
-    batch.block = block
-    batch.offset = offset
-    batch.length = entry.length
-    batch.crc = entry.crc
-    batch.maxTimestamp = batchMaxTimestamp(view, offset)
-    batch.baseOffset = entry.baseOffset
-    batch.nextOffset = end
-    log.appendAsIs(batch, batchRecordCount(view, offset), entry.leaderEpoch)
-    log.advanceDurable(batch.nextOffset)
-    log.commit()
-    if (batchIsTransactional(view, offset)) log.followTransaction(arena.bytes, view, offset)
-    if (batchProducerId(view, offset) >= 0) countProducer(log.trackProducers(), view, offset, nowMs)
-    drainer.onAppended(batch)
+  }
+
+  /** As `#take`. False if the batch needs an open log. */
+  #takeAsleep(logs: SleepingLogs, route: PartitionRoute, entry: GroupEntry, offset: number): boolean {
+    const { view, bytes } = this.#options.arena
+    const { kind, baseOffset, offsetCount, length } = entry
+    const end = baseOffset + offsetCount
+    const isWhole = kind === ENTRY_APPEND && batchRecordCount(view, offset) === offsetCount
+    if (!isWhole || batchIsTransactional(view, offset)) return false
+    const endOffset = logs.endOffsetOf(route)
+    if (baseOffset < endOffset) return end <= endOffset
+    if (baseOffset > endOffset) this.#skipAhead(route.topic.image.topicId, route.partition, end)
+    else if (logs.add(route, bytes.subarray(offset, offset + length))) this.#count(entry)
+    else return false
+    return true
+  }
+
+  #skipAhead(topicId: Uuid, partition: number, end: number): void {
+    this.#seen.set(topicId, partition, Math.max(this.#seen.get(topicId, partition) ?? 0, end))
+    this.batchesAhead++
+  }
+
+  #count({ length }: GroupEntry): void {
     this.batches++
-    this.bytes += entry.length
+    this.bytes += length
   }
 }

@@ -28,11 +28,14 @@ export class RowChanges {
     this.#changed.add(log)
   }
 
-  /** Begins a snapshot of the logs that have changed since the last one, or of `all`. There is one at a time. */
-  begin(all: Iterable<PartitionLog> | null): RowSnapshot {
+  /**
+   * Begins a snapshot of the logs that have changed since the last one, or of `all` and the rows of `sleeping` logs. There is one at a
+   * time.
+   */
+  begin(all: Iterable<PartitionLog> | null, sleeping: Iterable<PartitionCheckpoint> = []): RowSnapshot {
     const changed = this.#changed
     this.#changed = new Set()
-    this.#snapshot = new RowSnapshot(this.#arenas, ++this.#snapshots, changed, all)
+    this.#snapshot = new RowSnapshot(this.#arenas, ++this.#snapshots, changed, all, sleeping)
     return this.#snapshot
   }
 
@@ -53,6 +56,7 @@ export class RowSnapshot implements CheckpointRows {
   readonly #arenas: readonly ArenaView[]
   readonly #number: number
   readonly #isWhole: boolean
+  readonly #sleeping: Iterator<PartitionCheckpoint>
   readonly #logs: Iterator<PartitionLog>
   /** Rows that were taken early, because their logs were about to change. */
   readonly #kept: PartitionCheckpoint[] = []
@@ -62,16 +66,21 @@ export class RowSnapshot implements CheckpointRows {
     number: number,
     changed: ReadonlySet<PartitionLog>,
     all: Iterable<PartitionLog> | null,
+    sleeping: Iterable<PartitionCheckpoint>,
   ) {
     this.#arenas = arenas
     this.#number = number
     this.changed = changed
     this.#isWhole = all !== null
+    this.#sleeping = sleeping[Symbol.iterator]()
     this.#logs = (all ?? changed)[Symbol.iterator]()
     for (const log of changed) if (log.isClosed && all === null) this.removed.push(log.identity)
   }
 
   next(): PartitionCheckpoint | null {
+    // Sleeping logs come first. One that wakes meanwhile joins the open logs: it may get two rows with the same batches, but never none.
+    const sleeping = this.#sleeping.next()
+    if (sleeping.done !== true) return sleeping.value
     for (let next = this.#logs.next(); next.done !== true; next = this.#logs.next()) {
       if (this.#mark(next.value)) return rowOf(next.value, this.#arenas)
     }

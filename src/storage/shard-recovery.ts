@@ -6,7 +6,7 @@
 
 import { LIMITS } from '../config/limits.ts'
 import { type Checkpoint, type PartitionCheckpoint, readCheckpoints, shardsOnDisk } from '../journal/checkpoint.ts'
-import type { IsWanted } from '../journal/checkpoint-part.ts'
+import type { IsWanted, TakeBare } from '../journal/checkpoint-part.ts'
 import { lastJournalRun } from '../journal/replay.ts'
 import type { Disk } from '../lib/env.ts'
 import { forEachLimited } from '../lib/limited.ts'
@@ -31,6 +31,7 @@ import { recoverLog } from './log-recovery.ts'
 import type { PartitionOffset } from './offset-checkpoint.ts'
 import { Replay } from './replay.ts'
 import type { PartitionRoute } from './routes.ts'
+import type { SleepingLogs } from './sleeping-logs.ts'
 import type { UnknownPartition } from './unknown-partition.ts'
 
 const LOGS_AT_ONCE = 64
@@ -47,6 +48,7 @@ export interface ShardRecoveryOptions {
   arena: Arena
   native: Native
   manager: LogManager
+  sleeping: SleepingLogs
   drainer: Drainer
   /** Keeps the replayed batches of a log in memory, for the first checkpoint to have them. False if there is no room. */
   keep: (log: PartitionLog) => boolean
@@ -91,18 +93,31 @@ export const NOTHING_RECOVERED: RecoveryReport = {
 }
 
 export async function recoverShard(options: ShardRecoveryOptions): Promise<RecoveryReport> {
-  const { disk, directory, native, manager } = options
+  const { disk, directory, native, manager, sleeping } = options
   const isOwn: IsWanted = (topicId, partition) => manager.isOwn(topicId, partition)
-  const checkpoints = await trustedCheckpoints(disk, directory, native, isOwn)
+  const sleepOn: TakeBare = (topicId, partition, batches) => {
+    const route = manager.sleeperOf(topicId, partition)
+    return route !== null && sleeping.add(route, batches)
+  }
+  const checkpoints = await trustedCheckpoints(disk, directory, native, isOwn, sleepOn)
   const starts = byPartition(options.logStarts)
   const makeRoom = () => drainReplayed(options)
   const replay = new Replay({ ...options, makeRoom })
   const controls = await replay.controls(checkpoints)
   const rows = rowsOf(checkpoints)
-  await openLogs(options, checkpoints.length === 0, rows, starts, controls)
-  await replay.run(checkpoints, (topicId, partition) =>
-    manager.openForReplay(topicId, partition, rows.get(topicId, partition)?.highWatermark ?? 0),
+  const ownRoutes = manager.ownRoutes()
+  const onDisk = await routesOnDisk(options, ownRoutes, rows, starts, controls)
+  for (const route of onDisk.keys()) if (sleeping.has(route)) addRow(checkpoints[0]!, rows, sleeping.giveUp(route))
+  await openLogs(options, onDisk, checkpoints.length === 0, rows, starts, controls)
+  await replay.run(
+    checkpoints,
+    (topicId, partition) => manager.openForReplay(topicId, partition, rows.get(topicId, partition)?.highWatermark ?? 0),
+    {
+      logs: sleeping,
+      routeOf: (topicId, partition) => (areFew(options) ? null : manager.sleeperOf(topicId, partition)),
+    },
   )
+  sleeping.endReplay()
   await makeRoom()
   for (const log of manager.logs) {
     const { topicId, partition } = log.identity
@@ -113,8 +128,8 @@ export async function recoverShard(options: ShardRecoveryOptions): Promise<Recov
   manager.beginEpochs()
   const own = checkpoints.find(({ shard }) => shard === options.shardIndex)
   return {
-    partitions: manager.ownRoutes().length,
-    logs: manager.logs.size,
+    partitions: ownRoutes.length,
+    logs: manager.logs.size + sleeping.count,
     replayedBatches: replay.batches,
     replayedBytes: replay.bytes,
     batchesAhead: replay.batchesAhead,
@@ -134,8 +149,9 @@ export async function trustedCheckpoints(
   directory: string,
   native: Pick<Native, 'crc32c'>,
   isWanted?: IsWanted,
+  takeBare?: TakeBare,
 ): Promise<Checkpoint[]> {
-  const checkpoints = await readCheckpoints(disk, directory, native.crc32c, isWanted)
+  const checkpoints = await readCheckpoints(disk, directory, native.crc32c, isWanted, takeBare)
   const runEpoch = checkpoints[0]?.runEpoch ?? 0
   for (const shard of await shardsOnDisk(disk, directory)) {
     const last = await lastJournalRun(disk, directory, shard, native.crc32c)
@@ -150,10 +166,15 @@ export async function trustedCheckpoints(
  * Drains the replayed batches to segments, and syncs them. For very many logs that would take minutes. Then logs with little stay in
  * memory, and the first checkpoint has their batches.
  */
-async function drainReplayed({ drainer, keep }: ShardRecoveryOptions): Promise<void> {
+async function drainReplayed(options: ShardRecoveryOptions): Promise<void> {
+  const { drainer, keep } = options
   const logs = [...drainer.dirty]
-  const areFew = logs.length <= LIMITS.checkpointDrainsMax
-  await drainer.drainAndSync(areFew ? logs : logs.filter((log) => !keep(log)))
+  await drainer.drainAndSync(areFew(options) ? logs : logs.filter((log) => !keep(log)))
+}
+
+/** Whether so few logs have replayed batches that all can be drained. Until there are more, no log sleeps. */
+function areFew({ drainer, sleeping }: ShardRecoveryOptions): boolean {
+  return sleeping.count === 0 && drainer.dirtyCount <= LIMITS.checkpointDrainsMax
 }
 
 /**
@@ -202,7 +223,7 @@ function byPartition(offsets: readonly PartitionOffset[]): Map<string, number> {
   return new Map(offsets.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]))
 }
 
-export function rowsOf(checkpoints: Checkpoint[]): Rows {
+export function rowsOf(checkpoints: Checkpoint[]): PartitionMap<PartitionCheckpoint> {
   const rows = new PartitionMap<PartitionCheckpoint>()
   for (const { partitions } of checkpoints) {
     for (const checkpointRow of partitions) rows.set(checkpointRow.topicId, checkpointRow.partition, checkpointRow)
@@ -210,35 +231,56 @@ export function rowsOf(checkpoints: Checkpoint[]): Rows {
   return rows
 }
 
-/**
- * Opens the logs that have something on disk beside the journals. `isForeign`: there is no checkpoint of ours, so files, if there are
- * any, are another broker's.
- */
+/** The log may have a later row already: if it woke while the base was written, or went to another shard. That row has all of this one. */
+function addRow(checkpoint: Checkpoint, rows: PartitionMap<PartitionCheckpoint>, row: PartitionCheckpoint): void {
+  if (rows.get(row.topicId, row.partition) !== undefined) return
+  rows.set(row.topicId, row.partition, row)
+  checkpoint.partitions.push(row)
+}
+
+/** The partitions that have something on disk beside the journals, each with whether it has a directory. */
+async function routesOnDisk(
+  { disk, directory }: ShardRecoveryOptions,
+  routes: readonly PartitionRoute[],
+  rows: Rows,
+  starts: ReadonlyMap<string, number>,
+  controls: ControlsByPartition,
+): Promise<Map<PartitionRoute, boolean>> {
+  const present = new Set(await disk.list(directory))
+  const topicsPresent = new Set(Array.from(present, (name) => name.slice(0, name.lastIndexOf('-'))))
+  const found = new Map<PartitionRoute, boolean>()
+  for (const route of routes) {
+    const { topic, partition } = route
+    const { name, topicId } = topic.image
+    const hasDirectory = topicsPresent.has(name) && present.has(`${name}-${partition}`)
+    const hasStart = starts.size > 0 && starts.has(`${name} ${partition}`)
+    const wasDrained = (rows.get(topicId, partition)?.drainedOffset ?? 0) > 0
+    if (hasDirectory || hasStart || wasDrained || concernsFiles(controls.get(topicId, partition) ?? NO_CONTROLS)) {
+      found.set(route, hasDirectory)
+    }
+  }
+  return found
+}
+
+/** `isForeign`: there is no checkpoint of ours, so files, if there are any, are another broker's. */
 async function openLogs(
   options: ShardRecoveryOptions,
+  onDisk: ReadonlyMap<PartitionRoute, boolean>,
   isForeign: boolean,
   rows: Rows,
   starts: ReadonlyMap<string, number>,
   controls: ControlsByPartition,
 ): Promise<void> {
-  const { disk, directory, manager, native, nowMs } = options
+  const { disk, manager, native, nowMs } = options
   const cleanOffsets = byPartition(options.cleanOffsets)
   const recoveryPoints = byPartition(options.recoveryPoints)
-  const present = new Set(await disk.list(directory))
-  const isKnown = ({ topic: { image }, partition }: PartitionRoute): boolean => {
-    if (present.has(`${image.name}-${partition}`)) return true
-    if (starts.size > 0 && starts.has(`${image.name} ${partition}`)) return true
-    if (concernsFiles(controls.get(image.topicId, partition) ?? NO_CONTROLS)) return true
-    return (rows.get(image.topicId, partition)?.drainedOffset ?? 0) > 0
-  }
-  await forEachLimited(manager.ownRoutes().filter(isKnown), LOGS_AT_ONCE, async (route) => {
+  await forEachLimited(onDisk, LOGS_AT_ONCE, async ([route, hasDirectory]) => {
     const identity = manager.identityOf(route)
     const checkpointRow = rows.get(identity.topicId, identity.partition)
     const control = controls.get(identity.topicId, identity.partition) ?? NO_CONTROLS
     const { syncedOffset, cutOffset, restartOffset } = control
-    const hasNoDirectory = !present.has(`${identity.topic}-${identity.partition}`)
     // If a row says that something was drained, the directory is this topic's for sure.
-    const mayBeOther = !hasNoDirectory && (checkpointRow?.drainedOffset ?? 0) === 0
+    const mayBeOther = hasDirectory && (checkpointRow?.drainedOffset ?? 0) === 0
     const isNew = mayBeOther && (await clearOtherTopic(disk, identity))
     const recoveryPoint = isNew ? 0 : (recoveryPoints.get(`${identity.topic} ${identity.partition}`) ?? 0)
     const config = manager.configOf(identity.topic)
@@ -253,7 +295,7 @@ async function openLogs(
       logStartOffset: logStartOf(control, starts.get(`${identity.topic} ${identity.partition}`) ?? 0),
       cutOffset,
       restartOffset,
-      hasNoDirectory,
+      hasNoDirectory: !hasDirectory,
       syncedOffset: Math.max(syncedOffset, recoveryPoint),
       crc32c: native.crc32c,
       isBatchIntact: (bytes) => isBatchIntact(bytes, native.crc32c),

@@ -40,6 +40,7 @@ import { JournalProgress } from './journal-progress.ts'
 import { LogDirectories } from './log-directories.ts'
 import { RowChanges } from './row-changes.ts'
 import { SegmentSyncs } from './segment-syncs.ts'
+import { SleepingLogs } from './sleeping-logs.ts'
 import type { StorageOptions } from './storage-options.ts'
 import { StreamSyncs } from './stream-syncs.ts'
 
@@ -61,6 +62,7 @@ export class Storage {
   readonly batches = new Pool(() => new Batch())
   readonly records: ControlRecords
   readonly rows: RowChanges
+  readonly sleeping: SleepingLogs
   readonly spareTime: SpareTime
   readonly fileChanges = new FileChanges()
   readonly indexes: LoadedIndexes
@@ -126,6 +128,15 @@ export class Storage {
         counters.add(COUNTER.carriedBytes, bytes)
       },
       wake,
+    })
+    this.sleeping = new SleepingLogs({
+      shardIndex,
+      arena,
+      batches: this.batches,
+      drainer: this.drainer,
+      nowMs: env.clock.wallMs(),
+      logBytesMax: carryBounds(options.journalBytes).logBytesMax,
+      bytesMax: journalFileBytes(options.journalBytes),
     })
     this.records = new ControlRecords({ journal: () => this.journal, batches: this.batches, wake })
     const bounds = streamBounds(options.journalBytes)
@@ -241,6 +252,7 @@ export class Storage {
       rows: this.rows,
       writer,
       logs,
+      sleepingRows: () => this.sleeping.rows(),
       unsyncedSequence: () => this.#unsyncedSequence(),
       sequenceToFree: () => this.#journal?.sequenceToFree ?? 0,
       storeLogStarts,
@@ -375,13 +387,14 @@ export class Storage {
 
   /**
    * Drains everything that is acknowledged, so that the next start has nothing to replay. If that were more than `drainsMax` logs, the
-   * logs with little stay in the journal. Resolves to how many stay. After `endPatience`, once it is idle.
+   * logs with little stay in the journal. Sleeping logs stay in the checkpoint. Resolves to how many stay. After `endPatience`, once it is idle.
    */
   async close(drainsMax: number): Promise<number> {
     if (this.#isLost) return 0
     this.#isClosing = true
     const { env, native, logs } = this.#options
-    const left = (await this.#checkpointer?.finish(drainsMax)) ?? 0
+    const { count } = this.sleeping
+    const left = count + ((await this.#checkpointer?.finish(drainsMax - count)) ?? 0)
     if (left === 0) {
       await forEachLimited(logs(), SNAPSHOTS_AT_ONCE, (log) => storeProducerSnapshot(env.disk, log, native.crc32c))
     }

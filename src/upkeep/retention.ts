@@ -21,7 +21,8 @@ import type { LogStarts, NewLogStart } from './log-starts.ts'
 import type { RetentionHolds } from './retention-holds.ts'
 import type { WallClockGuard } from './wall-clock-guard.ts'
 
-const LOOKED_AT_A_TICK = 2048
+/** A look may have to wake its log first. */
+const LOOKED_AT_A_TICK = 256
 /** Their starts are stored at once. */
 const LOGS_A_STEP = 1024
 /** Between two looks at the logs of which something is held. */
@@ -35,7 +36,7 @@ export interface RetentionOptions {
   files: SegmentFiles
   holds: DescriptorHolds
   drainer: Drainer
-  logs: () => ReadonlySet<PartitionLog>
+  logs: () => IterableIterator<PartitionLog>
   starts: LogStarts
   retentionHolds: RetentionHolds
   guard: WallClockGuard
@@ -124,14 +125,16 @@ export class Retention {
     if (nowMs < this.#nextCheckMs) return retentionHolds.logs.values()
     this.#nextCheckMs = nowMs + checkIntervalMs
     if (!guard.isDoubted) onTimeTrusted(wallMs)
-    return logs().values()
+    return logs()
   }
 
   /** Those of which something may go, or is kept for slow groups. */
   #lookAtLogs(rest: IterableIterator<PartitionLog>, timeMs: number): PartitionLog[] {
     const found: PartitionLog[] = []
     let count = 0
-    for (const log of rest) {
+    // A `for … of` would close the iterator when this tick's part is done.
+    for (let next = rest.next(); next.done !== true; next = rest.next()) {
+      const log = next.value
       this.#forgetProducers(log, timeMs)
       const expired = expiredCount(log, timeMs)
       const hasHeld = log.retentionHold !== null && log.retentionHold.bytes > 0

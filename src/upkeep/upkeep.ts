@@ -95,7 +95,7 @@ export class Upkeep {
     }
     this.#retention = new Retention({
       ...common,
-      logs: () => manager.logs,
+      logs: () => manager.everyLog(),
       starts,
       checkIntervalMs: settings['log.retention.check.interval.ms'],
       initialDelayMs: settings['log.initial.task.delay.ms'],

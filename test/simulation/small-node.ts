@@ -277,7 +277,7 @@ export class SmallNode {
       const shard: Shard = new Shard({
         shardIndex,
         nodeId: place?.nodeId ?? 1,
-        hasFollowers: true,
+        hasFollowers: this.hasFollowers,
         ...(loop !== null && { links: loop.links }),
         ...(place !== null && { directories: directoriesOf(place, shared.shards) }),
         alterIsr: (changes) => {
@@ -328,6 +328,10 @@ export class SmallNode {
       if (loop !== null) this.#serve(loop, shard, settings)
       return shard
     })
+  }
+
+  protected get hasFollowers(): boolean {
+    return true
   }
 
   #openLoop(place: Place, arena: Arena, shardIndex: number, settings: Settings, native: Native): FrameLoop {
@@ -576,6 +580,13 @@ export class SmallNode {
       await this.tick()
     }
     return promise
+  }
+}
+
+/** A node that is a cluster of its own. */
+export class LoneNode extends SmallNode {
+  protected override get hasFollowers(): boolean {
+    return false
   }
 }
 

@@ -148,6 +148,7 @@ export class Shard {
       fileChanges: { whenIdle: done },
       rolls: { wallMs: 0, chance: () => 0 },
       rows: { changing: nothing },
+      sleeping: { has: () => false, wake: nothing },
       storeLogStarts: done,
       storeCleanOffsets: done,
       onLeaving: done,

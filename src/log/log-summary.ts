@@ -1,0 +1,10 @@
+// What reports read of a log. An open log has all of it; a sleeping log tells it without waking (storage/sleeping-logs.ts).
+import type { LogIdentity } from './identity.ts'
+import type { LogProgress } from './log-progress.ts'
+import type { Segment } from './segment.ts'
+
+export interface LogSummary
+  extends Pick<LogProgress, 'endOffset' | 'durableOffset' | 'highWatermark' | 'inSync' | 'isClosed'> {
+  readonly identity: Pick<LogIdentity, 'topic' | 'partition'>
+  readonly segments: readonly Pick<Segment, 'appendedBytes'>[]
+}
