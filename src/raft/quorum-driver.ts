@@ -13,6 +13,7 @@
 import { Client } from '../client/client.ts'
 import type { Crc32c } from '../lib/crc32c.ts'
 import type { Env } from '../lib/env.ts'
+import { nextTurn } from '../lib/timers.ts'
 import type { MetadataBatch } from '../metadata/image.ts'
 import type { MetadataSnapshot } from '../metadata/snapshot-difference.ts'
 import { ErrorCode } from '../model/error-codes.ts'
@@ -327,6 +328,8 @@ export class QuorumDriver {
       for (let next = this.#next(); next !== null; next = this.#next()) {
         const event = typeof next === 'function' ? await next() : next
         if (event !== null) await this.#step(event)
+        // Many batches may have gathered during a sync. To encode all of them in one turn would hold up heartbeats.
+        if (event?.type === 'propose' && this.#proposals.queuedCount >= BATCH_RECORDS_MAX) await nextTurn()
       }
       if (!this.#isStopped) this.#alarm.set(this.#machine.nextDeadlineMs())
     } catch (error) {
