@@ -1,17 +1,14 @@
 // Kills a node while a transaction is decided there and not over: its PREPARE… is in the log, and a marker is not.
-import { fetchRecords } from '../../../dist/client/index.js'
-import { listTransactions } from '../../../dist/client/transaction-apis.js'
+//
+// On one node that lasts for a single sync. To ask the coordinator takes longer, so a waiting fetch brings the PREPARE….
+import { setTimeout as sleep } from 'node:timers/promises'
+import { apis, ConnectionError, fetchRecords, RefusedError } from '../../../dist/client/index.js'
 import { readStateRecord } from '../../../dist/coordinator/transactions/transaction-records.js'
 import { Status } from '../../../dist/coordinator/transactions/transaction-state.js'
 import { partitionsBy } from '../lib/cluster-admin.mjs'
 
 const STATES = '__transaction_state'
-const PREPARED = {
-  stateFilters: ['PrepareCommit', 'PrepareAbort'],
-  producerIdFilters: [],
-  durationFilter: -1,
-  transactionalIdPattern: null,
-}
+const LATEST = -1
 const WAIT_MS_MAX = 2000
 const REQUEST_MS_MAX = 60_000
 
@@ -26,14 +23,17 @@ export class PreparedKills {
 
   /** Resolves to the node: the first that has something prepared, or `preferred` if none has for a while. */
   async kill(preferred) {
-    const clients = new Map()
-    for (const id of this.#cluster.brokers) clients.set(id, await this.#cluster.connect(id, REQUEST_MS_MAX))
-    const found = await firstPrepared(clients)
+    const watches = []
+    for (const [partition, { leader }] of (await partitionsBy(this.#cluster, preferred, STATES)).entries()) {
+      if (leader >= 0)
+        watches.push({ id: leader, partition, client: await this.#cluster.connect(leader, REQUEST_MS_MAX) })
+    }
+    const found = await Promise.race([...watches.map(nextPrepared), sleep(WAIT_MS_MAX, null)])
     const id = found?.id ?? preferred
     const atMs = Date.now()
     await this.#cluster.kill(id)
     if (found !== null) this.#kills.push({ atMs, transactionalIds: found.transactionalIds })
-    for (const client of clients.values()) client.close()
+    for (const { client } of watches) client.close()
     return id
   }
 
@@ -59,9 +59,8 @@ export class PreparedKills {
       for (const { key, value, timestampMs } of await this.#allRecords(leader, partition)) {
         const { transactionalId, state } = readStateRecord(key, value)
         if (state === null) continue
-        const isPrepared = state.status === Status.PrepareCommit || state.status === Status.PrepareAbort
         const preparedMs = prepared.get(transactionalId)
-        if (isPrepared) prepared.set(transactionalId, preparedMs ?? timestampMs)
+        if (isPrepared(state)) prepared.set(transactionalId, preparedMs ?? timestampMs)
         else if (preparedMs !== undefined) {
           endings.push({ transactionalId, preparedMs, completedMs: timestampMs })
           prepared.delete(transactionalId)
@@ -84,14 +83,27 @@ export class PreparedKills {
   }
 }
 
-async function firstPrepared(clients) {
-  for (const since = performance.now(); performance.now() - since < WAIT_MS_MAX; ) {
-    for (const [id, client] of clients) {
-      const { transactionStates } = await client.request(listTransactions, PREPARED)
-      if (transactionStates.length > 0) {
-        return { id, transactionalIds: transactionStates.map(({ transactionalId }) => transactionalId) }
-      }
+/** Resolves to the ids that the partition's next PREPARE… records are of. Never resolves if its leader does not answer any more. */
+async function nextPrepared({ id, partition, client }) {
+  try {
+    const topics = [
+      { name: STATES, partitions: [{ partitionIndex: partition, currentLeaderEpoch: -1, timestamp: LATEST }] },
+    ]
+    const ends = await client.request(apis.listOffsets, { replicaId: -1, isolationLevel: 0, topics, timeoutMs: 0 })
+    for (let next = ends.topics[0].partitions[0].offset; ; ) {
+      const records = await fetchRecords(client, STATES, partition, next, WAIT_MS_MAX)
+      const states = records.map(({ key, value }) => readStateRecord(key, value))
+      const lastStates = new Map(states.map(({ transactionalId, state }) => [transactionalId, state]))
+      const transactionalIds = [...lastStates.keys()].filter((each) => isPrepared(lastStates.get(each)))
+      if (transactionalIds.length > 0) return { id, transactionalIds }
+      next = (records.at(-1)?.offset ?? next - 1) + 1
     }
+  } catch (error) {
+    if (!(error instanceof ConnectionError || error instanceof RefusedError)) throw error
+    return new Promise(() => undefined)
   }
-  return null
+}
+
+function isPrepared(state) {
+  return state?.status === Status.PrepareCommit || state?.status === Status.PrepareAbort
 }
