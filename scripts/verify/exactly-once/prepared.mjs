@@ -1,6 +1,7 @@
 // Kills a node while a transaction is decided there and not over: its PREPARE… is in the log, and a marker is not.
 //
-// On one node that lasts for a single sync. To ask the coordinator takes longer, so a waiting fetch brings the PREPARE….
+// On one node a transaction stays in this state for a single sync. A request to the coordinator is mostly too late. So a waiting fetch
+// reads the PREPARE… from the log.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { apis, ConnectionError, fetchRecords, RefusedError } from '../../../dist/client/index.js'
 import { readStateRecord } from '../../../dist/coordinator/transactions/transaction-records.js'
@@ -83,7 +84,7 @@ export class PreparedKills {
   }
 }
 
-/** Resolves to the ids that the partition's next PREPARE… records are of. Never resolves if its leader does not answer any more. */
+/** Resolves to the leader and the transactional ids of the partition's next PREPARE… records. Never resolves if the leader is gone. */
 async function nextPrepared({ id, partition, client }) {
   try {
     const topics = [
