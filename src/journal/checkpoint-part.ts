@@ -52,7 +52,7 @@ const FLAG_TRANSACTIONS = 4
 const FLAG_SPARSE = 8
 const FLAG_FOLLOWS_TRANSACTIONS = 16
 const KEPT_LENGTH_BYTES = 4
-/** What a row has before its batches, if it has nothing else. */
+/** A row that has nothing but batches has this many bytes before them. */
 const BARE_BYTES = ROW_BYTES + KEPT_LENGTH_BYTES
 const EPOCH_BYTES = 12
 const PRODUCER_BYTES = 24
@@ -254,8 +254,8 @@ export interface PartBody {
 export type IsWanted = (topicId: string, partition: number) => boolean
 
 /**
- * Is offered the batches of a row that has nothing else, as a sleeping log writes it (storage/sleeping-logs.ts). True if it has taken them:
- * then the row is not decoded.
+ * A sleeping log writes a row that has nothing but batches (storage/sleeping-logs.ts). The decoder offers those batches to this function.
+ * If it takes them it returns true, and the row is not decoded.
  */
 export type TakeBare = (topicId: string, partition: number, batches: Uint8Array) => boolean
 

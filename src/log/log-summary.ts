@@ -1,4 +1,4 @@
-// What reports read of a log. An open log has all of it; a sleeping log tells it without waking (storage/sleeping-logs.ts).
+// Reports read this summary of a log. An open log is its own summary. A sleeping log makes one without waking (storage/sleeping-logs.ts).
 import type { LogIdentity } from './identity.ts'
 import type { LogProgress } from './log-progress.ts'
 import type { Segment } from './segment.ts'

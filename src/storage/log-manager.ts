@@ -33,7 +33,7 @@ import { LogRemovals } from './log-removals.ts'
 import type { OffsetChange } from './offset-checkpoint.ts'
 import type { PartitionRoute, Routes } from './routes.ts'
 import type { RowChanges } from './row-changes.ts'
-import type { SleepingLogs } from './sleeping-logs.ts'
+import { maySleep, type SleepingLogs } from './sleeping-logs.ts'
 import type { UnknownPartition } from './unknown-partition.ts'
 
 const NO_OTHERS: OtherReplicas = { all: [], inSync: [], partitionEpoch: -1 }
@@ -107,13 +107,13 @@ export class LogManager implements ImageListener {
     return this.#logs
   }
 
-  /** Sleeping logs, too: each wakes when its turn comes, and comes once more among the open logs. */
+  /** The walk wakes each sleeping log when its turn comes. That log comes once more among the open logs. */
   *everyLog(): Generator<PartitionLog> {
     for (const route of this.#options.sleeping.routes()) yield this.#openWithoutFiles(route)
     yield* this.#logs
   }
 
-  /** Of open and sleeping logs. */
+  /** The walk covers open and sleeping logs, and wakes none. */
   *summaries(): Generator<LogSummary> {
     yield* this.#logs
     yield* this.#options.sleeping.summaries()
@@ -164,18 +164,13 @@ export class LogManager implements ImageListener {
     for (const route of routes) if (this.#options.sleeping.has(route)) this.#openWithoutFiles(route)
   }
 
-  /**
-   * The partition's route if its log may sleep, else null. It may if it is not open, and nothing has to happen to it by itself: no other
-   * broker copies it, and no coordinator, cleaner or group looks at it.
-   */
+  /** Returns the partition's route if its log may sleep, else null. The log must not be open, and no other broker may copy it. */
   sleeperOf(topicId: Uuid, partition: number): PartitionRoute | null {
     const { routes, hasFollowers } = this.#options
     const route = routes.topicById(topicId)?.partitions[partition]
     if (hasFollowers || !this.#isOwn(route) || route.log !== null || !this.#leads(route)) return null
     const config = this.configOf(route.topic.image.name)
-    const isJournaled = config.durable && !this.#takesLongBatches(config)
-    const isWatched = route.topic.isInternal || config.cleanupPolicy.compact || config.retentionHold.groups.length > 0
-    return isJournaled && !isWatched ? route : null
+    return maySleep(route, config) && !this.#takesLongBatches(config) ? route : null
   }
 
   /** After recovery, before the first checkpoint: the logs that this node leads know where its epoch began. */

@@ -1,11 +1,12 @@
 // Holds the batches of small logs that a start has not opened. An open log is dozens of objects, and making those for 100,000
 // partitions takes seconds. A sleeping log is one object, and one more for each batch that the journal adds.
 //
-// Owner: the shard. A log falls asleep only during recovery: log-manager.ts says which logs may. It wakes when somebody asks for it, and
-// at the latest when retention first looks at all logs.
+// Owner: the shard. A log falls asleep only during recovery. It wakes when somebody asks for it, and at the latest
+// when retention first looks at all logs.
 //
 // Invariants: a sleeping log has no file. Its batches begin at offset 0, leave no offset out, and belong to no transaction. Every base
 //             of a checkpoint has them, so no journal file is kept for them.
+import type { TopicSettings } from '../config/topic-configs.ts'
 import type { PartitionCheckpoint } from '../journal/checkpoint.ts'
 import { KEPT } from '../log/batch.ts'
 import type { LogSummary } from '../log/log-summary.ts'
@@ -29,6 +30,11 @@ interface Piece {
   readonly endOffset: number
   readonly logBytes: number
   readonly before: Piece | null
+}
+
+/** A log may sleep if it is durable, and if no coordinator, cleaner or group looks at it by itself. */
+export function maySleep({ topic }: PartitionRoute, { durable, cleanupPolicy, retentionHold }: TopicSettings): boolean {
+  return durable && !topic.isInternal && !cleanupPolicy.compact && retentionHold.groups.length === 0
 }
 
 export class SleepingLogs {

@@ -1,5 +1,5 @@
-// Records of the metadata log that say the same of different partitions. They often come in runs, so only the first of a run is decoded
-// or encoded. They share their lists, which nobody changes.
+// Records of the metadata log are alike if they say the same of different partitions. They often come in runs. The decoder reads only the
+// first record of a run. The encoder has that shortcut for change records only. Alike records share their lists, which nobody changes.
 import type { PartitionChangeRecord, PartitionRecord } from './generated/metadata-records.ts'
 import type { AnyMetadataRecord } from './metadata-record.ts'
 
