@@ -1,7 +1,9 @@
 // Objects used again instead of made again: what lives for one batch or one request, on a path that must not allocate.
 
 export class Pool<Item> {
-  readonly #free: Item[] = []
+  /** The first `#count` are free. The list never gets shorter: V8 would shrink it, and allocate it again for the next burst. */
+  readonly #free: (Item | null)[] = []
+  #count = 0
   readonly #make: () => Item
   readonly #keptMax: number
 
@@ -12,11 +14,14 @@ export class Pool<Item> {
   }
 
   take(): Item {
-    return this.#free.pop() ?? this.#make()
+    if (this.#count === 0) return this.#make()
+    const item = this.#free[--this.#count]!
+    this.#free[this.#count] = null
+    return item
   }
 
   /** The item must be as good as new: whoever gives it back has cleared what it points to. */
   give(item: Item): void {
-    if (this.#free.length < this.#keptMax) this.#free.push(item)
+    if (this.#count < this.#keptMax) this.#free[this.#count++] = item
   }
 }

@@ -121,10 +121,16 @@ export class Leader {
   #advance(): boolean {
     let end = this.#ownEnd
     if (!this.hasEnoughInSync) end = Math.min(end, this.#committedBefore)
-    for (const other of this.#inSync) end = Math.min(end, other.end)
-    for (const other of this.#joining) end = Math.min(end, other.end)
+    end = lowestEnd(this.#joining, lowestEnd(this.#inSync, end))
     if (end <= this.highWatermark) return false
     this.highWatermark = end
     return true
   }
+}
+
+/** This runs for each append. The loop has an index, because V8 may allocate an iterator even for an empty list. */
+function lowestEnd(replicas: readonly ReplicaEnd[], endMax: number): number {
+  let end = endMax
+  for (let i = 0; i < replicas.length; i++) end = Math.min(end, replicas[i]!.end)
+  return end
 }
