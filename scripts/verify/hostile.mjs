@@ -9,11 +9,13 @@
 // few milliseconds. Its p99 is compared between two runs: with harmless clients, that is as many connections that send
 // ApiVersions requests at the same rate of frames and are reset after a few of them as the hostile ones are; and with the
 // hostile ones. The attacker is a process of its own, held to a rate that leaves a small machine to the broker: what is
-// compared is what hostile frames cost, not who gets the CPU.
+// compared is what hostile frames cost, not who gets the CPU. The two runs take turns, because the speed of a shared
+// machine changes from one minute to the next.
 //
 // RSS is compared after a first part of the attack with after all of it. The arena is small here, so that it is all in
 // use by then.
 import { fork } from 'node:child_process'
+import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -29,6 +31,7 @@ const FRAMES = 1_000_000
 const FRAMES_A_SECOND = 4000
 const CONNECTIONS = 64
 const WARM_UP_PART = 0.15
+const TURNS = 10
 const RSS_GROWTH_MAX = 64 << 20
 const P99_RATIO_MAX = 2
 const IDLE_CONNECTIONS = 15_000
@@ -64,15 +67,15 @@ await verify('hostile', { seed: { type: 'string', default: '1' } }, async ({ sma
     await createTopic(client, HOSTILE_TOPIC, 6)
     await createTopic(client, HEALTHY_TOPIC, 1)
     const healthy = new Healthy(client, HEALTHY_TOPIC)
-    const run = async (kind, count, runSeed) => {
-      const attack = { kind, port: broker.port, seed: runSeed, frames: count, connections: CONNECTIONS }
-      return await healthy.during(start({ ...attack, perSecond: FRAMES_A_SECOND }))
-    }
+    const attack = { port: broker.port, connections: CONNECTIONS, perSecond: FRAMES_A_SECOND }
+    const fewFrames = Math.round(frames * WARM_UP_PART)
     say(`frames of seeds ${firstSeed} and ${firstSeed + 1}`)
-    const warm = await run('frames', Math.round(frames * WARM_UP_PART), firstSeed)
+    const warm = await healthy.during(start({ ...attack, kind: 'frames', frames: fewFrames, seed: firstSeed }))
     const rssBefore = rssBytes(broker.pid)
-    const beside = await run('harmless', Math.round(frames * WARM_UP_PART))
-    const attacked = await run('frames', Math.round(frames * (1 - WARM_UP_PART)), firstSeed + 1)
+    const [beside, attacked] = await inTurns(healthy, [
+      { ...attack, kind: 'harmless', frames: fewFrames },
+      { ...attack, kind: 'frames', frames: frames - fewFrames, seed: firstSeed + 1 },
+    ])
     const rssAfter = rssBytes(broker.pid)
     let records = 0
     await readPartition(client, HEALTHY_TOPIC, 0, () => records++)
@@ -141,6 +144,19 @@ await verify('hostile', { seed: { type: 'string', default: '1' } }, async ({ sma
   }
 })
 
+/** Lets the attacks take turns. Resolves to what `healthy.during` says of each, summed over its turns. */
+async function inTurns(healthy, attacks) {
+  const runs = attacks.map((attack) => ({ started: start({ ...attack, turns: TURNS }), times: [], seconds: 0 }))
+  for (let turn = 0; turn < TURNS; turn++) {
+    for (const run of runs) {
+      const { times, seconds } = await healthy.during({ done: run.started.takeTurn() })
+      run.times = run.times.concat(times)
+      run.seconds += seconds
+    }
+  }
+  return Promise.all(runs.map(async ({ started, times, seconds }) => ({ times, seconds, done: await started.done })))
+}
+
 /** Starts the attacker; `opened` and `done` resolve to what it says. */
 function start(attack) {
   const child = fork(attacker, [JSON.stringify(attack)])
@@ -152,12 +168,16 @@ function start(attack) {
     let last
     child.on('message', (message) => {
       if ('open' in message) open(message)
-      else last = message
+      else if ('frames' in message) last = message
     })
     child.on('exit', () => (last === undefined ? reject(new Error('the attacker failed')) : resolve(last)))
   })
   done.catch(() => undefined)
-  return { opened, done, end: () => child.kill() }
+  const takeTurn = () => {
+    child.send('go')
+    return Promise.race([once(child, 'message'), done])
+  }
+  return { opened, done, takeTurn, end: () => child.kill() }
 }
 
 function percentile(times, part) {

@@ -4,6 +4,8 @@
 // Attacks: `frames` (hostile-frames.mjs, several to a connection, most connections reset, some half-closed or left in the
 // middle of a frame), `harmless` (as many connections, ApiVersions requests at the same rate), `idle` and `slow` (hold
 // connections: that say nothing after one request; that begin a frame and send a byte now and then).
+//
+// An attack with `turns` sends its frames in so many parts. Each part begins when the parent sends a message.
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -13,6 +15,7 @@ import { HostileFrames } from './hostile-frames.mjs'
 const attack = JSON.parse(process.argv[2])
 const done = { frames: 0, bytes: 0, connections: 0, closed: 0, answers: 0 }
 let nextAddress = 0
+let source
 
 /** From another address of the loopback net each time: ports are scarce. */
 async function dial(port) {
@@ -42,7 +45,7 @@ class Pace {
 }
 
 async function attackByFrames({ port, seed, frames, connections, perSecond }) {
-  const source = new HostileFrames(seed)
+  source ??= new HostileFrames(seed)
   const pace = new Pace(perSecond)
   await Promise.all(
     Array.from({ length: connections }, async () => {
@@ -132,7 +135,16 @@ async function openMany(port, count, begin) {
   return held.filter(({ socket }) => !socket.destroyed)
 }
 
+async function attackInTurns({ kind, frames, turns }) {
+  for (let turn = 1; turn <= turns; turn++) {
+    await once(process, 'message')
+    await attacks[kind]({ ...attack, frames: (frames * turn) / turns })
+    process.send({ turn })
+  }
+}
+
 const attacks = { frames: attackByFrames, harmless: sendHarmless, idle: holdIdle, slow: holdSlow }
 process.once('disconnect', () => process.exit(0))
-await attacks[attack.kind](attack)
+if (attack.turns === undefined) await attacks[attack.kind](attack)
+else await attackInTurns(attack)
 process.send(done, () => process.exit(0))
