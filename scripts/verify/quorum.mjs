@@ -26,6 +26,7 @@ import { verify } from './lib/verify.mjs'
 
 const WAIT_MS_MAX = 60_000
 const METADATA = '__cluster_metadata-0'
+const FEATURE_TOOL = 'org.apache.kafka.tools.FeatureCommand'
 const CLI = fileURLToPath(new URL('../../dist/cli/millrace.js', import.meta.url))
 const endpoint = (port) => ({ name: LISTENER, host: '127.0.0.1', port })
 
@@ -87,6 +88,17 @@ const quorumApi = { ...describeQuorumApi, write: writeDescribeQuorumRequest, rea
 async function quorumOf(client) {
   const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }]
   return (await client.request(quorumApi, { topics })).topics[0].partitions[0]
+}
+
+/** Asks by a dry run of the upgrade. Any other refusal throws. */
+async function doAllVotersSupport(upgrade) {
+  try {
+    await runToEnd(kafkaCommand(FEATURE_TOOL, [...upgrade, '--dry-run']))
+    return true
+  } catch (error) {
+    if (error.message.includes('not all of the voters support it')) return false
+    throw error
+  }
 }
 
 /** All segments one after the other, and the offset that they begin with. */
@@ -199,7 +211,9 @@ async function vote(directory, { check, say }) {
     check(found.join() === [id, leaderEpoch].join(), `kafka-metadata-quorum agrees: ${found.join(' leads in epoch ')}`)
 
     const upgrade = ['--bootstrap-controller', `127.0.0.1:${ports[0]}`, 'upgrade', '--feature', 'kraft.version=1']
-    await runToEnd(kafkaCommand('org.apache.kafka.tools.FeatureCommand', upgrade))
+    // Kafka's controller tells the leader which versions it supports only after it has followed for a fetch timeout.
+    await until(() => doAllVotersSupport(upgrade))
+    await runToEnd(kafkaCommand(FEATURE_TOOL, upgrade))
     const named = await runToEnd(kafkaCommand('org.apache.kafka.tools.MetadataQuorumCommand', tool))
     const directories = named.match(/"directoryId": "[\w-]{22}"/g) ?? []
     check(new Set(directories).size === 3, `names the voters from then on: ${directories.join()}`)
