@@ -10,6 +10,7 @@ import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { produceRecords } from '../../dist/client/index.js'
+import { listTransactions } from '../../dist/client/transaction-apis.js'
 import { startCluster } from './exactly-once/cluster.mjs'
 import { PreparedKills } from './exactly-once/prepared.mjs'
 import { Progress } from './exactly-once/progress.mjs'
@@ -32,6 +33,16 @@ const WORST_EACH = 4
 const ANYWHEN_EACH = 10
 /** Of each client, or more. */
 const TRANSACTIONS = 400
+/** While a kill waits for one process, the others of its group work on. They must not use up the work, so there is more of it. */
+const SHARED_TRANSACTIONS = 1600
+/** The clients' transactions time out after 60 s at most, and a coordinator looks every 10 s. */
+const OPEN_MS_MAX = 90_000
+const OPEN_TRANSACTIONS = {
+  stateFilters: ['Ongoing', 'PrepareCommit', 'PrepareAbort'],
+  producerIdFilters: [],
+  durationFilter: -1,
+  transactionalIdPattern: null,
+}
 const ABORTED_TRIES_MIN = 20
 
 const options = {
@@ -50,7 +61,8 @@ await verify('exactly-once', options, async (given, { directory, check, say }) =
   const clientKills = Number(given['client-kills'] ?? (small ? 2 : 20))
   const nodeKills = Number(given['node-kills'] ?? (small ? 2 : 20))
   const random = seededRandom(Number(given.seed))
-  const recordsMax = Math.ceil(count / TRANSACTIONS)
+  const recordsMaxOf = ({ transformers }) =>
+    Math.ceil(count / (small || transformers === 1 ? TRANSACTIONS : SHARED_TRANSACTIONS))
   const clients = await Promise.all(given.clients.split(',').map(installed))
   for (const nodes of given.nodes.split(',').map(Number)) {
     const home = join(directory, `${nodes}`)
@@ -74,6 +86,8 @@ await verify('exactly-once', options, async (given, { directory, check, say }) =
       small || within >= nodeKills / WORST_EACH,
       `${kills} kills of nodes, ${within} between PREPARE and the last marker`,
     )
+    const open = await openAfterTimeouts(cluster)
+    check(open.length === 0, `${open.length} transactions stay open ${open.join()}`.trim())
     for (const client of clients) await compare(cluster, client)
     await killBrokers()
   }
@@ -105,14 +119,17 @@ await verify('exactly-once', options, async (given, { directory, check, say }) =
         partitions: PARTITIONS,
         sessionMs: SESSION_MS,
         abortEach: ABORT_EACH,
-        recordsMax,
+        recordsMax: recordsMaxOf(client),
       },
       home,
     )
     let within = 0
     try {
       for (let kill = 0; kill < clientKills; kill++) {
-        await progress.reaches(((kill + random()) / clientKills) * count)
+        // The kills share the work that is left. Otherwise they would catch up in a row, and meet processes that have not begun.
+        await progress.look()
+        const share = (count - progress.committed) / (clientKills - kill + 1)
+        await progress.reaches(progress.committed + share * (0.5 + random()))
         const index = kill % transformers.count
         const isAimed = Math.floor(kill / transformers.count) % 2 === 0
         if (!isAimed) await transformers.kill(index)
@@ -154,7 +171,8 @@ await verify('exactly-once', options, async (given, { directory, check, say }) =
     return nodeKills
   }
 
-  async function compare(cluster, { key, name }) {
+  async function compare(cluster, client) {
+    const { key, name } = client
     const address = cluster.ids.map(cluster.addressOf).join()
     const [committed, all] = await Promise.all(
       ['read_committed', 'read_uncommitted'].map((level) => listRecords(address, outputOf(key), level)),
@@ -168,7 +186,7 @@ await verify('exactly-once', options, async (given, { directory, check, say }) =
       )
     }).filter((difference) => difference !== null)
     const aborted = all.reduce((sum, { texts }) => sum + texts.length, 0) - count
-    const tries = Math.ceil(aborted / recordsMax)
+    const tries = Math.ceil(aborted / recordsMaxOf(client))
     check(wrong.length === 0, `${name}: each of ${count} squares is there once, in order`)
     for (const each of wrong) say(`  ${each}`)
     check(tries >= ABORTED_TRIES_MIN, `${name}: ${aborted} more were aborted, in ${tries} tries or more`)
@@ -178,6 +196,26 @@ await verify('exactly-once', options, async (given, { directory, check, say }) =
     return Array.from({ length: Math.ceil((count - partition) / PARTITIONS) }, (_, i) => partition + i * PARTITIONS)
   }
 })
+
+/**
+ * Resolves to the transactional ids that stay open. franz-go fences the process before it only when it has a record to work on. So a killed
+ * process's transaction may stay open until its timeout, and readers of what is committed wait behind it.
+ */
+async function openAfterTimeouts(cluster) {
+  const deadlineMs = performance.now() + OPEN_MS_MAX
+  for (;;) {
+    const open = []
+    for (const id of cluster.ids) {
+      const client = await cluster.connect(id, REQUEST_MS_MAX)
+      const { errorCode, transactionStates } = await client.request(listTransactions, OPEN_TRANSACTIONS)
+      client.close()
+      if (errorCode !== 0) open.push(`those of node ${id}, which answers with error ${errorCode}`)
+      open.push(...transactionStates.map(({ transactionalId }) => transactionalId))
+    }
+    if (open.length === 0 || performance.now() > deadlineMs) return open
+    await sleep(500)
+  }
+}
 
 function inputOf(key) {
   return `${key}-numbers`

@@ -29,7 +29,7 @@ export class Progress {
     let movedAt = performance.now()
     while (this.committed < count) {
       const before = this.committed
-      await this.#look()
+      await this.look()
       if (this.committed > before) movedAt = performance.now()
       if (performance.now() - movedAt > STUCK_MS_MAX) {
         throw new Error(`${this.committed} records are committed, and for ${STUCK_MS_MAX / 1000} s no more`)
@@ -38,7 +38,8 @@ export class Progress {
     }
   }
 
-  async #look() {
+  /** Asks once. `committed` stays as it is if no coordinator answers. */
+  async look() {
     try {
       this.#client ??= await this.#connect()
       if (this.#client === null) return
