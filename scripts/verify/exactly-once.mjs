@@ -33,7 +33,7 @@ const WORST_EACH = 4
 const ANYWHEN_EACH = 10
 /** Of each client, or more. */
 const TRANSACTIONS = 400
-/** While a kill waits for one process, the others of its group work on. They must not use up the work, so there is more of it. */
+/** A client with several processes makes more transactions. Otherwise one process uses up the work while a kill waits for another. */
 const SHARED_TRANSACTIONS = 1600
 /** The clients' transactions time out after 60 s at most, and a coordinator looks every 10 s. */
 const OPEN_MS_MAX = 90_000
@@ -126,7 +126,7 @@ await verify('exactly-once', options, async (given, { directory, check, say }) =
     let within = 0
     try {
       for (let kill = 0; kill < clientKills; kill++) {
-        // The kills share the work that is left. Otherwise they would catch up in a row, and meet processes that have not begun.
+        // Each kill waits for its share of the remaining work. Kills in quick succession would hit processes that are still starting.
         await progress.look()
         const share = (count - progress.committed) / (clientKills - kill + 1)
         await progress.reaches(progress.committed + share * (0.5 + random()))
@@ -198,8 +198,8 @@ await verify('exactly-once', options, async (given, { directory, check, say }) =
 })
 
 /**
- * Resolves to the transactional ids that stay open. franz-go fences the process before it only when it has a record to work on. So a killed
- * process's transaction may stay open until its timeout, and readers of what is committed wait behind it.
+ * Resolves to the transactional ids that stay open. A new franz-go process fences the killed one only when it has a record to work on.
+ * So the killed process's transaction may stay open until its timeout. A `read_committed` consumer waits behind that transaction.
  */
 async function openAfterTimeouts(cluster) {
   const deadlineMs = performance.now() + OPEN_MS_MAX

@@ -144,7 +144,7 @@ await verify('hostile', { seed: { type: 'string', default: '1' } }, async ({ sma
   }
 })
 
-/** Lets the attacks take turns. Resolves to what `healthy.during` says of each, summed over its turns. */
+/** The attacks take turns. Each attack's result has the healthy client's times and the seconds of all its turns. */
 async function inTurns(healthy, attacks) {
   const runs = attacks.map((attack) => ({ started: start({ ...attack, turns: TURNS }), times: [], seconds: 0 }))
   for (let turn = 0; turn < TURNS; turn++) {

@@ -90,7 +90,7 @@ async function quorumOf(client) {
   return (await client.request(quorumApi, { topics })).topics[0].partitions[0]
 }
 
-/** Asks by a dry run of the upgrade. Any other refusal throws. */
+/** A dry run of the upgrade tells whether all voters support the new version. A refusal for another reason throws. */
 async function doAllVotersSupport(upgrade) {
   try {
     await runToEnd(kafkaCommand(FEATURE_TOOL, [...upgrade, '--dry-run']))

@@ -38,7 +38,7 @@ export class Progress {
     }
   }
 
-  /** Asks once. `committed` stays as it is if no coordinator answers. */
+  /** Asks the group's coordinator once for its offsets. `committed` does not change if no coordinator answers. */
   async look() {
     try {
       this.#client ??= await this.#connect()

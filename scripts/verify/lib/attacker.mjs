@@ -5,7 +5,7 @@
 // middle of a frame), `harmless` (as many connections, ApiVersions requests at the same rate), `idle` and `slow` (hold
 // connections: that say nothing after one request; that begin a frame and send a byte now and then).
 //
-// An attack with `turns` sends its frames in so many parts. Each part begins when the parent sends a message.
+// An attack with `turns` sends its frames in that number of parts. Each part begins when the parent sends a message.
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
