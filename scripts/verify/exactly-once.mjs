@@ -9,6 +9,7 @@
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { OPEN_STATES } from '../../dist/cli/transactions/open-transactions.js'
 import { produceRecords } from '../../dist/client/index.js'
 import { listTransactions } from '../../dist/client/transaction-apis.js'
 import { startCluster } from './exactly-once/cluster.mjs'
@@ -16,7 +17,7 @@ import { PreparedKills } from './exactly-once/prepared.mjs'
 import { Progress } from './exactly-once/progress.mjs'
 import { Transformers } from './exactly-once/transformers.mjs'
 import { killBrokers } from './lib/broker.mjs'
-import { createTopic, partitionsBy, untilInSync } from './lib/cluster-admin.mjs'
+import { ask, createTopic, partitionsBy, untilInSync } from './lib/cluster-admin.mjs'
 import { seededRandom, verify } from './lib/verify.mjs'
 import { listRecords } from './transactions/questions.mjs'
 
@@ -38,7 +39,7 @@ const SHARED_TRANSACTIONS = 1600
 /** The clients' transactions time out after 60 s at most, and a coordinator looks every 10 s. */
 const OPEN_MS_MAX = 90_000
 const OPEN_TRANSACTIONS = {
-  stateFilters: ['Ongoing', 'PrepareCommit', 'PrepareAbort'],
+  stateFilters: OPEN_STATES,
   producerIdFilters: [],
   durationFilter: -1,
   transactionalIdPattern: null,
@@ -206,9 +207,7 @@ async function openAfterTimeouts(cluster) {
   for (;;) {
     const open = []
     for (const id of cluster.ids) {
-      const client = await cluster.connect(id, REQUEST_MS_MAX)
-      const { errorCode, transactionStates } = await client.request(listTransactions, OPEN_TRANSACTIONS)
-      client.close()
+      const { errorCode, transactionStates } = await ask(cluster, id, listTransactions, OPEN_TRANSACTIONS)
       if (errorCode !== 0) open.push(`those of node ${id}, which answers with error ${errorCode}`)
       open.push(...transactionStates.map(({ transactionalId }) => transactionalId))
     }
