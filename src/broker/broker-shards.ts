@@ -38,6 +38,8 @@ export interface BrokerShardsOptions {
   /** Resolves with what ended the broker: nothing is waited for then. */
   failed: Promise<Error>
   onFatal: (error: Error) => void
+  /** A shard's own thread has ended, for whatever reason. */
+  onWorkerEnded: (shardIndex: number) => void
   /** Every thread has the metadata up to and including `offset`. */
   onApplied: (offset: number) => void
   alterIsr: ShardHandleOptions['alterIsr']
@@ -259,6 +261,7 @@ export class BrokerShards {
     })
     for (const [shardIndex, thread] of threads.entries()) {
       const directory = directories.ofShard(shardIndex)
+      if (where !== 'here') thread.onEnd(() => this.#options.onWorkerEnded(shardIndex))
       thread.start({
         shardIndex,
         nodeId,

@@ -7,10 +7,11 @@ import { segmentFilesWithin } from '../config/limits.ts'
 import { brokerListeners, type Settings } from '../config/settings.ts'
 import { nextRunEpoch } from '../journal/run-epoch.ts'
 import { descriptorLimit } from '../lib/descriptor-limit.ts'
+import { DirectoryTurns } from '../lib/directory-turns.ts'
 import type { Env } from '../lib/env.ts'
 import { isWithoutRoom, PatientDisk } from '../lib/patient-disk.ts'
 import { ProcessHold } from '../lib/process-hold.ts'
-import { realEnv } from '../lib/real-env.ts'
+import { realClock, realEnvInTurns } from '../lib/real-env.ts'
 import type { ImageCopy, MetadataBatch, MetadataImage } from '../metadata/image.ts'
 import type { Native } from '../native/contract.ts'
 import { loadNative } from '../native/load.ts'
@@ -108,7 +109,7 @@ class LocalBroker implements PeerBroker {
   readonly #caller: CallingThread | null
   /** What clients do. */
   readonly #clientLog: LimitedLog
-  readonly #env = withPatience(realEnv())
+  readonly #env: Env & { readonly disk: PatientDisk }
   readonly #native: Native = loadNative()
   readonly shared: SharedMemory
   readonly #counters: Counters[]
@@ -142,6 +143,9 @@ class LocalBroker implements PeerBroker {
     const shards = isAlone ? 1 : shardCount(settings)
     const segmentFilesMax = segmentFilesWithin(descriptorLimit(), shards)
     this.shared = createSharedMemory(shards, settings['millrace.arena.bytes'], caller?.arenaBytes, segmentFilesMax)
+    const turns = new DirectoryTurns(this.shared.directoryTurns, settings['log.dirs'], shards, realClock)
+    const env = realEnvInTurns(turns)
+    this.#env = { ...env, disk: new PatientDisk(env) }
     this.#counters = Array.from({ length: shards + 1 }, (_, thread) => new Counters(this.shared.counters, thread))
     this.failed = new Promise((resolve) => {
       this.#fail = (error) => {
@@ -169,6 +173,7 @@ class LocalBroker implements PeerBroker {
       where,
       failed: this.failed,
       onFatal: this.#fail,
+      onWorkerEnded: (shardIndex) => turns.onThreadEnded(shardIndex),
       onApplied: (offset) => this.#membership.onApplied(offset),
       alterIsr: (changes, shard) => this.#membership.alterIsr(changes, shard),
       onDisk: (isFull) => this.#membership.onDisk(isFull),
@@ -406,8 +411,4 @@ class LocalBroker implements PeerBroker {
   async #unlessFailed(step: Promise<void>): Promise<void> {
     await Promise.race([step, this.failed.then((error) => Promise.reject(error))])
   }
-}
-
-function withPatience(env: Env) {
-  return { ...env, disk: new PatientDisk(env) }
 }

@@ -5,10 +5,11 @@ import type { MessagePort } from 'node:worker_threads'
 import { apisOf } from '../api/table.ts'
 import { replicationBytes } from '../config/limits.ts'
 import { cpuOf } from '../lib/allowed-cpus.ts'
+import { DirectoryTurns } from '../lib/directory-turns.ts'
 import { DiskError } from '../lib/env.ts'
 import { isOnlyMemory } from '../lib/memory-files.ts'
 import { isWithoutRoom } from '../lib/patient-disk.ts'
-import { realEnv } from '../lib/real-env.ts'
+import { realClock, realEnvInTurns } from '../lib/real-env.ts'
 import { kernelThreadId } from '../lib/thread-time.ts'
 import { Arena, ArenaView } from '../memory/arena.ts'
 import { loadNative } from '../native/load.ts'
@@ -46,7 +47,7 @@ const NO_SLOT = -1
 export function runShard(data: ShardData, port: MessagePort, ownsThread = false): void {
   const { shardIndex, settings, shared } = data
   const native = loadNative()
-  const env = realEnv()
+  const env = realEnvInTurns(new DirectoryTurns(shared.directoryTurns, settings['log.dirs'], shardIndex, realClock))
   const log = createLog({ level: settings['millrace.log.level'], thread: `shard-${shardIndex}` })
   const clientLog = new LimitedLog(log, settings['millrace.log.client.lines.max'], () => env.clock.nowMs())
   const post = (message: ToControl, transfer: readonly MessagePort[] = []) => port.postMessage(message, transfer)

@@ -1,6 +1,7 @@
 // The machine's own clock, chance and files (see env.ts).
 import { randomBytes, randomFillSync } from 'node:crypto'
 import { constants } from 'node:fs'
+import type { DirectoryTurns } from './directory-turns.ts'
 import type { Clock, Disk, Env, OpenMode, Random } from './env.ts'
 import { close, fsync, mkdir, open, readdir, rename, rm, stat, statfs } from './node-files.ts'
 import { attempt, codeOf, diskError, RealFile } from './real-file.ts'
@@ -17,6 +18,12 @@ const FLAGS: Record<OpenMode, (string | number)[]> = {
 
 export function realEnv(): Env {
   return { clock: realClock, random: realRandom, disk: realDisk }
+}
+
+/** For a thread that shares its log directories with other threads. */
+export function realEnvInTurns(turns: DirectoryTurns): Env {
+  const syncDirectory = (path: string) => turns.sync(path, realDisk.syncDirectory)
+  return { ...realEnv(), disk: { ...realDisk, syncDirectory } }
 }
 
 /** Node's, also while a test has put another in its place: see timers.ts. */

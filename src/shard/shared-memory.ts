@@ -2,6 +2,7 @@
 // last thread: number `shards`. If it is a peer of the shards (engine/calling-peer.ts), it has an arena too, and rings
 // from them.
 import { LIMITS, ringSlotsWithin } from '../config/limits.ts'
+import { createDirectoryTurnsMemory } from '../lib/directory-turns.ts'
 import { type ArenaMemory, createArenaMemory } from '../memory/arena.ts'
 import { createDescriptorHoldsMemory } from '../memory/descriptor-holds.ts'
 import { createCountersMemory } from '../observe/counters.ts'
@@ -19,6 +20,8 @@ export interface SharedMemory {
   ringCredits: number
   sleep: SharedArrayBuffer
   descriptorHolds: SharedArrayBuffer
+  /** Which thread syncs each log directory, and whether a sync has failed. */
+  directoryTurns: SharedArrayBuffer
   /** Segment files that each shard keeps open at most. */
   segmentFilesMax: number
   counters: SharedArrayBuffer
@@ -52,6 +55,8 @@ export function createSharedMemory(
     ringCredits: ringSlots / LIMITS.ringCreditShare,
     sleep: createSleepMemory(threads),
     descriptorHolds: createDescriptorHoldsMemory(shards, segmentFilesMax),
+    // Each log directory has a shard at least.
+    directoryTurns: createDirectoryTurnsMemory(shards),
     segmentFilesMax,
     counters: createCountersMemory(threads),
     errors: createErrorCountsMemory(threads),
