@@ -34,7 +34,7 @@ const WORST_EACH = 4
 const ANYWHEN_EACH = 10
 /** Of each client, or more. */
 const TRANSACTIONS = 400
-/** A client with several processes makes more transactions. Otherwise one process uses up the work while a kill waits for another. */
+/** A client with several processes makes more transactions. So its kills can share the work more finely. */
 const SHARED_TRANSACTIONS = 1600
 /** The clients' transactions time out after 60 s at most, and a coordinator looks every 10 s. */
 const OPEN_MS_MAX = 90_000
@@ -134,7 +134,7 @@ await verify('exactly-once', options, async (given, { directory, check, say }) =
         const index = kill % transformers.count
         const isAimed = Math.floor(kill / transformers.count) % 2 === 0
         if (!isAimed) await transformers.kill(index)
-        else if (await transformers.killWithin(index)) within++
+        else if (await aimAt(transformers, index, progress, share / 2)) within++
       }
       await progress.reaches(count)
       await transformers.stop()
@@ -197,6 +197,20 @@ await verify('exactly-once', options, async (given, { directory, check, say }) =
     return Array.from({ length: Math.ceil((count - partition) / PARTITIONS) }, (_, i) => partition + i * PARTITIONS)
   }
 })
+
+/**
+ * Kills a process in its next transaction, and resolves to whether a kill hit such a moment. That process may wait for its partitions
+ * while the others work. So the others are killed in the same way once they have committed `recordsMax`, and later kills find work left.
+ */
+async function aimAt(transformers, index, progress, recordsMax) {
+  let hasEnded = false
+  const kills = [transformers.killWithin(index).finally(() => (hasEnded = true))]
+  await progress.reaches(progress.committed + recordsMax, () => hasEnded)
+  for (let other = 0; other < transformers.count && !hasEnded; other++) {
+    if (other !== index) kills.push(transformers.killWithin(other))
+  }
+  return (await Promise.all(kills)).includes(true)
+}
 
 /**
  * Resolves to the transactional ids that stay open. A new franz-go process fences the killed one only when it has a record to work on.

@@ -24,10 +24,10 @@ export class Progress {
     this.#request = { groupId: '', topics: null, groups, requireStable: false }
   }
 
-  /** Resolves when so many records are committed. */
-  async reaches(count) {
+  /** Resolves when so many records are committed, or when `isOver` says so. */
+  async reaches(count, isOver = () => false) {
     let movedAt = performance.now()
-    while (this.committed < count) {
+    while (this.committed < count && !isOver()) {
       const before = this.committed
       await this.look()
       if (this.committed > before) movedAt = performance.now()
