@@ -1,4 +1,4 @@
-// Lets the threads of a broker sync each log directory in turns. The control thread and the shards all make names in it.
+// The threads of a broker sync each log directory in turns. The control thread and the shards all create files there.
 //
 // The kernel reports a failed sync once, and the next sync of that directory would say that all is well. So one thread syncs at a
 // time, and a failure keeps the turn for ever. Every other directory and file has one owner: see patient-disk.ts.
@@ -44,7 +44,8 @@ export class DirectoryTurns {
       const turn = Atomics.compareExchange(words, TURN, FREE, this.#holder)
       if (turn === FREE) break
       if (turn < 0) throw new DiskError('fsync', path, errnoName(-turn))
-      // The first sync may have begun before this call. The second serves this call too, so a busy thread starves no other.
+      // The first finished sync may have begun before this call. The second began later, so it serves this call too.
+      // A busy thread therefore starves no other thread.
       if (((Atomics.load(words, SYNCS) - syncsBefore) | 0) >= 2) return
       await this.#clock.sleep(WAIT_MS)
     }

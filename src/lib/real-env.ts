@@ -20,7 +20,7 @@ export function realEnv(): Env {
   return { clock: realClock, random: realRandom, disk: realDisk }
 }
 
-/** For a thread that shares its log directories with other threads. */
+/** This disk syncs log directories in turns with the broker's other threads. */
 export function realEnvInTurns(turns: DirectoryTurns): Env {
   const syncDirectory = (path: string) => turns.sync(path, realDisk.syncDirectory)
   return { ...realEnv(), disk: { ...realDisk, syncDirectory } }

@@ -20,7 +20,7 @@ export interface SharedMemory {
   ringCredits: number
   sleep: SharedArrayBuffer
   descriptorHolds: SharedArrayBuffer
-  /** Which thread syncs each log directory, and whether a sync has failed. */
+  /** Each log directory has a turn here. The turn names the thread that syncs, or the error of a failed sync. */
   directoryTurns: SharedArrayBuffer
   /** Segment files that each shard keeps open at most. */
   segmentFilesMax: number

@@ -24,7 +24,7 @@ export class Progress {
     this.#request = { groupId: '', topics: null, groups, requireStable: false }
   }
 
-  /** Resolves when so many records are committed, or when `isOver` says so. */
+  /** Resolves when so many records are committed, or when `isOver` returns true. */
   async reaches(count, isOver = () => false) {
     let movedAt = performance.now()
     while (this.committed < count && !isOver()) {
