@@ -39,6 +39,8 @@ export interface ClientOptions {
   readonly clientId?: string
   /** How long to wait for the connection, and for each answer: 30 seconds if not given. */
   readonly timeoutMs?: number
+  /** Aborting it ends the connection, also while it is being opened. */
+  readonly signal?: AbortSignal
 }
 
 /**
@@ -71,9 +73,9 @@ export class Client {
   static async connect(address: Address, options: ClientOptions = {}): Promise<Client> {
     if (address?.port === undefined)
       throw new TypeError('Client.connect takes an address: an object with host and port')
-    checkOptions('Client.connect', options, { clientId: ['string'], timeoutMs: ['number'] })
-    const { clientId = 'millrace', timeoutMs = TIMEOUT_MS } = options
-    const connection = await Connection.open(address, clientId, timeoutMs)
+    checkOptions('Client.connect', options, { clientId: ['string'], timeoutMs: ['number'], signal: ['object'] })
+    const { clientId = 'millrace', timeoutMs = TIMEOUT_MS, signal } = options
+    const connection = await Connection.open(address, clientId, timeoutMs, signal)
     try {
       return new Client(connection, await negotiate(connection))
     } catch (error) {

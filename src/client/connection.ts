@@ -58,9 +58,9 @@ export class Connection {
   #correlationId = 0
   #failure: Error | null = null
 
-  static open({ host, port }: Address, clientId: string, timeoutMs: number): Promise<Connection> {
+  static open({ host, port }: Address, clientId: string, timeoutMs: number, signal?: AbortSignal): Promise<Connection> {
     return new Promise((resolve, reject) => {
-      const socket = connect({ host, port, noDelay: true })
+      const socket = connect({ host, port, noDelay: true, signal })
       const fail = (words: string, isRefused = false) => {
         socket.destroy()
         reject(new ConnectionError(`cannot connect to ${host}:${port}: ${words}`, isRefused))

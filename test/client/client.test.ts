@@ -96,3 +96,14 @@ test('what was asked when the connection ends is rejected, and so is what comes 
   await expect(two).rejects.toThrow('no length of a message')
   await expect(client.request(metadata, request)).rejects.toThrow('no length of a message')
 })
+
+test('a signal ends a connection that waits for its broker, and one that is not open yet', async () => {
+  const waiting = new AbortController()
+  const port = await broker(() => {
+    waiting.abort()
+    return null
+  })
+  for (const signal of [waiting.signal, AbortSignal.abort()]) {
+    await expect(Client.connect({ host: '127.0.0.1', port }, { signal })).rejects.toThrow('ABORT_ERR')
+  }
+})
