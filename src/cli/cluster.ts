@@ -2,16 +2,20 @@
 // command was pointed at.
 //
 // A connection to another broker is opened when something is asked of it, and closed with the command.
+//
+// A command that changes something waits for brokers, and fails with one that does not answer. A view only looks: it has little patience,
+// waits once for a silent broker, and reports that broker's partitions as unknown, with the cause.
 import { InvalidArgumentError } from 'commander'
 import { deleteRecords, findCoordinator, listOffsets, metadata } from '../client/apis.ts'
-import { Client, throwIfRefused } from '../client/client.ts'
-import type { Address } from '../client/connection.ts'
+import { type Client, RefusedError, throwIfRefused } from '../client/client.ts'
+import { type Address, ConnectionError } from '../client/connection.ts'
 import { describeProducers, writeTxnMarkers } from '../client/transaction-apis.ts'
-import { ErrorCode } from '../model/error-codes.ts'
+import { ErrorCode, errorName } from '../model/error-codes.ts'
 import { DURABLE, LOG_END } from '../model/offset-marks.ts'
 import { ZERO_UUID } from '../model/uuid.ts'
 import type { WritableTxnMarker } from '../wire/generated/27-write-txn-markers.ts'
 import type { ProducerState } from '../wire/generated/61-describe-producers.ts'
+import { Connections, PATIENCE_MS } from './connections.ts'
 import { CLIENT, type RemoteOptions, type Result, runRemote, type Terminal } from './remote.ts'
 
 /** Stands for an offset in DeleteRecords. */
@@ -22,8 +26,9 @@ const TRANSACTION = 1
 const CONSUMER = -1
 const ANY_REPLICA = -2
 const TIMEOUT_MS = 30_000
-/** Brokers answer such questions in milliseconds. */
-const PATIENCE_MS = 3000
+/** A broker answers a request for so many partitions well within a view's patience. */
+const PARTITIONS_PER_REQUEST = 2000
+const ENDLESS = Number.POSITIVE_INFINITY
 
 export interface TopicPartition {
   readonly topic: string
@@ -39,6 +44,19 @@ export interface TopicChoice {
 /** What a partition's leader says of it. */
 interface Answered extends TopicPartition {
   readonly errorCode: number
+  /** Why the leader did not answer a view. */
+  readonly silence?: string
+}
+
+/** Stands in for what could not be found out, and gives the cause. */
+export interface Unknown {
+  readonly unknown: string
+}
+
+export interface ViewOptions {
+  readonly patienceMs: number
+  /** They stay the caller's. Not given: the cluster has its own. */
+  readonly connections?: Connections
 }
 
 type Marker = Omit<WritableTxnMarker, 'topics'>
@@ -58,70 +76,131 @@ export function runInCluster(
   terminal: Terminal,
   action: (cluster: Cluster) => Promise<Result>,
 ): Promise<void> {
-  return runRemote(options, terminal, async (client) => {
-    const cluster = await Cluster.around(client)
-    try {
-      return await action(cluster)
-    } finally {
-      await cluster.close()
-    }
-  })
+  return runRemote(options, terminal, (client) => usingCluster(client, ENDLESS, action))
+}
+
+export function runInView(
+  options: RemoteOptions,
+  terminal: Terminal,
+  action: (cluster: Cluster) => Promise<Result>,
+): Promise<void> {
+  return runRemote(options, terminal, (client) => usingCluster(client, PATIENCE_MS, action))
+}
+
+export async function usingCluster<Found>(
+  client: Client,
+  patienceMs: number,
+  action: (cluster: Cluster) => Promise<Found>,
+): Promise<Found> {
+  const cluster = await Cluster.around(client, { patienceMs })
+  try {
+    return await action(cluster)
+  } finally {
+    await cluster.close()
+  }
 }
 
 export class Cluster {
+  /** Finite for a view. */
+  readonly patienceMs: number
   readonly #client: Client
   /** By node id. */
   readonly #addresses: ReadonlyMap<number, Address>
-  /** To other brokers than the first; also those on which one has to wait. */
-  readonly #connections = new Map<number, Promise<Client>>()
+  readonly #connections: Connections
+  readonly #ownsConnections: boolean
+  /** By node id: the brokers that did not answer. They are not asked again. */
+  readonly #failures = new Map<number, ConnectionError>()
 
   /** The client stays the caller's. */
-  static async around(client: Client): Promise<Cluster> {
+  static async around(client: Client, options: ViewOptions = { patienceMs: ENDLESS }): Promise<Cluster> {
     const { brokers } = await client.request(metadata, metadataRequest([]))
-    return new Cluster(client, new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }])))
+    return new Cluster(client, new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }])), options)
   }
 
-  private constructor(client: Client, addresses: ReadonlyMap<number, Address>) {
+  private constructor(client: Client, addresses: ReadonlyMap<number, Address>, options: ViewOptions) {
+    this.patienceMs = options.patienceMs
     this.#client = client
     this.#addresses = addresses
+    this.#connections = options.connections ?? new Connections(CLIENT)
+    this.#ownsConnections = options.connections === undefined
   }
 
+  /** The brokers that are not fenced. */
   get brokerIds(): readonly number[] {
     return [...this.#addresses.keys()]
   }
 
-  /** One of `brokerIds`. */
-  broker(nodeId: number): Promise<Client> {
-    return this.#connect(nodeId, this.#addresses.get(nodeId)!)
+  /** Rejects with a `ConnectionError` if the broker does not answer. `address` is needed for one that is not among `brokerIds`. */
+  async ask<Response>(
+    nodeId: number,
+    ask: (broker: Client) => Promise<Response>,
+    { address = this.#addresses.get(nodeId)!, patienceMs = this.patienceMs } = {},
+  ): Promise<Response> {
+    if (this.#failures.has(nodeId)) throw this.#failures.get(nodeId)
+    // One broker that is alone is the one we speak to, whatever name it goes by.
+    const isAlone = this.#addresses.size === 1 && this.#addresses.has(nodeId)
+    if (isAlone && this.patienceMs === ENDLESS) return ask(this.#client)
+    try {
+      return await this.#connections.ask(isAlone ? this.#client.address : address, ask, patienceMs)
+    } catch (error) {
+      if (error instanceof ConnectionError) this.#failures.set(nodeId, error)
+      throw error
+    }
   }
 
-  /** Every broker that is there. */
-  brokers(): Promise<Client[]> {
-    return Promise.all(this.brokerIds.map((nodeId) => this.broker(nodeId)))
+  /** For requests that the first broker forwards. Without an active controller it holds them for long, so they have their own connection. */
+  askController<Response>(ask: (broker: Client) => Promise<Response>): Promise<Response> {
+    return this.#connections.ask(this.#client.address, ask, this.patienceMs, 'forwarded')
   }
 
-  /** Asks every broker that can be reached, and does not wait for one that stands still. */
-  async eachBroker(ask: (broker: Client, nodeId: number) => Promise<void>): Promise<void> {
-    const asked = Array.from(this.#addresses, async ([nodeId, address]) =>
-      ask(await this.#connect(nodeId, address, PATIENCE_MS), nodeId),
-    )
-    await Promise.allSettled(asked)
+  /** Asks every broker, and does not wait for one that stands still. Resolves to a line for each that did not answer, or refused. */
+  async eachBroker(ask: (broker: Client, nodeId: number) => Promise<void>): Promise<string[]> {
+    const patienceMs = this.patienceMs === ENDLESS ? PATIENCE_MS : this.patienceMs
+    const asked = this.brokerIds.map(async (nodeId) => {
+      try {
+        // Only the sign of life is hurried: a list may be long.
+        await this.ask(nodeId, (broker) => broker.request(metadata, metadataRequest([])), { patienceMs })
+        await this.ask(nodeId, (broker) => ask(broker, nodeId), { patienceMs: ENDLESS })
+        return []
+      } catch (error) {
+        return [failureOf(nodeId, error)]
+      }
+    })
+    return (await Promise.all(asked)).flat()
+  }
+
+  /** As `eachBroker`, for the coordinators of an internal topic. A partition of it without a leader has no coordinator, and gets a line. */
+  async eachCoordinator(topic: string, ask: (broker: Client, nodeId: number) => Promise<void>): Promise<string[]> {
+    const leaders = [...((await this.#leadersOf([topic])).get(topic)?.values() ?? [])]
+    const offline = leaders.filter((leader) => !this.#addresses.has(leader)).length
+    const failures = await this.eachBroker(ask)
+    return offline === 0 ? failures : [...failures, `${offline} partitions of ${topic} have no leader`]
   }
 
   coordinatorOf(groupId: string): Promise<Client> {
-    return this.#coordinatorOf(groupId, GROUP)
+    return this.#askCoordinator(groupId, GROUP, itself)
   }
 
   transactionCoordinatorOf(transactionalId: string): Promise<Client> {
-    return this.#coordinatorOf(transactionalId, TRANSACTION)
+    return this.#askCoordinator(transactionalId, TRANSACTION, itself)
   }
 
-  async #coordinatorOf(key: string, keyType: number): Promise<Client> {
-    const asked = { key, keyType, coordinatorKeys: [key] }
-    const { coordinators } = await this.#client.request(findCoordinator, asked)
+  /** Rejects with a `RefusedError` if the group has no coordinator, or in a view if that does not answer. */
+  askGroupCoordinator<Response>(groupId: string, ask: (coordinator: Client) => Promise<Response>): Promise<Response> {
+    return this.#askCoordinator(groupId, GROUP, ask)
+  }
+
+  async #askCoordinator<Response>(
+    key: string,
+    keyType: number,
+    ask: (coordinator: Client) => Promise<Response>,
+  ): Promise<Response> {
+    const { coordinators } = await this.#client.request(findCoordinator, { key, keyType, coordinatorKeys: [key] })
     const { nodeId, host, port, errorCode, errorMessage } = coordinators[0]!
     throwIfRefused(errorCode, errorMessage)
-    return this.#connect(nodeId, { host, port })
+    return this.ask(nodeId, ask, { address: { host, port } }).catch((error) => {
+      throw new RefusedError(ErrorCode.CoordinatorNotAvailable, this.#silenceOf(nodeId, error))
+    })
   }
 
   /** The partitions of topics, by name: those that exist. */
@@ -130,13 +209,16 @@ export class Cluster {
     return new Map(Array.from(leaders, ([topic, partitions]) => [topic, [...partitions.keys()].sort((a, b) => a - b)]))
   }
 
-  /** By partition: a connection to its leader, or null if it has none. Null if there is no such topic. */
+  /** By partition: a connection to its leader, or null if it has none or that does not answer a view. Null if there is no such topic. */
   async connectToLeaders(topic: string): Promise<ReadonlyMap<number, Client | null> | null> {
     const leaders = (await this.#leadersOf([topic])).get(topic)
     if (leaders === undefined) return null
     const connected = Array.from(leaders, async ([partition, nodeId]) => {
-      const address = this.#addresses.get(nodeId)
-      return [partition, address === undefined ? null : await this.#connect(nodeId, address)] as const
+      const leader = this.#addresses.has(nodeId) ? this.ask(nodeId, itself) : Promise.resolve(null)
+      return [
+        partition,
+        await leader.catch((error) => (this.#isSilence(error) ? null : Promise.reject(error))),
+      ] as const
     })
     return new Map((await Promise.all(connected)).sort(([a], [b]) => a - b))
   }
@@ -154,7 +236,7 @@ export class Cluster {
 
   /** In the order of `wanted`. `timestamp`: or one of the marks. */
   offsets(wanted: readonly TopicPartition[], timestamp: number): Promise<FoundOffset[]> {
-    return this.#askLeaders<FoundOffset>(wanted, { offset: -1 }, async (leader, partitions) => {
+    const ask = async (leader: Client, partitions: readonly TopicPartition[]) => {
       const { topics } = await leader.request(listOffsets, {
         replicaId: CONSUMER,
         ...offsetsRequest(partitions, timestamp),
@@ -165,30 +247,37 @@ export class Cluster {
           return { topic, partition, errorCode, offset: isUnknown ? -1 : offset }
         }),
       )
-    })
+    }
+    // A search by time may read from a slow disk.
+    return this.#askLeaders<FoundOffset>(wanted, { offset: -1 }, ask, timestamp < 0 ? this.patienceMs : ENDLESS)
   }
 
-  /** How many records each replica lacks. Null if its broker does not say; undefined if the leader does not, as that of Apache Kafka. */
+  /** How many records each replica lacks. Null: unknown. Undefined: the leader answers but does not tell, as that of Apache Kafka. */
   async replicaLags(
     wanted: readonly (TopicPartition & { readonly leader: number | null; readonly replicas: readonly number[] })[],
   ): Promise<(partition: TopicPartition, replica: number) => number | null | undefined> {
     const ends = new Map<string, number>()
     const keyOf = (each: TopicPartition, broker: number) => `${broker} ${nameOf(each)}`
-    await this.eachBroker(async (broker, id) => {
-      const own = wanted.filter(({ replicas }) => replicas.includes(id))
-      if (own.length === 0) return
-      const { topics } = await broker.request(listOffsets, { replicaId: ANY_REPLICA, ...offsetsRequest(own, LOG_END) })
-      for (const { name: topic, partitions } of topics) {
-        for (const { partitionIndex: partition, offset, timestamp } of partitions) {
-          if (timestamp === LOG_END) ends.set(keyOf({ topic, partition }, id), offset)
+    const answering = new Set<number>()
+    const asked = this.brokerIds.map(async (id) => {
+      for (const part of partsOf(wanted.filter(({ replicas }) => replicas.includes(id)))) {
+        const request = { replicaId: ANY_REPLICA, ...offsetsRequest(part, LOG_END) }
+        const { topics } = await this.ask(id, (broker) => broker.request(listOffsets, request))
+        answering.add(id)
+        for (const { name: topic, partitions } of topics) {
+          for (const { partitionIndex: partition, offset, timestamp } of partitions) {
+            if (timestamp === LOG_END) ends.set(keyOf({ topic, partition }, id), offset)
+          }
         }
       }
     })
+    await Promise.all(asked.map((each) => each.catch(unknownOf)))
     const leaders = new Map(wanted.map((each) => [nameOf(each), each.leader]))
     return (partition, replica) => {
       const end = ends.get(keyOf(partition, replica))
-      const leaderEnd = ends.get(keyOf(partition, leaders.get(nameOf(partition)) ?? -1))
-      if (leaderEnd === undefined) return undefined
+      const leader = leaders.get(nameOf(partition)) ?? -1
+      const leaderEnd = ends.get(keyOf(partition, leader))
+      if (leaderEnd === undefined) return answering.has(leader) ? undefined : null
       return end === undefined ? null : Math.max(0, leaderEnd - end)
     }
   }
@@ -235,9 +324,7 @@ export class Cluster {
   }
 
   async close(): Promise<void> {
-    for (const connection of await Promise.allSettled(this.#connections.values())) {
-      if (connection.status === 'fulfilled') connection.value.close()
-    }
+    if (this.#ownsConnections) this.#connections.close()
   }
 
   /** Each partition of its leader, once; those that cannot be asked are an error of their own, and `nothing` is said of them. */
@@ -245,12 +332,13 @@ export class Cluster {
     wanted: readonly TopicPartition[],
     nothing: Omit<Found, keyof Answered>,
     ask: (leader: Client, partitions: readonly TopicPartition[]) => Promise<Found[]>,
+    patienceMs = this.patienceMs,
   ): Promise<Found[]> {
     const leaders = await this.#leadersOf(new Set(wanted.map(({ topic }) => topic)))
     const byLeader = new Map<number, TopicPartition[]>()
     const found = new Map<string, Found>()
-    const refuse = (each: TopicPartition, errorCode: number) =>
-      found.set(nameOf(each), { ...each, errorCode, ...nothing } as Found)
+    const refuse = (each: TopicPartition, errorCode: number, why: { silence?: string } = {}) =>
+      found.set(nameOf(each), { ...each, errorCode, ...nothing, ...why } as Found)
     for (const each of wanted) {
       const leader = leaders.get(each.topic)?.get(each.partition)
       const address = this.#addresses.get(leader ?? -1)
@@ -258,13 +346,22 @@ export class Cluster {
         refuse(each, leader === undefined ? ErrorCode.UnknownTopicOrPartition : ErrorCode.LeaderNotAvailable)
       } else if (!found.has(nameOf(each))) {
         refuse(each, ErrorCode.LeaderNotAvailable)
-        byLeader.set(leader, [...(byLeader.get(leader) ?? []), each])
+        if (!byLeader.has(leader)) byLeader.set(leader, [])
+        byLeader.get(leader)!.push(each)
       }
     }
-    for (const [leader, partitions] of byLeader) {
-      const client = await this.#connect(leader, this.#addresses.get(leader)!)
-      for (const answer of await ask(client, partitions)) found.set(nameOf(answer), answer)
-    }
+    const asked = Array.from(byLeader, async ([leader, partitions]) => {
+      for (const part of partsOf(partitions)) {
+        try {
+          const answers = await this.ask(leader, (client) => ask(client, part), { patienceMs })
+          for (const answer of answers) found.set(nameOf(answer), answer)
+        } catch (error) {
+          const silence = this.#silenceOf(leader, error)
+          for (const each of part) refuse(each, ErrorCode.LeaderNotAvailable, { silence })
+        }
+      }
+    })
+    await Promise.all(asked)
     return wanted.map((each) => found.get(nameOf(each))!)
   }
 
@@ -281,15 +378,41 @@ export class Cluster {
     )
   }
 
-  /** One broker that is alone is the one we speak to, whatever name it goes by. */
-  #connect(nodeId: number, address: Address, timeoutMs = TIMEOUT_MS): Promise<Client> {
-    if (this.#addresses.size === 1 && this.#addresses.has(nodeId)) return Promise.resolve(this.#client)
-    let connection = this.#connections.get(nodeId)
-    if (connection === undefined) {
-      connection = Client.connect(address, { ...CLIENT, timeoutMs })
-      this.#connections.set(nodeId, connection)
-    }
-    return connection
+  #isSilence(error: unknown): boolean {
+    return this.patienceMs !== ENDLESS && error instanceof ConnectionError
+  }
+
+  /** Words the failure of a broker for a view, and throws any other error again. */
+  #silenceOf(nodeId: number, error: unknown): string {
+    if (!this.#isSilence(error)) throw error
+    return failureOf(nodeId, error)
+  }
+}
+
+/** Turns a broker's silence or refusal into a value, and throws any other error again. */
+export function unknownOf(error: unknown): Unknown {
+  if (error instanceof ConnectionError || error instanceof RefusedError) return { unknown: error.message }
+  throw error
+}
+
+/** Why a partition's leader has not given what was asked; null if it has. */
+export function causeOf({ errorCode, silence }: Answered): string | null {
+  if (errorCode === ErrorCode.None) return null
+  if (errorCode === ErrorCode.UnknownTopicOrPartition) return 'there is no such partition'
+  return silence ?? (errorCode === ErrorCode.LeaderNotAvailable ? 'offline, without a leader' : errorName(errorCode))
+}
+
+function failureOf(nodeId: number, error: unknown): string {
+  return `broker ${nodeId} ${error instanceof RefusedError ? 'refuses' : 'does not answer'}: ${unknownOf(error).unknown}`
+}
+
+async function itself(client: Client): Promise<Client> {
+  return client
+}
+
+function* partsOf<Partition>(partitions: readonly Partition[]): Generator<Partition[]> {
+  for (let at = 0; at < partitions.length; at += PARTITIONS_PER_REQUEST) {
+    yield partitions.slice(at, at + PARTITIONS_PER_REQUEST)
   }
 }
 

@@ -8,10 +8,11 @@ import { RESOURCE_TOPIC } from '../metadata/configs.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { LATEST } from '../model/offset-marks.ts'
 import type { DescribedGroup, DescribedGroupMember } from '../wire/generated/15-describe-groups.ts'
-import { type Cluster, inOrder, nameOf, type TopicPartition } from './cluster.ts'
+import { type Cluster, causeOf, type FoundOffset, inOrder, nameOf, type TopicPartition } from './cluster.ts'
 import { throwIfGroupRefused } from './group-refusals.ts'
 import { forEachNamed, type Result } from './remote.ts'
 import { table } from './table.ts'
+import { silencesOf, UNKNOWN, unknownLines } from './unknown-offsets.ts'
 
 const CONSUMER = 'consumer'
 /** What a group that is not there is said to be, by brokers that have no error for it. */
@@ -33,6 +34,8 @@ export interface Position extends TopicPartition {
   /** Null: the partition can't be asked. */
   readonly logEndOffset: number | null
   readonly lag: number | null
+  /** Why the partition can't be asked. */
+  readonly problem?: string
   /** The topic keeps for the group what it has not read. */
   readonly isWaitedFor: boolean
   readonly member: GroupMember | null
@@ -45,6 +48,8 @@ export interface DescribedGroupOffsets {
   readonly protocol: string
   readonly members: readonly GroupMember[]
   readonly offsets: readonly Position[]
+  /** The partitions whose end could not be found. */
+  readonly unknown: readonly FoundOffset[]
 }
 
 export async function describeGroupsOf(
@@ -53,22 +58,28 @@ export async function describeGroupsOf(
   { members = false, offsets = !members }: { readonly members?: boolean; readonly offsets?: boolean },
 ): Promise<Result> {
   const { answers, refusals } = await forEachNamed(groups, (group) => describeGroup(cluster, group))
-  const tables = [...(offsets ? [offsetsTable(answers)] : []), ...(members ? [membersTable(answers)] : [])]
+  const unknown = answers.flatMap((answer) => answer.unknown)
+  const tables = [
+    ...(offsets ? [[offsetsTable(answers), ...unknownLines(unknown)].join('\n')] : []),
+    ...(members ? [membersTable(answers)] : []),
+  ]
   return {
-    json: answers.map(({ offsets, ...group }) => ({
+    json: answers.map(({ offsets, unknown: _, ...group }) => ({
       ...group,
       offsets: offsets.map(({ member, ...position }) => ({ ...position, memberId: member?.memberId ?? null })),
     })),
     text: tables.join('\n\n'),
-    refusals,
+    refusals: [...refusals, ...silencesOf(unknown)],
   }
 }
 
 /** Throws a `RefusedError`, also if the group is not there. */
 export async function describeGroup(cluster: Cluster, groupId: string): Promise<DescribedGroupOffsets> {
-  const coordinator = await cluster.coordinatorOf(groupId)
-  const group = await describedBy(coordinator, groupId)
-  throwIfGroupRefused(group.groupState === DEAD ? ErrorCode.GroupIdNotFound : group.errorCode)
+  const { group, committed } = await cluster.askGroupCoordinator(groupId, async (coordinator) => {
+    const group = await describedBy(coordinator, groupId)
+    throwIfGroupRefused(group.groupState === DEAD ? ErrorCode.GroupIdNotFound : group.errorCode)
+    return { group, committed: await committedBy(coordinator, groupId) }
+  })
   const members = group.members.map((member) => memberOf(group, member))
   const owners = new Map(
     members.flatMap((member) =>
@@ -77,26 +88,38 @@ export async function describeGroup(cluster: Cluster, groupId: string): Promise<
       ),
     ),
   )
-  const committed = await committedBy(coordinator, groupId)
   const partitions = new Map<string, TopicPartition>(owners)
   for (const each of committed) partitions.set(nameOf(each), each)
   const current = new Map(committed.map((each) => [nameOf(each), each.offset]))
   const ends = await cluster.offsets([...partitions.values()].sort(inOrder), LATEST)
-  const waiting = await topicsThatWait(coordinator, groupId, new Set(ends.map(({ topic }) => topic)))
+  const topics = new Set(ends.map(({ topic }) => topic))
+  const waiting = await cluster.askGroupCoordinator(groupId, (broker) => topicsThatWait(broker, groupId, topics))
   return {
     group: groupId,
     state: group.groupState,
     protocolType: group.protocolType,
     protocol: group.protocolData,
     members,
-    offsets: ends.map(({ topic, partition, errorCode, offset }) => {
+    unknown: ends.filter(({ errorCode }) => errorCode !== ErrorCode.None),
+    offsets: ends.map((end) => {
+      const { topic, partition, offset } = end
+      const problem = causeOf(end)
       const name = nameOf({ topic, partition })
       const currentOffset = current.get(name) ?? null
-      const logEndOffset = errorCode === ErrorCode.None ? offset : null
+      const logEndOffset = problem === null ? offset : null
       const lag = currentOffset === null || logEndOffset === null ? null : logEndOffset - currentOffset
       const isWaitedFor = waiting.has(topic)
       const member = owners.get(name)?.member ?? null
-      return { topic, partition, currentOffset, logEndOffset, lag, isWaitedFor, member }
+      return {
+        topic,
+        partition,
+        currentOffset,
+        logEndOffset,
+        lag,
+        isWaitedFor,
+        member,
+        ...(problem !== null && { problem }),
+      }
     }),
   }
 }
@@ -173,8 +196,8 @@ function offsetsTable(groups: readonly DescribedGroupOffsets[]): string {
         topic,
         partition,
         currentOffset ?? NONE,
-        logEndOffset ?? NONE,
-        lag ?? NONE,
+        logEndOffset ?? UNKNOWN,
+        lag ?? (logEndOffset === null ? UNKNOWN : NONE),
         isWaitedFor ? 'yes' : NONE,
         member?.memberId ?? NONE,
         member?.host ?? NONE,

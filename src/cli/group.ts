@@ -2,10 +2,11 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { deleteGroups, listGroups } from '../client/apis.ts'
 import { throwIfRefused } from '../client/client.ts'
+import { OFFSETS_TOPIC } from '../model/ids.ts'
 import { EARLIEST, LATEST } from '../model/offset-marks.ts'
 import type { ListedGroup } from '../wire/generated/16-list-groups.ts'
 import { bootstrapped } from './bootstrap.ts'
-import { type Cluster, parseOffset, parseTopicChoice, runInCluster, type TopicChoice } from './cluster.ts'
+import { type Cluster, parseOffset, parseTopicChoice, runInCluster, runInView, type TopicChoice } from './cluster.ts'
 import { parseDatetime } from './datetime.ts'
 import { describeGroupsOf } from './group-describe.ts'
 import { deleteOffsets, type NewOffset, resetOffsets } from './group-offsets.ts'
@@ -48,13 +49,13 @@ export function addGroupCommands(parent: Command, terminal: Terminal): void {
   remote(group.command('list').description('Every group.'))
     .option('-s, --state <state,...>', 'only those in one of these states', parseList)
     .option('-t, --type <type,...>', 'only those of one of these types', parseList)
-    .action((options: ListOptions) => runInCluster(options, terminal, (cluster) => listAll(cluster, options)))
+    .action((options: ListOptions) => runInView(options, terminal, (cluster) => listAll(cluster, options)))
   remote(group.command('describe').description('How far groups have read, and who reads.'))
     .argument('<groups...>')
     .option('-m, --members', 'their members, instead of their offsets')
     .option('-o, --offsets', 'their offsets: what is shown if nothing is said')
     .action((groups: string[], options: DescribeOptions) =>
-      runInCluster(options, terminal, (cluster) => describeGroupsOf(cluster, groups, options)),
+      runInView(options, terminal, (cluster) => describeGroupsOf(cluster, groups, options)),
     )
   bootstrapped(group.command('watch').description('How far groups lag, again and again, until Ctrl-C.'))
     .argument('<groups...>')
@@ -100,11 +101,11 @@ export function addGroupCommands(parent: Command, terminal: Terminal): void {
 async function listAll(cluster: Cluster, { state = [], type = [] }: ListOptions): Promise<Result> {
   const asked = { statesFilter: [...state], typesFilter: [...type] }
   const found: ListedGroup[] = []
-  for (const broker of await cluster.brokers()) {
+  const gaps = await cluster.eachCoordinator(OFFSETS_TOPIC, async (broker) => {
     const { errorCode, groups } = await broker.request(listGroups, asked)
     throwIfRefused(errorCode)
     found.push(...groups)
-  }
+  })
   found.sort((a, b) => (a.groupId < b.groupId ? -1 : 1))
   return {
     json: found.map(({ groupId, groupState, groupType, protocolType }) => ({
@@ -117,6 +118,7 @@ async function listAll(cluster: Cluster, { state = [], type = [] }: ListOptions)
       ['GROUP', 'STATE', 'TYPE', 'PROTOCOL'],
       found.map(({ groupId, groupState, groupType, protocolType }) => [groupId, groupState, groupType, protocolType]),
     ),
+    refusals: gaps.map((gap) => `groups may be missing: ${gap}`),
   }
 }
 

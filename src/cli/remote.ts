@@ -3,10 +3,11 @@
 // Exit code 0: done. 1: the broker refused, or could not be reached; why is on stderr, a line for each thing refused.
 import type { Readable, Writable } from 'node:stream'
 import { type Command, InvalidArgumentError } from 'commander'
-import { Client, RefusedError } from '../client/client.ts'
+import { type Client, RefusedError } from '../client/client.ts'
 import { type Address, ConnectionError } from '../client/connection.ts'
 import { ErrorCode, errorName } from '../model/error-codes.ts'
 import { bootstrapped } from './bootstrap.ts'
+import { connectToAny } from './connections.ts'
 import type { ProgressLine } from './progress.ts'
 
 export const CLIENT = { clientId: 'millrace-cli' }
@@ -41,6 +42,8 @@ export class InputError extends Error {
 export interface RemoteOptions {
   readonly bootstrap: readonly Address[]
   readonly json?: boolean
+  /** How long a broker may take to accept the connection. Not given: as long as for any response. */
+  readonly patienceMs?: number
 }
 
 /** What a command found out: as data for programs, as text for people. */
@@ -68,12 +71,12 @@ export function collectConfig(text: string, earlier: readonly NamedValue[] = [])
 }
 
 export function runRemote(
-  { bootstrap, json = false }: RemoteOptions,
+  { bootstrap, json = false, patienceMs }: RemoteOptions,
   terminal: Terminal,
   action: (client: Client) => Promise<Result>,
 ): Promise<void> {
   return tellingRefusals(terminal, async () => {
-    const client = await connectToFirst(bootstrap)
+    const client = await connectToFirst(bootstrap, patienceMs)
     try {
       const result = await action(client)
       const out = json ? JSON.stringify(result.json, null, 2) : result.text
@@ -123,15 +126,6 @@ export async function forEachNamed<Answer>(
   return { answers, refusals }
 }
 
-export async function connectToFirst(addresses: readonly Address[]): Promise<Client> {
-  const failures: string[] = []
-  for (const address of addresses) {
-    try {
-      return await Client.connect(address, CLIENT)
-    } catch (error) {
-      if (!(error instanceof ConnectionError)) throw error
-      failures.push(error.message)
-    }
-  }
-  throw new ConnectionError(failures.join('\nmillrace: '))
+export function connectToFirst(addresses: readonly Address[], patienceMs?: number): Promise<Client> {
+  return connectToAny(addresses, CLIENT, patienceMs)
 }

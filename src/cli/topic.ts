@@ -1,11 +1,9 @@
 // `millrace topic`: what topics there are, and making, changing and deleting them or what is in them.
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { createPartitions, createTopics, deleteTopics, metadata } from '../client/apis.ts'
+import { createPartitions, createTopics, deleteTopics } from '../client/apis.ts'
 import type { Client } from '../client/client.ts'
-import { DURABLE, LATEST, LOG_END } from '../model/offset-marks.ts'
 import { ZERO_UUID } from '../model/uuid.ts'
-import type { MetadataResponsePartition, MetadataResponseTopic } from '../wire/generated/03-metadata.ts'
-import { Cluster, nameOf, parseOffset, parseTopicChoice, runInCluster, type TopicChoice } from './cluster.ts'
+import { parseOffset, parseTopicChoice, runInCluster, type TopicChoice } from './cluster.ts'
 import {
   collectConfig,
   type NamedValue,
@@ -17,6 +15,7 @@ import {
   type Terminal,
 } from './remote.ts'
 import { table } from './table.ts'
+import { describeTopics, topicsOf } from './topic-describe.ts'
 import { deleteRecordsOf } from './topic-records.ts'
 
 const TIMEOUT_MS = 30_000
@@ -101,125 +100,6 @@ async function listTopics(client: Client): Promise<Result> {
       ]),
     ),
   }
-}
-
-async function describeTopics(client: Client, names: readonly string[]): Promise<Result> {
-  const topics = await topicsOf(client, names)
-  const known = topics.filter(({ errorCode }) => errorCode === 0)
-  const { offsetsOf, lagsOf } = await offsetsIn(client, known)
-  const hasFollowers = known.some(({ partitions }) => partitions.some(({ replicaNodes }) => replicaNodes.length > 1))
-  return {
-    json: known.map(({ name, topicId, isInternal, partitions }) => ({
-      topic: name,
-      topicId,
-      isInternal,
-      partitions: partitions.map((partition) => ({
-        partition: partition.partitionIndex,
-        leader: partition.leaderId,
-        leaderEpoch: partition.leaderEpoch,
-        replicas: partition.replicaNodes,
-        inSync: partition.isrNodes,
-        offline: partition.offlineReplicas,
-        ...offsetsOf(name ?? '', partition.partitionIndex),
-        ...(partition.replicaNodes.length > 1 && { lags: lagsOf(name ?? '', partition) }),
-      })),
-    })),
-    text: table(
-      [
-        ...['TOPIC', 'PARTITION', 'LEADER', 'EPOCH', 'REPLICAS', 'IN SYNC', 'OFFLINE'],
-        ...['DURABLE', 'HIGH WATERMARK', 'LOG END'],
-        ...(hasFollowers ? ['BEHIND'] : []),
-      ],
-      known.flatMap(({ name, partitions }) =>
-        partitions.map((partition) => {
-          const offsets = offsetsOf(name ?? '', partition.partitionIndex)
-          return [
-            name ?? '',
-            partition.partitionIndex,
-            partition.leaderId,
-            partition.leaderEpoch,
-            partition.replicaNodes.join(','),
-            partition.isrNodes.join(','),
-            partition.offlineReplicas.join(','),
-            offsets.durableOffset ?? '',
-            offsets.highWatermark ?? '',
-            offsets.logEndOffset ?? '',
-            ...(hasFollowers ? [behind(lagsOf(name ?? '', partition))] : []),
-          ]
-        }),
-      ),
-    ),
-    refusals: topics.flatMap(({ name, errorCode }) => refusalOf(name ?? '', errorCode, null)),
-  }
-}
-
-/** `2: 1520` if replica 2 lacks so many records, `2: ?` if its broker does not say. */
-function behind(lags: readonly ReplicaLag[]): string {
-  return lags.map(({ replica, records }) => `${replica}: ${records ?? '?'}`).join(', ')
-}
-
-interface ReplicaLag {
-  readonly replica: number
-  /** Null: its broker does not say. */
-  readonly records: number | null
-}
-
-/** Null: its leader could not be asked, or is no millrace broker. */
-interface PartitionOffsets {
-  readonly durableOffset: number | null
-  readonly highWatermark: number | null
-  readonly logEndOffset: number | null
-}
-
-async function offsetsIn(
-  client: Client,
-  topics: readonly MetadataResponseTopic[],
-): Promise<{
-  offsetsOf(topic: string, partition: number): PartitionOffsets
-  /** Of replicas that lack any. */
-  lagsOf(topic: string, partition: MetadataResponsePartition): ReplicaLag[]
-}> {
-  const wanted = topics.flatMap(({ name, partitions }) =>
-    partitions.map(({ partitionIndex, leaderId, replicaNodes }) => {
-      return { topic: name ?? '', partition: partitionIndex, leader: leaderId, replicas: replicaNodes }
-    }),
-  )
-  const cluster = await Cluster.around(client)
-  try {
-    const found = new Map<number, Map<string, number>>()
-    for (const mark of [DURABLE, LATEST, LOG_END]) {
-      const offsets = wanted.length === 0 ? [] : await cluster.offsets(wanted, mark)
-      found.set(mark, new Map(offsets.map((each) => [nameOf(each), each.offset])))
-    }
-    const lagOf = await cluster.replicaLags(wanted.filter(({ replicas }) => replicas.length > 1))
-    const lagsOf = (topic: string, { partitionIndex: partition, replicaNodes }: MetadataResponsePartition) =>
-      replicaNodes.flatMap((replica) => {
-        const records = lagOf({ topic, partition }, replica)
-        return records === 0 || records === undefined ? [] : { replica, records }
-      })
-    const offsetsOf = (topic: string, partition: number) => {
-      const of = (mark: number): number | null => {
-        const offset = found.get(mark)!.get(nameOf({ topic, partition })) ?? -1
-        return offset < 0 ? null : offset
-      }
-      return { durableOffset: of(DURABLE), highWatermark: of(LATEST), logEndOffset: of(LOG_END) }
-    }
-    return { offsetsOf, lagsOf }
-  } finally {
-    await cluster.close()
-  }
-}
-
-/** By name, and by partition within; every topic, if none is named. */
-async function topicsOf(client: Client, names: readonly string[]): Promise<MetadataResponseTopic[]> {
-  const { topics } = await client.request(metadata, {
-    topics: names.length === 0 ? null : names.map((name) => ({ name, topicId: ZERO_UUID })),
-    allowAutoTopicCreation: false,
-    includeClusterAuthorizedOperations: false,
-    includeTopicAuthorizedOperations: false,
-  })
-  for (const { partitions } of topics) partitions.sort((a, b) => a.partitionIndex - b.partitionIndex)
-  return topics.sort((a, b) => ((a.name ?? '') < (b.name ?? '') ? -1 : 1))
 }
 
 export async function createTopic(client: Client, name: string, options: NewTopic): Promise<Result> {

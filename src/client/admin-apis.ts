@@ -1,4 +1,5 @@
 // The APIs by which an operator moves replicas and takes nodes away, as `Client` takes them.
+import { apiVersionsApi, readApiVersionsResponse, writeApiVersionsRequest } from '../wire/generated/18-api-versions.ts'
 import {
   describeLogDirsApi,
   readDescribeLogDirsResponse,
@@ -30,11 +31,22 @@ import {
   writeListConfigResourcesRequest,
 } from '../wire/generated/74-list-config-resources.ts'
 import {
+  describeTopicPartitionsApi,
+  readDescribeTopicPartitionsResponse,
+  writeDescribeTopicPartitionsRequest,
+} from '../wire/generated/75-describe-topic-partitions.ts'
+import {
   readRemoveRaftVoterResponse,
   removeRaftVoterApi,
   writeRemoveRaftVoterRequest,
 } from '../wire/generated/81-remove-raft-voter.ts'
 
+export const apiVersions = { ...apiVersionsApi, write: writeApiVersionsRequest, read: readApiVersionsResponse }
+export const describeTopicPartitions = {
+  ...describeTopicPartitionsApi,
+  write: writeDescribeTopicPartitionsRequest,
+  read: readDescribeTopicPartitionsResponse,
+}
 export const describeLogDirs = {
   ...describeLogDirsApi,
   write: writeDescribeLogDirsRequest,

@@ -13,7 +13,8 @@ import type { Api } from '../wire/generated/apis.ts'
 import type { ClientApi } from './apis.ts'
 import { type Address, Connection, ConnectionError } from './connection.ts'
 
-const SOFTWARE = { clientSoftwareName: 'millrace', clientSoftwareVersion: '1' }
+/** @internal */
+export const SOFTWARE = { clientSoftwareName: 'millrace', clientSoftwareVersion: '1' }
 const TIMEOUT_MS = 30_000
 
 /** The broker answered, and the answer is no. */
@@ -64,6 +65,8 @@ export interface ClientOptions {
  * ```
  */
 export class Client {
+  /** @internal Where it was connected to. */
+  readonly address: Address
   readonly #connection: Connection
   /** By API key. */
   readonly #served: ReadonlyMap<number, { minVersion: number; maxVersion: number }>
@@ -77,17 +80,23 @@ export class Client {
     const { clientId = 'millrace', timeoutMs = TIMEOUT_MS, signal } = options
     const connection = await Connection.open(address, clientId, timeoutMs, signal)
     try {
-      return new Client(connection, await negotiate(connection))
+      return new Client(address, connection, await negotiate(connection))
     } catch (error) {
       connection.close()
       throw error
     }
   }
 
-  private constructor(connection: Connection, { apiKeys, supportedFeatures }: ApiVersionsResponse) {
+  private constructor(address: Address, connection: Connection, { apiKeys, supportedFeatures }: ApiVersionsResponse) {
+    this.address = address
     this.#connection = connection
     this.#features = supportedFeatures
     this.#served = new Map(apiKeys.map((api) => [api.apiKey, api]))
+  }
+
+  /** @internal Resolves when the connection has ended. */
+  get ended(): Promise<void> {
+    return this.#connection.ended
   }
 
   /** The version of the API that is spoken here. Throws a `RefusedError` if there is none in common. */

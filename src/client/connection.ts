@@ -50,6 +50,8 @@ export async function isRefusedAt(address: Address, timeoutMs: number): Promise<
 }
 
 export class Connection {
+  /** Resolves when the connection has ended, for whatever reason. */
+  readonly ended: Promise<void>
   readonly #socket: Socket
   readonly #clientId: string
   readonly #timeoutMs: number
@@ -82,6 +84,7 @@ export class Connection {
     this.#socket = socket
     this.#clientId = clientId
     this.#timeoutMs = timeoutMs
+    this.ended = new Promise((resolve) => socket.once('close', () => resolve()))
     socket.on('data', (bytes) => this.#onData(bytes))
     socket.on('error', (error) => this.#end(new ConnectionError(`the connection broke: ${reasonOf(error)}`)))
     socket.on('close', () => this.#end(new ConnectionError('the broker closed the connection')))

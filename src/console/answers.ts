@@ -1,4 +1,5 @@
 // What the console's page is told: the JSON of each of its answers. Types alone, since the page is compiled without Node.
+import type { Status as ClusterStatus } from '../cli/health/report.ts'
 
 /** Text of a client, or bytes that are none. */
 export interface ShownBytes {
@@ -23,43 +24,9 @@ export interface Access {
   readonly mayChange: boolean
 }
 
-export interface Replica {
-  readonly node: number
-  /** Records of the metadata log that it has not fetched yet. */
-  readonly behind: number
-}
-
-export interface Status {
-  readonly clusterId: string
-  readonly isWell: boolean
-  readonly quorum: {
-    readonly leader: number
-    readonly epoch: number
-    readonly voters: readonly Replica[]
-    readonly observers: readonly Replica[]
-  } | null
-  readonly brokers: readonly {
-    readonly node: number
-    readonly address: string
-    readonly rack: string | null
-    readonly isFenced: boolean
-  }[]
-  readonly topics: number
-  readonly partitionCount: number
-  readonly moving: number
-  /** The first of them. */
-  readonly lacking: readonly LackingPartition[]
+/** `lacking` has only the first of these partitions. */
+export interface Status extends ClusterStatus {
   readonly lackingCount: number
-}
-
-export interface LackingPartition {
-  readonly topic: string
-  readonly partition: number
-  readonly state: string
-  readonly leader: number | null
-  readonly replicas: readonly number[]
-  readonly inSync: readonly number[]
-  readonly reasons?: readonly string[]
 }
 
 /** What the node has done since its start; two of them make a rate. */
@@ -81,6 +48,8 @@ export interface Page<Row> {
   /** As many fit the search. */
   readonly found: number
   readonly total: number
+  /** Why rows or values are missing. */
+  readonly problems?: readonly string[]
 }
 
 export interface TopicRow {
@@ -88,7 +57,7 @@ export interface TopicRow {
   readonly partitions: number
   readonly replicas: number
   readonly isInternal: boolean
-  /** Of one replica of each partition. Null: a broker does not say. */
+  /** Of one replica of each partition. Null: the leader of a partition does not say. */
   readonly bytes: number | null
   /** Partitions without a leader, or with replicas that are not in sync. */
   readonly lacking: number
@@ -115,10 +84,12 @@ export interface ConfigRow {
 export interface GroupRow {
   readonly group: string
   readonly state: string
-  readonly members: number
-  readonly topics: number
-  /** Null: nothing is committed. */
+  /** Null: its coordinator does not say. */
+  readonly members: number | null
+  readonly topics: number | null
+  /** Null: nothing is committed, or the lag is unknown. */
   readonly lag: number | null
+  readonly isLagUnknown: boolean
 }
 
 export interface GroupAnswer {
@@ -126,10 +97,12 @@ export interface GroupAnswer {
   readonly state: string
   readonly protocol: string
   readonly atMs: number
-  readonly lag: number
-  /** Sums over its partitions: two answers make rates. */
-  readonly committed: number
-  readonly written: number
+  /** Null: the end of a partition is unknown, and `problems` says why. */
+  readonly lag: number | null
+  /** Sums over its partitions: two answers make rates. They are null with the lag. */
+  readonly committed: number | null
+  readonly written: number | null
+  readonly problems: readonly string[]
   readonly members: readonly {
     readonly memberId: string
     readonly instanceId: string | null
@@ -138,7 +111,7 @@ export interface GroupAnswer {
     readonly partitions: number | null
   }[]
   readonly memberCount: number
-  /** The greatest lag first. */
+  /** Unknown lags first, then the greatest. */
   readonly offsets: readonly {
     readonly topic: string
     readonly partition: number
@@ -168,7 +141,7 @@ export interface Messages {
   readonly searched: number
   /** Partitions of the topic that were left out. */
   readonly leftOut: number
-  /** Batches that could not be read. */
+  /** Partitions and batches that could not be read. */
   readonly problems: readonly string[]
 }
 

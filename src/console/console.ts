@@ -4,9 +4,9 @@
 //   /console/api/…       what it shows, as JSON       with the token, or to all if the node is open
 //   POST …               changes                      with the token
 import type { ConsoleNode } from '../broker/console-thread.ts'
+import { statusOf } from '../cli/health/health.ts'
 import { InputError, type Result } from '../cli/remote.ts'
-import { statusOf } from '../cli/status.ts'
-import { type Client, RefusedError } from '../client/client.ts'
+import { RefusedError } from '../client/client.ts'
 import { ConnectionError } from '../client/connection.ts'
 import type { ConsoleAnswer, ConsoleRequest } from '../observe/http.ts'
 import type { Access, Refused, Status } from './answers.ts'
@@ -22,6 +22,8 @@ import { TopicCatalogue } from './topic-catalogue.ts'
 import { configsOf, partitionsOf, TopicLists } from './topics.ts'
 
 const LACKING_MAX = 100
+/** The overview's partitions are no older than this. */
+const STATUS_AGE_MS_MAX = 250
 
 type Question = (link: Link, query: Query) => Promise<unknown>
 
@@ -31,7 +33,7 @@ export class ConsolePages {
   readonly #catalogue = new TopicCatalogue()
   readonly #topics = new TopicLists(this.#catalogue)
   readonly #questions: Readonly<Record<string, Question>> = {
-    status: ({ client }) => this.#status(client),
+    status: (link) => this.#status(link),
     topics: (link, query) => this.#topics.page(link, query),
     partitions: partitionsOf,
     configs: configsOf,
@@ -80,11 +82,11 @@ export class ConsolePages {
     if (name === 'load') return json(200, loadOf(this.#node))
     const question = Object.hasOwn(this.#questions, name) ? this.#questions[name] : undefined
     if (question === undefined) return refused(404, 'there is no such question')
-    return json(200, await this.#link.ask((link) => question(link, query)))
+    return json(200, await question(await this.#link.view(), query))
   }
 
-  async #status(client: Client): Promise<Status> {
-    const { json: status } = await statusOf(client, () => this.#catalogue.read(client))
+  async #status({ client, cluster }: Link): Promise<Status> {
+    const status = await statusOf(client, cluster, () => this.#catalogue.read(client, STATUS_AGE_MS_MAX))
     return { ...status, lacking: status.lacking.slice(0, LACKING_MAX), lackingCount: status.lacking.length }
   }
 
@@ -99,7 +101,7 @@ export class ConsolePages {
     const change = Object.hasOwn(CHANGES, name) ? CHANGES[name] : undefined
     if (change === undefined) return refused(404, 'there is no such change')
     const values = new Body(body)
-    const { json: done, refusals = [] }: Result = await this.#link.once((link) => change(link, values))
+    const { json: done, refusals = [] }: Result = await change(await this.#link.change(), values)
     this.#catalogue.forget()
     return refusals.length > 0 ? refused(409, refusals.slice(0, 10).join('\n')) : json(200, done)
   }

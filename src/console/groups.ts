@@ -1,9 +1,12 @@
 // Groups, as the console shows them: a list with the lag of each that is on the page, and one of them with all that it has.
 
-import { nameOf, type TopicPartition } from '../cli/cluster.ts'
+import { type Cluster, nameOf, type TopicPartition, unknownOf } from '../cli/cluster.ts'
 import { describeGroup } from '../cli/group-describe.ts'
+import { unknownLines } from '../cli/unknown-offsets.ts'
 import { describeGroups, listGroups, offsetFetch } from '../client/apis.ts'
 import { type Client, throwIfRefused } from '../client/client.ts'
+import { ErrorCode, errorName } from '../model/error-codes.ts'
+import { OFFSETS_TOPIC } from '../model/ids.ts'
 import { LATEST } from '../model/offset-marks.ts'
 import type { GroupAnswer, GroupRow, Page } from './answers.ts'
 import type { Link } from './broker-link.ts'
@@ -18,15 +21,17 @@ const OFFSETS_MAX = 500
 interface Listed {
   readonly group: string
   readonly state: string
-  readonly coordinator: Client
+  readonly coordinator: number
 }
 
 type Committed = TopicPartition & { readonly offset: number }
 
-export async function groupsOf(link: Link, query: Query): Promise<Page<GroupRow>> {
+type Described = { readonly members: number; readonly offsets: readonly Committed[] }
+
+export async function groupsOf({ cluster }: Link, query: Query): Promise<Page<GroupRow>> {
   const listed: Listed[] = []
-  await link.cluster.eachBroker(async (coordinator) => {
-    const { errorCode, groups } = await coordinator.request(listGroups, { statesFilter: [], typesFilter: [] })
+  const gaps = await cluster.eachCoordinator(OFFSETS_TOPIC, async (broker, coordinator) => {
+    const { errorCode, groups } = await broker.request(listGroups, { statesFilter: [], typesFilter: [] })
     throwIfRefused(errorCode)
     listed.push(...groups.map(({ groupId: group, groupState: state }) => ({ group, state, coordinator })))
   })
@@ -40,55 +45,75 @@ export async function groupsOf(link: Link, query: Query): Promise<Page<GroupRow>
     isDescending,
     query.part(GROUPS_MAX),
   )
-  return { ...page, rows: await withLags(link, page.rows) }
+  const { rows, problems } = await withLags(cluster, page.rows)
+  return { ...page, rows, problems: [...gaps.map((gap) => `groups may be missing: ${gap}`), ...problems] }
 }
 
-async function withLags({ cluster }: Link, listed: readonly Listed[]): Promise<GroupRow[]> {
-  const members = new Map<string, number>()
-  const committed = new Map<string, Committed[]>()
-  const byCoordinator = new Map<Client, string[]>()
-  for (const { coordinator, group } of listed) {
-    byCoordinator.set(coordinator, [...(byCoordinator.get(coordinator) ?? []), group])
-  }
-  for (const [coordinator, groups] of byCoordinator) {
-    const described = await coordinator.request(describeGroups, { groups, includeAuthorizedOperations: false })
-    for (const { groupId, members: there } of described.groups) members.set(groupId, there.length)
-    const fetched = await coordinator.request(offsetFetch, {
-      groupId: '',
-      topics: null,
-      groups: groups.map((groupId) => ({ groupId, memberId: null, memberEpoch: -1, topics: null })),
-      requireStable: false,
-    })
-    for (const { groupId, topics } of fetched.groups) {
-      const offsets = topics.flatMap(({ name: topic, partitions }) =>
-        partitions.map(({ partitionIndex: partition, committedOffset: offset }) => ({ topic, partition, offset })),
-      )
-      committed.set(groupId, offsets)
-    }
-  }
-  const partitions = new Map([...committed.values()].flat().map((each) => [nameOf(each), each]))
+async function withLags(
+  cluster: Cluster,
+  listed: readonly Listed[],
+): Promise<{ rows: GroupRow[]; problems: string[] }> {
+  const described = new Map<string, Described>()
+  const problems: string[] = []
+  const asked = Array.from(new Set(listed.map(({ coordinator }) => coordinator)), async (nodeId) => {
+    const groups = listed.filter(({ coordinator }) => coordinator === nodeId).map(({ group }) => group)
+    await cluster
+      .ask(nodeId, (coordinator) => describeInto(described, problems, coordinator, groups))
+      .catch((error) => problems.push(`the groups of broker ${nodeId} are unknown: ${unknownOf(error).unknown}`))
+  })
+  await Promise.all(asked)
+  const partitions = new Map(
+    [...described.values()].flatMap(({ offsets }) => offsets).map((each) => [nameOf(each), each]),
+  )
   const found = partitions.size === 0 ? [] : await cluster.offsets([...partitions.values()], LATEST)
   const ends = new Map(found.map((each) => [nameOf(each), each.offset]))
-  return listed.map(({ group, state }) => {
-    const offsets = committed.get(group) ?? []
-    const lags = offsets.map((each) => Math.max(0, (ends.get(nameOf(each)) ?? 0) - each.offset))
+  const rows = listed.map(({ group, state }): GroupRow => {
+    const { members = null, offsets } = described.get(group) ?? {}
+    const isLagUnknown = offsets === undefined || offsets.some((each) => ends.get(nameOf(each))! < 0)
+    const lags = isLagUnknown ? [] : offsets.map((each) => Math.max(0, ends.get(nameOf(each))! - each.offset))
     return {
-      ...{ group, state },
-      members: members.get(group) ?? 0,
-      topics: new Set(offsets.map(({ topic }) => topic)).size,
+      ...{ group, state, members, isLagUnknown },
+      topics: offsets === undefined ? null : new Set(offsets.map(({ topic }) => topic)).size,
       lag: lags.length === 0 ? null : lags.reduce((sum, lag) => sum + lag, 0),
     }
   })
+  return { rows, problems: [...problems, ...unknownLines(found)] }
+}
+
+async function describeInto(
+  described: Map<string, Described>,
+  problems: string[],
+  coordinator: Client,
+  groups: string[],
+): Promise<void> {
+  const { groups: found } = await coordinator.request(describeGroups, { groups, includeAuthorizedOperations: false })
+  const members = new Map(found.map(({ groupId, members }) => [groupId, members.length]))
+  const fetched = await coordinator.request(offsetFetch, {
+    groupId: '',
+    topics: null,
+    groups: groups.map((groupId) => ({ groupId, memberId: null, memberEpoch: -1, topics: null })),
+    requireStable: false,
+  })
+  for (const { groupId, errorCode, topics } of fetched.groups) {
+    const offsets = topics.flatMap(({ name: topic, partitions }) =>
+      partitions.map(({ partitionIndex: partition, committedOffset: offset }) => ({ topic, partition, offset })),
+    )
+    if (errorCode === ErrorCode.None) described.set(groupId, { members: members.get(groupId) ?? 0, offsets })
+    else problems.push(`the committed offsets of ${groupId} are unknown: ${errorName(errorCode)}`)
+  }
 }
 
 export async function groupOf({ cluster }: Link, query: Query): Promise<GroupAnswer> {
-  const { group, state, protocol, members, offsets } = await describeGroup(cluster, query.required('group'))
+  const { group, state, protocol, members, offsets, unknown } = await describeGroup(cluster, query.required('group'))
   const atMs = performance.now()
-  const sumOf = (values: readonly (number | null)[]) => values.reduce<number>((sum, value) => sum + (value ?? 0), 0)
+  // A sum without some partitions would look like progress.
+  const sumOf = (values: readonly (number | null)[]) =>
+    unknown.length > 0 ? null : values.reduce<number>((sum, value) => sum + (value ?? 0), 0)
   // What is committed nowhere has no lag, and would look as if it had just been read.
   const read = offsets.filter(({ currentOffset, logEndOffset }) => currentOffset !== null && logEndOffset !== null)
   return {
     ...{ group, state, protocol, atMs },
+    problems: unknownLines(unknown),
     lag: sumOf(read.map(({ lag }) => Math.max(0, lag ?? 0))),
     committed: sumOf(read.map(({ currentOffset }) => currentOffset)),
     written: sumOf(read.map(({ logEndOffset }) => logEndOffset)),
@@ -103,7 +128,9 @@ export async function groupOf({ cluster }: Link, query: Query): Promise<GroupAns
         lag: lag === null ? null : Math.max(0, lag),
         clientId: member?.clientId ?? null,
       }))
-      .sort((a, b) => (b.lag ?? -1) - (a.lag ?? -1))
+      .sort(
+        (a, b) => Number(b.logEndOffset === null) - Number(a.logEndOffset === null) || (b.lag ?? -1) - (a.lag ?? -1),
+      )
       .slice(0, OFFSETS_MAX),
     offsetCount: offsets.length,
   }

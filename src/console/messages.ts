@@ -3,6 +3,7 @@
 // What one question may read is limited in bytes and in time. The answer says where to go on, so that a search through a large
 // topic is many short questions, and ends when the page is closed.
 import type { FoundOffset } from '../cli/cluster.ts'
+import { unknownLines } from '../cli/unknown-offsets.ts'
 import { fetch } from '../client/apis.ts'
 import { type Client, RefusedError, throwIfRefused } from '../client/client.ts'
 import { fetchRequest } from '../client/record-requests.ts'
@@ -58,10 +59,10 @@ interface Search {
 export async function messagesOf(link: Link, query: Query): Promise<Messages> {
   const topic = query.required('topic')
   const start = query.choice('from', ['newest', 'oldest', 'offset', 'time'])
-  const { ranges, leftOut } = await rangesOf(link, topic, query, start)
+  const { ranges, leftOut, problems } = await rangesOf(link, topic, query, start)
   const key = query.text('key')
   const search: Search = {
-    ...{ topic, size: IN_LIST, searched: 0, problems: [] },
+    ...{ topic, size: IN_LIST, searched: 0, problems },
     key: key === '' ? null : Buffer.from(key),
     limit: Math.max(1, query.part(MESSAGES_MAX).limit),
     endMs: performance.now() + SEARCHED_MS_MAX,
@@ -74,7 +75,7 @@ export async function messagesOf(link: Link, query: Query): Promise<Messages> {
   }
   const messages = merged(ranges, isBackwards, search.limit)
   const left = ranges.map((range) => positionOf(range, isBackwards)).filter((position) => position !== null)
-  const { searched, problems } = search
+  const { searched } = search
   return { messages, next: left.length === 0 ? null : left.join(), searched, leftOut, problems }
 }
 
@@ -99,13 +100,13 @@ async function rangesOf(
   topic: string,
   query: Query,
   start: 'newest' | 'oldest' | 'offset' | 'time',
-): Promise<{ ranges: Range[]; leftOut: number }> {
+): Promise<{ ranges: Range[]; leftOut: number; problems: string[] }> {
   const leaders = await cluster.connectToLeaders(topic)
   if (leaders === null) throw new RefusedError(ErrorCode.UnknownTopicOrPartition, `there is no topic ${topic}`)
   const chosen = query.count('partition')
   if (chosen !== null && !leaders.has(chosen)) throw new BadRequest(`${topic} has no partition ${chosen}`)
   const wanted = [...leaders.keys()]
-    .filter((partition) => (chosen ?? partition) === partition && leaders.get(partition) !== null)
+    .filter((partition) => (chosen ?? partition) === partition)
     .map((partition) => ({ topic, partition }))
   const timestamp = start === 'time' ? (query.count('time') ?? 0) : null
   const [begins, ends, timed] = await Promise.all([
@@ -118,16 +119,18 @@ async function rangesOf(
   const ranges: Range[] = []
   for (const [row, { partition }] of wanted.entries()) {
     const [begin, end] = [begins[row]!.offset, ends[row]!.offset]
-    if (begin < 0 || end < 0) continue
+    const leader = leaders.get(partition) ?? null
+    if (leader === null || begin < 0 || end < 0 || timed?.[row]?.errorCode) continue
     const position = earlier?.get(partition)
     // It was done.
     if (earlier !== null && position === undefined) continue
     const isNewest = start === 'newest'
     const from = isNewest ? begin : Math.max(begin, position ?? firstOf(timed?.[row], end, given))
     const to = isNewest ? Math.min(end, position ?? end) : end
-    if (from < to) ranges.push({ partition, leader: leaders.get(partition)!, from, to, found: [] })
+    if (from < to) ranges.push({ partition, leader, from, to, found: [] })
   }
-  return { ranges: ranges.slice(0, PARTITIONS_MAX), leftOut: Math.max(0, ranges.length - PARTITIONS_MAX) }
+  const problems = unknownLines([...ends, ...begins, ...(timed ?? [])])
+  return { ranges: ranges.slice(0, PARTITIONS_MAX), leftOut: Math.max(0, ranges.length - PARTITIONS_MAX), problems }
 }
 
 /** No record may be as late as the time that is wanted. */

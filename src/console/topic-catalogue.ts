@@ -15,8 +15,8 @@ export class TopicCatalogue {
   #topics: Promise<readonly MetadataResponseTopic[]> | null = null
   #readAtMs = 0
 
-  read(client: Client): Promise<readonly MetadataResponseTopic[]> {
-    if (this.#topics !== null && performance.now() - this.#readAtMs < KEPT_MS) return this.#topics
+  read(client: Client, ageMsMax = KEPT_MS): Promise<readonly MetadataResponseTopic[]> {
+    if (this.#topics !== null && performance.now() - this.#readAtMs < ageMsMax) return this.#topics
     const topics = readAll(client)
     this.#topics = topics
     this.#readAtMs = performance.now()

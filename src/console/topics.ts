@@ -1,6 +1,7 @@
 // Topics and their partitions, as the console shows them.
 
 import { SOURCES } from '../cli/config.ts'
+import { unknownLines } from '../cli/unknown-offsets.ts'
 import { describeLogDirs } from '../client/admin-apis.ts'
 import { describeConfigs } from '../client/apis.ts'
 import { throwIfRefused } from '../client/client.ts'
@@ -55,12 +56,13 @@ export class TopicLists {
 
 function rowOf({ name, isInternal, partitions }: MetadataResponseTopic, sizes: Sizes): TopicRow {
   const known = sizes.get(name ?? '')
+  const isWhole = known?.size === partitions.length && partitions.every(({ leaderId }) => leaderId >= 0)
   return {
     topic: name ?? '',
     partitions: partitions.length,
     replicas: partitions[0]?.replicaNodes.length ?? 0,
     isInternal,
-    bytes: known === undefined ? null : [...known.values()].reduce((sum, bytes) => sum + bytes, 0),
+    bytes: isWhole ? [...known.values()].reduce((sum, bytes) => sum + bytes, 0) : null,
     lacking: partitions.filter(isLacking).length,
   }
 }
@@ -96,6 +98,7 @@ export async function partitionsOf(link: Link, query: Query): Promise<Page<Parti
     })),
     found: all.length,
     total: all.length,
+    problems: unknownLines(ends),
   }
 }
 

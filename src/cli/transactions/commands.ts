@@ -70,7 +70,7 @@ export function addTransactionCommands(parent: Command, terminal: Terminal): voi
 }
 
 async function listIds(cluster: Cluster, { all = false }: ListOptions): Promise<Result> {
-  const found = await listedTransactions(cluster, all ? {} : { states: OPEN_STATES })
+  const { listed: found, gaps } = await listedTransactions(cluster, all ? {} : { states: OPEN_STATES })
   found.sort((a, b) => (a.transactionalId < b.transactionalId ? -1 : 1))
   return {
     json: found.map(({ transactionalId, transactionState: state, producerId, coordinatorId: coordinator }) => ({
@@ -82,6 +82,7 @@ async function listIds(cluster: Cluster, { all = false }: ListOptions): Promise<
         ...[transactionalId, transactionState, producerId, coordinatorId],
       ]),
     ),
+    refusals: gaps.map((gap) => `transactions may be missing: ${gap}`),
   }
 }
 

@@ -78,8 +78,7 @@ async function describe(cluster: Cluster, id: string): Promise<Described> {
   const transaction = await transactionOf(cluster, id)
   const partitions = partitionsOf(transaction)
   const { open } = await openTransactionsIn(cluster, partitions)
-  const isEnding = transaction.transactionState.startsWith('Prepare')
-  const coordinatorEpoch = isEnding ? await coordinatorEpochOf(cluster, id) : 0
+  const epochs = await cluster.leaderEpochsOf(TRANSACTIONS_TOPIC)
   return {
     transactionalId: id,
     state: transaction.transactionState,
@@ -91,19 +90,20 @@ async function describe(cluster: Cluster, id: string): Promise<Described> {
       const own = open.find(
         (each) => nameOf(each) === nameOf(at) && each.producer.producerId === transaction.producerId,
       )
-      const refusedFor = own && isEnding ? refusalOf(own, transaction, coordinatorEpoch) : null
+      const refusedFor = own ? markerRefusalOf(own, transaction, epochs) : null
       return { ...at, startOffset: own?.startOffset ?? null, refusedFor }
     }),
   }
 }
 
-function refusalOf({ producer }: OpenTransaction, { producerEpoch }: TransactionState, coordinatorEpoch: number) {
+/** Why the partition refuses the marker that ends the transaction; null if it does not. `epochs`: the leader epochs of the coordinators. */
+export function markerRefusalOf(
+  { producer }: OpenTransaction,
+  { transactionalId, transactionState, producerEpoch }: TransactionState,
+  epochs: ReadonlyMap<number, number>,
+): string | null {
+  if (!transactionState.startsWith('Prepare')) return null
   if (producer.producerEpoch > producerEpoch) return `producer epoch ${producer.producerEpoch}`
+  const coordinatorEpoch = epochs.get(coordinatorPartition(transactionalId, epochs.size)) ?? -1
   return producer.coordinatorEpoch > coordinatorEpoch ? `coordinator epoch ${producer.coordinatorEpoch}` : null
-}
-
-/** That of the leader of the id's partition. */
-async function coordinatorEpochOf(cluster: Cluster, id: string): Promise<number> {
-  const epochs = await cluster.leaderEpochsOf(TRANSACTIONS_TOPIC)
-  return epochs.get(coordinatorPartition(id, epochs.size)) ?? -1
 }

@@ -1,10 +1,12 @@
 // Open transactions as partitions see them, and whose they are, which only coordinators know.
-import { throwIfRefused } from '../../client/client.ts'
+import { RefusedError, throwIfRefused } from '../../client/client.ts'
 import { describeTransactions, listTransactions } from '../../client/transaction-apis.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import { TRANSACTIONS_TOPIC } from '../../model/ids.ts'
 import type { ProducerState } from '../../wire/generated/61-describe-producers.ts'
 import type { TransactionState } from '../../wire/generated/65-describe-transactions.ts'
 import type { TransactionState as ListedTransaction } from '../../wire/generated/66-list-transactions.ts'
-import { type Cluster, nameOf, type TopicPartition } from '../cluster.ts'
+import { type Cluster, type FoundProducers, nameOf, type TopicPartition } from '../cluster.ts'
 import { refusalOf } from '../remote.ts'
 
 /** The transaction is open, or its end is certain and not yet in every partition. */
@@ -19,62 +21,84 @@ export interface OpenTransaction extends TopicPartition {
   readonly owner: TransactionState | null
 }
 
-/** What is open in these partitions, by offset, and why some of them cannot be asked. */
+/** What is open in these partitions, by offset, and why some of them cannot be asked. Throws a `RefusedError` if a coordinator is missing. */
 export async function openTransactionsIn(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
 ): Promise<{ readonly open: readonly OpenTransaction[]; readonly refusals: readonly string[] }> {
   const found = await cluster.producers(partitions)
-  const open = found.flatMap(({ topic, partition, producers }) =>
-    producers
-      .filter(({ currentTxnStartOffset }) => currentTxnStartOffset >= 0)
-      .sort((a, b) => a.currentTxnStartOffset - b.currentTxnStartOffset)
-      .map((producer) => ({ topic, partition, producer })),
-  )
-  const owners = await ownersOf(cluster, new Set(open.map(({ producer }) => producer.producerId)))
+  const unowned = openIn(found)
+  const owners = await ownersOf(cluster, new Set(unowned.map(({ producer }) => producer.producerId)))
+  const open = unowned.map((each) => ({ ...each, owner: owners.find((owner) => isOwnerOf(each, owner)) ?? null }))
+  // Coordinators also do not know a transaction that has ended since the partition was asked.
+  const suspects = open.filter(({ owner }) => owner === null).map(({ topic, partition }) => ({ topic, partition }))
+  const again = suspects.length === 0 ? [] : await cluster.producers(suspects)
+  const stillOpen = new Set(openIn(again).map(keyOf))
   return {
-    open: open.map(({ topic, partition, producer }) => ({
-      ...{ topic, partition, producer },
-      ...{ startOffset: producer.currentTxnStartOffset, lastRecordMs: producer.lastTimestamp },
-      owner:
-        owners.find(
-          ({ producerId, topics }) =>
-            producerId === producer.producerId &&
-            topics.some((each) => each.topic === topic && each.partitions.includes(partition)),
-        ) ?? null,
-    })),
-    refusals: found.flatMap((each) => refusalOf(nameOf(each), each.errorCode, null)),
+    open: open.filter((each) => each.owner !== null || stillOpen.has(keyOf(each))),
+    refusals: [...found, ...again].flatMap((each) => refusalOf(nameOf(each), each.errorCode, each.silence ?? null)),
   }
 }
 
-/** The open transactions of these producers. Throws a `RefusedError`. */
+type UnownedTransaction = Omit<OpenTransaction, 'owner'>
+
+function openIn(found: readonly FoundProducers[]): UnownedTransaction[] {
+  return found.flatMap(({ topic, partition, producers }) =>
+    producers
+      .filter(({ currentTxnStartOffset }) => currentTxnStartOffset >= 0)
+      .sort((a, b) => a.currentTxnStartOffset - b.currentTxnStartOffset)
+      .map((producer) => ({
+        ...{ topic, partition, producer },
+        ...{ startOffset: producer.currentTxnStartOffset, lastRecordMs: producer.lastTimestamp },
+      })),
+  )
+}
+
+function keyOf(open: UnownedTransaction): string {
+  return `${nameOf(open)} ${open.startOffset}`
+}
+
+function isOwnerOf(
+  { topic, partition, producer }: UnownedTransaction,
+  { producerId, topics }: TransactionState,
+): boolean {
+  return (
+    producerId === producer.producerId &&
+    topics.some((each) => each.topic === topic && each.partitions.includes(partition))
+  )
+}
+
+/** The open transactions of these producers. Throws a `RefusedError` unless every coordinator answers: a missing one may own any. */
 async function ownersOf(cluster: Cluster, producerIds: ReadonlySet<number>): Promise<TransactionState[]> {
   if (producerIds.size === 0) return []
-  const listed = await listedTransactions(cluster, { states: OPEN_STATES, producerIds })
+  const { listed, gaps } = await listedTransactions(cluster, { states: OPEN_STATES, producerIds })
+  if (gaps.length > 0) throw new RefusedError(ErrorCode.CoordinatorNotAvailable, gaps.join('; '))
   const described = listed.map(async ({ coordinatorId, transactionalId }) => {
-    const coordinator = await cluster.broker(coordinatorId)
-    const { transactionStates } = await coordinator.request(describeTransactions, {
-      transactionalIds: [transactionalId],
-    })
+    const { transactionStates } = await cluster.ask(coordinatorId, (coordinator) =>
+      coordinator.request(describeTransactions, { transactionalIds: [transactionalId] }),
+    )
+    for (const { errorCode } of transactionStates) throwIfRefused(errorCode)
     return transactionStates
   })
   return (await Promise.all(described)).flat()
 }
 
-/** What every broker coordinates. Throws a `RefusedError`. */
+type CoordinatedTransaction = ListedTransaction & { readonly coordinatorId: number }
+
+/** What every broker coordinates. `gaps` has a line for each reason why transactions may be missing. */
 export async function listedTransactions(
   cluster: Cluster,
   filters: { readonly states?: readonly string[]; readonly producerIds?: ReadonlySet<number> } = {},
-): Promise<(ListedTransaction & { readonly coordinatorId: number })[]> {
+): Promise<{ listed: CoordinatedTransaction[]; gaps: string[] }> {
   const { states = [], producerIds = new Set() } = filters
-  const listed = cluster.brokerIds.map(async (coordinatorId) => {
-    const coordinator = await cluster.broker(coordinatorId)
+  const lists: CoordinatedTransaction[][] = []
+  const gaps = await cluster.eachCoordinator(TRANSACTIONS_TOPIC, async (coordinator, coordinatorId) => {
     const { errorCode, transactionStates } = await coordinator.request(listTransactions, {
       ...{ stateFilters: [...states], producerIdFilters: [...producerIds] },
       ...{ durationFilter: -1, transactionalIdPattern: null },
     })
     throwIfRefused(errorCode)
-    return transactionStates.map((state) => ({ ...state, coordinatorId }))
+    lists.push(transactionStates.map((state) => ({ ...state, coordinatorId })))
   })
-  return (await Promise.all(listed)).flat()
+  return { listed: lists.flat(), gaps }
 }

@@ -1,10 +1,12 @@
 // `millrace group watch`: the lag of groups as a view that stands still, or as one table after the other where nobody sees it.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Cluster } from '../cluster.ts'
+import { usingCluster } from '../cluster.ts'
+import { PATIENCE_MS } from '../connections.ts'
 import { describeGroup } from '../group-describe.ts'
 import { durationText } from '../progress.ts'
 import { connectToFirst, forEachNamed, type RecordStreams, type RemoteOptions } from '../remote.ts'
 import { type Cell, table } from '../table.ts'
+import { UNKNOWN, unknownLines } from '../unknown-offsets.ts'
 import { type Lag, type Look, lagsOf } from './lag.ts'
 
 const NONE = '-'
@@ -27,11 +29,12 @@ export async function watchGroups(
   try {
     let before: Look | null = null
     while (!stopping.signal.aborted) {
-      const cluster = await Cluster.around(client)
-      const { answers, refusals } = await forEachNamed(groups, (group) => describeGroup(cluster, group))
-      await cluster.close()
+      const { answers, refusals } = await usingCluster(client, PATIENCE_MS, (cluster) =>
+        forEachNamed(groups, (group) => describeGroup(cluster, group)),
+      )
       const now: Look = { atMs: performance.now(), groups: answers }
-      const lines = [...refusals, ...linesOf(lagsOf(now, before), linesMaxOf(streams))]
+      const problems = [...refusals, ...unknownLines(answers.flatMap(({ unknown }) => unknown))]
+      const lines = [...problems, ...linesOf(lagsOf(now, before), linesMaxOf(streams), problems.length === 0)]
       streams.output.write(streams.isShown ? painted(lines) : `${lines.join('\n')}\n\n`)
       before = now
       await sleep(interval * 1000, undefined, { signal: stopping.signal }).catch(() => undefined)
@@ -47,20 +50,24 @@ function linesMaxOf({ isShown, output }: RecordStreams): number {
   return isShown ? Math.max(LINES_MIN, rows - OTHER_LINES) : Number.POSITIVE_INFINITY
 }
 
-function linesOf(lags: readonly Lag[], linesMax: number): string[] {
+function linesOf(lags: readonly Lag[], linesMax: number, isAllKnown: boolean): string[] {
   const shown = lags.slice(0, linesMax)
   const total = lags.reduce((sum, { lag }) => sum + (lag ?? 0), 0)
   const left = lags.length - shown.length
+  const behind = isAllKnown
+    ? `${total} records behind`
+    : `the whole lag is ${UNKNOWN}${total > 0 ? `, and at least ${total} records` : ''}`
   return [
     ...table(TITLES, shown.map(rowOf)).split('\n'),
-    `${total} records behind${left > 0 ? `; ${left} partitions with less lag are not shown` : ''}`,
+    `${behind}${left > 0 ? `; ${left} partitions with less lag are not shown` : ''}`,
   ]
 }
 
-function rowOf({ group, topic, partition, lag, inPerSecond, outPerSecond, catchUpSeconds, client }: Lag): Cell[] {
+function rowOf(each: Lag): Cell[] {
+  const { group, topic, partition, lag, isUnknown, inPerSecond, outPerSecond, catchUpSeconds, client } = each
   const rate = (perSecond: number | null) => (perSecond === null ? NONE : Math.round(perSecond))
   return [
-    ...[group, topic, partition, lag ?? NONE, rate(inPerSecond), rate(outPerSecond)],
+    ...[group, topic, partition, lag ?? (isUnknown ? UNKNOWN : NONE), rate(inPerSecond), rate(outPerSecond)],
     ...[catchUpSeconds === null ? NONE : durationText(catchUpSeconds), client ?? NONE],
   ]
 }

@@ -13,6 +13,8 @@ export interface Lag {
   readonly partition: number
   /** Null: nothing is committed, or the partition can't be asked. */
   readonly lag: number | null
+  /** The partition can't be asked. */
+  readonly isUnknown: boolean
   /** Records a second that came, and that the group read. Null at the first look. */
   readonly inPerSecond: number | null
   readonly outPerSecond: number | null
@@ -21,7 +23,7 @@ export interface Lag {
   readonly client: string | null
 }
 
-/** The greatest lag first. */
+/** Unknown lags first, then the greatest. */
 export function lagsOf(now: Look, before: Look | null): Lag[] {
   const earlier = new Map<string, Position>()
   for (const { group, offsets } of before?.groups ?? []) {
@@ -31,7 +33,7 @@ export function lagsOf(now: Look, before: Look | null): Lag[] {
   const lags = now.groups.flatMap(({ group, offsets }) =>
     offsets.map((position) => lagOf(group, position, earlier.get(keyOf(group, position)), seconds)),
   )
-  return lags.sort((a, b) => (b.lag ?? -1) - (a.lag ?? -1))
+  return lags.sort((a, b) => Number(b.isUnknown) - Number(a.isUnknown) || (b.lag ?? -1) - (a.lag ?? -1))
 }
 
 function lagOf(group: string, position: Position, before: Position | undefined, seconds: number): Lag {
@@ -43,6 +45,7 @@ function lagOf(group: string, position: Position, before: Position | undefined, 
     topic,
     partition,
     lag,
+    isUnknown: position.logEndOffset === null,
     inPerSecond,
     outPerSecond,
     catchUpSeconds: catchUpSecondsOf(lag, inPerSecond, outPerSecond),

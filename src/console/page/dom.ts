@@ -34,6 +34,11 @@ export function linkTo(path: string, values: Readonly<Record<string, string>> = 
   return query === '' ? `#/${path}` : `#/${path}?${query}`
 }
 
+/** A list of what is wrong or unknown. It takes no room while it is empty. */
+export function problemList(problems: readonly string[] = []): HTMLElement {
+  return element('ul', { class: 'ill' }, ...problems.map((problem) => element('li', {}, problem)))
+}
+
 export function button(words: string, onClick: () => void, attributes: Attributes = {}): HTMLButtonElement {
   const made = element('button', { type: 'button', ...attributes }, words)
   made.addEventListener('click', onClick)

@@ -4,15 +4,17 @@ const whole = new Intl.NumberFormat('en')
 const short = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 })
 const UNITS = ['B', 'kB', 'MB', 'GB', 'TB', 'PB'] as const
 
-/** What cannot be known. */
+/** Stands where there is no value. */
 export const NONE = '–'
+/** Stands where there is a value, but nobody could tell it. */
+export const UNKNOWN = 'unknown'
 
-export function count(value: number | null): string {
-  return value === null ? NONE : whole.format(value)
+export function count(value: number | null, missing = NONE): string {
+  return value === null ? missing : whole.format(value)
 }
 
-export function bytes(value: number | null): string {
-  if (value === null) return NONE
+export function bytes(value: number | null, missing = NONE): string {
+  if (value === null) return missing
   const unit = value < 1000 ? 0 : Math.min(UNITS.length - 1, Math.floor(Math.log10(value) / 3))
   return `${short.format(value / 1000 ** unit)} ${UNITS[unit]}`
 }

@@ -2,8 +2,8 @@
 import type { GroupAnswer } from '../answers.ts'
 import { ask } from './api.ts'
 import { resetOffsets } from './changes.ts'
-import { button, element, fill, linkTo } from './dom.ts'
-import { count, NONE, plural, rounded } from './format.ts'
+import { button, element, fill, linkTo, problemList } from './dom.ts'
+import { count, NONE, plural, rounded, UNKNOWN } from './format.ts'
 import { Plot } from './plot.ts'
 import { Samples } from './samples.ts'
 import { table } from './table.ts'
@@ -19,7 +19,7 @@ export function showGroup(place: Place): void {
   const { main, signal, values, access } = place
   const name = values.get('name') ?? ''
   const samples = samplesOf(name)
-  const state = element('p', { class: 'quiet' })
+  const state = element('div')
   const [lag, rates] = [new Plot(), new Plot()]
   const offsets = element('section')
   const members = element('section')
@@ -34,11 +34,15 @@ export function showGroup(place: Place): void {
     members,
   )
   keepLooking(place, LOOK_MS, async () => {
-    const group = await ask<GroupAnswer>('group', { group: name }, signal)
+    const group = await ask<GroupAnswer>('group', { group: name }, signal).catch((error) => {
+      fill(state, element('p', { class: 'ill' }, 'The lag is unknown. What is shown below is from before.'))
+      throw error
+    })
     if (signal.aborted) return
     samples.add(group)
-    const parts = [group.state, plural(group.memberCount, 'member'), `${plural(group.lag, 'record')} behind`]
-    fill(state, parts.join(' · '))
+    const behind = group.lag === null ? `lag ${UNKNOWN}` : `${plural(group.lag, 'record')} behind`
+    const parts = [group.state, plural(group.memberCount, 'member'), behind]
+    fill(state, element('p', { class: 'quiet' }, parts.join(' · ')), problemList(group.problems))
     const { timesMs } = samples
     lag.draw({
       ...{ title: 'Lag', timesMs, format: rounded },
@@ -80,8 +84,12 @@ function drawOffsets(section: HTMLElement, { offsets, offsetCount }: GroupAnswer
         { title: 'Topic', cell: ({ topic }) => element('a', { href: linkTo('topic', { name: topic }) }, topic) },
         { title: 'Partition', isNumber: true, cell: ({ partition }) => partition },
         { title: 'Read up to', isNumber: true, isMinor: true, cell: ({ currentOffset }) => count(currentOffset) },
-        { title: 'End', isNumber: true, isMinor: true, cell: ({ logEndOffset }) => count(logEndOffset) },
-        { title: 'Lag', isNumber: true, cell: ({ lag }) => count(lag) },
+        { title: 'End', isNumber: true, isMinor: true, cell: ({ logEndOffset }) => count(logEndOffset, UNKNOWN) },
+        {
+          title: 'Lag',
+          isNumber: true,
+          cell: ({ lag, logEndOffset }) => (logEndOffset === null ? UNKNOWN : count(lag)),
+        },
         { title: 'Client', isMinor: true, cell: ({ clientId }) => clientId ?? NONE },
       ],
       offsets,

@@ -2,7 +2,7 @@
 import type { GroupRow, Page } from '../answers.ts'
 import { ask } from './api.ts'
 import { element, fill, linkTo } from './dom.ts'
-import { count } from './format.ts'
+import { count, UNKNOWN } from './format.ts'
 import { listing } from './listing.ts'
 import type { Place } from './view.ts'
 
@@ -23,9 +23,9 @@ export function showGroups(place: Place): void {
         cell: ({ group }) => element('a', { href: linkTo('group', { name: group }) }, group),
       },
       { title: 'State', sort: 'state', cell: ({ state }) => state },
-      { title: 'Members', isNumber: true, cell: ({ members }) => count(members) },
-      { title: 'Topics', isNumber: true, isMinor: true, cell: ({ topics }) => count(topics) },
-      { title: 'Lag', isNumber: true, cell: ({ lag }) => count(lag) },
+      { title: 'Members', isNumber: true, cell: ({ members }) => count(members, UNKNOWN) },
+      { title: 'Topics', isNumber: true, isMinor: true, cell: ({ topics }) => count(topics, UNKNOWN) },
+      { title: 'Lag', isNumber: true, cell: ({ lag, isLagUnknown }) => (isLagUnknown ? UNKNOWN : count(lag)) },
     ],
   })
   fill(main, element('h1', {}, 'Groups'), element('div', { class: 'tools' }, list.search), list.element)

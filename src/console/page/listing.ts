@@ -1,6 +1,6 @@
 // A long list on a page: a field to search, a table, and steps to its parts. The address remembers all of it.
 import type { Page } from '../answers.ts'
-import { element, fill } from './dom.ts'
+import { element, fill, problemList } from './dom.ts'
 import { type Column, pager, type Sorting, table } from './table.ts'
 import type { Place } from './view.ts'
 
@@ -54,7 +54,12 @@ export function listing<Row>(options: ListingOptions<Row>): Listing {
         sorting = to
         begin()
       }
-      fill(shown, table(caption, columns, page.rows, sorting, onSort), pager(page, offset, rowsMax, goTo))
+      fill(
+        shown,
+        problemList(page.problems),
+        table(caption, columns, page.rows, sorting, onSort),
+        pager(page, offset, rowsMax, goTo),
+      )
       if (focused) shown.querySelector<HTMLElement>(`[data-sort="${CSS.escape(focused)}"]`)?.focus()
       place.complain(null)
     } catch (error) {

@@ -1,7 +1,7 @@
 // The messages of a topic: where to begin, which key, and what was found, a part at a time.
 import type { Message, Messages, ShownBytes } from '../answers.ts'
 import { ask } from './api.ts'
-import { button, element, fill } from './dom.ts'
+import { button, element, fill, problemList } from './dom.ts'
 import { bytes, count, NONE, plural, time, visibleLines } from './format.ts'
 import type { Place } from './view.ts'
 
@@ -77,7 +77,8 @@ class Search {
   readonly #stop = button('Stop', () => {
     this.#isStopped = true
   })
-  readonly #problems = element('ul', { class: 'ill' })
+  readonly #problems = problemList()
+  readonly #told = new Set<string>()
   #next: string | null = null
   #found = 0
   #searched = 0
@@ -128,9 +129,11 @@ class Search {
     this.#found += messages.length
     this.#searched += searched
     for (const message of messages) this.#rows.append(this.#row(message))
-    for (const problem of problems) this.#problems.append(element('li', {}, problem))
+    for (const problem of problems) this.#told.add(problem)
+    fill(this.#problems, ...Array.from(this.#told, (problem) => element('li', {}, problem)))
+    const none = this.#told.size === 0 ? 'No messages' : 'No messages could be read'
     const parts = [
-      this.#found === 0 && next === null ? 'No messages' : plural(this.#found, 'message'),
+      this.#found === 0 && next === null ? none : plural(this.#found, 'message'),
       ...(this.#asked.key === '' ? [] : [`${count(this.#searched)} searched`]),
       ...(leftOut === 0 ? [] : [`${plural(leftOut, 'partition')} left out: choose one`]),
     ]

@@ -1,8 +1,9 @@
 // Whether all is well, what this broker does, and the nodes of the cluster.
-import type { LackingPartition, Load, Status } from '../answers.ts'
+import type { LackingPartition, NodeStatus } from '../../cli/health/report.ts'
+import type { Load, Status } from '../answers.ts'
 import { ask } from './api.ts'
-import { element, fill, linkTo } from './dom.ts'
-import { bytes, count, milliseconds, NONE, plural, rounded } from './format.ts'
+import { element, fill, linkTo, problemList } from './dom.ts'
+import { bytes, count, milliseconds, NONE, plural, rounded, UNKNOWN } from './format.ts'
 import { Plot } from './plot.ts'
 import { quantileOf } from './quantiles.ts'
 import { Samples } from './samples.ts'
@@ -10,6 +11,8 @@ import { table } from './table.ts'
 import { keepLooking, type Place } from './view.ts'
 
 const LOOK_MS = 5000
+/** The last state is not shown for longer than this while the node does not answer. */
+const ANSWER_MS_MAX = 3000
 
 /** They stay while the page is open, whichever view is shown. */
 const loads = new Samples<Load>()
@@ -27,7 +30,17 @@ export function showOverview(place: Place): void {
     nodes,
   )
   keepLooking(place, LOOK_MS, async () => {
+    const drawUnknown = (cause: string) => {
+      fill(state, element('h1', { class: 'ill' }, 'The state is unknown'), problemList([cause]))
+      fill(nodes)
+    }
+    const late = setTimeout(drawUnknown, ANSWER_MS_MAX, `Node ${access.nodeId} does not answer.`)
     const [status, load] = await Promise.all([ask<Status>('status', {}, signal), ask<Load>('load', {}, signal)])
+      .catch((error: Error) => {
+        drawUnknown(`Node ${access.nodeId} could not be asked.`)
+        throw error
+      })
+      .finally(() => clearTimeout(late))
     if (signal.aborted) return
     loads.add(load)
     drawState(state, status, load)
@@ -37,12 +50,14 @@ export function showOverview(place: Place): void {
 }
 
 function drawState(section: HTMLElement, status: Status, load: Load): void {
-  const { isWell, clusterId, topics, partitionCount, moving, lackingCount, lacking, brokers } = status
+  const { isWell, clusterId, topics, partitionCount, moving, lackingCount, lacking, brokers, problems, advice } = status
   const fact = (name: string, value: string) => element('div', {}, element('dt', {}, name), element('dd', {}, value))
   fill(
     section,
     element('h1', { class: isWell ? 'well' : 'ill' }, isWell ? 'All is well' : 'Something is wrong'),
     element('p', { class: 'quiet' }, `Cluster ${clusterId}`),
+    problemList(problems),
+    ...advice.map((words) => element('p', {}, `Advice: ${words}`)),
     element(
       'dl',
       { class: 'facts' },
@@ -50,7 +65,7 @@ function drawState(section: HTMLElement, status: Status, load: Load): void {
       fact('Partitions', count(partitionCount)),
       fact('Brokers', count(brokers.length)),
       fact('Connections here', count(load.connections)),
-      ...(moving > 0 ? [fact('Moving partitions', count(moving))] : []),
+      ...(moving === 0 ? [] : [fact('Moving partitions', count(moving, UNKNOWN))]),
     ),
     ...(lackingCount === 0 ? [] : lackingTable(lacking, lackingCount)),
   )
@@ -113,39 +128,24 @@ function drawPlots(plots: Readonly<Record<'traffic' | 'records' | 'produces' | '
   plots.syncs.draw(latency('Syncs of the disk', ({ syncs }) => syncs))
 }
 
-function drawNodes(section: HTMLElement, { quorum, brokers }: Status): void {
-  const voters = new Map(quorum?.voters.map(({ node, behind }) => [node, behind]))
-  const observers = new Map(quorum?.observers.map(({ node, behind }) => [node, behind]))
-  const ids = [...new Set([...brokers.map(({ node }) => node), ...voters.keys()])].sort((a, b) => a - b)
+function drawNodes(section: HTMLElement, { quorum, brokers, nodes }: Status): void {
   const brokerOf = (id: number) => brokers.find(({ node }) => node === id)
-  const rolesOf = (id: number) =>
-    [
-      ...(brokerOf(id) === undefined ? [] : ['broker']),
-      ...(voters.has(id) ? [id === quorum?.leader ? 'active controller' : 'controller'] : []),
-    ].join(', ')
+  const rolesOf = ({ node, roles }: NodeStatus) =>
+    roles.map((role) => (role === 'controller' && node === quorum?.leader ? 'active controller' : role)).join(', ')
   fill(
     section,
     element('h2', {}, 'Nodes'),
-    quorum === null ? element('p', { class: 'ill' }, 'The controllers could not be asked.') : null,
     table(
       'Nodes',
       [
-        { title: 'Node', isNumber: true, cell: (id) => id },
+        { title: 'Node', isNumber: true, cell: ({ node }) => node },
         { title: 'Roles', cell: rolesOf },
-        {
-          title: 'State',
-          cell: (id) => (brokerOf(id)?.isFenced ? element('span', { class: 'ill' }, 'fenced') : 'serves'),
-        },
-        { title: 'Address', cell: (id) => brokerOf(id)?.address ?? NONE },
-        { title: 'Rack', isMinor: true, cell: (id) => brokerOf(id)?.rack ?? NONE },
-        {
-          title: 'Metadata behind',
-          isNumber: true,
-          isMinor: true,
-          cell: (id) => count(voters.get(id) ?? observers.get(id) ?? null),
-        },
+        { title: 'State', cell: ({ state }) => element('span', { class: state === 'serves' ? null : 'ill' }, state) },
+        { title: 'Address', cell: ({ node }) => brokerOf(node)?.address ?? NONE },
+        { title: 'Rack', isMinor: true, cell: ({ node }) => brokerOf(node)?.rack ?? NONE },
+        { title: 'Metadata behind', isNumber: true, isMinor: true, cell: ({ behind }) => count(behind, UNKNOWN) },
       ],
-      ids,
+      nodes,
     ),
   )
 }

@@ -20,9 +20,10 @@ export class Samples<Sample extends { readonly atMs: number }> {
   }
 
   /** A second, since the sample before. */
-  rateAt(sample: number, countOf: (sample: Sample) => number): number | null {
+  rateAt(sample: number, countOf: (sample: Sample) => number | null): number | null {
     const [before, now] = [this.at(sample - 1), this.at(sample)]
     if (before === null || now === null || now.atMs === before.atMs) return null
-    return Math.max(0, countOf(now) - countOf(before)) / ((now.atMs - before.atMs) / 1000)
+    const [from, to] = [countOf(before), countOf(now)]
+    return from === null || to === null ? null : Math.max(0, to - from) / ((now.atMs - before.atMs) / 1000)
   }
 }

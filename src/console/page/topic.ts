@@ -2,8 +2,8 @@
 import type { ConfigRow, Page, PartitionRow } from '../answers.ts'
 import { ask } from './api.ts'
 import { alterConfig, deleteTopic } from './changes.ts'
-import { button, element, fill, linkTo } from './dom.ts'
-import { bytes, count } from './format.ts'
+import { button, element, fill, linkTo, problemList } from './dom.ts'
+import { bytes, count, UNKNOWN } from './format.ts'
 import { showMessages } from './messages.ts'
 import { pager, table } from './table.ts'
 import type { Place } from './view.ts'
@@ -38,6 +38,7 @@ async function showPartitions(place: Place, section: HTMLElement, topic: string,
     const nodes = (ids: readonly number[]) => ids.join(', ')
     fill(
       section,
+      problemList(page.problems),
       table(
         'Partitions',
         [
@@ -53,9 +54,14 @@ async function showPartitions(place: Place, section: HTMLElement, topic: string,
             cell: ({ replicas, inSync }) =>
               element('span', { class: inSync.length < replicas.length ? 'ill' : null }, nodes(inSync)),
           },
-          { title: 'First offset', isNumber: true, isMinor: true, cell: ({ beginOffset }) => count(beginOffset) },
-          { title: 'End offset', isNumber: true, cell: ({ endOffset }) => count(endOffset) },
-          { title: 'Size', isNumber: true, cell: (row) => bytes(row.bytes) },
+          {
+            title: 'First offset',
+            isNumber: true,
+            isMinor: true,
+            cell: ({ beginOffset }) => count(beginOffset, UNKNOWN),
+          },
+          { title: 'End offset', isNumber: true, cell: ({ endOffset }) => count(endOffset, UNKNOWN) },
+          { title: 'Size', isNumber: true, cell: (row) => bytes(row.bytes, UNKNOWN) },
         ],
         page.rows,
       ),

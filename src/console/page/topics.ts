@@ -3,7 +3,7 @@ import type { Page, TopicRow } from '../answers.ts'
 import { ask } from './api.ts'
 import { createTopic } from './changes.ts'
 import { button, element, fill, linkTo } from './dom.ts'
-import { bytes, count } from './format.ts'
+import { bytes, count, UNKNOWN } from './format.ts'
 import { listing } from './listing.ts'
 import type { Place } from './view.ts'
 
@@ -27,7 +27,7 @@ export function showTopics(place: Place): void {
       },
       { title: 'Partitions', sort: 'partitions', isNumber: true, cell: ({ partitions }) => count(partitions) },
       { title: 'Replicas', sort: 'replicas', isNumber: true, isMinor: true, cell: ({ replicas }) => count(replicas) },
-      { title: 'Size', sort: 'bytes', isNumber: true, cell: (row) => bytes(row.bytes) },
+      { title: 'Size', sort: 'bytes', isNumber: true, cell: (row) => bytes(row.bytes, UNKNOWN) },
       {
         title: 'Lacking',
         sort: 'lacking',

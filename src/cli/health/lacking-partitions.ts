@@ -1,24 +1,13 @@
 // Finds the partitions that lack something: a leader, replicas that acks=all needs, or any replica in sync.
-import { describeConfigs } from '../client/apis.ts'
-import type { Client } from '../client/client.ts'
-import type { MetadataResponseTopic } from '../wire/generated/03-metadata.ts'
+import { describeConfigs } from '../../client/apis.ts'
+import type { Client } from '../../client/client.ts'
+import type { MetadataResponseTopic } from '../../wire/generated/03-metadata.ts'
+import type { LackingPartition } from './report.ts'
 
 /** The worst first. */
 const STATES = ['offline', 'under min ISR', 'under-replicated'] as const
 const TOPIC = 2
 const IN_SYNC_MIN = 'min.insync.replicas'
-
-type LackingState = (typeof STATES)[number]
-
-export interface LackingPartition {
-  readonly topic: string
-  readonly partition: number
-  readonly state: LackingState
-  /** Null: none. */
-  readonly leader: number | null
-  readonly replicas: readonly number[]
-  readonly inSync: readonly number[]
-}
 
 /** The worst first. */
 export async function lackingPartitions(
@@ -35,7 +24,7 @@ export async function lackingPartitions(
     .map(({ topic, partitionIndex: partition, leaderId, replicaNodes: replicas, isrNodes: inSync }) => {
       // A partition with fewer replicas needs all of them.
       const isBelow = inSync.length < Math.min(minimums.get(topic) ?? 1, replicas.length)
-      const state: LackingState = leaderId < 0 ? 'offline' : isBelow ? 'under min ISR' : 'under-replicated'
+      const state: LackingPartition['state'] = leaderId < 0 ? 'offline' : isBelow ? 'under min ISR' : 'under-replicated'
       return { topic, partition, state, leader: leaderId < 0 ? null : leaderId, replicas, inSync }
     })
     .sort((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state))

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { lackingPartitions, summaryOf } from '../../src/cli/lacking-partitions.ts'
-import type { Client } from '../../src/client/client.ts'
-import type { MetadataResponseTopic } from '../../src/wire/generated/03-metadata.ts'
+import { lackingPartitions, summaryOf } from '../../../src/cli/health/lacking-partitions.ts'
+import type { Client } from '../../../src/client/client.ts'
+import type { MetadataResponseTopic } from '../../../src/wire/generated/03-metadata.ts'
 
 function topic(name: string, ...partitions: readonly [leaderId: number, isrNodes: number[]][]): MetadataResponseTopic {
   const described = partitions.map(([leaderId, isrNodes], partitionIndex) => {

@@ -1,0 +1,104 @@
+// Connections to brokers, by address: opened when they are needed, and opened anew when they have ended.
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Client, type ClientOptions } from '../client/client.ts'
+import { type Address, ConnectionError } from '../client/connection.ts'
+
+/** Brokers describe their state in milliseconds. A view reports one that takes longer than this as silent, and goes on without it. */
+export const PATIENCE_MS = 2000
+
+/** The next bootstrap address is tried when the one before has failed, or has been silent for so long. */
+const HEAD_START_MS = 150
+
+interface Pooled {
+  readonly client: Promise<Client>
+  readonly ending: AbortController
+}
+
+export class Connections {
+  readonly #options: ClientOptions
+  readonly #pooled = new Map<string, Pooled>()
+
+  constructor(options: ClientOptions) {
+    this.#options = options
+  }
+
+  /** Responses come in the order of their requests, so requests that may wait for long take a `lane` of their own. */
+  to(address: Address, lane = ''): Promise<Client> {
+    return this.#take(address, lane).client
+  }
+
+  /** Rejects with a `ConnectionError`, and ends the connection, if connecting and `ask` together take longer than `patienceMs`. */
+  ask<Response>(
+    address: Address,
+    ask: (broker: Client) => Promise<Response>,
+    patienceMs: number,
+    lane = '',
+  ): Promise<Response> {
+    const { client, ending } = this.#take(address, lane)
+    return within(patienceMs, address, ending, client.then(ask))
+  }
+
+  close(): void {
+    for (const { ending } of this.#pooled.values()) ending.abort(new ConnectionError('the connection was closed'))
+  }
+
+  #take(address: Address, lane: string): Pooled {
+    const key = `${addressText(address)} ${lane}`
+    const known = this.#pooled.get(key)
+    if (known !== undefined && !known.ending.signal.aborted) return known
+    const ending = new AbortController()
+    const pooled = { ending, client: Client.connect(address, { ...this.#options, signal: ending.signal }) }
+    const forget = () => this.#pooled.get(key) === pooled && this.#pooled.delete(key)
+    pooled.client.then(({ ended }) => ended).then(forget, forget)
+    this.#pooled.set(key, pooled)
+    return pooled
+  }
+}
+
+/** Connects to the first address that answers. A silent one does not hold up the others. Aborting `options.signal` ends all of it. */
+export async function connectToAny(
+  addresses: readonly Address[],
+  options: ClientOptions,
+  patienceMs = Number.POSITIVE_INFINITY,
+): Promise<Client> {
+  const endings: AbortController[] = []
+  const attempts: Promise<Client>[] = []
+  let chosen: Client | null = null
+  for (const address of addresses) {
+    const ending = new AbortController()
+    const signal = options.signal === undefined ? ending.signal : AbortSignal.any([options.signal, ending.signal])
+    endings.push(ending)
+    attempts.push(within(patienceMs, address, ending, Client.connect(address, { ...options, signal })))
+    const turnEnded = Promise.race([attempts.at(-1), sleep(HEAD_START_MS, null, { ref: false })])
+    chosen = (await Promise.race([Promise.any(attempts), turnEnded]).catch(() => null)) ?? null
+    if (chosen !== null) break
+  }
+  chosen ??= await Promise.any(attempts).catch(({ errors }: AggregateError) => {
+    const other = errors.find((error) => !(error instanceof ConnectionError))
+    throw other ?? new ConnectionError(errors.map(({ message }) => message).join('\nmillrace: '))
+  })
+  for (const [i, ending] of endings.entries()) if (addresses[i] !== chosen.address) ending.abort()
+  return chosen
+}
+
+/** Aborts `ending` when the patience is over. Everything that waits on its connection then fails for that reason. */
+async function within<Response>(
+  patienceMs: number,
+  address: Address,
+  ending: AbortController,
+  response: Promise<Response>,
+): Promise<Response> {
+  const giveUp = () => ending.abort(new ConnectionError(`no response from ${addressText(address)} in ${patienceMs} ms`))
+  const timer = Number.isFinite(patienceMs) ? setTimeout(giveUp, patienceMs) : undefined
+  try {
+    return await response
+  } catch (error) {
+    throw ending.signal.aborted && error instanceof ConnectionError ? ending.signal.reason : error
+  } finally {
+    clearTimeout(timer)
+  }
+}
+
+export function addressText({ host, port }: Address): string {
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
+}

@@ -1,0 +1,61 @@
+// Asks a broker about itself. DescribeLogDirs goes through all of its threads, so a response also proves that none of them hangs.
+import { describeLogDirs } from '../../client/admin-apis.ts'
+import { describeConfigs } from '../../client/apis.ts'
+import { type Client, throwIfRefused } from '../../client/client.ts'
+import { listOf } from '../../config/config-value.ts'
+import { RESOURCE_BROKER } from '../../metadata/configs.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import type { DescribeClusterResponse } from '../../wire/generated/60-describe-cluster.ts'
+import { type Cluster, type Unknown, unknownOf } from '../cluster.ts'
+import { addressText } from '../connections.ts'
+import { isElrOn } from './elr-advice.ts'
+import type { Broker } from './report.ts'
+
+const ROLES = 'process.roles'
+
+export interface SurveyedBroker extends Broker {
+  readonly said: BrokerFacts | Unknown
+}
+
+interface BrokerFacts {
+  readonly isController: boolean
+  readonly fullDirectories: readonly string[]
+  readonly failedDirectories: readonly string[]
+  /** Null: its version does not say. */
+  readonly isElrOn: boolean | null
+}
+
+/** Fenced brokers are asked too: one may live, and know why it is fenced. */
+export function surveyBrokers(cluster: Cluster, { brokers }: DescribeClusterResponse): Promise<SurveyedBroker[]> {
+  const surveyed = brokers
+    .toSorted((a, b) => a.brokerId - b.brokerId)
+    .map(async (broker) => {
+      const { brokerId: node, rack, isFenced } = broker
+      const said = await cluster.ask(node, (client) => factsOf(client, node), { address: broker }).catch(unknownOf)
+      return { node, rack, isFenced, address: addressText(broker), said }
+    })
+  return Promise.all(surveyed)
+}
+
+async function factsOf(broker: Client, node: number): Promise<BrokerFacts> {
+  const [directories, { results }, elr] = await Promise.all([
+    broker.request(describeLogDirs, { topics: [] }),
+    broker.request(describeConfigs, {
+      resources: [{ resourceType: RESOURCE_BROKER, resourceName: `${node}`, configurationKeys: [ROLES] }],
+      includeSynonyms: false,
+      includeDocumentation: false,
+    }),
+    isElrOn(broker),
+  ])
+  throwIfRefused(directories.errorCode)
+  // Another node that has taken this one's address refuses the id.
+  const { errorCode, errorMessage, configs } = results[0]!
+  throwIfRefused(errorCode, errorMessage)
+  const pathsOf = (found: typeof directories.results) => found.map(({ logDir }) => logDir)
+  return {
+    isController: listOf(configs[0]?.value ?? '').includes('controller'),
+    fullDirectories: pathsOf(directories.results.filter(({ usableBytes }) => usableBytes === 0)),
+    failedDirectories: pathsOf(directories.results.filter((each) => each.errorCode !== ErrorCode.None)),
+    isElrOn: elr,
+  }
+}

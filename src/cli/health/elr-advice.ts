@@ -1,0 +1,16 @@
+// Tells a cluster that was formatted without eligible leader replicas (KIP-966) to switch them on.
+import { apiVersions } from '../../client/admin-apis.ts'
+import { type Client, SOFTWARE } from '../../client/client.ts'
+import { ELR_FEATURE } from '../../controller/eligible-replicas.ts'
+
+export const ELR_ADVICE = {
+  why: 'a partition stays offline until its last leader is back, even if another replica has every record',
+  command: `millrace feature set ${ELR_FEATURE}=1`,
+}
+
+/** Null: the node does not say, because its version is older or it has no metadata yet. */
+export async function isElrOn(node: Client): Promise<boolean | null> {
+  const { supportedFeatures, finalizedFeatures } = await node.request(apiVersions, SOFTWARE)
+  if (finalizedFeatures.length === 0 || !supportedFeatures.some(({ name }) => name === ELR_FEATURE)) return null
+  return finalizedFeatures.some(({ name, maxVersionLevel }) => name === ELR_FEATURE && maxVersionLevel > 0)
+}

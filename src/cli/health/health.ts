@@ -1,0 +1,39 @@
+// The health of a cluster, for `millrace status` and the console alike.
+//
+// Controllers, brokers and transactions are surveyed at the same time, and a silent node is waited for once. So an outage costs the
+// cluster's patience once, however many nodes are silent.
+import { describeCluster } from '../../client/apis.ts'
+import { type Client, throwIfRefused } from '../../client/client.ts'
+import type { MetadataResponseTopic } from '../../wire/generated/03-metadata.ts'
+import type { Cluster } from '../cluster.ts'
+import { surveyBrokers } from './brokers.ts'
+import { surveyControllers } from './controllers.ts'
+import { judge } from './judgement.ts'
+import { surveyPartitions } from './partitions.ts'
+import type { Status } from './report.ts'
+import { surveyTransactions } from './transactions.ts'
+
+const BROKERS = 1
+
+/** `cluster` is a view around `client`. Rejects only if that broker itself does not answer. */
+export async function statusOf(
+  client: Client,
+  cluster: Cluster,
+  readTopics: () => Promise<readonly MetadataResponseTopic[]>,
+): Promise<Status> {
+  const described = await client.request(describeCluster, {
+    includeClusterAuthorizedOperations: false,
+    endpointType: BROKERS,
+    includeFencedBrokers: true,
+  })
+  throwIfRefused(described.errorCode, described.errorMessage)
+  const topics = await readTopics()
+  const [controllers, brokers, transactions] = await Promise.all([
+    surveyControllers(cluster, cluster.brokerIds),
+    surveyBrokers(cluster, described),
+    surveyTransactions(cluster, topics),
+  ])
+  const reassignments = 'unknown' in controllers ? [] : controllers.reassignments
+  const lacking = await surveyPartitions(client, cluster, topics, reassignments, brokers)
+  return judge({ clusterId: described.clusterId, controllers, brokers, topics, lacking, transactions })
+}

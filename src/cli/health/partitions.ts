@@ -1,0 +1,68 @@
+// Finds the partitions that lack a leader or an in-sync replica, and explains the worst of them.
+import { describeTopicPartitions } from '../../client/admin-apis.ts'
+import type { Client } from '../../client/client.ts'
+import type { MetadataResponseTopic } from '../../wire/generated/03-metadata.ts'
+import type { Cluster } from '../cluster.ts'
+import type { Controllers } from './controllers.ts'
+import { lackingPartitions } from './lacking-partitions.ts'
+import type { Broker, LackingPartition } from './report.ts'
+
+/** So many partitions get reasons. */
+export const EXPLAINED_MAX = 20
+
+export async function surveyPartitions(
+  client: Client,
+  cluster: Cluster,
+  topics: readonly MetadataResponseTopic[],
+  reassignments: Controllers['reassignments'],
+  brokers: readonly Broker[],
+): Promise<LackingPartition[]> {
+  const lacking = await lackingPartitions(client, withoutAdding(topics, reassignments))
+  const first = lacking.slice(0, EXPLAINED_MAX)
+  const lagOf = await cluster.replicaLags(first.filter(({ leader }) => leader !== null))
+  const explained = first.map(async (each) => {
+    const missing = each.replicas.filter((id) => !each.inSync.includes(id) || each.leader === null)
+    const reasons = missing.map((id) => reasonOf(id, brokers, each.leader === null ? 'offline' : lagOf(each, id)))
+    return { ...each, reasons: each.leader === null ? [...reasons, ...(await candidatesOf(client, each))] : reasons }
+  })
+  return [...(await Promise.all(explained)), ...lacking.slice(EXPLAINED_MAX)]
+}
+
+/** Replicas that a reassignment adds are not missing. */
+function withoutAdding(
+  topics: readonly MetadataResponseTopic[],
+  reassignments: Controllers['reassignments'],
+): MetadataResponseTopic[] {
+  const moved = new Map(reassignments.map(({ name, partitions }) => [name, partitions]))
+  return topics.map((topic) => ({
+    ...topic,
+    partitions: topic.partitions.map((partition) => {
+      const move = moved.get(topic.name ?? '')?.find((each) => each.partitionIndex === partition.partitionIndex)
+      if (move === undefined) return partition
+      return { ...partition, replicaNodes: partition.replicaNodes.filter((id) => !move.addingReplicas.includes(id)) }
+    }),
+  }))
+}
+
+function reasonOf(id: number, brokers: readonly Broker[], lag: number | 'offline' | null | undefined): string {
+  const broker = brokers.find(({ node }) => node === id)
+  if (broker === undefined) return `${id} is not registered`
+  if (broker.isFenced) return `${id} does not serve`
+  if (lag === 'offline') return `${id} may lack records`
+  return lag === null || lag === undefined ? `${id} does not say how far it is` : `${id} lacks ${lag} records`
+}
+
+/** With eligible leader replicas an offline partition has an empty ISR, and Metadata does not say who may lead it. */
+async function candidatesOf(client: Client, { topic, partition, inSync }: LackingPartition): Promise<string[]> {
+  let candidates = inSync
+  if (candidates.length === 0) {
+    const { topics } = await client.request(describeTopicPartitions, {
+      topics: [{ name: topic }],
+      responsePartitionLimit: 1,
+      cursor: { topicName: topic, partitionIndex: partition },
+    })
+    const { eligibleLeaderReplicas: eligible, lastKnownElr } = topics[0]?.partitions[0] ?? {}
+    candidates = (eligible?.length ? eligible : lastKnownElr) ?? []
+  }
+  return candidates.length === 0 ? [] : [`it waits for ${candidates.join(' or ')}`]
+}

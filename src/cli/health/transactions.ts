@@ -1,0 +1,39 @@
+// Finds the transactions that only an operator can end. They hold back every read_committed consumer of their partitions.
+import { TRANSACTIONS_TOPIC } from '../../model/ids.ts'
+import type { MetadataResponseTopic } from '../../wire/generated/03-metadata.ts'
+import { type Cluster, type TopicPartition, type Unknown, unknownOf } from '../cluster.ts'
+import { markerRefusalOf } from '../transactions/describe.ts'
+import { openTransactionsIn } from '../transactions/open-transactions.ts'
+
+export interface StuckTransaction extends TopicPartition {
+  readonly startOffset: number
+  /** The id whose marker the partition refuses. Null: the transaction hangs, for no coordinator knows it. */
+  readonly transactionalId: string | null
+}
+
+/** Partitions without a leader are left out: they are reported as offline. */
+export async function surveyTransactions(
+  cluster: Cluster,
+  topics: readonly MetadataResponseTopic[],
+): Promise<readonly StuckTransaction[] | Unknown> {
+  // A cluster without this topic has never had a transaction.
+  if (!topics.some(({ name }) => name === TRANSACTIONS_TOPIC)) return []
+  const led = topics.flatMap(({ name, partitions }) =>
+    partitions.flatMap(({ partitionIndex: partition, leaderId }) =>
+      leaderId < 0 ? [] : { topic: name ?? '', partition },
+    ),
+  )
+  try {
+    const { open, refusals } = await openTransactionsIn(cluster, led)
+    const epochs = open.length === 0 ? new Map() : await cluster.leaderEpochsOf(TRANSACTIONS_TOPIC)
+    const stuck = open
+      .filter((each) => each.owner === null || markerRefusalOf(each, each.owner, epochs) !== null)
+      .map(({ topic, partition, startOffset, owner }) => ({
+        ...{ topic, partition, startOffset },
+        transactionalId: owner?.transactionalId ?? null,
+      }))
+    return stuck.length === 0 && refusals.length > 0 ? { unknown: refusals[0]! } : stuck
+  } catch (error) {
+    return unknownOf(error)
+  }
+}

@@ -1,0 +1,135 @@
+// `millrace topic describe`: for each partition its leader, its replicas, its offsets, and what each replica lacks.
+import { metadata } from '../client/apis.ts'
+import type { Client } from '../client/client.ts'
+import { DURABLE, LATEST, LOG_END } from '../model/offset-marks.ts'
+import { ZERO_UUID } from '../model/uuid.ts'
+import type { MetadataResponsePartition, MetadataResponseTopic } from '../wire/generated/03-metadata.ts'
+import { type Cluster, causeOf, type FoundOffset, nameOf, usingCluster } from './cluster.ts'
+import { PATIENCE_MS } from './connections.ts'
+import { type Result, refusalOf } from './remote.ts'
+import { table } from './table.ts'
+import { silencesOf, UNKNOWN, unknownLines } from './unknown-offsets.ts'
+
+export async function describeTopics(client: Client, names: readonly string[]): Promise<Result> {
+  const topics = await topicsOf(client, names)
+  const known = topics.filter(({ errorCode }) => errorCode === 0)
+  const { offsetsOf, lagsOf, ends } = await usingCluster(client, PATIENCE_MS, (cluster) => offsetsIn(cluster, known))
+  const hasFollowers = known.some(({ partitions }) => partitions.some(({ replicaNodes }) => replicaNodes.length > 1))
+  return {
+    json: known.map(({ name, topicId, isInternal, partitions }) => ({
+      topic: name,
+      topicId,
+      isInternal,
+      partitions: partitions.map((partition) => ({
+        partition: partition.partitionIndex,
+        leader: partition.leaderId,
+        leaderEpoch: partition.leaderEpoch,
+        replicas: partition.replicaNodes,
+        inSync: partition.isrNodes,
+        offline: partition.offlineReplicas,
+        ...offsetsOf(name ?? '', partition.partitionIndex),
+        ...(partition.replicaNodes.length > 1 && { lags: lagsOf(name ?? '', partition) }),
+      })),
+    })),
+    text: [
+      table(
+        [
+          ...['TOPIC', 'PARTITION', 'LEADER', 'EPOCH', 'REPLICAS', 'IN SYNC', 'OFFLINE'],
+          ...['DURABLE', 'HIGH WATERMARK', 'LOG END'],
+          ...(hasFollowers ? ['BEHIND'] : []),
+        ],
+        known.flatMap(({ name, partitions }) =>
+          partitions.map((partition) => {
+            const offsets = offsetsOf(name ?? '', partition.partitionIndex)
+            const none = offsets.problem === undefined ? '' : UNKNOWN
+            return [
+              name ?? '',
+              partition.partitionIndex,
+              partition.leaderId,
+              partition.leaderEpoch,
+              partition.replicaNodes.join(','),
+              partition.isrNodes.join(','),
+              partition.offlineReplicas.join(','),
+              offsets.durableOffset ?? none,
+              offsets.highWatermark ?? none,
+              offsets.logEndOffset ?? none,
+              ...(hasFollowers ? [behind(lagsOf(name ?? '', partition))] : []),
+            ]
+          }),
+        ),
+      ),
+      ...unknownLines(ends),
+    ].join('\n'),
+    refusals: [...topics.flatMap(({ name, errorCode }) => refusalOf(name ?? '', errorCode, null)), ...silencesOf(ends)],
+  }
+}
+
+/** `2: 1520` if replica 2 lacks so many records, `2: ?` if that is unknown. */
+function behind(lags: readonly ReplicaLag[]): string {
+  return lags.map(({ replica, records }) => `${replica}: ${records ?? '?'}`).join(', ')
+}
+
+interface ReplicaLag {
+  readonly replica: number
+  /** Null: its broker or the leader does not say. */
+  readonly records: number | null
+}
+
+/** Null: its leader could not be asked, or is no millrace broker. */
+interface PartitionOffsets {
+  readonly durableOffset: number | null
+  readonly highWatermark: number | null
+  readonly logEndOffset: number | null
+  /** Why its leader could not be asked. */
+  readonly problem?: string
+}
+
+async function offsetsIn(
+  cluster: Cluster,
+  topics: readonly MetadataResponseTopic[],
+): Promise<{
+  offsetsOf(topic: string, partition: number): PartitionOffsets
+  /** Of replicas that lack any. */
+  lagsOf(topic: string, partition: MetadataResponsePartition): ReplicaLag[]
+  ends: readonly FoundOffset[]
+}> {
+  const wanted = topics.flatMap(({ name, partitions }) =>
+    partitions.map(({ partitionIndex, leaderId, replicaNodes }) => {
+      return { topic: name ?? '', partition: partitionIndex, leader: leaderId, replicas: replicaNodes }
+    }),
+  )
+  const at = async (mark: number) => new Map((await cluster.offsets(wanted, mark)).map((each) => [nameOf(each), each]))
+  const [durable, latest, logEnd, lagOf] = await Promise.all([
+    at(DURABLE),
+    at(LATEST),
+    at(LOG_END),
+    cluster.replicaLags(wanted.filter(({ replicas }) => replicas.length > 1)),
+  ])
+  const lagsOf = (topic: string, { partitionIndex: partition, replicaNodes }: MetadataResponsePartition) =>
+    replicaNodes.flatMap((replica) => {
+      const records = lagOf({ topic, partition }, replica)
+      return records === 0 || records === undefined ? [] : { replica, records }
+    })
+  const offsetsOf = (topic: string, partition: number) => {
+    const name = nameOf({ topic, partition })
+    const of = (found: typeof latest) => (found.get(name)!.offset < 0 ? null : found.get(name)!.offset)
+    const problem = causeOf(latest.get(name)!)
+    return {
+      ...{ durableOffset: of(durable), highWatermark: of(latest), logEndOffset: of(logEnd) },
+      ...(problem !== null && { problem }),
+    }
+  }
+  return { offsetsOf, lagsOf, ends: [...latest.values()] }
+}
+
+/** By name, and by partition within; every topic, if none is named. */
+export async function topicsOf(client: Client, names: readonly string[]): Promise<MetadataResponseTopic[]> {
+  const { topics } = await client.request(metadata, {
+    topics: names.length === 0 ? null : names.map((name) => ({ name, topicId: ZERO_UUID })),
+    allowAutoTopicCreation: false,
+    includeClusterAuthorizedOperations: false,
+    includeTopicAuthorizedOperations: false,
+  })
+  for (const { partitions } of topics) partitions.sort((a, b) => a.partitionIndex - b.partitionIndex)
+  return topics.sort((a, b) => ((a.name ?? '') < (b.name ?? '') ? -1 : 1))
+}
