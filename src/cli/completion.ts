@@ -3,6 +3,10 @@ import { Argument, type Command } from 'commander'
 import type { Terminal } from './remote.ts'
 
 const SHELLS = ['bash', 'zsh', 'fish']
+/** Zsh runs bash's script through bashcompinit, which needs its own completion system started. */
+const ZSH_LOADING = `(( $+functions[compdef] )) || { autoload -U compinit && compinit -i -D }
+autoload -U +X bashcompinit && bashcompinit
+`
 
 export function addCompletionCommand(parent: Command, terminal: Terminal): void {
   parent
@@ -29,26 +33,26 @@ function placesOf(command: Command, path: readonly string[] = []): Place[] {
 function bashScript(root: Command, shell: string): string {
   const cases = placesOf(root).map(({ path, commands, options }) => {
     const words = [...commands.map((each) => each.name()), ...options, '--help']
-    return `      '${path}') words='${words.join(' ')}' ;;`
+    return `      '${path}') offered='${words.join(' ')}' ;;`
   })
-  const loading = shell === 'zsh' ? 'autoload -U +X bashcompinit && bashcompinit\n' : ''
   // What follows a command is no command, but its arguments: then the longest beginning that is one counts.
-  return `${loading}_millrace() {
-  local path='' words='' word
-  for word in "\${COMP_WORDS[@]:1:COMP_CWORD-1}"; do
-    case "$word" in
+  // In zsh, `path` and `words` are special variables.
+  return `${shell === 'zsh' ? ZSH_LOADING : ''}_millrace() {
+  local typed='' offered='' at
+  for ((at = 1; at < COMP_CWORD; at++)); do
+    case "\${COMP_WORDS[at]}" in
       -*) break ;;
-      *) path="\${path:+$path }$word" ;;
+      *) typed="\${typed:+$typed }\${COMP_WORDS[at]}" ;;
     esac
   done
   while :; do
-    case "$path" in
+    case "$typed" in
 ${cases.join('\n')}
     esac
-    [ -n "$words" ] && break
-    case "$path" in *' '*) path="\${path% *}" ;; *) path='' ;; esac
+    [ -n "$offered" ] && break
+    case "$typed" in *' '*) typed="\${typed% *}" ;; *) typed='' ;; esac
   done
-  COMPREPLY=($(compgen -W "$words" -- "\${COMP_WORDS[COMP_CWORD]}"))
+  COMPREPLY=($(compgen -W "$offered" -- "\${COMP_WORDS[COMP_CWORD]}"))
 }
 complete -o default -F _millrace millrace`
 }

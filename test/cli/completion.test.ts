@@ -1,20 +1,32 @@
 // The script as a shell has it: what a user gets who types so far, and the tabulator.
-import { execFileSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { expect, test } from 'vitest'
 import { millrace } from './millrace.ts'
 
-/** The line is typed up to its end; its last word may be empty. */
-async function completed(line: string): Promise<string[]> {
-  const [, ...script] = await millrace('completion bash')
-  const words = line.split(' ')
-  const ask = `COMP_WORDS=(${words.map((word) => `'${word}'`).join(' ')}); COMP_CWORD=${words.length - 1}; _millrace; printf '%s\\n' "\${COMPREPLY[@]}"`
-  const said = execFileSync('bash', ['-c', `${script.join('\n')}\n${ask}`], { encoding: 'utf8' })
-  return said.split('\n').filter((word) => word !== '')
+/** Each calls the script's function as its shell does. */
+const CALLS = {
+  bash: `_millrace; printf '%s\\n' "\${COMPREPLY[@]}"`,
+  zsh: 'compgen -F _millrace',
 }
 
-test('commands, their commands and options are completed', async () => {
-  expect(await completed('millrace to')).toEqual(['topic'])
-  expect(await completed('millrace topic de')).toEqual(['describe', 'delete-records', 'delete'])
-  expect(await completed('millrace topic create orders --part')).toEqual(['--partitions'])
-  expect(await completed('millrace group watch --in')).toEqual(['--interval'])
+/** Each line is typed up to its end; its last word may be empty. */
+async function completed(shell: keyof typeof CALLS, lines: readonly string[]): Promise<string[]> {
+  const [, ...script] = await millrace(`completion ${shell}`)
+  const calls = lines.map((line) => {
+    const words = line.split(' ').map((word) => `'${word}'`)
+    return `COMP_WORDS=(${words.join(' ')}); COMP_CWORD=${words.length - 1}; echo $(${CALLS[shell]})`
+  })
+  const { stdout, stderr } = spawnSync(shell, ['-c', [...script, ...calls].join('\n')], { encoding: 'utf8' })
+  expect(stderr).toBe('')
+  return stdout.trimEnd().split('\n')
+}
+
+test.each(['bash', 'zsh'] as const)('%s completes commands, their commands and options', async (shell) => {
+  const lines = ['millrace to', 'millrace topic de', 'millrace topic create orders --part', 'millrace group watch --in']
+  const offers = await completed(shell, lines)
+  // Zsh filters the offers by the typed word later.
+  const matching = offers.map((offer, i) =>
+    offer.split(' ').filter((word) => word.startsWith(lines[i]!.split(' ').at(-1)!)),
+  )
+  expect(matching).toEqual([['topic'], ['describe', 'delete-records', 'delete'], ['--partitions'], ['--interval']])
 })
