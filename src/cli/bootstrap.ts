@@ -5,10 +5,9 @@ import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { Address } from '../client/connection.ts'
-import { readSettingsFile } from '../config/settings-file.ts'
+import { brokersOfProfile } from './profile.ts'
 
 const HERE = '127.0.0.1:9092'
-const KEY = 'bootstrap.servers'
 
 export function bootstrapped(command: Command): Command {
   const said = 'a broker; of several the first that can be reached'
@@ -18,35 +17,42 @@ export function bootstrapped(command: Command): Command {
     .hook('preAction', (_, action) => {
       const { bootstrap, bootstrapServer } = action.opts()
       if (bootstrap !== undefined) return
+      const warn = (words: string) => action.configureOutput().writeErr!(`millrace: ${words}\n`)
       try {
-        action.setOptionValue('bootstrap', bootstrapServer ?? knownBootstrap(process.env))
+        action.setOptionValue('bootstrap', bootstrapServer ?? knownBootstrap(process.env, warn))
       } catch (error) {
         action.error(`error: ${(error as Error).message}`)
       }
     })
 }
 
+/** As with Kafka's clients, an address may begin with `PLAINTEXT://`, and the list may end with a comma. */
 export function parseBootstrap(text: string): Address[] {
-  return text.split(',').map((address) => {
-    const [, bracketed, host = bracketed, port] =
-      /^(?:\[([0-9A-Fa-f:.]+)\]|([^\s:]+)):(\d{1,5})$/.exec(address.trim()) ?? []
-    if (host === undefined || Number(port) > 65_535) throw new InvalidArgumentError(`${address} is not host:port.`)
-    return { host, port: Number(port) }
-  })
+  return text
+    .replace(/,\s*$/, '')
+    .split(',')
+    .map((address) => {
+      const [, bracketed, host = bracketed, port] =
+        /^(?:PLAINTEXT:\/\/)?(?:\[([0-9A-F:.]+)\]|([^\s:]+)):(\d{1,5})$/i.exec(address.trim()) ?? []
+      if (host === undefined || Number(port) > 65_535) throw new InvalidArgumentError(`${address} is not host:port.`)
+      return { host, port: Number(port) }
+    })
 }
 
 /** What the environment and the profile say. Throws if that is no address. */
-export function knownBootstrap(environment: NodeJS.ProcessEnv): Address[] {
+export function knownBootstrap(
+  environment: NodeJS.ProcessEnv,
+  warn: (words: string) => void = () => undefined,
+): Address[] {
   const { MILLRACE_BOOTSTRAP: given, MILLRACE_PROFILE: named } = environment
   if (given) return from('MILLRACE_BOOTSTRAP', given)
   const profile =
     named || join(environment.XDG_CONFIG_HOME || join(homedir(), '.config'), 'millrace', 'client.properties')
   if (!named && !existsSync(profile)) return parseBootstrap(HERE)
-  const problems: string[] = []
-  const settings = readSettingsFile(profile, problems, [])
-  if (problems.length > 0) throw new Error(problems[0])
-  const last = settings.findLast(({ key }) => key === KEY)
-  return last === undefined ? parseBootstrap(HERE) : from(last.source, last.text)
+  const brokers = brokersOfProfile(profile, warn)
+  if (brokers !== null) return from(brokers.source, brokers.text)
+  warn(`${profile} has no bootstrap.servers: using ${HERE}`)
+  return parseBootstrap(HERE)
 }
 
 function from(source: string, text: string): Address[] {

@@ -1,0 +1,39 @@
+// The profile: a client.properties as Kafka's tools take it. The commands use its brokers, and no other setting.
+//
+// A slip in it must not send a command to the default broker in silence, for that may be another cluster.
+import { type Given, quote } from '../config/given.ts'
+import { KnownNames } from '../config/names.ts'
+import { readSettingsFile } from '../config/settings-file.ts'
+
+const BROKERS = 'bootstrap.servers'
+const PROTOCOL = 'security.protocol'
+const KNOWN_NAMES = new KnownNames([BROKERS, PROTOCOL])
+/** Other clients and frameworks have such names for the brokers. */
+const OTHER_NAMES = /bootstrap|broker.?list|^brokers?$|^servers?$/i
+
+/** Returns the line that names the brokers, or null if none does. Throws if the file cannot be followed. */
+export function brokersOfProfile(file: string, warn: (words: string) => void): Given | null {
+  const problems: string[] = []
+  const settings = readSettingsFile(file, problems, [])
+  if (problems.length > 0) throw new Error(problems[0])
+  const lastOf = (name: string) => settings.findLast(({ key }) => key === name)
+  for (const setting of settings) {
+    const meant = meantBy(setting)
+    if (meant === undefined || meant === setting.key) continue
+    // The value is left out: a line that is misread may hold a secret.
+    const words = `${setting.source}: ${JSON.stringify(setting.key.slice(0, 100))} is no setting; did you mean ${meant}?`
+    if (lastOf(meant) === undefined) throw new Error(words)
+    warn(words)
+  }
+  const protocol = lastOf(PROTOCOL)
+  if (protocol !== undefined && protocol.text.trim().toUpperCase() !== 'PLAINTEXT') {
+    throw new Error(`${quote(protocol)} cannot be honoured: the commands speak PLAINTEXT only`)
+  }
+  return lastOf(BROKERS) ?? null
+}
+
+function meantBy({ key, text }: Given): string | undefined {
+  // `export KEY=value` and `bootstrap servers=…` are split at their blank.
+  const namesBrokers = (OTHER_NAMES.test(key) || /^\S*(?:bootstrap.)?servers?\s*=/i.test(text)) && /:\d/.test(text)
+  return KNOWN_NAMES.likelyMeant(key) ?? (namesBrokers ? BROKERS : undefined)
+}
