@@ -28,6 +28,10 @@ command
 
 const progress = process.stderr.isTTY ? new ProgressLine(process.stderr) : undefined
 
+/** A command that has to clean up before it ends sets this. */
+let stopCommand: (() => void) | null = null
+let isInterrupted = false
+
 const terminal: Terminal = {
   ...(progress && { progress }),
   writeOut: (line) => {
@@ -53,17 +57,31 @@ const terminal: Terminal = {
     output: process.stdout,
     isShown: process.stdout.isTTY,
     onInterrupt: (stop) => {
-      process.once('SIGINT', stop)
-      process.once('SIGTERM', stop)
+      stopCommand = stop
+      for (const signal of ['SIGINT', 'SIGTERM']) {
+        process.once(signal, () => {
+          isInterrupted = true
+          stop()
+        })
+      }
     },
   },
 }
 addCommands(command, terminal, fileURLToPath(import.meta.url))
 
 // Whoever reads the output has seen enough: `millrace log dump … | head`.
-process.stdout.on('error', (error: NodeJS.ErrnoException) => process.exit(error.code === 'EPIPE' ? 0 : 1))
+process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+  if (error.code !== 'EPIPE') {
+    terminal.writeError(`millrace: the output cannot be written: ${error.message}`)
+    process.exitCode = 1
+  }
+  if (stopCommand === null) process.exit(error.code === 'EPIPE' ? 0 : 1)
+  stopCommand()
+})
 
 await command.parseAsync()
+// A command that was stopped does not wait for a reader that takes no more.
+if (isInterrupted && process.stdout.writableLength > 0) process.exit()
 
 async function runStart(file: string | undefined, { override = [] }: { override?: string[] }): Promise<void> {
   // To save memory, V8 runs full collections on threads that make little garbage. Records wait for each of them. The flag counts for

@@ -1,4 +1,5 @@
 // Records through the client: a batch in, batches out.
+import { isUtf8 } from 'node:buffer'
 import { isUint8Array } from 'node:util/types'
 import { decompressedBatch } from '../compression/record-batches.ts'
 import { checkValueless } from '../config/options.ts'
@@ -6,12 +7,15 @@ import { realClock } from '../lib/real-env.ts'
 import { crc32c } from '../native/stand-in/crc32c.ts'
 import {
   BATCH_HEADER_BYTES,
+  batchAttributes,
   batchBaseOffset,
   batchBaseTimestamp,
   batchBytes,
   batchCompression,
   batchIsControl,
   batchLastOffset,
+  batchMaxTimestamp,
+  LOG_APPEND_TIME,
 } from '../wire/record-batch.ts'
 import { type BatchOptions, RecordBatchBuilder } from '../wire/record-batch-builder.ts'
 import { RecordCursor } from '../wire/record-cursor.ts'
@@ -28,6 +32,8 @@ const DECOMPRESSED_BYTES_MAX = 256 << 20
 export interface RecordHeader {
   /** Its name. */
   readonly key: string
+  /** @internal The name as it is stored, only if that is not UTF-8. */
+  readonly keyBytes?: Uint8Array
   /** Null for none. */
   readonly value: Uint8Array | null
 }
@@ -122,27 +128,38 @@ export function recordsIn(
   decompressedBytesMax = DECOMPRESSED_BYTES_MAX,
 ): { records: FetchedRecord[]; nextOffset: number } {
   const records: FetchedRecord[] = []
-  const view = viewOf(bytes)
   let nextOffset = -1
-  // The last batch may be cut short: it comes whole with the next fetch.
-  for (let at = from; at + BATCH_HEADER_BYTES <= end && at + batchBytes(view, at) <= end; at += batchBytes(view, at)) {
-    if (!batchIsControl(view, at)) {
-      addRecords(records, bytes.subarray(at, at + batchBytes(view, at)), decompressedBytesMax)
-    }
-    nextOffset = batchLastOffset(view, at) + 1
+  for (const { batch, view } of batchesIn(bytes.subarray(from, end))) {
+    if (!batchIsControl(view, 0)) addRecords(records, batch, decompressedBytesMax)
+    nextOffset = batchLastOffset(view, 0) + 1
   }
   return { records, nextOffset }
 }
 
-function addRecords(records: FetchedRecord[], batch: Uint8Array, bytesMax: number): void {
+/** @internal The whole batches among fetched bytes. The last batch may be cut short: it comes whole with the next fetch. */
+export function* batchesIn(bytes: Uint8Array): Generator<{ batch: Uint8Array; view: DataView }> {
+  const view = viewOf(bytes)
+  for (let at = 0; at + BATCH_HEADER_BYTES <= bytes.length; at += batchBytes(view, at)) {
+    const length = batchBytes(view, at)
+    if (length < BATCH_HEADER_BYTES) throw new Error(`${length} is no length of a batch`)
+    if (at + length > bytes.length) return
+    const batch = bytes.subarray(at, at + length)
+    yield { batch, view: viewOf(batch) }
+  }
+}
+
+/** @internal */
+export function addRecords(records: FetchedRecord[], batch: Uint8Array, bytesMax = DECOMPRESSED_BYTES_MAX): void {
   const bytes = batchCompression(viewOf(batch), 0) === 0 ? batch : decompressedBatch(batch, bytesMax)
   const view = viewOf(bytes)
   const cursor = new RecordCursor()
   cursor.reset(bytes, view, 0, bytes.length)
+  // With LogAppendTime the broker stamps the batch, and the records keep their producer's times.
+  const appendedMs = (batchAttributes(view, 0) & LOG_APPEND_TIME) === 0 ? null : batchMaxTimestamp(view, 0)
   while (cursor.next()) {
     records.push({
       offset: batchBaseOffset(view, 0) + cursor.offsetDelta,
-      timestampMs: batchBaseTimestamp(view, 0) + cursor.timestampDelta,
+      timestampMs: appendedMs ?? batchBaseTimestamp(view, 0) + cursor.timestampDelta,
       key: copied(bytes, cursor.keyOffset, cursor.keyLength),
       value: copied(bytes, cursor.valueOffset, cursor.valueLength),
       headers: headersAt(bytes, cursor),
@@ -156,8 +173,10 @@ function headersAt(bytes: Uint8Array, cursor: RecordCursor): readonly RecordHead
   if (cursor.headerCount === 0) return NO_HEADERS
   const headers: RecordHeader[] = []
   while (cursor.nextHeader()) {
+    const keyBytes = copied(bytes, cursor.headerKeyOffset, cursor.headerKeyLength)!
     headers.push({
-      key: Buffer.from(copied(bytes, cursor.headerKeyOffset, cursor.headerKeyLength)!).toString(),
+      key: Buffer.from(keyBytes).toString(),
+      ...(!isUtf8(keyBytes) && { keyBytes }),
       value: copied(bytes, cursor.headerValueOffset, cursor.headerValueLength),
     })
   }

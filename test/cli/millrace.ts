@@ -5,7 +5,7 @@ import { addCommands } from '../../src/cli/commands.ts'
 
 export interface Session {
   /** What the command finds on its standard input, in these pieces. */
-  readonly input?: readonly (string | Uint8Array)[]
+  readonly input?: readonly (string | Uint8Array)[] | AsyncIterable<string>
   /** Somebody sees the output. */
   readonly isShown?: boolean
   /** Ends the command as Ctrl-C does. */
@@ -34,10 +34,7 @@ export async function millrace(line: string, bootstrap?: string, session: Sessio
       exitCode = code
     },
     streams: {
-      input: Readable.from(
-        input.map((piece) => Buffer.from(piece)),
-        { objectMode: false },
-      ),
+      input: Readable.from(input, { objectMode: false }),
       output: new Writable({
         write(bytes, _encoding, done) {
           records.push(bytes)

@@ -1,25 +1,26 @@
 // `millrace consume`: records of a topic, one a line.
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import type { FetchedRecord } from '../../client/records.ts'
 import { bootstrapped } from '../bootstrap.ts'
 import { parseOffset, parseTopicChoice, type TopicChoice } from '../cluster.ts'
 import { showingProgress } from '../progress.ts'
-import { InputError, type RecordStreams, type RemoteOptions, type Terminal, tellingRefusals } from '../remote.ts'
+import { InputError, type RemoteOptions, type Terminal, tellingRefusals } from '../remote.ts'
 import { GroupReading } from './group-reading.ts'
-import { endsOf, parseStart, type Start, startsOf } from './positions.ts'
-import { recordToJson } from './record-json.ts'
-import { RecordReader, type TakeRecords } from './record-reader.ts'
-import { FIELDS, type Field, recordToLine } from './record-text.ts'
+import { ISOLATION_LEVELS, type IsolationLevel, parseStart, type Start } from './positions.ts'
+import { type OutputOptions, RecordOutput } from './record-output.ts'
+import { type Reading, RecordReader } from './record-reader.ts'
+import { FIELDS, type Field } from './record-text.ts'
 import { TopicLeaders } from './topic-leaders.ts'
 
-interface ConsumeOptions extends RemoteOptions {
+interface ConsumeOptions extends RemoteOptions, OutputOptions {
   readonly from?: Start
-  readonly count?: number
-  readonly maxMessages?: number
   readonly untilEnd?: boolean
-  readonly show?: readonly Field[]
   readonly group?: string
+  readonly isolationLevel: IsolationLevel
 }
+
+/** After Ctrl-C, the output has so long to take what it was given, and a group's member so long to commit and leave. */
+const FLUSH_MS = 1000
+const LEAVE_MS = 3000
 
 export function addConsumeCommand(parent: Command, terminal: Terminal): void {
   bootstrapped(parent.command('consume').description('Write the records of a topic, one a line.'))
@@ -29,6 +30,14 @@ export function addConsumeCommand(parent: Command, terminal: Terminal): void {
     .option('-e, --until-end', 'end where the topic ends now')
     .option('-s, --show <field,...>', `what else to write before the value: ${FIELDS.join(', ')}`, parseFields)
     .option('-g, --group <group>', 'share the topic with the other members of this group, and go on where it was')
+    .addOption(
+      new Option(
+        '--isolation-level <level>',
+        'read_uncommitted also writes the records of open and aborted transactions',
+      )
+        .choices(Object.keys(ISOLATION_LEVELS))
+        .default('read_committed'),
+    )
     .option('--json', 'each record as an object in JSON')
     // As those know them who come from kafka-console-consumer.
     .addOption(new Option('--from-beginning').implies({ from: 'beginning' }).hideHelp())
@@ -40,62 +49,49 @@ export function addConsumeCommand(parent: Command, terminal: Terminal): void {
 
 async function consume(choice: TopicChoice, options: ConsumeOptions, terminal: Terminal): Promise<void> {
   const streams = terminal.streams!
-  // Where a person reads the records, these show how far the command is.
-  const progress = streams.isShown ? {} : terminal
-  const { bootstrap, group, from, untilEnd = false } = options
-  if (group !== undefined && choice.partitions !== null)
-    throw new InputError('a group shares all partitions: name none')
-  const { topic } = choice
-  const leaders = await TopicLeaders.find(bootstrap, topic)
-  try {
-    const missing = choice.partitions?.find((partition) => !leaders.partitions.includes(partition))
-    if (missing !== undefined) throw new InputError(`${topic} has no partition ${missing}`)
-    const stopping = new AbortController()
-    streams.onInterrupt(() => stopping.abort())
-    const take = taking(topic, options, streams, () => stopping.abort())
-    if ((options.count ?? options.maxMessages) === 0) return
-    if (group !== undefined) {
-      const reading = new GroupReading(group, topic, leaders, from ?? 'beginning', untilEnd, take)
-      await showingProgress(
-        progress,
-        () => reading.amount,
-        () => reading.run(stopping.signal),
-      )
-      return
-    }
-    const partitions = choice.partitions ?? leaders.partitions
-    const ends = untilEnd ? await endsOf(leaders.cluster, topic, partitions) : null
-    const starts = await startsOf(leaders.cluster, topic, partitions, from ?? (untilEnd ? 'beginning' : 'end'))
-    const reader = new RecordReader(topic, leaders, starts, ends, take)
-    stopping.signal.addEventListener('abort', () => reader.stop())
-    await showingProgress(
-      progress,
-      () => reader.amount,
-      () => reader.run(),
-    )
-  } finally {
-    await leaders.close()
+  const { bootstrap, group, from, untilEnd = false, isolationLevel: isolation } = options
+  const { topic, partitions } = choice
+  if (group !== undefined && partitions !== null) throw new InputError('a group shares all partitions: name none')
+  const leaders = new TopicLeaders(bootstrap, topic, 'consumer', (words) => terminal.writeError(`millrace: ${words}`))
+  const stopping = new AbortController()
+  const output = new RecordOutput(topic, options, streams, () => stopping.abort())
+  let failure: unknown = null
+  const interrupt = () => {
+    stopping.abort()
+    setTimeout(() => output.abandon(), FLUSH_MS).unref()
+    setTimeout(() => leaders.close(), LEAVE_MS).unref()
   }
+  try {
+    await leaders.open((error) => {
+      failure = error
+      interrupt()
+    })
+    const missing = partitions?.find((partition) => partition >= leaders.partitionCount)
+    if (missing !== undefined) throw new InputError(`${topic} has no partition ${missing}`)
+    if ((options.count ?? options.maxMessages) === 0) return
+    streams.onInterrupt(interrupt)
+    const start = from ?? (untilEnd || group !== undefined ? 'beginning' : 'end')
+    const reading = { start, untilEnd, isolation, take: output.take }
+    const reader =
+      group === undefined ? readerOf(leaders, reading, partitions) : new GroupReading(group, leaders, reading)
+    // Where a person reads the records, these show how far the command is.
+    await showingProgress<unknown>(
+      streams.isShown ? {} : terminal,
+      () => reader.amount,
+      () => reader.run(stopping.signal),
+    )
+  } catch (error) {
+    failure ??= error
+  } finally {
+    leaders.close()
+  }
+  if (failure !== null) throw failure
 }
 
-/** Writes records until there are enough, and then says so. */
-function taking(
-  topic: string,
-  { maxMessages = Number.POSITIVE_INFINITY, count = maxMessages, json = false, show = [] }: ConsumeOptions,
-  { output, isShown }: RecordStreams,
-  onEnough: () => void,
-): TakeRecords {
-  let left = count
-  const lineOf = (partition: number, record: FetchedRecord) =>
-    json ? Buffer.from(`${recordToJson(topic, partition, record)}\n`) : recordToLine(partition, record, show, isShown)
-  return async (partition, records) => {
-    const wanted = records.slice(0, left)
-    left -= wanted.length
-    const isWaiting = !output.write(Buffer.concat(wanted.map((record) => lineOf(partition, record))))
-    if (left === 0) onEnough()
-    if (isWaiting) await new Promise<void>((resolve) => output.once('drain', resolve))
-    return wanted.length
-  }
+function readerOf(leaders: TopicLeaders, reading: Reading, partitions: readonly number[] | null): RecordReader {
+  const reader = new RecordReader(leaders, reading, partitions === null && !reading.untilEnd)
+  for (const partition of partitions ?? Array(leaders.partitionCount).keys()) reader.add(partition, 'from')
+  return reader
 }
 
 function parseFields(text: string): Field[] {

@@ -1,114 +1,151 @@
 // A member of a group of consumers, for one topic: which partitions are its own, and how far they are read.
 //
 // It speaks the classic protocol with the assignor `range`, which consumers of all kinds know. Heartbeats tell it when others come or go.
-import { heartbeat, joinGroup, leaveGroup, offsetCommit, syncGroup } from '../../client/apis.ts'
+import { heartbeat, joinGroup, leaveGroup, metadata, offsetCommit, offsetFetch, syncGroup } from '../../client/apis.ts'
 import { type Client, throwIfRefused } from '../../client/client.ts'
 import { assignedTopicsOf } from '../../client/consumer-assignment.ts'
 import { subscribedTopicsOf } from '../../coordinator/consumer-protocol.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { ZERO_UUID } from '../../model/uuid.ts'
 import type { JoinGroupResponseMember } from '../../wire/generated/11-join-group.ts'
+import { CoordinatorConnection } from './coordinator-connection.ts'
 import { assignmentOf, assignRanges, subscriptionTo } from './range-assignor.ts'
-import type { TopicLeaders } from './topic-leaders.ts'
+import { metadataRequest, type TopicLeaders } from './topic-leaders.ts'
 
 const PROTOCOL_TYPE = 'consumer'
 const PROTOCOL = 'range'
 const SESSION_MS = 30_000
-/** Less than a client waits for an answer. */
+/** This is less than `JOIN_MS`. */
 const REBALANCE_MS = 20_000
+const JOIN_MS = 30_000
 
+/** Each method makes one attempt. */
 export class GroupMember {
   readonly #group: string
   readonly #topic: string
-  readonly #leaders: TopicLeaders
+  readonly #coordinator: CoordinatorConnection
   #memberId = ''
   #generationId = -1
+  /** As the group's leader: the subscribed topics, and how many partitions it has assigned. */
+  #assigned: { readonly topics: ReadonlySet<string>; readonly partitionCount: number } | null = null
 
-  constructor(group: string, topic: string, leaders: TopicLeaders) {
+  constructor(group: string, leaders: TopicLeaders) {
     this.#group = group
-    this.#topic = topic
-    this.#leaders = leaders
+    this.#topic = leaders.topic
+    this.#coordinator = new CoordinatorConnection(group, leaders)
   }
 
   /** Resolves to its partitions, when every member has come. */
   async join(): Promise<readonly number[]> {
     for (;;) {
-      const coordinator = await this.#coordinator()
-      const joined = await coordinator.request(joinGroup, {
-        ...this.#self,
-        sessionTimeoutMs: SESSION_MS,
-        rebalanceTimeoutMs: REBALANCE_MS,
-        protocolType: PROTOCOL_TYPE,
-        protocols: [{ name: PROTOCOL, metadata: subscriptionTo([this.#topic]) }],
-        reason: null,
-      })
-      this.#memberId = joined.errorCode === ErrorCode.UnknownMemberId ? '' : joined.memberId
-      if (mustJoinAgain(joined.errorCode)) continue
-      throwIfRefused(joined.errorCode)
-      this.#generationId = joined.generationId
-      const isLeader = joined.leader === joined.memberId && !joined.skipAssignment
-      const synced = await coordinator.request(syncGroup, {
-        ...this.#self,
-        generationId: this.#generationId,
-        protocolType: PROTOCOL_TYPE,
-        protocolName: PROTOCOL,
-        assignments: isLeader ? await this.#assign(joined.members) : [],
-      })
-      if (mustJoinAgain(synced.errorCode)) continue
-      throwIfRefused(synced.errorCode)
-      const own = assignedTopicsOf(synced.assignment)?.find(({ topic }) => topic === this.#topic)
-      return own?.partitions ?? []
+      const partitions = await this.#coordinator.request((coordinator) => this.#joinOnce(coordinator), JOIN_MS)
+      if (partitions !== null) return partitions
     }
   }
 
-  /** Whether it is still a member of this generation. */
-  async beat(): Promise<boolean> {
-    const coordinator = await this.#coordinator()
-    const { errorCode } = await coordinator.request(heartbeat, { ...this.#self, generationId: this.#generationId })
-    if (mustJoinAgain(errorCode)) return false
-    throwIfRefused(errorCode)
-    return true
+  /** Gives up a join that waits for other members. */
+  abandonJoin(): void {
+    this.#coordinator.abandon()
   }
 
-  /** By partition: the offset of the next record. */
-  async commit(positions: ReadonlyMap<number, number>): Promise<void> {
-    if (positions.size === 0) return
-    const coordinator = await this.#coordinator()
-    const partitions = Array.from(positions, ([partitionIndex, committedOffset]) => ({
+  /** Resolves to whether it is still a member of this generation. */
+  beat(): Promise<boolean> {
+    return this.#coordinator.request(async (coordinator) => {
+      const { errorCode } = await coordinator.request(heartbeat, { ...this.#self, generationId: this.#generationId })
+      return isCurrent(errorCode)
+    })
+  }
+
+  /** Resolves to whether partitions were added since this member assigned them. Its next join then begins a rebalance. */
+  async findsAddedPartitions(): Promise<boolean> {
+    if (this.#assigned === null) return false
+    const { topics, partitionCount } = this.#assigned
+    return countOf(await this.#coordinator.request((coordinator) => partitionsOf(coordinator, topics))) > partitionCount
+  }
+
+  /** Resolves to the committed offsets of those partitions that have one. */
+  committed(partitions: readonly number[]): Promise<Map<number, number>> {
+    return this.#coordinator.request(async (coordinator) => {
+      const topics = [{ name: this.#topic, topicId: ZERO_UUID, partitionIndexes: [...partitions] }]
+      const { groups } = await coordinator.request(offsetFetch, {
+        groupId: '',
+        topics: null,
+        groups: [{ groupId: this.#group, memberId: null, memberEpoch: -1, topics }],
+        // An offset that an open transaction is about to replace would repeat records (KIP-447).
+        requireStable: true,
+      })
+      const found = groups[0]!.topics.flatMap((topic) => topic.partitions)
+      for (const { errorCode } of [groups[0]!, ...found]) throwIfRefused(errorCode)
+      return new Map(
+        found.filter((each) => each.committedOffset >= 0).map((each) => [each.partitionIndex, each.committedOffset]),
+      )
+    })
+  }
+
+  /** `offsets` has the next offset of each partition. Resolves to false if the generation is over, and nothing was committed. */
+  commit(offsets: ReadonlyMap<number, number>): Promise<boolean> {
+    const partitions = Array.from(offsets, ([partitionIndex, committedOffset]) => ({
       partitionIndex,
       committedOffset,
       committedLeaderEpoch: -1,
       committedMetadata: '',
     }))
-    const { topics } = await coordinator.request(offsetCommit, {
-      ...this.#self,
-      generationIdOrMemberEpoch: this.#generationId,
-      retentionTimeMs: -1,
-      topics: [{ name: this.#topic, topicId: ZERO_UUID, partitions }],
+    return this.#coordinator.request(async (coordinator) => {
+      const { topics } = await coordinator.request(offsetCommit, {
+        ...this.#self,
+        generationIdOrMemberEpoch: this.#generationId,
+        retentionTimeMs: -1,
+        topics: [{ name: this.#topic, topicId: ZERO_UUID, partitions }],
+      })
+      return topics[0]!.partitions.every(({ errorCode }) => isCurrent(errorCode))
     })
-    const refused = topics[0]!.partitions.find(({ errorCode }) => errorCode !== ErrorCode.None)
-    // Somebody else reads on from what was committed before.
-    if (refused !== undefined && !mustJoinAgain(refused.errorCode)) throwIfRefused(refused.errorCode)
   }
 
   async leave(): Promise<void> {
-    const coordinator = await this.#coordinator()
-    const { memberId, groupInstanceId } = this.#self
-    await coordinator.request(leaveGroup, {
-      groupId: this.#group,
-      memberId,
-      members: [{ memberId, groupInstanceId, reason: null }],
-    })
+    const { groupId, memberId, groupInstanceId } = this.#self
+    if (memberId === '') return
+    const request = { groupId, memberId, members: [{ memberId, groupInstanceId, reason: null }] }
+    await this.#coordinator.request(async (coordinator) =>
+      isCurrent((await coordinator.request(leaveGroup, request)).errorCode),
+    )
   }
 
-  /** As the group's leader: what everybody reads, of every topic that somebody is subscribed to. */
-  async #assign(members: readonly JoinGroupResponseMember[]) {
+  /** Resolves to null if it has to join again. */
+  async #joinOnce(coordinator: Client): Promise<readonly number[] | null> {
+    this.#assigned = null
+    const joined = await coordinator.request(joinGroup, {
+      ...this.#self,
+      sessionTimeoutMs: SESSION_MS,
+      rebalanceTimeoutMs: REBALANCE_MS,
+      protocolType: PROTOCOL_TYPE,
+      protocols: [{ name: PROTOCOL, metadata: subscriptionTo([this.#topic]) }],
+      reason: null,
+    })
+    if (joined.errorCode === ErrorCode.UnknownMemberId) this.#memberId = ''
+    else this.#memberId = joined.memberId || this.#memberId
+    if (!isCurrent(joined.errorCode)) return null
+    this.#generationId = joined.generationId
+    const isLeader = joined.leader === joined.memberId && !joined.skipAssignment
+    const synced = await coordinator.request(syncGroup, {
+      ...this.#self,
+      generationId: this.#generationId,
+      protocolType: PROTOCOL_TYPE,
+      protocolName: PROTOCOL,
+      assignments: isLeader ? await this.#assign(coordinator, joined.members) : [],
+    })
+    if (!isCurrent(synced.errorCode)) return null
+    return assignedTopicsOf(synced.assignment)?.find(({ topic }) => topic === this.#topic)?.partitions ?? []
+  }
+
+  /** The group's leader assigns every topic that some member subscribes to. */
+  async #assign(coordinator: Client, members: readonly JoinGroupResponseMember[]) {
     const subscriptions = members.map(({ memberId, metadata }) => ({
       memberId,
       topics: subscribedTopicsOf(metadata) ?? [],
     }))
     const topics = new Set(subscriptions.flatMap(({ topics }) => topics))
-    const partitions = await this.#leaders.cluster.partitionsOf(topics)
+    const partitions = await partitionsOf(coordinator, topics)
+    this.#assigned = { topics, partitionCount: countOf(partitions) }
     return Array.from(assignRanges(subscriptions, partitions), ([memberId, assigned]) => ({
       memberId,
       assignment: assignmentOf(assigned),
@@ -118,15 +155,23 @@ export class GroupMember {
   get #self() {
     return { groupId: this.#group, memberId: this.#memberId, groupInstanceId: null }
   }
-
-  #coordinator(): Promise<Client> {
-    return this.#leaders.cluster.coordinatorOf(this.#group)
-  }
 }
 
-/** There is a newer generation, or the group has forgotten the member. */
-function mustJoinAgain(code: number): boolean {
-  return rejoining.has(code)
+/** By topic; a topic that does not exist has none. */
+async function partitionsOf(broker: Client, names: Iterable<string>): Promise<Map<string, number[]>> {
+  const { topics } = await broker.request(metadata, metadataRequest(names))
+  return new Map(topics.map(({ name, partitions }) => [name ?? '', partitions.map((_, index) => index)]))
+}
+
+function countOf(partitions: ReadonlyMap<string, readonly number[]>): number {
+  return [...partitions.values()].reduce((sum, { length }) => sum + length, 0)
+}
+
+/** Returns false if there is a newer generation, or the group has forgotten the member. Throws any other error. */
+function isCurrent(code: number): boolean {
+  if (rejoining.has(code)) return false
+  throwIfRefused(code)
+  return true
 }
 
 const rejoining: ReadonlySet<number> = new Set([

@@ -1,111 +1,142 @@
-// Reads a topic as a member of a group: its partitions, from where the group was, until others come or go; then again.
-import { setTimeout as sleep } from 'node:timers/promises'
-import { committedBy } from '../group-describe.ts'
+// Reads a topic as a member of a group: its partitions, from their committed offsets, until others come or go; then again.
+//
+// Invariant: an offset is committed only after the records before it are written. However the reading ends, the member commits and
+// leaves, so that the others need not wait for its session to end.
+import { ConnectionError } from '../../client/connection.ts'
 import type { Amount } from '../progress.ts'
 import { GroupMember } from './group-member.ts'
-import { endsOf, type Start, startsOf } from './positions.ts'
-import { RecordReader, type TakeRecords } from './record-reader.ts'
-import { mayPass, type TopicLeaders } from './topic-leaders.ts'
+import { type Reading, RecordReader } from './record-reader.ts'
+import { Failures, mayPass, PATIENCE_MS, pause } from './retries.ts'
+import type { TopicLeaders } from './topic-leaders.ts'
 
-/** A third of what a new member waits for at most, and how much is read twice after a crash. */
+/** A new member waits about so long, and so much is read twice after a crash. */
 const BEAT_MS = 1000
-const PAUSE_MS = 100
 
 export class GroupReading {
   readonly #group: string
-  readonly #topic: string
   readonly #leaders: TopicLeaders
-  readonly #start: Start
-  readonly #untilEnd: boolean
-  readonly #take: TakeRecords
+  readonly #reading: Reading
   readonly #member: GroupMember
-  /** By partition: the offset after what was written, and is not committed yet. */
-  #read = new Map<number, number>()
+  readonly #failures: Failures
+  /** Partitions from this number on were added since the command began. */
+  readonly #firstAdded: number
+  /** By partition: the group's offsets as this member last saw them. */
+  #committed = new Map<number, number>()
   #reader: RecordReader | null = null
 
-  /** `start`: for partitions that the group has not read yet. */
-  constructor(group: string, topic: string, leaders: TopicLeaders, start: Start, untilEnd: boolean, take: TakeRecords) {
+  /** `reading.start` is for partitions without a committed offset. */
+  constructor(group: string, leaders: TopicLeaders, reading: Reading) {
     this.#group = group
-    this.#topic = topic
     this.#leaders = leaders
-    this.#start = start
-    this.#untilEnd = untilEnd
-    this.#take = take
-    this.#member = new GroupMember(group, topic, leaders)
+    this.#reading = reading
+    this.#member = new GroupMember(group, leaders)
+    this.#failures = new Failures(
+      `group ${group}`,
+      leaders.notify,
+      reading.untilEnd ? PATIENCE_MS : Number.POSITIVE_INFINITY,
+    )
+    this.#firstAdded = leaders.partitionCount
   }
 
-  /** Of what it shares in at the moment; null: that is not known yet. */
+  /** It counts the partitions of this generation; null before the first. */
   get amount(): Amount | null {
     return this.#reader?.amount ?? null
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    while (!signal.aborted) {
+    try {
+      while (!signal.aborted && (await this.#join(signal)) && !(await this.#readGeneration(signal))) {
+        // A failed commit is no loss here: `#join` carries the offsets over.
+        await this.#commit().catch(ignorePassing)
+      }
+    } finally {
+      await this.#commitAndLeave()
+    }
+  }
+
+  /** Makes the reader of the next generation. Resolves to false if the signal came first. */
+  async #join(signal: AbortSignal): Promise<boolean> {
+    const abandon = () => this.#member.abandonJoin()
+    signal.addEventListener('abort', abandon)
+    try {
+      const written = this.#uncommitted
+      const partitions = await this.#failures.retry(signal, () => this.#member.join())
+      this.#committed = await this.#failures.retry(signal, () => this.#member.committed(partitions))
+      this.#reader = new RecordReader(this.#leaders, this.#reading)
+      for (const partition of partitions) {
+        // Records that this member has written are not written again because their commit came too late.
+        const committed = Math.max(this.#committed.get(partition) ?? -1, written.get(partition) ?? -1)
+        this.#reader.add(partition, committed >= 0 ? { committed } : partition >= this.#firstAdded ? 'added' : 'from')
+      }
+      return true
+    } catch (error) {
+      if (signal.aborted && mayPass(error)) return false
+      throw error
+    } finally {
+      signal.removeEventListener('abort', abandon)
+    }
+  }
+
+  /** Resolves to true if everything is read or the signal came, to false if the generation is over. */
+  async #readGeneration(signal: AbortSignal): Promise<boolean> {
+    const over = new AbortController()
+    const read = new AbortController()
+    const end = () => over.abort()
+    signal.addEventListener('abort', end, { signal: read.signal })
+    if (signal.aborted) end()
+    const [isDone, beats] = await Promise.allSettled([
+      this.#reader!.run(over.signal).finally(() => read.abort()),
+      this.#beat(read.signal).finally(end),
+    ])
+    if (isDone.status === 'rejected') throw isDone.reason
+    if (beats.status === 'rejected') throw beats.reason
+    return isDone.value || signal.aborted
+  }
+
+  /** Resolves when the member has to join again, or at `ended`. Reading goes on while the coordinator fails over. */
+  async #beat(ended: AbortSignal): Promise<void> {
+    for (;;) {
+      await pause(BEAT_MS, ended)
+      if (ended.aborted) return
       try {
-        if (await this.#readGeneration(signal)) break
+        await this.#commit()
+        if (!(await this.#member.beat()) || (await this.#member.findsAddedPartitions())) return
+        this.#failures.clear()
       } catch (error) {
-        if (!mayPass(error)) throw error
-        await sleep(PAUSE_MS)
-        await this.#leaders.findAgain()
+        this.#failures.add(error)
       }
     }
-    await this.#member.leave()
   }
 
-  /** Resolves to whether everything is read. */
-  async #readGeneration(signal: AbortSignal): Promise<boolean> {
-    const partitions = await this.#member.join()
-    const ends = this.#untilEnd ? await endsOf(this.#leaders.cluster, this.#topic, partitions) : null
-    const reader = new RecordReader(
-      this.#topic,
-      this.#leaders,
-      await this.#positionsOf(partitions),
-      ends,
-      async (partition, records) => {
-        const count = await this.#take(partition, records)
-        if (count > 0) this.#read.set(partition, records[count - 1]!.offset + 1)
-        return count
-      },
-    )
-    this.#reader = reader
-    const ended = new AbortController()
-    const stop = () => reader.stop()
-    signal.addEventListener('abort', stop)
-    const [isDone, beats] = await Promise.allSettled([
-      reader.run().finally(() => ended.abort()),
-      this.#beat(ended.signal).finally(stop),
-    ])
-    signal.removeEventListener('abort', stop)
-    if (beats.status === 'rejected') throw beats.reason
-    if (isDone.status === 'rejected') throw isDone.reason
-    await this.#commit()
-    return isDone.value
-  }
-
-  async #positionsOf(partitions: readonly number[]): Promise<ReadonlyMap<number, number>> {
-    const { cluster } = this.#leaders
-    const positions = new Map(await startsOf(cluster, this.#topic, partitions, this.#start))
-    for (const { topic, partition, offset } of await committedBy(
-      await cluster.coordinatorOf(this.#group),
-      this.#group,
-    )) {
-      if (topic === this.#topic && offset >= 0 && positions.has(partition)) positions.set(partition, offset)
-    }
-    return positions
-  }
-
-  /** Resolves when there is a newer generation, or `ended`. */
-  async #beat(ended: AbortSignal): Promise<void> {
-    do {
-      await sleep(BEAT_MS, undefined, { signal: ended }).catch(() => undefined)
-      if (ended.aborted) return
-      await this.#commit()
-    } while (await this.#member.beat())
+  get #uncommitted(): Map<number, number> {
+    const offsets = [...(this.#reader?.offsets ?? [])]
+    return new Map(offsets.filter(([partition, offset]) => offset !== this.#committed.get(partition)))
   }
 
   async #commit(): Promise<void> {
-    const read = this.#read
-    this.#read = new Map()
-    await this.#member.commit(read)
+    const offsets = this.#uncommitted
+    if (offsets.size === 0 || !(await this.#member.commit(offsets))) return
+    for (const [partition, offset] of offsets) this.#committed.set(partition, offset)
   }
+
+  async #commitAndLeave(): Promise<void> {
+    const { notify, closed } = this.#leaders
+    const subject = `group ${this.#group}`
+    let reason = 'the group has rebalanced'
+    await new Failures(subject, notify)
+      .retry(closed, () => this.#commit())
+      .catch((error) => {
+        reason = error.message
+      })
+    // Without a response, the session's end removes the member.
+    await this.#member.leave().catch(ignorePassing)
+    if (this.#uncommitted.size === 0) return
+    throw new ConnectionError(
+      `${subject}: the last offsets are not committed, so their records will be read again: ${reason}`,
+    )
+  }
+}
+
+function ignorePassing(error: unknown): void {
+  if (!mayPass(error)) throw error
 }

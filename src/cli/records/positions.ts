@@ -1,17 +1,37 @@
-// Where reading a topic begins, and where it ends.
+// Where reading a partition begins, and where it ends.
 import { InvalidArgumentError } from 'commander'
-import { throwIfRefused } from '../../client/client.ts'
+import { listOffsets } from '../../client/apis.ts'
+import type { Client } from '../../client/client.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
 import { EARLIEST, LATEST } from '../../model/offset-marks.ts'
-import type { Cluster } from '../cluster.ts'
 import { parseDatetime } from '../datetime.ts'
+import type { TopicLeaders } from './topic-leaders.ts'
+
+const CONSUMER = -1
+const TIMEOUT_MS = 30_000
+
+/** The values are those of the protocol. */
+export const ISOLATION_LEVELS = { read_uncommitted: 0, read_committed: 1 } as const
+export type IsolationLevel = keyof typeof ISOLATION_LEVELS
 
 export type Start =
   | 'beginning'
   | 'end'
   | { readonly offset: number }
-  /** So many of each partition. */
+  /** So many offsets of each partition. */
   | { readonly last: number }
   | { readonly timestampMs: number }
+
+/** A partition's offsets as its leader has them now. They count only if there is no error. */
+export interface Bounds {
+  readonly errorCode: number
+  readonly logStart: number
+  readonly highWatermark: number
+  /** With `read_committed` this is the last stable offset, else the high watermark. */
+  readonly end: number
+  /** The offset that the `Start` stands for. It may lie outside of the log. */
+  readonly start: number
+}
 
 export function parseStart(text: string): Start {
   if (text === 'beginning' || text === 'end') return text
@@ -23,43 +43,49 @@ export function parseStart(text: string): Start {
   return { timestampMs: parseDatetime(text) }
 }
 
-/** By partition. One that has nothing there begins at its end. */
-export async function startsOf(
-  cluster: Cluster,
-  topic: string,
+/** Resolves to the bounds in the order of `partitions`. */
+export async function boundsOf(
+  leader: Client,
+  leaders: TopicLeaders,
   partitions: readonly number[],
   start: Start,
-): Promise<ReadonlyMap<number, number>> {
-  if (start === 'beginning') return offsetsOf(cluster, topic, partitions, EARLIEST)
-  const ends = await endsOf(cluster, topic, partitions)
-  if (start === 'end') return ends
-  const found = 'timestampMs' in start ? await offsetsOf(cluster, topic, partitions, start.timestampMs) : null
-  return new Map(
-    Array.from(ends, ([partition, end]) => {
-      if ('offset' in start) return [partition, start.offset]
-      if ('last' in start) return [partition, Math.max(0, end - start.last)]
-      const offset = found!.get(partition)!
-      return [partition, offset < 0 ? end : offset]
-    }),
-  )
+  isolation: IsolationLevel,
+): Promise<Bounds[]> {
+  const list = async (timestamp: number, level = isolation) => {
+    const wanted = partitions.map((partitionIndex) => {
+      return { partitionIndex, currentLeaderEpoch: leaders.leadershipOf(partitionIndex).leaderEpoch, timestamp }
+    })
+    const { topics } = await leader.request(listOffsets, {
+      replicaId: CONSUMER,
+      isolationLevel: ISOLATION_LEVELS[level],
+      topics: [{ name: leaders.topic, partitions: wanted }],
+      timeoutMs: TIMEOUT_MS,
+    })
+    const found = new Map(topics[0]?.partitions.map((each) => [each.partitionIndex, each]))
+    return partitions.map((each) => found.get(each) ?? { errorCode: ErrorCode.UnknownTopicOrPartition, offset: -1 })
+  }
+  // In this order, an end below the high watermark proves an open transaction, and no record of the time lies before the end unseen.
+  const logStarts = await list(EARLIEST)
+  const highWatermarks = await list(LATEST, 'read_uncommitted')
+  const ends = isolation === 'read_uncommitted' ? highWatermarks : await list(LATEST)
+  const timed = typeof start === 'object' && 'timestampMs' in start ? await list(start.timestampMs) : ends
+  return partitions.map((_, i) => {
+    const [logStart, end] = [logStarts[i]!.offset, ends[i]!.offset]
+    return {
+      errorCode: logStarts[i]!.errorCode || highWatermarks[i]!.errorCode || ends[i]!.errorCode || timed[i]!.errorCode,
+      logStart,
+      highWatermark: highWatermarks[i]!.offset,
+      end,
+      start: offsetOf(start, logStart, end, timed[i]!.offset),
+    }
+  })
 }
 
-export function endsOf(
-  cluster: Cluster,
-  topic: string,
-  partitions: readonly number[],
-): Promise<ReadonlyMap<number, number>> {
-  return offsetsOf(cluster, topic, partitions, LATEST)
-}
-
-async function offsetsOf(
-  cluster: Cluster,
-  topic: string,
-  partitions: readonly number[],
-  timestamp: number,
-): Promise<ReadonlyMap<number, number>> {
-  const wanted = partitions.map((partition) => ({ topic, partition }))
-  const found = await cluster.offsets(wanted, timestamp)
-  for (const { errorCode } of found) throwIfRefused(errorCode)
-  return new Map(found.map(({ partition, offset }) => [partition, offset]))
+/** `timed` is the first offset at or after the time, or -1. */
+function offsetOf(start: Start, logStart: number, end: number, timed: number): number {
+  if (start === 'beginning') return logStart
+  if (start === 'end') return end
+  if ('offset' in start) return start.offset
+  if ('last' in start) return Math.max(logStart, end - start.last)
+  return timed < 0 ? end : timed
 }

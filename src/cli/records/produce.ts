@@ -21,7 +21,11 @@ interface ProduceOptions extends RemoteOptions {
   readonly keySeparator?: string
   readonly partition?: number
   readonly header?: readonly NamedValue[]
+  readonly raw?: boolean
 }
+
+/** Makes a record of a line; null if the line stands for none. */
+type ReadRecord = (line: Buffer) => GivenRecord | null
 
 export function addProduceCommand(parent: Command, terminal: Terminal): void {
   bootstrapped(parent.command('produce').description('Write each line of the standard input as a record.'))
@@ -29,10 +33,12 @@ export function addProduceCommand(parent: Command, terminal: Terminal): void {
     .option(
       '-k, --key-separator <text>',
       'what stands between key and value in each line; without it there are no keys',
+      parseSeparator,
     )
     .option('-p, --partition <number>', 'write to this partition; else the key decides', parsePartition)
-    .option('-H, --header <name=value>', 'a header for each record; may be repeated', collectConfig)
+    .option('-H, --header <name=value>', 'a header for each record; may be repeated', collectHeader)
     .option('--json', 'each line is a record as `consume --json` writes it')
+    .option('--raw', 'keep every byte but the line feeds: also a byte order mark, and the CR of CRLF')
     .action((topic: string, options: ProduceOptions) =>
       tellingRefusals(terminal, () => produceLines(topic, options, terminal)),
     )
@@ -40,9 +46,15 @@ export function addProduceCommand(parent: Command, terminal: Terminal): void {
 
 async function produceLines(topic: string, options: ProduceOptions, terminal: Terminal): Promise<void> {
   const { input, inputRead } = terminal.streams!
-  const leaders = await TopicLeaders.find(options.bootstrap, topic, true)
+  const leaders = new TopicLeaders(options.bootstrap, topic, 'producer', (words) =>
+    terminal.writeError(`millrace: ${words}`),
+  )
+  const failing = new AbortController()
   try {
-    const sender = await RecordSender.start(topic, leaders, (error) => input.destroy(error as Error))
+    await leaders.open((error) => failing.abort(error))
+    const sender = await RecordSender.start(leaders, failing)
+    // A failure ends the command also while it waits for input.
+    failing.signal.addEventListener('abort', () => input.destroy())
     const look = (): Amount => {
       const read = inputRead?.() ?? null
       const records = { done: sender.writtenCount, total: null, unit: 'records' } as const
@@ -54,25 +66,28 @@ async function produceLines(topic: string, options: ProduceOptions, terminal: Te
     try {
       await showingProgress(isTyped ? {} : terminal, look, async () => {
         try {
-          await sendLines(input, sender, readerOf(options))
+          await sendLines(input, new Lines(options.raw === true), sender, readerOf(options))
         } finally {
-          // What came before a line that is refused is written.
+          // The records before a line that is refused are written.
           await sender.end()
         }
       })
     } finally {
       terminal.writeOut(`${topic}: ${sender.writtenCount} records written`)
+      const { uncertainCount } = sender
+      if (uncertainCount > 0)
+        leaders.notify(`${uncertainCount} more were sent and not acknowledged: they may be written`)
     }
   } finally {
-    await leaders.close()
+    leaders.close()
   }
 }
 
-async function sendLines(input: Readable, sender: RecordSender, read: (line: Buffer) => GivenRecord): Promise<void> {
-  const lines = new Lines()
+async function sendLines(input: Readable, lines: Lines, sender: RecordSender, read: ReadRecord): Promise<void> {
   const add = (line: Buffer) => {
     try {
-      sender.add(read(line))
+      const record = read(line)
+      if (record !== null) sender.add(record)
     } catch (error) {
       throw new InputError(`line ${lines.number}: ${(error as Error).message}`)
     }
@@ -84,15 +99,19 @@ async function sendLines(input: Readable, sender: RecordSender, read: (line: Buf
   for (const line of lines.end()) add(line)
 }
 
-/** Makes a record of a line. */
-function readerOf(options: ProduceOptions): (line: Buffer) => GivenRecord {
+function readerOf(options: ProduceOptions): ReadRecord {
   const { json, keySeparator, header = [] } = options
   const partition = options.partition ?? null
   const own: RecordHeader[] = header.map(({ name, value }) => ({ key: name, value: Buffer.from(value) }))
   if (json) {
     return (line) => {
       const record = recordFromJson(line)
-      return { ...record, partition: partition ?? record.partition, headers: [...(record.headers ?? []), ...own] }
+      if (record === null) return null
+      return {
+        ...record,
+        ...(partition !== null && { partition, isCopy: false }),
+        headers: [...(record.headers ?? []), ...own],
+      }
     }
   }
   if (keySeparator === undefined) return (value) => ({ key: null, value, partition, headers: own })
@@ -108,4 +127,15 @@ function readerOf(options: ProduceOptions): (line: Buffer) => GivenRecord {
 function parsePartition(text: string): number {
   if (!/^\d{1,9}$/.test(text)) throw new InvalidArgumentError('It is no number of a partition.')
   return Number(text)
+}
+
+function parseSeparator(text: string): string {
+  if (text === '') throw new InvalidArgumentError('It is empty.')
+  return text
+}
+
+/** Node has replaced the bytes of an argument that are not UTF-8. */
+function collectHeader(text: string, earlier?: readonly NamedValue[]): NamedValue[] {
+  if (text.includes('\ufffd')) throw new InvalidArgumentError('It is not UTF-8: --json takes headers of any bytes.')
+  return collectConfig(text, earlier)
 }

@@ -1,7 +1,12 @@
 // A record as a line of JSON: `consume --json` writes it, and `produce --json` reads it. Bytes that are no text are {"base64": "…"}.
+// Any other JSON that is given as a key or a value is stored as it was written.
 import { isUtf8 } from 'node:buffer'
 import type { FetchedRecord, RecordHeader, RecordToProduce } from '../../client/records.ts'
+import { NO_TIMESTAMP } from '../../wire/record-batch.ts'
 import { InputError } from '../remote.ts'
+import { shownText } from '../table.ts'
+import { JsonReader } from './json-reader.ts'
+import { withoutMark } from './lines.ts'
 
 type JsonBytes = string | null | { readonly base64: string }
 
@@ -9,11 +14,16 @@ export interface GivenRecord extends RecordToProduce {
   readonly key: Uint8Array | null
   readonly value: Uint8Array | null
   readonly partition: number | null
+  /** The line names a topic and an offset, so its partition is one of the topic that it was read from. */
+  readonly isCopy?: boolean
 }
 
-/** Others are of where it comes from. */
-const FIELDS = new Set(['topic', 'partition', 'offset', 'timestamp', 'key', 'value', 'headers'])
-const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/
+const FIELDS = ['key', 'value', 'headers', 'timestamp', 'partition', 'topic', 'offset']
+const HEADER_FIELDS = ['key', 'value']
+/** A batch of the default size holds no more, and each takes far more memory than its text. */
+const HEADERS_MAX = 1 << 19
+const NAME_SHOWN_MAX = 60
+const NULL = Buffer.from('null')
 
 export function recordToJson(topic: string, partition: number, record: FetchedRecord): string {
   const { offset, timestampMs, key, value, headers } = record
@@ -24,62 +34,109 @@ export function recordToJson(topic: string, partition: number, record: FetchedRe
     timestamp: timestampMs,
     key: bytesToJson(key),
     value: bytesToJson(value),
-    ...(headers.length > 0 && { headers: headers.map((each) => ({ key: each.key, value: bytesToJson(each.value) })) }),
+    ...(headers.length > 0 && { headers: headers.map(headerToJson) }),
   })
 }
 
-export function recordFromJson(line: Buffer): GivenRecord {
-  const given = parsed(line)
-  if (typeof given !== 'object' || given === null || Array.isArray(given)) fail('it is no JSON object')
-  const fields = given as Record<string, unknown>
-  for (const name of Object.keys(fields)) if (!FIELDS.has(name)) fail(`'${name}' is no part of a record`)
-  const { key = null, value, headers = [], partition = null } = fields
-  // A record without a time gets that of now.
-  const timestamp = fields.timestamp === -1 ? undefined : fields.timestamp
-  if (value === undefined) fail("it has no 'value'; null is one")
-  if (partition !== null && !isCount(partition)) fail("'partition' is no number of one")
-  if (timestamp !== undefined && !isCount(timestamp)) fail("'timestamp' is no number of milliseconds since 1970")
-  return {
-    key: bytesFromJson('key', key),
-    value: bytesFromJson('value', value),
-    headers: headersFromJson(headers),
-    partition: partition as number | null,
-    ...(timestamp !== undefined && { timestampMs: timestamp as number }),
-  }
-}
-
-function parsed(line: Buffer): unknown {
-  try {
-    return JSON.parse(line.toString())
-  } catch (error) {
-    fail(`it is no JSON: ${(error as Error).message}`)
-  }
-}
-
-function headersFromJson(headers: unknown): RecordHeader[] {
-  if (!Array.isArray(headers)) fail("'headers' is no list")
-  return headers.map((each) => {
-    if (typeof each?.key !== 'string') fail("a header has no 'key'")
-    return { key: each.key, value: bytesFromJson('value of a header', each.value ?? null) }
+/** Returns null for a blank line. Where files were joined, any line may begin with a byte order mark. */
+export function recordFromJson(line: Buffer): GivenRecord | null {
+  const reader = new JsonReader(withoutMark(line))
+  if (reader.peek() === '') return null
+  if (reader.peek() !== '{') fail('it is no JSON object: each line is one record, such as {"value":"a kettle"}')
+  let key: Buffer | null = null
+  let value: Buffer | null = null
+  let headers: RecordHeader[] = []
+  let partition: number | null = null
+  let timestampMs = NO_TIMESTAMP
+  const given = readFields(reader, 'a record', FIELDS, (name) => {
+    if (name === 'key') key = readBytes(reader)
+    else if (name === 'value') value = readBytes(reader)
+    else if (name === 'headers') headers = readHeaders(reader)
+    else if (name === 'partition') partition = readInteger(reader, 0, "'partition' is no number of one")
+    else if (name === 'timestamp') {
+      timestampMs = readInteger(reader, -1, "'timestamp' is no number of milliseconds since 1970") ?? NO_TIMESTAMP
+    } else reader.raw()
   })
+  reader.end()
+  if (!given.includes('value')) fail("it has no 'value'; null is one")
+  const isCopy = given.includes('topic') && given.includes('offset')
+  // A record without a timestamp gets the present time.
+  return { key, value, headers, partition, isCopy, ...(timestampMs !== NO_TIMESTAMP && { timestampMs }) }
+}
+
+/** Reads an object that has each of `known` once at most and nothing else. Returns the names that it has. */
+function readFields(reader: JsonReader, what: string, known: readonly string[], read: (name: string) => void) {
+  const given: string[] = []
+  reader.object((name) => {
+    if (!known.includes(name)) {
+      fail(`'${shownText(name.slice(0, NAME_SHOWN_MAX))}' is no part of ${what}, which has ${known.join(', ')}`)
+    }
+    if (given.includes(name)) fail(`${what} has '${name}' twice`)
+    given.push(name)
+    read(name)
+  })
+  return given
+}
+
+function readHeaders(reader: JsonReader): RecordHeader[] {
+  if (reader.peek() !== '[') fail(`'headers' is no list of {"key": …, "value": …}`)
+  const headers: RecordHeader[] = []
+  reader.array(() => {
+    if (headers.length === HEADERS_MAX) fail(`it has more than ${HEADERS_MAX} headers`)
+    if (reader.peek() !== '{') fail("a header has no 'key'")
+    const header = { key: '', value: null as Buffer | null }
+    const given = readFields(reader, 'a header', HEADER_FIELDS, (name) => {
+      if (name === 'value') header.value = readBytes(reader)
+      else header.key = reader.peek() === '"' ? reader.string() : fail("a header's 'key' is no text")
+    })
+    if (!given.includes('key')) fail("a header has no 'key'")
+    headers.push(header)
+  })
+  return headers
+}
+
+function readInteger(reader: JsonReader, least: number, problem: string): number | null {
+  const written = reader.raw()
+  if (written.equals(NULL)) return null
+  const number = Number(written.toString())
+  return Number.isSafeInteger(number) && number >= least ? number : fail(problem)
+}
+
+function readBytes(reader: JsonReader): Buffer | null {
+  const first = reader.peek()
+  if (first === '"') return Buffer.from(reader.string())
+  const written = reader.raw()
+  if (first === 'n') return null
+  return (first === '{' && written.includes('"base64"') ? base64In(written) : null) ?? written
+}
+
+/** Returns null unless `base64` is the object's only member. */
+function base64In(object: Buffer): Buffer | null {
+  const reader = new JsonReader(object)
+  let memberCount = 0
+  let written = null as Buffer | null
+  reader.object((name) => {
+    const value = reader.raw()
+    written = memberCount++ === 0 && name === 'base64' ? value : null
+  })
+  if (written === null) return null
+  const content = new JsonReader(written)
+  const text = content.peek() === '"' ? content.string() : fail("'base64' is no text")
+  // Node's decoder skips what it does not understand, so the bytes must give the same text again.
+  const bytes = Buffer.from(text, 'base64')
+  const again = bytes.toString('base64')
+  if (text !== again && text !== again.replace(/=+$/, '')) fail("'base64' is cut short, or is no base64")
+  return bytes
+}
+
+function headerToJson({ key, keyBytes, value }: RecordHeader) {
+  return { key: keyBytes === undefined ? key : bytesToJson(keyBytes), value: bytesToJson(value) }
 }
 
 function bytesToJson(bytes: Uint8Array | null): JsonBytes {
   if (bytes === null) return null
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   return isUtf8(buffer) ? buffer.toString() : { base64: buffer.toString('base64') }
-}
-
-function bytesFromJson(name: string, given: unknown): Buffer | null {
-  if (given === null) return null
-  if (typeof given === 'string') return Buffer.from(given)
-  const { base64 } = given as { base64?: unknown }
-  if (typeof base64 === 'string' && BASE64.test(base64)) return Buffer.from(base64, 'base64')
-  fail(`the ${name} is neither text nor null nor {"base64": "…"}`)
-}
-
-function isCount(value: unknown): boolean {
-  return Number.isSafeInteger(value) && (value as number) >= 0
 }
 
 function fail(reason: string): never {

@@ -1,135 +1,219 @@
-// Reads partitions of a topic from their leaders, all at once, until it is told to stop.
-import { setTimeout as sleep } from 'node:timers/promises'
+// Reads partitions of a topic from their leaders. Each leader has one request in flight, and none waits for another.
 import { fetch } from '../../client/apis.ts'
-import { type Client, throwIfRefused } from '../../client/client.ts'
+import { RefusedError, throwIfRefused } from '../../client/client.ts'
 import { fetchRequest } from '../../client/record-requests.ts'
-import { type FetchedRecord, recordsIn } from '../../client/records.ts'
-import { ErrorCode, isRetriable } from '../../model/error-codes.ts'
-import { EARLIEST } from '../../model/offset-marks.ts'
+import type { FetchedRecord } from '../../client/records.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import type { PartitionData } from '../../wire/generated/01-fetch.ts'
+import type { Row, Rows } from '../../wire/rows.ts'
 import type { Amount } from '../progress.ts'
-import { mayPass, type TopicLeaders } from './topic-leaders.ts'
+import { InputError } from '../remote.ts'
+import { type FetchedBatches, readBatches } from './fetched-batches.ts'
+import { type Origin, PartitionPosition } from './partition-position.ts'
+import { boundsOf, ISOLATION_LEVELS, type IsolationLevel, type Start } from './positions.ts'
+import { BACKOFF_MS, Failures, mayPass, PATIENCE_MS, pause } from './retries.ts'
+import type { TopicLeaders } from './topic-leaders.ts'
 
-const WAIT_MS = 500
-const PAUSE_MS = 100
-const ANSWER_BYTES_MAX = 8 << 20
-const PARTITION_BYTES_MAX = 1 << 20
+const FETCH_BOUNDS = { maxWaitMs: 500, maxBytes: 8 << 20, partitionMaxBytes: 1 << 20 }
 
-/** Takes records of a partition in order. Resolves when more may come, to how many it has taken: fewer if it has enough. */
-export type TakeRecords = (partition: number, records: readonly FetchedRecord[]) => Promise<number>
+export interface Reading {
+  readonly start: Start
+  readonly untilEnd: boolean
+  readonly isolation: IsolationLevel
+  /** Writes records of a partition in order. Resolves to how many are written: fewer only after it has stopped the reader. */
+  take(partition: number, records: readonly FetchedRecord[]): Promise<number>
+}
+
+interface Partition {
+  readonly index: number
+  readonly position: PartitionPosition
+  readonly failures: Failures
+  /** A request for it is in flight, or its records are being written. */
+  isBusy: boolean
+  retryAtMs: number
+}
 
 export class RecordReader {
-  readonly #topic: string
   readonly #leaders: TopicLeaders
-  readonly #take: TakeRecords
-  /** By partition: where it reads on. */
-  readonly #positions: Map<number, number>
-  /** By partition: where it stops. Null: never. */
-  readonly #ends: ReadonlyMap<number, number> | null
-  /** Offsets, of which not each has a record. */
-  #doneCount = 0
-  readonly #totalCount: number | null
-  #isStopped = false
-  /** A leader has moved. */
-  #isStale = false
+  readonly #reading: Reading
+  readonly #takesAdded: boolean
+  /** A partition that got records moves to the end, so that the others come first in the next response. */
+  readonly #partitions = new Map<number, Partition>()
+  /** By leader. */
+  readonly #rounds = new Map<number, Promise<void>>()
+  readonly #stopping = new AbortController()
+  #failure: unknown = null
 
-  constructor(
-    topic: string,
-    leaders: TopicLeaders,
-    positions: ReadonlyMap<number, number>,
-    ends: ReadonlyMap<number, number> | null,
-    take: TakeRecords,
-  ) {
-    this.#topic = topic
+  /** With `takesAdded` it has all partitions of the topic, and also reads those that are added. */
+  constructor(leaders: TopicLeaders, reading: Reading, takesAdded = false) {
+    this.#takesAdded = takesAdded
     this.#leaders = leaders
-    this.#positions = new Map(positions)
-    this.#ends = ends
-    this.#take = take
-    const left = (partition: number, position: number) => Math.max(0, (ends?.get(partition) ?? 0) - position)
-    this.#totalCount =
-      ends === null ? null : Array.from(positions, ([key, at]) => left(key, at)).reduce((a, b) => a + b, 0)
+    this.#reading = reading
   }
 
   get amount(): Amount {
-    return { done: this.#doneCount, total: this.#totalCount, unit: 'records' }
-  }
-
-  /** What is being asked for is still waited for, and dropped. */
-  stop(): void {
-    this.#isStopped = true
-  }
-
-  /** Resolves to true when every partition is read to its end, to false when it was stopped. */
-  async run(): Promise<boolean> {
-    for (;;) {
-      this.#dropEnded()
-      if (this.#isStopped) return false
-      if (this.#ends !== null && this.#positions.size === 0) return true
-      this.#isStale = false
-      const byLeader = new Map<Client, number[]>()
-      for (const partition of this.#positions.keys()) {
-        const leader = this.#leaders.leaderOf(partition)
-        if (leader === null) this.#isStale = true
-        else byLeader.set(leader, [...(byLeader.get(leader) ?? []), partition])
-      }
-      if (byLeader.size === 0) await sleep(WAIT_MS)
-      await Promise.all(Array.from(byLeader, ([leader, partitions]) => this.#readFrom(leader, partitions)))
-      if (this.#isStale && !this.#isStopped) {
-        await sleep(PAUSE_MS)
-        await this.#leaders.findAgain()
-      }
+    const all = Array.from(this.#partitions.values(), ({ position }) => position.progress)
+    const total = all.reduce((sum, { total }) => sum + total, 0)
+    return {
+      done: all.reduce((sum, { done }) => sum + done, 0),
+      total: Number.isFinite(total) ? total : null,
+      unit: 'records',
     }
   }
 
-  #dropEnded(): void {
-    if (this.#ends === null) return
-    for (const [partition, position] of this.#positions) {
-      if (position >= (this.#ends.get(partition) ?? 0)) this.#positions.delete(partition)
+  /** By partition: the offset after what is written. */
+  get offsets(): Map<number, number> {
+    const offsets = new Map<number, number>()
+    for (const { index, position } of this.#partitions.values()) {
+      if (position.committable !== null) offsets.set(index, position.committable)
+    }
+    return offsets
+  }
+
+  add(index: number, origin: Origin): void {
+    const { topic, notify } = this.#leaders
+    const { untilEnd } = this.#reading
+    const name = `${topic}-${index}`
+    const position = new PartitionPosition(origin, untilEnd, (words) => notify(`${name}: ${words}`))
+    // Who follows a topic waits for an offline partition as long as it takes.
+    const failures = new Failures(name, notify, untilEnd ? PATIENCE_MS : Number.POSITIVE_INFINITY)
+    this.#partitions.set(index, { index, position, failures, isBusy: false, retryAtMs: 0 })
+  }
+
+  /** Resolves to true when every partition is read to its end, to false when the signal stopped it. No write is in flight then. */
+  async run(signal: AbortSignal): Promise<boolean> {
+    const stop = () => this.#stopping.abort()
+    const stopped = this.#stopping.signal
+    signal.addEventListener('abort', stop, { signal: stopped })
+    if (signal.aborted) stop()
+    while (!stopped.aborted) {
+      while (this.#takesAdded && this.#partitions.size < this.#leaders.partitionCount)
+        this.add(this.#partitions.size, 'added')
+      this.#startRounds()
+      await pause(BACKOFF_MS, stopped)
+    }
+    for (const leaderId of this.#rounds.keys()) this.#leaders.abandon(leaderId)
+    await Promise.all(this.#rounds.values())
+    if (this.#failure !== null) throw this.#failure
+    return this.#isDone
+  }
+
+  get #isDone(): boolean {
+    return this.#reading.untilEnd && [...this.#partitions.values()].every(({ position }) => position.isDone)
+  }
+
+  #startRounds(): void {
+    if (this.#isDone) this.#stopping.abort()
+    if (this.#stopping.signal.aborted) return
+    const nowMs = performance.now()
+    const byLeader = new Map<number, Partition[]>()
+    for (const partition of this.#partitions.values()) {
+      const { leaderId } = this.#leaders.leadershipOf(partition.index)
+      if (partition.isBusy || partition.position.isDone || partition.retryAtMs > nowMs || this.#rounds.has(leaderId))
+        continue
+      if (!byLeader.has(leaderId)) byLeader.set(leaderId, [])
+      byLeader.get(leaderId)!.push(partition)
+      partition.isBusy = true
+    }
+    for (const [leaderId, partitions] of byLeader) {
+      const round = this.#round(leaderId, partitions).catch((error) => {
+        this.#failure ??= error
+        this.#stopping.abort()
+      })
+      this.#rounds.set(
+        leaderId,
+        round.then(() => {
+          for (const partition of partitions) partition.isBusy = false
+          this.#rounds.delete(leaderId)
+          this.#startRounds()
+        }),
+      )
     }
   }
 
-  async #readFrom(leader: Client, partitions: readonly number[]): Promise<void> {
+  async #round(leaderId: number, partitions: readonly Partition[]): Promise<void> {
+    const unlocated = partitions.filter(({ position }) => position.needsBounds)
     try {
-      do await this.#readOnce(leader, partitions)
-      while (!this.#isStopped && !this.#isStale && this.#ends === null)
+      if (unlocated.length > 0) await this.#locate(leaderId, unlocated)
+      else await this.#fetch(leaderId, partitions)
     } catch (error) {
       if (!mayPass(error)) throw error
-      this.#isStale = true
+      if (this.#stopping.signal.aborted) return
+      for (const partition of unlocated.length > 0 ? unlocated : partitions) this.#backOff(partition, error)
     }
   }
 
-  async #readOnce(leader: Client, partitions: readonly number[]): Promise<void> {
-    const wanted = partitions.map((partition) => [partition, this.#positions.get(partition)!] as const)
-    const bounds = { maxWaitMs: WAIT_MS, maxBytes: ANSWER_BYTES_MAX, partitionMaxBytes: PARTITION_BYTES_MAX }
-    const { bytes, response } = await leader.request(fetch, fetchRequest(this.#topic, wanted, bounds))
+  async #locate(leaderId: number, partitions: readonly Partition[]): Promise<void> {
+    const { start, isolation } = this.#reading
+    const indexes = partitions.map(({ index }) => index)
+    const found = await this.#leaders.atLeader(leaderId, (leader) =>
+      boundsOf(leader, this.#leaders, indexes, start, isolation),
+    )
+    for (const [i, bounds] of found.entries()) {
+      if (bounds.errorCode === ErrorCode.None) partitions[i]!.position.locate(bounds)
+      else this.#backOff(partitions[i]!, new RefusedError(bounds.errorCode, null))
+    }
+  }
+
+  async #fetch(leaderId: number, partitions: readonly Partition[]): Promise<void> {
+    const offsets = partitions.map(({ index, position }) => [index, position.offset!] as const)
+    const request = fetchRequest(this.#leaders.topic, offsets, FETCH_BOUNDS)
+    request.isolationLevel = ISOLATION_LEVELS[this.#reading.isolation]
+    for (const [i, { index, position }] of partitions.entries()) {
+      const wanted = request.topics.at(0).partitions.at(i)
+      wanted.currentLeaderEpoch = this.#leaders.leadershipOf(index).leaderEpoch
+      wanted.lastFetchedEpoch = position.lastEpoch
+    }
+    const { bytes, response } = await this.#leaders.atLeader(leaderId, (leader) => leader.request(fetch, request))
     throwIfRefused(response.errorCode)
-    const answers = response.responses.count === 0 ? 0 : response.responses.at(0).partitions.count
-    for (let i = 0; i < answers && !this.#isStopped; i++) {
-      const { partitionIndex, errorCode, recordsOffset, recordsLength } = response.responses.at(0).partitions.at(i)
-      if (errorCode === ErrorCode.OffsetOutOfRange) await this.#skipDeleted(partitionIndex)
-      else if (isRetriable(errorCode)) this.#isStale = true
-      else {
-        throwIfRefused(errorCode)
-        const end = recordsOffset + Math.max(0, recordsLength)
-        await this.#onRecords(partitionIndex, recordsIn(bytes, recordsOffset, end))
-      }
+    const byIndex = new Map(partitions.map((partition) => [partition.index, partition]))
+    for (const data of rowsOf(response.responses).flatMap((topic) => rowsOf(topic.partitions))) {
+      const partition = byIndex.get(data.partitionIndex)
+      if (partition !== undefined && !this.#stopping.signal.aborted) await this.#onData(partition, data, bytes)
     }
   }
 
-  async #onRecords(partition: number, found: ReturnType<typeof recordsIn>): Promise<void> {
-    if (found.nextOffset < 0) return
-    const from = this.#positions.get(partition)!
-    const end = this.#ends?.get(partition) ?? Number.POSITIVE_INFINITY
-    this.#positions.set(partition, found.nextOffset)
-    this.#doneCount += Math.min(found.nextOffset, end) - from
-    // A batch may begin before the position.
-    const records = found.records.filter(({ offset }) => offset >= from && offset < end)
-    if (records.length > 0) await this.#take(partition, records)
+  async #onData(partition: Partition, data: PartitionData, bytes: Uint8Array): Promise<void> {
+    const { index, position, failures } = partition
+    const { errorCode, divergingEpoch } = data
+    if (errorCode === ErrorCode.OffsetOutOfRange) {
+      position.needsBounds = true
+      partition.retryAtMs = performance.now() + BACKOFF_MS
+      return
+    }
+    if (errorCode !== ErrorCode.None) return this.#backOff(partition, new RefusedError(errorCode, null))
+    failures.clear()
+    if (divergingEpoch.endOffset >= 0) return position.truncate(divergingEpoch.endOffset, divergingEpoch.epoch)
+    const batches = this.#batchesOf(partition, data, bytes)
+    if (batches === null) return
+    const records = position.shownOf(batches)
+    const writtenCount = records.length === 0 ? 0 : await this.#reading.take(index, records)
+    position.advance(batches, records[writtenCount])
+    this.#partitions.delete(index)
+    this.#partitions.set(index, partition)
   }
 
-  /** Retention, or a client, has deleted what would have been next. */
-  async #skipDeleted(partition: number): Promise<void> {
-    const [first] = await this.#leaders.cluster.offsets([{ topic: this.#topic, partition }], EARLIEST)
-    throwIfRefused(first!.errorCode)
-    this.#positions.set(partition, Math.max(first!.offset, 0))
+  #batchesOf({ index, position }: Partition, data: PartitionData, bytes: Uint8Array): FetchedBatches | null {
+    const { recordsOffset, recordsLength, abortedTransactions } = data
+    try {
+      return readBatches(
+        bytes.subarray(recordsOffset, recordsOffset + Math.max(0, recordsLength)),
+        rowsOf(abortedTransactions),
+      )
+    } catch (error) {
+      const batch = `${this.#leaders.topic}-${index}: the batch at offset ${position.offset}`
+      throw new InputError(`${batch} cannot be read: ${(error as Error).message}`)
+    }
   }
+
+  /** Throws the error if it will not pass. */
+  #backOff(partition: Partition, error: Error): void {
+    partition.failures.add(error)
+    partition.retryAtMs = performance.now() + partition.failures.backoffMs
+    this.#leaders.refreshSoon()
+  }
+}
+
+function rowsOf<Each extends Row>(rows: Rows<Each>): Each[] {
+  return Array.from({ length: Math.max(0, rows.count) }, (_, i) => rows.at(i))
 }

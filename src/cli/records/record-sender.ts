@@ -1,148 +1,132 @@
-// Writes records to a topic in batches. Each is written once, however often its leader moves meanwhile.
-//
-// While batches are on their way, the records that come gather for the next ones.
+// Chooses the partition of each record, and has it written there. Partitions are written independently: one that waits for a leader
+// holds up the others only when the memory for unwritten records is full.
+import { randomInt } from 'node:crypto'
 import { initProducerId } from '../../client/apis.ts'
 import { RefusedError, throwIfRefused } from '../../client/client.ts'
 import { partitionOfKey } from '../../client/partitioner.ts'
-import { batchOf, produceBatch } from '../../client/records.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
+import { PartitionWriter, type Producer } from './partition-writer.ts'
 import type { GivenRecord } from './record-json.ts'
-import type { TopicLeaders } from './topic-leaders.ts'
+import { Failures } from './retries.ts'
+import { NO_LEADER, type TopicLeaders } from './topic-leaders.ts'
 
-/** Half of what a topic takes by default, for what a record has beside its key and value. */
-const BATCH_BYTES = 512 << 10
-const GATHERED_BYTES_MAX = 16 << 20
-const RECORD_BYTES = 32
+const UNWRITTEN_BYTES_MAX = 16 << 20
 
 export class RecordSender {
-  readonly #topic: string
   readonly #leaders: TopicLeaders
-  readonly #producer: { readonly producerId: number; readonly producerEpoch: number }
-  readonly #onFailure: (error: unknown) => void
+  readonly #producer: Producer
+  /** It is aborted with the first failure that does not pass. */
+  readonly #failing: AbortController
   /** By partition. */
-  #gathered = new Map<number, GivenRecord[]>()
-  #gatheredBytes = 0
-  readonly #sequences = new Map<number, number>()
-  #sending: Promise<void> | null = null
-  #failure: unknown = null
-  /** Where records without a key go at the moment. */
-  #turn = 0
-  writtenCount = 0
+  readonly #writers = new Map<number, PartitionWriter>()
+  /** Records without a key go to one partition until the next `send`. */
+  #sticky: number | null = null
+  /** The first turn is random, so that many short runs spread their records too. */
+  #turn: number
+  #hasFolded = false
+  #onProgress: () => void = () => undefined
 
-  static async start(topic: string, leaders: TopicLeaders, onFailure: (error: unknown) => void): Promise<RecordSender> {
-    const answer = await leaders.ask(leaders.partitions[0]!, async (broker) => {
-      const answer = await broker.request(initProducerId, {
-        transactionalId: null,
-        transactionTimeoutMs: 0,
-        producerId: -1,
-        producerEpoch: -1,
-        enable2Pc: false,
-        keepPreparedTxn: false,
-      })
-      throwIfRefused(answer.errorCode)
-      return answer
-    })
-    return new RecordSender(topic, leaders, answer, onFailure)
+  static async start(leaders: TopicLeaders, failing: AbortController): Promise<RecordSender> {
+    const producer = await new Failures('a producer id', leaders.notify).retry(failing.signal, () =>
+      leaders.anyBroker.request(async (broker) => {
+        const response = await broker.request(initProducerId, {
+          transactionalId: null,
+          transactionTimeoutMs: 0,
+          producerId: -1,
+          producerEpoch: -1,
+          enable2Pc: false,
+          keepPreparedTxn: false,
+        })
+        throwIfRefused(response.errorCode)
+        return { producerId: response.producerId, producerEpoch: response.producerEpoch }
+      }),
+    )
+    return new RecordSender(leaders, producer, failing)
   }
 
-  private constructor(
-    topic: string,
-    leaders: TopicLeaders,
-    { producerId, producerEpoch }: { producerId: number; producerEpoch: number },
-    onFailure: (error: unknown) => void,
-  ) {
-    this.#topic = topic
+  private constructor(leaders: TopicLeaders, producer: Producer, failing: AbortController) {
     this.#leaders = leaders
-    this.#producer = { producerId, producerEpoch }
-    this.#onFailure = onFailure
+    this.#producer = producer
+    this.#failing = failing
+    this.#turn = randomInt(leaders.partitionCount)
+  }
+
+  get writtenCount(): number {
+    return this.#sum(({ writtenCount }) => writtenCount)
+  }
+
+  /** These records were sent, and no response says whether they are written. */
+  get uncertainCount(): number {
+    return this.#sum(({ uncertainCount }) => uncertainCount)
   }
 
   add(record: GivenRecord): void {
     const partition = this.#partitionOf(record)
-    const gathered = this.#gathered.get(partition)
-    if (gathered === undefined) this.#gathered.set(partition, [record])
-    else gathered.push(record)
-    this.#gatheredBytes += bytesOf(record)
+    let writer = this.#writers.get(partition)
+    if (writer === undefined) {
+      writer = new PartitionWriter(this.#leaders, partition, this.#producer, this.#failing, () => this.#onProgress())
+      this.#writers.set(partition, writer)
+    }
+    writer.add(record)
   }
 
-  /** Sends what has gathered, and resolves when more may come. */
-  async send(): Promise<void> {
-    this.#sending ??= this.#sendAll().finally(() => {
-      this.#sending = null
-    })
-    if (this.#gatheredBytes > GATHERED_BYTES_MAX) await this.#sending
+  /** Sends the records that were added, and resolves when more may come. */
+  send(): Promise<void> {
+    return this.#sendUntil(() => this.#sum(({ unwrittenBytes }) => unwrittenBytes) <= UNWRITTEN_BYTES_MAX)
   }
 
-  /** Resolves when everything is written. */
+  /** Resolves when every record is written. Before it rejects, the batches in flight get their responses, so the counts are final. */
   async end(): Promise<void> {
-    await this.send()
-    await this.#sending
-    if (this.#failure !== null) throw this.#failure
+    await this.#sendUntil(() => false)
+    this.#failing.signal.throwIfAborted()
   }
 
-  #partitionOf({ partition, key }: GivenRecord): number {
-    const { partitions } = this.#leaders
-    if (partition !== null) {
-      if (partitions.includes(partition)) return partition
-      throw new RefusedError(ErrorCode.UnknownTopicOrPartition, `${this.#topic} has no partition ${partition}`)
-    }
-    return key === null ? partitions[this.#turn % partitions.length]! : partitionOfKey(key, partitions.length)
-  }
-
-  async #sendAll(): Promise<void> {
-    try {
-      while (this.#gathered.size > 0 && this.#failure === null) {
-        const gathered = this.#gathered
-        this.#gathered = new Map()
-        this.#gatheredBytes = 0
-        this.#turn++
-        await Promise.all(Array.from(gathered, ([partition, records]) => this.#write(partition, records)))
-      }
-    } catch (error) {
-      this.#failure = error
-      this.#onFailure(error)
+  /** It also resolves when no writer has anything left to do. */
+  async #sendUntil(isEnough: () => boolean): Promise<void> {
+    this.#sticky = null
+    for (const writer of this.#writers.values()) writer.start()
+    while (!isEnough() && this.#sum(({ isBusy }) => Number(isBusy)) > 0) {
+      await new Promise<void>((resolve) => {
+        this.#onProgress = resolve
+      })
     }
   }
 
-  async #write(partition: number, records: readonly GivenRecord[]): Promise<void> {
-    let from = 0
-    while (from < records.length) {
-      let end = from
-      let bytes = 0
-      do bytes += bytesOf(records[end++]!)
-      while (end < records.length && bytes + bytesOf(records[end]!) <= BATCH_BYTES)
-      await this.#writeBatch(partition, records.slice(from, end))
-      from = end
+  #partitionOf({ partition, key, isCopy }: GivenRecord): number {
+    const { topic, partitionCount, notify } = this.#leaders
+    if (partition === null && key !== null) return partitionOfKey(key, partitionCount)
+    if (partition === null) {
+      this.#sticky ??= this.#leastLoaded()
+      return this.#sticky
     }
+    if (partition < partitionCount) return partition
+    if (!isCopy) throw new RefusedError(ErrorCode.UnknownTopicOrPartition, `${topic} has no partition ${partition}`)
+    // The records of a source partition stay together, and so in order.
+    if (!this.#hasFolded)
+      notify(`${topic} has no partition ${partition}: copies go to their partition modulo ${partitionCount}`)
+    this.#hasFolded = true
+    return partition % partitionCount
   }
 
-  async #writeBatch(partition: number, records: readonly GivenRecord[]): Promise<void> {
-    const baseSequence = this.#sequences.get(partition) ?? 0
-    const batch = batchOf(records, { ...this.#producer, baseSequence })
-    try {
-      await this.#leaders.ask(partition, (leader) => produceBatch(leader, this.#topic, partition, batch))
-    } catch (error) {
-      const code = error instanceof RefusedError ? error.code : ErrorCode.None
-      if (code === ErrorCode.MessageTooLarge && records.length > 1) {
-        const half = records.length >> 1
-        await this.#writeBatch(partition, records.slice(0, half))
-        await this.#writeBatch(partition, records.slice(half))
-        return
-      }
-      if (code === ErrorCode.MessageTooLarge) {
-        const words = `${this.#topic} takes no record of ${batch.length} bytes: its max.message.bytes is the limit`
-        throw new RefusedError(code, words)
-      }
-      // It was written before its leader moved.
-      if (code !== ErrorCode.DuplicateSequenceNumber) throw error
+  /** Chooses among the partitions that have a leader, if any has. Equals take turns. */
+  #leastLoaded(): number {
+    const { partitionCount } = this.#leaders
+    const loadOf = (partition: number) =>
+      this.#leaders.leadershipOf(partition).leaderId === NO_LEADER
+        ? Number.POSITIVE_INFINITY
+        : (this.#writers.get(partition)?.unwrittenBytes ?? 0)
+    let best = this.#turn % partitionCount
+    for (let i = 1; i < partitionCount && loadOf(best) > 0; i++) {
+      const partition = (this.#turn + i) % partitionCount
+      if (loadOf(partition) < loadOf(best)) best = partition
     }
-    this.#sequences.set(partition, baseSequence + records.length)
-    this.writtenCount += records.length
+    this.#turn = best + 1
+    return best
   }
-}
 
-function bytesOf({ key, value, headers = [] }: GivenRecord): number {
-  let bytes = RECORD_BYTES + (key?.length ?? 0) + (value?.length ?? 0)
-  for (const header of headers) bytes += RECORD_BYTES + 3 * header.key.length + (header.value?.length ?? 0)
-  return bytes
+  #sum(amountOf: (writer: PartitionWriter) => number): number {
+    let sum = 0
+    for (const writer of this.#writers.values()) sum += amountOf(writer)
+    return sum
+  }
 }

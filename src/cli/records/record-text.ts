@@ -8,6 +8,8 @@ export type Field = (typeof FIELDS)[number]
 
 const TAB = Buffer.from('\t')
 const LINE_FEED = Buffer.from('\n')
+const COMMA = Buffer.from(',')
+const EQUALS = Buffer.from('=')
 const NOTHING = Buffer.alloc(0)
 
 /** `isShown`: to a person. Then nothing may steer the terminal; else bytes stay as they are. */
@@ -19,23 +21,32 @@ export function recordToLine(
 ): Buffer {
   const cell = (bytes: Uint8Array | null) => (bytes === null ? NOTHING : isShown ? safe(bytes) : bytes)
   const cells: Uint8Array[] = []
-  for (const field of fields) cells.push(field === 'key' ? cell(record.key) : Buffer.from(textOf(field)), TAB)
+  for (const field of fields) cells.push(cellOf(field), TAB)
   return Buffer.concat([...cells, cell(record.value), LINE_FEED])
 
-  function textOf(field: Exclude<Field, 'key'>): string {
+  function cellOf(field: Field): Uint8Array {
     switch (field) {
       case 'partition':
-        return `${partition}`
+        return Buffer.from(`${partition}`)
       case 'offset':
-        return `${record.offset}`
+        return Buffer.from(`${record.offset}`)
       case 'time':
-        return record.timestampMs < 0 ? '' : new Date(record.timestampMs).toISOString()
+        return Buffer.from(timeOf(record.timestampMs))
+      case 'key':
+        return cell(record.key)
       case 'headers':
-        return record.headers
-          .map(({ key, value }) => `${isShown ? shownText(key) : key}=${value === null ? '' : cell(value)}`)
-          .join(',')
+        return Buffer.concat(
+          record.headers.flatMap(({ key, keyBytes = Buffer.from(key), value }, i) => {
+            return [i === 0 ? NOTHING : COMMA, cell(keyBytes), EQUALS, cell(value)]
+          }),
+        )
     }
   }
+}
+
+/** A producer may give a timestamp that no date can hold: that is shown as a number. */
+function timeOf(timestampMs: number): string {
+  return timestampMs < 0 ? '' : (new Date(timestampMs).toJSON() ?? `${timestampMs}`)
 }
 
 function safe(bytes: Uint8Array): Buffer {

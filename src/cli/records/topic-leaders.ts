@@ -1,139 +1,174 @@
-// Connections to the leaders of a topic's partitions. They are found anew when a leader has moved, or its broker has gone.
-import { setTimeout as sleep } from 'node:timers/promises'
+// The partitions of a topic and their leaders, kept current while `produce` or `consume` runs.
+//
+// Metadata is refreshed every few seconds, and soon after a failed request. That finds added partitions, and the successor of a
+// leader that hangs: the requests that wait for the old leader are then given up. Invariant: a leader epoch never moves back.
 import { metadata } from '../../client/apis.ts'
-import { type Client, RefusedError } from '../../client/client.ts'
-import { type Address, ConnectionError } from '../../client/connection.ts'
-import { ErrorCode, isRetriable } from '../../model/error-codes.ts'
+import { type Client, RefusedError, throwIfRefused } from '../../client/client.ts'
+import type { Address } from '../../client/connection.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
 import { ZERO_UUID } from '../../model/uuid.ts'
-import { Cluster } from '../cluster.ts'
-import { connectToFirst } from '../remote.ts'
+import type { MetadataResponse } from '../../wire/generated/03-metadata.ts'
+import { InputError } from '../remote.ts'
+import { AnyBroker } from './any-broker.ts'
+import { BrokerConnections } from './broker-connections.ts'
+import { BACKOFF_MS, Failures, mayPass, type Notify, PATIENCE_MS, pause } from './retries.ts'
 
-/** A failover takes less, and so does the start of a broker. */
-const PATIENCE_MS = 30_000
-const PAUSE_MS = 100
+const REFRESH_MS = 2000
+export const NO_LEADER = -1
+
+export interface Leadership {
+  readonly leaderId: number
+  readonly leaderEpoch: number
+}
 
 export class TopicLeaders {
-  readonly #topic: string
-  readonly #mayCreate: boolean
-  #addresses: readonly Address[]
-  #client!: Client
-  #cluster!: Cluster
-  #leaders: ReadonlyMap<number, Client | null> = new Map()
-  /** Of those who wait for the next connections. */
-  #finding: Promise<void> | null = null
+  readonly topic: string
+  readonly notify: Notify
+  readonly connections = new BrokerConnections()
+  readonly anyBroker: AnyBroker
+  readonly #isProducer: boolean
+  readonly #closing = new AbortController()
+  /** By partition. */
+  readonly #leaderships: Leadership[] = []
+  /** By node id. */
+  readonly #addresses = new Map<number, Address>()
+  /** It is null before the first response that has the topic. */
+  #identity: { readonly clusterId: string | null; readonly topicId: string } | null = null
+  /** A request has failed since the last refresh began, or there was none yet. */
+  #isStale = true
 
-  /** `mayCreate`: a topic that is not there is made, if the broker makes topics by itself. */
-  static async find(bootstrap: readonly Address[], topic: string, mayCreate = false): Promise<TopicLeaders> {
-    const leaders = new TopicLeaders(bootstrap, topic, mayCreate)
-    await leaders.#open()
-    return leaders
+  /**
+   * A producer has the broker create the topic, if it does that by itself, and outlasts any outage while it has nothing to write.
+   * A consumer ends when the topic or all brokers are gone.
+   */
+  constructor(bootstrap: readonly Address[], topic: string, role: 'producer' | 'consumer', notify: Notify) {
+    this.#isProducer = role === 'producer'
+    this.topic = topic
+    this.notify = notify
+    this.anyBroker = new AnyBroker(this.connections, bootstrap)
   }
 
-  private constructor(bootstrap: readonly Address[], topic: string, mayCreate: boolean) {
-    this.#addresses = bootstrap
-    this.#topic = topic
-    this.#mayCreate = mayCreate
-  }
-
-  get partitions(): readonly number[] {
-    return [...this.#leaders.keys()]
-  }
-
-  get cluster(): Cluster {
-    return this.#cluster
-  }
-
-  /** Null: it has none at the moment. */
-  leaderOf(partition: number): Client | null {
-    return this.#leaders.get(partition) ?? null
-  }
-
-  /** Has the partition's leader do something, and tries again while that may help. */
-  async ask<Answer>(partition: number, question: (leader: Client) => Promise<Answer>): Promise<Answer> {
-    const endMs = performance.now() + PATIENCE_MS
-    for (;;) {
-      const leader = this.leaderOf(partition)
-      try {
-        if (leader === null) throw new RefusedError(ErrorCode.LeaderNotAvailable, null)
-        return await question(leader)
-      } catch (error) {
-        if (!mayPass(error) || performance.now() > endMs) throw error
-        await sleep(PAUSE_MS)
-        if (leader === this.leaderOf(partition)) await this.findAgain()
-      }
-    }
-  }
-
-  findAgain(): Promise<void> {
-    this.#finding ??= this.#reopen().finally(() => {
-      this.#finding = null
-    })
-    return this.#finding
-  }
-
-  async close(): Promise<void> {
-    await this.#cluster.close()
-    this.#client.close()
-  }
-
-  async #reopen(): Promise<void> {
-    const endMs = performance.now() + PATIENCE_MS
-    await this.close()
+  /** Finds the topic. Until `close`, `onLost` is then told if the command cannot go on. */
+  async open(onLost: (error: unknown) => void): Promise<void> {
+    const failures = new Failures(this.topic, this.notify)
     for (;;) {
       try {
-        await this.#open()
-        return
+        await this.#refresh()
+        break
       } catch (error) {
-        if (!mayPass(error) || performance.now() > endMs) throw error
-        await sleep(PAUSE_MS)
+        if (!(error instanceof RefusedError && error.code === ErrorCode.LeaderNotAvailable)) throw error
+        failures.add(error)
+        this.refreshSoon()
+        await pause(BACKOFF_MS, this.closed)
       }
     }
+    this.#keepCurrent().catch((error) => this.closed.aborted || onLost(error))
   }
 
-  async #open(): Promise<void> {
-    const client = await connectToFirst(this.#addresses)
-    let cluster: Cluster | null = null
+  get closed(): AbortSignal {
+    return this.#closing.signal
+  }
+
+  get partitionCount(): number {
+    return this.#leaderships.length
+  }
+
+  leadershipOf(partition: number): Leadership {
+    return this.#leaderships[partition] ?? { leaderId: NO_LEADER, leaderEpoch: -1 }
+  }
+
+  /** Sends a request to a leader, once. */
+  async atLeader<Response>(leaderId: number, send: (leader: Client) => Promise<Response>): Promise<Response> {
     try {
-      cluster = await Cluster.around(client)
-      this.#leaders = (await cluster.connectToLeaders(this.#topic)) ?? (await this.#create(client, cluster))
+      if (leaderId === NO_LEADER) throw new RefusedError(ErrorCode.LeaderNotAvailable, 'it has no leader')
+      return await this.connections.use(`leader ${leaderId}`, this.#addresses.get(leaderId)!, send)
     } catch (error) {
-      // A connection that stays open would keep the command from ending.
-      await cluster?.close()
-      client.close()
+      if (mayPass(error)) this.refreshSoon()
       throw error
     }
-    this.#client = client
-    this.#cluster = cluster
-    this.#addresses = [...this.#addresses, ...cluster.addresses]
   }
 
-  async #create(client: Client, cluster: Cluster): Promise<ReadonlyMap<number, Client | null>> {
-    const endMs = performance.now() + PATIENCE_MS
-    const topics = [{ name: this.#topic, topicId: ZERO_UUID }]
-    for (;;) {
-      const { topics: answers } = await client.request(metadata, {
-        topics,
-        allowAutoTopicCreation: this.#mayCreate,
-        includeClusterAuthorizedOperations: false,
-        includeTopicAuthorizedOperations: false,
-      })
-      const { errorCode } = answers[0]!
-      const leaders = errorCode === ErrorCode.None ? await cluster.connectToLeaders(this.#topic) : null
-      if (leaders !== null && [...leaders.values()].every((leader) => leader !== null)) return leaders
-      const isComing = this.#mayCreate && (errorCode === ErrorCode.None || errorCode === ErrorCode.LeaderNotAvailable)
-      if (!isComing || performance.now() > endMs) {
-        throw new RefusedError(errorCode, this.#wordsOf(errorCode))
-      }
-      await sleep(PAUSE_MS)
+  /** Gives up the requests that wait for the broker. */
+  abandon(leaderId: number): void {
+    this.connections.drop(`leader ${leaderId}`, 'it is no longer the leader')
+  }
+
+  /** A broker that is alone is reached where it has responded, whatever address it advertises. */
+  addressOf(nodeId: number): Address | undefined {
+    return this.#addresses.get(nodeId)
+  }
+
+  refreshSoon(): void {
+    this.#isStale = true
+  }
+
+  close(): void {
+    this.#closing.abort()
+    this.connections.close()
+  }
+
+  async #keepCurrent(): Promise<void> {
+    const failures = new Failures(this.topic, this.notify, this.#isProducer ? Number.POSITIVE_INFINITY : PATIENCE_MS)
+    while (!this.closed.aborted) {
+      const dueMs = performance.now() + REFRESH_MS
+      do await pause(BACKOFF_MS, this.closed)
+      while (!this.#isStale && performance.now() < dueMs && !this.closed.aborted)
+      await failures.retry(this.closed, () => this.#refresh())
     }
+  }
+
+  async #refresh(): Promise<void> {
+    // An idle producer does not bring a deleted topic back.
+    const mayCreate = this.#isProducer && this.#isStale
+    this.#isStale = false
+    const { response, address } = await this.anyBroker.request(async (broker, address) => {
+      const response = await broker.request(metadata, metadataRequest([this.topic], mayCreate))
+      this.#check(response)
+      return { response, address }
+    })
+    const { clusterId, brokers, topics } = response
+    const { topicId, partitions } = topics[0]!
+    if (this.#identity !== null && topicId !== this.#identity.topicId) {
+      // A consumer's offsets mean nothing in the new topic.
+      if (!this.#isProducer) throw new InputError(`${this.topic} was deleted and created again`)
+      this.#leaderships.length = 0
+    }
+    this.#identity = { clusterId, topicId }
+    for (const { nodeId, host, port } of brokers) {
+      this.#addresses.set(nodeId, brokers.length === 1 ? address : { host, port })
+      if (brokers.length > 1) this.anyBroker.learn(nodeId, { host, port })
+    }
+    for (const { partitionIndex, leaderId, leaderEpoch } of partitions) {
+      const known = this.leadershipOf(partitionIndex)
+      if (leaderEpoch < known.leaderEpoch || partitionIndex >= partitions.length) continue
+      if (leaderId !== known.leaderId) this.abandon(known.leaderId)
+      this.#leaderships[partitionIndex] = {
+        leaderId: this.#addresses.has(leaderId) ? leaderId : NO_LEADER,
+        leaderEpoch,
+      }
+    }
+  }
+
+  #check({ clusterId, topics }: MetadataResponse): void {
+    if (this.#identity !== null && clusterId !== this.#identity.clusterId) {
+      throw new RefusedError(ErrorCode.InconsistentClusterId, 'a broker of another cluster responds')
+    }
+    const { errorCode = ErrorCode.UnknownTopicOrPartition, partitions = [] } = topics[0] ?? {}
+    throwIfRefused(errorCode, this.#wordsOf(errorCode))
+    if (partitions.length === 0) throw new RefusedError(ErrorCode.LeaderNotAvailable, null)
   }
 
   #wordsOf(errorCode: number): string | null {
-    if (errorCode === ErrorCode.UnknownTopicOrPartition) return `there is no topic ${this.#topic}`
-    return errorCode === ErrorCode.InvalidTopicException ? `'${this.#topic}' can be no topic's name` : null
+    if (errorCode === ErrorCode.UnknownTopicOrPartition) return `there is no topic ${this.topic}`
+    return errorCode === ErrorCode.InvalidTopicException ? `'${this.topic}' can be no topic's name` : null
   }
 }
 
-export function mayPass(error: unknown): boolean {
-  return error instanceof ConnectionError || (error instanceof RefusedError && isRetriable(error.code))
+export function metadataRequest(topics: Iterable<string>, allowAutoTopicCreation = false) {
+  return {
+    topics: Array.from(topics, (name) => ({ name, topicId: ZERO_UUID })),
+    allowAutoTopicCreation,
+    includeClusterAuthorizedOperations: false,
+    includeTopicAuthorizedOperations: false,
+  }
 }

@@ -1,6 +1,12 @@
 // `millrace produce` and `millrace consume` against brokers in memory.
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { Client } from '../../scenarios/client.ts'
+import { endTransaction, initProducer, whenComplete, write } from '../../scenarios/transaction-client.ts'
 import { millrace as run, type Session } from '../millrace.ts'
+import { feeding, following } from './running.ts'
 
 type Package = typeof import('../../../src/index.ts')
 const { Broker } = (await import(new URL('../../../dist/esm/index.js', import.meta.url).href)) as Package
@@ -91,27 +97,12 @@ test('a topic is copied by JSON, whatever its records hold', async () => {
 
 test('who follows a topic gets what comes, until Ctrl-C', async () => {
   await millrace('topic create news')
-  let interrupt!: () => void
-  const interrupted = new Promise<void>((resolve) => {
-    interrupt = resolve
-  })
-  let onFirst!: () => void
-  const isFollowing = new Promise<void>((resolve) => {
-    onFirst = resolve
-  })
-  const seen: string[] = []
-  const following = millrace('consume news --from 0', {
-    interrupt: interrupted,
-    onOutput: (text) => {
-      seen.push(text)
-      onFirst()
-      if (seen.join('').includes('second')) interrupt()
-    },
-  })
-  await millrace('produce news', { input: ['first\n'] })
-  await isFollowing
-  await millrace('produce news', { input: ['second\n'] })
-  expect(await following).toEqual(['exit 0', 'first', 'second'])
+  const consumer = following('consume news --from 0', broker.bootstrap)
+  for (const line of ['first', 'second']) {
+    await millrace('produce news', { input: [`${line}\n`] })
+    await consumer.sees(line)
+  }
+  expect(await consumer.interrupt()).toEqual(['exit 0', 'first', 'second'])
 })
 
 test('a group goes on where it was, and its members share the partitions', async () => {
@@ -135,5 +126,129 @@ test('what is not there, or too long, is said by name', async () => {
   ])
   expect(await run('produce numbers', '127.0.0.1:1')).toEqual([
     ...['exit 1', '! millrace: cannot connect to 127.0.0.1:1: nobody listens there'],
+  ])
+})
+
+test('only committed records are read unless all are asked for, and a group commits behind the markers', async () => {
+  await millrace('topic create payments')
+  const client = await Client.connect(broker.port)
+  const begin = async (value: string) => {
+    const producer = await initProducer(client, 'till')
+    await write(client, producer, 'payments', [[0, value]])
+    return producer
+  }
+  for (const value of ['paid', 'aborted', 'paid too']) {
+    await endTransaction(client, await begin(value), value !== 'aborted')
+    await whenComplete(client, 'till')
+  }
+  await begin('open')
+  client.close()
+  const committed = [
+    'exit 0',
+    'paid',
+    'paid too',
+    '! millrace: payments-0: a transaction is open: reading ends before it, at offset 6',
+  ]
+  expect(await millrace('consume payments --until-end')).toEqual(committed)
+  expect(await millrace('consume payments --until-end --group tills')).toEqual(committed)
+  expect((await millrace('group describe tills'))[2]).toMatch(/^tills +payments +0 +6 /)
+  expect(await millrace('consume payments --until-end --isolation-level read_uncommitted')).toEqual([
+    ...['exit 0', 'paid', 'aborted', 'paid too', 'open'],
+  ])
+})
+
+test("with LogAppendTime a record has the broker's time, and headers are text", async () => {
+  await millrace('topic create stamped --config message.timestamp.type=LogAppendTime')
+  const beforeMs = Date.now()
+  await millrace('produce stamped --json -H trace=abc -H tries=7', { input: ['{"value":"a","timestamp":1000}\n'] })
+  const [time, headers] = (await millrace('consume stamped --until-end --show time,headers'))[1]!.split('\t')
+  expect(Date.parse(time!)).toBeGreaterThanOrEqual(beforeMs)
+  expect(headers).toBe('trace=abc,tries=7')
+})
+
+test('an offset past the end is waited for', async () => {
+  await millrace('topic create short --partitions 2')
+  await millrace('produce short --partition 0', { input: ['a\nb\nc\n'] })
+  expect(await millrace('consume short --from 2 --until-end')).toEqual([
+    ...['exit 0', 'c', '! millrace: short-1: it ends at offset 0: there is no offset 2'],
+  ])
+  const consumer = following('consume short --from 2 --count 2', broker.bootstrap)
+  await consumer.sees('c')
+  await millrace('produce short --partition 1', { input: ['d\ne\nf\n'] })
+  expect(await consumer.ended).toEqual([
+    'exit 0',
+    'c',
+    'f',
+    '! millrace: short-1: it ends at offset 0: waiting for offset 2',
+  ])
+})
+
+test.concurrent('a partition that is added is read from its beginning, alone and in a group', async () => {
+  await millrace('produce growing', { input: ['old\nlast\n'] })
+  const consumers = ['', ' --group growers'].map((how) =>
+    following(`consume growing --from -1 --count 3${how}`, broker.bootstrap),
+  )
+  await Promise.all(consumers.map((each) => each.sees('last')))
+  await millrace('topic alter growing --partitions 2')
+  await millrace('produce growing --partition 1', { input: ['a\nb\n'] })
+  for (const { ended } of consumers) expect(await ended).toEqual(['exit 0', 'last', 'a', 'b'])
+})
+
+test.concurrent('a topic is deleted and created again: its consumer says so, and its producer goes on', async () => {
+  await millrace('topic create reborn')
+  const producer = feeding('produce reborn', broker.bootstrap)
+  const consumer = following('consume reborn --from beginning', broker.bootstrap)
+  producer.write('old\n')
+  await consumer.sees('old')
+  await millrace('topic delete reborn')
+  await millrace('topic create reborn')
+  expect((await consumer.ended).at(-1)).toBe('! millrace: reborn was deleted and created again')
+  producer.write('new\n')
+  expect(await producer.end()).toContain('reborn: 2 records written')
+  expect(await millrace('consume reborn --until-end')).toEqual(['exit 0', 'new'])
+})
+
+test.concurrent.each(['is closed', 'is full at Ctrl-C'])(
+  'a member whose pipe %s leaves, and commits nothing unwritten',
+  async (how) => {
+    const name = how.replaceAll(' ', '-')
+    await millrace(`produce ${name}`, { input: [`${'x'.repeat(500_000)}\n`] })
+    const program = fileURLToPath(new URL('../../../dist/cli/millrace.js', import.meta.url))
+    const child = spawn(process.execPath, [program, 'consume', name, '--group', name, '-b', broker.bootstrap])
+    await once(child.stdout, 'readable')
+    if (how === 'is closed') child.stdout.destroy()
+    else child.kill('SIGINT')
+    expect(await once(child, 'exit')).toEqual([0, null])
+    expect((await millrace('group list')).find((line) => line.startsWith(name))).toContain('Empty')
+    expect((await millrace(`consume ${name} --group ${name} --until-end`))[1]).toHaveLength(500_000)
+  },
+)
+
+test('short runs without keys spread over the partitions', async () => {
+  await millrace('topic create jobs --partitions 8')
+  // They all go to one partition once in eight thousand million times.
+  for (let run = 0; run < 12; run++) await millrace('produce jobs', { input: ['job\n'] })
+  const [, ...records] = await millrace('consume jobs --until-end --show partition')
+  expect(records).toHaveLength(12)
+  expect(new Set(records).size).toBeGreaterThan(1)
+})
+
+test('a copy into fewer partitions is whole, and blank lines count only as lines', async () => {
+  const copied = [0, 2, 2].map((partition, offset) =>
+    JSON.stringify({ topic: 'wide', partition, offset, value: { offset } }),
+  )
+  expect(
+    await millrace('produce narrow --json', { input: [`${copied.join('\n\n')}\n{"partition":2,"value":1}`] }),
+  ).toEqual([
+    'exit 1',
+    '! millrace: narrow has no partition 2: copies go to their partition modulo 1',
+    'narrow: 3 records written',
+    '! millrace: line 6: narrow has no partition 2 (UNKNOWN_TOPIC_OR_PARTITION)',
+  ])
+  expect(await millrace('consume narrow --until-end')).toEqual([
+    'exit 0',
+    '{"offset":0}',
+    '{"offset":1}',
+    '{"offset":2}',
   ])
 })

@@ -1,0 +1,63 @@
+// The records that a consumer gets from one partition's part of a fetch response. Pure.
+//
+// A broker sends aborted records too, with a list of their transactions: dropping them is the consumer's job (KIP-98).
+import { addRecords, batchesIn, type FetchedRecord } from '../../client/records.ts'
+import { crc32c } from '../../native/stand-in/crc32c.ts'
+import {
+  batchIsControl,
+  batchIsTransactional,
+  batchLastOffset,
+  batchLeaderEpoch,
+  batchProducerId,
+  ControlType,
+  isBatchIntact,
+} from '../../wire/record-batch.ts'
+import { RecordCursor } from '../../wire/record-cursor.ts'
+
+export interface AbortedTransaction {
+  readonly producerId: number
+  readonly firstOffset: number
+}
+
+export interface FetchedBatches {
+  readonly records: readonly FetchedRecord[]
+  /** The offset after the last batch, which may be a marker or aborted. */
+  readonly nextOffset: number
+  /** The leader epoch of the last batch. */
+  readonly leaderEpoch: number
+}
+
+/** Returns null if no batch is whole. It stops before a damaged batch, and throws if that is the first. */
+export function readBatches(bytes: Uint8Array, aborted: readonly AbortedTransaction[]): FetchedBatches | null {
+  const ahead = aborted.toSorted((a, b) => b.firstOffset - a.firstOffset)
+  /** These producers are inside an aborted transaction at the present batch. */
+  const aborting = new Set<number>()
+  const records: FetchedRecord[] = []
+  let wholeCount = 0
+  let last: DataView | null = null
+  try {
+    for (const { batch, view } of batchesIn(bytes)) {
+      if (!isBatchIntact(batch, crc32c))
+        throw new Error('its checksum is wrong, or its format is older than Kafka 0.11')
+      while (ahead.length > 0 && ahead.at(-1)!.firstOffset <= batchLastOffset(view, 0))
+        aborting.add(ahead.pop()!.producerId)
+      const producerId = batchProducerId(view, 0)
+      if (batchIsControl(view, 0)) {
+        if (isAbortMarker(batch, view)) aborting.delete(producerId)
+      } else if (!(batchIsTransactional(view, 0) && aborting.has(producerId))) addRecords(records, batch)
+      wholeCount = records.length
+      last = view
+    }
+  } catch (error) {
+    if (last === null) throw error
+    records.length = wholeCount
+  }
+  return last && { records, nextOffset: batchLastOffset(last, 0) + 1, leaderEpoch: batchLeaderEpoch(last, 0) }
+}
+
+/** Compaction may have left a control batch without its record. */
+function isAbortMarker(batch: Uint8Array, view: DataView): boolean {
+  const cursor = new RecordCursor()
+  cursor.reset(batch, view, 0, batch.length)
+  return cursor.next() && cursor.controlType === ControlType.Abort
+}

@@ -1,0 +1,109 @@
+// How far `consume` is in one partition. Pure: the reader passes in what the leader says.
+//
+// Invariant: every record before `offset` is written, or was not asked for, or the user was told that it is gone.
+import type { FetchedRecord } from '../../client/records.ts'
+import type { FetchedBatches } from './fetched-batches.ts'
+import type { Bounds } from './positions.ts'
+import type { Notify } from './retries.ts'
+
+/** The reader begins at `--from`, at the start of a partition that was added since, or at a group's committed offset. */
+export type Origin = 'from' | 'added' | { readonly committed: number }
+
+const NO_EPOCH = -1
+
+export class PartitionPosition {
+  readonly #origin: Origin
+  readonly #untilEnd: boolean
+  readonly #notify: Notify
+  #first = 0
+  /** Records before it are read and not shown: `--from` named an offset that was not there yet. */
+  #firstShown = 0
+  #end = Number.POSITIVE_INFINITY
+  /** The next offset to fetch; null before the first `locate`. */
+  offset: number | null = null
+  /** The leader epoch of the batch before `offset`. With it the leader detects that records which were read are lost (KIP-320). */
+  lastEpoch = NO_EPOCH
+  /** It is true at first, and after the leader has found `offset` out of range. */
+  needsBounds = true
+
+  constructor(origin: Origin, untilEnd: boolean, notify: Notify) {
+    this.#origin = origin
+    this.#untilEnd = untilEnd
+    this.#notify = notify
+  }
+
+  get isDone(): boolean {
+    return this.offset !== null && Math.max(this.offset, this.#firstShown) >= this.#end
+  }
+
+  /** A group that goes on at this offset misses nothing, and gets nothing from before `--from`. */
+  get committable(): number | null {
+    return this.offset !== null && this.offset >= this.#firstShown ? this.offset : null
+  }
+
+  /** Both count offsets, and not each offset has a record. */
+  get progress(): { readonly done: number; readonly total: number } {
+    const total = Math.max(0, this.#end - this.#first)
+    return { done: Math.max(0, (this.offset ?? 0) - this.#first), total }
+  }
+
+  locate(bounds: Bounds): void {
+    const { logStart, highWatermark, end } = bounds
+    const isFirst = this.offset === null
+    let offset = this.offset ?? this.#firstOffset(bounds)
+    if (offset < logStart) {
+      this.#notify(`offsets ${offset} to ${logStart - 1} are deleted: going on at ${logStart}`)
+      offset = logStart
+    }
+    this.offset = offset
+    this.lastEpoch = NO_EPOCH
+    this.needsBounds = false
+    if (offset > highWatermark) this.truncate(highWatermark, NO_EPOCH)
+    if (!isFirst) return
+    this.#first = offset
+    if (!this.#untilEnd) return
+    this.#end = end
+    if (end < highWatermark) this.#notify(`a transaction is open: reading ends before it, at offset ${end}`)
+  }
+
+  /** The log has lost its records from `offset` on, as after an unclean election. */
+  truncate(offset: number, epoch: number): void {
+    if (offset < this.offset!) {
+      this.#notify(`the log was truncated to offset ${offset}, after it was read up to ${this.offset}: going on there`)
+      this.offset = offset
+      // The end that was found before may never be reached again.
+      if (this.#untilEnd) this.#end = offset
+    }
+    this.lastEpoch = epoch
+  }
+
+  /** A batch may begin before the position, and end behind the end. */
+  shownOf({ records }: FetchedBatches): FetchedRecord[] {
+    const from = Math.max(this.offset!, this.#firstShown)
+    return records.filter(({ offset }) => offset >= from && offset < this.#end)
+  }
+
+  /** Moves behind the batches, markers and aborted records included, but not past a record that is not written. */
+  advance({ nextOffset, leaderEpoch }: FetchedBatches, firstUnwritten: FetchedRecord | undefined): void {
+    this.offset = Math.max(this.offset!, Math.min(firstUnwritten?.offset ?? nextOffset, this.#end))
+    this.lastEpoch = this.offset === nextOffset ? leaderEpoch : NO_EPOCH
+  }
+
+  #firstOffset({ logStart, highWatermark, start }: Bounds): number {
+    const origin = this.#origin
+    if (origin === 'added') return logStart
+    if (origin !== 'from') {
+      if (origin.committed <= highWatermark) return origin.committed
+      // Kafka's consumers apply auto.offset.reset here.
+      const reset = Math.min(start, highWatermark)
+      this.#notify(`the committed offset ${origin.committed} is past the end, ${highWatermark}: going on at ${reset}`)
+      return reset
+    }
+    if (start <= highWatermark) return start
+    this.#notify(
+      `it ends at offset ${highWatermark}: ${this.#untilEnd ? 'there is no' : 'waiting for'} offset ${start}`,
+    )
+    this.#firstShown = start
+    return highWatermark
+  }
+}

@@ -1,0 +1,129 @@
+// Writes records to one partition in order, with one batch in flight. The records that come meanwhile gather for the next batch.
+//
+// A batch is sent again with the same sequence number, so it is stored once however often its leader changes.
+import { RefusedError } from '../../client/client.ts'
+import { ConnectionError } from '../../client/connection.ts'
+import { batchOf, produceBatch } from '../../client/records.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import type { GivenRecord } from './record-json.ts'
+import { Failures } from './retries.ts'
+import type { TopicLeaders } from './topic-leaders.ts'
+
+/** This is half of what a topic takes by default. */
+const BATCH_BYTES = 512 << 10
+/** A record takes at most so much beside its key and value, and so does a header. */
+const RECORD_BYTES = 32
+const SEQUENCES = 2 ** 31
+/** A leader may respond with these after it has appended the batch. */
+const AFTER_APPEND: ReadonlySet<number> = new Set([
+  ErrorCode.RequestTimedOut,
+  ErrorCode.NotEnoughReplicasAfterAppend,
+  ErrorCode.NotLeaderOrFollower,
+  ErrorCode.KafkaStorageError,
+  ErrorCode.UnknownServerError,
+])
+
+export interface Producer {
+  readonly producerId: number
+  readonly producerEpoch: number
+}
+
+export class PartitionWriter {
+  readonly #leaders: TopicLeaders
+  readonly #partition: number
+  readonly #producer: Producer
+  readonly #failing: AbortController
+  readonly #onProgress: () => void
+  readonly #failures: Failures
+  #gathered: GivenRecord[] = []
+  isBusy = false
+  unwrittenBytes = 0
+  writtenCount = 0
+  /** The records of a batch that the partition may have stored without an acknowledgement. */
+  uncertainCount = 0
+
+  /** `failing` is shared by all writers: the first that fails aborts it with its error, and the others send no further batch. */
+  constructor(
+    leaders: TopicLeaders,
+    partition: number,
+    producer: Producer,
+    failing: AbortController,
+    onProgress: () => void,
+  ) {
+    this.#leaders = leaders
+    this.#partition = partition
+    this.#producer = producer
+    this.#failing = failing
+    this.#onProgress = onProgress
+    this.#failures = new Failures(`${leaders.topic}-${partition}`, leaders.notify)
+  }
+
+  add(record: GivenRecord): void {
+    this.#gathered.push(record)
+    this.unwrittenBytes += bytesOf(record)
+  }
+
+  start(): void {
+    if (!this.isBusy && this.#gathered.length > 0) void this.#writeAll()
+  }
+
+  async #writeAll(): Promise<void> {
+    this.isBusy = true
+    try {
+      while (this.#gathered.length > 0) {
+        const gathered = this.#gathered
+        let count = 1
+        let bytes = bytesOf(gathered[0]!)
+        while (count < gathered.length && bytes + bytesOf(gathered[count]!) <= BATCH_BYTES)
+          bytes += bytesOf(gathered[count++]!)
+        await this.#write(gathered.splice(0, count))
+        this.unwrittenBytes -= bytes
+        this.#onProgress()
+      }
+    } catch (error) {
+      this.#failing.abort(error)
+    }
+    this.isBusy = false
+    this.#onProgress()
+  }
+
+  async #write(records: readonly GivenRecord[]): Promise<void> {
+    this.#failing.signal.throwIfAborted()
+    const batch = batchOf(records, { ...this.#producer, baseSequence: this.writtenCount % SEQUENCES })
+    try {
+      await this.#failures.retry(this.#failing.signal, () => this.#send(batch, records.length))
+    } catch (error) {
+      const code = error instanceof RefusedError ? error.code : ErrorCode.None
+      const isTooLarge = code === ErrorCode.MessageTooLarge || code === ErrorCode.RecordListTooLarge
+      if (isTooLarge && records.length > 1) {
+        const half = records.length >> 1
+        await this.#write(records.slice(0, half))
+        return this.#write(records.slice(half))
+      }
+      if (code === ErrorCode.MessageTooLarge) {
+        const words = `${this.#leaders.topic} takes no record of ${batch.length} bytes: its max.message.bytes is the limit`
+        throw new RefusedError(code, words)
+      }
+      // An earlier attempt has written it.
+      if (code !== ErrorCode.DuplicateSequenceNumber) throw error
+    }
+    this.writtenCount += records.length
+    this.uncertainCount = 0
+  }
+
+  #send(batch: Uint8Array, recordCount: number): Promise<number> {
+    const leaders = this.#leaders
+    return leaders.atLeader(leaders.leadershipOf(this.#partition).leaderId, (leader) =>
+      produceBatch(leader, leaders.topic, this.#partition, batch).catch((error) => {
+        if (error instanceof ConnectionError || AFTER_APPEND.has(error.code)) this.uncertainCount = recordCount
+        throw error
+      }),
+    )
+  }
+}
+
+function bytesOf({ key, value, headers = [] }: GivenRecord): number {
+  let bytes = RECORD_BYTES + (key?.length ?? 0) + (value?.length ?? 0)
+  for (const header of headers) bytes += RECORD_BYTES + 3 * header.key.length + (header.value?.length ?? 0)
+  return bytes
+}

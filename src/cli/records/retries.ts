@@ -1,0 +1,78 @@
+// Which failures pass by themselves, and how long `produce` and `consume` wait for that.
+import { setTimeout as sleep } from 'node:timers/promises'
+import { RefusedError } from '../../client/client.ts'
+import { ConnectionError } from '../../client/connection.ts'
+import { isRetriable } from '../../model/error-codes.ts'
+
+/** A failover takes less, and so does the start of a broker. */
+export const PATIENCE_MS = 30_000
+/** An obstacle that lasts so long is named on stderr. */
+const NOTICE_MS = 3000
+export const BACKOFF_MS = 100
+const BACKOFF_MS_MAX = 1000
+
+/** Writes a line for the user that is no record. */
+export type Notify = (words: string) => void
+
+export function mayPass(error: unknown): error is Error {
+  return error instanceof ConnectionError || (error instanceof RefusedError && isRetriable(error.code))
+}
+
+/** Resolves after `ms`, or as soon as the signal is aborted. */
+export function pause(ms: number, signal: AbortSignal): Promise<void> {
+  return sleep(ms, undefined, { signal }).catch(() => undefined)
+}
+
+/** The failures in a row of one task, such as writing to a partition. */
+export class Failures {
+  readonly #subject: string
+  readonly #notify: Notify
+  readonly #patienceMs: number
+  #firstMs: number | null = null
+  #isNotified = false
+
+  constructor(subject: string, notify: Notify, patienceMs = PATIENCE_MS) {
+    this.#subject = subject
+    this.#notify = notify
+    this.#patienceMs = patienceMs
+  }
+
+  /** Throws the error if it will not pass, or if the failures have lasted too long. */
+  add(error: unknown): void {
+    if (!mayPass(error)) throw error
+    this.#firstMs ??= performance.now()
+    const lastedMs = performance.now() - this.#firstMs
+    if (lastedMs > this.#patienceMs) {
+      throw new ConnectionError(`${this.#subject}: gave up after ${this.#patienceMs / 1000} s: ${error.message}`)
+    }
+    if (lastedMs < NOTICE_MS || this.#isNotified) return
+    this.#isNotified = true
+    this.#notify(`${this.#subject}: still trying: ${error.message}`)
+  }
+
+  /** The wait before the next attempt grows with the time that the failures have lasted. */
+  get backoffMs(): number {
+    const lastedMs = this.#firstMs === null ? 0 : performance.now() - this.#firstMs
+    return Math.min(BACKOFF_MS + lastedMs / 10, BACKOFF_MS_MAX)
+  }
+
+  clear(): void {
+    this.#firstMs = null
+    this.#isNotified = false
+  }
+
+  /** Tries until it succeeds or `add` throws. After the signal is aborted, the next error is thrown. */
+  async retry<Result>(signal: AbortSignal, attempt: () => Promise<Result>): Promise<Result> {
+    for (;;) {
+      try {
+        const result = await attempt()
+        this.clear()
+        return result
+      } catch (error) {
+        if (!signal.aborted) this.add(error)
+        await pause(this.backoffMs, signal)
+        if (signal.aborted) throw error
+      }
+    }
+  }
+}
