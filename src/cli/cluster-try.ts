@@ -3,6 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Command, InvalidArgumentError } from 'commander'
+import { formatAddress } from '../config/listeners.ts'
 import { realRandom } from '../lib/real-env.ts'
 import { randomUuid } from '../model/uuid.ts'
 import type { Terminal } from './remote.ts'
@@ -12,8 +13,10 @@ import { TriedNode } from './tried-node.ts'
 
 const NODES_MAX = 9
 const FIRST_PORT = 9092
-/** Of the cluster's own topics. */
+/** Every topic has so many replicas, and needs so many in sync, if there are enough nodes to lose one. */
 const REPLICAS = 3
+const MIN_IN_SYNC = 2
+const HTTP_LISTENER = 'millrace.http.listener'
 /** From a broker's port to its controller's. */
 const CONTROLLER_PORTS = 1000
 
@@ -33,7 +36,12 @@ export function addClusterCommands(parent: Command, terminal: Terminal, program:
     .description('Start a cluster on this machine, until Ctrl-C. Its data is deleted then.')
     .option('-n, --nodes <count>', 'each is broker and controller', parseNodes, 3)
     .option('-p, --port <port>', 'of the first broker; the others follow', parsePort, FIRST_PORT)
-    .option('-o, --override <key=value>', 'a setting of every node; may be repeated', collect, [])
+    .option(
+      '-o, --override <key=value>',
+      `a setting of every node; may be repeated. The port of ${HTTP_LISTENER} is the first node's; the others follow`,
+      collect,
+      [],
+    )
     .action((options: TryOptions) => tryCluster(options, terminal, program))
   addReplicaCommands(cluster, terminal)
 }
@@ -59,6 +67,8 @@ async function tryCluster(options: TryOptions, terminal: Terminal, program: stri
   })
   try {
     const settings = settingsOf(options, directory)
+    const consoles = await consolesOf(settings)
+    for (const [i, address] of consoles.entries()) settings[i]!.push(`${HTTP_LISTENER}=${address}`)
     await format(options, settings)
     for (const [i, each] of settings.entries()) {
       nodes.push(new TriedNode(program, each, (line) => terminal.writeError(`node ${i + 1}: ${line}`)))
@@ -72,6 +82,8 @@ async function tryCluster(options: TryOptions, terminal: Terminal, program: stri
     if (isReady === true) {
       const brokers = settings.map((_, i) => `127.0.0.1:${options.port + i}`).join(',')
       terminal.writeOut(`${nodes.length} nodes serve ${brokers} until Ctrl-C`)
+      if (consoles.length > 0)
+        terminal.writeOut(`their consoles: ${consoles.map((each) => `http://${each}`).join(' ')}`)
       // One node may well be ended, to see what happens.
       await Promise.race([stopped, Promise.all(ended)])
     } else if (isReady !== undefined) throw new Error('a node has ended while the cluster started')
@@ -93,6 +105,8 @@ function controllersOf({ nodes, port }: TryOptions): { id: number; address: stri
 function settingsOf(options: TryOptions, directory: string): string[][] {
   const { nodes, port, override } = options
   const controllers = controllersOf(options)
+  const replicas = Math.min(nodes, REPLICAS)
+  const minInSync = nodes < REPLICAS ? 1 : MIN_IN_SYNC
   return controllers.map(({ id, address }) => [
     `node.id=${id}`,
     'process.roles=broker,controller',
@@ -100,10 +114,22 @@ function settingsOf(options: TryOptions, directory: string): string[][] {
     'controller.listener.names=CONTROLLER',
     `controller.quorum.bootstrap.servers=${controllers.map((each) => each.address).join(',')}`,
     `log.dirs=${join(directory, `node-${id}`)}`,
-    `offsets.topic.replication.factor=${Math.min(nodes, REPLICAS)}`,
+    `default.replication.factor=${replicas}`,
+    `min.insync.replicas=${minInSync}`,
+    `offsets.topic.replication.factor=${replicas}`,
+    `transaction.state.log.replication.factor=${replicas}`,
+    `transaction.state.log.min.isr=${minInSync}`,
     'millrace.log.level=error',
     ...override,
   ])
+}
+
+/** Nodes on one machine cannot share the console's port, so each takes the next. Returns none if the system chooses the ports. */
+async function consolesOf(settings: readonly (readonly string[])[]): Promise<string[]> {
+  const { loadSettings } = await import('../config/settings.ts')
+  const first = loadSettings({ overrides: settings[0]!, environment: process.env }).settings[HTTP_LISTENER]
+  if (first === null || first.port === 0) return []
+  return settings.map((_, i) => formatAddress({ host: first.host, port: first.port + i }))
 }
 
 /** The metadata names the controllers, so that they can come and go. */

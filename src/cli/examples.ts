@@ -66,7 +66,11 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
     'millrace format --cluster-id 5L6g3nShT-eMCtK--X86sw --config server.properties --standalone',
   ],
   cluster: ['millrace cluster try', 'millrace cluster spread --replication-factor 3'],
-  'cluster try': ['millrace cluster try', 'millrace cluster try --nodes 5 --port 19092'],
+  'cluster try': [
+    'millrace cluster try',
+    'millrace cluster try --nodes 5 --port 19092',
+    'millrace cluster try -o millrace.http.listener=127.0.0.1:9644',
+  ],
   'cluster spread': ['millrace cluster spread', 'millrace cluster spread --replication-factor 3'],
   'cluster remove': ['millrace cluster remove 3'],
   'cluster rescue': ['millrace cluster rescue server.properties'],
@@ -74,7 +78,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   doctor: ['millrace doctor', 'millrace doctor server.properties'],
   bundle: ['millrace bundle server.properties --log /var/log/millrace.log'],
   completion: [
-    'source <(millrace completion bash)',
+    'source <(millrace completion zsh)',
     'millrace completion bash > /etc/bash_completion.d/millrace',
     'millrace completion fish > ~/.config/fish/completions/millrace.fish',
   ],
