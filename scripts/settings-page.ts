@@ -4,6 +4,8 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { DEFINITIONS, type Definition } from '../src/config/definitions.ts'
+import { HARMLESS_SETTINGS } from '../src/config/harmless-settings.ts'
+import { PROTECTIVE_SETTINGS } from '../src/config/protective-settings.ts'
 import { type TopicConfig, topicConfigs } from '../src/config/topic-configs.ts'
 
 export const SETTINGS_PAGE = fileURLToPath(new URL('../docs/settings.md', import.meta.url))
@@ -11,7 +13,7 @@ export const SETTINGS_PAGE = fileURLToPath(new URL('../docs/settings.md', import
 /** A setting is listed in the first section whose pattern matches its name. */
 const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
   ['Node', /^(process\.roles|node\.id|broker\.(id|rack))$/],
-  ['Cluster', /^(broker|initial\.broker|log\.dir\.failure|controller\.quorum|metadata)\./],
+  ['Cluster', /^(broker|initial\.broker|log\.dir\.failure|controller\.quorum|(millrace\.)?metadata)\./],
   ['Replication', /^(replica|auto\.leader|leader|unclean)\./],
   ['Listeners', /listener|^security\.inter/],
   [
@@ -31,7 +33,13 @@ const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
 
 /** The page with its tables replaced. Each stands between two comments that name it. */
 export function withTables(page: string): string {
-  return replaceTable(replaceTable(page, 'settings', settingsTables()), 'topic configs', topicConfigsTable())
+  const tables = {
+    settings: settingsTables(),
+    'topic configs': topicConfigsTable(),
+    'refused settings': refusedTable(),
+    'ignored settings': ignoredTable(),
+  }
+  return Object.entries(tables).reduce((text, [name, table]) => replaceTable(text, name, table), page)
 }
 
 function replaceTable(page: string, name: string, table: string): string {
@@ -59,6 +67,16 @@ function topicConfigsTable(): string {
     row(code(name), code(value), synonyms.map((synonym) => code(synonym.name)).join(', '), documentation),
   )
   return [row('config', 'default', 'set for all topics by', ''), RULE, ...rows].join('\n')
+}
+
+function refusedTable(): string {
+  const rows = Array.from(PROTECTIVE_SETTINGS, ([name, words]) => row(code(name), `It ${words}.`))
+  return [row('setting', 'why it stops the start'), '|---|---|', ...rows].join('\n')
+}
+
+function ignoredTable(): string {
+  const rows = HARMLESS_SETTINGS.map(({ names, reason }) => row(names.map(code).join(', '), reason))
+  return [row('settings', 'why they are harmless'), '|---|---|', ...rows].join('\n')
 }
 
 const RULE = '|---|---|---|---|'

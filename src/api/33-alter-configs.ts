@@ -6,7 +6,7 @@ import {
   readAlterConfigsRequest,
   writeAlterConfigsResponse,
 } from '../wire/generated/33-alter-configs.ts'
-import { alterConfigs as alter, SET } from './alter-configs.ts'
+import { alterConfigs as alter, refuseProtective, SET } from './alter-configs.ts'
 import { defineControlApi } from './define-api.ts'
 
 const codec = { read: readAlterConfigsRequest, write: writeAlterConfigsResponse }
@@ -21,4 +21,5 @@ export const alterConfigs = defineControlApi(
     }))
     return { throttleTimeMs: 0, responses: await alter(altered, true, validateOnly, context) }
   },
+  refuseProtective,
 )

@@ -6,7 +6,7 @@ import {
   readIncrementalAlterConfigsRequest,
   writeIncrementalAlterConfigsResponse,
 } from '../wire/generated/44-incremental-alter-configs.ts'
-import { alterConfigs } from './alter-configs.ts'
+import { alterConfigs, refuseProtective } from './alter-configs.ts'
 import { defineControlApi } from './define-api.ts'
 
 const codec = { read: readIncrementalAlterConfigsRequest, write: writeIncrementalAlterConfigsResponse }
@@ -17,4 +17,5 @@ export const incrementalAlterConfigs = defineControlApi(
   async ({ resources, validateOnly }, context): Promise<IncrementalAlterConfigsResponse> => {
     return { throttleTimeMs: 0, responses: await alterConfigs(resources, false, validateOnly, context) }
   },
+  refuseProtective,
 )

@@ -5,11 +5,12 @@
 // start, from its file and options. Groups and subscriptions to client metrics have no configs here (see
 // 32-describe-configs.ts): none can be set, and there is none to delete.
 import { changeableDefaults } from '../config/changeable-defaults.ts'
+import { storedSettingRefusal } from '../config/protective-settings.ts'
 import type { ConfigChange, Refusal } from '../controller/commands.ts'
 import { RESOURCE_BROKER, RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, RESOURCE_TOPIC } from '../metadata/configs.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
-import type { ControlContext } from './define-api.ts'
+import type { ControlContext, ForwardingContext } from './define-api.ts'
 import { configDenial } from './permissions.ts'
 import { errorFields } from './refusals.ts'
 
@@ -27,6 +28,11 @@ interface AlteredConfig {
   readonly name: string
   readonly configOperation: number
   readonly value: string | null
+}
+
+/** A resource of either API: AlterConfigs has no operations. */
+interface NamedConfigs extends Omit<AlteredResource, 'configs'> {
+  readonly configs: readonly (Omit<AlteredConfig, 'configOperation'> & Partial<AlteredConfig>)[]
 }
 
 interface AlteredResourceResult {
@@ -72,6 +78,29 @@ export async function alterConfigs(
   return Array.from(byKey, ([key, { resourceType, resourceName }]) => {
     return { ...errorFields(refusals.get(key)!), resourceType, resourceName }
   })
+}
+
+/**
+ * Kafka's controllers store any setting of brokers, and leave its check to the broker that forwards it. So a setting that would end this
+ * broker is refused here, with the rest of its request. Returns null if there is none.
+ */
+export function refuseProtective(
+  { resources }: { resources: readonly NamedConfigs[] },
+  { nodeId, brokerConfigs }: ForwardingContext,
+): { throttleTimeMs: number; responses: AlteredResourceResult[] } | null {
+  const inFile = (name: string) =>
+    brokerConfigs.find((each) => each.name === name && !each.isDefault)?.value ?? undefined
+  const isOwn = ({ resourceType, resourceName }: NamedConfigs) =>
+    resourceType === RESOURCE_BROKER && (resourceName === '' || Number(resourceName) === nodeId)
+  for (const { name, value, configOperation = SET } of resources.filter(isOwn).flatMap(({ configs }) => configs)) {
+    if (value === null || OPERATIONS[configOperation] === 'delete') continue
+    const words = storedSettingRefusal(name, value, inFile(name))
+    if (words === null) continue
+    const error = errorFields(invalid(`Nothing was altered: ${name} ${words}`))
+    const responses = resources.map(({ resourceType, resourceName }) => ({ ...error, resourceType, resourceName }))
+    return { throttleTimeMs: 0, responses }
+  }
+  return null
 }
 
 function keyOf({ resourceType, resourceName }: AlteredResource): string {

@@ -147,6 +147,8 @@ export interface ControlContext extends RequestContext {
   answerForwarded(request: BareRequest): Promise<Uint8Array | ErrorCode>
 }
 
+export type ForwardingContext = Pick<ControlContext, 'nodeId' | 'brokerConfigs'>
+
 export interface PartitionName {
   readonly topic: string
   readonly partition: number
@@ -202,6 +204,8 @@ export interface ShardApi<Request, Response> extends Described<Request, Response
 export interface ControlApi<Request, Response> extends Described<Request, Response> {
   readonly runsOn: 'control'
   handle(request: Request, context: ControlContext): Response | Promise<Response>
+  /** A broker calls it before it forwards the request to the active controller, which may be Apache Kafka's. Null lets it go on. */
+  refuseForwarding?(request: Request, context: ForwardingContext): Response | null
 }
 
 /** What the table holds: only the API itself knows its request from its response. */
@@ -220,6 +224,7 @@ export function defineControlApi<Request, Response>(
   schema: ApiSchema,
   codec: ApiCodec<Request, Response>,
   handle: ControlApi<Request, Response>['handle'],
+  refuseForwarding?: NoInfer<ControlApi<Request, Response>['refuseForwarding']>,
 ): ControlApi<Request, Response> {
-  return { ...schema, ...codec, runsOn: 'control', handle }
+  return { ...schema, ...codec, runsOn: 'control', handle, ...(refuseForwarding && { refuseForwarding }) }
 }

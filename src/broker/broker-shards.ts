@@ -224,8 +224,8 @@ export class BrokerShards {
   async #startThreads(run: RunStart): Promise<void> {
     const { plane, directories, requests, runEpoch, recoveryPoints, lossMs, onImage } = run
     const { env, settings, listenerNames, shared, where, onFatal, onApplied, alterIsr, onDisk } = this.#options
-    const { path, nodeId, clusterId } = directories.metadata
-    const trustedTime = await TrustedTime.open(env.disk, path)
+    const { nodeId, clusterId } = directories.metadata
+    const trustedTime = await TrustedTime.open(env.disk, directories.firstPath)
     this.#trustedTime = trustedTime
     // Workers load it for themselves.
     const threads = where === 'here' ? [callingThread((await import('./shard-thread.ts')).runShard)] : this.#workers

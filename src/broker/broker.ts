@@ -34,11 +34,12 @@ import { DataDirectories, type DataDirectory } from './data-directories.ts'
 import { type BoundListener, Listeners } from './listeners.ts'
 import { LoneMembership } from './lone-membership.ts'
 import { lastRunOf, type Membership, registrationOf } from './membership.ts'
+import { needsJudging } from './metadata-guard.ts'
 import { openMetricsPort } from './metrics-port.ts'
 import { planeOptions } from './plane-options.ts'
 import { shardCount } from './shard-handle.ts'
 import { SnapshotThread } from './snapshot-thread.ts'
-import { tellOfStoredSettings } from './stored-settings.ts'
+import { storedSettingsWarner, warnOfMetadataElsewhere } from './stored-settings.ts'
 import { Strays } from './strays.ts'
 
 /** Who uses the shards from the calling thread, as a peer of theirs and in place of clients: nobody listens then. */
@@ -124,6 +125,7 @@ class LocalBroker implements PeerBroker {
   #controllers: ControllerListeners | null = null
   #plane: ControlPlane | null = null
   #strays: Strays | null = null
+  #warnOfStored: (() => void) | null = null
   #http: HttpPort | null = null
   #failure: Error | null = null
   readonly #hold = new ProcessHold()
@@ -211,20 +213,21 @@ class LocalBroker implements PeerBroker {
     this.#hold.take()
     this.#shards.load()
     const directories = await this.#openDirectories()
-    const runEpoch = await nextRunEpoch(this.#env.disk, directories.metadata.path)
     const run = new BrokerRun(this.#env, this.#settings, directories, this.#log)
     this.#run = run
     const plane = await this.#startPlane(directories)
+    const runEpoch = await nextRunEpoch(this.#env.disk, directories.firstPath)
     run.look(plane.image)
     await run.announce()
     if (this.#settings.cluster !== null) await this.#listeners.bind()
     // What is missing in metadata is judged only when this node has all of it.
-    await this.#unlessFailed(this.#membership.join(plane.image, directories))
+    await this.#unlessFailed(this.#membership.join(plane, directories))
     const { image, deletedTopics } = plane
     const strays = new Strays({ env: this.#env, directories, image, deletedTopics, log: this.#log })
     this.#strays = strays
     await strays.settle()
-    tellOfStoredSettings(this.#settings, image, this.#log)
+    this.#warnOfStored = storedSettingsWarner(this.#settings, image, this.#log)
+    this.#warnOfStored()
     const recoveryPoints = await run.begin(image)
     await this.#unlessFailed(this.#membership.prepare())
     await this.#shards.start({
@@ -313,9 +316,11 @@ class LocalBroker implements PeerBroker {
   }
 
   async #openDirectories(): Promise<DataDirectories> {
-    const { 'log.dirs': paths, 'node.id': nodeId, cluster } = this.#settings
-    const directories = await DataDirectories.open(this.#env, paths, nodeId, this.#native.lockFile, cluster === null)
+    const { 'log.dirs': paths, 'metadata.log.dir': metadataLogDir, 'node.id': nodeId, cluster } = this.#settings
+    const { lockFile } = this.#native
+    const directories = await DataDirectories.open(this.#env, paths, nodeId, lockFile, cluster === null, metadataLogDir)
     this.#directories = directories
+    warnOfMetadataElsewhere(this.#settings, directories.metadata.path, this.#log)
     directories.onLost = (directory) => this.#onDirectoryLost(directory)
     directories.onFatal = this.#fail
     for (const directory of directories.all) if (directory.failure !== null) this.#onDirectoryLost(directory)
@@ -363,6 +368,7 @@ class LocalBroker implements PeerBroker {
 
   #onBatch(batch: MetadataBatch, image: MetadataImage): void {
     this.#run!.look(image, batch.records)
+    if (needsJudging(batch)) this.#warnOfStored?.()
     this.#shards.applyMetadata(batch)
     // Earlier batches are in the image that the caller begins with.
     if (this.#shards.all.length > 0) this.#caller?.onMetadata(batch)

@@ -9,13 +9,16 @@ import type { MetadataImage } from '../metadata/image.ts'
 import { NO_EPOCH } from '../model/ids.ts'
 import type { Uuid } from '../model/uuid.ts'
 import type { Log } from '../observe/log.ts'
+import { requireNoPartitions } from '../raft/metadata-location.ts'
 import type { QuorumLeader } from '../raft/quorum-driver.ts'
 import type { IsrChange } from '../replication/in-sync.ts'
 import { ActiveController } from './active-controller.ts'
 import { internalTopics } from './control-context.ts'
+import type { ControlPlane } from './control-plane.ts'
 import { ControllerChannel } from './controller-channel.ts'
 import type { DataDirectories } from './data-directories.ts'
 import { Forwarding } from './forwarding.ts'
+import { groupFeaturesAdvice, inheritedFeatures } from './group-features.ts'
 import type { Membership, Registration } from './membership.ts'
 import { areOthersInSync } from './others-in-sync.ts'
 import { type IsrAsker, PartitionChanges } from './partition-changes.ts'
@@ -65,22 +68,26 @@ export class ClusterMembership implements Membership {
     })
   }
 
-  async join(image: MetadataImage, directories: DataDirectories): Promise<void> {
+  async join(plane: Pick<ControlPlane, 'image' | 'current'>, directories: DataDirectories): Promise<void> {
+    const { image } = plane
     const { env, settings, log, onFatal } = this.#options
     const registration = this.#options.registration()
+    // A node that refuses the metadata leaves no registration in it.
+    const ready = plane.current.then(() => this.#readyRegistration(registration, image, directories))
     const controller = this.#controller
     const session = new SessionDriver({
       clock: env.clock,
       controller,
       settings,
-      registration,
+      registration: ready,
+      featuresRefusal: ({ features }) => groupFeaturesAdvice(image, features),
       areOthersInSync: () => areOthersInSync(image, registration.brokerId),
       log,
       onFatal,
     })
     this.#session = session
     session.onApplied(Math.max(this.#appliedOffset, image.offset))
-    await session.register()
+    await Promise.all([ready, session.register()])
     requireReachable(registration, settings['inter.broker.listener.name'], image)
     const asked = { clock: env.clock, image, channel: this.#channel, brokerEpoch: () => this.#brokerEpoch(), log }
     this.#placement = new ReplicaPlacement({ ...asked, disk: env.disk, directories })
@@ -124,6 +131,22 @@ export class ClusterMembership implements Membership {
 
   onDisk(isFull: boolean): void {
     this.#session?.onDisk(isFull)
+  }
+
+  /** The metadata is current. Rejects if it is not the metadata of this broker's partitions. */
+  async #readyRegistration(
+    registration: Registration,
+    image: MetadataImage,
+    directories: DataDirectories,
+  ): Promise<Registration> {
+    const { env, settings, log } = this.#options
+    const { brokerId, features } = registration
+    if (image.topics.count === 0 && image.brokers.get(brokerId) === undefined) {
+      await requireNoPartitions(env.disk, settings['log.dirs'], directories.metadata.path)
+    }
+    const inherited = inheritedFeatures(image, brokerId)
+    if (inherited.length > 0) log.warn(groupFeaturesAdvice(image, features)!)
+    return { ...registration, features: [...features, ...inherited] }
   }
 
   #brokerEpoch(): number {

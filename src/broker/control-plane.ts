@@ -12,12 +12,12 @@
 
 import type { AnswerOf, CommandOf, CommandType } from '../controller/commands.ts'
 import { Controller } from '../controller/controller.ts'
-import { featuresRefusal } from '../controller/features.ts'
 import type { ControllerSettings } from '../controller/state.ts'
 import type { Crc32c } from '../lib/crc32c.ts'
 import type { Env } from '../lib/env.ts'
 import { nextTurn } from '../lib/timers.ts'
 import { type MetadataBatch, MetadataImage } from '../metadata/image.ts'
+import type { JudgedSettings } from '../metadata/protections.ts'
 import { type MetadataSnapshot, takeSnapshot } from '../metadata/snapshot-difference.ts'
 import { NO_BROKER } from '../model/ids.ts'
 import type { Uuid } from '../model/uuid.ts'
@@ -28,8 +28,10 @@ import { NotLeaderError } from '../raft/proposals.ts'
 import { QuorumDriver, type QuorumLeader } from '../raft/quorum-driver.ts'
 import type { QuorumTimes } from '../raft/quorum-node.ts'
 import type { ClusterPlace } from '../raft/quorum-start.ts'
+import type { RecoveredMetadata } from '../raft/recovery.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 import { firstRecords } from './first-records.ts'
+import { needsJudging, outlineOf, requireServed } from './metadata-guard.ts'
 import { UncleanElections } from './unclean-elections.ts'
 
 /** An active controller of a cluster looks so often at least whether this thread has stood still, and for how long. */
@@ -45,6 +47,8 @@ export interface ControlPlaneOptions {
   readonly crc32c: Crc32c
   /** The quorum knows kraft.version. */
   readonly settings: Omit<ControllerSettings, 'kraftVersion'>
+  /** The node's settings, for metadata-guard.ts. Not given: only features are judged. */
+  readonly judged?: JudgedSettings
   /** Null: the node is a quorum of its own. */
   readonly cluster?: ClusterPlace | null
   /** Not given: over sockets. */
@@ -92,6 +96,10 @@ export class ControlPlane {
   /** For a cluster that has none. */
   #firstRecords: readonly AnyMetadataRecord[] = []
   #hasStarted = false
+  /** Resolves when the image first has all that the quorum has committed, and this node may run on it. Never rejects. */
+  readonly current: Promise<void>
+  /** Null when it has resolved. */
+  #resolveCurrent: (() => void) | null = null
 
   private constructor(options: ControlPlaneOptions) {
     this.#options = options
@@ -99,6 +107,9 @@ export class ControlPlane {
     this.uncleanElections = new UncleanElections(options.onUncleanElection)
     this.#deleted = new Set()
     this.deletedTopics = this.#deleted
+    this.current = new Promise((resolve) => {
+      this.#resolveCurrent = resolve
+    })
   }
 
   /** A quorum of one has all its metadata then, and leads. Any other node has what was committed when it stopped, and follows. */
@@ -109,20 +120,19 @@ export class ControlPlane {
       ...options,
       self: { id: nodeId, directoryId },
       cluster,
+      onRecovered: (recovered) => plane.#onRecovered(recovered),
+      onCurrent: () => plane.#onCurrent(),
       onCommitted: (batch) => {
         plane.image.apply(batch)
+        if (needsJudging(batch)) plane.#judge()
         plane.#onApplied(batch)
       },
       onSnapshot: (snapshot) => plane.#takeSnapshot(snapshot),
       onLeader: (leader) => plane.#onLeader(leader),
     })
     try {
-      // This node's first term begins after it.
-      plane.#firstRecords = await firstRecords(options.env.disk, options.logDirectory, options.crc32c, plane.image)
       plane.#quorum = quorum
       await plane.#takeOffice()
-      const refusal = featuresRefusal(plane.image.features)
-      if (refusal !== null) throw new Error(refusal)
     } catch (error) {
       await quorum.close()
       throw error
@@ -178,6 +188,27 @@ export class ControlPlane {
     await this.#quorum?.halt()
   }
 
+  async #onRecovered(recovered: RecoveredMetadata): Promise<void> {
+    const { env, logDirectory, crc32c, cluster = null, judged = null } = this.#options
+    const outline = outlineOf(recovered)
+    if (cluster === null) requireServed(outline, judged)
+    // In a cluster the log may yet be truncated, so only a snapshot proves that the metadata has begun.
+    const hasBegun = cluster === null ? outline.features.size > 0 : recovered.snapshot !== null
+    if (!hasBegun) this.#firstRecords = await firstRecords(env.disk, logDirectory, crc32c)
+  }
+
+  #onCurrent(): void {
+    const resolve = this.#resolveCurrent
+    this.#resolveCurrent = null
+    this.#judge()
+    resolve?.()
+  }
+
+  /** Throws before the other threads get metadata that this node must not run on. */
+  #judge(): void {
+    if (this.#resolveCurrent === null) requireServed(this.image, this.#options.judged ?? null)
+  }
+
   #onApplied(batch: MetadataBatch): void {
     if (this.#deleted !== null) {
       for (const record of batch.records) if (record.type === 'RemoveTopicRecord') this.#deleted.add(record.topicId)
@@ -192,6 +223,8 @@ export class ControlPlane {
     const batches = takeSnapshot(this.image, snapshot)
     const applyInTurns = async () => {
       for (const batch of batches) {
+        // The last part brings the kept records, which are in no batch.
+        if (!batch.isPart || needsJudging(batch)) this.#judge()
         this.#onApplied(batch)
         await nextTurn()
       }

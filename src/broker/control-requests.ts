@@ -109,7 +109,9 @@ export class ControlRequests {
     reader.reset(body, view, 0, body.length, LIMITS.requestDecodeBytesMax)
     // Also what others answer: nobody forwards what is no request.
     const decoded = api.read(reader, apiVersion)
-    if (apis.kind === 'broker' && forwarding !== null && isForwarded(apiKey)) {
+    const isForController = apis.kind === 'broker' && forwarding !== null && isForwarded(apiKey)
+    const refusal = isForController ? (api.refuseForwarding?.(decoded, shared) ?? null) : null
+    if (isForController && refusal === null) {
       const answer = await forwarding.answer(request)
       // The state of the quorum is not in the metadata.
       if (apiKey !== describeQuorumApi.key) await this.#catchUp(forwarding)
@@ -117,7 +119,7 @@ export class ControlRequests {
     }
     const answerForwarded = (inner: BareRequest) => this.#answerForwarded(apis, inner)
     const submit = apis.kind === 'controller' ? refusingSubmit(shared.submit) : shared.submit
-    const response = await api.handle(decoded, { ...shared, submit, apiVersion, caller, answerForwarded })
+    const response = refusal ?? (await api.handle(decoded, { ...shared, submit, apiVersion, caller, answerForwarded }))
     const writer = new AnswerWriter(errors, apiKey)
     api.write(writer, apiVersion, response)
     return writer.written()

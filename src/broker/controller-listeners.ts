@@ -11,6 +11,7 @@ import { registeredFeatures } from '../controller/features.ts'
 import type { Env } from '../lib/env.ts'
 import { NO_BROKER } from '../model/ids.ts'
 import { randomUuid } from '../model/uuid.ts'
+import { addressLimits } from '../net/connection-quota.ts'
 import type { Log } from '../observe/log.ts'
 import type { QuorumLeader } from '../raft/quorum-driver.ts'
 import { ActiveController } from './active-controller.ts'
@@ -141,8 +142,9 @@ export class ControllerListeners {
     }
   }
 
-  #listen(listenerName: string, address: { host?: string; port: number }): Promise<ControllerPort> {
+  async #listen(listenerName: string, address: { host?: string; port: number }): Promise<ControllerPort> {
     const { settings, clusterId, onProblem } = this.#options
+    const { perAddressMax, overrides } = await addressLimits(settings, async (host) => (await lookup(host)).address)
     return ControllerPort.listen(address, {
       cluster: { clusterId, listenerName },
       quorum: { ask: async (request) => (await this.#serving).plane.quorum.ask(request) },
@@ -153,6 +155,7 @@ export class ControllerListeners {
       onProblem,
       requestBytesMax: settings['socket.request.max.bytes'],
       connectionsMax: CONNECTIONS_MAX,
+      isShutOut: (from) => (overrides.get(from) ?? perAddressMax) === 0,
       bytesInFlightMax: BYTES_IN_FLIGHT_MAX,
       idleMsMax: settings['connections.max.idle.ms'],
     })

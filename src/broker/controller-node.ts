@@ -12,6 +12,7 @@ import { createHistogramsMemory } from '../observe/histograms.ts'
 import type { HttpPort } from '../observe/http.ts'
 import { LimitedLog } from '../observe/limited-log.ts'
 import type { Log } from '../observe/log.ts'
+import { locateMetadata } from '../raft/metadata-location.ts'
 import type { Broker } from './broker.ts'
 import { controlContext } from './control-context.ts'
 import { ControlPlane } from './control-plane.ts'
@@ -22,6 +23,7 @@ import type { BoundListener } from './listeners.ts'
 import { openMetricsPort } from './metrics-port.ts'
 import { planeOptions } from './plane-options.ts'
 import { SnapshotThread } from './snapshot-thread.ts'
+import { warnOfMetadataElsewhere } from './stored-settings.ts'
 
 export async function startController(settings: Settings, log: Log): Promise<Broker> {
   const node = new ControllerNode(settings, log)
@@ -77,8 +79,10 @@ class ControllerNode implements Broker {
     this.#hold.take()
     const settings = this.#settings
     const native = loadNative()
-    const { 'log.dirs': paths, 'node.id': nodeId } = settings
-    const directories = await DataDirectories.open(this.#env, paths, nodeId, native.lockFile, false)
+    // A controller has no partitions, and needs no other directory.
+    const path = await locateMetadata(this.#env.disk, settings['log.dirs'], settings['metadata.log.dir'])
+    const directories = await DataDirectories.open(this.#env, [path], settings['node.id'], native.lockFile, false)
+    warnOfMetadataElsewhere(settings, path, this.#log)
     this.#directories = directories
     directories.onFatal = this.#fail
     const { clusterId } = directories.metadata

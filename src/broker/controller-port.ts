@@ -50,6 +50,8 @@ export interface ControllerPortOptions {
   onProblem(what: string): void
   readonly requestBytesMax: number
   readonly connectionsMax: number
+  /** Whether a numeric address may not connect at all. */
+  readonly isShutOut?: (address: string) => boolean
   /** Requests that are not answered yet may take so much, all connections together. */
   readonly bytesInFlightMax: number
   /** A connection that says nothing for so long is closed. */
@@ -124,13 +126,18 @@ export class ControllerPort {
   }
 
   #accept(socket: Socket): void {
-    if (this.#connections.size >= this.options.connectionsMax) {
-      this.options.onProblem(
-        `a connection from ${socket.remoteAddress} was refused: there are ${this.#connections.size}`,
-      )
+    // A listener on all interfaces sees IPv4 addresses in their IPv6 form.
+    const address = (socket.remoteAddress ?? '').replace(/^::ffff:(?=\d+\.)/, '')
+    const refusal = this.#refusal(address)
+    if (refusal === null) this.#connections.add(new ControllerConnection(this, socket))
+    else {
+      this.options.onProblem(`a connection from ${address} was refused: ${refusal}`)
       socket.destroy()
-      return
     }
-    this.#connections.add(new ControllerConnection(this, socket))
+  }
+
+  #refusal(address: string): string | null {
+    if (this.options.isShutOut?.(address)) return 'max.connections.per.ip is 0 for it'
+    return this.#connections.size >= this.options.connectionsMax ? `there are ${this.#connections.size}` : null
   }
 }

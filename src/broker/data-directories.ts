@@ -1,6 +1,6 @@
 // The log directories of this node, as the control thread has them: opened and locked at a start, each with Kafka's
-// checkpoint of log starts. The first holds the metadata log, and without it there is no broker. Any other may fail, at a
-// start or later, and takes only its own partitions with it.
+// checkpoint of log starts. The first holds the broker's own files, and the metadata log unless metadata.log.dir names another
+// directory. Without these there is no broker. Any other may fail, at a start or later, and takes only its own partitions with it.
 
 import type { LogDirDescription, LogSize } from '../api/define-api.ts'
 import { removeOldJournals, syncLastRun } from '../journal/files.ts'
@@ -17,7 +17,7 @@ import {
   openLogDirectory,
   readLogDirectory,
 } from '../raft/log-directory.ts'
-import { metadataDirectory } from '../raft/metadata-log.ts'
+import { hasMetadataLog, locateMetadata, requireNoPartitions } from '../raft/metadata-location.ts'
 import {
   readRecoveryPoints,
   removeCleanShutdown,
@@ -53,15 +53,6 @@ export interface DataDirectory {
   cleanOffsets: OffsetCheckpoint | null
 }
 
-/** Else a start with another order would begin a new cluster beside the data of the old one. */
-async function requireMetadataFirst(disk: Disk, [first, ...others]: readonly DataDirectory[]): Promise<void> {
-  if (others.length === 0 || (await disk.exists(metadataDirectory(first!.path)))) return
-  for (const { path, failure } of others) {
-    if (failure !== null || !(await disk.exists(metadataDirectory(path)))) continue
-    throw new LogDirectoryError(`the metadata log is in ${path}: log.dirs must name it first`)
-  }
-}
-
 /** A node that made up an identity of its own, on an empty disk, would be a stranger to the cluster that counts on it. */
 async function requireFormatted(disk: Disk, path: string): Promise<void> {
   if ((await readLogDirectory(disk, path)) !== null) return
@@ -73,7 +64,7 @@ async function requireFormatted(disk: Disk, path: string): Promise<void> {
 
 export class DataDirectories {
   readonly all: readonly DataDirectory[]
-  /** Of the first. */
+  /** The directory of the metadata log. It need not be one of `all`. */
   readonly metadata: LogDirectory
   /** See `directoryOfPartition`. */
   readonly isAlone: boolean
@@ -85,14 +76,25 @@ export class DataDirectories {
   readonly #unlock: readonly (() => void)[]
   #incarnations: Incarnations | null = null
 
-  /** Rejects if the first can't be opened, or if any is somebody else's. `isAlone`: a new node may make up its identity. */
+  /**
+   * Rejects if the first or that of the metadata can't be opened, or if any is somebody else's. `isAlone`: a new node may make up its
+   * identity. `metadataLogDir` is the setting.
+   */
   static async open(
     env: Env,
     paths: readonly string[],
     nodeId: number,
     lockFile: LockFile,
     isAlone = true,
+    metadataLogDir: string | null = null,
   ): Promise<DataDirectories> {
+    const metadataPath = await locateMetadata(env.disk, paths, metadataLogDir)
+    const hasMetadata = await hasMetadataLog(env.disk, metadataPath)
+    if (isAlone && !hasMetadata) await requireNoPartitions(env.disk, paths, metadataPath)
+    const isElsewhere = metadataPath !== paths[0]
+    if (isElsewhere && (hasMetadata || !isAlone)) {
+      for (const path of [metadataPath, paths[0]!]) await requireFormatted(env.disk, path)
+    }
     const all: DataDirectory[] = []
     const unlock: (() => void)[] = []
     try {
@@ -107,24 +109,40 @@ export class DataDirectories {
           await syncLastRun(env.disk, path)
           all.push({ path, identity, failure: null, logStarts: null, cleanOffsets: null })
         } catch (error) {
-          if (all.length === 0 || !(error instanceof DiskError)) throw error
+          if (all.length === 0 || path === metadataPath || !(error instanceof DiskError)) throw error
           all.push({ path, identity: null, failure: error, logStarts: null, cleanOffsets: null })
         }
       }
-      await requireMetadataFirst(env.disk, all)
-      return new DataDirectories(env.disk, all, unlock, isAlone)
+      if (!paths.includes(metadataPath)) {
+        await makeLogDirectory(env.disk, metadataPath)
+        unlock.push(await lockDirectory(metadataPath, lockFile))
+      }
+      const first = all[0]!.identity!
+      const metadata = isElsewhere ? await openLogDirectory(env, metadataPath, nodeId, first.clusterId) : first
+      return new DataDirectories(env.disk, all, metadata, unlock, isAlone)
     } catch (error) {
       for (const each of unlock) each()
       throw error
     }
   }
 
-  private constructor(disk: Disk, all: readonly DataDirectory[], unlock: readonly (() => void)[], isAlone: boolean) {
+  private constructor(
+    disk: Disk,
+    all: readonly DataDirectory[],
+    metadata: LogDirectory,
+    unlock: readonly (() => void)[],
+    isAlone: boolean,
+  ) {
     this.#disk = disk
     this.isAlone = isAlone
     this.all = all
-    this.metadata = all[0]!.identity!
+    this.metadata = metadata
     this.#unlock = unlock
+  }
+
+  /** The path of the first log directory, where the files are that speak for all of them. */
+  get firstPath(): string {
+    return this.all[0]!.path
   }
 
   /** In the order of the shards, '' for one that could not be opened. */
@@ -163,7 +181,7 @@ export class DataDirectories {
 
   /** Before this run registers as `next`: so a start that comes no further is known as one of ours. */
   async announceRun(next: Uuid): Promise<void> {
-    await Incarnations.remember(this.#disk, this.metadata.path, next)
+    await Incarnations.remember(this.#disk, this.firstPath, next)
     await this.each(({ path }) => announceToLastRun(this.#disk, path, next))
   }
 
@@ -188,7 +206,7 @@ export class DataDirectories {
    */
   async beginRun(registered: Uuid | null, next: Uuid): Promise<readonly PartitionOffset[] | null> {
     // The first directory speaks for all: another may have missed a run of ours.
-    this.#incarnations = await Incarnations.open(this.#disk, this.metadata.path, registered)
+    this.#incarnations = await Incarnations.open(this.#disk, this.firstPath, registered)
     const recoveryPoints = this.#incarnations.isForeign ? await this.#forgetOwnRuns() : null
     await this.#incarnations.begin(next)
     await this.each(({ path }) => removeCleanShutdown(this.#disk, path))

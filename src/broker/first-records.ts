@@ -2,18 +2,15 @@
 import { featuresRefusal } from '../controller/features.ts'
 import type { Crc32c } from '../lib/crc32c.ts'
 import type { Disk } from '../lib/env.ts'
-import type { MetadataImage } from '../metadata/image.ts'
 import { readBootstrapCheckpoint } from '../raft/bootstrap-checkpoint.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 
-/** None if the metadata has begun, or if nobody has formatted the directory. Throws if this node cannot honour them. */
+/** None if nobody has formatted the directory. Throws if this node cannot honour them. */
 export async function firstRecords(
   disk: Disk,
   logDirectory: string,
   crc32c: Crc32c,
-  { features }: MetadataImage,
 ): Promise<readonly AnyMetadataRecord[]> {
-  if (features.size > 0) return []
   const records = await readBootstrapCheckpoint(disk, logDirectory, crc32c)
   const levels = records.flatMap((record) =>
     record.type === 'FeatureLevelRecord' ? [[record.name, record.featureLevel] as const] : [],

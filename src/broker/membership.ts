@@ -1,14 +1,14 @@
 // How this node becomes a broker of its cluster, and leaves it. A node that is a cluster of its own has its own controller decide
 // (lone-membership.ts); any other asks the active one (cluster-membership.ts).
 import type { Settings } from '../config/settings.ts'
-import { registeredFeatures } from '../controller/features.ts'
-import type { MetadataImage } from '../metadata/image.ts'
+import { GROUP_FEATURES, registeredFeatures } from '../controller/features.ts'
 import { NO_EPOCH } from '../model/ids.ts'
 import type { Uuid } from '../model/uuid.ts'
 import type { QuorumLeader } from '../raft/quorum-driver.ts'
 import type { IsrChange } from '../replication/in-sync.ts'
 import type { LastRun } from '../storage/last-run.ts'
 import type { BrokerRegistrationRequest } from '../wire/generated/62-broker-registration.ts'
+import type { ControlPlane } from './control-plane.ts'
 import type { DataDirectories } from './data-directories.ts'
 import type { Forwarding } from './forwarding.ts'
 import { advertisedOf, type BoundListener } from './listeners.ts'
@@ -18,8 +18,8 @@ import type { IsrAsker } from './partition-changes.ts'
 export interface Membership {
   /** Null: this node answers for itself what only the active controller can do. */
   readonly forwarding: Forwarding | null
-  /** Resolves when the controllers know this broker, and `image` has all that was committed before. */
-  join(image: MetadataImage, directories: DataDirectories): Promise<void>
+  /** Resolves when the controllers know this broker, and the image has all that was committed before. */
+  join(plane: Pick<ControlPlane, 'image' | 'current'>, directories: DataDirectories): Promise<void>
   /** The shards are about to start. Resolves when metadata has the changes that they need not hear of one by one. */
   prepare(): Promise<void>
   /** Clients can connect. Resolves when they are sent to this broker. */
@@ -54,7 +54,7 @@ export function registrationOf(
     ...run,
     brokerId: settings['node.id'],
     listeners: registeredListeners(settings, listeners),
-    features: featureRanges(),
+    features: featureRanges().filter(({ name }) => !GROUP_FEATURES.includes(name)),
     rack: settings['broker.rack'],
   }
 }
@@ -81,7 +81,7 @@ export function registeredListeners(
   return advertisedOf(settings, listeners).map((listener) => ({ ...listener, securityProtocol: PLAINTEXT }))
 }
 
-/** The features of this release, as registrations name them. */
+/** The features of this release, as a controller's registration names them. */
 export function featureRanges(): Registration['features'] {
   return registeredFeatures.map(({ name, minVersion, maxVersion }) => ({
     name,

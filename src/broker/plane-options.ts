@@ -16,6 +16,7 @@ export function planeOptions(
 ): Omit<ControlPlaneOptions, 'env' | 'crc32c'> {
   return {
     ...quorumOptions(settings, controllers),
+    judged: settings,
     logDirectory: path,
     nodeId,
     directoryId,

@@ -6,7 +6,7 @@ import { brokerHeartbeat, brokerRegistration } from '../client/controller-apis.t
 import type { Settings } from '../config/settings.ts'
 import type { Clock } from '../lib/env.ts'
 import { clearTimeout, setTimeout } from '../lib/timers.ts'
-import { type ErrorCode, errorName } from '../model/error-codes.ts'
+import { ErrorCode, errorName } from '../model/error-codes.ts'
 import type { Uuid } from '../model/uuid.ts'
 import type { Log } from '../observe/log.ts'
 import type { ActiveController } from './active-controller.ts'
@@ -21,7 +21,10 @@ export interface SessionDriverOptions {
   readonly clock: Clock
   readonly controller: ActiveController
   readonly settings: Settings
-  readonly registration: Registration
+  /** Resolves when the broker may register. The time for the registration runs meanwhile. */
+  readonly registration: Promise<Registration>
+  /** Says why the controller has refused the features of the registration for good. Null if that is not known. */
+  readonly featuresRefusal: (registration: Registration) => string | null
   /** Whether every partition would still have a leader without this broker. */
   readonly areOthersInSync: () => boolean
   readonly log: Log
@@ -151,13 +154,15 @@ export class SessionDriver {
   }
 
   async #register(): Promise<SessionEvent> {
-    const request = { ...this.#options.registration, isMigratingZkBroker: false }
+    const request = { ...(await this.#options.registration), isMigratingZkBroker: false }
     const { errorCode, brokerEpoch } = await this.#channel.request(brokerRegistration, request)
+    const refusal = errorCode === ErrorCode.UnsupportedVersion ? this.#options.featuresRefusal(request) : null
+    if (refusal !== null) this.#options.onFatal(new Error(refusal))
     return { type: 'registered', error: errorCode as ErrorCode, brokerEpoch }
   }
 
   async #say(heartbeat: Heartbeat): Promise<SessionEvent> {
-    const { brokerId } = this.#options.registration
+    const brokerId = this.#options.settings['node.id']
     const { offlineLogDirs, cordonedLogDirs } = heartbeat
     const { errorCode, isFenced, shouldShutDown } = await this.#channel.request(brokerHeartbeat, {
       ...heartbeat,

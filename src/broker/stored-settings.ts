@@ -1,24 +1,42 @@
-// What the metadata has of this broker's settings. Kafka's tools have written it.
+// Logs the metadata that has no effect here, and the stored settings that win over the broker's file. Kafka's tools have written both.
+// Whatever must not be ignored has ended the node before: see metadata/protections.ts.
+//
+// Owner: the control thread.
 import { changeableDefaults } from '../config/changeable-defaults.ts'
 import type { Settings } from '../config/settings.ts'
-import { RESOURCE_BROKER } from '../metadata/configs.ts'
 import type { MetadataImage } from '../metadata/image.ts'
+import { type JudgedSettings, storedSettingsOf, tieredTopics } from '../metadata/protections.ts'
 import { storedTopicDefault } from '../metadata/topic-defaults.ts'
 import type { Log } from '../observe/log.ts'
 import { kindOfKept } from '../wire/metadata-record.ts'
 
-/** Says what goes before the broker's file, and what is of no use here. */
-export function tellOfStoredSettings({ given, 'node.id': nodeId }: Settings, image: MetadataImage, log: Log): void {
-  const { configs, kept } = image
-  const kinds = new Set(kept.map(kindOfKept))
-  if (kinds.size > 0) log.warn(`the metadata has ${[...kinds].join(', ')}: they are kept, but have no effect`)
-  const resources = ['', `${nodeId}`].map((name) => configs.of(RESOURCE_BROKER, name))
-  const stored = [...new Set(resources.flatMap((each) => [...(each?.keys() ?? [])]))]
-  for (const name of stored) {
-    const value = storedTopicDefault(configs, nodeId, name)?.value
-    if (value === undefined || given[name] === undefined || given[name] === value) continue
-    log.warn(`${name}=${given[name]} has no effect: the metadata has ${value}, which goes before it`)
+/** `path` is the directory in which the metadata log was found. */
+export function warnOfMetadataElsewhere({ 'metadata.log.dir': configured }: Settings, path: string, log: Log): void {
+  if (configured === null || configured === path) return
+  log.warn(`metadata.log.dir=${configured} has no effect: the metadata log is in ${path}, and stays in use`)
+}
+
+/** Returns a function that logs the warnings which have become true since its last call. */
+export function storedSettingsWarner(settings: JudgedSettings, image: MetadataImage, log: Log): () => void {
+  let logged: readonly string[] = []
+  return () => {
+    const warnings = [...warningsOf(settings, image)]
+    for (const warning of warnings) if (!logged.includes(warning)) log.warn(warning)
+    logged = warnings
   }
-  const others = stored.filter((name) => !changeableDefaults.has(name))
-  if (others.length > 0) log.warn(`the metadata has ${others.join(', ')} of this broker: they have no effect`)
+}
+
+function* warningsOf({ given, 'node.id': nodeId }: JudgedSettings, image: MetadataImage): Generator<string> {
+  const kinds = new Set(image.kept.map(kindOfKept))
+  if (kinds.size > 0) yield `the metadata has ${[...kinds].join(', ')}: they are kept, but have no effect`
+  if (tieredTopics(image).length > 0) yield 'the metadata has tiered topics: only their local records are served'
+  const ignored: string[] = []
+  for (const name of storedSettingsOf(image, nodeId).keys()) {
+    const value = storedTopicDefault(image.configs, nodeId, name)?.value
+    if (value === undefined) ignored.push(changeableDefaults.has(name) ? `an invalid ${name}` : name)
+    else if (given[name] !== undefined && given[name] !== value) {
+      yield `${name}=${given[name]} has no effect: the metadata has ${value}, which goes before it`
+    }
+  }
+  if (ignored.length > 0) yield `the metadata has ${ignored.join(', ')} of this broker: they have no effect`
 }

@@ -49,6 +49,7 @@ function formattingOf(options: FormattingOptions, settings: Settings, random: Ra
     clusterId: options.clusterId,
     nodeId: settings['node.id'],
     paths: settings['log.dirs'],
+    metadataLogDir: settings['metadata.log.dir'],
     records: [...featureRecords(options, voters !== null), ...scramRecords(random, options.addScram)],
     voters,
     keepsFormatted: options.ignoreFormatted ?? false,

@@ -19,6 +19,7 @@ interface DumpOptions {
 
 interface CheckCommandOptions {
   readonly first?: string
+  readonly metadata?: string
   readonly json?: boolean
 }
 
@@ -35,7 +36,8 @@ export function addLogCommands(parent: Command, terminal: Terminal): void {
     .command('check')
     .description('Read a whole data directory, and say of each log whether it is whole.')
     .argument('<directory>', 'what log.dirs names')
-    .option('--first <directory>', 'the first of log.dirs, which has the metadata, if this is another')
+    .option('--first <directory>', 'the first of log.dirs, if this is another')
+    .option('--metadata <directory>', 'what metadata.log.dir names, if it is set')
     .option('--json', 'a JSON object a line')
     .action((directory: string, options: CheckCommandOptions) =>
       offline(terminal, () => runCheck(withoutEnd(directory), options, terminal)),
@@ -91,7 +93,7 @@ function withoutEnd(directory: string): string {
 
 async function runCheck(
   directory: string,
-  { first, json = false }: CheckCommandOptions,
+  { first, metadata, json = false }: CheckCommandOptions,
   terminal: Terminal,
 ): Promise<void> {
   const [{ checkDirectory }, { loadNative }] = await Promise.all([
@@ -111,8 +113,9 @@ async function runCheck(
       terminal.writeOut(json ? JSON.stringify(finding) : `${log}: ${verdict}: ${detail}`)
     }
     const firstDirectory = first === undefined ? directory : withoutEnd(first)
+    const metadataLogDir = metadata === undefined ? firstDirectory : withoutEnd(metadata)
     await readingFiles(terminal, [directory], (disk) =>
-      checkDirectory({ disk, directory, firstDirectory, native, report }),
+      checkDirectory({ disk, directory, firstDirectory, metadataLogDir, native, report }),
     )
     if (!json) terminal.writeOut(Array.from(counts, ([verdict, count]) => `${count} ${verdict}`).join(', '))
     if (counts.has('damaged')) terminal.setExitCode(1)

@@ -4,7 +4,7 @@ import { replicationRates } from './replication-rates.ts'
 import { topicConfigs } from './topic-configs.ts'
 import type { KeyFacts } from './values.ts'
 
-/** By name. They do no more than give topics a default, but for the rates of replication. */
+/** By name. They do no more than give topics a default, but for the rates of replication and the expiration of producers. */
 export const changeableDefaults: ReadonlyMap<string, KeyFacts> = new Map([
   ...[...topicConfigs.values()].flatMap(({ synonyms }) =>
     synonyms.flatMap(({ name }) => {
@@ -13,4 +13,5 @@ export const changeableDefaults: ReadonlyMap<string, KeyFacts> = new Map([
     }),
   ),
   ...replicationRates,
+  ['producer.id.expiration.ms', KAFKA_KEYS['producer.id.expiration.ms']],
 ])

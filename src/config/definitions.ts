@@ -43,6 +43,10 @@ const KAFKA_DEFINITIONS = {
   'controller.quorum.request.timeout.ms': {
     documentation: 'How long a node waits for the answer of a controller before it asks again.',
   },
+  'metadata.log.dir': {
+    documentation:
+      'The directory of the metadata log. If not set, the first of `log.dirs`. It gets partitions only if `log.dirs` names it too.',
+  },
   'metadata.log.segment.bytes': { documentation: 'The size at which a new segment of the metadata log is begun.' },
   'metadata.log.max.record.bytes.between.snapshots': {
     documentation: 'After so much metadata log a snapshot takes its place.',
@@ -64,7 +68,8 @@ const KAFKA_DEFINITIONS = {
   },
   'log.dir': { default: 'millrace-data', documentation: 'The data directory, if `log.dirs` is not set.' },
   'log.dirs': {
-    documentation: 'The data directories. The first has the metadata; a new partition goes where the fewest are.',
+    documentation:
+      'The data directories. A new partition goes where the fewest are. The broker ends if the first fails.',
   },
   'num.partitions': { documentation: 'Partitions of a new topic whose creator gives no number.' },
   'default.replication.factor': { documentation: 'Replicas of a new partition whose creator gives no number.' },
@@ -419,6 +424,13 @@ const MILLRACE_DEFINITIONS = {
     min: 0,
     documentation:
       'Memory of a shard for the indexes of sealed segments: 1.5 MB per GB of 16 KB batches. Other indexes are read from disk again.',
+  },
+  'millrace.metadata.ignore': {
+    type: 'LIST',
+    default: '',
+    values: ['acls', 'tiering'],
+    documentation:
+      'Lets the node run though the metadata has these. With `acls` every client may do everything. With `tiering` the records in the remote tier are given up: Kafka deletes them later.',
   },
   'millrace.log.level': {
     type: 'STRING',

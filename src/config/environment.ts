@@ -40,12 +40,16 @@ export function addEnvironment(
   if (added.length > 0) notes.push(`settings from the environment: ${added.map(({ source }) => source).join(', ')}`)
 }
 
-/** An empty variable counts as not set. Bitnami's image puts KAFKA_CFG_ before the same names. */
+/**
+ * An empty variable counts as not set, but an empty cleanup policy keeps all records. Bitnami's image puts KAFKA_CFG_ before the same
+ * names.
+ */
 function readEnvironment(environment: Environment, warnings: string[]): Given[] {
   return Object.entries(environment).flatMap(([source, text = '']) => {
     const [, name] = /^KAFKA_(?:CFG_)?(\w+)$/.exec(source) ?? []
-    if (name === undefined || text.trim() === '' || OF_JAVA.test(source)) return []
+    if (name === undefined || OF_JAVA.test(source)) return []
     const key = keyOf(name)
+    if (text.trim() === '' && key !== 'log.cleanup.policy') return []
     if (factsOf(key) !== undefined) return [{ key, text, source }]
     const meant = KNOWN_NAMES.likelyMeant(key)
     if (meant !== undefined) warnings.push(`${source} is no setting; did you mean ${variableOf(meant)}?`)

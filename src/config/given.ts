@@ -30,9 +30,13 @@ function onOneLine(text: string): string {
   return shown.replace(/\p{Cc}/gu, (control) => JSON.stringify(control).slice(1, -1))
 }
 
-/** Kafka lets most settings be given for one listener: `listener.name.<name>.<key>`. */
+/** Kafka lets some settings be given for one listener: `listener.name.<name>.<key>`. Returns the key. */
+export function withoutListener(key: string): string {
+  return key.replace(/^listener\.name\.[^.]+\.(?:(?:plain|gssapi|oauthbearer|scram-sha-\d+)\.)?/, '')
+}
+
 export function factsOf(key: string): KeyFacts | undefined {
-  const plainKey = key.replace(/^listener\.name\.[^.]+\.(?:(?:plain|gssapi|oauthbearer|scram-sha-\d+)\.)?/, '')
+  const plainKey = withoutListener(key)
   return (
     DEFINITIONS.get(key) ??
     (Object.hasOwn(KAFKA_KEYS, plainKey) ? KAFKA_KEYS[plainKey as keyof typeof KAFKA_KEYS] : undefined)

@@ -1,4 +1,4 @@
-// The broker settings that Apache Kafka 4.3.0 knows: facts read from its KafkaConfig.configDef, no more than that.
+// The broker settings that Apache Kafka 4.3.1 knows: facts read from its KafkaConfig.configDef, no more than that.
 //
 // Pure data. What millrace acts on, and with which default of its own, is in definitions.ts. `default: null` is Kafka's
 // null or a value it demands; `update` is how Kafka itself changes the value at run time (absent: only by a restart).

@@ -1,4 +1,4 @@
-// The data directories: log.dirs, or else log.dir, as absolute paths.
+// The data directories: log.dirs, or else log.dir, and metadata.log.dir, as absolute paths.
 //
 // Looks whether directories are there, but only for names beyond ASCII.
 import { existsSync } from 'node:fs'
@@ -13,13 +13,20 @@ export function resolveDirectories(values: Values, report: Report): string[] {
   const key = values['log.dirs'] === null ? 'log.dir' : 'log.dirs'
   const named = values[key] ?? []
   if (named.length === 0 || named.includes('')) report.problem(key, 'names no directory')
-  const directories = named.map((name) => {
-    const directory = resolve(name)
-    if (LIKELY_SLIP.test(name)) report.warn(`${key} is taken as it is written: the data is in ${directory}`)
-    return directoryInUse(directory, key, report)
-  })
+  const directories = named.map((name) => resolveDirectory(name, key, report))
   if (new Set(directories).size < directories.length) report.problem(key, 'names a directory twice')
   return directories
+}
+
+export function resolveMetadataDirectory(values: Values, report: Report): string | null {
+  const name = values['metadata.log.dir']
+  return name === null || name === '' ? null : resolveDirectory(name, 'metadata.log.dir', report)
+}
+
+function resolveDirectory(name: string, key: string, report: Report): string {
+  const directory = resolve(name)
+  if (LIKELY_SLIP.test(name)) report.warn(`${key} is taken as it is written: the data is in ${directory}`)
+  return directoryInUse(directory, key, report)
 }
 
 /** The directory by that name, or the one that was made for it when its accents were stored as other bytes. */

@@ -9,7 +9,7 @@ import type { Endpoint, Listener, SecurityProtocol } from './listeners.ts'
 import { isLoopback, parseEndpoint } from './listeners.ts'
 import { RACK_AWARE_SELECTOR } from './replica-selector.ts'
 import { type ClusterSettings, type ProcessRole, resolveCluster, resolveRoles } from './resolve-cluster.ts'
-import { resolveDirectories } from './resolve-directories.ts'
+import { resolveDirectories, resolveMetadataDirectory } from './resolve-directories.ts'
 import { resolveListeners } from './resolve-listeners.ts'
 
 /** The settings whose resolved value has another type than the written one. */
@@ -19,8 +19,10 @@ export interface Resolved {
   readonly 'advertised.listeners': readonly Listener[]
   readonly 'listener.security.protocol.map': Readonly<Record<string, SecurityProtocol>>
   readonly 'inter.broker.listener.name': string
-  /** One, an absolute path. */
+  /** Absolute paths. */
   readonly 'log.dirs': readonly string[]
+  /** An absolute path. Null stands for the first of `log.dirs`. */
+  readonly 'metadata.log.dir': string | null
   readonly 'log.roll.ms': number
   /** -1: for ever. */
   readonly 'log.retention.ms': number
@@ -74,6 +76,7 @@ export function resolveSettings(
     ),
     'transaction.state.log.min.isr': replicasOf('transaction.state.log.min.isr', values, cluster, report),
     'log.dirs': resolveDirectories(values, report),
+    'metadata.log.dir': resolveMetadataDirectory(values, report),
     'log.roll.ms': resolveRollMs(values, report),
     'log.retention.ms': resolveRetentionMs(values, report),
     'millrace.journal.bytes': journalBytes,

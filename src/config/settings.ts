@@ -9,6 +9,7 @@ import { addEnvironment, type Environment } from './environment.ts'
 import { factsOf, type Given, KNOWN_NAMES, quote } from './given.ts'
 import { assertLimits } from './limits.ts'
 import type { Listener } from './listeners.ts'
+import { ignoredSettingRefusal, variableRefusal } from './protective-settings.ts'
 import type { Derived, Report, Resolved } from './resolve.ts'
 import { resolveSettings } from './resolve.ts'
 import { readSettingsFile } from './settings-file.ts'
@@ -72,7 +73,9 @@ export function loadSettings(
   }
   for (const entry of given.values()) {
     const definition = DEFINITIONS.get(entry.key)
-    if (definition) take(entry, definition, written, problems)
+    const unresolved = definition || TOPIC_DEFAULTS.has(entry.key) ? variableRefusal(entry.text, given) : null
+    if (unresolved !== null) problems.push(`${quote(entry)} ${unresolved}`)
+    else if (definition) take(entry, definition, written, problems)
     else judgeOther(entry, problems, warnings, ignored)
   }
   if (ignored.length > 0) warnings.push(`settings of Kafka that have no effect here: ${ignored.join(', ')}`)
@@ -133,13 +136,13 @@ function textsOf(entries: Iterable<readonly [key: string, text: string]>): Recor
 /** Kafka's settings that are defaults of topics: kept in `given` for them. */
 const TOPIC_DEFAULTS = new Set([...topicConfigs.values()].flatMap(({ synonyms }) => synonyms.map(({ name }) => name)))
 
-/** A key that we don't act on: Kafka's own, a slip, or somebody else's. */
-/** `ignored`: those that Kafka knows, and we do not need. */
+/** Judges a key that we don't act on: Kafka's own, a slip, or somebody else's. Kafka's harmless ones are added to `ignored`. */
 function judgeOther(entry: Given, problems: string[], warnings: string[], ignored: string[]): void {
   const facts = factsOf(entry.key)
   if (facts) {
     const parsed = entry.text.trim() === '' && facts.default === null ? undefined : parseValue(entry.text, facts)
-    if (parsed && 'problem' in parsed) problems.push(`${quote(entry)} ${parsed.problem}`)
+    const problem = parsed && 'problem' in parsed ? parsed.problem : ignoredSettingRefusal(entry.key, entry.text)
+    if (problem !== null) problems.push(`${quote(entry)} ${problem}`)
     else if (!TOPIC_DEFAULTS.has(entry.key)) ignored.push(entry.key)
     return
   }

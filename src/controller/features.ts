@@ -1,4 +1,5 @@
 // Features and their levels: which formats and behaviours the cluster has agreed on. Pure.
+import type { BrokerFeature } from '../wire/generated/metadata-records.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 import type { CommandOf } from './commands.ts'
 import { commonInSyncMin, ELR_FEATURE } from './eligible-replicas.ts'
@@ -28,22 +29,34 @@ export const supportedFeatures: readonly SupportedFeature[] = [
 ]
 
 /**
- * What Apache Kafka agrees on with itself, by highest level: kept in the log, so that it finds it again, and not told to
- * clients, since nothing of it is served here. What it has written under them can be read.
+ * These features switch on kinds of groups that millrace's brokers do not serve, so they do not register for them. A controller's whole
+ * part in them is to keep their levels, for brokers of Apache Kafka.
  */
+export const GROUP_FEATURES: readonly string[] = ['group.version', 'share.version', 'streams.version']
+
+/** The features that clients are not told of, with their highest levels. */
 const keptFeatures: ReadonlyMap<string, number> = new Map([
-  ['group.version', 1],
   ['eligible.leader.replicas.version', 1],
-  ['share.version', 1],
-  ['streams.version', 1],
+  ...GROUP_FEATURES.map((name) => [name, 1] as const),
 ])
 
-/** Everything that a broker of a cluster must name when it registers, with what the quorum has agreed on for itself. */
+/** The features that a controller registers for. A broker registers for all but `GROUP_FEATURES`. */
 export const registeredFeatures: readonly SupportedFeature[] = [
   ...supportedFeatures,
   ...Array.from(keptFeatures, ([name, maxVersion]) => ({ name, minVersion: 0, maxVersion })),
   { name: 'kraft.version', minVersion: 0, maxVersion: 1 },
 ]
+
+/** Whether a registration is of Apache Kafka, whose nodes support older metadata than any release of millrace. */
+export function isKafkaRegistration(features: readonly BrokerFeature[]): boolean {
+  return features.some(
+    ({ name, minSupportedVersion }) => name === VERSION_FEATURE && minSupportedVersion < METADATA_VERSION,
+  )
+}
+
+export function namesFeature(features: readonly BrokerFeature[], feature: string): boolean {
+  return features.some(({ name, maxSupportedVersion }) => name === feature && maxSupportedVersion > 0)
+}
 
 /** What clients may rely on. */
 export function servedFeatures(features: ReadonlyMap<string, number>): [name: string, level: number][] {

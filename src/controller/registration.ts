@@ -8,6 +8,7 @@ import { ErrorCode } from '../model/error-codes.ts'
 import type { MetadataRecord, RegisterBrokerRecord } from '../wire/generated/metadata-records.ts'
 import type { AnswerOf, CommandOf, Refusal, Registration } from './commands.ts'
 import { isElrEnabled } from './eligible-replicas.ts'
+import { GROUP_FEATURES, isKafkaRegistration, namesFeature } from './features.ts'
 import { registerLoneBroker } from './lone-broker.ts'
 import { updatePartitions } from './partition-updates.ts'
 import type { ClusterSettings, ControllerState, Outcome } from './state.ts'
@@ -109,7 +110,11 @@ function registrationRefusal(
     const message = 'A broker that migrates from ZooKeeper cannot register.'
     return { error: ErrorCode.BrokerIdNotRegistered, message }
   }
-  return directoriesRefusal(state, registration) ?? featuresRefusal(state, registration)
+  return (
+    directoriesRefusal(state, registration) ??
+    featuresRefusal(state, registration) ??
+    groupsRefusal(state, registration)
+  )
 }
 
 function directoriesRefusal({ image }: ControllerState, { brokerId, logDirs }: Registration): Refusal | null {
@@ -137,10 +142,32 @@ function featuresRefusal({ image, settings }: ControllerState, { features }: Reg
       minSupportedVersion: 0,
       maxSupportedVersion: 0,
     }
-    if (level >= min && level <= max) continue
+    if ((level >= min && level <= max) || (max === 0 && GROUP_FEATURES.includes(name))) continue
     const message =
       `Unable to register because the broker does not support finalized version ${level} of ${name}. ` +
       `The broker wants a version between ${min} and ${max}, inclusive.`
+    return { error: ErrorCode.UnsupportedVersion, message }
+  }
+  return null
+}
+
+/**
+ * Any broker may coordinate any group. So while a kind of groups is switched on, either all brokers serve it, or none does and the level is
+ * only kept.
+ */
+function groupsRefusal({ image }: ControllerState, registration: Registration): Refusal | null {
+  const others = [...image.brokers.all()].filter(({ id }) => id !== registration.brokerId)
+  for (const name of GROUP_FEATURES) {
+    if (!image.features.has(name)) continue
+    // Earlier releases of millrace register for it without serving it.
+    const serves = ({ features }: Pick<Registration, 'features'>) =>
+      isKafkaRegistration(features) && namesFeature(features, name)
+    const conflicts = (other: BrokerImage) =>
+      (serves(other) && !namesFeature(registration.features, name)) ||
+      (serves(registration) && !namesFeature(other.features, name))
+    const other = others.find(conflicts)
+    if (other === undefined) continue
+    const message = `Only one of the brokers ${other.id} and ${registration.brokerId} supports ${name}. Lower it to 0 first.`
     return { error: ErrorCode.UnsupportedVersion, message }
   }
   return null

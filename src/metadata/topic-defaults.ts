@@ -2,7 +2,7 @@
 // it runs. Pure.
 import { changeableDefaults } from '../config/changeable-defaults.ts'
 import type { ServerProperty } from '../config/topic-configs.ts'
-import { canonicalText } from '../config/values.ts'
+import { canonicalText, parseValue } from '../config/values.ts'
 import { type ConfigsImage, RESOURCE_BROKER } from './configs.ts'
 
 export interface StoredDefault {
@@ -16,8 +16,11 @@ export interface StoredDefault {
 export function storedTopicDefault(configs: ConfigsImage, nodeId: number, name: string): StoredDefault | undefined {
   const facts = changeableDefaults.get(name)
   if (facts === undefined) return undefined
-  const own = configs.of(RESOURCE_BROKER, `${nodeId}`)?.get(name)
-  const value = own ?? configs.of(RESOURCE_BROKER, '')?.get(name)
+  // Kafka's controllers store any text, and its brokers skip a value that is not valid.
+  const valid = (text: string | undefined) =>
+    text !== undefined && 'value' in parseValue(text, facts) ? text : undefined
+  const own = valid(configs.of(RESOURCE_BROKER, `${nodeId}`)?.get(name))
+  const value = own ?? valid(configs.of(RESOURCE_BROKER, '')?.get(name))
   return value === undefined ? undefined : { value: canonicalText(value, facts.type), isOwn: own !== undefined }
 }
 

@@ -19,13 +19,19 @@ export async function connectionQuota(
   descriptors: number,
   lookUp: (host: string) => Promise<string>,
 ): Promise<ConnectionQuota> {
+  return {
+    connectionsMax: Math.min(settings['max.connections'], connectionsWithin(descriptors, shards)),
+    ...(await addressLimits(settings, lookUp)),
+  }
+}
+
+export async function addressLimits(
+  settings: Settings,
+  lookUp: (host: string) => Promise<string>,
+): Promise<Pick<ConnectionQuota, 'perAddressMax' | 'overrides'>> {
   const overrides = new Map<string, number>()
   for (const { host, count } of settings['max.connections.per.ip.overrides']) {
     overrides.set(isIP(host) === 0 ? await lookUp(host) : host, count)
   }
-  return {
-    connectionsMax: Math.min(settings['max.connections'], connectionsWithin(descriptors, shards)),
-    perAddressMax: settings['max.connections.per.ip'],
-    overrides,
-  }
+  return { perAddressMax: settings['max.connections.per.ip'], overrides }
 }

@@ -2,7 +2,7 @@
 //
 //   meta.properties                             whose directory it is
 //   bootstrap.checkpoint                        the first records of the cluster: features and users
-//   __cluster_metadata-0/0…0-0…0.checkpoint     the first voters, if records name them; in the first directory only
+//   __cluster_metadata-0/0…0-0…0.checkpoint     the first voters, if records name them; in the directory of the metadata only
 //
 // Nothing is written before everything is checked. meta.properties comes last: without it a directory is not formatted, and can be
 // formatted again.
@@ -19,6 +19,7 @@ import {
   requireEmpty,
   writeLogDirectory,
 } from './log-directory.ts'
+import { locateMetadata } from './metadata-location.ts'
 import { metadataDirectory } from './metadata-log.ts'
 import type { Voter } from './replicas.ts'
 import { type SnapshotId, snapshotName, writeSnapshot } from './snapshot.ts'
@@ -29,8 +30,9 @@ const BEFORE_ALL: SnapshotId = { endOffset: 0, epoch: 0 }
 export interface Formatting {
   readonly clusterId: string
   readonly nodeId: number
-  /** The first has the metadata. */
+  /** `log.dirs` and `metadata.log.dir`. */
   readonly paths: readonly string[]
+  readonly metadataLogDir?: string | null
   readonly records: readonly AnyMetadataRecord[]
   /** Null: the settings of each node name them. */
   readonly voters: readonly Voter[] | null
@@ -50,10 +52,11 @@ export async function formatDirectories(
   crc32c: Crc32c,
   formatting: Formatting,
 ): Promise<readonly FormattedDirectory[]> {
-  const { clusterId, nodeId, paths, records, voters } = formatting
+  const { clusterId, nodeId, records, voters } = formatting
+  const metadataPath = await locateMetadata(env.disk, formatting.paths, formatting.metadataLogDir ?? null)
   const directories: FormattedDirectory[] = []
-  for (const [index, path] of paths.entries()) {
-    const own = index === 0 ? voters?.find(({ id }) => id === nodeId) : undefined
+  for (const path of new Set([metadataPath, ...formatting.paths])) {
+    const own = path === metadataPath ? voters?.find(({ id }) => id === nodeId) : undefined
     const known = await formattedBefore(env.disk, path, formatting)
     if (known !== null) directories.push({ path, directoryId: known, isKept: true })
     else {
@@ -66,7 +69,7 @@ export async function formatDirectories(
     if (isKept) continue
     await makeLogDirectory(env.disk, path)
     await writeBootstrapCheckpoint(env.disk, path, records, crc32c, wallMs)
-    if (voters !== null && path === paths[0]) await writeFirstVoters(env.disk, path, voters, crc32c, wallMs)
+    if (voters !== null && path === metadataPath) await writeFirstVoters(env.disk, path, voters, crc32c, wallMs)
     await writeLogDirectory(env.disk, { path, clusterId, nodeId, directoryId })
   }
   return directories

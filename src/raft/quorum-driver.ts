@@ -80,6 +80,10 @@ export interface QuorumDriverOptions {
   onSnapshot(snapshot: MetadataSnapshot): unknown
   /** This node leads when it is said so here: everything before its term is handed over, and `endOffset` is where the term begins. */
   onLeader(leader: QuorumLeader): void
+  /** Sees what the disk has before the quorum writes to it. If it rejects, the start does. */
+  onRecovered?(recovered: RecoveredMetadata): Promise<void>
+  /** Called once, when this node first has handed over all that the leader has committed. If it throws, the node fails. */
+  onCurrent?(): void
   /** Something for the node's log. It may come often. */
   onProblem?(what: string): void
   /** Not given: over a socket. */
@@ -123,6 +127,7 @@ export class QuorumDriver {
   #termFrom = 0
   /** The snapshot that is being made. */
   #snapshotting: Promise<void> = Promise.resolve()
+  #isCurrent = false
   #isRunning = false
   #running: Promise<void> = Promise.resolve()
   #failure: Error | null = null
@@ -189,6 +194,7 @@ export class QuorumDriver {
     })
     let driver: QuorumDriver | null = null
     try {
+      await options.onRecovered?.(recovered)
       driver = new QuorumDriver(options, recovered, machineAt(self, cluster, recovered, times, env))
       if (cluster !== null && cluster.staticVoters !== null && namesVoters(recovered))
         options.onProblem?.(OBSOLETE_VOTERS)
@@ -368,6 +374,14 @@ export class QuorumDriver {
     this.#machine.step(event, this.#options.env.clock.nowMs(), effects)
     await this.#carryOutAll(effects)
     this.#store.forgetRead()
+    const { leaderHighWatermark } = this.#machine
+    if (leaderHighWatermark > 0 && this.#store.handedEnd >= leaderHighWatermark) this.#becomeCurrent()
+  }
+
+  #becomeCurrent(): void {
+    if (this.#isCurrent || this.#isStopped) return
+    this.#isCurrent = true
+    this.#options.onCurrent?.()
   }
 
   // ---- Effects
@@ -426,6 +440,7 @@ export class QuorumDriver {
     const { handedEnd } = this.#store
     this.#proposals.commit(handedEnd)
     if (this.#term !== null && handedEnd >= this.#termFrom) {
+      this.#becomeCurrent()
       this.#options.onLeader(this.#term)
       this.#term = null
     }

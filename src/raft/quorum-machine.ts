@@ -65,6 +65,11 @@ export class QuorumMachine {
     return this.#node.committedTo
   }
 
+  /** The high watermark that the leader has told this follower; 0 or less if it has told none. */
+  get leaderHighWatermark(): number {
+    return this.#role.type === 'follower' ? this.#role.highWatermark : 0
+  }
+
   get endOffset(): number {
     return this.#node.log.endOffset
   }

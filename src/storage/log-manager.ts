@@ -80,7 +80,8 @@ export class LogManager implements ImageListener {
   readonly #compacted = new Set<PartitionLog>()
   readonly #held = new Set<PartitionLog>()
   readonly #removals: LogRemovals
-  readonly #server: ServerProperty
+  /** Reads a setting of the broker that may change while it runs. */
+  readonly server: ServerProperty
   /** The settings of each topic that exists. */
   readonly #configs = new Map<string, TopicSettings>()
   /** The settings of topics that have none of their own; null until one needs them. */
@@ -93,7 +94,7 @@ export class LogManager implements ImageListener {
     this.#options = options
     const { settings, image, nodeId } = options
     const file: ServerProperty = (name) => settings.given[name as keyof typeof settings.given]
-    this.#server = serverPropertyOf(image.configs, nodeId, file)
+    this.server = serverPropertyOf(image.configs, nodeId, file)
     const { routes } = options
     this.#removals = new LogRemovals({
       ...options,
@@ -345,8 +346,8 @@ export class LogManager implements ImageListener {
     let config = this.#configs.get(topic)
     if (config === undefined) {
       const own = this.#options.image.configs.ofTopic(topic)
-      this.#defaults ??= topicSettings(undefined, this.#server)
-      config = own === undefined ? this.#defaults : topicSettings(own, this.#server)
+      this.#defaults ??= topicSettings(undefined, this.server)
+      config = own === undefined ? this.#defaults : topicSettings(own, this.server)
       if (isInternalTopic(topic)) {
         config = { ...config, durable: true, retentionHold: { ...config.retentionHold, groups: [] } }
       }

@@ -42,7 +42,7 @@ export interface RetentionOptions {
   guard: WallClockGuard
   checkIntervalMs: number
   initialDelayMs: number
-  producerExpirationMs: number
+  producerExpirationMs: () => number
   counters: Counters
   /** The wall clock is trusted. Once a check. */
   onTimeTrusted: (wallMs: number) => void
@@ -165,7 +165,7 @@ export class Retention {
 
   #forgetProducers(log: PartitionLog, timeMs: number): void {
     const { producers, transactions } = log
-    const beforeMs = timeMs - this.#options.producerExpirationMs
+    const beforeMs = timeMs - this.#options.producerExpirationMs()
     transactions?.expire(beforeMs)
     if (!producers?.hasExpired(beforeMs, transactions)) return
     log.beforeRowChange()

@@ -100,7 +100,8 @@ export class Upkeep {
       checkIntervalMs: settings['log.retention.check.interval.ms'],
       initialDelayMs: settings['log.initial.task.delay.ms'],
       onTimeTrusted: shard.onTimeTrusted,
-      producerExpirationMs: settings['producer.id.expiration.ms'],
+      producerExpirationMs: () =>
+        Number(manager.server('producer.id.expiration.ms') ?? settings['producer.id.expiration.ms']),
     })
     const { crc32c } = native
     // It waits for no room: what makes some may wait for the scrubber.

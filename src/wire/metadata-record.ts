@@ -11,13 +11,21 @@ import type { Writer } from './writer.ts'
 
 const FRAME_VERSION = 1
 
-/** Of what Apache Kafka does and we don't: nothing that we act on depends on them. By key. */
+const ADD_ACL = 18
+const REMOVE_ACL = 19
+/** Both records of an ACL begin with its id. */
+const ACL_ID_BYTES = 16
+
+/**
+ * The records that Apache Kafka acts on and millrace only keeps, by key. Tokens and credentials apply to SASL listeners, which stop the
+ * start. Quotas keep nobody from a record. Kafka 4 itself ignores the state of a migration. ACLs stop the node: metadata/protections.ts.
+ */
 const keptKinds: ReadonlyMap<number, string> = new Map([
   [10, 'delegation tokens'],
   [11, 'SCRAM credentials'],
   [14, 'client quotas'],
-  [18, 'access control entries'],
-  [19, 'access control entries'],
+  [ADD_ACL, 'access control entries'],
+  [REMOVE_ACL, 'access control entries'],
   [21, 'the state of a migration'],
   [22, 'SCRAM credentials'],
   [26, 'delegation tokens'],
@@ -36,6 +44,16 @@ export type AnyMetadataRecord = MetadataRecord | KeptRecord
 /** In words, for a log line. */
 export function kindOfKept({ key }: KeptRecord): string {
   return keptKinds.get(key) ?? `records of key ${key}`
+}
+
+/** Counts the ACLs that these records add and do not remove again. */
+export function aclCount(records: readonly KeptRecord[]): number {
+  const ids = new Set<string>()
+  for (const { key, fields } of records) {
+    if (key === ADD_ACL) ids.add(fields.subarray(0, ACL_ID_BYTES).join())
+    else if (key === REMOVE_ACL) ids.delete(fields.subarray(0, ACL_ID_BYTES).join())
+  }
+  return ids.size
 }
 
 /** Throws a DecodeError for a record we don't know: the state behind it can't be known either. */

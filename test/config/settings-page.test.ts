@@ -11,7 +11,10 @@ test('docs/settings.md is as `npm run docs:settings` writes it', () => {
 })
 
 test('every setting and every config of a topic has one row, with its default', () => {
-  const rows = page.split('\n').filter((line) => /^\| `[a-z0-9.]+` \|/.test(line))
+  const rows = page
+    .slice(0, page.indexOf('<!-- end of topic configs'))
+    .split('\n')
+    .filter((line) => /^\| `[a-z0-9.]+` \|/.test(line))
   const shown = [...DEFINITIONS.values(), ...topicConfigs.values()].map(({ name, default: value }) => {
     return value === null || value === '' ? `| \`${name}\` |  |` : `| \`${name}\` | \`${value}\` |`
   })

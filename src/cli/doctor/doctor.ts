@@ -24,7 +24,9 @@ export function addDoctorCommand(parent: Command, terminal: Terminal): void {
       try {
         const sources = { ...(file !== undefined && { file }), overrides: override, environment: process.env }
         const { settings } = loadSettings(sources)
-        const findings = findingsOf(factsOf(thisMachine(), settings['log.dirs']))
+        const { 'log.dirs': paths, 'metadata.log.dir': metadataLogDir } = settings
+        const directories = new Set([...paths, metadataLogDir ?? paths[0]!])
+        const findings = findingsOf(factsOf(thisMachine(), [...directories]))
         terminal.writeOut(json ? JSON.stringify(findings, null, 2) : textOf(findings))
         if (findings.some(({ state }) => state === 'bad')) terminal.setExitCode(1)
       } catch (error) {

@@ -54,16 +54,19 @@ export interface Finding {
 export interface CheckOptions {
   readonly disk: Disk
   readonly directory: string
-  /** The node's first one, which has the metadata log; it may be the same. */
+  /** The node's first log directory, and the directory of its metadata log. Both may be the same as `directory`. */
   readonly firstDirectory: string
+  readonly metadataLogDir: string
   readonly native: Native
   readonly report: (finding: Finding) => void
 }
 
 export async function checkDirectory(options: CheckOptions): Promise<void> {
-  const { disk, firstDirectory } = options
-  if (!(await disk.exists(metadataDirectory(firstDirectory)))) {
-    throw new Error(`${firstDirectory} has no metadata log: of several log.dirs the first has it, which --first names`)
+  const { disk, metadataLogDir } = options
+  if (!(await disk.exists(metadataDirectory(metadataLogDir)))) {
+    throw new Error(
+      `${metadataLogDir} has no metadata log: name the first of log.dirs with --first, and metadata.log.dir with --metadata`,
+    )
   }
   await new DirectoryCheck(options).run()
 }
@@ -72,6 +75,7 @@ class DirectoryCheck {
   readonly #disk: DryRunDisk
   readonly #directory: string
   readonly #firstDirectory: string
+  readonly #metadataLogDir: string
   readonly #deletedTopics = new Set<Uuid>()
   /** Partitions of which the journal has records, but which metadata does not have. */
   readonly #unknown = new Set<string>()
@@ -88,10 +92,11 @@ class DirectoryCheck {
   /** The same, how far they are compacted. */
   #cleanOffsets: ReadonlyMap<string, number> = new Map()
 
-  constructor({ disk, directory, firstDirectory, native, report }: CheckOptions) {
+  constructor({ disk, directory, firstDirectory, metadataLogDir, native, report }: CheckOptions) {
     this.#disk = new DryRunDisk(disk)
     this.#directory = directory
     this.#firstDirectory = firstDirectory
+    this.#metadataLogDir = metadataLogDir
     this.#native = native
     this.#report = report
   }
@@ -159,7 +164,7 @@ class DirectoryCheck {
 
   async #readMetadata(): Promise<string> {
     const { crc32c } = this.#native
-    const metadata = await recoverMetadata({ disk: this.#disk, logDirectory: this.#firstDirectory, crc32c })
+    const metadata = await recoverMetadata({ disk: this.#disk, logDirectory: this.#metadataLogDir, crc32c })
     await metadata.log.close()
     const { snapshot, batches } = metadata
     if (snapshot !== null) this.#image.apply({ ...snapshot, records: [...snapshot.records] })

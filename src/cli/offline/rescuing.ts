@@ -4,6 +4,7 @@ import { lockDirectory } from '../../lib/directory-lock.ts'
 import { realEnv } from '../../lib/real-env.ts'
 import { loadNative } from '../../native/load.ts'
 import { LogDirectoryError, readLogDirectory } from '../../raft/log-directory.ts'
+import { locateMetadata } from '../../raft/metadata-location.ts'
 import { nameSoleVoter } from '../../raft/sole-voter.ts'
 import { ownController } from '../formatting.ts'
 
@@ -19,7 +20,7 @@ export async function rescue(sources: SettingsSources): Promise<Rescued> {
   if (!settings['process.roles'].includes('controller')) throw new Error('the node is no controller: it cannot lead')
   const env = realEnv()
   const { crc32c, lockFile } = loadNative()
-  const path = settings['log.dirs'][0]!
+  const path = await locateMetadata(env.disk, settings['log.dirs'], settings['metadata.log.dir'])
   const directory = await readLogDirectory(env.disk, path)
   if (directory === null) throw new LogDirectoryError(`${path} has no meta.properties, so it is of no cluster`)
   const node = settings['node.id']

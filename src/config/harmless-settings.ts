@@ -1,0 +1,138 @@
+// Apache Kafka's settings that millrace does not act on and may ignore: no record, committed offset or access depends on them.
+//
+// Pure data. Each of Kafka's settings is in exactly one of definitions.ts, protective-settings.ts and this file; a test checks that.
+// docs/settings.md shows this list.
+
+export interface HarmlessSettings {
+  /** A name that ends with `*` stands for all that begin so. */
+  readonly names: readonly string[]
+  readonly reason: string
+}
+
+export const HARMLESS_SETTINGS: readonly HarmlessSettings[] = [
+  {
+    names: [
+      'ssl.*',
+      'sasl.*',
+      'delegation.token.*',
+      'security.providers',
+      'connection.failed.authentication.delay.ms',
+      'connections.max.reauth.ms',
+    ],
+    reason: 'They apply to listeners with TLS or SASL, and such a listener stops the start.',
+  },
+  {
+    names: ['principal.builder.class', 'early.start.listeners'],
+    reason: 'They matter to an authorizer, and an authorizer stops the start.',
+  },
+  {
+    names: [
+      'remote.fetch.*',
+      'remote.list.*',
+      'remote.log.index.*',
+      'remote.log.manager.*',
+      'remote.log.metadata.*',
+      'remote.log.reader.*',
+      'remote.log.storage.manager.*',
+      'log.local.retention.*',
+      'follower.fetch.last.tiered.offset.enable',
+    ],
+    reason: 'They apply to tiered storage, and tiered storage stops the start.',
+  },
+  {
+    names: ['group.consumer.*', 'group.share.*', 'group.streams.*', 'group.coordinator.rebalance.protocols', 'share.*'],
+    reason: 'They apply to kinds of groups that millrace does not serve. The state of such groups is kept.',
+  },
+  {
+    names: [
+      'client.quota.callback.class',
+      'quota.window.*',
+      'controller.quota.window.*',
+      'replication.quota.window.*',
+      'alter.log.dirs.replication.quota.window.*',
+    ],
+    reason: 'Quotas slow a client or a replica down. They keep nobody from any record.',
+  },
+  {
+    names: [
+      'background.threads',
+      'num.io.threads',
+      'num.network.threads',
+      'num.recovery.threads.per.data.dir',
+      'num.replica.alter.log.dirs.threads',
+      'num.replica.fetchers',
+      'group.coordinator.append.linger.ms',
+      'group.coordinator.background.threads',
+      'group.coordinator.cached.buffer.max.bytes',
+      'group.coordinator.threads',
+      'queued.max.*',
+      'delete.records.purgatory.*',
+      'fetch.purgatory.*',
+      'producer.purgatory.*',
+      'socket.listen.backlog.size',
+      'socket.receive.buffer.bytes',
+      'socket.send.buffer.bytes',
+      'replica.socket.receive.buffer.bytes',
+      'replica.fetch.min.bytes',
+      'controller.quorum.append.linger.ms',
+      'controller.quorum.fetch.max.bytes',
+      'controller.quorum.fetch.snapshot.max.bytes',
+      'max.request.partition.size.limit',
+    ],
+    reason: "They size Kafka's threads, queues, buffers and batches. millrace has limits of its own.",
+  },
+  {
+    names: [
+      'add.partitions.to.txn.retry.*',
+      'controller.quorum.election.backoff.max.ms',
+      'controller.quorum.retry.backoff.ms',
+      'controller.socket.timeout.ms',
+      'producer.id.expiration.check.interval.ms',
+      'request.timeout.ms',
+      'server.max.startup.time.ms',
+      'socket.connection.setup.*',
+    ],
+    reason: 'They say when a node gives up, retries or looks again. millrace has times of its own.',
+  },
+  {
+    names: [
+      'log.flush.offset.checkpoint.interval.ms',
+      'log.flush.start.offset.checkpoint.interval.ms',
+      'replica.high.watermark.checkpoint.interval.ms',
+    ],
+    reason: "They pace Kafka's checkpoint files. millrace recovers from its journals.",
+  },
+  {
+    names: [
+      'metadata.log.max.snapshot.interval.ms',
+      'metadata.log.segment.ms',
+      'metadata.max.*',
+      'internal.metadata.*',
+    ],
+    reason: 'They pace the upkeep of the metadata log. No part of it is deleted before a snapshot covers it.',
+  },
+  {
+    names: ['compression.lz4.level', 'offsets.topic.compression.codec', 'log.preallocate'],
+    reason: 'They change how much room records take on disk, and not the records.',
+  },
+  {
+    names: ['log.segment.delete.delay.ms'],
+    reason: 'It lets readers finish with a deleted segment. Here they hold its files open.',
+  },
+  {
+    names: ['controlled.shutdown.enable', 'transaction.partition.verification.enable'],
+    reason: 'They can switch a protection off. Here it is always on.',
+  },
+  {
+    names: ['config.providers'],
+    reason: 'It resolves variables, and a variable in a setting that millrace acts on stops the start.',
+  },
+  {
+    names: ['unstable.api.versions.enable', 'unstable.feature.versions.enable'],
+    reason: 'They allow unreleased versions. A feature level that millrace does not know stops the start.',
+  },
+  {
+    names: ['kafka.metrics.*', 'metric.reporters', 'metrics.*', 'controller.performance.*', 'telemetry.max.bytes'],
+    reason: "They configure Kafka's metrics. millrace serves its own at `/metrics`.",
+  },
+]
