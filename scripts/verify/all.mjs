@@ -23,6 +23,7 @@ const SCRIPTS = [
   'quorum',
   'cluster',
   'failover',
+  'churn',
   'cluster-clients',
   'mixed',
   'replication',

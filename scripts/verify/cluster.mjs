@@ -1,5 +1,5 @@
-// Does a cluster keep what it has answered, whatever happens to its nodes? Three processes with default settings; clients make, alter
-// and delete topics all the while, and a load keeps the cores busy.
+// Does a cluster keep what it has answered, whatever happens to its nodes? Three processes with Kafka's default times, three shards,
+// small segments and small journals; clients make, alter and delete topics all the while, and a load keeps the cores busy.
 //
 //   node scripts/verify/cluster.mjs [--only kill|pause|divide|power|quiet] [--kills 100] [--minutes 15] [--seed N] [--keep]
 //
@@ -15,7 +15,7 @@ import { runLoad } from '../../bench/compare/load.mjs'
 import { killBrokers } from './lib/broker.mjs'
 import { Client, createTopic } from './lib/client.mjs'
 import { LoopDisk, loopDisksMissing } from './lib/loop-disk.mjs'
-import { TestCluster } from './lib/test-cluster.mjs'
+import { STRESS_SETTINGS, TestCluster } from './lib/test-cluster.mjs'
 import { currentNetwork, inNetwork, networksMissing } from './lib/test-network.mjs'
 import { TopicLedger } from './lib/topic-ledger.mjs'
 import { seededRandom, verify } from './lib/verify.mjs'
@@ -149,7 +149,7 @@ await verify('cluster', options, async (values, { directory, check, say }) => {
   }
 
   async function begin(home, network = {}) {
-    const cluster = await TestCluster.start(home, {}, network)
+    const cluster = await TestCluster.start(home, STRESS_SETTINGS, network)
     await leaderOf(cluster)
     const ledger = new TopicLedger(cluster, random)
     ledger.run(WORKERS)

@@ -1,5 +1,6 @@
-// Do clients hardly notice when nodes fail, and is nothing lost? Three processes with Kafka's default times; topics with three replicas and
-// min.insync.replicas=2; producers with acks=all, idempotent, that behave as Apache Kafka's Java client; the history checker on.
+// Do clients hardly notice when nodes fail, and is nothing lost? Three processes with Kafka's default times, three shards, small segments
+// and small journals; topics with three replicas and min.insync.replicas=2; producers with acks=all, idempotent, that behave as Apache
+// Kafka's Java client; the history checker on.
 //
 //   node scripts/verify/failover.mjs [--only <part>] [--kills 100] [--rounds 10] [--cuts 50] [--minutes 20] [--seed N] [--small] [--keep]
 //

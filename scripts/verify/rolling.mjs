@@ -8,7 +8,7 @@ import { live } from './grow/life.mjs'
 import { Client, createTopic } from './lib/client.mjs'
 import { run } from './lib/process.mjs'
 import { installRelease } from './lib/releases.mjs'
-import { TestCluster } from './lib/test-cluster.mjs'
+import { STRESS_SETTINGS, TestCluster } from './lib/test-cluster.mjs'
 import { verify } from './lib/verify.mjs'
 
 const MILLRACE = fileURLToPath(new URL('../../dist/cli/millrace.js', import.meta.url))
@@ -20,7 +20,7 @@ await verify('rolling', {}, async ({ small }, { directory, check, say }) => {
   const last = installRelease(LAST)
   /** By node: what runs. */
   const releases = new Map([1, 2, 3].map((id) => [id, last]))
-  const settings = { 'offsets.topic.replication.factor': 1, 'offsets.topic.num.partitions': 6 }
+  const settings = { ...STRESS_SETTINGS, 'offsets.topic.replication.factor': 1, 'offsets.topic.num.partitions': 6 }
   const launch = (id) => (releases.get(id) === null ? {} : { release: releases.get(id) })
   const cluster = await TestCluster.start(directory, settings, { launch })
   const servers = cluster.ids.map(cluster.addressOf).join()

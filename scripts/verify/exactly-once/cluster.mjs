@@ -1,14 +1,11 @@
 // A cluster as small as it can be and still keep transactions: `nodes` replicas of everything, and one of them may be away.
-import { TestCluster } from '../lib/test-cluster.mjs'
+import { STRESS_SETTINGS, TestCluster } from '../lib/test-cluster.mjs'
 
 /** `maker`: millrace or kafka. */
 export function startCluster(directory, { nodes, maker }) {
   const ids = Array.from({ length: nodes }, (_, i) => i + 1)
-  return TestCluster.start(directory, settingsFor(nodes), {
-    ids,
-    launch: () => ({ shards: 2 }),
-    makerOf: () => maker,
-  })
+  const settings = { ...(maker === 'millrace' && STRESS_SETTINGS), ...settingsFor(nodes) }
+  return TestCluster.start(directory, settings, { ids, makerOf: () => maker })
 }
 
 function settingsFor(nodes) {

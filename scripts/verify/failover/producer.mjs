@@ -35,6 +35,7 @@ export class Producer {
   #random
   #inFlightMax
   #isLossy
+  #keys
   #identity = null
   #sequence = 0
   #number = 0
@@ -53,7 +54,7 @@ export class Producer {
   pauseMs
 
   /** `pauseMs`: between two batches. `isLossy`: the topic may lose what it acknowledged, and the producer goes on then. */
-  constructor(cluster, { topic, partition, history, random, inFlightMax, pauseMs, isLossy = false }) {
+  constructor(cluster, { topic, partition, history, random, inFlightMax, pauseMs, keyBytes = 0, isLossy = false }) {
     this.#name = `${topic}-${partition}`
     this.#topic = topic
     this.#partition = partition
@@ -61,6 +62,7 @@ export class Producer {
     this.#random = random
     this.#inFlightMax = inFlightMax
     this.#isLossy = isLossy
+    this.#keys = keyBytes > 0 ? [Buffer.alloc(keyBytes, 'k')] : []
     this.pauseMs = pauseMs
     this.leadership = new Leadership(cluster, topic, partition, random, (what) => this.#tell(what))
   }
@@ -159,7 +161,8 @@ export class Producer {
     batch.isUnderWay = true
     batch.leaderEpoch = this.leadership.leaderEpoch
     const leader = this.leadership.leaderId
-    const bytes = recordBatch([Buffer.from(batch.value)], { ...this.#identity, baseSequence: batch.sequence })
+    const options = { ...this.#identity, baseSequence: batch.sequence, keys: this.#keys }
+    const bytes = recordBatch([Buffer.from(batch.value)], options)
     this.leadership
       .ask(client, () => this.#produce(client, bytes))
       .then(

@@ -8,7 +8,7 @@ import {
 } from '../../../dist/wire/generated/43-elect-leaders.js'
 import { fetch, forEachValue, Client as RecordClient } from '../lib/client.mjs'
 import { ClientHistory } from '../lib/client-history.mjs'
-import { TestCluster } from '../lib/test-cluster.mjs'
+import { STRESS_SETTINGS, TestCluster } from '../lib/test-cluster.mjs'
 import { Producer } from './producer.mjs'
 import { Reader } from './reader.mjs'
 
@@ -37,17 +37,20 @@ export class World {
   #histories = new Map()
   #report
 
-  /** `network`: for `TestCluster.start`. Every other producer has five batches under way, the others one. */
+  /**
+   * `network`: for `TestCluster.start`. `keyBytes`: of each record, to fill segments. Every other producer has five batches in flight,
+   * the others one.
+   */
   static async begin(
     home,
     report,
     random,
-    { topics = [ORDERS], settings = {}, network = {}, pauseMs = PAUSE_MS } = {},
+    { topics = [ORDERS], settings = {}, network = {}, pauseMs = PAUSE_MS, keyBytes = 0 } = {},
   ) {
     const world = new World()
     world.#report = report
     world.#topics = topics
-    world.cluster = await TestCluster.start(home, settings, network)
+    world.cluster = await TestCluster.start(home, { ...STRESS_SETTINGS, ...settings }, network)
     await world.#createTopics()
     for (const { name: topic, isLossy = false } of topics) {
       const history = new ClientHistory()
@@ -55,7 +58,7 @@ export class World {
       for (let partition = 0; partition < PARTITIONS; partition++) {
         const client = { topic, partition, history, random }
         const inFlightMax = partition % 2 === 0 ? 5 : 1
-        world.producers.push(new Producer(world.cluster, { ...client, inFlightMax, pauseMs, isLossy }))
+        world.producers.push(new Producer(world.cluster, { ...client, inFlightMax, pauseMs, keyBytes, isLossy }))
         if (partition < READERS && !isLossy) world.#readers.push(new Reader(world.cluster, client))
       }
     }

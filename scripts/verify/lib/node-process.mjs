@@ -13,6 +13,9 @@ process.once('exit', () => {
   for (const node of running) node.signal('SIGKILL')
 })
 
+/** One line for each node that had to live and has ended by itself: see `mustLive`. */
+export const unexpectedEnds = []
+
 export async function killNodes() {
   await Promise.all([...running].map((node) => node.kill()))
 }
@@ -22,6 +25,7 @@ export class NodeProcess {
   #ended
   #stderrPath
   #out = ''
+  #isEndAsked = false
 
   /** `stderrPath`: a file and not a pipe, for what it says last must be there though nobody read meanwhile. */
   constructor(command, { stderrPath, environment = {}, cwd }) {
@@ -75,6 +79,15 @@ export class NodeProcess {
     }
   }
 
+  /** From now on the script fails if the process ends without a kill or a stop. */
+  mustLive(name) {
+    this.ended().then((how) => {
+      if (this.#isEndAsked) return
+      const lastLine = this.log.trimEnd().split('\n').at(-1)
+      unexpectedEnds.push(`${name} has ended by itself (${how}): ${lastLine}`)
+    })
+  }
+
   signal(name) {
     this.#child.kill(name)
   }
@@ -87,12 +100,14 @@ export class NodeProcess {
 
   /** kill -9. */
   async kill() {
+    this.#isEndAsked = true
     this.#child.kill('SIGKILL')
     await this.#ended
   }
 
   /** A controlled shutdown; resolves as `ended`. */
   async stop() {
+    this.#isEndAsked = true
     const deadline = setTimeout(() => this.#child.kill('SIGKILL'), STOP_MS_MAX)
     this.#child.kill('SIGTERM')
     const result = await this.ended()

@@ -13,6 +13,18 @@ const CLUSTER_ID = '5L6g3nShT-eMCtK--X86sw'
 const QUORUM = { topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }] }
 const CONNECT_MS_MAX = 2000
 
+/**
+ * Settings for scripts that bring faults. Segments roll and journals wrap within seconds, so that a fault meets a checkpoint, a new
+ * segment, or a request between shards.
+ */
+export const STRESS_SETTINGS = {
+  'millrace.shards': 3,
+  'millrace.journal.bytes': 4 << 20,
+  'message.max.bytes': 510_000,
+  'log.segment.bytes': 1 << 20,
+  'log.roll.ms': 5000,
+}
+
 export class TestCluster {
   ids
   #makerOf
@@ -96,11 +108,9 @@ export class TestCluster {
 
   async start(id) {
     const options = { directory: this.dataOf(id), settings: this.#settings.get(id) }
-    const isKafka = this.isKafka(id)
-    this.#processes.set(
-      id,
-      await (isKafka ? startKafkaNode(options) : startBroker({ shards: 1, ...options, ...this.#launch(id) })),
-    )
+    const node = await (this.isKafka(id) ? startKafkaNode(options) : startBroker({ ...options, ...this.#launch(id) }))
+    node.mustLive(`node ${id}`)
+    this.#processes.set(id, node)
   }
 
   /** Its clients will find it on another port. It must not run. */

@@ -4,10 +4,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { killBrokers } from './broker.mjs'
+import { unexpectedEnds } from './node-process.mjs'
 
 /**
  * Runs a script's `body`. Every claim it checks and every figure it measured is a line of output; the exit code is 1 if
- * a claim does not hold or the body throws. Brokers that still run then are killed, by their pids.
+ * a claim does not hold, the body throws, or a node of a cluster has ended by itself. Brokers that still run then are killed, by
+ * their pids.
  */
 export async function verify(name, options, body) {
   const { values } = parseArgs({
@@ -34,6 +36,7 @@ export async function verify(name, options, body) {
     console.log(`  FAIL ${error.stack}`)
   } finally {
     await killBrokers()
+    for (const line of unexpectedEnds) report.check(false, line)
     if (values.keep || failures > 0) console.log(`  kept: ${directory}`)
     else rmSync(directory, { recursive: true, force: true })
   }
