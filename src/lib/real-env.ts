@@ -11,7 +11,7 @@ const { O_RDWR, O_CREAT, O_DIRECT } = constants
 // Tried one after the other until one opens: a filesystem without O_DIRECT answers EINVAL.
 const FLAGS: Record<OpenMode, (string | number)[]> = {
   read: ['r'],
-  write: ['r+', 'wx+'],
+  write: ['r+', O_RDWR | O_CREAT],
   new: ['wx+'],
   direct: [O_RDWR | O_CREAT | O_DIRECT, O_RDWR | O_CREAT],
 }

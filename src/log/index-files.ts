@@ -6,6 +6,7 @@
 import type { Disk, DiskFile } from '../lib/env.ts'
 import { fromWords } from '../lib/int64.ts'
 import { storeAborted } from './aborted-index.ts'
+import { indexTurns } from './index-turns.ts'
 import { OffsetIndex } from './offset-index.ts'
 import { Segment } from './segment.ts'
 import { TimeIndex } from './time-index.ts'
@@ -14,6 +15,12 @@ const NOTHING = new Uint8Array(0)
 
 /** Adds the entries that are not in the files yet. A segment has both files, as Kafka's tools expect, be they empty. */
 export async function storeIndexes(disk: Disk, segment: Segment): Promise<void> {
+  await indexTurns.run(segment, () => appendEntries(disk, segment))
+  await storeAborted(disk, segment)
+}
+
+async function appendEntries(disk: Disk, segment: Segment): Promise<void> {
+  if (segment.isGone) return
   if (!segment.hasIndexFiles) {
     segment.hasIndexFiles = true
     await writeAt(disk, segment.indexPath('index'), NOTHING, 0)
@@ -31,7 +38,6 @@ export async function storeIndexes(disk: Disk, segment: Segment): Promise<void> 
     segment.storedTimeEntries = times.count
     await writeAt(disk, segment.indexPath('timeindex'), times.encode(first), first * 12)
   }
-  await storeAborted(disk, segment)
 }
 
 export interface Indexes {
@@ -39,8 +45,10 @@ export interface Indexes {
   readonly times: TimeIndex
 }
 
-/** Segments whose indexes are being loaded, by path: a reader and retention may come for the same one. */
-const loading = new Map<string, Promise<unknown>>()
+/** Indexes that were loaded. `isStored`: the files say the same. */
+export interface FoundIndexes extends Indexes {
+  readonly isStored: boolean
+}
 
 /**
  * Loads both indexes of a segment, or makes them again from the batch headers of the drained part, which the caller knows
@@ -48,27 +56,36 @@ const loading = new Map<string, Promise<unknown>>()
  * that a crash took with it. Resolves to the indexes when the segment has them and the largest timestamp, and the files say
  * the same.
  */
-export async function loadIndexes(
+export function loadIndexes(
   disk: Disk,
   segment: Segment,
   file: DiskFile,
   intervalBytes: number,
   endOffset: number | null = null,
 ): Promise<Indexes> {
-  const { path } = segment
-  const before = loading.get(path)?.catch(() => undefined) ?? Promise.resolve()
-  const turn = before.then(() => loadInTurn(disk, segment, file, intervalBytes, endOffset))
-  loading.set(path, turn)
-  try {
-    return await turn
-  } finally {
-    if (loading.get(path) === turn) loading.delete(path)
-  }
+  return indexTurns.run(segment, () => loadInTurn(disk, segment, file, intervalBytes, endOffset))
 }
 
-/** Resolves when nobody is at the index files of the segment, which is gone: they are another's from then on. */
-export async function leaveIndexes({ path }: Segment): Promise<void> {
-  await loading.get(path)?.catch(() => undefined)
+/**
+ * As `loadIndexes`, for `rest`, which a truncation at `endOffset` will leave of `whole`. The files belong to `whole` until then, so
+ * they stay as they are. `storeTruncatedIndexes` follows.
+ */
+export function loadTruncatedIndexes(
+  disk: Disk,
+  whole: Segment,
+  rest: Segment,
+  file: DiskFile,
+  intervalBytes: number,
+  endOffset: number,
+): Promise<FoundIndexes> {
+  return indexTurns.run(whole, () => findIndexes(disk, rest, file, intervalBytes, endOffset))
+}
+
+/** `rest` has taken the place of the segment that was truncated, and nothing was appended yet. Durable when it resolves. */
+export function storeTruncatedIndexes(disk: Disk, rest: Segment, found: FoundIndexes): Promise<void> {
+  return indexTurns.run(rest, async () => {
+    if (!found.isStored && !rest.isGone) await rewriteIndexes(disk, rest, found)
+  })
 }
 
 async function loadInTurn(
@@ -79,6 +96,19 @@ async function loadInTurn(
   endOffset: number | null,
 ): Promise<Indexes> {
   if (segment.isGone) return rebuildIndexes(segment, file, intervalBytes)
+  const found = await findIndexes(disk, segment, file, intervalBytes, endOffset)
+  if (!found.isStored) await rewriteIndexes(disk, segment, found)
+  return found
+}
+
+/** Gives the segment its indexes, and changes no file. */
+async function findIndexes(
+  disk: Disk,
+  segment: Segment,
+  file: DiskFile,
+  intervalBytes: number,
+  endOffset: number | null,
+): Promise<FoundIndexes> {
   const offsetBytes = await readAll(disk, segment.indexPath('index'))
   const timeBytes = await readAll(disk, segment.indexPath('timeindex'))
   const offsets = OffsetIndex.decode(offsetBytes)
@@ -92,8 +122,7 @@ async function loadInTurn(
   segment.storedOffsetEntries = found.offsets.count
   segment.storedTimeEntries = found.times.count
   const isStored = isSame(offsetBytes, found.offsets.encode(0)) && isSame(timeBytes, found.times.encode(0))
-  if (!isStored) await rewriteIndexes(disk, segment, found)
-  return found
+  return { ...found, isStored }
 }
 
 function give(segment: Segment, indexes: Indexes): Indexes {
@@ -113,8 +142,10 @@ export async function loadLargestTimestamp(
   intervalBytes: number,
 ): Promise<void> {
   const copy = new Segment(segment.identity, segment.baseOffset, segment.drainedBytes)
-  copy.isGone = segment.isGone
-  await loadIndexes(disk, copy, file, intervalBytes)
+  await indexTurns.run(segment, () => {
+    copy.isGone = segment.isGone
+    return loadInTurn(disk, copy, file, intervalBytes, null)
+  })
   takeTimestamps(segment, copy)
 }
 

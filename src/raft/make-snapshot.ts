@@ -9,7 +9,14 @@ import { batchLastOffset } from '../wire/record-batch.ts'
 import { scanSegment } from './log-scan.ts'
 import { segmentsIn } from './metadata-log.ts'
 import { MetadataDecoder } from './record-codec.ts'
-import { listSnapshots, readSnapshot, type SnapshotId, snapshotName, writeSnapshot } from './snapshot.ts'
+import {
+  listSnapshots,
+  readSnapshot,
+  removeSnapshotParts,
+  type SnapshotId,
+  snapshotName,
+  writeSnapshot,
+} from './snapshot.ts'
 
 /** One turn of the loop reads and applies so much, unless a batch is longer. */
 const WINDOW_BYTES = 64 << 10
@@ -54,6 +61,7 @@ export async function makeSnapshot(
   if (image.offset !== id.endOffset - 1) throw new Error(`the log ends at ${image.offset + 1}, not at ${id.endOffset}`)
   if (image.inTransaction) return false
   const voters = decoder.voterSets.at(-1)?.voters ?? null
+  await removeSnapshotParts(disk, directory)
   await writeSnapshot(disk, directory, id, { records: imageRecords(image), voters }, crc32c, wallMs)
   return true
 }

@@ -151,13 +151,17 @@ export async function writeSnapshotFile(
   await disk.syncDirectory(dirname(path))
 }
 
-/** Those that end before `offset`, and what crashes left. The one that Kafka's formatting left stays. */
+/** Removes the snapshots that end before `offset`. The one that Kafka's formatting left stays. */
 export async function removeSnapshotsBefore(disk: Disk, directory: string, offset: number): Promise<void> {
   for (const name of await disk.list(directory)) {
     const id = snapshotId(name)
-    const isOlder = id !== null && id.endOffset > 0 && id.endOffset < offset
-    if (isOlder || name.endsWith(PART)) await disk.remove(join(directory, name))
+    if (id !== null && id.endOffset > 0 && id.endOffset < offset) await disk.remove(join(directory, name))
   }
+}
+
+/** Removes the parts that crashes and failed writes left. Only the writer of snapshots knows that no part is being written. */
+export async function removeSnapshotParts(disk: Disk, directory: string): Promise<void> {
+  for (const name of await disk.list(directory)) if (name.endsWith(PART)) await disk.remove(join(directory, name))
 }
 
 function* encode(epoch: number, content: SnapshotContent, crc32c: Crc32c, wallMs: number): Generator<Uint8Array> {

@@ -17,6 +17,7 @@ import { forEachLimited } from '../lib/limited.ts'
 import type { Pool } from '../lib/pool.ts'
 import type { Batch } from '../log/batch.ts'
 import { storeIndexes } from '../log/index-files.ts'
+import { indexTurns } from '../log/index-turns.ts'
 import type { LoadedIndexes } from '../log/loaded-indexes.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import { storeSegmentSnapshot } from '../log/producer-snapshot.ts'
@@ -189,33 +190,28 @@ export class Drainer {
 
   /** Resolves when everything that is in segments at the call is synced. */
   syncAll(): Promise<void> {
-    const segments = [...this.#unsynced]
-    this.#unsynced.clear()
+    const segments = new Set([...this.#syncing.keys(), ...this.#unsynced])
     return forEachLimited(segments, AT_ONCE, (segment) => this.#sync(segment))
   }
 
   /** Resolves when everything that is in the log's segments at the call is synced. */
   async syncLog(log: PartitionLog): Promise<void> {
-    for (const segment of log.segments) {
-      // It may have begun before the last write.
-      await this.#syncing.get(segment)
-      if (this.#unsynced.delete(segment)) await this.#sync(segment)
-    }
+    for (const segment of log.segments) await this.#sync(segment)
   }
 
   /** The log is closed for deletion. Gives its batches back when no write reads them, and resolves when its files rest. */
   async discard(log: PartitionLog): Promise<void> {
     await this.#draining.get(log)
-    for (const segment of log.segments) await this.#syncing.get(segment)
+    for (const segment of log.segments) await this.leave(segment)
     while (log.tail !== null && log.tail.count > 0) this.recycle(log.tail.shift())
     this.#dirty.delete(log)
-    for (const segment of log.segments) this.#unsynced.delete(segment)
   }
 
-  /** The segment is taken out of its log. Resolves when it is not being synced any more. */
+  /** The segment is gone. Resolves when no task syncs it or writes its indexes any more, so that its files are the caller's. */
   async leave(segment: Segment): Promise<void> {
     this.#unsynced.delete(segment)
     await this.#syncing.get(segment)
+    await indexTurns.whenIdle(segment)
   }
 
   /** Resolves when everything before `offset`, which is durable, is in segments. Rejects after a failed write. */
@@ -269,7 +265,10 @@ export class Drainer {
     this.#options.onDrained(end - position)
   }
 
+  /** A segment has one sync at a time. One that is in flight may have begun before the last write. */
   async #sync(segment: Segment): Promise<void> {
+    while (this.#syncing.has(segment)) await this.#syncing.get(segment)
+    if (!this.#unsynced.delete(segment)) return
     const syncing = this.#syncFile(segment).finally(() => this.#syncing.delete(segment))
     this.#syncing.set(segment, syncing)
     await syncing

@@ -58,18 +58,19 @@ export class LogDirectories {
 
   /** Kafka's `leader-epoch-checkpoint`, if there is news and the directory is there, or about to be. */
   async storeLeaderEpochs({ identity, leaderEpochs }: PartitionLog): Promise<void> {
-    const { count } = leaderEpochs
     const tenant = this.#tenants.get(identity.directory)
-    if (leaderEpochs.storedCount === count || tenant?.topicId !== identity.topicId) return
+    if (leaderEpochs.storedCount === leaderEpochs.count || tenant?.topicId !== identity.topicId) return
     if (tenant.made === null || tenant.left !== null) return
     // The next checkpoint does it. This one must not wait for the partition that still has the path, which may wait for it.
     if (tenant.before !== null) return
     const path = `${identity.directory}/leader-epoch-checkpoint`
-    const storing = tenant.made.then(() => replaceSmallFile(this.#disk, path, leaderEpochs.encode()))
     // A deletion waits for it.
-    tenant.made = storing
-    await storing
-    leaderEpochs.storedCount = count
+    tenant.made = tenant.made.then(() => {
+      // A truncation during the write resets the count, so that the next checkpoint stores the epochs again.
+      leaderEpochs.storedCount = leaderEpochs.count
+      return replaceSmallFile(this.#disk, path, leaderEpochs.encode())
+    })
+    await tenant.made
   }
 
   /** The partition is another shard's, and its directory too. */

@@ -87,12 +87,12 @@ export class LogMoves {
       await Promise.all([this.#rest(log), startRests])
       await take(rowOf(log, arenas))
       manager.letGo(route, shard)
+      await drainer.discard(log)
       await checkpoint()
     } finally {
       log.endMove()
       end()
     }
-    await drainer.discard(log)
     for (const segment of log.segments) await files.forget(segment)
     return true
   }

@@ -4,7 +4,7 @@
 // Used at a start, and after a cut. What a start walks or replays is counted in later, batch by batch.
 import type { PartitionCheckpoint } from '../journal/checkpoint.ts'
 import type { Disk } from '../lib/env.ts'
-import { dropAborted, reopenAborted, storeAborted } from '../log/aborted-index.ts'
+import { dropAborted, reopenAborted, replaceAborted } from '../log/aborted-index.ts'
 import { type AbortedTransaction, NONE_ABORTED } from '../log/aborted-transactions.ts'
 import type { Segment } from '../log/segment.ts'
 import { forEachBatch } from '../log/segment-walk.ts'
@@ -77,10 +77,7 @@ export async function rebuildTransactions(
   const transactions = new Transactions()
   for (const segment of segments) {
     const aborted = segment.drainedBytes > 0 ? await abortedIn(disk, segment, transactions) : []
-    segment.aborted = aborted.length > 0 ? aborted : NONE_ABORTED
-    segment.storedAbortedEntries = 0
-    await disk.remove(segment.indexPath('txnindex'))
-    await storeAborted(disk, segment)
+    await replaceAborted(disk, segment, aborted)
     if (segment !== segments.at(-1)) unload(segment)
   }
   transactions.settle(endOffset)

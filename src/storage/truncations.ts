@@ -19,7 +19,13 @@ import type { Disk, DiskFile } from '../lib/env.ts'
 import { loadAborted, reopenAborted } from '../log/aborted-index.ts'
 import { NONE_ABORTED } from '../log/aborted-transactions.ts'
 import { ENTRY_LOG_START, ENTRY_RESTART, ENTRY_TRUNCATE } from '../log/entry-kinds.ts'
-import { batchHeaders, loadIndexes, storeIndexes } from '../log/index-files.ts'
+import {
+  batchHeaders,
+  type FoundIndexes,
+  loadTruncatedIndexes,
+  storeIndexes,
+  storeTruncatedIndexes,
+} from '../log/index-files.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import { removeLaterSnapshots } from '../log/producer-snapshot.ts'
 import type { ProducerState } from '../log/producer-state.ts'
@@ -54,6 +60,7 @@ export interface TruncationsOptions {
 interface SegmentCut {
   readonly segment: Segment
   readonly endOffset: number
+  readonly indexes: FoundIndexes
 }
 
 export class Truncations {
@@ -95,7 +102,8 @@ export class Truncations {
     await this.#options.records.write(log, ENTRY_TRUNCATE, cut.endOffset, () => {
       if (!log.isClosed) gone = log.truncateTo(cut.endOffset, cut.segment, producers)
     })
-    await this.#cutFiles(log, gone)
+    if (gone.length === 0) return
+    await this.#cutFiles(log, gone, cut)
     await this.#recoverTransactions(log)
   }
 
@@ -170,15 +178,15 @@ export class Truncations {
       segment.isNameDurable = true
       segment.producers = old.producers
       if (end.position > 0) segment.firstTimestamp = old.firstTimestamp
-      await loadIndexes(disk, segment, file, log.config.indexIntervalBytes, end.offset)
+      const indexes = await loadTruncatedIndexes(disk, old, segment, file, log.config.indexIntervalBytes, end.offset)
       const aborted = old.aborted ?? (await loadAborted(disk, old)) ?? NONE_ABORTED
       if (aborted !== NONE_ABORTED) segment.aborted = aborted.filter(({ lastOffset }) => lastOffset < end.offset)
-      return { segment, endOffset: end.offset }
+      return { segment, endOffset: end.offset, indexes }
     })
   }
 
   /** Cuts the file of the first segment, and removes the files of the others. */
-  async #cutFiles(log: PartitionLog, gone: readonly Segment[]): Promise<void> {
+  async #cutFiles(log: PartitionLog, gone: readonly Segment[], cut: SegmentCut): Promise<void> {
     const { disk, files, drainer } = this.#options
     for (const segment of gone.toReversed()) {
       await drainer.leave(segment)
@@ -189,6 +197,7 @@ export class Truncations {
     const { directory } = log.identity
     if (gone.length > 1) await disk.syncDirectory(directory)
     await removeLaterSnapshots(disk, directory, await disk.list(directory), log.endOffset)
+    await storeTruncatedIndexes(disk, cut.segment, cut.indexes)
     await this.#withFile(log.active, async (file) => {
       await file.truncate(log.active.drainedBytes)
       await file.sync()

@@ -52,7 +52,7 @@ export class SegmentRepairs {
   ): Promise<number | null> {
     // Valid batches of the same length could still be other records.
     if (checksums === null && log.hasGaps) return null
-    const file = await this.#options.disk.open(segment.path, 'write')
+    const file = await this.#options.disk.open(segment.path, 'read')
     try {
       for (const brokerId of this.#options.replicas.holdersOf(log)) {
         if (await this.#repairFrom(brokerId, log, segment, file, damages, checksums)) return brokerId
@@ -74,15 +74,22 @@ export class SegmentRepairs {
     for (const damage of checksums === null ? damages : damages.flatMap(inPieces)) {
       const patch = await this.#fetch(brokerId, log, segment, file, damage, checksums === null)
       if (patch === null || !this.#fits(patch, damage, checksums)) return false
-      const isWritten = await this.#options.fileChanges.run(log, async () => {
-        if (segment.isGone) return false
-        await file.write(patch, damage.from)
-        await file.sync()
-        return true
-      })
-      if (!isWritten) return false
+      if (!(await this.#options.fileChanges.run(log, () => this.#write(segment, patch, damage.from)))) return false
     }
     return true
+  }
+
+  /** Resolves to false if the segment is gone. Opening its file for writing would create it again. */
+  async #write(segment: Segment, patch: Uint8Array, position: number): Promise<boolean> {
+    if (segment.isGone) return false
+    const file = await this.#options.disk.open(segment.path, 'write')
+    try {
+      await file.write(patch, position)
+      await file.sync()
+      return true
+    } finally {
+      await file.close()
+    }
   }
 
   /** What the damaged bytes were, by the replica. Null if it has them no more, or other ones. `areBatches`: they are whole batches. */

@@ -4,7 +4,6 @@
 // it, and who wants to open it waits; the old ones are let go and their files removed; then its file has its name.
 import { decideSwap, finishSwap, replacementOf, type SegmentChange } from '../cleaner/segment-swap.ts'
 import type { Disk } from '../lib/env.ts'
-import { leaveIndexes } from '../log/index-files.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { Segment } from '../log/segment.ts'
 import type { SegmentFiles } from '../log/segment-files.ts'
@@ -57,7 +56,6 @@ export class SegmentReplacements {
     for (const each of replaced) {
       await drainer.leave(each)
       await files.forget(each)
-      await leaveIndexes(each)
     }
     await finishSwap(disk, directory, change, change.replaced)
     segment.arrival = null

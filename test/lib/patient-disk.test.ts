@@ -83,7 +83,7 @@ test('a sync that has failed fails for whoever comes next, or has come already',
   expect(syncs.map(({ status }) => status)).toEqual(Array(4).fill('rejected'))
   expect(failed).toEqual(['data', 'data/a'])
   await expect(disk.syncDirectory('data')).rejects.toThrow('EIO')
-  await expect((await disk.open('data/a', 'write')).sync()).rejects.toThrow('EIO')
+  await expect((await disk.open('data/a', 'read')).sync()).rejects.toThrow('EIO')
   failing.fault = null
   await disk.syncDirectory('other')
 })

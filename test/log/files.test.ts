@@ -263,7 +263,9 @@ describe('directories', () => {
   test('what was set aside and does not name its topic goes, unless it has records', async () => {
     const disk = new FakeDisk()
     for (const name of ['empty-0.abc-stray/partition.metadata', 'full-0.abc-stray/partition.metadata']) {
-      await (await disk.open(`data/${name}`, 'write')).write(new Uint8Array(21), 0)
+      const file = await disk.open(`data/${name}`, 'write')
+      await file.write(new Uint8Array(21), 0)
+      await file.close()
     }
     await disk.open('data/full-0.abc-stray/00000000000000000000.log', 'write')
     await settleStrays(disk, 'data', {

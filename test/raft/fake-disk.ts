@@ -1,8 +1,9 @@
 // A disk that forgets what was not synced. Files have a live and a durable plane (fake-inode.ts), and so have directories:
 // at a power cut only the first few of the changes of names survive that no sync of their directory has covered, as a file
-// system with a journal has it.
+// system with a journal has it. It objects to two writers of one file (fake-writers.ts).
 import { type Disk, DiskError, type DiskFile, type Env, type OpenMode } from '../../src/lib/env.ts'
 import { Inode } from './fake-inode.ts'
+import { WriteConflict } from './fake-writers.ts'
 
 /** Seeded, so that a failure can be played again (mulberry32). */
 export function seededRandom(seed: number): () => number {
@@ -63,6 +64,10 @@ export class FakeDisk implements Disk {
   hasFailed = false
   /** When set, syncs wait for it. */
   gate: Promise<void> | null = null
+  /** When set, a file that is opened for writing is handed over only after its promise: other tasks go on meanwhile. */
+  slowOpen: ((path: string) => Promise<void>) | null = null
+  /** The first one, of this disk or of those that it was copied from. It is thrown too, but its task may take it for an error that it can live with. */
+  conflict: WriteConflict | null = null
   /** Says with which error an operation fails, if it does. */
   fault: ((operation: DiskOperation, path: string) => string | null) | null = null
   /** Called before each operation: the power could go now. */
@@ -80,6 +85,13 @@ export class FakeDisk implements Disk {
     if (code === 'ENOSPC') this.hasBeenFull = true
     else this.hasFailed = true
     throw new DiskError(operation, path, code)
+  }
+
+  /** Throws unless the operation is the only one that changes its file. */
+  requireAlone(isAlone: boolean, operation: DiskOperation, path: string): void {
+    if (isAlone) return
+    this.conflict ??= new WriteConflict(`${operation} ${path}: another task is writing this file`)
+    throw this.conflict
   }
 
   /** What `look` does counts for nothing: none of the operations that are left goes. */
@@ -102,6 +114,10 @@ export class FakeDisk implements Disk {
     }
     const file = new FakeFile(this, path, inode, this.files.length)
     this.files.push(file)
+    if (mode === 'read') return file
+    this.requireAlone(inode.writers.isFree(path), 'open', path)
+    inode.writers.open(file)
+    if (this.slowOpen !== null) await this.slowOpen(path)
     return file
   }
 
@@ -136,11 +152,14 @@ export class FakeDisk implements Disk {
     this.begin('rename', from)
     const node = this.#find(from)
     if (node === undefined) throw new DiskError('rename', from, 'ENOENT')
+    this.#requireUnwritten('rename', from, node)
+    this.#requireUnwritten('rename', to, this.#find(to))
     this.#change([this.#at(from, null), this.#at(to, node)])
   }
 
   async remove(path: string): Promise<void> {
     this.begin('remove', path)
+    this.#requireUnwritten('remove', path, this.#find(path))
     this.#remove(path)
   }
 
@@ -175,6 +194,7 @@ export class FakeDisk implements Disk {
       return next
     }
     const next = new FakeDisk()
+    next.conflict = this.conflict
     next.#root = survivor(this.#root)
     return next
   }
@@ -194,6 +214,7 @@ export class FakeDisk implements Disk {
       return copy as Node
     }
     const next = new FakeDisk()
+    next.conflict = this.conflict
     next.#root = copyOf(this.#root)
     next.#pending = this.#pending.map((changes) =>
       changes.map(({ folder, name, to }) => ({ folder: copyOf(folder), name, to: to === null ? null : copyOf(to) })),
@@ -232,6 +253,11 @@ export class FakeDisk implements Disk {
   /** Every name is durable. */
   syncNames(): void {
     for (const change of this.#pending.splice(0).flat()) apply(change, change.folder.durable)
+  }
+
+  #requireUnwritten(operation: DiskOperation, path: string, node: Inode | Folder | undefined): void {
+    if (node instanceof Inode) this.requireAlone(node.writers.isFree(path), operation, path)
+    else for (const [name, each] of node?.live ?? []) this.#requireUnwritten(operation, `${path}/${name}`, each)
   }
 
   #inode(path: string): Inode {
@@ -359,6 +385,7 @@ export class FakeFile implements DiskFile {
       if (isFull) this.inode.write(bytes.subarray(0, bytes.length >> 1), position)
       throw error
     }
+    this.disk.requireAlone(this.inode.writers.write(this), 'write', this.path)
     this.inode.write(bytes, position)
   }
 
@@ -380,11 +407,13 @@ export class FakeFile implements DiskFile {
 
   async truncate(size: number): Promise<void> {
     this.disk.begin('truncate', this.path)
+    this.disk.requireAlone(this.inode.writers.write(this), 'truncate', this.path)
     this.inode.truncate(size)
   }
 
   async close(): Promise<void> {
     this.isClosed = true
+    this.inode.writers.close(this)
   }
 }
 

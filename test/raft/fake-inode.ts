@@ -1,4 +1,6 @@
 // The bytes of a file of the fake disk, in two planes: as the process sees them, and as they are on the platter for sure.
+import { Writers } from './fake-writers.ts'
+
 const SECTOR = 512
 
 /**
@@ -8,6 +10,7 @@ const SECTOR = 512
 export class Inode {
   live: Uint8Array<ArrayBuffer>
   durable: Uint8Array<ArrayBuffer>
+  #writers: Writers | null = null
   /** As it was when a sync failed: the kernel takes what it had not written then for written. */
   #given: Uint8Array | null = null
   #ownsLive = false
@@ -21,6 +24,12 @@ export class Inode {
   constructor(bytes: Uint8Array<ArrayBuffer> = new Uint8Array(0)) {
     this.live = bytes
     this.durable = bytes
+  }
+
+  /** Made on demand: most files of a disk's image are never opened. */
+  get writers(): Writers {
+    this.#writers ??= new Writers()
+    return this.#writers
   }
 
   get isSynced(): boolean {

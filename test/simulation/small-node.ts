@@ -547,6 +547,7 @@ export class SmallNode {
   async tick(): Promise<void> {
     this.step()
     await new Promise((resolve) => setImmediate(resolve))
+    if (this.disk.conflict !== null) throw this.disk.conflict
     if (this.failure !== null) throw this.failure
   }
 

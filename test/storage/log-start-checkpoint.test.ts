@@ -15,6 +15,7 @@ async function diskWith(directories: Record<string, string>, text: string | null
     const file = await disk.open(path, 'write')
     await file.write(new TextEncoder().encode(content), 0)
     await file.sync()
+    await file.close()
     await disk.syncDirectory(path.slice(0, path.lastIndexOf('/')))
   }
   for (const [name, id] of Object.entries(directories)) {

@@ -167,3 +167,28 @@ describe('what was known of producers at an offset', () => {
     }
   })
 })
+
+test.each(['index', 'timeindex'])(
+  'a checkpoint that comes while a truncation creates the %s waits for it',
+  async (kind) => {
+    const world = await new World({ 'index.interval.bytes': '0' }).start()
+    const { node } = world
+    for (const value of ['a', 'b', 'c', 'd']) await world.sent(value, -1)
+    node.shards[0]!.relieve()
+    await world.until(() => world.log.drainedOffset === 4)
+    let create: (() => void) | null = null
+    node.disk.slowOpen = async (path) => {
+      if (create === null && path.endsWith(`.${kind}`)) await new Promise<void>((resolve) => (create = resolve))
+    }
+    const truncation = node.truncate('t', 0, 2)
+    await world.until(() => create !== null)
+    // To find out how quick its disk is, a shard writes checkpoints.
+  const checkpoint = node.shards[0]!.mayMovePartitions()
+    for (let ticks = 0; ticks < 20; ticks++) await node.tick()
+    create!()
+    const [endOffset] = await node.settle(Promise.all([truncation, checkpoint]))
+  expect(endOffset).toBe(2)
+    expect(node.disk.bytesOf(segmentPath(DIRECTORY, 0, 'index'))).toEqual(world.log.active.offsetIndex!.encode(0))
+    expect(world.log.active.offsetIndex!.count).toBe(1)
+  },
+)

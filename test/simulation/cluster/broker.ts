@@ -104,6 +104,7 @@ export class SimulatedBroker implements QuorumPlace {
     this.#isDiskStuck = false
     const sync = () => this.#sync()
     Object.defineProperty(this.disk, 'gate', { configurable: true, get: sync })
+    this.disk.slowOpen = () => this.#world.opened()
     this.process = new BrokerProcess(this.#world, this, ++this.run)
     this.process.start()
   }

@@ -24,6 +24,8 @@ const START_MS = 10_000
 const HEALING_MS = 20_000
 /** Once all is well again, every partition is led by then. */
 const LED_MS = 8000
+/** One history of so many has disks that are slow to open files. */
+const SLOW_OPENS_EVERY = 3
 const WALL_MS = 1_700_000_000_000
 /** What has ended does nothing any more by then. */
 export const FORGET_MS = 100
@@ -194,6 +196,11 @@ export class World {
     return new Promise((resolve) => this.agenda.after(ms, resolve))
   }
 
+  /** Resolves when a file is open. On a slow disk some take as long as a sync, so that the tasks of a shard overtake each other. */
+  async opened(): Promise<void> {
+    if (this.#seed % SLOW_OPENS_EVERY === 0 && !this.isOver && this.chance() < 0.3) await this.sleep(this.syncMs())
+  }
+
   /** How long a disk takes for the sync that is due. */
   syncMs(): number {
     return this.chance() * this.#faults.syncMs
@@ -256,6 +263,7 @@ export class World {
     // All promises that can go on do so.
     await new Promise(setImmediate)
     for (const { process } of this.brokers) process?.look()
+    for (const { disk } of this.brokers) if (disk.conflict !== null) this.fail(disk.conflict)
     this.#observe()
     if (this.#violation !== null) throw this.#violation
   }

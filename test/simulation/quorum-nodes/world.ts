@@ -287,10 +287,11 @@ export class World {
     return this.#acknowledged.has('last')
   }
 
-  /** The snapshot that a start would begin with is whole. */
+  /** No file had two writers at once, and the snapshot that a start would begin with is whole. */
   async #checkDisk({ id, disk }: SimulatedNode): Promise<void> {
     const decoder = new MetadataDecoder()
     try {
+      if (disk.conflict !== null) throw disk.conflict
       await readLatestSnapshot(disk, metadataDirectory(DIRECTORY), SimulatedNode.crc32c, decoder)
     } catch (error) {
       this.fail(new Error(`node ${id}: ${(error as Error).message}`))

@@ -13,7 +13,7 @@ import { FakeDisk, fakeEnv, seededRandom } from '../../raft/fake-disk.ts'
 import { replaceMethod } from '../replace-method.ts'
 import { noDeeds, SmallNode } from '../small-node.ts'
 import { check, checkStopped, type Found, Violation } from './check.ts'
-import { breakDisk, fillDisk } from './faults.ts'
+import { breakDisk, fillDisk, slowDisk } from './faults.ts'
 import { History, KIND_NAMES } from './history.ts'
 import { rot } from './rot.ts'
 import { addTopics, CHECKPOINT_MS, Workload } from './workload.ts'
@@ -31,6 +31,8 @@ const OPERATIONS_A_STEP = 8
 /** Crashes after a crash, before anything is well again. */
 const DEPTH_MAX = 3
 const ROTTEN_DISKS = 5
+/** One history of so many has a slow disk. */
+const SLOW_EVERY = 3
 
 export interface Outcome {
   /** Crashes that a node has recovered from, or had to report. */
@@ -127,6 +129,7 @@ export class Campaign {
     const fate = random() % 8
     if (fate < 2) breakDisk(disk, random)
     else if (fate < 4) fillDisk(disk, random)
+    if (this.#seed % SLOW_EVERY === 0) slowDisk(disk, seededRandom(this.#seed))
     let node: SmallNode | null = null
     try {
       node = await this.#start(disk, history, random)
@@ -134,7 +137,8 @@ export class Campaign {
     } catch (error) {
       // No room ends a start, and nothing else.
       const mayEnd = disk.hasFailed || (disk.hasBeenFull && node === null)
-      if (!mayEnd || error instanceof Violation) throw this.#located(error, 'before any crash')
+      if (!mayEnd || error instanceof Violation || disk.conflict !== null)
+        throw this.#located(error, 'before any crash')
       // What is answered now is a promise as any other.
       await node?.pass(CHECKPOINT_MS).catch(() => undefined)
       for (let i = 0; i < TICKS_AFTER_FAILURE; i++) await node?.tick().catch(() => undefined)

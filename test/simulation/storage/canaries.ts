@@ -3,6 +3,7 @@
 import { Journal } from '../../../src/journal/journal.ts'
 import { textHash } from '../../../src/lib/text-hash.ts'
 import { ENTRY_LOG_START } from '../../../src/log/entry-kinds.ts'
+import { indexTurns } from '../../../src/log/index-turns.ts'
 import { PartitionLog } from '../../../src/log/partition-log.ts'
 import { ProducerState } from '../../../src/log/producer-state.ts'
 import { Transactions } from '../../../src/log/transactions.ts'
@@ -242,6 +243,14 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
             log.checkpoint.onRowDurable(true)
           },
       ),
+  },
+  'index-files-without-turns': {
+    points: 1000,
+    firstSeed: 33,
+    install: () => {
+      indexTurns.run = (_segment, task) => task()
+      return () => void Reflect.deleteProperty(indexTurns, 'run')
+    },
   },
   'topic-made-again-elsewhere': {
     points: 5000,

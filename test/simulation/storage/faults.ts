@@ -1,9 +1,10 @@
-// What the disk of a living node does: it fails, or it has no room for a while.
+// What the disk of a living node does: it fails, it is slow, or it has no room for a while.
 import type { DiskOperation, FakeDisk } from '../../raft/fake-disk.ts'
 
 const FIRST_OPERATION = 100
 const OPERATIONS = 500
 const REFUSALS_MAX = 60
+const SLOW_OPEN_TICKS_MAX = 12
 const NEEDS_ROOM: readonly DiskOperation[] = ['open', 'write', 'rename']
 
 /** From some moment on operations fail, or one does: then the next sync says nothing of what was lost. */
@@ -34,5 +35,13 @@ export function fillDisk(disk: FakeDisk, random: () => number): void {
     }
     disk.bytesFree = 0
     return 'ENOSPC'
+  }
+}
+
+/** Some files take ticks to open, so that the tasks of a shard overtake each other. */
+export function slowDisk(disk: FakeDisk, random: () => number): void {
+  disk.slowOpen = async () => {
+    const ticks = random() % 3 === 0 ? random() % SLOW_OPEN_TICKS_MAX : 0
+    for (let i = 0; i < ticks; i++) await new Promise(setImmediate)
   }
 }
