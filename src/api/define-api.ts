@@ -63,6 +63,8 @@ export interface ShardContext extends RequestContext {
   deleteRecords(route: PartitionRoute, offset: number, timeoutMs: number): Promise<DeletionAnswer>
   /** Has the shard that owns the partition end a transaction there. Never rejects. */
   writeMarker(route: PartitionRoute, marker: MarkerRequest): Promise<ErrorCode>
+  /** This node is a cluster of its own, so its metadata is never behind another node's. */
+  readonly isAlone: boolean
   readonly clusterId: string
   readonly advertisedApis: readonly AdvertisedApi[]
   readonly supportedFeatures: readonly SupportedFeature[]

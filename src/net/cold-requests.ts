@@ -91,6 +91,7 @@ export class ShardRequests implements ColdRequests {
       authorizer: this.#authorizer,
       image: this.#shard.image,
       nodeId,
+      isAlone: settings.cluster === null,
       clusterId,
       advertisedApis: connection.apis.advertised,
       supportedFeatures,

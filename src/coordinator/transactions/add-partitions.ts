@@ -126,7 +126,8 @@ export class AddPartitions {
     const partitions = joined(state.partitions, added)
     const next = withPartitions(state, partitions, version, this.#turn.wallMs)
     if (state.status === Status.Ongoing && partitions === state.partitions) settled(ErrorCode.None)
-    else if (!this.#ids.canWrite(version)) settled(ErrorCode.UnsupportedVersion)
+    // The leader that asks may know of a higher transaction.version before this node does. UNSUPPORTED_VERSION would end its producer.
+    else if (!this.#ids.canWrite(version)) settled(ErrorCode.CoordinatorNotAvailable)
     else if (!this.#ids.hasRoomToGrow(state, next)) settled(ErrorCode.CoordinatorNotAvailable)
     else this.#ids.change(id, next, settled)
   }
