@@ -134,7 +134,8 @@ export class GroupMachine {
     if (record.type === 'offset') {
       if (record.value) this.#groups.ensure(record.group).offsets.load(record)
       else group?.offsets.load(record)
-    } else if (record.value) this.#replayGroup(record.group, record.value)
+    } else if (record.type === 'foreign') this.#groups.loadForeign(record.group, record.kind)
+    else if (record.value) this.#replayGroup(record.group, record.value)
     else if (group) this.#forget(record.group)
   }
 

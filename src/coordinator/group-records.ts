@@ -25,20 +25,30 @@ import { openBytes } from './record-bytes.ts'
 const OLD_OFFSET_COMMIT_KEY = 0
 const OFFSET_COMMIT_KEY = 1
 const GROUP_METADATA_KEY = 2
+/** A group of another kind exists while its record of one of these keys does. Such a key has only the group's id. */
+const FOREIGN_KEYS: ReadonlyMap<number, ForeignKind> = new Map([
+  [3, 'consumer'],
+  [11, 'share'],
+  [17, 'streams'],
+])
 /** Versions that Kafka 4 writes; an offset that expires at a time of its own can be said in version 1 only. */
 const OFFSET_COMMIT_VERSION = 4
 const EXPIRING_OFFSET_COMMIT_VERSION = 1
 const GROUP_METADATA_VERSION = 3
 const VALUE_VERSION_MAX = 4
 
+/** The kinds of groups that Apache Kafka coordinates and millrace does not. */
+export type ForeignKind = 'consumer' | 'share' | 'streams'
+
 export type ReplayedRecord =
   | ({ readonly type: 'offset'; readonly group: string } & OffsetWrite)
   | { readonly type: 'group'; readonly group: string; readonly value: GroupMetadataValue | null }
+  | { readonly type: 'foreign'; readonly group: string; readonly kind: ForeignKind | null }
 
 const reader = new Reader()
 const writer = new Writer()
 
-/** Undefined for a record of another kind of group. Throws a DecodeError for bytes that no Kafka wrote. */
+/** Undefined for the members and assignments of another kind of group. Throws a DecodeError for bytes that no Kafka wrote. */
 export function readGroupRecord(key: Uint8Array, value: Uint8Array | null): ReplayedRecord | undefined {
   openBytes(reader, key)
   const kind = reader.readInt16()
@@ -52,8 +62,11 @@ export function readGroupRecord(key: Uint8Array, value: Uint8Array | null): Repl
       const { group } = readGroupMetadataKey(reader, 0)
       return { type: 'group', group, value: value && readGroupMetadataValue(reader, openValue(value)) }
     }
-    default:
-      return undefined
+    default: {
+      const foreign = FOREIGN_KEYS.get(kind)
+      if (foreign === undefined) return undefined
+      return { type: 'foreign', group: readGroupMetadataKey(reader, 0).group, kind: value && foreign }
+    }
   }
 }
 

@@ -1,10 +1,13 @@
 // The groups of one partition of __consumer_offsets, by id.
 
 import { GROUP_BYTES, type Group } from './group.ts'
-import { type GroupMemory, textBytes } from './group-memory.ts'
+import { type GroupMemory, textBytes, VALUE_BYTES } from './group-memory.ts'
+import type { ForeignKind } from './group-records.ts'
 
 export class Groups {
   readonly #byId = new Map<string, Group>()
+  /** The groups that the log has as another kind. Their committed offsets are in a group of the same id. */
+  readonly #foreign = new Map<string, ForeignKind>()
   readonly #memory: GroupMemory
   readonly #make: (id: string, memory: GroupMemory) => Group
 
@@ -29,6 +32,19 @@ export class Groups {
       this.#byId.set(id, group)
     }
     return group
+  }
+
+  /** Replays the record that makes a group of another kind, or its tombstone. */
+  loadForeign(id: string, kind: ForeignKind | null): void {
+    if (this.#foreign.delete(id)) this.#memory.add(-VALUE_BYTES - textBytes(id))
+    if (kind === null) return
+    this.#foreign.set(id, kind)
+    this.#memory.add(VALUE_BYTES + textBytes(id))
+  }
+
+  /** Undefined for a classic group. An id is classic again once classic members have joined under it, as in Kafka. */
+  foreignKindOf(id: string): ForeignKind | undefined {
+    return (this.find(id)?.protocolType ?? null) === null ? this.#foreign.get(id) : undefined
   }
 
   forgetIfBlank(group: Group): void {

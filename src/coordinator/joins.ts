@@ -65,6 +65,8 @@ export class Joins {
   /** A new member may make a group; one that has an id was told it by a group that is gone. */
   #groupOf({ groupId, memberId }: JoinGroupRequest, invalid: ErrorCode): Group | ErrorCode {
     if (invalid !== ErrorCode.None) return invalid
+    // A share group's progress is not in committed offsets. A classic group under its id would take its place in Kafka.
+    if (this.#groups.foreignKindOf(groupId) === 'share') return ErrorCode.InconsistentGroupProtocol
     if (memberId === '') return this.#groups.admit(groupId) ?? ErrorCode.CoordinatorNotAvailable
     return this.#groups.find(groupId) ?? ErrorCode.UnknownMemberId
   }

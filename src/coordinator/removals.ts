@@ -3,6 +3,7 @@
 //
 // Invariant: a group is deleted only while nothing else of it is being written, or all of that is deleted with it; until
 //            its tombstone has settled it is Dead, and members are sent to ask again.
+//            A group of another kind is never expired or deleted: its members are unknown here.
 
 import { ErrorCode } from '../model/error-codes.ts'
 import type { Uuid } from '../model/uuid.ts'
@@ -55,7 +56,8 @@ export class Removals {
     const answer = (errorCode: number): void =>
       this.#turn.answer(event.token, { throttleTimeMs: 0, results: [{ groupId, errorCode }] })
     const group = this.#groups.find(groupId)
-    if (!group) answer(ErrorCode.GroupIdNotFound)
+    if (this.#groups.foreignKindOf(groupId) !== undefined) answer(ErrorCode.NonEmptyGroup)
+    else if (!group) answer(ErrorCode.GroupIdNotFound)
     else if (group.state === 'Dead') answer(ErrorCode.CoordinatorNotAvailable)
     else if (group.state !== 'Empty') answer(ErrorCode.NonEmptyGroup)
     else this.#deleteGroup(group, (error) => answer(appendRefusal(error)))
@@ -83,7 +85,7 @@ export class Removals {
 
   #expire(group: Group, timeMs: number): void {
     this.#groups.forgetIfBlank(group)
-    if (group.state === 'Dead' || group.isBlank) return
+    if (group.state === 'Dead' || group.isBlank || this.#groups.foreignKindOf(group.id) !== undefined) return
     const expired: OffsetWrite[] = []
     let keepsSome = false
     group.offsets.forEach(({ topic, partition, latest, unsettled, pending }) => {
