@@ -168,6 +168,11 @@ test('one connection too many is refused', async () => {
   for (const client of clients) client.close()
 })
 
+test('an address that is shut out is refused', async () => {
+  await closed(dial(await listen({ isShutOut: (address) => address === '127.0.0.1' })))
+  expect(problems).toEqual(['a connection from 127.0.0.1 was refused: max.connections.per.ip is 0 for it'])
+})
+
 test('while too much waits for answers nothing more is read; then it goes on', async () => {
   const address = await listen({ bytesInFlightMax: 3000 })
   const client = await Client.connect(address)

@@ -7,22 +7,37 @@ import type { BrokerProcess } from '../../scripts/verify/lib/broker.mjs'
 import { createTopics, describeConfigs, incrementalAlterConfigs } from '../../src/client/apis.ts'
 import { Client } from '../../src/client/client.ts'
 import { produceRecords } from '../../src/client/records.ts'
-import { RESOURCE_TOPIC } from '../../src/metadata/configs.ts'
+import { RESOURCE_BROKER, RESOURCE_TOPIC } from '../../src/metadata/configs.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
+import {
+  createAclsApi,
+  readCreateAclsResponse,
+  writeCreateAclsRequest,
+} from '../../src/wire/generated/30-create-acls.ts'
+import {
+  deleteAclsApi,
+  readDeleteAclsResponse,
+  writeDeleteAclsRequest,
+} from '../../src/wire/generated/31-delete-acls.ts'
 import { hasKafka, KafkaController, runKafka, until } from './kafka-controller.ts'
-import { leadersOf, nodeSettings, startNode, valuesIn } from './nodes.ts'
+import { leadersOf, type NodeSettings, nodeSettings, startNode, valuesIn } from './nodes.ts'
 
 const ID = 2
 let base: string
 let controller: KafkaController
 let broker: BrokerProcess
 let client: Client
+let settings: NodeSettings
 
 beforeAll(async () => {
   if (!hasKafka) return
   base = await mkdtemp(join(tmpdir(), 'millrace-stranger-'))
-  controller = await KafkaController.start(join(base, 'controller'), { 'broker.session.timeout.ms': 3000 })
-  const settings = nodeSettings(base, ID, `1@127.0.0.1:${controller.port}`, {
+  controller = await KafkaController.start(join(base, 'controller'), {
+    'broker.session.timeout.ms': 3000,
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users': 'User:ANONYMOUS',
+  })
+  settings = nodeSettings(base, ID, `1@127.0.0.1:${controller.port}`, {
     'process.roles': 'broker',
     'log.dirs': ['a', 'b'].map((name) => join(base, name)).join(),
     'millrace.durability': 'os',
@@ -90,6 +105,38 @@ test(
     expect(described.results[0]!.configs).toMatchObject([{ name, value }])
   },
 )
+
+test('a setting that would end the broker does not reach the controller, which would store it', options, async () => {
+  const configs = [{ name: 'cordoned.log.dirs', configOperation: 0, value: '*' }]
+  const resources = [{ resourceType: RESOURCE_BROKER, resourceName: `${ID}`, configs }]
+  const { responses } = await client.request(incrementalAlterConfigs, { resources, validateOnly: false })
+  expect(responses).toMatchObject([
+    { errorCode: ErrorCode.InvalidRequest, errorMessage: expect.stringMatching(/^Nothing was altered: cordoned/) },
+  ])
+})
+
+const createAcls = { ...createAclsApi, write: writeCreateAclsRequest, read: readCreateAclsResponse }
+const deleteAcls = { ...deleteAclsApi, write: writeDeleteAclsRequest, read: readDeleteAclsResponse }
+
+test('an ACL ends the broker in words, and it starts again when the ACL is gone', options, async () => {
+  const admin = await Client.connect({ host: '127.0.0.1', port: controller.port })
+  // Mallory may do nothing with the topic `orders`.
+  const denied = { operation: 2, permissionType: 2 }
+  const resource = { resourceType: RESOURCE_TOPIC, resourceName: 'orders', resourcePatternType: 3 }
+  await admin.request(createAcls, { creations: [{ ...resource, principal: 'User:mallory', host: '*', ...denied }] })
+  expect(await broker.ended()).toBe(1)
+  expect(broker.log.trim().split('\n').at(-1)).toMatch('the metadata has ACLs (1)')
+  client.close()
+  await expect(startNode(base, settings, 2)).rejects.toThrow('the metadata has ACLs (1)')
+
+  const any = { resourceNameFilter: null, patternTypeFilter: 1, principalFilter: null, hostFilter: null }
+  await admin.request(deleteAcls, { filters: [{ resourceTypeFilter: RESOURCE_TOPIC, ...any, ...denied }] })
+  admin.close()
+  broker = await startNode(base, settings, 2)
+  client = await Client.connect({ host: '127.0.0.1', port: broker.port })
+  await until(async () => (await leadersOf(client, 'orders')).join() === '2,2,2,2')
+  expect(await valuesIn(client, 'orders', 0)).toEqual(['0', 'without a controller'])
+})
 
 test(
   'a stop asks the controller first, and each partition has its files where the metadata says',

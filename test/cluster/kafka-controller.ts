@@ -17,6 +17,8 @@ export const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qg'
 const READY_MS_MAX = 60_000
 // Short-lived programs start faster without the second compiler.
 const JAVA = ['-Xmx256m', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-cp', join(cache, jars ?? '', '*')]
+/** Brokers of millrace cannot join a cluster that has these on. */
+const FEATURES = ['group', 'share', 'streams'].flatMap((name) => ['--feature', `${name}.version=0`])
 const WITH_LOG = '-Dorg.apache.logging.log4j.level=INFO'
 
 /** Runs one of Kafka's programs to its end, and resolves to what it printed. */
@@ -54,7 +56,7 @@ class KafkaNode {
         .map(([key, value]) => `${key}=${value}\n`)
         .join(''),
     )
-    await runKafka('kafka.tools.StorageTool', 'format', '-t', CLUSTER_ID, '-c', this.#file)
+    await runKafka('kafka.tools.StorageTool', 'format', '-t', CLUSTER_ID, '-c', this.#file, ...FEATURES)
     await this.restart()
   }
 

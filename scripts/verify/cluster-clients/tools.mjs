@@ -103,7 +103,7 @@ export async function tools({ directory, check }) {
     await says('features', ['describe'], known, byController)
     await says('features', ['upgrade', '--feature', 'share.version=9'], /share.version/, { code: 1 })
     await says('features', ['downgrade', '--feature', 'share.version=0'], /share.version was downgraded to 0|disabled/)
-    await says('features', ['upgrade', '--feature', 'share.version=1'], /share.version was upgraded to 1/)
+    await says('features', ['upgrade', '--feature', 'share.version=1'], /does not support this feature/, { code: 1 })
     await says('features', ['downgrade', '--metadata', '3.3-IV3'], /metadata.version/, { code: 1 })
     await says('features', ['upgrade', '--release-version', '4.3'], /metadata.version/, { code: 'any' })
     await says('features', ['version-mapping', '--release-version', '4.3'], /metadata.version=/)

@@ -1,0 +1,56 @@
+// Each of Apache Kafka's settings is acted on, harmless, or refused.
+import { expect, test } from 'vitest'
+import { DEFINITIONS } from '../../src/config/definitions.ts'
+import type { Environment } from '../../src/config/environment.ts'
+import { HARMLESS_SETTINGS } from '../../src/config/harmless-settings.ts'
+import { KAFKA_KEYS } from '../../src/config/kafka-keys.ts'
+import { PROTECTIVE_SETTINGS } from '../../src/config/protective-settings.ts'
+import { loadSettings } from '../../src/config/settings.ts'
+import { topicSettings } from '../../src/config/topic-configs.ts'
+
+const load = (overrides: string[], environment: Environment = {}) =>
+  loadSettings({ overrides, environment }, { hostName: 'mill', coreCount: 2 })
+
+const patterns = HARMLESS_SETTINGS.flatMap(({ names }) => names)
+const matches = (pattern: string, name: string) =>
+  pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : name === pattern
+
+test('every setting of Kafka 4.3.1 is in exactly one class', () => {
+  const names = Object.keys(KAFKA_KEYS)
+  expect(names).toHaveLength(360)
+  const classesOf = (name: string) =>
+    [
+      // The controller reads it as the default of a topic config.
+      DEFINITIONS.has(name) || name === 'unclean.leader.election.enable',
+      PROTECTIVE_SETTINGS.has(name),
+      ...patterns.map((pattern) => matches(pattern, name)),
+    ].filter(Boolean).length
+  expect(names.filter((name) => classesOf(name) !== 1)).toEqual([])
+  expect(patterns.filter((pattern) => !names.some((name) => matches(pattern, name)))).toEqual([])
+})
+
+test.each([
+  ['authorizer.class.name', 'org.apache.kafka.metadata.authorizer.StandardAuthorizer', ' '],
+  ['create.topic.policy.class.name', 'com.example.Policy', ''],
+  ['alter.config.policy.class.name', 'com.example.Policy', ''],
+  ['remote.log.storage.system.enable', 'TRUE', 'False'],
+  ['cordoned.log.dirs', '/data/old', ''],
+  ['listener.name.plaintext.max.connections', '0', '100'],
+])('%s=%s stops the start, from the environment too, and "%s" does not', (key, on, off) => {
+  const variable = `KAFKA_${key.toUpperCase().replaceAll('.', '_')}`
+  expect(() => load([`${key}=${on}`])).toThrow(new RegExp(`^${key}=${on} \\(-o\\) .*millrace`))
+  expect(() => load([], { [variable]: on })).toThrow(`${key}=${on} (${variable}) `)
+  expect(load([`${key}=${off}`]).warnings).toEqual([`settings of Kafka that have no effect here: ${key}`])
+})
+
+test('a variable of a config provider is not taken for a value', () => {
+  const [providers, variable] = ['config.providers=env', ['$', '{env:DATA}'].join('')]
+  expect(() => load([providers, `log.dirs=${variable}`])).toThrow('names a variable of config.providers')
+  expect(() => load([providers, `ssl.key.password=${variable}`])).not.toThrow()
+  expect(() => load([`log.dirs=${variable}`])).not.toThrow()
+})
+
+test('an empty cleanup policy from the environment deletes nothing', () => {
+  const { given } = load([], { KAFKA_LOG_CLEANUP_POLICY: '' }).settings
+  expect(topicSettings(undefined, (name) => given[name]).cleanupPolicy).toEqual({ compact: false, delete: false })
+})
