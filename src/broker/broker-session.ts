@@ -76,6 +76,19 @@ const RETRY_MS_MAX = 500
 /** A broker that stops asks for so long at least: the controllers may just be back from a long absence. */
 const STOP_TRIES_MS = 2000
 
+/** A response to a registration has an error code, and no message. */
+const REFUSALS: Partial<Record<ErrorCode, string>> = {
+  [ErrorCode.DuplicateBrokerRegistration]: 'another running broker has this node.id',
+  [ErrorCode.InconsistentClusterId]: 'the log directories are of another cluster than the controllers',
+  [ErrorCode.UnsupportedVersion]: 'the cluster has a feature level that this version of millrace does not support',
+  [ErrorCode.InvalidRegistration]:
+    'the controller does not take its log directories: one may be a copy, with the directory.id of another broker',
+}
+
+export function refusalWords(error: ErrorCode): string {
+  return error in REFUSALS ? `${REFUSALS[error]} (${errorName(error)})` : errorName(error)
+}
+
 export class BrokerSession {
   readonly #times: SessionTimes
   /** When a start that is not registered yet fails. */
@@ -186,7 +199,7 @@ export class BrokerSession {
     this.#isAsking = false
     this.#answeredAtMs = nowMs
     if (error === ErrorCode.InconsistentClusterId && !this.#hasRegistered) {
-      this.#fail('the log directories are of another cluster than the controllers', effects)
+      this.#fail(REFUSALS[error]!, effects)
     } else if (error !== ErrorCode.None) {
       this.#refused('registration', error, nowMs, effects)
     } else {
@@ -235,7 +248,7 @@ export class BrokerSession {
   #giveUp(nowMs: number, effects: SessionEffect[]): void {
     if (this.#hasEnded) return
     if (!this.#hasRegistered && nowMs >= this.#registrationDeadlineMs) {
-      const why = this.#lastError === ErrorCode.None ? 'no controller answered' : errorName(this.#lastError)
+      const why = this.#lastError === ErrorCode.None ? 'no controller answered' : refusalWords(this.#lastError)
       this.#fail(
         `not registered after initial.broker.registration.timeout.ms=${this.#times.registrationMs}: ${why}`,
         effects,

@@ -68,7 +68,7 @@ export class ClusterMembership implements Membership {
     })
   }
 
-  async join(plane: Pick<ControlPlane, 'image' | 'current'>, directories: DataDirectories): Promise<void> {
+  async join(plane: Pick<ControlPlane, 'image' | 'current' | 'quorum'>, directories: DataDirectories): Promise<void> {
     const { image } = plane
     const { env, settings, log, onFatal } = this.#options
     const registration = this.#options.registration()
@@ -83,7 +83,7 @@ export class ClusterMembership implements Membership {
       featuresRefusal: ({ features }) => groupFeaturesAdvice(image, features),
       areOthersInSync: () => areOthersInSync(image, registration.brokerId),
       log,
-      onFatal,
+      onFatal: ({ message }) => onFatal(new Error(plane.quorum.explain(message))),
     })
     this.#session = session
     session.onApplied(Math.max(this.#appliedOffset, image.offset))

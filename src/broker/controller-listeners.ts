@@ -118,7 +118,7 @@ export class ControllerListeners {
         listeners: registeredListeners(settings, this.bound),
         features: featureRanges(),
       },
-      onProblem,
+      onProblem: (what) => onProblem(plane.quorum.explain(what)),
     })
   }
 

@@ -19,7 +19,7 @@ export interface Membership {
   /** Null: this node answers for itself what only the active controller can do. */
   readonly forwarding: Forwarding | null
   /** Resolves when the controllers know this broker, and the image has all that was committed before. */
-  join(plane: Pick<ControlPlane, 'image' | 'current'>, directories: DataDirectories): Promise<void>
+  join(plane: Pick<ControlPlane, 'image' | 'current' | 'quorum'>, directories: DataDirectories): Promise<void>
   /** The shards are about to start. Resolves when metadata has the changes that they need not hear of one by one. */
   prepare(): Promise<void>
   /** Clients can connect. Resolves when they are sent to this broker. */

@@ -6,11 +6,11 @@ import { brokerHeartbeat, brokerRegistration } from '../client/controller-apis.t
 import type { Settings } from '../config/settings.ts'
 import type { Clock } from '../lib/env.ts'
 import { clearTimeout, setTimeout } from '../lib/timers.ts'
-import { ErrorCode, errorName } from '../model/error-codes.ts'
+import { ErrorCode } from '../model/error-codes.ts'
 import type { Uuid } from '../model/uuid.ts'
 import type { Log } from '../observe/log.ts'
 import type { ActiveController } from './active-controller.ts'
-import { BrokerSession, type Heartbeat, type SessionEffect, type SessionEvent } from './broker-session.ts'
+import { BrokerSession, type Heartbeat, refusalWords, type SessionEffect, type SessionEvent } from './broker-session.ts'
 import { ControllerChannel } from './controller-channel.ts'
 import type { Registration } from './membership.ts'
 
@@ -136,7 +136,7 @@ export class SessionDriver {
         break
       case 'refused':
         log.warn(
-          `the controller refuses this broker's ${effect.request} (${errorName(effect.error)}): it is tried again`,
+          `the controller refuses this broker's ${effect.request}, which is tried again: ${refusalWords(effect.error)}`,
         )
         break
       case 'fail':

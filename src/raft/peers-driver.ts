@@ -5,6 +5,7 @@
 import type { ClientApi } from '../client/apis.ts'
 import type { Client } from '../client/client.ts'
 import { type Address, ConnectionError } from '../client/connection.ts'
+import { formatAddress } from '../config/listeners.ts'
 import type { Crc32c } from '../lib/crc32c.ts'
 import { ErrorCode, errorName } from '../model/error-codes.ts'
 import { NO_BROKER } from '../model/ids.ts'
@@ -60,12 +61,19 @@ export class Peers {
   /** By node. */
   readonly #links = new Map<number, Link>()
   readonly #decoder = new MetadataDecoder()
+  /** By node: why its last request failed, if it did. */
+  readonly #problems = new Map<number, string>()
   #underWayCount = 0
   #isClosed = false
   #onIdle: (() => void)[] = []
 
   constructor(options: PeersOptions) {
     this.#options = options
+  }
+
+  /** Why the last requests to other nodes failed. */
+  get problems(): string[] {
+    return [...new Set(this.#problems.values())]
   }
 
   /** Never rejects. */
@@ -75,16 +83,23 @@ export class Peers {
     try {
       if (link === null) throw new ConnectionError(`nobody knows where node ${peer.id} listens`)
       const answer = await this.#request(await link.client, request)
-      if (!ORDINARY_ERRORS.has(answer.error)) {
-        const why = (answer.type === 'change-voters' ? answer.message : null) ?? errorName(answer.error)
-        this.#options.onProblem(`node ${peer.id} refuses a request of the quorum: ${why}`, false)
-      }
+      if (ORDINARY_ERRORS.has(answer.error)) this.#problems.delete(peer.id)
+      else
+        this.#onProblem(
+          peer,
+          `${nameOf(peer, link)} refuses a request of the quorum: ${this.#whyRefused(answer)}`,
+          false,
+        )
       return { answer: answer.type === 'fetch' ? this.#withBatches(answer as FetchedRecords) : answer, isDead: false }
     } catch (error) {
       if (link !== null) this.#drop(peer.id, link)
       if (!this.#isClosed) {
         const why = (error as Error).message
-        this.#options.onProblem(`node ${peer.id} does not answer the quorum: ${why}`, error instanceof ConnectionError)
+        this.#onProblem(
+          peer,
+          `${nameOf(peer, link)} does not answer the quorum: ${why}`,
+          error instanceof ConnectionError,
+        )
       }
       return { answer: null, isDead: error instanceof ConnectionError && error.isRefused }
     } finally {
@@ -115,6 +130,18 @@ export class Peers {
   close(): void {
     this.#isClosed = true
     for (const [id, link] of this.#links) this.#drop(id, link)
+  }
+
+  #onProblem({ id }: Peer, what: string, isMissing: boolean): void {
+    this.#problems.set(id, what)
+    this.#options.onProblem(what, isMissing)
+  }
+
+  #whyRefused(answer: QuorumAnswer): string {
+    const name = errorName(answer.error)
+    if (answer.error !== ErrorCode.InconsistentClusterId)
+      return (answer.type === 'change-voters' ? answer.message : null) ?? name
+    return `it belongs to another cluster, and this node is formatted with the cluster id ${this.#options.cluster.clusterId} (${name})`
   }
 
   #request(client: PeerClient, request: QuorumRequest): Promise<QuorumAnswer> {
@@ -158,6 +185,11 @@ export class Peers {
       () => undefined,
     )
   }
+}
+
+/** A bootstrap address has an id below 0, which means nothing to an operator. */
+function nameOf({ id }: Peer, link: Link | null): string {
+  return id >= 0 || link === null ? `node ${id}` : `the controller at ${formatAddress(link.address)}`
 }
 
 /** An old node is taken to promise its vote: it will be asked for it. */

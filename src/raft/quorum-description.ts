@@ -17,6 +17,10 @@ export interface DescribedReplica extends ReplicaKey {
 
 export interface QuorumDescription {
   readonly leaderId: number
+  /** False while `leaderId` is only the last leader that this node knew. */
+  readonly isLeaderHeard: boolean
+  /** This node has a vote. */
+  readonly isVoter: boolean
   readonly epoch: number
   readonly highWatermark: number
   readonly voters: readonly (DescribedReplica & Pick<Voter, 'endpoints'>)[]
@@ -24,7 +28,7 @@ export interface QuorumDescription {
 }
 
 export function describeQuorum(machine: QuorumMachine, self: ReplicaKey, clock: Clock): QuorumDescription {
-  const { role, leaderId, epoch, highWatermark, endOffset, voters } = machine
+  const { role, leaderId, isLeaderHeard, epoch, highWatermark, endOffset, voters } = machine
   const nowMs = clock.nowMs()
   const wallMs = clock.wallMs()
   const timeOf = (atMs: number) => (atMs > 0 ? Math.round(wallMs - (nowMs - atMs)) : -1)
@@ -44,6 +48,8 @@ export function describeQuorum(machine: QuorumMachine, self: ReplicaKey, clock: 
   const isObserver = (each: ReplicaProgress) => !voters.some((voter) => isSameReplica(voter, each))
   return {
     leaderId,
+    isLeaderHeard,
+    isVoter: voters.some((voter) => isSameReplica(voter, self)),
     epoch,
     highWatermark,
     voters: voters.map((voter) => ({ ...stateOf(voter), endpoints: voter.endpoints })),

@@ -252,6 +252,11 @@ export class QuorumDriver {
     return (await this.#ask((ticket) => ({ type: 'name-voters', ticket, isTrial }))) as ChangeVotersAnswer
   }
 
+  /** Adds to `words` why this node hears no leader, if it hears none and knows why. */
+  explain(words: string): string {
+    return [words, ...(this.#machine.isLeaderHeard ? [] : this.#peers.problems)].join('; ')
+  }
+
   describe(): QuorumDescription {
     return describeQuorum(this.#machine, this.#options.self, this.#options.env.clock)
   }

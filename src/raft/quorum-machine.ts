@@ -61,6 +61,11 @@ export class QuorumMachine {
     return this.#node.leaderId
   }
 
+  /** This node leads, or its leader answers. `leaderId` stays for the whole epoch, also when that node is long dead. */
+  get isLeaderHeard(): boolean {
+    return this.#role.type === 'leader' || (this.#role.type === 'follower' && this.#role.hasFetched)
+  }
+
   get highWatermark(): number {
     return this.#node.committedTo
   }
