@@ -20,7 +20,7 @@ export interface ConsoleNode {
   /** Where the node's broker takes clients. The console is one. */
   readonly broker: Pick<Endpoint, 'host' | 'port'>
   readonly token: string | null
-  /** Whether everything can be seen without the token. */
+  /** Whether everything can be seen without the token, by requests that no proxy has passed on. */
   readonly isOpen: boolean
   /** A browser may call the node by these names. A foreign page that had its own name lead here is refused by that name. Null: any name. */
   readonly hosts: readonly string[] | null

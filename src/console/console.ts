@@ -1,7 +1,7 @@
 // The console: who may ask, what is asked, and the answer.
 //
 //   /console/            the page                     to everybody who may connect
-//   /console/api/…       what it shows, as JSON       with the token, or to all if the node is open
+//   /console/api/…       what it shows, as JSON       with the token, or to all on this machine if the node is open
 //   POST …               changes                      with the token
 import type { ConsoleNode } from '../broker/console-thread.ts'
 import { statusOf } from '../cli/health/health.ts'
@@ -13,7 +13,7 @@ import type { Access, Refused, Status } from './answers.ts'
 import { BrokerLink, type Link } from './broker-link.ts'
 import { CHANGES } from './changes.ts'
 import { groupOf, groupsOf } from './groups.ts'
-import { hasToken, isForeign, isForHost, SAFE_HEADERS } from './guard.ts'
+import { hasToken, isForeign, isForHost, isProxied, SAFE_HEADERS } from './guard.ts'
 import { loadOf } from './load.ts'
 import { messageOf, messagesOf } from './messages.ts'
 import { pageFile } from './page-files.ts'
@@ -48,20 +48,25 @@ export class ConsolePages {
     this.#link = new BrokerLink(node.broker)
   }
 
-  async answer({ method, path, headers, body }: ConsoleRequest): Promise<ConsoleAnswer> {
+  async answer(request: ConsoleRequest): Promise<ConsoleAnswer> {
+    const { method, path, headers, body } = request
     const { pathname, searchParams } = new URL(path, 'http://console')
     const name = pathname.slice('/console/'.length)
-    if (!isForHost(headers, this.#node.hosts)) return refused(421, 'the console is not served under this name')
+    const mayChange = hasToken(headers, this.#node.token)
+    const isDirect = !isProxied(request)
+    // A proxy passes on any name. Without the token its clients get the page, which asks for the token, and nothing else.
+    if (isDirect && !mayChange && !isForHost(headers, this.#node.hosts)) {
+      return refused(421, 'the console is not served under this name; a proxy must send X-Forwarded-For')
+    }
     const isRead = method === 'GET' || method === 'HEAD'
     if (!name.startsWith('api/')) {
       const file = isRead ? pageFile(name || 'index.html') : null
       return file === null ? refused(404, 'there is no such page') : answered(200, file.type, file.text)
     }
     if (isForeign(headers)) return refused(403, 'pages of other sites may not ask')
-    const mayChange = hasToken(headers, this.#node.token)
     const asked = name.slice('api/'.length)
     try {
-      if (isRead) return await this.#show(asked, new Query(searchParams), mayChange)
+      if (isRead) return await this.#show(asked, new Query(searchParams), isDirect && this.#node.isOpen, mayChange)
       if (method === 'POST') return await this.#change(asked, body, mayChange)
       return refused(405, 'GET and POST only')
     } catch (error) {
@@ -69,8 +74,8 @@ export class ConsolePages {
     }
   }
 
-  async #show(name: string, query: Query, mayChange: boolean): Promise<ConsoleAnswer> {
-    const { nodeId, token, isOpen } = this.#node
+  async #show(name: string, query: Query, isOpen: boolean, mayChange: boolean): Promise<ConsoleAnswer> {
+    const { nodeId, token } = this.#node
     if (!isOpen && !mayChange) {
       const words =
         token === null

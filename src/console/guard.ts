@@ -1,6 +1,7 @@
 // Who may ask the console, and for what. Pure.
 import { createHash, timingSafeEqual } from 'node:crypto'
 import type { IncomingHttpHeaders } from 'node:http'
+import type { ConsoleRequest } from '../observe/http.ts'
 
 /** Sent with everything that a browser may show. */
 export const SAFE_HEADERS: Readonly<Record<string, string>> = {
@@ -16,6 +17,13 @@ export const SAFE_HEADERS: Readonly<Record<string, string>> = {
 /** `hosts`: null for any. A page of another name, which was made to lead here, is refused by the name that it asks for. */
 export function isForHost({ host = '' }: IncomingHttpHeaders, hosts: readonly string[] | null): boolean {
   return hosts === null || hosts.includes(host.toLowerCase().replace(/:\d+$/, ''))
+}
+
+const PROXY_HEADER = /^(?:forwarded|via|x-forwarded-.+|x-real-ip)$/
+
+/** A proxy on this machine connects from loopback, for a client that may be anywhere. nginx adds no header unasked, but speaks HTTP/1.0. */
+export function isProxied({ headers, httpVersion }: Pick<ConsoleRequest, 'headers' | 'httpVersion'>): boolean {
+  return httpVersion === '1.0' || Object.keys(headers).some((name) => PROXY_HEADER.test(name))
 }
 
 /** Pages of other sites may not even have the broker do work. Programs and old browsers do not say where they come from. */

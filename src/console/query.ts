@@ -1,4 +1,5 @@
 // What a request asks for, from its query or its body. Each value is bounded; what does not fit is refused in words. Pure.
+import { isTooDeep } from './page/json-text.ts'
 
 /** The browser asked for something that cannot be. */
 export class BadRequest extends Error {
@@ -58,6 +59,7 @@ export class Body {
   readonly #values: Readonly<Record<string, unknown>>
 
   constructor(text: string) {
+    if (isTooDeep(text)) throw new BadRequest('the body is nested too deeply')
     let values: unknown
     try {
       values = JSON.parse(text)

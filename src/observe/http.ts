@@ -19,6 +19,7 @@ const BODY_BYTES_MAX = 64 << 10
 /** What the console is asked, as it may be sent to another thread. */
 export interface ConsoleRequest {
   readonly method: string
+  readonly httpVersion: string
   /** With its query. */
   readonly path: string
   readonly headers: IncomingHttpHeaders
@@ -109,13 +110,13 @@ async function answer(options: HttpOptions, request: IncomingMessage, response: 
 }
 
 async function answerPerson(asked: Console, request: IncomingMessage, response: ServerResponse): Promise<void> {
-  const { method = '', url: path = '', headers } = request
+  const { method = '', url: path = '', httpVersion, headers } = request
   const body = await bodyOf(request)
   if (body === null) {
     response.setHeader('connection', 'close')
     return send(response, 413, 'text/plain', `${BODY_BYTES_MAX} bytes at most\n`)
   }
-  const answer = await asked.answer({ method, path, headers, body })
+  const answer = await asked.answer({ method, httpVersion, path, headers, body })
   response.writeHead(answer.status, answer.headers)
   response.end(answer.body)
 }

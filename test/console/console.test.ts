@@ -1,5 +1,6 @@
 // The console of a running broker, over HTTP.
 import { request } from 'node:http'
+import { connect } from 'node:net'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { ConfigRow, GroupAnswer, Messages, Page, TopicRow } from '../../src/console/answers.ts'
 import { TestBroker } from '../scenarios/broker.ts'
@@ -128,6 +129,29 @@ describe('on loopback', () => {
     expect((await get('', { headers: { host } })).status).toBe(421)
     expect((await get('api/topics', { headers: { 'sec-fetch-site': 'cross-site' } })).status).toBe(403)
     expect((await ask(broker.httpPort, '/metrics', { headers: { host } })).status).toBe(200)
+  })
+
+  test('a proxy passes on nothing without the token but the page, and everything with it', async () => {
+    for (const host of [`127.0.0.1:${broker.httpPort}`, 'kafka.example.com']) {
+      for (const mark of ['x-forwarded-for', 'x-real-ip', 'forwarded', 'via']) {
+        const headers = { host, [mark]: '203.0.113.7' }
+        expect((await get('', { headers })).status).toBe(200)
+        for (const path of ['api/access', 'api/messages?topic=orders']) {
+          expect((await get(path, { headers })).status, `${host} ${mark}`).toBe(401)
+          expect((await get(path, { headers: { ...headers, ...BEARER } })).status, `${host} ${mark}`).toBe(200)
+        }
+      }
+    }
+    // This is all that nginx sends if it is told nothing.
+    const socket = connect(broker.httpPort, '127.0.0.1').setEncoding('utf8')
+    socket.write(`GET /console/api/topics HTTP/1.0\r\nHost: 127.0.0.1:${broker.httpPort}\r\n\r\n`)
+    expect((await socket.toArray()).join('')).toMatch(/^HTTP\/1.1 401/)
+  })
+
+  test('deep JSON is refused', async () => {
+    const body = `{"topic":"deep","more":${'['.repeat(30_000)}${']'.repeat(30_000)}}`
+    const { status, text } = await get('api/create-topic', { headers: BEARER, body })
+    expect([status, text]).toEqual([400, '{"error":"the body is nested too deeply"}'])
   })
 
   test('changes need the token', async () => {

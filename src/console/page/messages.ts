@@ -3,6 +3,7 @@ import type { Message, Messages, ShownBytes } from '../answers.ts'
 import { ask } from './api.ts'
 import { button, element, fill, problemList } from './dom.ts'
 import { bytes, count, NONE, plural, time, visibleLines } from './format.ts'
+import { indented } from './json-text.ts'
 import type { Place } from './view.ts'
 
 const MESSAGES = 50
@@ -200,7 +201,7 @@ function long(shown: ShownBytes | null): HTMLElement {
   const shownBytes =
     shown.text === undefined ? (shown.hex ?? '').length / 2 : new TextEncoder().encode(shown.text).length
   // Lines may be lines here, and nothing else may steer.
-  pre.textContent = shown.text === undefined ? dumped(shown.hex ?? '') : visibleLines(pretty(shown.text))
+  pre.textContent = shown.text === undefined ? dumped(shown.hex ?? '') : visibleLines(indented(shown.text))
   if (shownBytes >= shown.bytes) return pre
   return element(
     'div',
@@ -208,18 +209,6 @@ function long(shown: ShownBytes | null): HTMLElement {
     pre,
     element('p', { class: 'quiet' }, `The first ${bytes(shownBytes)} of ${bytes(shown.bytes)}`),
   )
-}
-
-/** JSON with a line for each part, if nothing of it changes by that: numbers may have more digits than JavaScript keeps. */
-function pretty(text: string): string {
-  if (!/^\s*[[{]/.test(text)) return text
-  try {
-    const value: unknown = JSON.parse(text)
-    const isSame = JSON.stringify(value) === text.replace(/\s+(?=(?:[^"\\]|\\.|"(?:[^"\\]|\\.)*")*$)/g, '')
-    return isSame ? JSON.stringify(value, null, 2) : text
-  } catch {
-    return text
-  }
 }
 
 function spaced(hex: string): string {
