@@ -11,7 +11,12 @@ import type { Log } from '../observe/log.ts'
 import type { TransactionState } from '../wire/generated/65-describe-transactions.ts'
 import type { TransactionOwners } from './transaction-owners.ts'
 
-const LOOK_MS = 10_000
+/** A shard with many logs looks less often, so that looking takes the same share of its time. */
+const LOOK_MS_MIN = 1000
+const LOOK_MS_MAX = 10_000
+const LOGS_PER_MS = 10
+/** Coordinators are asked about a transaction that two looks have seen, and then again at this interval. */
+const ASKED_AGAIN_MS = 10_000
 const LONG_MS = 30_000
 /** Partitions of which coordinators are asked at once. */
 const ASKED_MAX = 1000
@@ -43,6 +48,8 @@ interface Holder {
   readonly producerEpoch: number
   readonly startOffset: number
   readonly sinceMs: number
+  /** When coordinators are asked about it next. */
+  askAtMs: number
   /** Null: it hangs. Undefined: that is not known. */
   owner: TransactionState | null | undefined
 }
@@ -59,17 +66,20 @@ export class HeldReaders {
   /** Once a tick. */
   run(nowMs: number): void {
     if (nowMs < this.#nextMs) return
-    this.#nextMs = nowMs + LOOK_MS
     const before = this.#holders
     this.#holders = new Map()
+    let logCount = 0
     for (const log of this.#options.logs()) {
+      logCount++
       const holder = this.#holderOf(log, nowMs)
       if (holder === null) continue
       const known = before.get(log)
       this.#holders.set(log, known !== undefined && isSame(known, holder) ? known : holder)
     }
-    const long = [...this.#holders.values()].filter(({ sinceMs }) => nowMs - sinceMs >= LONG_MS).slice(0, ASKED_MAX)
-    if (long.length > 0) this.#findOwners(long)
+    this.#nextMs = nowMs + Math.min(LOOK_MS_MAX, Math.max(LOOK_MS_MIN, logCount / LOGS_PER_MS))
+    const due = [...this.#holders.values()].filter(({ askAtMs }) => nowMs >= askAtMs).slice(0, ASKED_MAX)
+    for (const holder of due) holder.askAtMs = nowMs + ASKED_AGAIN_MS
+    if (due.length > 0) this.#findOwners(due)
   }
 
   /**
@@ -80,10 +90,10 @@ export class HeldReaders {
     return this.#holders.size === 0 ? Number.POSITIVE_INFINITY : this.#nextMs
   }
 
-  /** Those that have waited for a while; not more than `countMax`. */
+  /** Those whose transaction hangs or has been open for long; not more than `countMax`. */
   partitions(nowMs: number, countMax: number): HeldPartition[] {
     return [...this.#holders.values()]
-      .filter(({ sinceMs }) => nowMs - sinceMs >= LONG_MS)
+      .filter(({ sinceMs, owner }) => owner === null || nowMs - sinceMs >= LONG_MS)
       .slice(0, countMax)
       .map(({ log, startOffset, producerId, owner, sinceMs }) => ({
         ...{ topic: log.identity.topic, partition: log.identity.partition, startOffset, producerId },
@@ -100,7 +110,15 @@ export class HeldReaders {
     const { topicId, partition } = log.identity
     if (image.topics.byId(topicId)?.partitions[partition]?.leader !== nodeId) return null
     const { producerId, epoch: producerEpoch, firstOffset: startOffset } = oldest
-    return { log, producerId, producerEpoch, startOffset, sinceMs: nowMs, owner: undefined }
+    return {
+      log,
+      producerId,
+      producerEpoch,
+      startOffset,
+      sinceMs: nowMs,
+      askAtMs: nowMs + LOOK_MS_MIN,
+      owner: undefined,
+    }
   }
 
   async #findOwners(holders: readonly Holder[]): Promise<void> {
@@ -114,9 +132,9 @@ export class HeldReaders {
           topics.some((each) => each.topic === topic && each.partitions.includes(partition)),
       )
       const wasHanging = holder.owner === null
-      holder.owner = found === null ? undefined : (owner ?? null)
-      // It may have ended meanwhile.
-      if (holder.owner !== null || wasHanging || !this.#isStillOpen(holder)) continue
+      // Coordinators also do not know a transaction that has ended meanwhile.
+      holder.owner = found === null || !this.#isStillOpen(holder) ? undefined : (owner ?? null)
+      if (holder.owner !== null || wasHanging) continue
       const { producerId, producerEpoch, startOffset } = holder
       const command = `millrace transaction abort --topic ${topic}:${partition} --start-offset ${startOffset}`
       log.warn(

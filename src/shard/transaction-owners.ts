@@ -5,6 +5,7 @@ import type { CoordinatorCalls, CoordinatorCodec } from '../api/coordinator-call
 import { describeTransactionsCodec, listTransactionsCodec } from '../api/transaction-codecs.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import { ErrorCode } from '../model/error-codes.ts'
+import { TRANSACTIONS_TOPIC } from '../model/ids.ts'
 import type { TransactionState } from '../wire/generated/65-describe-transactions.ts'
 import type { ListTransactionsRequest } from '../wire/generated/66-list-transactions.ts'
 import type { BrokerQuestions } from './broker-questions.ts'
@@ -27,9 +28,11 @@ export class TransactionOwners {
     this.#options = options
   }
 
-  /** The transactions of these producers that have not ended, with the partitions where they have not. Null if not every broker says. */
+  /** The transactions of these producers that have not ended, with the partitions where they have not. Null if not every coordinator says. */
   async of(producerIds: readonly number[]): Promise<readonly TransactionState[] | null> {
     const { nodeId, image } = this.#options
+    const coordinators = image.topics.byName(TRANSACTIONS_TOPIC)?.partitions ?? []
+    if (coordinators.some(({ leader }) => !image.brokers.isAlive(leader))) return null
     const asked = {
       ...{ stateFilters: OPEN_STATES, producerIdFilters: [...producerIds] },
       ...{ durationFilter: -1, transactionalIdPattern: null },

@@ -40,7 +40,7 @@ const ownerOf = (producerId: number, partitions = [0]) => ({
 
 test('a transaction that its coordinator will end is shown after half a minute, and no line is written', async () => {
   const { world, open, after } = stage()
-  world.owners = [ownerOf(7)]
+  world.owners = [ownerOf(7), ownerOf(8)]
   open.push(ofProducer(7, 3), ofProducer(8, 5))
   expect(await after(20)).toEqual([])
   expect(await after(21)).toEqual(['3 Ongoing 40'])
@@ -55,7 +55,8 @@ test('a transaction that nobody will end is named once, with the command that ab
   // The producer goes on elsewhere.
   world.owners = [ownerOf(7, [1])]
   open.push(ofProducer(7, 3))
-  expect(await after(61)).toEqual(['3 Hanging 60'])
+  expect(await after(2)).toEqual(['3 Hanging 1'])
+  expect(await after(59)).toEqual(['3 Hanging 60'])
   expect(world.lines).toEqual([
     'read_committed consumers wait for a transaction that no coordinator will end. This aborts it: ' +
       'millrace transaction abort --topic orders:0 --start-offset 3',
