@@ -125,7 +125,6 @@ export class Cluster {
     this.#ownsConnections = options.connections === undefined
   }
 
-  /** The brokers that are not fenced. */
   get brokerIds(): readonly number[] {
     return [...this.#addresses.keys()]
   }
@@ -153,28 +152,31 @@ export class Cluster {
     return this.#connections.ask(this.#client.address, ask, this.patienceMs, 'forwarded')
   }
 
-  /** Asks every broker, and does not wait for one that stands still. Resolves to a line for each that did not answer, or refused. */
-  async eachBroker(ask: (broker: Client, nodeId: number) => Promise<void>): Promise<string[]> {
+  /** Asks every broker, and does not wait for one that stands still. Resolves to why some did not answer or refused, by node id. */
+  async eachBroker(ask: (broker: Client, nodeId: number) => Promise<void>): Promise<Map<number, string>> {
+    const failures = new Map<number, string>()
     const patienceMs = this.patienceMs === ENDLESS ? PATIENCE_MS : this.patienceMs
     const asked = this.brokerIds.map(async (nodeId) => {
       try {
         // Only the sign of life is hurried: a list may be long.
         await this.ask(nodeId, (broker) => broker.request(metadata, metadataRequest([])), { patienceMs })
         await this.ask(nodeId, (broker) => ask(broker, nodeId), { patienceMs: ENDLESS })
-        return []
       } catch (error) {
-        return [failureOf(nodeId, error)]
+        failures.set(nodeId, failureOf(nodeId, error))
       }
     })
-    return (await Promise.all(asked)).flat()
+    await Promise.all(asked)
+    return failures
   }
 
-  /** As `eachBroker`, for the coordinators of an internal topic. A partition of it without a leader has no coordinator, and gets a line. */
+  /** Asks every broker as a coordinator. Resolves to a line for each reason why a leader of the internal topic was not heard. */
   async eachCoordinator(topic: string, ask: (broker: Client, nodeId: number) => Promise<void>): Promise<string[]> {
+    const failures = await this.eachBroker(ask)
+    // Leaders are looked up afterwards, so that a broker counts which has become one meanwhile.
     const leaders = [...((await this.#leadersOf([topic])).get(topic)?.values() ?? [])]
     const offline = leaders.filter((leader) => !this.#addresses.has(leader)).length
-    const failures = await this.eachBroker(ask)
-    return offline === 0 ? failures : [...failures, `${offline} partitions of ${topic} have no leader`]
+    const lines = [...new Set(leaders)].flatMap((leader) => failures.get(leader) ?? [])
+    return offline === 0 ? lines : [...lines, `${offline} partitions of ${topic} have no leader`]
   }
 
   coordinatorOf(groupId: string): Promise<Client> {

@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client, type ClientOptions } from '../client/client.ts'
 import { type Address, ConnectionError } from '../client/connection.ts'
+import { formatAddress } from '../config/listeners.ts'
 
 /** Brokers describe their state in milliseconds. A view reports one that takes longer than this as silent, and goes on without it. */
 export const PATIENCE_MS = 2000
@@ -43,7 +44,7 @@ export class Connections {
   }
 
   #take(address: Address, lane: string): Pooled {
-    const key = `${addressText(address)} ${lane}`
+    const key = `${formatAddress(address)} ${lane}`
     const known = this.#pooled.get(key)
     if (known !== undefined && !known.ending.signal.aborted) return known
     const ending = new AbortController()
@@ -55,7 +56,7 @@ export class Connections {
   }
 }
 
-/** Connects to the first address that answers. A silent one does not hold up the others. Aborting `options.signal` ends all of it. */
+/** Connects to the first address that answers. A silent one does not hold up the others. */
 export async function connectToAny(
   addresses: readonly Address[],
   options: ClientOptions,
@@ -66,9 +67,8 @@ export async function connectToAny(
   let chosen: Client | null = null
   for (const address of addresses) {
     const ending = new AbortController()
-    const signal = options.signal === undefined ? ending.signal : AbortSignal.any([options.signal, ending.signal])
     endings.push(ending)
-    attempts.push(within(patienceMs, address, ending, Client.connect(address, { ...options, signal })))
+    attempts.push(within(patienceMs, address, ending, Client.connect(address, { ...options, signal: ending.signal })))
     const turnEnded = Promise.race([attempts.at(-1), sleep(HEAD_START_MS, null, { ref: false })])
     chosen = (await Promise.race([Promise.any(attempts), turnEnded]).catch(() => null)) ?? null
     if (chosen !== null) break
@@ -88,7 +88,8 @@ async function within<Response>(
   ending: AbortController,
   response: Promise<Response>,
 ): Promise<Response> {
-  const giveUp = () => ending.abort(new ConnectionError(`no response from ${addressText(address)} in ${patienceMs} ms`))
+  const giveUp = () =>
+    ending.abort(new ConnectionError(`no response from ${formatAddress(address)} in ${patienceMs} ms`))
   const timer = Number.isFinite(patienceMs) ? setTimeout(giveUp, patienceMs) : undefined
   try {
     return await response
@@ -97,8 +98,4 @@ async function within<Response>(
   } finally {
     clearTimeout(timer)
   }
-}
-
-export function addressText({ host, port }: Address): string {
-  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
 }

@@ -2,7 +2,7 @@
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type BrokerProcess, startBroker } from '../../scripts/verify/lib/broker.mjs'
-import { formatNode } from '../../src/cli/formatting.ts'
+import { type FormattingOptions, formatNode } from '../../src/cli/formatting.ts'
 import { metadata } from '../../src/client/apis.ts'
 import type { Client } from '../../src/client/client.ts'
 import { fetchRecords } from '../../src/client/records.ts'
@@ -36,13 +36,23 @@ export function nodeSettings(base: string, id: number, voters: string, settings:
   }
 }
 
+export interface NodeOptions {
+  readonly formatting?: Partial<FormattingOptions>
+  readonly environment?: Readonly<Record<string, string>>
+}
+
 /** Resolves when clients, or other nodes, can connect. Its directories are formatted the first time. */
-export async function startNode(base: string, settings: NodeSettings, shards = 1): Promise<BrokerProcess> {
+export async function startNode(
+  base: string,
+  settings: NodeSettings,
+  shards = 1,
+  { formatting, environment = {} }: NodeOptions = {},
+): Promise<BrokerProcess> {
   const overrides = Object.entries(settings).map(([key, value]) => `${key}=${value}`)
-  await formatNode({ overrides }, { clusterId: CLUSTER_ID, ignoreFormatted: true })
+  await formatNode({ overrides }, { clusterId: CLUSTER_ID, ignoreFormatted: true, ...formatting })
   const logs = join(base, 'logs')
   await mkdir(logs, { recursive: true })
-  return startBroker({ directory: join(logs, `node-${settings['node.id']}`), shards, settings })
+  return startBroker({ directory: join(logs, `node-${settings['node.id']}`), shards, settings, environment })
 }
 
 /** The leader of each partition; none if the topic is not there. */

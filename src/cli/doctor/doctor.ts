@@ -5,6 +5,7 @@ import { thisMachine } from '../../lib/machine.ts'
 import type { Terminal } from '../remote.ts'
 import { collect } from '../repeated-option.ts'
 import { table } from '../table.ts'
+import { clusterFindings } from './cluster-findings.ts'
 import { factsOf } from './facts.ts'
 import { type Finding, findingsOf } from './findings.ts'
 
@@ -20,13 +21,13 @@ export function addDoctorCommand(parent: Command, terminal: Terminal): void {
     .argument('[server.properties]', 'the settings of the broker: its data directories are looked at')
     .option('-o, --override <key=value>', 'a setting that wins over the file; may be repeated', collect)
     .option('--json', 'answer in JSON')
-    .action((file: string | undefined, { override = [], json = false }: DoctorOptions) => {
+    .action(async (file: string | undefined, { override = [], json = false }: DoctorOptions) => {
       try {
         const sources = { ...(file !== undefined && { file }), overrides: override, environment: process.env }
         const { settings } = loadSettings(sources)
         const { 'log.dirs': paths, 'metadata.log.dir': metadataLogDir } = settings
         const directories = new Set([...paths, metadataLogDir ?? paths[0]!])
-        const findings = findingsOf(factsOf(thisMachine(), [...directories]))
+        const findings = [...findingsOf(factsOf(thisMachine(), [...directories])), ...(await clusterFindings(settings))]
         terminal.writeOut(json ? JSON.stringify(findings, null, 2) : textOf(findings))
         if (findings.some(({ state }) => state === 'bad')) terminal.setExitCode(1)
       } catch (error) {

@@ -28,7 +28,7 @@ export interface DirectoryFacts {
 export interface Finding {
   readonly name: string
   readonly found: string
-  readonly state: 'good' | 'slow' | 'bad' | 'unknown'
+  readonly state: 'good' | 'slow' | 'bad' | 'unknown' | 'advice'
   /** What follows, where it is not good. */
   readonly why?: string
   /** The command that mends it. */

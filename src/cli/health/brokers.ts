@@ -3,11 +3,11 @@ import { describeLogDirs } from '../../client/admin-apis.ts'
 import { describeConfigs } from '../../client/apis.ts'
 import { type Client, throwIfRefused } from '../../client/client.ts'
 import { listOf } from '../../config/config-value.ts'
+import { formatAddress } from '../../config/listeners.ts'
 import { RESOURCE_BROKER } from '../../metadata/configs.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { DescribeClusterResponse } from '../../wire/generated/60-describe-cluster.ts'
 import { type Cluster, type Unknown, unknownOf } from '../cluster.ts'
-import { addressText } from '../connections.ts'
 import { isElrOn } from './elr-advice.ts'
 import type { Broker } from './report.ts'
 
@@ -32,7 +32,7 @@ export function surveyBrokers(cluster: Cluster, { brokers }: DescribeClusterResp
     .map(async (broker) => {
       const { brokerId: node, rack, isFenced } = broker
       const said = await cluster.ask(node, (client) => factsOf(client, node), { address: broker }).catch(unknownOf)
-      return { node, rack, isFenced, address: addressText(broker), said }
+      return { node, rack, isFenced, address: formatAddress(broker), said }
     })
   return Promise.all(surveyed)
 }

@@ -28,8 +28,9 @@ export async function statusOf(
   })
   throwIfRefused(described.errorCode, described.errorMessage)
   const topics = await readTopics()
+  const unfenced = described.brokers.filter(({ isFenced }) => !isFenced).map(({ brokerId }) => brokerId)
   const [controllers, brokers, transactions] = await Promise.all([
-    surveyControllers(cluster, cluster.brokerIds),
+    surveyControllers(cluster, unfenced),
     surveyBrokers(cluster, described),
     surveyTransactions(cluster, topics),
   ])

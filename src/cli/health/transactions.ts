@@ -16,8 +16,6 @@ export async function surveyTransactions(
   cluster: Cluster,
   topics: readonly MetadataResponseTopic[],
 ): Promise<readonly StuckTransaction[] | Unknown> {
-  // A cluster without this topic has never had a transaction.
-  if (!topics.some(({ name }) => name === TRANSACTIONS_TOPIC)) return []
   const led = topics.flatMap(({ name, partitions }) =>
     partitions.flatMap(({ partitionIndex: partition, leaderId }) =>
       leaderId < 0 ? [] : { topic: name ?? '', partition },

@@ -1,0 +1,26 @@
+// What the controllers of a node's cluster say about features that protect records.
+import { ConnectionError } from '../../client/connection.ts'
+import type { Settings } from '../../config/settings.ts'
+import { Connections, PATIENCE_MS } from '../connections.ts'
+import { ELR_ADVICE, isElrOn } from '../health/elr-advice.ts'
+import { CLIENT } from '../remote.ts'
+import type { Finding } from './findings.ts'
+
+const name = 'eligible leader replicas'
+
+/** Controllers are asked, since they tell their features in every version, and run while this node does not. A lone node has no findings. */
+export async function clusterFindings({ cluster }: Pick<Settings, 'cluster'>): Promise<Finding[]> {
+  if (cluster === null) return []
+  const connections = new Connections(CLIENT)
+  const asked = [...cluster.voters, ...cluster.bootstrap].map(async (address) => {
+    const isOn = await connections.ask(address, isElrOn, PATIENCE_MS)
+    if (isOn === null) throw new ConnectionError('it has no metadata yet')
+    return isOn
+  })
+  const isOn = await Promise.any(asked).catch(() => null)
+  connections.close()
+  if (isOn === null) return [{ name, found: 'no controller tells', state: 'unknown' }]
+  if (isOn) return [{ name, found: 'on', state: 'good' }]
+  const why = `Without them ${ELR_ADVICE.why}. Switch them on when all nodes run this version.`
+  return [{ name, found: 'off', state: 'advice', why, mend: ELR_ADVICE.command }]
+}
