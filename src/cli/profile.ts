@@ -27,7 +27,8 @@ export function brokersOfProfile(file: string, warn: (words: string) => void): G
   }
   const protocol = lastOf(PROTOCOL)
   if (protocol !== undefined && protocol.text.trim().toUpperCase() !== 'PLAINTEXT') {
-    throw new Error(`${quote(protocol)} cannot be honoured: the commands speak PLAINTEXT only`)
+    const hint = /["'#]/.test(protocol.text) ? ', and quotes or a comment are part of a value' : ''
+    throw new Error(`${quote(protocol)} cannot be honoured: the commands speak PLAINTEXT only${hint}`)
   }
   return lastOf(BROKERS) ?? null
 }

@@ -12,11 +12,14 @@ const BACKSLASH = 0x5c
 const SPACE = 0x20
 const SCALAR = /^(?:-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null)$/
 const ESCAPE = /^(?:["\\/bfnrt]|u[0-9A-Fa-f]{4})/
+const NEEDS_DECODING = /[\\\x80-\xff]/
 const BLANKS = byteSet(' \t\r\n')
 const DELIMITERS = byteSet(' \t\r\n,:[]{}"')
 
 export class JsonReader {
   readonly #bytes: Buffer
+  /** It has a character for each byte. Slicing it costs far less than decoding each token. */
+  readonly #latin: string
   #at = 0
   #depth = 0
 
@@ -24,13 +27,13 @@ export class JsonReader {
   constructor(bytes: Buffer) {
     if (!isUtf8(bytes)) throw new InputError('it is not UTF-8: save it as UTF-8, or give bytes as {"base64": "…"}')
     this.#bytes = bytes
+    this.#latin = bytes.toString('latin1')
   }
 
   /** The first character of what comes next; empty at the end. */
   peek(): string {
-    const bytes = this.#bytes
-    while (this.#at < bytes.length && BLANKS[bytes[this.#at]!] === 1) this.#at++
-    return this.#at < bytes.length ? String.fromCharCode(bytes[this.#at]!) : ''
+    while (BLANKS[this.#bytes[this.#at] ?? 0] === 1) this.#at++
+    return this.#latin.charAt(this.#at)
   }
 
   /** Reads an object. `onMember` has to read the member's value. */
@@ -48,27 +51,24 @@ export class JsonReader {
   }
 
   string(): string {
-    const written = this.#written(() => this.#skipString())
-    if (!written.includes(BACKSLASH)) return written.toString('utf8', 1, written.length - 1)
-    const text: string = JSON.parse(written.toString())
+    const from = this.#skipString()
+    const written = this.#latin.slice(from, this.#at - 1)
+    if (!NEEDS_DECODING.test(written)) return written
+    const text: string = JSON.parse(this.#bytes.toString('utf8', from - 1, this.#at))
     if (/\p{Cs}/u.test(text)) throw new InputError('a string has half of a surrogate pair, which UTF-8 cannot hold')
     return text
   }
 
   /** Reads any value, and returns it as it was written. */
   raw(): Buffer {
-    return this.#written(this.#skipValue)
+    this.peek()
+    const from = this.#at
+    this.#skipValue()
+    return this.#bytes.subarray(from, this.#at)
   }
 
   end(): void {
     if (this.peek() !== '') this.#fail('the end of the line')
-  }
-
-  #written(skip: () => void): Buffer {
-    this.peek()
-    const from = this.#at
-    skip()
-    return this.#bytes.subarray(from, this.#at)
   }
 
   readonly #skipValue = (): void => {
@@ -95,24 +95,27 @@ export class JsonReader {
     this.#depth--
   }
 
-  #skipString(): void {
+  /** Returns where its characters begin. */
+  #skipString(): number {
     this.#expect('"')
+    const from = this.#at
     const bytes = this.#bytes
     for (; bytes[this.#at] !== QUOTE; this.#at++) {
       const byte = bytes[this.#at]
       if (byte === undefined || byte < SPACE) this.#fail(byte === undefined ? `'"'` : 'an escaped control character')
       if (byte !== BACKSLASH) continue
       this.#at++
-      if (!ESCAPE.test(bytes.toString('latin1', this.#at, this.#at + 5))) this.#fail('an escape sequence')
+      if (!ESCAPE.test(this.#latin.slice(this.#at, this.#at + 5))) this.#fail('an escape sequence')
     }
     this.#at++
+    return from
   }
 
   #skipScalar(): void {
     const bytes = this.#bytes
     let end = this.#at
     while (end < bytes.length && DELIMITERS[bytes[end]!] === 0) end++
-    if (!SCALAR.test(bytes.toString('latin1', this.#at, end))) this.#fail('a value')
+    if (!SCALAR.test(this.#latin.slice(this.#at, end))) this.#fail('a value')
     this.#at = end
   }
 

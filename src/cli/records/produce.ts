@@ -119,6 +119,7 @@ function readerOf(options: ProduceOptions): ReadRecord {
   const separator = Buffer.from(keySeparator.replaceAll('\\t', '\t'))
   return (line) => {
     const at = line.indexOf(separator)
+    if (at < 0 && /^[ \t]*$/.test(line.toString('latin1'))) return null
     if (at < 0) throw new InputError(`it has no '${keySeparator}' behind a key`)
     return { key: line.subarray(0, at), value: line.subarray(at + separator.length), partition, headers: own }
   }

@@ -23,7 +23,6 @@ const HEADER_FIELDS = ['key', 'value']
 /** A batch of the default size holds no more, and each takes far more memory than its text. */
 const HEADERS_MAX = 1 << 19
 const NAME_SHOWN_MAX = 60
-const NULL = Buffer.from('null')
 
 export function recordToJson(topic: string, partition: number, record: FetchedRecord): string {
   const { offset, timestampMs, key, value, headers } = record
@@ -96,9 +95,9 @@ function readHeaders(reader: JsonReader): RecordHeader[] {
 }
 
 function readInteger(reader: JsonReader, least: number, problem: string): number | null {
-  const written = reader.raw()
-  if (written.equals(NULL)) return null
-  const number = Number(written.toString())
+  const written = reader.raw().toString()
+  if (written === 'null') return null
+  const number = Number(written)
   return Number.isSafeInteger(number) && number >= least ? number : fail(problem)
 }
 

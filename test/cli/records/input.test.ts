@@ -55,10 +55,10 @@ describe('JSON', () => {
   })
 
   test('text and base64 give their bytes', () => {
-    const record = read('\ufeff {"key":{"base64":"/w"},"value":"\\ud83d\\ude00\\n","headers":[{"key":"a"}]}\t')
+    const record = read('\ufeff {"key":{"base64":"/w"},"value":"é\\ud83d\\ude00\\n","headers":[{"key":"a"}]}\t')
     expect(record).toMatchObject({
       key: Buffer.of(0xff),
-      value: Buffer.from('😀\n'),
+      value: Buffer.from('é😀\n'),
       headers: [{ key: 'a', value: null }],
     })
   })

@@ -67,7 +67,7 @@ test('keys decide the partition, as with Kafka, and a line without one is refuse
 })
 
 test('what Kafka users type is understood', async () => {
-  expect(await millrace('produce tabs --key-separator \\t', { input: ['a\t1\nb\t2\n'] })).toEqual([
+  expect(await millrace('produce tabs --key-separator \\t', { input: ['a\t1\n \nb\t2\n\n'] })).toEqual([
     ...['exit 0', 'tabs: 2 records written'],
   ])
   expect(await millrace('consume tabs --from-beginning --max-messages 1 --show key')).toEqual(['exit 0', 'a\t1'])
