@@ -1,4 +1,5 @@
 // Metadata that Apache Kafka has written is acted on, harmless, or ends the node.
+import { createHash } from 'node:crypto'
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
@@ -94,7 +95,14 @@ test('other stored settings are refused only if Kafka would protect something by
 async function contentsOf(directory: string): Promise<string[]> {
   const entries = await readdir(directory, { recursive: true, withFileTypes: true })
   const files = entries.filter((entry) => entry.isFile()).map(({ parentPath, name }) => join(parentPath, name))
-  return Promise.all(files.sort().map(async (file) => `${file} ${crc32c(await readFile(file))}`))
+  return Promise.all(
+    files.sort().map(
+      async (file) =>
+        `${file} ${createHash('sha1')
+          .update(await readFile(file))
+          .digest('hex')}`,
+    ),
+  )
 }
 
 test.each([
