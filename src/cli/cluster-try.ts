@@ -81,9 +81,9 @@ async function tryCluster(options: TryOptions, terminal: Terminal, program: stri
     ])
     if (isReady === true) {
       const brokers = settings.map((_, i) => `127.0.0.1:${options.port + i}`).join(',')
-      terminal.writeOut(`${nodes.length} nodes serve ${brokers} until Ctrl-C`)
-      if (consoles.length > 0)
-        terminal.writeOut(`their consoles: ${consoles.map((each) => `http://${each}`).join(' ')}`)
+      const lines = [`${nodes.length} nodes serve ${brokers} until Ctrl-C`]
+      if (consoles.length > 0) lines.push(`their consoles: ${consoles.map((each) => `http://${each}`).join(' ')}`)
+      terminal.writeOut(lines.join('\n'))
       // One node may well be ended, to see what happens.
       await Promise.race([stopped, Promise.all(ended)])
     } else if (isReady !== undefined) throw new Error('a node has ended while the cluster started')

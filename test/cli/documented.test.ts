@@ -203,10 +203,14 @@ test('a broker does what the page says', async () => {
 
 test('a cluster does what the page says', async () => {
   const [first, ...others] = steps.filter(isOfCluster)
-  // Two more brokers and three controllers have ports at these distances.
-  const port = await freePort([1, 2, 1000, 1001, 1002])
-  const { server, said } = await serve(`${first!.line} --port ${port}`)
+  // Two more brokers, three consoles and three controllers have ports at these distances.
+  const port = await freePort([1, 2, 10, 11, 12, 1000, 1001, 1002])
+  const { server, said } = await serve(`${first!.line.replace(':9644', `:${port + 10}`)} --port ${port}`)
   expectShown(first!, said)
+  for (const http of [10, 11, 12]) expect((await fetch(`http://127.0.0.1:${port + http}/console/`)).status).toBe(200)
+  await run("echo 'a kettle' | millrace produce created")
+  expect(await run('millrace topic list')).toMatch(/^created +1 +3 /m)
+  await run('millrace topic delete created')
   await run('millrace topic create orders --partitions 3 --replication-factor 1')
   for (const step of others) {
     const onOutput = (text: string) => {
