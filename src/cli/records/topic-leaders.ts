@@ -14,6 +14,8 @@ import { BrokerConnections } from './broker-connections.ts'
 import { BACKOFF_MS, Failures, mayPass, type Notify, PATIENCE_MS, pause } from './retries.ts'
 
 const REFRESH_MS = 2000
+/** Apache Kafka calls a topic unknown while it creates it. */
+const CREATION_MS = 3000
 export const NO_LEADER = -1
 
 export interface Leadership {
@@ -51,12 +53,15 @@ export class TopicLeaders {
   /** Finds the topic. Until `close`, `onLost` is then told if the command cannot go on. */
   async open(onLost: (error: unknown) => void): Promise<void> {
     const failures = new Failures(this.topic, this.notify)
+    const createdByMs = performance.now() + (this.#isProducer ? CREATION_MS : 0)
     for (;;) {
       try {
         await this.#refresh()
         break
       } catch (error) {
-        if (!(error instanceof RefusedError && error.code === ErrorCode.LeaderNotAvailable)) throw error
+        const code = error instanceof RefusedError ? error.code : ErrorCode.None
+        const mayBeCreated = code === ErrorCode.UnknownTopicOrPartition && performance.now() < createdByMs
+        if (!mayBeCreated && code !== ErrorCode.LeaderNotAvailable) throw error
         failures.add(error)
         this.refreshSoon()
         await pause(BACKOFF_MS, this.closed)
@@ -134,9 +139,10 @@ export class TopicLeaders {
       this.#leaderships.length = 0
     }
     this.#identity = { clusterId, topicId }
+    const isAlone = new Set([...this.#addresses.keys(), ...brokers.map(({ nodeId }) => nodeId)]).size === 1
     for (const { nodeId, host, port } of brokers) {
-      this.#addresses.set(nodeId, brokers.length === 1 ? address : { host, port })
-      if (brokers.length > 1) this.anyBroker.learn(nodeId, { host, port })
+      this.#addresses.set(nodeId, isAlone ? address : { host, port })
+      if (!isAlone) this.anyBroker.learn(nodeId, { host, port })
     }
     for (const { partitionIndex, leaderId, leaderEpoch } of partitions) {
       const known = this.leadershipOf(partitionIndex)

@@ -252,3 +252,12 @@ test('a copy into fewer partitions is whole, and blank lines count only as lines
     '{"offset":2}',
   ])
 })
+
+test('a producer waits a moment for a topic that is called unknown, as Apache Kafka does while it creates one', async () => {
+  const strict = await Broker.start({ memory: true, settings: { 'auto.create.topics.enable': false } })
+  const produced = run('produce late', strict.bootstrap, { input: ['a\n'] })
+  expect(await run('consume late', strict.bootstrap)).toContain('exit 1')
+  await run('topic create late', strict.bootstrap)
+  expect(await produced).toEqual(['exit 0', 'late: 1 records written'])
+  await strict.close()
+})
