@@ -225,11 +225,6 @@ export class Cluster {
     return new Map((await Promise.all(connected)).sort(([a], [b]) => a - b))
   }
 
-  /** Where its brokers listen. */
-  get addresses(): Address[] {
-    return [...this.#addresses.values()]
-  }
-
   /** Of each partition. */
   async leaderEpochsOf(topic: string): Promise<ReadonlyMap<number, number>> {
     const { topics } = await this.#client.request(metadata, metadataRequest([topic]))

@@ -11,6 +11,7 @@ export const PATIENCE_MS = 2000
 const HEAD_START_MS = 150
 
 interface Pooled {
+  readonly lane: string
   readonly client: Promise<Client>
   readonly ending: AbortController
 }
@@ -39,6 +40,11 @@ export class Connections {
     return within(patienceMs, address, ending, client.then(ask))
   }
 
+  /** Ends the lane's connections. Their requests reject with `reason`. */
+  closeLane(lane: string, reason: string): void {
+    for (const each of this.#pooled.values()) if (each.lane === lane) each.ending.abort(new ConnectionError(reason))
+  }
+
   close(): void {
     for (const { ending } of this.#pooled.values()) ending.abort(new ConnectionError('the connection was closed'))
   }
@@ -48,7 +54,7 @@ export class Connections {
     const known = this.#pooled.get(key)
     if (known !== undefined && !known.ending.signal.aborted) return known
     const ending = new AbortController()
-    const pooled = { ending, client: Client.connect(address, { ...this.#options, signal: ending.signal }) }
+    const pooled = { lane, ending, client: Client.connect(address, { ...this.#options, signal: ending.signal }) }
     const forget = () => this.#pooled.get(key) === pooled && this.#pooled.delete(key)
     pooled.client.then(({ ended }) => ended).then(forget, forget)
     this.#pooled.set(key, pooled)

@@ -29,7 +29,8 @@ export class AnyBroker {
 
   /** Rejects when every broker has failed, or with the first error that will not pass. */
   request<Response>(send: (broker: Client, address: Address) => Promise<Response>): Promise<Response> {
-    const all = [...new Map([...this.#bootstrap, ...this.#learned.values()].map((each) => [formatAddress(each), each]))]
+    const known = [...this.#bootstrap, ...this.#learned.values()]
+    const all = [...new Map(known.map((each) => [formatAddress(each), each])).values()]
     const first = this.#turn++ % all.length
     const waiting = [...all.slice(first), ...all.slice(0, first)]
     const failures: Error[] = []
@@ -42,12 +43,10 @@ export class AnyBroker {
       }
       const sendNext = () => {
         clearTimeout(timer)
-        const [name, address] = waiting.shift() ?? []
+        const address = waiting.shift()
         if (address === undefined) return
         timer = setTimeout(sendNext, STAGGER_MS)
-        this.#connections
-          .use(`any ${name}`, address, (broker) => send(broker, address), REQUEST_MS)
-          .then(resolve, onFailure)
+        this.#connections.use('any', address, (broker) => send(broker, address), REQUEST_MS).then(resolve, onFailure)
       }
       sendNext()
     }).finally(() => {

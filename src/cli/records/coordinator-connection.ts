@@ -4,7 +4,7 @@ import { type Client, throwIfRefused } from '../../client/client.ts'
 import type { Address } from '../../client/connection.ts'
 import type { TopicLeaders } from './topic-leaders.ts'
 
-const NAME = 'coordinator'
+const LANE = 'coordinator'
 const GROUP_KEY = 0
 /** A coordinator responds to a commit within five seconds. One that hangs is given up long before a session ends. */
 const REQUEST_MS = 6000
@@ -22,7 +22,7 @@ export class CoordinatorConnection {
   async request<Response>(send: (coordinator: Client) => Promise<Response>, timeoutMs = REQUEST_MS): Promise<Response> {
     try {
       this.#address ??= await this.#find()
-      return await this.#leaders.connections.use(NAME, this.#address, send, timeoutMs)
+      return await this.#leaders.connections.use(LANE, this.#address, send, timeoutMs)
     } catch (error) {
       this.#address = null
       this.abandon()
@@ -32,7 +32,7 @@ export class CoordinatorConnection {
 
   /** Gives up the request in flight. */
   abandon(): void {
-    this.#leaders.connections.drop(NAME, 'the request was given up')
+    this.#leaders.connections.drop(LANE, 'the request was given up')
   }
 
   #find(): Promise<Address> {
