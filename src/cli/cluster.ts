@@ -1,22 +1,16 @@
 // A cluster as a command sees it: a group is asked of its coordinator, a partition of its leader, whichever broker the
 // command was pointed at.
-//
-// A connection to another broker is opened when something is asked of it, and closed with the command.
-//
-// A command that changes something waits for brokers, and fails with one that does not answer. A view only looks: it has little patience,
-// waits once for a silent broker, and reports that broker's partitions as unknown, with the cause.
 import { InvalidArgumentError } from 'commander'
 import { deleteRecords, findCoordinator, listOffsets, metadata } from '../client/apis.ts'
 import { type Client, RefusedError, throwIfRefused } from '../client/client.ts'
-import { type Address, ConnectionError } from '../client/connection.ts'
 import { describeProducers, writeTxnMarkers } from '../client/transaction-apis.ts'
 import { ErrorCode, errorName } from '../model/error-codes.ts'
 import { DURABLE, LOG_END } from '../model/offset-marks.ts'
-import { ZERO_UUID } from '../model/uuid.ts'
 import type { WritableTxnMarker } from '../wire/generated/27-write-txn-markers.ts'
 import type { ProducerState } from '../wire/generated/61-describe-producers.ts'
-import { Connections, PATIENCE_MS } from './connections.ts'
-import { CLIENT, type RemoteOptions, type Result, runRemote, type Terminal } from './remote.ts'
+import { Brokers, ENDLESS, metadataRequest, unknownOf, type ViewOptions } from './brokers.ts'
+import { PATIENCE_MS } from './connections.ts'
+import { type RemoteOptions, type Result, runRemote, type Terminal } from './remote.ts'
 
 /** Stands for an offset in DeleteRecords. */
 const HIGH_WATERMARK = -1
@@ -28,7 +22,6 @@ const ANY_REPLICA = -2
 const TIMEOUT_MS = 30_000
 /** A broker answers a request for so many partitions well within a view's patience. */
 const PARTITIONS_PER_REQUEST = 2000
-const ENDLESS = Number.POSITIVE_INFINITY
 
 export interface TopicPartition {
   readonly topic: string
@@ -46,17 +39,6 @@ interface Answered extends TopicPartition {
   readonly errorCode: number
   /** Why the leader did not answer a view. */
   readonly silence?: string
-}
-
-/** Stands in for what could not be found out, and gives the cause. */
-export interface Unknown {
-  readonly unknown: string
-}
-
-export interface ViewOptions {
-  readonly patienceMs: number
-  /** They stay the caller's. Not given: the cluster has its own. */
-  readonly connections?: Connections
 }
 
 type Marker = Omit<WritableTxnMarker, 'topics'>
@@ -100,73 +82,11 @@ export async function usingCluster<Found>(
   }
 }
 
-export class Cluster {
-  /** Finite for a view. */
-  readonly patienceMs: number
-  readonly #client: Client
-  /** By node id. */
-  readonly #addresses: ReadonlyMap<number, Address>
-  readonly #connections: Connections
-  readonly #ownsConnections: boolean
-  /** By node id: the brokers that did not answer. They are not asked again. */
-  readonly #failures = new Map<number, ConnectionError>()
-
+export class Cluster extends Brokers {
   /** The client stays the caller's. */
   static async around(client: Client, options: ViewOptions = { patienceMs: ENDLESS }): Promise<Cluster> {
     const { brokers } = await client.request(metadata, metadataRequest([]))
     return new Cluster(client, new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }])), options)
-  }
-
-  private constructor(client: Client, addresses: ReadonlyMap<number, Address>, options: ViewOptions) {
-    this.patienceMs = options.patienceMs
-    this.#client = client
-    this.#addresses = addresses
-    this.#connections = options.connections ?? new Connections(CLIENT)
-    this.#ownsConnections = options.connections === undefined
-  }
-
-  get brokerIds(): readonly number[] {
-    return [...this.#addresses.keys()]
-  }
-
-  /** Rejects with a `ConnectionError` if the broker does not answer. `address` is needed for one that is not among `brokerIds`. */
-  async ask<Response>(
-    nodeId: number,
-    ask: (broker: Client) => Promise<Response>,
-    { address = this.#addresses.get(nodeId)!, patienceMs = this.patienceMs } = {},
-  ): Promise<Response> {
-    if (this.#failures.has(nodeId)) throw this.#failures.get(nodeId)
-    // One broker that is alone is the one we speak to, whatever name it goes by.
-    const isAlone = this.#addresses.size === 1 && this.#addresses.has(nodeId)
-    if (isAlone && this.patienceMs === ENDLESS) return ask(this.#client)
-    try {
-      return await this.#connections.ask(isAlone ? this.#client.address : address, ask, patienceMs)
-    } catch (error) {
-      if (error instanceof ConnectionError) this.#failures.set(nodeId, error)
-      throw error
-    }
-  }
-
-  /** For requests that the first broker forwards. Without an active controller it holds them for long, so they have their own connection. */
-  askController<Response>(ask: (broker: Client) => Promise<Response>): Promise<Response> {
-    return this.#connections.ask(this.#client.address, ask, this.patienceMs, 'forwarded')
-  }
-
-  /** Asks every broker, and does not wait for one that stands still. Resolves to why some did not answer or refused, by node id. */
-  async eachBroker(ask: (broker: Client, nodeId: number) => Promise<void>): Promise<Map<number, string>> {
-    const failures = new Map<number, string>()
-    const patienceMs = this.patienceMs === ENDLESS ? PATIENCE_MS : this.patienceMs
-    const asked = this.brokerIds.map(async (nodeId) => {
-      try {
-        // Only the sign of life is hurried: a list may be long.
-        await this.ask(nodeId, (broker) => broker.request(metadata, metadataRequest([])), { patienceMs })
-        await this.ask(nodeId, (broker) => ask(broker, nodeId), { patienceMs: ENDLESS })
-      } catch (error) {
-        failures.set(nodeId, failureOf(nodeId, error))
-      }
-    })
-    await Promise.all(asked)
-    return failures
   }
 
   /** Asks every broker as a coordinator. Resolves to a line for each reason why a leader of the internal topic was not heard. */
@@ -174,7 +94,7 @@ export class Cluster {
     const failures = await this.eachBroker(ask)
     // Leaders are looked up afterwards, so that a broker counts which has become one meanwhile.
     const leaders = [...((await this.#leadersOf([topic])).get(topic)?.values() ?? [])]
-    const offline = leaders.filter((leader) => !this.#addresses.has(leader)).length
+    const offline = leaders.filter((leader) => !this.addresses.has(leader)).length
     const lines = [...new Set(leaders)].flatMap((leader) => failures.get(leader) ?? [])
     return offline === 0 ? lines : [...lines, `${offline} partitions of ${topic} have no leader`]
   }
@@ -197,11 +117,11 @@ export class Cluster {
     keyType: number,
     ask: (coordinator: Client) => Promise<Response>,
   ): Promise<Response> {
-    const { coordinators } = await this.#client.request(findCoordinator, { key, keyType, coordinatorKeys: [key] })
+    const { coordinators } = await this.client.request(findCoordinator, { key, keyType, coordinatorKeys: [key] })
     const { nodeId, host, port, errorCode, errorMessage } = coordinators[0]!
     throwIfRefused(errorCode, errorMessage)
     return this.ask(nodeId, ask, { address: { host, port } }).catch((error) => {
-      throw new RefusedError(ErrorCode.CoordinatorNotAvailable, this.#silenceOf(nodeId, error))
+      throw new RefusedError(ErrorCode.CoordinatorNotAvailable, this.silenceOf(nodeId, error))
     })
   }
 
@@ -216,18 +136,15 @@ export class Cluster {
     const leaders = (await this.#leadersOf([topic])).get(topic)
     if (leaders === undefined) return null
     const connected = Array.from(leaders, async ([partition, nodeId]) => {
-      const leader = this.#addresses.has(nodeId) ? this.ask(nodeId, itself) : Promise.resolve(null)
-      return [
-        partition,
-        await leader.catch((error) => (this.#isSilence(error) ? null : Promise.reject(error))),
-      ] as const
+      const leader = this.addresses.has(nodeId) ? this.ask(nodeId, itself) : Promise.resolve(null)
+      return [partition, await leader.catch((error) => (this.isSilence(error) ? null : Promise.reject(error)))] as const
     })
     return new Map((await Promise.all(connected)).sort(([a], [b]) => a - b))
   }
 
   /** Of each partition. */
   async leaderEpochsOf(topic: string): Promise<ReadonlyMap<number, number>> {
-    const { topics } = await this.#client.request(metadata, metadataRequest([topic]))
+    const { topics } = await this.client.request(metadata, metadataRequest([topic]))
     return new Map(topics[0]!.partitions.map(({ partitionIndex, leaderEpoch }) => [partitionIndex, leaderEpoch]))
   }
 
@@ -320,10 +237,6 @@ export class Cluster {
     return answer!.errorCode
   }
 
-  async close(): Promise<void> {
-    if (this.#ownsConnections) this.#connections.close()
-  }
-
   /** Each partition of its leader, once; those that cannot be asked are an error of their own, and `nothing` is said of them. */
   async #askLeaders<Found extends Answered>(
     wanted: readonly TopicPartition[],
@@ -338,7 +251,7 @@ export class Cluster {
       found.set(nameOf(each), { ...each, errorCode, ...nothing, ...why } as Found)
     for (const each of wanted) {
       const leader = leaders.get(each.topic)?.get(each.partition)
-      const address = this.#addresses.get(leader ?? -1)
+      const address = this.addresses.get(leader ?? -1)
       if (leader === undefined || address === undefined) {
         refuse(each, leader === undefined ? ErrorCode.UnknownTopicOrPartition : ErrorCode.LeaderNotAvailable)
       } else if (!found.has(nameOf(each))) {
@@ -353,7 +266,7 @@ export class Cluster {
           const answers = await this.ask(leader, (client) => ask(client, part), { patienceMs })
           for (const answer of answers) found.set(nameOf(answer), answer)
         } catch (error) {
-          const silence = this.#silenceOf(leader, error)
+          const silence = this.silenceOf(leader, error)
           for (const each of part) refuse(each, ErrorCode.LeaderNotAvailable, { silence })
         }
       }
@@ -364,7 +277,7 @@ export class Cluster {
 
   /** By topic and partition; a topic that does not exist is left out. */
   async #leadersOf(names: Iterable<string>): Promise<Map<string, Map<number, number>>> {
-    const { topics } = await this.#client.request(metadata, metadataRequest([...names]))
+    const { topics } = await this.client.request(metadata, metadataRequest([...names]))
     return new Map(
       topics
         .filter(({ errorCode }) => errorCode === ErrorCode.None)
@@ -374,22 +287,6 @@ export class Cluster {
         ]),
     )
   }
-
-  #isSilence(error: unknown): boolean {
-    return this.patienceMs !== ENDLESS && error instanceof ConnectionError
-  }
-
-  /** Words the failure of a broker for a view, and throws any other error again. */
-  #silenceOf(nodeId: number, error: unknown): string {
-    if (!this.#isSilence(error)) throw error
-    return failureOf(nodeId, error)
-  }
-}
-
-/** Turns a broker's silence or refusal into a value, and throws any other error again. */
-export function unknownOf(error: unknown): Unknown {
-  if (error instanceof ConnectionError || error instanceof RefusedError) return { unknown: error.message }
-  throw error
 }
 
 /** Why a partition's leader has not given what was asked; null if it has. */
@@ -397,10 +294,6 @@ export function causeOf({ errorCode, silence }: Answered): string | null {
   if (errorCode === ErrorCode.None) return null
   if (errorCode === ErrorCode.UnknownTopicOrPartition) return 'there is no such partition'
   return silence ?? (errorCode === ErrorCode.LeaderNotAvailable ? 'offline, without a leader' : errorName(errorCode))
-}
-
-function failureOf(nodeId: number, error: unknown): string {
-  return `broker ${nodeId} ${error instanceof RefusedError ? 'refuses' : 'does not answer'}: ${unknownOf(error).unknown}`
 }
 
 async function itself(client: Client): Promise<Client> {
@@ -457,14 +350,5 @@ function offsetsRequest(wanted: readonly TopicPartition[], timestamp: number) {
       partitions: partitions.map((partitionIndex) => ({ partitionIndex, currentLeaderEpoch: -1, timestamp })),
     })),
     timeoutMs: TIMEOUT_MS,
-  }
-}
-
-function metadataRequest(names: readonly string[]) {
-  return {
-    topics: names.map((name) => ({ name, topicId: ZERO_UUID })),
-    allowAutoTopicCreation: false,
-    includeClusterAuthorizedOperations: false,
-    includeTopicAuthorizedOperations: false,
   }
 }

@@ -24,12 +24,10 @@ export class Connections {
     this.#options = options
   }
 
-  /** Responses come in the order of their requests, so requests that may wait for long take a `lane` of their own. */
-  to(address: Address, lane = ''): Promise<Client> {
-    return this.#take(address, lane).client
-  }
-
-  /** Rejects with a `ConnectionError`, and ends the connection, if connecting and `ask` together take longer than `patienceMs`. */
+  /**
+   * Rejects with a `ConnectionError`, and ends the connection, if connecting and `ask` together take longer than `patienceMs`. Responses
+   * come in the order of their requests, so requests that may wait for long take a `lane` of their own.
+   */
   ask<Response>(
     address: Address,
     ask: (broker: Client) => Promise<Response>,

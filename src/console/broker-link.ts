@@ -2,6 +2,7 @@
 //
 // Connections stay while the console is asked, since each new client is a line in the broker's log. Which brokers there are, and which of
 // them answer, is found out anew for each request.
+import { ENDLESS } from '../cli/brokers.ts'
 import { Cluster } from '../cli/cluster.ts'
 import { Connections, PATIENCE_MS } from '../cli/connections.ts'
 import type { Client } from '../client/client.ts'
@@ -29,7 +30,7 @@ export class BrokerLink {
   }
 
   change(): Promise<Link> {
-    return this.#link(this.#forChanges, Number.POSITIVE_INFINITY)
+    return this.#link(this.#forChanges, ENDLESS)
   }
 
   #link(connections: Connections, patienceMs: number): Promise<Link> {

@@ -1,6 +1,7 @@
 // Groups, as the console shows them: a list with the lag of each that is on the page, and one of them with all that it has.
 
-import { type Cluster, nameOf, type TopicPartition, unknownOf } from '../cli/cluster.ts'
+import { unknownOf } from '../cli/brokers.ts'
+import { type Cluster, nameOf, type TopicPartition } from '../cli/cluster.ts'
 import { describeGroup } from '../cli/group-describe.ts'
 import { unknownLines } from '../cli/unknown-offsets.ts'
 import { describeGroups, listGroups, offsetFetch } from '../client/apis.ts'

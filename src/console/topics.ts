@@ -17,8 +17,12 @@ const TOPIC = 2
 /** The control thread of each broker collects them from all shards, so they may be a little older than the rest. */
 const SIZES_KEPT_MS = 20_000
 
-/** By topic and partition: the bytes of its leader's replica. */
-type Sizes = ReadonlyMap<string, ReadonlyMap<number, number>>
+interface Sizes {
+  /** By topic and partition: the bytes of its leader's replica. */
+  readonly bytes: ReadonlyMap<string, ReadonlyMap<number, number>>
+  /** Why brokers are left out. */
+  readonly failures: readonly string[]
+}
 
 export class TopicLists {
   readonly #catalogue: TopicCatalogue
@@ -36,7 +40,7 @@ export class TopicLists {
     const topics = await this.#catalogue.read(link.client)
     const sizes = await this.#allSizes(link, topics)
     const rows = topics.filter(({ isInternal }) => isWithInternal || !isInternal).map((topic) => rowOf(topic, sizes))
-    return pageOf(
+    const page = pageOf(
       rows,
       query.text('search'),
       ({ topic }) => topic,
@@ -44,18 +48,24 @@ export class TopicLists {
       isDescending,
       query.part(),
     )
+    const problems = sizes.failures.map((failure) => `sizes may be unknown: ${failure}`)
+    return problems.length === 0 ? page : { ...page, problems }
   }
 
   #allSizes(link: Link, topics: readonly MetadataResponseTopic[]): Promise<Sizes> {
     if (this.#sizes !== null && performance.now() - this.#sizesReadAtMs < SIZES_KEPT_MS) return this.#sizes
     this.#sizesReadAtMs = performance.now()
-    this.#sizes = sizesOf(link, topics, null)
+    this.#sizes = sizesOf(link, topics, null).then((sizes) => {
+      // The broker may be back at the next look.
+      if (sizes.failures.length > 0) this.#sizes = null
+      return sizes
+    })
     return this.#sizes
   }
 }
 
 function rowOf({ name, isInternal, partitions }: MetadataResponseTopic, sizes: Sizes): TopicRow {
-  const known = sizes.get(name ?? '')
+  const known = sizes.bytes.get(name ?? '')
   const isWhole = known?.size === partitions.length && partitions.every(({ leaderId }) => leaderId >= 0)
   return {
     topic: name ?? '',
@@ -94,7 +104,7 @@ export async function partitionsOf(link: Link, query: Query): Promise<Page<Parti
       inSync: isrNodes,
       beginOffset: known(begins[row]!.offset),
       endOffset: known(ends[row]!.offset),
-      bytes: sizes.get(topic)?.get(partition) ?? null,
+      bytes: sizes.bytes.get(topic)?.get(partition) ?? null,
     })),
     found: all.length,
     total: all.length,
@@ -133,7 +143,7 @@ async function sizesOf(
   )
   const asked = topic === null ? null : [{ topic, partitions: [...(leaders.get(topic)?.keys() ?? [])] }]
   const sizes = new Map<string, Map<number, number>>()
-  await cluster.eachBroker(async (broker, nodeId) => {
+  const failures = await cluster.eachBroker(async (broker, nodeId) => {
     const { results } = await broker.request(describeLogDirs, { topics: asked })
     for (const { name, partitions } of results.flatMap(({ topics }) => topics)) {
       const own = leaders.get(name)
@@ -145,5 +155,5 @@ async function sizesOf(
       }
     }
   })
-  return sizes
+  return { bytes: sizes, failures: [...failures.values()] }
 }

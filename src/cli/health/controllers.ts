@@ -9,7 +9,8 @@ import { type Client, throwIfRefused } from '../../client/client.ts'
 import { METADATA_PARTITION, METADATA_TOPIC } from '../../model/ids.ts'
 import type { ListPartitionReassignmentsResponse } from '../../wire/generated/46-list-partition-reassignments.ts'
 import type { PartitionData, ReplicaState } from '../../wire/generated/55-describe-quorum.ts'
-import { type Cluster, type Unknown, unknownOf } from '../cluster.ts'
+import { type Unknown, unknownOf } from '../brokers.ts'
+import type { Cluster } from '../cluster.ts'
 import type { Quorum, Replica } from './report.ts'
 
 const POLL_MS = 50

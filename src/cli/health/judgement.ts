@@ -2,7 +2,8 @@
 //
 // Invariant: a cluster is well only if everything is known. The next node of a rolling upgrade is stopped on that word.
 import type { MetadataResponseTopic } from '../../wire/generated/03-metadata.ts'
-import { nameOf, type Unknown } from '../cluster.ts'
+import type { Unknown } from '../brokers.ts'
+import { nameOf } from '../cluster.ts'
 import type { SurveyedBroker } from './brokers.ts'
 import type { Controllers } from './controllers.ts'
 import { ELR_ADVICE } from './elr-advice.ts'

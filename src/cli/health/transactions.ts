@@ -1,7 +1,8 @@
 // Finds the transactions that only an operator can end. They hold back every read_committed consumer of their partitions.
 import { TRANSACTIONS_TOPIC } from '../../model/ids.ts'
 import type { MetadataResponseTopic } from '../../wire/generated/03-metadata.ts'
-import { type Cluster, type TopicPartition, type Unknown, unknownOf } from '../cluster.ts'
+import { type Unknown, unknownOf } from '../brokers.ts'
+import type { Cluster, TopicPartition } from '../cluster.ts'
 import { markerRefusalOf } from '../transactions/describe.ts'
 import { openTransactionsIn } from '../transactions/open-transactions.ts'
 
