@@ -35,6 +35,7 @@ const SCRIPTS = [
   'dump-log',
   'compaction',
   'data-directory',
+  'protections',
   'format',
   'releases',
   'transactions',

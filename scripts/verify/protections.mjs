@@ -1,6 +1,7 @@
 // Does millrace honour or refuse what protects data in Apache Kafka? A node of Kafka has its metadata in metadata.log.dir, an ACL, and a
 // consumer group of KIP-848. millrace refuses the ACL without changing a file, serves when told to ignore it, and leaves Kafka all three.
-// Then a broker tries to join a controller of Kafka that has such groups switched on.
+// Then a broker tries to join a controller of Kafka that has such groups switched on. First of all, Kafka has no setting that
+// millrace does not know.
 //
 //   node scripts/verify/protections.mjs [--keep]     needs a JDK, and Maven once
 import { createHash } from 'node:crypto'
@@ -10,15 +11,18 @@ import { fileURLToPath } from 'node:url'
 import { freePorts } from '../../bench/compare/server.mjs'
 import { deleteGroups } from '../../dist/client/apis.js'
 import { Client, produceRecords } from '../../dist/client/index.js'
+import { KAFKA_KEYS } from '../../dist/config/kafka-keys.js'
+import { topicConfigs } from '../../dist/config/topic-configs.js'
 import { ErrorCode } from '../../dist/model/error-codes.js'
 import { launchBroker, startBroker } from './lib/broker.mjs'
-import { kafkaCommand } from './lib/kafka.mjs'
+import { kafkaClassPath, kafkaCommand } from './lib/kafka.mjs'
 import { CLUSTER_ID } from './lib/kafka-controllers.mjs'
 import { formatKafka, startKafkaNode } from './lib/kafka-node.mjs'
 import { runToEnd } from './lib/process.mjs'
 import { verify } from './lib/verify.mjs'
 
 const CLI = fileURLToPath(new URL('../../dist/cli/millrace.js', import.meta.url))
+const NAMES = fileURLToPath(new URL('./protections/Names.java', import.meta.url))
 const AUTHORIZER = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'super.users': 'User:ANONYMOUS',
@@ -32,8 +36,23 @@ await verify('protections', {}, async (_, { directory, check }) => {
     'controller.listener.names': 'CONTROLLER',
     'controller.quorum.voters': `1@127.0.0.1:${controllerPort}`,
   }
+  await compareNames()
   await thereAndBack()
   await joinController()
+
+  async function compareNames() {
+    const lines = (await runToEnd(['java', '-cp', kafkaClassPath(), NAMES])).trim().split('\n')
+    const known = [
+      ...Object.keys(KAFKA_KEYS).map((name) => `broker ${name}`),
+      // Kafka's tests make small segments with the last one.
+      ...[...topicConfigs.keys(), 'internal.segment.bytes'].map((name) => `topic ${name}`),
+    ]
+    const unknown = lines.filter((line) => !known.includes(line))
+    check(
+      unknown.length === 0,
+      `${lines.length} settings and topic configs of Kafka, and these are unknown: [${unknown}]`,
+    )
+  }
 
   async function thereAndBack() {
     const [data, metadata] = ['data', 'metadata'].map((name) => join(directory, name))
@@ -64,7 +83,10 @@ await verify('protections', {}, async (_, { directory, check }) => {
 
     const before = contentsOf([data, metadata])
     check(/authorizer\.class\.name=/.test(await lastWords(forKafka)), "Kafka's settings are refused")
-    check(/has ACLs \(1\)/.test(await lastWords({ directory: data, settings })), 'so is its ACL, without the authorizer')
+    check(
+      /has ACLs \(1\)/.test(await lastWords({ directory: data, settings })),
+      'so is its ACL, without the authorizer',
+    )
     const lost = await lastWords({ directory: data, settings: { ...settings, 'metadata.log.dir': '' } })
     check(/Is metadata\.log\.dir not set/.test(lost), 'so are its partitions without their metadata')
     check(contentsOf([data, metadata]) === before, 'no file has changed')
@@ -88,7 +110,10 @@ await verify('protections', {}, async (_, { directory, check }) => {
     }
     await formatKafka(controller.directory, controller.settings, ['-t', CLUSTER_ID])
     const kafka = await startKafkaNode(controller)
-    const broker = { directory: join(directory, 'broker'), settings: { ...quorum, 'node.id': 2, 'process.roles': 'broker' } }
+    const broker = {
+      directory: join(directory, 'broker'),
+      settings: { ...quorum, 'node.id': 2, 'process.roles': 'broker' },
+    }
     const given = Object.entries({ ...broker.settings, 'log.dirs': broker.directory })
     const overrides = given.flatMap((entry) => ['-o', entry.join('=')])
     await runToEnd([process.execPath, CLI, 'format', '-t', CLUSTER_ID, '-c', '/dev/null', ...overrides])
@@ -97,9 +122,15 @@ await verify('protections', {}, async (_, { directory, check }) => {
     check(advice !== undefined, `a cluster with Kafka's default features is refused: ${advice}`)
     await tool('FeatureCommand', `--bootstrap-controller 127.0.0.1:${controllerPort} ${advice}`)
     const running = await startBroker(broker)
-    const raising = tool('FeatureCommand', `--bootstrap-controller 127.0.0.1:${controllerPort} upgrade --feature group.version=1`)
+    const raising = tool(
+      'FeatureCommand',
+      `--bootstrap-controller 127.0.0.1:${controllerPort} upgrade --feature group.version=1`,
+    )
     const refusal = await raising.catch((error) => error.message)
-    check(/Broker 2 does not support this feature/.test(refusal), 'after that command it joins, and the features stay off')
+    check(
+      /Broker 2 does not support this feature/.test(refusal),
+      'after that command it joins, and the features stay off',
+    )
     await running.stop()
     await kafka.stop()
   }

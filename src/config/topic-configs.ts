@@ -239,7 +239,7 @@ const definitions: readonly TopicConfig[] = [
     'false',
     null,
     'log.preallocate',
-  )('Whether a new segment is given its full size at once.'),
+  )('Without effect: a segment grows as it is written.'),
   define('remote.log.copy.disable', 'BOOLEAN', 'false', null)('With tiered storage: stop copying to the remote tier.'),
   define(
     'remote.log.delete.on.disable',

@@ -6,7 +6,7 @@ import { HARMLESS_SETTINGS } from '../../src/config/harmless-settings.ts'
 import { KAFKA_KEYS } from '../../src/config/kafka-keys.ts'
 import { PROTECTIVE_SETTINGS } from '../../src/config/protective-settings.ts'
 import { loadSettings } from '../../src/config/settings.ts'
-import { topicSettings } from '../../src/config/topic-configs.ts'
+import { topicConfigs, topicSettings } from '../../src/config/topic-configs.ts'
 
 const load = (overrides: string[], environment: Environment = {}) =>
   loadSettings({ overrides, environment }, { hostName: 'mill', coreCount: 2 })
@@ -27,6 +27,31 @@ test('every setting of Kafka 4.3.1 is in exactly one class', () => {
     ].filter(Boolean).length
   expect(names.filter((name) => classesOf(name) !== 1)).toEqual([])
   expect(patterns.filter((pattern) => !names.some((name) => matches(pattern, name)))).toEqual([])
+})
+
+test('every config of a topic is read, refused, or harmless', () => {
+  const read = new Set<string>()
+  for (const codec of ['gzip', 'zstd', 'lz4']) {
+    const values = new Map([['compression.type', codec]])
+    const get = (name: string) => {
+      read.add(name)
+      return values.get(name)
+    }
+    topicSettings({ get } as unknown as ReadonlyMap<string, string>, () => undefined)
+  }
+  const others = {
+    'follower.replication.throttled.replicas': 'The replica fetchers read it.',
+    'leader.replication.throttled.replicas': 'The leader reads it.',
+    'unclean.leader.election.enable': 'The controller reads it.',
+    'remote.storage.enable': 'It is refused if it is true.',
+    'local.retention.bytes': 'It applies only with remote.storage.enable.',
+    'local.retention.ms': 'It applies only with remote.storage.enable.',
+    'remote.log.copy.disable': 'It applies only with remote.storage.enable.',
+    'remote.log.delete.on.disable': 'It applies only with remote.storage.enable.',
+    'file.delete.delay.ms': 'It is as harmless as log.segment.delete.delay.ms.',
+    preallocate: 'It is as harmless as log.preallocate.',
+  }
+  expect([...topicConfigs.keys()].filter((name) => !read.has(name)).sort()).toEqual(Object.keys(others).sort())
 })
 
 test.each([

@@ -1,8 +1,9 @@
 // What is altered of a topic's configs counts for every partition from the answer on, wherever it lives, and outlives a
 // restart.
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { crc32c } from '../../src/native/stand-in/crc32c.ts'
+import { until } from '../cluster/kafka-controller.ts'
 import { TestBroker } from './broker.ts'
 import {
   alterDefaults,
@@ -162,4 +163,20 @@ test('what was altered is there after a clean stop and after a crash', async () 
   } finally {
     await broker.destroy()
   }
+})
+
+test('a stored producer.id.expiration.ms wins over the file while the broker runs', async () => {
+  const broker = await TestBroker.start(
+    { 'log.initial.task.delay.ms': 0, 'log.retention.check.interval.ms': 20 },
+    'here',
+  )
+  onTestFinished(() => broker.destroy())
+  const client = await broker.connect()
+  await createTopic(client, 'once', 1)
+  const batch = batchOf([{ value: 'a', timestampMs: Date.now() }], { producerId: 7, producerEpoch: 0, baseSequence: 0 })
+  const send = async () => (await produce(client, 'once', 0, batch)).baseOffset
+  expect([await send(), await send()]).toEqual([0, 0])
+  expect(await alterDefaults(client, { 'producer.id.expiration.ms': 1 })).toBe(0)
+  // A producer that is forgotten has its retry stored as new.
+  await until(async () => (await send()) > 0)
 })
