@@ -2,7 +2,9 @@
 //
 //   node scripts/verify/console.mjs     needs Chromium: apt-get install chromium
 //     --images     writes the pictures of docs/images/
+import { once } from 'node:events'
 import { mkdirSync } from 'node:fs'
+import { createServer, request } from 'node:http'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
@@ -61,7 +63,9 @@ await verify('console', { images: { type: 'boolean', default: false } }, async (
     await checkHiddenTab(page, show, check)
     check(complaints.length === 0, `the browser complains of nothing ${complaints.join('; ')}`)
     await checkChanges(page, show, root, check)
+    await checkProxy(browser, httpPort, check)
     if (options.images) await takePictures(browser, root)
+    await checkSilence(page, show, broker, check)
   } finally {
     await browser.close()
     ending.abort()
@@ -189,6 +193,41 @@ async function checkHiddenTab(page, show, check) {
   await hide(false)
   await page.waitForResponse(/api\/load/)
   check(whileHidden === 0, `a hidden tab asks ${whileHidden} times in 7 s, and looks again when it is shown`)
+}
+
+/** The proxy keeps the name by which the browser calls it. */
+async function checkProxy(browser, httpPort, check) {
+  const proxy = createServer((asked, response) => {
+    const headers = { ...asked.headers, host: 'kafka.example.com', 'x-forwarded-for': '203.0.113.7' }
+    const passed = request({ host: '127.0.0.1', port: httpPort, path: asked.url, method: asked.method, headers })
+    asked.pipe(passed).on('response', (answer) => answer.pipe(response.writeHead(answer.statusCode, answer.headers)))
+  })
+  await once(proxy.listen(0, '127.0.0.1'), 'listening')
+  const page = await browser.newPage()
+  try {
+    await page.goto(`http://127.0.0.1:${proxy.address().port}/console/`)
+    await page.getByText('the token is missing or wrong').waitFor()
+    await page.getByRole('button', { name: 'Enter the token' }).click()
+    await page.getByRole('dialog').getByLabel('Token').fill(TOKEN)
+    await page.getByRole('button', { name: 'Use it' }).click()
+    await page.getByText('All is well').waitFor()
+    check(true, 'behind a proxy: the page asks for the token, and works with it')
+  } finally {
+    await page.close()
+    proxy.close()
+  }
+}
+
+async function checkSilence(page, show, broker, check) {
+  await show('', 'All is well')
+  broker.signal('SIGSTOP')
+  try {
+    await page.getByText('The state is unknown').waitFor()
+  } finally {
+    broker.signal('SIGCONT')
+  }
+  await page.getByText('All is well').waitFor()
+  check(true, 'overview: the state is unknown while the node hangs')
 }
 
 async function checkChanges(page, show, root, check) {
