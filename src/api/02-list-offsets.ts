@@ -14,6 +14,7 @@ import {
   LATEST_TIERED,
   LOG_END,
   MAX_TIMESTAMP,
+  REPLICA_SYNCED,
   SYNCED,
 } from '../model/offset-marks.ts'
 import { Operation } from '../security/authorizer.ts'
@@ -50,6 +51,7 @@ const MARKED_FROM = new Map([
   [DURABLE, 1],
   [LOG_END, 1],
   [SYNCED, 1],
+  [REPLICA_SYNCED, 1],
 ])
 
 export const listOffsets = defineShardApi(

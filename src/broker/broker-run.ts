@@ -27,6 +27,8 @@ export class BrokerRun {
   #predecessor: Uuid | null = null
   /** Null before `announce`, and after `end`. */
   #record: RunRecordKeeper | null = null
+  /** How far the wall clock was from the monotonic one at `announce`. */
+  #clockDistanceMs = 0
 
   constructor(env: Env, settings: Pick<Settings, 'node.id' | 'given'>, directories: DataDirectories, log: Log) {
     this.incarnationId = randomUuid((count) => env.random.bytes(count))
@@ -38,6 +40,7 @@ export class BrokerRun {
 
   async announce(): Promise<void> {
     const machine = bootId()
+    this.#clockDistanceMs = this.#clock.wallMs() - this.#clock.nowMs()
     this.last = await this.#directories.lastRun(machine, this.#clock.wallMs())
     const { isAlone } = this.#directories
     if (!isAlone) await this.#directories.announceRun(this.incarnationId)
@@ -52,6 +55,12 @@ export class BrokerRun {
       store: (record) => this.#directories.recordRun(record),
       onFailure: (error) => this.#directories.lose(first, error),
     })
+  }
+
+  /** `last.lossMs` by the wall clock as it is now: that is often set soon after a boot, while the node waits for its cluster. */
+  get lossMs(): number {
+    const stepMs = this.#clock.wallMs() - this.#clock.nowMs() - this.#clockDistanceMs
+    return this.last.lossMs < 0 ? this.last.lossMs : Math.max(0, this.last.lossMs + stepMs)
   }
 
   /** After each batch, which the image has: until `begin` this run may register. */

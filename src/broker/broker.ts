@@ -236,7 +236,7 @@ class LocalBroker implements PeerBroker {
       requests: this.#controlRequests(plane, directories),
       runEpoch,
       recoveryPoints,
-      lossMs: run.last.lossMs,
+      lossMs: run.lossMs,
       onImage: (image) => this.#caller?.onImage(image),
       requireOwnMetadata: (what) => strays.requireOwnMetadata(what),
     })

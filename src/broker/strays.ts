@@ -41,6 +41,8 @@ export interface StraysOptions {
 export class Strays {
   readonly #options: StraysOptions
   #isClosed = false
+  /** Paths of those whose day began in this run. The clock may have been wrong then, as it often is after a boot. */
+  readonly #begun = new Set<string>()
 
   constructor(options: StraysOptions) {
     this.#options = options
@@ -85,7 +87,10 @@ export class Strays {
       for (const stray of await listStrays(env.disk, directory)) {
         if (stray.sinceMs !== null) kept.push(stray)
         else if (deletedTopics.has(stray.topicId)) await removeDirectory(env.disk, stray.path, stray.topicId)
-        else kept.push(await beginDay(env.disk, stray, env.clock.wallMs(), (count) => env.random.bytes(count)))
+        else {
+          kept.push(await beginDay(env.disk, stray, env.clock.wallMs(), (count) => env.random.bytes(count)))
+          this.#begun.add(kept.at(-1)!.path)
+        }
       }
       if (kept.length === 0) return
       areThere = true
@@ -105,13 +110,15 @@ export class Strays {
 
   async #removeInTime(): Promise<void> {
     const { env, directories, log } = this.#options
-    for (let left = 1; left > 0; ) {
+    for (let left = 1, sleptMs = 0; left > 0; ) {
       await env.clock.sleep(LOOKED_AT_EVERY_MS)
       if (this.#isClosed) return
       left = 0
+      sleptMs += LOOKED_AT_EVERY_MS
       await directories.each(async ({ path: directory }) => {
         for (const { path, topicId, sinceMs } of await listStrays(env.disk, directory)) {
-          if (sinceMs === null || sinceMs + STRAYS_KEPT_MS > env.clock.wallMs()) left++
+          const isYoung = this.#begun.has(path) && sleptMs < STRAYS_KEPT_MS
+          if (isYoung || sinceMs === null || sinceMs + STRAYS_KEPT_MS > env.clock.wallMs()) left++
           else {
             await removeDirectory(env.disk, path, topicId)
             log.info({ path }, 'a partition that metadata does not have was kept for a day, and is removed')

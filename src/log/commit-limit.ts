@@ -1,7 +1,7 @@
 // Says where a reader must stop, by what kind of reader it is: as an offset, and as a place in a segment's file. `LogReader` gives
 // nothing beyond.
 
-import { LOG_END } from '../model/offset-marks.ts'
+import { LOG_END, REPLICA_SYNCED } from '../model/offset-marks.ts'
 import type { AbortedTransaction } from './aborted-transactions.ts'
 import type { GrowthWatchers } from './growth-watchers.ts'
 import type { PartitionLog } from './partition-log.ts'
@@ -67,7 +67,7 @@ export function positionOf({ writes }: PartitionLog, segment: Segment, offset: n
   return position < 0 ? writes.positionOf(offset) : position
 }
 
-/** Where a replica's log ends each broker tells of its own, to who reads as a replica: so an operator sees how far it is behind. */
+/** Followers respond to these, too, if the request is a replica's: an operator sees how far each is behind, a coordinator has each fsync. */
 export function isAnyReplicas(timestamp: number, readerKind: ReaderKind): boolean {
-  return timestamp === LOG_END && readerKind === READS_ALL
+  return (timestamp === LOG_END || timestamp === REPLICA_SYNCED) && readerKind === READS_ALL
 }

@@ -24,6 +24,8 @@ export class FollowedPartition implements Timed {
   leadersStart = 0
   /** The log is about to begin later. */
   isStartMoving = false
+  /** Batches of transactions are being fsynced, although the topic does not ask for that. */
+  isSyncing = false
   /** Errors since records came, or since its leader changed. */
   failures = 0
   /** What was asked for last. An answer is about that. */
@@ -41,7 +43,7 @@ export class FollowedPartition implements Timed {
 
   /** Everything is as durable here as the topic asks for, so the next offset may be asked for: that acknowledges those before. */
   get isSafe(): boolean {
-    return this.log.promisedOffset === this.log.endOffset
+    return !this.isSyncing && this.log.promisedOffset === this.log.endOffset
   }
 
   get mayBeFetched(): boolean {

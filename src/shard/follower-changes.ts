@@ -1,11 +1,18 @@
-// Changes that a leader's answers ask of a follower's log, and that take a while: a cut, a new beginning, a later start.
+// Changes that a leader's answers ask of a follower's log, and that take a while: a cut, a new beginning, a later start, an fsync.
 //
 // Owner: the shard. No method rejects: a failure of the disk is told elsewhere, and ends the log.
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { Arena } from '../memory/arena.ts'
+import type { DirectWrites } from '../storage/direct-writes.ts'
 import type { Truncations } from '../storage/truncations.ts'
 import type { LogStarts } from '../upkeep/log-starts.ts'
-import { batchBaseOffset, batchLastOffset } from '../wire/record-batch.ts'
+import {
+  BATCH_HEADER_BYTES,
+  batchBaseOffset,
+  batchBytes,
+  batchIsControl,
+  batchLastOffset,
+} from '../wire/record-batch.ts'
 import type { TrustedRuns } from './trusted-runs.ts'
 
 export interface FollowerChangesOptions {
@@ -13,6 +20,7 @@ export interface FollowerChangesOptions {
   truncations: Pick<Truncations, 'truncate' | 'restart'>
   starts: Pick<LogStarts, 'advance'>
   trustedRuns: Pick<TrustedRuns, 'append'>
+  directWrites: Pick<DirectWrites, 'rested' | 'sync'>
   onFailure: (error: Error) => void
 }
 
@@ -64,6 +72,25 @@ export class FollowerChanges {
   /** Deletes the records before `offset`. */
   advanceStart(log: PartitionLog, offset: number): Promise<void> {
     return this.#run(() => this.#options.starts.advance([{ log, offset }]))
+  }
+
+  /** Whether a transaction marker is among the valid batches that lie in the arena from `offset` on. */
+  hasMarker(offset: number, length: number): boolean {
+    const { view } = this.#options.arena
+    for (let at = offset; at + BATCH_HEADER_BYTES <= offset + length; ) {
+      if (batchIsControl(view, at)) return true
+      at += Math.max(BATCH_HEADER_BYTES, batchBytes(view, at))
+    }
+    return false
+  }
+
+  /** Fsyncs all that was appended. A log that is closed, truncated or journaled meanwhile needs that no more. */
+  sync(log: PartitionLog): Promise<void> {
+    const { directWrites } = this.#options
+    return this.#run(async () => {
+      await directWrites.rested(log)
+      await directWrites.sync(log).catch(() => undefined)
+    })
   }
 
   /** Resolves when nothing is under way. */

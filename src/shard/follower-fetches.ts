@@ -16,7 +16,7 @@ import type { InternTable } from '../wire/intern.ts'
 import { Reader } from '../wire/reader.ts'
 import type { BrokerLinks } from './broker-links.ts'
 import { FollowedPartition } from './followed-partition.ts'
-import { FollowerChanges } from './follower-changes.ts'
+import { FollowerChanges, type FollowerChangesOptions } from './follower-changes.ts'
 import { type FetchSettings, LeaderFetcher } from './leader-fetcher.ts'
 import type { ReplicationThrottles } from './replication-throttles.ts'
 import type { TrustedRuns } from './trusted-runs.ts'
@@ -35,6 +35,7 @@ export interface FollowerFetchesOptions {
   arena: Arena
   links: BrokerLinks
   trustedRuns: TrustedRuns
+  directWrites: FollowerChangesOptions['directWrites']
   truncations: Truncations
   starts: LogStarts
   throttles: ReplicationThrottles
@@ -62,7 +63,7 @@ export class FollowerFetches implements ImageListener {
 
   constructor(options: FollowerFetchesOptions) {
     this.#options = options
-    const { settings, names, topicIds, arena, trustedRuns, truncations, starts, onFailure } = options
+    const { settings, names, topicIds, arena } = options
     this.#reader = new Reader(names, topicIds)
     // With half of the memory that is kept for answers there is room for the next one.
     const bytesMax = Math.min(settings['replica.fetch.response.max.bytes'], replicationBytes(arena.bytes.length) / 2)
@@ -72,7 +73,7 @@ export class FollowerFetches implements ImageListener {
       partitionBytesMax: Math.min(settings['replica.fetch.max.bytes'], bytesMax),
       pauseMsMax: settings['replica.fetch.backoff.ms'],
     }
-    this.#changes = new FollowerChanges({ arena, trustedRuns, truncations, starts, onFailure })
+    this.#changes = new FollowerChanges(options)
   }
 
   /** The logs are complete, and have a journal. */

@@ -264,9 +264,28 @@ export class LeaderFetcher implements LinkUser {
     log.leaderCommitted(highWatermark)
     partition.leadersStart = Math.max(partition.leadersStart, Math.min(logStartOffset, highWatermark, log.endOffset))
     this.#advanceStart(partition)
-    if (log.endOffset > askedOffset) this.#partitions.onAppended(partition)
+    if (log.endOffset > askedOffset) {
+      if (!log.config.durable && log.transactions !== null) this.#syncTransactions(partition, data)
+      this.#partitions.onAppended(partition)
+    }
     if (error !== ErrorCode.None) this.#onRefused(partition, error, data, block)
     else if (recordsLength > 0 && log.endOffset === askedOffset) this.#onError(partition, ErrorCode.CorruptMessage)
+  }
+
+  /**
+   * Committed transactions survive a power cut in every topic. A coordinator has the ISR fsync before it commits, and forgets the
+   * transaction once its markers are acknowledged. So a follower fsyncs markers, and all that it copies while it is outside the ISR.
+   */
+  #syncTransactions(partition: FollowedPartition, { recordsOffset, recordsLength }: PartitionData): void {
+    const { nodeId, changes, wake } = this.#options
+    const { route, log } = partition
+    const isInSync = route.topic.image.partitions[route.partition]!.isr.includes(nodeId)
+    if (isInSync && !changes.hasMarker(recordsOffset, recordsLength)) return
+    partition.isSyncing = true
+    changes.sync(log).then(() => {
+      partition.isSyncing = false
+      wake()
+    })
   }
 
   // --- what hinders -------------------------------------------------------------------------------------------------

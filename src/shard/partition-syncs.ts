@@ -1,17 +1,15 @@
 // Has partitions synced before a transaction that wrote to them is committed: those of topics whose records are acknowledged
 // before a sync (`millrace.durability=os`). Else a power cut could take a part of what the log says is committed.
 //
-// Owner: the shard of the coordinators. Each partition's leader is asked by ListOffsets with a mark of ours. Apache Kafka's brokers do not
-// know it, and answer with a record's time: they sync when they see fit, and what they lead counts as it is.
-//
-// Limits: only the leader syncs, and one that does not know yet that another leads answers for itself. So if all brokers lose their power
-// at once, a replica that had not written back may come to lead without the records.
+// Owner: the shard of the coordinators. Every replica in the ISR is asked, because any of them may lead after a power cut. The request is
+// ListOffsets with a mark of ours. Apache Kafka's brokers do not know it: they sync when they see fit, and their replicas count as they are.
+// Replicas that join the ISR later sync by themselves: see `LeaderFetcher`.
 import type { TopicPartition } from '../coordinator/transactions/border.ts'
 import type { Clock } from '../lib/env.ts'
 import { READS_ALL } from '../log/commit-limit.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { lossOfTimestamp, SYNCED } from '../model/offset-marks.ts'
+import { lossAgeOfTimestamp, lossOfTimestamp, REPLICA_SYNCED, SYNCED } from '../model/offset-marks.ts'
 import type { Routes } from '../storage/routes.ts'
 import { listOffsetsApi, readListOffsetsResponse, writeListOffsetsRequest } from '../wire/generated/02-list-offsets.ts'
 import type { BrokerQuestions } from './broker-questions.ts'
@@ -33,12 +31,13 @@ export interface PartitionSyncsOptions {
   others: BrokerQuestions
 }
 
-interface SyncAnswer {
-  readonly at: TopicPartition
-  readonly isSynced: boolean
-  /** Until when records may have been lost there; below zero if none were. */
-  readonly lossMs: number
+interface Replica extends TopicPartition {
+  readonly broker: number
+  readonly leads: boolean
 }
+
+/** By replica that has synced: until when it may have lost records, by this node's wall clock. Below zero if it lost none. */
+type Synced = Map<string, number>
 
 export class PartitionSyncs {
   readonly #options: PartitionSyncsOptions
@@ -49,74 +48,93 @@ export class PartitionSyncs {
 
   /**
    * The partitions were written to since `sinceMs`. Resolves to TransactionAbortable if a power cut after that may have taken some of it,
-   * and to another error if some leader could not be asked for a while. Never rejects.
+   * and to another error if some replica could not be asked for a while. Never rejects.
    */
   async sync(partitions: readonly TopicPartition[], sinceMs: number): Promise<ErrorCode> {
     const { clock, isDurable } = this.#options
     const endMs = clock.nowMs() + SYNC_MS_MAX
-    let left = partitions.filter(({ topic }) => !isDurable(topic))
-    for (;;) {
-      const answers = await this.#ask(left)
-      if (answers.some(({ lossMs }) => lossMs >= sinceMs)) return ErrorCode.TransactionAbortable
-      left = answers.flatMap(({ at, isSynced }) => (isSynced ? [] : [at]))
+    const unsynced = partitions.filter(({ topic }) => !isDurable(topic))
+    const synced: Synced = new Map()
+    for (let round = 0; ; round++) {
+      // The ISR may have changed since the last round.
+      const replicas = unsynced.flatMap((at) => this.#replicasOf(at))
+      // A follower that lost records has copied them again before it joined the ISR.
+      const isLost = (replica: Replica) => replica.leads && (synced.get(keyOf(replica)) ?? -1) >= sinceMs
+      if (replicas.some(isLost)) return ErrorCode.TransactionAbortable
+      const left = replicas.filter((replica) => !synced.has(keyOf(replica)))
       if (left.length === 0) return ErrorCode.None
       if (clock.nowMs() >= endMs) return ErrorCode.CoordinatorNotAvailable
-      await clock.sleep(PAUSE_MS)
+      if (round > 0) await clock.sleep(PAUSE_MS)
+      await this.#ask(left, synced)
     }
   }
 
-  /** A partition that is gone has no answer. */
-  async #ask(partitions: readonly TopicPartition[]): Promise<SyncAnswer[]> {
-    const { nodeId, image } = this.#options
-    const byLeader = new Map<number, TopicPartition[]>()
-    for (const at of partitions) {
-      const leader = image.topics.byName(at.topic)?.partitions[at.partition]?.leader
-      if (leader !== undefined) byLeader.set(leader, [...(byLeader.get(leader) ?? []), at])
-    }
-    const answers = Array.from(byLeader, ([leader, led]) =>
-      leader === nodeId ? this.#askHere(led) : this.#askThere(leader, led),
-    )
-    return (await Promise.all(answers)).flat()
+  /** A partition that is gone has none. One without a leader has one that never responds. */
+  #replicasOf(at: TopicPartition): Replica[] {
+    const found = this.#options.image.topics.byName(at.topic)?.partitions[at.partition]
+    if (found === undefined) return []
+    const { leader, isr } = found
+    return Array.from(new Set([leader, ...isr]), (broker) => ({ ...at, broker, leads: broker === leader }))
   }
 
-  #askHere(partitions: readonly TopicPartition[]): Promise<SyncAnswer[]> {
+  async #ask(replicas: readonly Replica[], synced: Synced): Promise<void> {
+    const asked = Array.from(new Set(replicas.map(({ broker }) => broker)), (broker) => {
+      const there = replicas.filter((replica) => replica.broker === broker)
+      return broker === this.#options.nodeId ? this.#askHere(there, synced) : this.#askThere(there, synced)
+    })
+    await Promise.all(asked)
+  }
+
+  async #askHere(replicas: readonly Replica[], synced: Synced): Promise<void> {
     const { routes, queries } = this.#options
-    return Promise.all(
-      partitions.map(async (at) => {
-        const route = routes.topicByName(at.topic)?.partitions[at.partition]
-        if (route === undefined) return { at, isSynced: false, lossMs: -1 }
-        const { error, timestamp } = await queries.offsetFor(route, SYNCED, ANY_EPOCH, READS_ALL)
-        return { at, isSynced: error === ErrorCode.None, lossMs: lossOfTimestamp(timestamp) }
-      }),
-    )
+    const asked = replicas.map(async (replica) => {
+      const route = routes.topicByName(replica.topic)?.partitions[replica.partition]
+      if (route === undefined) return
+      const { error, timestamp } = await queries.offsetFor(route, REPLICA_SYNCED, ANY_EPOCH, READS_ALL)
+      if (error === ErrorCode.None) synced.set(keyOf(replica), this.#lossOf(REPLICA_SYNCED, timestamp))
+    })
+    await Promise.all(asked)
   }
 
-  async #askThere(leader: number, partitions: readonly TopicPartition[]): Promise<SyncAnswer[]> {
+  /** The replicas are on one broker. If that is of an earlier version, it is asked again for those that it leads. */
+  async #askThere(replicas: readonly Replica[], synced: Synced, mark = REPLICA_SYNCED): Promise<void> {
     const { nodeId, others } = this.#options
-    const topics = Array.from(new Set(partitions.map(({ topic }) => topic)), (name) => ({
+    const { broker } = replicas[0]!
+    const topics = Array.from(new Set(replicas.map(({ topic }) => topic)), (name) => ({
       name,
-      partitions: partitions
+      partitions: replicas
         .filter(({ topic }) => topic === name)
-        .map(({ partition }) => ({ partitionIndex: partition, currentLeaderEpoch: ANY_EPOCH, timestamp: SYNCED })),
+        .map(({ partition }) => ({ partitionIndex: partition, currentLeaderEpoch: ANY_EPOCH, timestamp: mark })),
     }))
     const request = { replicaId: nodeId, isolationLevel: 0, topics, timeoutMs: 0 }
-    const answer = await others.ask(leader, {
+    const response = await others.ask(broker, {
       apiKey: listOffsetsApi.key,
       apiVersion: VERSION,
       write: (writer) => writeListOffsetsRequest(writer, VERSION, request),
       read: (reader) => readListOffsetsResponse(reader, VERSION),
     })
-    const lossMs = new Map<string, number>()
-    for (const { name, partitions } of answer?.topics ?? []) {
-      for (const { partitionIndex, errorCode, timestamp } of partitions) {
-        const at = `${partitionIndex} ${name}`
-        if (errorCode === ErrorCode.None) lossMs.set(at, lossOfTimestamp(timestamp))
-        else if (errorCode === ErrorCode.UnsupportedVersion) lossMs.set(at, -1)
-      }
+    const results = new Map(
+      response?.topics.flatMap(({ name: topic, partitions }) =>
+        partitions.map((each) => [keyOf({ broker, topic, partition: each.partitionIndex }), each] as const),
+      ),
+    )
+    const again: Replica[] = []
+    for (const replica of replicas) {
+      const key = keyOf(replica)
+      const result = results.get(key)
+      if (result?.errorCode === ErrorCode.None) synced.set(key, this.#lossOf(mark, result.timestamp))
+      if (result?.errorCode !== ErrorCode.UnsupportedVersion) continue
+      if (replica.leads && mark === REPLICA_SYNCED) again.push(replica)
+      else synced.set(key, -1)
     }
-    return partitions.map((at) => {
-      const found = lossMs.get(`${at.partition} ${at.topic}`)
-      return { at, isSynced: found !== undefined, lossMs: found ?? -1 }
-    })
+    if (again.length > 0) await this.#askThere(again, synced, SYNCED)
   }
+
+  #lossOf(mark: number, timestamp: number): number {
+    return mark === SYNCED ? lossOfTimestamp(timestamp) : this.#options.clock.wallMs() - lossAgeOfTimestamp(timestamp)
+  }
+}
+
+function keyOf({ broker, topic, partition }: Omit<Replica, 'leads'>): string {
+  return `${broker} ${partition} ${topic}`
 }

@@ -3,6 +3,7 @@
 //
 // Owner: the shard.
 import type { EpochEndAnswer, OffsetAnswer, PartitionQueries } from '../api/define-api.ts'
+import type { Clock } from '../lib/env.ts'
 import { isAnyReplicas, limitOf, READS_ALL, READS_COMMITTED, type ReaderKind } from '../log/commit-limit.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { TimedOffset } from '../log/record-search.ts'
@@ -17,8 +18,10 @@ import {
   LATEST_TIERED,
   LOG_END,
   MAX_TIMESTAMP,
+  REPLICA_SYNCED,
   SYNCED,
   timestampOfLoss,
+  timestampOfLossAge,
 } from '../model/offset-marks.ts'
 import type { PartitionRoute, Routes } from '../storage/routes.ts'
 import type { CommitWaits } from './commit-waits.ts'
@@ -35,6 +38,7 @@ export interface QueriesOptions {
   sync: (log: PartitionLog) => Promise<void>
   /** See `LastRun`. */
   lossMs: number
+  clock: Clock
   peers: Peers
   metadataVersion: () => number
   onReadFailure: (error: Error) => void
@@ -44,9 +48,13 @@ export interface QueriesOptions {
 
 export class Queries implements PartitionQueries {
   readonly #options: QueriesOptions
+  /** `lossMs` on the monotonic clock, which stays right when the wall clock is set. */
+  readonly #lostAtMs: number
 
   constructor(options: QueriesOptions) {
+    const { lossMs, clock } = options
     this.#options = options
+    this.#lostAtMs = lossMs < 0 ? Number.NEGATIVE_INFINITY : clock.nowMs() - Math.max(0, clock.wallMs() - lossMs)
   }
 
   /** `timestamp`: or one of the marks below zero. */
@@ -129,10 +137,12 @@ export class Queries implements PartitionQueries {
     readerKind: ReaderKind,
   ): Promise<OffsetAnswer> {
     const error = checkEpoch(log, currentLeaderEpoch)
-    if (log !== null && error === ErrorCode.NotLeaderOrFollower && isAnyReplicas(timestamp, readerKind)) {
-      return { error: ErrorCode.None, offset: log.endOffset, timestamp, leaderEpoch: log.leaderEpoch }
+    const isAnswered = error === ErrorCode.NotLeaderOrFollower && isAnyReplicas(timestamp, readerKind)
+    if (log === null || (error !== ErrorCode.None && !isAnswered)) {
+      return { error, offset: -1, timestamp: -1, leaderEpoch: -1 }
     }
-    if (log === null || error !== ErrorCode.None) return { error, offset: -1, timestamp: -1, leaderEpoch: -1 }
+    if (timestamp === REPLICA_SYNCED) return this.#syncReplica(log)
+    if (isAnswered) return { error: ErrorCode.None, offset: log.endOffset, timestamp, leaderEpoch: log.leaderEpoch }
     try {
       const found = await this.#lookUp(log, timestamp, readerKind)
       const isUnknown = hasNoEndYet(log, timestamp, readerKind, found)
@@ -150,6 +160,21 @@ export class Queries implements PartitionQueries {
     }
   }
 
+  async #syncReplica(log: PartitionLog): Promise<OffsetAnswer> {
+    // Storage reports a disk that fails. Otherwise the log is being truncated or closed, and the coordinator tries again.
+    const isSynced = await this.#options.sync(log).then(
+      () => !log.isClosed,
+      () => false,
+    )
+    if (!isSynced) return { error: ErrorCode.NotLeaderOrFollower, offset: -1, timestamp: -1, leaderEpoch: -1 }
+    const timestamp = timestampOfLossAge(this.#lossAgeMs)
+    return { error: ErrorCode.None, offset: log.durableOffset, timestamp, leaderEpoch: log.leaderEpoch }
+  }
+
+  get #lossAgeMs(): number {
+    return this.#options.clock.nowMs() - this.#lostAtMs
+  }
+
   async #lookUp(log: PartitionLog, timestamp: number, readerKind: ReaderKind): Promise<TimedOffset | null> {
     switch (timestamp) {
       case LATEST: {
@@ -165,9 +190,11 @@ export class Queries implements PartitionQueries {
         return this.#findLargest(log, readerKind)
       case DURABLE:
         return { offset: log.durableOffset, timestamp: DURABLE }
-      case SYNCED:
+      case SYNCED: {
         await this.#options.sync(log)
-        return { offset: log.durableOffset, timestamp: timestampOfLoss(this.#options.lossMs) }
+        const lossMs = Math.ceil(this.#options.clock.wallMs() - this.#lossAgeMs)
+        return { offset: log.durableOffset, timestamp: timestampOfLoss(lossMs) }
+      }
       case LOG_END:
         return { offset: log.endOffset, timestamp: LOG_END }
       case LATEST_TIERED:

@@ -188,7 +188,7 @@ export abstract class ShardParts {
     this.followers =
       !hasFollowers || links === undefined
         ? null
-        : new FollowerFetches({ ...common, links, trustedRuns, truncations, starts, throttles })
+        : new FollowerFetches({ ...common, links, trustedRuns, directWrites, truncations, starts, throttles })
 
     const tables = new SliceTables(arena, arenas, holds)
     const reads = new PartitionReads({

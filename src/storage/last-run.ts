@@ -42,7 +42,7 @@ export interface LastRun {
   readonly idleRuns: readonly Uuid[]
   /**
    * When the first run after the last power cut began, by the wall clock, if the cut may have taken records that were acknowledged before
-   * they were synced. -1: none is known.
+   * they were synced. -1: none is known. It is never later than this run's start, although the clock may have been ahead then.
    */
   readonly lossMs: number
 }
@@ -68,7 +68,7 @@ export async function readLastRun(disk: Disk, directory: string, bootId: string,
   const { brokerEpoch, unsyncedTopics, idleRuns = [] } = record
   const isSameMachine = record.bootId === bootId && bootId !== ''
   const unprovenTopics = isSameMachine ? [] : unsyncedTopics
-  const lossMs = unprovenTopics.length > 0 ? wallMs : (record.lossMs ?? NO_LOSS)
+  const lossMs = unprovenTopics.length > 0 ? wallMs : Math.min(wallMs, record.lossMs ?? NO_LOSS)
   return { brokerEpoch, unsyncedTopics, idleRuns, unprovenTopics, lossMs }
 }
 

@@ -45,6 +45,7 @@ export class TimedFlushes {
     // One that is under way may have begun before the last write.
     await this.#flushes.get(log)?.syncing
     if (log.durableOffset >= drainedOffset) return
+    if (log.isTruncating) throw new Error('the log is being truncated')
     const flush = this.#flushes.get(log) ?? { log, deadlineMs: 0, heapIndex: -1, syncing: null }
     this.#flushes.set(log, flush)
     if (flush.syncing === null) {

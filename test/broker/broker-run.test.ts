@@ -22,11 +22,15 @@ let paths: string[]
 let image: MetadataImage
 /** As the latest run was told. */
 let lastRun: LastRun
+let latest: BrokerRun
+/** How far the wall clock is off. */
+let aheadMs = 0
 
 beforeEach(async () => {
   base = await mkdtemp(join(tmpdir(), 'millrace-run-'))
   paths = [join(base, 'first'), join(base, 'second')]
   image = new MetadataImage()
+  aheadMs = 0
   // A cluster's nodes are formatted.
   const directories = await DataDirectories.open(realEnv(), paths, 1, loadNative().lockFile)
   directories.unlock()
@@ -36,7 +40,9 @@ afterEach(() => rm(base, { recursive: true }))
 /** Returns what the run says of the last one. `logsLeft`: null if it is killed. */
 async function run(brokerEpoch: number, logsLeft: number | null, ...meanwhile: MetadataRecord[]) {
   const directories = await DataDirectories.open(realEnv(), paths, 1, loadNative().lockFile, false)
-  const one = new BrokerRun(realEnv(), { 'node.id': 1, given: {} }, directories, log)
+  const clock = { ...realEnv().clock, wallMs: () => Date.now() + aheadMs }
+  const one = new BrokerRun({ ...realEnv(), clock }, { 'node.id': 1, given: {} }, directories, log)
+  latest = one
   const apply = (...records: MetadataRecord[]) => {
     image.apply({ offset: image.offset + records.length, epoch: 1, records })
     one.look(image, records)
@@ -107,6 +113,17 @@ test('runs know since when nothing was lost, however many follow the power cut',
   await run(40, null)
   await run(50, null)
   expect(lastRun.lossMs).toBe(lossMs)
+})
+
+test.each([8, -8])('a clock that is %i hours off at the boot after a power cut is not trusted later', async (hours) => {
+  await run(10, null, topicRecord('fast', 1), durability('fast', 'os'))
+  await startMachineAgain()
+  aheadMs = hours * 3_600_000
+  await run(20, 0)
+  aheadMs = 0
+  expect(Math.abs(Date.now() - latest.lossMs)).toBeLessThan(600_000)
+  await run(30, 0)
+  expect(lastRun.lossMs).toBeLessThanOrEqual(Date.now())
 })
 
 test('a topic that becomes durable is not synced before the next start', async () => {

@@ -65,6 +65,19 @@ test("one is kept for a day after the start that found it, and told; Apache Kafk
   expect([await disk.list('data'), hours]).toEqual([[KAFKAS], 24])
 })
 
+test('a clock that was behind at the start does not shorten the day', async () => {
+  const disk = await diskWith({ 't-0': UNKNOWN })
+  let hours = 0
+  const { strays } = straysOn(disk, imageOf(brokerRecord(1)), async (ms) => {
+    wallMs += hours === 0 ? 1000 * HOUR_MS : ms
+    hours += ms / HOUR_MS
+  })
+  await strays.settle()
+  await strays.keep()
+  while ((await disk.list('data')).length > 0) await new Promise((resolve) => setImmediate(resolve))
+  expect(hours).toBe(24)
+})
+
 test('metadata that does not know this broker sets nothing aside', async () => {
   const disk = await diskWith({ 't-0': UNKNOWN })
   const { strays } = straysOn(disk, new MetadataImage())

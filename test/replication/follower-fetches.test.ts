@@ -1,6 +1,11 @@
 // This broker follows broker 2, which is the test: it sees each fetch, and gives each answer.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { markerBatch } from '../../src/log/transaction-marker.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
+import { DURABLE, REPLICA_SYNCED } from '../../src/model/offset-marks.ts'
+import { loadNative } from '../../src/native/load.ts'
+import { setBatchBaseOffset, setBatchLeaderEpoch, TRANSACTIONAL } from '../../src/wire/record-batch.ts'
+import { RecordBatchBuilder } from '../../src/wire/record-batch-builder.ts'
 import { brokerRecord } from '../metadata/records.ts'
 import { batchOf, fetch, offsetAt, produce, recordsIn } from '../scenarios/client.ts'
 import { type Asked, leadersBatch, MockLeader } from './mock-leader.ts'
@@ -86,6 +91,50 @@ test.each(['durable', 'os'])(
     expect(produced).toMatchObject({ errorCode: 0, baseOffset: 3 })
   },
 )
+
+describe('a follower of an os topic fsyncs a transaction', () => {
+  const producer = { producerId: 5, producerEpoch: 0 }
+  const records = batchOf(['a'], { ...producer, attributes: TRANSACTIONAL, baseSequence: 0 })
+  const commit = { ...producer, isCommit: true, coordinatorEpoch: 0, timestampMs: 0 }
+  const marker = Buffer.from(markerBatch(new RecordBatchBuilder(loadNative().crc32c), commit))
+
+  /** Resolves when the follower has acknowledged the batches. */
+  async function copied(isr: number[], ...batches: Buffer[]): Promise<TestPartition> {
+    const partition = await shards.partition({ leader: 2, isr }, 'os')
+    for (const [offset, batch] of batches.entries()) {
+      const view = new DataView(batch.buffer, batch.byteOffset, batch.length)
+      setBatchBaseOffset(view, 0, offset)
+      setBatchLeaderEpoch(view, 0, 0)
+    }
+    ;(await nextOf(partition.topicId)).answer(SESSION, partition.topicId, { records: Buffer.concat(batches) })
+    const next = await nextOf(partition.topicId)
+    expect(next.partitions).toMatchObject([{ fetchOffset: batches.length }])
+    next.answer(SESSION)
+    return partition
+  }
+
+  /** Only a leader tells it. */
+  async function durableOffset({ change, near, topic }: TestPartition): Promise<number> {
+    await change({ leader: 1, isr: [1] })
+    return (await offsetAt(near, topic, 0, DURABLE)).offset
+  }
+
+  test('when a coordinator asks for it, and not before', async () => {
+    expect(await durableOffset(await copied([1, 2], records))).toBe(0)
+    const partition = await copied([1, 2], records)
+    const response = await offsetAt(partition.far, partition.topic, 0, REPLICA_SYNCED, { replicaId: 3 })
+    expect(response).toEqual({ errorCode: ErrorCode.None, offset: 1, timestamp: REPLICA_SYNCED })
+    expect(await durableOffset(partition)).toBe(1)
+  })
+
+  test('before it acknowledges a marker', async () => {
+    expect(await durableOffset(await copied([1, 2], records, marker))).toBe(2)
+  })
+
+  test('before it may join the ISR', async () => {
+    expect(await durableOffset(await copied([2], records))).toBe(1)
+  })
+})
 
 describe('the log is changed as the leader says', () => {
   test('cut where the logs differ', async () => {

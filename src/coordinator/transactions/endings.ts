@@ -54,7 +54,7 @@ export class Endings {
       return
     }
     this.#ids.hold(id)
-    this.#turn.sync(flattened(next.partitions), next.startMs, (error) => {
+    this.#turn.sync(flattened(next.partitions), this.#ids.earliestStartMs(id), (error) => {
       this.#ids.free(id)
       if (error === ErrorCode.None) this.#write(id, next, answered)
       else answered(error === ErrorCode.TransactionAbortable ? error : ErrorCode.CoordinatorNotAvailable)

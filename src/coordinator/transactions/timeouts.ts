@@ -22,11 +22,9 @@ export class Timeouts {
     this.#settings = settings
   }
 
-  /** All is loaded. Only the wall clock knows how long transactions were open before. */
+  /** All is loaded. */
   start(): void {
-    const { nowMs, wallMs } = this.#turn
-    for (const id of this.#ids.openSinceMs.keys())
-      this.#ids.openSinceMs.set(id, nowMs - Math.max(0, wallMs - this.#ids.find(id)!.startMs))
+    this.#ids.dateLoaded()
     this.#schedule()
   }
 

@@ -22,6 +22,8 @@ export class TransactionalIds {
   readonly #busy = new Set<string>()
   /** Ids with an open transaction, and when it began, by the monotonic clock. */
   readonly openSinceMs = new Map<string, number>()
+  /** Open transactions that were loaded with a start in the future: one of the clocks was wrong, so nobody knows their age. */
+  readonly #undated = new Set<string>()
   /** A change is over, whichever way, and the id may have another. */
   onFree: (id: string) => void = () => undefined
 
@@ -37,6 +39,22 @@ export class TransactionalIds {
 
   all(): IterableIterator<[string, TransactionState]> {
     return this.#states.entries()
+  }
+
+  /** All is loaded. Only the wall clock knows how long transactions were open before. */
+  dateLoaded(): void {
+    const { nowMs, wallMs } = this.#turn
+    for (const id of this.openSinceMs.keys()) {
+      const ageMs = wallMs - this.find(id)!.startMs
+      this.openSinceMs.set(id, nowMs - Math.max(0, ageMs))
+      if (ageMs < 0) this.#undated.add(id)
+    }
+  }
+
+  /** The earliest time at which the id's open transaction may have begun, by the wall clock as it is now. */
+  earliestStartMs(id: string): number {
+    const { nowMs, wallMs } = this.#turn
+    return this.#undated.has(id) ? 0 : Math.max(0, wallMs - (nowMs - (this.openSinceMs.get(id) ?? nowMs)))
   }
 
   hasRoomForNew(id: string): boolean {
@@ -92,14 +110,19 @@ export class TransactionalIds {
     const state = this.#states.get(id)
     this.#memory.add(bytesOf(id, next) - bytesOf(id, state))
     this.#states.set(id, next)
-    if (next.status !== Status.Ongoing) this.openSinceMs.delete(id)
+    if (next.status !== Status.Ongoing) this.#close(id)
     else if (!this.openSinceMs.has(id)) this.openSinceMs.set(id, this.#turn.nowMs)
   }
 
   delete(id: string): void {
     this.#memory.add(-bytesOf(id, this.#states.get(id)))
     this.#states.delete(id)
+    this.#close(id)
+  }
+
+  #close(id: string): void {
     this.openSinceMs.delete(id)
+    this.#undated.delete(id)
   }
 }
 

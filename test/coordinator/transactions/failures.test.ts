@@ -60,6 +60,28 @@ test('a commit whose partitions cannot be synced is asked for again, or runs out
   expect(bench.describe().transactionState).toBe('CompleteAbort')
 })
 
+test.each([8, -8])('the age of a transaction stays right when the clock is set by %i hours', (hours) => {
+  const bench = new Bench()
+  const producer = open(bench)
+  bench.pass(5000)
+  bench.jumpMs = hours * 3_600_000
+  bench.end(producer)
+  expect(bench.wallMs - bench.syncedSinceMs).toBe(5000)
+})
+
+test('a transaction that is loaded with a start in the future may be older than any power cut', () => {
+  const bench = new Bench()
+  const producer = open(bench)
+  bench.jumpMs = -20_000
+  bench.restart()
+  bench.pass(30_000)
+  const next = bench.end(producer)
+  expect(bench.syncedSinceMs).toBe(0)
+  bench.addForLeader(next, [0])
+  bench.end(next)
+  expect(bench.syncedSinceMs).toBe(bench.wallMs)
+})
+
 test('a marker that a leader refuses is told, and the id waits until an operator has ended the transaction there', () => {
   const bench = new Bench()
   const producer = open(bench)

@@ -55,6 +55,8 @@ export class Bench {
   readonly batches: number[] = []
   readonly markers: SentMarker[] = []
   readonly synced: (readonly TopicPartition[])[] = []
+  /** Since when the partitions of the last sync may have been written to. */
+  syncedSinceMs = -1
   readonly refused: RefusedMarker[] = []
   memory!: GroupMemory
   readonly #settings: Partial<TransactionSettings>
@@ -250,7 +252,8 @@ export class Bench {
       ]
       this.#asked.push({ kind: 'producer-id', events })
     },
-    sync: (ticket, partitions) => {
+    sync: (ticket, partitions, sinceMs) => {
+      this.syncedSinceMs = sinceMs
       this.synced.push(partitions)
       this.#asked.push({ kind: 'sync', events: (error) => [{ type: 'synced', ticket, error: error as ErrorCode }] })
     },

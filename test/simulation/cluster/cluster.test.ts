@@ -4,14 +4,16 @@ import { CANARIES } from './canaries.ts'
 import { World } from './world.ts'
 
 const SEEDS = 12
-/** From here on every kind of fault comes among so many. */
+/** Every change of the broker changes the histories. More seeds are played while some kind of fault has not come. */
+const SEEDS_MAX = 40
 const FIRST_SEED = 10
 /** A bug is found by then, most often by the first. */
 const CANARY_SEEDS = 60
 
 test(`a cluster loses nothing that was acknowledged, and its replicas are equal: ${SEEDS} seeds`, async () => {
   const sum: Record<string, number> = {}
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
+  const needsMore = (played: number) => played < SEEDS || (played < SEEDS_MAX && Object.values(sum).includes(0))
+  for (let seed = FIRST_SEED; needsMore(seed - FIRST_SEED); seed++) {
     for (const [name, count] of Object.entries(await new World(seed).run())) sum[name] = (sum[name] ?? 0) + count
   }
   for (const [name, count] of Object.entries(sum)) expect(count, name).toBeGreaterThan(0)

@@ -47,7 +47,8 @@ export class Metadata {
       this.#topics.set(name, topic)
       this.routes.addTopic(topic)
     }
-    topic.partitions.push({ leader, leaderEpoch, replicas: ALL } as unknown as PartitionImage)
+    // The leader stands for the whole ISR.
+    topic.partitions.push({ leader, leaderEpoch, replicas: ALL, isr: [] } as unknown as PartitionImage)
     this.routes.addPartition(topic, number)
   }
 }

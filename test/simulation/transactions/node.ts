@@ -23,7 +23,7 @@ import { PartitionLog } from '../../../src/log/partition-log.ts'
 import type { Pieces } from '../../../src/memory/pieces.ts'
 import { ErrorCode } from '../../../src/model/error-codes.ts'
 import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../../src/model/ids.ts'
-import { timestampOfLoss } from '../../../src/model/offset-marks.ts'
+import { timestampOfLossAge } from '../../../src/model/offset-marks.ts'
 import { standIn } from '../../../src/native/stand-in/stand-in.ts'
 import type { Log } from '../../../src/observe/log.ts'
 import type { OtherReplicas } from '../../../src/replication/in-sync.ts'
@@ -213,11 +213,12 @@ export class Node {
     const sync = (log: PartitionLog) => this.#sync(log)
     const queries: Pick<Queries, 'offsetFor'> = {
       offsetFor: async ({ log }) => {
-        // See the limit that partition-syncs.ts tells of.
+        // Followers are not simulated: only the leader can sync for the whole ISR.
         const leads = log !== null && this.#replicas.get(log)!.partition.leader === nodeId
         const error = leads ? log.checkLeaderEpoch(-1) : ErrorCode.NotLeaderOrFollower
         if (error === ErrorCode.None) await sync(log!)
-        return { error, offset: -1, timestamp: timestampOfLoss(host.lossMs), leaderEpoch: -1 }
+        const ageMs = host.lossMs < 0 ? Number.POSITIVE_INFINITY : clock.wallMs() - host.lossMs
+        return { error, offset: -1, timestamp: timestampOfLossAge(ageMs), leaderEpoch: -1 }
       },
     }
     const isDurable = (topic: string) => !host.partitions.some((each) => each.topic === topic && each.isSyncedLate)

@@ -1,0 +1,95 @@
+// A coordinator on broker 9 has a partition of an `os` topic synced before a commit. Brokers 1, 2 and 3 have its replicas.
+import { expect, test } from 'vitest'
+import { ErrorCode } from '../../src/model/error-codes.ts'
+import { REPLICA_SYNCED, SYNCED, timestampOfLoss, timestampOfLossAge } from '../../src/model/offset-marks.ts'
+import type { Question } from '../../src/shard/broker-questions.ts'
+import { PartitionSyncs, type PartitionSyncsOptions } from '../../src/shard/partition-syncs.ts'
+import { readListOffsetsRequest } from '../../src/wire/generated/02-list-offsets.ts'
+import { Reader } from '../../src/wire/reader.ts'
+import { Writer } from '../../src/wire/writer.ts'
+import { imageOf } from '../api/harness.ts'
+import { partitionChange, partitionRecord, topicRecord } from '../metadata/records.ts'
+
+const WALL_MS = 1_800_000_000_000
+/** The transaction has been open for so long. */
+const OPEN_MS = 5000
+const NO_LOSS = { timestamp: REPLICA_SYNCED }
+const UNSUPPORTED = { errorCode: ErrorCode.UnsupportedVersion }
+
+/** Null: the broker does not respond. */
+type Respond = (
+  broker: number,
+  mark: number,
+  setIsr: (isr: number[]) => void,
+) => { errorCode?: number; timestamp?: number } | null
+
+/** Resolves to the result, and to the brokers in the order in which they were asked. */
+async function commit(isr: number[], respond: Respond): Promise<[ErrorCode, number[]]> {
+  const image = imageOf(topicRecord('t', 1), partitionRecord(1, 0, { replicas: [1, 2, 3], leader: 1, isr }))
+  const setIsr = (isr: number[]) =>
+    image.apply({ offset: image.offset + 1, epoch: 1, records: [partitionChange(1, 0, { isr })] })
+  const asked: number[] = []
+  const ask = async (broker: number, { write, apiVersion }: Question<unknown>) => {
+    asked.push(broker)
+    const writer = new Writer()
+    write(writer, apiVersion)
+    const bytes = writer.written()
+    const reader = new Reader()
+    reader.reset(bytes, new DataView(bytes.buffer, bytes.byteOffset, bytes.length), 0, bytes.length, 1 << 20)
+    const result = respond(
+      broker,
+      readListOffsetsRequest(reader, apiVersion).topics[0]!.partitions[0]!.timestamp,
+      setIsr,
+    )
+    return result && { topics: [{ name: 't', partitions: [{ partitionIndex: 0, errorCode: 0, ...result }] }] }
+  }
+  let nowMs = 0
+  const sleep = async (ms: number) => {
+    nowMs += ms
+  }
+  const clock = { nowMs: () => nowMs, wallMs: () => WALL_MS + nowMs, sleep }
+  const options = { nodeId: 9, image, clock, isDurable: () => false, others: { ask } }
+  const syncs = new PartitionSyncs(options as unknown as PartitionSyncsOptions)
+  return [await syncs.sync([{ topic: 't', partition: 0 }], WALL_MS - OPEN_MS), asked]
+}
+
+test('every replica in the ISR is asked, also one that joins meanwhile', async () => {
+  expect(await commit([1, 2], () => NO_LOSS)).toEqual([ErrorCode.None, [1, 2]])
+  const joins: Respond = (broker, _, setIsr) => {
+    if (broker === 2) setIsr([1, 2, 3])
+    return NO_LOSS
+  }
+  expect(await commit([1, 2], joins)).toEqual([ErrorCode.None, [1, 2, 3]])
+})
+
+test('a silent follower holds the commit up until it leaves the ISR', async () => {
+  const [error] = await commit([1, 2], (broker) => (broker === 2 ? null : NO_LOSS))
+  expect(error).toBe(ErrorCode.CoordinatorNotAvailable)
+  let tries = 0
+  const leaves: Respond = (broker, _, setIsr) => {
+    if (broker === 2 && ++tries === 2) setIsr([1])
+    return broker === 2 ? null : NO_LOSS
+  }
+  expect(await commit([1, 2], leaves)).toEqual([ErrorCode.None, [1, 2, 2]])
+})
+
+test.each([
+  ['the leader within the transaction', 1, OPEN_MS - 1, ErrorCode.TransactionAbortable],
+  ['the leader before the transaction', 1, OPEN_MS + 1, ErrorCode.None],
+  ['a follower that has caught up since', 2, OPEN_MS - 1, ErrorCode.None],
+])('a power cut of %s', async (_, cut, ageMs, expected) => {
+  const [error] = await commit([1, 2], (broker) =>
+    broker === cut ? { timestamp: timestampOfLossAge(ageMs) } : NO_LOSS,
+  )
+  expect(error).toBe(expected)
+})
+
+test('a leader of an earlier version is asked in its own way, and other brokers count as they are', async () => {
+  const earlier =
+    (lossMs: number): Respond =>
+    (_, mark) =>
+      mark === SYNCED ? { timestamp: timestampOfLoss(lossMs) } : UNSUPPORTED
+  expect(await commit([1, 2], earlier(-1))).toEqual([ErrorCode.None, [1, 2, 1]])
+  expect((await commit([1, 2], earlier(WALL_MS)))[0]).toBe(ErrorCode.TransactionAbortable)
+  expect(await commit([1, 2], () => UNSUPPORTED)).toEqual([ErrorCode.None, [1, 2, 1]])
+})
