@@ -19,6 +19,7 @@ import { ControllerChannel } from './controller-channel.ts'
 import type { DataDirectories } from './data-directories.ts'
 import { Forwarding } from './forwarding.ts'
 import { groupFeaturesAdvice, inheritedFeatures } from './group-features.ts'
+import { shareInSyncMin } from './in-sync-min.ts'
 import type { Membership, Registration } from './membership.ts'
 import { areOthersInSync } from './others-in-sync.ts'
 import { type IsrAsker, PartitionChanges } from './partition-changes.ts'
@@ -90,8 +91,9 @@ export class ClusterMembership implements Membership {
     await Promise.all([ready, session.register()])
     requireReachable(registration, settings['inter.broker.listener.name'], image)
     const asked = { clock: env.clock, image, channel: this.#channel, brokerEpoch: () => this.#brokerEpoch(), log }
-    this.#placement = new ReplicaPlacement({ ...asked, disk: env.disk, directories })
+    this.#placement = new ReplicaPlacement({ ...asked, disk: env.disk, directories, given: settings.given })
     this.#changes = new PartitionChanges({ ...asked, nodeId: settings['node.id'] })
+    shareInSyncMin(settings['min.insync.replicas'], asked)
   }
 
   /** Leaderships come only when the broker serves. */

@@ -4,9 +4,12 @@
 // Owner: the control thread. A node with one log directory is asked only by old metadata, which names no directories, and when its disk was
 // replaced.
 import { assignReplicasToDirs } from '../client/controller-apis.ts'
+import type { Settings } from '../config/settings.ts'
+import { effectiveTopicConfig, topicConfigs } from '../config/topic-configs.ts'
 import { DirectoryChoice } from '../controller/directory-choice.ts'
 import type { Clock, Disk } from '../lib/env.ts'
 import type { MetadataImage } from '../metadata/image.ts'
+import { serverPropertyOf } from '../metadata/topic-defaults.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import { isUnplaced } from '../model/directory-ids.ts'
 import { ErrorCode, errorName } from '../model/error-codes.ts'
@@ -19,6 +22,7 @@ import type { DataDirectories } from './data-directories.ts'
 /** Kafka's controllers take no more in one request. */
 const REPLICAS_PER_REQUEST_MAX = 2250
 const RETRY_MS = 500
+const UNCLEAN_ELECTION = 'unclean.leader.election.enable'
 
 interface Replica {
   readonly topic: TopicImage
@@ -32,6 +36,8 @@ export interface ReplicaPlacementOptions {
   readonly disk: Disk
   readonly image: MetadataImage
   readonly directories: DataDirectories
+  /** The settings of the broker's file. */
+  readonly given: Settings['given']
   readonly channel: ControllerChannel
   readonly brokerEpoch: () => number
   readonly log: Log
@@ -69,10 +75,9 @@ export class ReplicaPlacement {
   }
 
   #look(topic: TopicImage, partition: number): void {
-    const { replicas, directories, isr } = topic.partitions[partition]!
-    const { nodeId } = this.#options.directories.metadata
-    const replica = replicas.indexOf(nodeId)
-    const isUnknown = replica >= 0 && (isUnplaced(directories[replica]) || this.#isGone(directories[replica]!, isr))
+    const { replicas, directories } = topic.partitions[partition]!
+    const replica = replicas.indexOf(this.#options.directories.metadata.nodeId)
+    const isUnknown = replica >= 0 && !this.#ownIds.includes(directories[replica]!)
     // It hears of every partition, and most often there is nothing to do.
     if (!isUnknown && this.#unplaced.size === 0) return
     const key = keyOf(topic, partition)
@@ -81,16 +86,26 @@ export class ReplicaPlacement {
   }
 
   /**
-   * The replica lay on a disk that was replaced: it begins anew. Not if nobody else is in sync, because it would lead without its records;
-   * nor while a directory has failed, which may be the one, and come back.
+   * A replica whose disk was replaced begins anew, but not while a directory has failed, which may be the one and come back. Nor does it
+   * while the controller would elect it: it would lead without its records, and have the others truncate theirs. Only the last resort of
+   * an unclean election may do that.
    */
-  #isGone(directory: Uuid, isr: readonly number[]): boolean {
-    const { all, metadata } = this.#options.directories
-    return (
-      !this.#ownIds.includes(directory) &&
-      !isr.includes(metadata.nodeId) &&
-      all.every(({ failure }) => failure === null)
-    )
+  #mayPlace({ topic, partition }: Replica): boolean {
+    const { image, directories: own } = this.#options
+    const { nodeId } = own.metadata
+    const { replicas, directories, isr, eligibleLeaderReplicas, lastKnownElr } = topic.partitions[partition]!
+    if (isUnplaced(directories[replicas.indexOf(nodeId)])) return true
+    if (own.all.some(({ failure }) => failure !== null)) return false
+    if (![isr, eligibleLeaderReplicas, lastKnownElr].some((ids) => ids.includes(nodeId))) return true
+    const canOthersLead = replicas.some((id, i) => id !== nodeId && image.brokers.serves(id, directories[i]))
+    return !canOthersLead && this.#allowsUncleanElection(topic)
+  }
+
+  #allowsUncleanElection({ name }: TopicImage): boolean {
+    const { image, directories, given } = this.#options
+    const server = serverPropertyOf(image.configs, directories.metadata.nodeId, (key) => given[key])
+    const { value } = effectiveTopicConfig(topicConfigs.get(UNCLEAN_ELECTION)!, image.configs.ofTopic(name), server)
+    return value?.trim().toLowerCase() === 'true'
   }
 
   /** One request at a time. */
@@ -98,7 +113,7 @@ export class ReplicaPlacement {
     if (this.#isAsking || this.#isClosed) return
     const { clock, log } = this.#options
     const nowMs = clock.nowMs()
-    const due = [...this.#unplaced.values()].filter(({ askAtMs }) => askAtMs <= nowMs)
+    const due = [...this.#unplaced.values()].filter((replica) => replica.askAtMs <= nowMs && this.#mayPlace(replica))
     if (due.length === 0) return
     const replicas = due.slice(0, REPLICAS_PER_REQUEST_MAX)
     for (const replica of replicas) replica.askAtMs = nowMs + RETRY_MS

@@ -7,7 +7,7 @@
 import type { TopicSettings } from '../config/topic-configs.ts'
 import { broken } from '../lib/assert.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { InSync, type OtherReplicas } from '../replication/in-sync.ts'
+import { InSync, inSyncMinOf, type OtherReplicas } from '../replication/in-sync.ts'
 import { Leader, type ReplicaEnd } from '../replication/leader.ts'
 import { LogWaits } from './log-waits.ts'
 import { WriteState } from './write-state.ts'
@@ -243,13 +243,8 @@ export abstract class LogProgress {
     this.#onCommitted()
   }
 
-  /**
-   * A partition with fewer replicas needs all of them. New ones count when the move is done: else a partition would refuse producers for
-   * as long as its first followers copy it.
-   */
   #inSyncMin(): number {
-    const { all, addingCount = 0 } = this.inSync?.others ?? { all: [] }
-    return Math.min(this.config.minInSyncReplicas, Math.max(1, 1 + all.length - addingCount))
+    return inSyncMinOf(this.config.minInSyncReplicas, this.inSync?.others)
   }
 
   /**

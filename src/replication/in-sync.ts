@@ -15,10 +15,28 @@ import type { LeaderEpochs } from './leader-epochs.ts'
 export interface OtherReplicas {
   readonly all: readonly number[]
   readonly inSync: readonly number[]
-  /** So many replicas are on their way, in a move, and do not count for min.insync.replicas yet. Left out: none. */
-  readonly addingCount?: number
+  /** Replicas that a reassignment adds, and that do not count for min.insync.replicas yet: see `inSyncMinOf`. Left out: none. */
+  readonly copying?: readonly number[]
   /** Counts the partition's states. */
   readonly partitionEpoch: number
+}
+
+/**
+ * How many replicas must be in sync. A partition with fewer replicas than `configured` needs all of them. A new replica counts once it has
+ * been in the ISR: else a partition would refuse producers for as long as its first followers copy it.
+ *
+ * It may count no later. A controller takes a replica that leaves a small ISR for eligible to lead (KIP-966), and relies on the leader to
+ * commit nothing without it. So no replica in the ISR or the ELR is ever among `copying`.
+ */
+export function inSyncMinOf(configured: number, others: OtherReplicas | undefined): number {
+  return Math.min(configured, Math.max(1, 1 + (others?.all.length ?? 0) - (others?.copying?.length ?? 0)))
+}
+
+/** The state after the controller has accepted `isr`. */
+export function withIsr(others: OtherReplicas, isr: readonly number[], partitionEpoch: number): OtherReplicas {
+  const { all, copying = [] } = others
+  const inSync = all.filter((id) => isr.includes(id))
+  return { all, inSync, copying: copying.filter((id) => !isr.includes(id)), partitionEpoch }
 }
 
 /** A replica in a proposal. `brokerEpoch`: -1 if it is not known. */

@@ -13,6 +13,7 @@ import {
   type IsrChange,
   type ProposedMember,
   verdictOf,
+  withIsr,
 } from '../replication/in-sync.ts'
 import type { Routes } from '../storage/routes.ts'
 import type { PartitionFetch } from './partition-reads.ts'
@@ -136,8 +137,7 @@ export class IsrChanges implements Circumstances {
     // Metadata comes soon: of a new epoch, or of what has overtaken the proposal.
     if (verdict === 'unknown' || (verdict === 'altered' && leaderEpoch !== log.leaderEpoch)) return
     if (verdict === 'altered') {
-      const { others } = inSync
-      log.isrCommitted({ ...others, inSync: others.all.filter((id) => isr.includes(id)), partitionEpoch })
+      log.isrCommitted(withIsr(inSync.others, isr, partitionEpoch))
       this.onLed(log)
     }
     // A replica that was refused is proposed again with its next fetch, if metadata does not speak against it by then.

@@ -7,7 +7,6 @@
 import { journalBatchBytesMax } from '../config/limits.ts'
 import type { Settings } from '../config/settings.ts'
 import { type ServerProperty, type TopicSettings, topicSettings } from '../config/topic-configs.ts'
-import { ELR_FEATURE } from '../controller/eligible-replicas.ts'
 import { isInternalTopic } from '../controller/topic-names.ts'
 import type { Disk } from '../lib/env.ts'
 import { emptyLogAt } from '../log/empty-log.ts'
@@ -418,15 +417,14 @@ export class LogManager implements ImageListener {
     this.#options.onLed(log)
   }
 
-  #othersOf({ replicas, isr, addingReplicas, partitionEpoch }: PartitionImage): OtherReplicas {
-    const { hasFollowers, nodeId, image } = this.#options
+  #othersOf({ replicas, isr, addingReplicas, eligibleLeaderReplicas, partitionEpoch }: PartitionImage): OtherReplicas {
+    const { hasFollowers, nodeId } = this.#options
     if (!hasFollowers) return NO_OTHERS
     const isOther = (id: number) => id !== nodeId
     const others = { all: replicas.filter(isOther), inSync: isr.filter(isOther), partitionEpoch }
-    // With eligible leader replicas the controller counts replicas on their way, too. It assumes that nothing is committed while too few
-    // are in sync, so a replica that leaves then may still lead.
-    const areCounted = addingReplicas.length === 0 || (image.features.get(ELR_FEATURE) ?? 0) > 0
-    return areCounted ? others : { ...others, addingCount: addingReplicas.length }
+    if (addingReplicas.length === 0) return others
+    const isCopying = (id: number) => !isr.includes(id) && !eligibleLeaderReplicas.includes(id)
+    return { ...others, copying: addingReplicas.filter(isCopying) }
   }
 
   #beginEpoch(log: PartitionLog): void {

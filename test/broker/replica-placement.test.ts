@@ -5,13 +5,14 @@ import { ReplicaPlacement } from '../../src/broker/replica-placement.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { createLog } from '../../src/observe/log.ts'
 import type { AssignReplicasToDirsRequest } from '../../src/wire/generated/73-assign-replicas-to-dirs.ts'
-import { brokerRecord, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
+import type { MetadataRecord } from '../../src/wire/generated/metadata-records.ts'
+import { brokerRecord, configRecord, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
 
 const [OWN, OTHER, REPLACED] = [uuid(101), uuid(102), uuid(103)]
 
 /** Which partitions of topic `t` broker 1 places, with one directory of its own that serves. */
-async function placed(failure: Error | null = null): Promise<number[]> {
+async function placed(failure: Error | null = null, configs: MetadataRecord[] = []): Promise<number[]> {
   const image = new MetadataImage()
   const partitions = [
     { directories: [OWN, OTHER], isr: [1, 2] },
@@ -19,9 +20,17 @@ async function placed(failure: Error | null = null): Promise<number[]> {
     // Nobody else has its records.
     { directories: [REPLACED, OTHER], isr: [1] },
     { directories: [], isr: [1, 2] },
+    // The controller would elect these, too.
+    { directories: [REPLACED, OTHER], isr: [], eligibleLeaderReplicas: [1] },
+    { directories: [REPLACED, OTHER], isr: [], lastKnownElr: [1] },
+    // No other replica could lead these.
+    { replicas: [1], directories: [REPLACED], isr: [1] },
+    { replicas: [1], directories: [REPLACED], isr: [], lastKnownElr: [1] },
+    { replicas: [1, 3], directories: [REPLACED, uuid(104)], isr: [], lastKnownElr: [1] },
   ]
   const records = partitions.map((each, i) => partitionRecord(1, i, { replicas: [1, 2], ...each }))
-  image.apply({ offset: 10, epoch: 1, records: [brokerRecord(1), brokerRecord(2), topicRecord('t', 1), ...records] })
+  const brokers = [brokerRecord(1), { ...brokerRecord(2), fenced: false, logDirs: [OTHER] }]
+  image.apply({ offset: 10, epoch: 1, records: [...brokers, topicRecord('t', 1), ...records, ...configs] })
   const asked: AssignReplicasToDirsRequest[] = []
   const directories = {
     metadata: { nodeId: 1 },
@@ -42,6 +51,7 @@ async function placed(failure: Error | null = null): Promise<number[]> {
         return { errorCode: 0 }
       },
     } as unknown as ControllerChannel,
+    given: {},
     brokerEpoch: () => 1,
     log: createLog({ level: 'fatal', thread: 'control' }),
   })
@@ -54,6 +64,12 @@ test('replicas of a disk that was replaced begin anew, unless nobody else has th
   expect(await placed()).toEqual([1, 3])
 })
 
+const UNCLEAN = [configRecord('t', 'unclean.leader.election.enable', 'true')]
+
+test('an unclean election gets a replica on a new disk only if no other replica can lead', async () => {
+  expect(await placed(null, UNCLEAN)).toEqual([1, 3, 6, 7, 8])
+})
+
 test('while a directory has failed its replicas wait for it', async () => {
-  expect(await placed(new Error('EIO'))).toEqual([3])
+  expect(await placed(new Error('EIO'), UNCLEAN)).toEqual([3])
 })

@@ -240,7 +240,7 @@ test('a partition with fewer replicas than must be in sync needs all that it has
   expect([(await play.write(-1)).error(), log.highWatermark]).toEqual([ErrorCode.None, 2])
 })
 
-test('replicas that are on their way to a partition count for min.insync.replicas when the move is done', async () => {
+test('replicas that are on their way to a partition count for min.insync.replicas once they have been in sync', async () => {
   const { log } = await Play.start({ replicas: [1], isr: [1] }, 2)
   play.apply(partitionChange(1, 0, { replicas: [1, 2, 3], addingReplicas: [2, 3] }))
   expect((await play.write(-1)).error()).toBe(ErrorCode.None)
@@ -252,9 +252,25 @@ test('replicas that are on their way to a partition count for min.insync.replica
   }
   play.apply(partitionChange(1, 0, { isr: [1, 2] }))
   play.apply(partitionChange(1, 0, { isr: [1, 2, 3], addingReplicas: [] }))
-  expect([log.inSync!.others.partitionEpoch, log.inSync!.others.addingCount]).toEqual([3, undefined])
+  expect([log.inSync!.others.partitionEpoch, log.inSync!.others.copying]).toEqual([3, undefined])
   play.apply(partitionChange(1, 0, { isr: [1] }))
   expect(log.leader.hasEnoughInSync, 'now two must be in sync').toBe(false)
+})
+
+test('a new replica that leaves the ISR again may be eligible to lead, so nothing is committed without it', async () => {
+  const { log } = await Play.start({ replicas: [1], isr: [1] }, 2)
+  play.apply(partitionChange(1, 0, { replicas: [1, 2, 3], addingReplicas: [2, 3] }))
+  const [joining] = await play.fetch(2, 0)
+  play.answer(joining!, ErrorCode.None, [1, 2])
+  // No metadata has come since the reassignment began.
+  play.answer({ ...joining!, partitionEpoch: 2 }, ErrorCode.None, [1])
+  expect(log.leader.hasEnoughInSync).toBe(false)
+  play.apply(partitionChange(1, 0, { isr: [1, 2] }))
+  play.apply(partitionChange(1, 0, { isr: [1], eligibleLeaderReplicas: [2] }))
+  expect(log.leader.hasEnoughInSync).toBe(false)
+  // It has registered after a stop that may have lost records.
+  play.apply(partitionChange(1, 0, { eligibleLeaderReplicas: [] }))
+  expect((await play.write(-1)).error()).toBe(ErrorCode.None)
 })
 
 function shutdownOf(brokerId: number): MetadataRecord {

@@ -137,7 +137,7 @@ test('a follower that has all is told of the next batch before it is committed, 
   const late = watch('changed', READS_ALL)
   late.unwatch()
   Object.assign(late, { fetchOffset: 1, changeCount: log.waits.changeCount })
-  log.isrCommitted({ all: [2], inSync: [], addingCount: 0, partitionEpoch: 7 })
+  log.isrCommitted({ all: [2], inSync: [], partitionEpoch: 7 })
   told.length = 0
   fetches.watch(late)
   expect(told).toEqual(['changed'])

@@ -1,0 +1,41 @@
+import { expect, test } from 'vitest'
+import type { ControllerChannel } from '../../src/broker/controller-channel.ts'
+import { shareInSyncMin } from '../../src/broker/in-sync-min.ts'
+import { ELR_FEATURE, IN_SYNC_MIN } from '../../src/controller/eligible-replicas.ts'
+import { MetadataImage } from '../../src/metadata/image.ts'
+import { ErrorCode } from '../../src/model/error-codes.ts'
+import type { IncrementalAlterConfigsRequest } from '../../src/wire/generated/44-incremental-alter-configs.ts'
+import type { MetadataRecord } from '../../src/wire/generated/metadata-records.ts'
+import { topicRecord } from '../metadata/records.ts'
+
+const ELR = { type: 'FeatureLevelRecord', name: ELR_FEATURE, featureLevel: 1 } as const
+const COMMON = { type: 'ConfigRecord', resourceType: 4, resourceName: '', name: IN_SYNC_MIN, value: '1' } as const
+
+/** Returns a step that applies records, and resolves to the values that the controller has been sent so far. */
+function brokerWith(inSyncMin: number, errors: ErrorCode[] = []) {
+  const image = new MetadataImage()
+  const sent: unknown[] = []
+  const request = async (_: unknown, { resources }: IncrementalAlterConfigsRequest) => {
+    sent.push(resources[0]!.configs[0]!.value)
+    return { errorCode: errors.shift() ?? ErrorCode.None }
+  }
+  shareInSyncMin(inSyncMin, { image, channel: { request } as unknown as ControllerChannel, log: { warn: () => {} } })
+  return async (...records: MetadataRecord[]) => {
+    image.apply({ offset: image.offset + records.length, epoch: 1, records })
+    await new Promise(setImmediate)
+    return sent
+  }
+}
+
+test("a broker's file gives the cluster its min.insync.replicas when eligible leader replicas come on", async () => {
+  const apply = brokerWith(2, [ErrorCode.RequestTimedOut])
+  expect(await apply(topicRecord('a', 1))).toEqual([])
+  expect(await apply(ELR)).toEqual(['2'])
+  expect(await apply(topicRecord('b', 2))).toEqual(['2', '2'])
+  expect(await apply(topicRecord('c', 3))).toEqual(['2', '2'])
+})
+
+test('a value that the cluster has stays, and the default is not sent', async () => {
+  expect(await brokerWith(2)(COMMON, ELR)).toEqual([])
+  expect(await brokerWith(1)(ELR)).toEqual([])
+})
