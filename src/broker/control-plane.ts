@@ -7,7 +7,7 @@
 // applied, the command is answered. So whoever has an answer finds its effect in this thread's image. A command that changes many
 // partitions is decided a part a turn of the loop, and others wait for it: heartbeats and votes go on meanwhile.
 //
-// Invariants: answers come in the order of the commands. A controller lives for one term: when another node leads, what it had
+// Invariants: answers come in the order of the commands, but producer ids wait for their mark. A controller lives for one term: when another node leads, what it had
 //             decided beyond what is committed goes with it. After `failed` no command is answered, only rejected.
 
 import type { AnswerOf, CommandOf, CommandType } from '../controller/commands.ts'
@@ -32,6 +32,8 @@ import type { RecoveredMetadata } from '../raft/recovery.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 import { firstRecords } from './first-records.ts'
 import { needsJudging, outlineOf, requireServed } from './metadata-guard.ts'
+import { ProducerIdMark } from './producer-id-mark.ts'
+import { hasRescueNote, removeRescueNote } from './rescue-note.ts'
 import { UncleanElections } from './unclean-elections.ts'
 
 /** An active controller of a cluster looks so often at least whether this thread has stood still, and for how long. */
@@ -95,6 +97,9 @@ export class ControlPlane {
   #dueMs = Number.POSITIVE_INFINITY
   /** For a cluster that has none. */
   #firstRecords: readonly AnyMetadataRecord[] = []
+  /** Null on a node that is no controller. */
+  #producerIds: ProducerIdMark | null = null
+  #isRescued = false
   #hasStarted = false
   /** Resolves when the image first has all that the quorum has committed, and this node may run on it. Never rejects. */
   readonly current: Promise<void>
@@ -138,6 +143,7 @@ export class ControlPlane {
       throw error
     }
     plane.#hasStarted = true
+    await plane.#markProducerIds()
     return plane
   }
 
@@ -166,7 +172,10 @@ export class ControlPlane {
     let term = this.#term
     for (; term !== null && term.deciding !== null; term = this.#term) await term.deciding.catch(() => undefined)
     if (term === null) throw new NotLeaderError('this node is not the active controller')
-    return this.#execute(term, type, command)
+    if (type !== 'allocate-producer-ids') return this.#execute(term, type, command)
+    const answer = await this.#execute(term, type, command)
+    await this.#markProducerIds()
+    return answer
   }
 
   /** Nothing is judged by `deletedTopics` any more: it grows no longer. */
@@ -178,6 +187,7 @@ export class ControlPlane {
   async close(): Promise<void> {
     this.#alarm.clear()
     await this.#quorum?.close()
+    await this.#producerIds?.settled()
     this.#term = null
   }
 
@@ -186,6 +196,7 @@ export class ControlPlane {
     this.#alarm.clear()
     this.#term = null
     await this.#quorum?.halt()
+    await this.#producerIds?.settled()
   }
 
   async #onRecovered(recovered: RecoveredMetadata): Promise<void> {
@@ -195,6 +206,16 @@ export class ControlPlane {
     // In a cluster the log may yet be truncated, so only a snapshot proves that the metadata has begun.
     const hasBegun = cluster === null ? outline.features.size > 0 : recovered.snapshot !== null
     if (!hasBegun) this.#firstRecords = await firstRecords(env.disk, logDirectory, crc32c)
+    if (cluster?.isVoter === false) return
+    this.#producerIds = await ProducerIdMark.open(env.disk, logDirectory, recovered.log.endOffset)
+    this.#isRescued = await hasRescueNote(env.disk, logDirectory)
+  }
+
+  /** Never rejects: producers get their ids although the mark could not be stored. */
+  async #markProducerIds(): Promise<void> {
+    await this.#producerIds?.raise(this.image.nextProducerId).catch((error: Error) => {
+      this.#options.onProblem?.(`the allocated producer ids could not be noted beside the metadata: ${error.message}`)
+    })
   }
 
   #onCurrent(): void {
@@ -214,6 +235,7 @@ export class ControlPlane {
       for (const record of batch.records) if (record.type === 'RemoveTopicRecord') this.#deleted.add(record.topicId)
     }
     if (!this.#hasStarted) return
+    if (this.image.nextProducerId > (this.#producerIds?.value ?? Number.POSITIVE_INFINITY)) this.#markProducerIds()
     this.uncleanElections.take(batch, this.image, this.isActive)
     this.#options.onBatch?.(batch, this.image)
   }
@@ -245,7 +267,7 @@ export class ControlPlane {
 
   /** If this node leads: it decides from now on, and gives a new cluster its first records. */
   async #takeOffice(): Promise<void> {
-    const { nodeId, env } = this.#options
+    const { nodeId, env, logDirectory } = this.#options
     const { epoch, leaderId } = this.#leader
     if (leaderId !== nodeId) return
     const { endOffset } = this.quorum
@@ -254,7 +276,11 @@ export class ControlPlane {
     const controller = new Controller(settings, epoch, this.image.copy(), endOffset, env.clock.nowMs())
     const term = { epoch, controller, deciding: null }
     this.#term = term
-    await this.#execute(term, 'bootstrap', { records: this.#firstRecords })
+    const isRescued = this.#isRescued
+    const producerIdMark = this.#producerIds?.value ?? 0
+    await this.#execute(term, 'bootstrap', { records: this.#firstRecords, producerIdMark, isRescued })
+    this.#isRescued = false
+    if (isRescued) await removeRescueNote(env.disk, logDirectory)
   }
 
   #controllerSettings(): ControllerSettings {

@@ -1,5 +1,6 @@
 // What the options of `millrace format` come to: the first voters of a cluster, its first features and users.
 import { loadSettings, type Settings, type SettingsSources } from '../config/settings.ts'
+import { ELR_FEATURE } from '../controller/eligible-replicas.ts'
 import {
   METADATA_VERSION,
   registeredFeatures,
@@ -146,6 +147,7 @@ function featureRecords(
   const first = levels.get(METADATA) ?? METADATA_VERSION
   levels.delete(METADATA)
   if (!levels.has(TRANSACTION_FEATURE)) levels.set(TRANSACTION_FEATURE, TRANSACTION_VERSION)
+  if (!levels.has(ELR_FEATURE)) levels.set(ELR_FEATURE, 1)
   const others = [...levels].filter(([, level]) => level > 0).sort(([a], [b]) => (a < b ? -1 : 1))
   return [[METADATA, first] as const, ...others].map(([name, featureLevel]) => ({
     type: 'FeatureLevelRecord',

@@ -51,14 +51,14 @@ function valueRefusal(name: string, value: string | null): Refusal | null {
   return { error: ErrorCode.InvalidConfig, message }
 }
 
-/** With eligible leader replicas all brokers go by one value. */
+/** With eligible leader replicas all brokers of a cluster go by one value. */
 function inSyncMinRefusal(
   state: ControllerState,
   resourceName: string,
   name: string,
   value: string | null,
 ): Refusal | null {
-  if (name !== IN_SYNC_MIN || !isElrEnabled(state)) return null
+  if (name !== IN_SYNC_MIN || !isElrEnabled(state) || (state.settings.cluster ?? null) === null) return null
   const refused = (message: string): Refusal => ({ error: ErrorCode.InvalidConfig, message })
   if (resourceName !== '') return refused(`Broker-level ${IN_SYNC_MIN} cannot be altered while ELR is enabled.`)
   return value === null ? refused(`Cluster-level ${IN_SYNC_MIN} cannot be removed while ELR is enabled.`) : null

@@ -91,8 +91,18 @@ export interface Registration {
 type Refusable<Done> = (Done & { readonly refusal: null }) | { readonly refusal: Refusal }
 
 export interface Commands {
-  /** The first in each term. A new cluster gets `records`, or as little as it needs. */
-  bootstrap: { command: { readonly records?: readonly AnyMetadataRecord[] }; answer: null }
+  /** The first in each term. */
+  bootstrap: {
+    command: {
+      /** A new cluster gets these, or as little as it needs. */
+      readonly records?: readonly AnyMetadataRecord[]
+      /** See broker/producer-id-mark.ts. */
+      readonly producerIdMark?: number
+      /** The other controllers are lost for good, and with them the end of the metadata log. */
+      readonly isRescued?: boolean
+    }
+    answer: null
+  }
   'register-broker': { command: Registration; answer: Refusable<{ readonly brokerEpoch: number }> }
   heartbeat: {
     command: BrokerHeartbeatRequest

@@ -1,10 +1,6 @@
 // Features and their levels: which formats and behaviours the cluster has agreed on. Pure.
 import type { BrokerFeature } from '../wire/generated/metadata-records.ts'
-import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
-import type { CommandOf } from './commands.ts'
-import { commonInSyncMin, ELR_FEATURE } from './eligible-replicas.ts'
-import { isLeaderless, updatePartitions } from './partition-updates.ts'
-import type { ControllerState, Outcome } from './state.ts'
+import { ELR_FEATURE } from './eligible-replicas.ts'
 
 export interface SupportedFeature {
   readonly name: string
@@ -12,7 +8,7 @@ export interface SupportedFeature {
   readonly maxVersion: number
 }
 
-const VERSION_FEATURE = 'metadata.version'
+export const VERSION_FEATURE = 'metadata.version'
 /** 4.0-IV3: what our records are written for. */
 export const METADATA_VERSION = 25
 /** 4.3-IV0: the last one of which we read all records. */
@@ -26,6 +22,7 @@ export const TRANSACTION_VERSION = 2
 export const supportedFeatures: readonly SupportedFeature[] = [
   { name: VERSION_FEATURE, minVersion: METADATA_VERSION, maxVersion: METADATA_VERSION_MAX },
   { name: TRANSACTION_FEATURE, minVersion: 0, maxVersion: TRANSACTION_VERSION },
+  { name: ELR_FEATURE, minVersion: 0, maxVersion: 1 },
 ]
 
 /**
@@ -35,10 +32,7 @@ export const supportedFeatures: readonly SupportedFeature[] = [
 export const GROUP_FEATURES: readonly string[] = ['group.version', 'share.version', 'streams.version']
 
 /** The features that clients are not told of, with their highest levels. */
-const keptFeatures: ReadonlyMap<string, number> = new Map([
-  ['eligible.leader.replicas.version', 1],
-  ...GROUP_FEATURES.map((name) => [name, 1] as const),
-])
+const keptFeatures: ReadonlyMap<string, number> = new Map(GROUP_FEATURES.map((name) => [name, 1]))
 
 /** The features that a controller registers for. A broker registers for all but `GROUP_FEATURES`. */
 export const registeredFeatures: readonly SupportedFeature[] = [
@@ -75,42 +69,4 @@ export function featuresRefusal(features: ReadonlyMap<string, number>): string |
     }
   }
   return null
-}
-
-/**
- * What a controller writes first. The last one may have stopped within a transaction: nobody has seen its records, and nobody will. Or it
- * has unfenced a broker, and not yet had it lead all that it can.
- */
-export function bootstrap(state: ControllerState, command: CommandOf<'bootstrap'>): Outcome<null> {
-  function* changes(): Generator<readonly AnyMetadataRecord[], void> {
-    yield firstRecords(state, command)
-    yield* updatePartitions(state, {}, isLeaderless)
-  }
-  // On a lone node partitions get their leader by a command of their own.
-  const isLone = (state.settings.cluster ?? null) === null
-  return { records: isLone ? firstRecords(state, command) : changes(), answer: null }
-}
-
-function firstRecords(state: ControllerState, command: CommandOf<'bootstrap'>): readonly AnyMetadataRecord[] {
-  const { image } = state
-  const records: AnyMetadataRecord[] = []
-  if (image.inTransaction) {
-    records.push({ type: 'AbortTransactionRecord', reason: 'the leader that began it has stopped' })
-  }
-  if (!image.features.has(VERSION_FEATURE)) {
-    const { records: given = [] } = command
-    const isVersion = (record: AnyMetadataRecord) =>
-      record.type === 'FeatureLevelRecord' && record.name === VERSION_FEATURE
-    // Else somebody has formatted the directory, and chosen all levels.
-    if (!given.some(isVersion)) {
-      records.push({ type: 'FeatureLevelRecord', name: VERSION_FEATURE, featureLevel: METADATA_VERSION })
-      records.push({ type: 'FeatureLevelRecord', name: TRANSACTION_FEATURE, featureLevel: TRANSACTION_VERSION })
-    }
-    records.push(...given)
-    const hasElr = given.some(
-      (record) => record.type === 'FeatureLevelRecord' && record.name === ELR_FEATURE && record.featureLevel > 0,
-    )
-    if (hasElr) records.push(...commonInSyncMin(state))
-  }
-  return records
 }

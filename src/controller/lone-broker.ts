@@ -6,6 +6,7 @@ import { NO_BROKER } from '../model/ids.ts'
 import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
 import { brokerEpochRefusal } from './broker-epoch.ts'
 import type { AnswerOf, CommandOf } from './commands.ts'
+import { noChange } from './partition-change.ts'
 import type { ControllerState, Outcome, Parts } from './state.ts'
 
 /** In BrokerRegistrationChangeRecord. */
@@ -67,8 +68,8 @@ export function changeLogDirs(
 
 /**
  * The broker leads every partition that it led in its last life, or that had no leader while it was away, if it is in
- * sync, or was eligible when it went (KIP-966). The new leader epoch lets clients notice that what they read before may
- * have been lost (KIP-320).
+ * sync, was eligible when it went, or is the last known leader (KIP-966). The new leader epoch lets clients notice that what they
+ * read before may have been lost (KIP-320).
  */
 export function renewLeaderships(
   { image }: ControllerState,
@@ -83,25 +84,17 @@ export function renewLeaderships(
 function electLeader(topic: TopicImage, brokerId: number): MetadataRecord[] {
   const records: MetadataRecord[] = []
   for (let partitionId = 0; partitionId < topic.partitions.length; partitionId++) {
-    const partition = topic.partitions[partitionId]!
-    const vacant = partition.leader === NO_BROKER || partition.leader === brokerId
-    const isInSync = partition.isr.includes(brokerId)
-    const isEligible = partition.isr.length === 0 && partition.eligibleLeaderReplicas.includes(brokerId)
-    if (!vacant || !(isInSync || isEligible)) continue
-    records.push({
-      type: 'PartitionChangeRecord',
-      partitionId,
-      topicId: topic.topicId,
-      isr: isInSync ? null : [brokerId],
-      leader: brokerId,
-      replicas: null,
-      removingReplicas: null,
-      addingReplicas: null,
-      leaderRecoveryState: -1,
-      directories: null,
-      eligibleLeaderReplicas: isInSync ? null : partition.eligibleLeaderReplicas.filter((id) => id !== brokerId),
-      lastKnownElr: null,
-    })
+    const { leader, isr, eligibleLeaderReplicas, lastKnownElr } = topic.partitions[partitionId]!
+    const candidates = isr.length > 0 ? isr : eligibleLeaderReplicas.length > 0 ? eligibleLeaderReplicas : lastKnownElr
+    if ((leader !== NO_BROKER && leader !== brokerId) || !candidates.includes(brokerId)) continue
+    const record = noChange(topic.topicId, partitionId)
+    record.leader = brokerId
+    if (isr.length === 0) {
+      record.isr = [brokerId]
+      record.eligibleLeaderReplicas = eligibleLeaderReplicas.filter((id) => id !== brokerId)
+      record.lastKnownElr = []
+    }
+    records.push(record)
   }
   return records
 }

@@ -41,6 +41,24 @@ const RECOVERY_STATE_UNCHANGED = -1
 
 type Assignment = Pick<PartitionImage, 'replicas' | 'addingReplicas' | 'removingReplicas' | 'isr'>
 
+/** A record that leaves everything as it is, to put changes into. */
+export function noChange(topicId: Uuid, partitionId: number): PartitionChangeRecord {
+  return {
+    type: 'PartitionChangeRecord',
+    partitionId,
+    topicId,
+    isr: null,
+    leader: LEADER_UNCHANGED,
+    replicas: null,
+    removingReplicas: null,
+    addingReplicas: null,
+    leaderRecoveryState: RECOVERY_STATE_UNCHANGED,
+    directories: null,
+    eligibleLeaderReplicas: null,
+    lastKnownElr: null,
+  }
+}
+
 /** Null if nothing changes. */
 export function changePartition(
   topicId: Uuid,
@@ -49,7 +67,7 @@ export function changePartition(
   wish: Wish,
   circumstances: Circumstances,
 ): PartitionChangeRecord | null {
-  const { isElrEnabled } = circumstances
+  const { isElrEnabled, inSyncMin } = circumstances
   const assigned = assignmentAfter(before, wish)
   const eligible = eligibleAfter(before, assigned, wish, circumstances)
   const elected = elect(before, assigned, eligible, wish.election ?? 'online', circumstances)
@@ -58,7 +76,7 @@ export function changePartition(
 
   const isr = isAlone ? [elected.leader] : assigned.isr
   const isIsrKept = isSameList(isr, before.isr) || (isr.length === 0 && !isElrEnabled)
-  const isElrOver = !isElrEnabled || (isElected && elected.isUnclean)
+  const isElrOver = !isElrEnabled || (isElected && elected.isUnclean) || isr.length >= inSyncMin
   const elr = isElrOver ? [] : eligible.filter((id) => !isAlone || id !== elected.leader)
   // Whoever was removed must notice that it is no replica any more.
   const isNewTerm = isElected || before.replicas.some((id) => !assigned.replicas.includes(id))

@@ -1,10 +1,23 @@
 // Producer ids in blocks, so that handing one out seldom costs a write. Pure.
 import { assert } from '../lib/assert.ts'
+import type { ProducerIdsRecord } from '../wire/generated/metadata-records.ts'
 import { brokerEpochRefusal } from './broker-epoch.ts'
 import type { AnswerOf, CommandOf } from './commands.ts'
 import type { ControllerState, Outcome } from './state.ts'
 
 export const PRODUCER_ID_BLOCK_SIZE = 1000
+/** So many ids are skipped after a loss of metadata, because other controllers may have allocated more than this one has heard of. */
+export const PRODUCER_ID_GAP = 100_000_000
+
+/** Metadata that knows of fewer ids than the mark is an older copy. */
+export function skipLostProducerIds(
+  { image }: ControllerState,
+  { producerIdMark = 0, isRescued = false }: CommandOf<'bootstrap'>,
+): ProducerIdsRecord[] {
+  if (producerIdMark <= image.nextProducerId && !isRescued) return []
+  const nextProducerId = Math.max(producerIdMark, image.nextProducerId) + PRODUCER_ID_GAP
+  return [{ type: 'ProducerIdsRecord', brokerId: -1, brokerEpoch: -1, nextProducerId }]
+}
 
 export function allocateProducerIds(
   state: ControllerState,

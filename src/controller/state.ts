@@ -46,7 +46,7 @@ export interface ControllerState {
 /**
  * The records of a command that changes many partitions, a part at a time. Each part is visible all at once. Between two parts this term
  * may end, so what is there by then must be right by itself, and the next controller must be able to finish it. A part is made when it is
- * asked for, and finds those before it in the image.
+ * asked for. Small parts are joined, so a part finds all before it in the image only after a `PAUSE`.
  */
 export type Parts = Iterator<readonly AnyMetadataRecord[]>
 

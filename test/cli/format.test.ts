@@ -66,6 +66,7 @@ test('features and users are the first records; a password is none of them', asy
   const records = await readBootstrapCheckpoint(realDisk, first, crc32c)
   expect(records).toMatchObject([
     { type: 'FeatureLevelRecord', name: 'metadata.version', featureLevel: 27 },
+    { type: 'FeatureLevelRecord', name: 'eligible.leader.replicas.version', featureLevel: 1 },
     { type: 'FeatureLevelRecord', name: 'group.version', featureLevel: 1 },
     { type: 'FeatureLevelRecord', name: 'transaction.version', featureLevel: 2 },
     { type: 'KeptRecord', key: 11 },

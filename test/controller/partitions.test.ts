@@ -156,6 +156,27 @@ describe('with eligible leader replicas', () => {
     play.do('alter-topic-configs', { topics: [{ name: 't1', changes }], isWhole: false, validateOnly: false })
     expect(play.state()).toBe('1@0 [1] []')
   })
+
+  test('an offline partition keeps them through another min.insync.replicas, until it commits again', () => {
+    const play = threeOf(elr)
+    stop(play, 1, 2, 3)
+    const changes = [{ name: 'min.insync.replicas', operation: 'set', value: '1' } as const]
+    play.do('alter-broker-configs', { brokers: [{ name: '', changes }], isWhole: false, validateOnly: false })
+    expect([play.state(), play.partition().lastKnownElr]).toEqual(['-1@3 [] [2,3]', [3]])
+    play.beat(2)
+    expect(play.state()).toBe('2@4 [2] []')
+  })
+
+  test('another replica leads when the node that stopped last comes back without its disk', () => {
+    const play = threeOf({ ...elr, sessionTimeoutMs: 0 })
+    stop(play, 1, 2, 3)
+    play.register(3, { incarnationId: uuid(7), logDirs: [uuid(8)] })
+    play.beat(3)
+    expect(play.state()).toBe('-1@3 [] [2]')
+    play.register(2, { incarnationId: uuid(9), previousBrokerEpoch: play.epochOf(2) })
+    play.beat(2)
+    expect([play.state(), play.partition().leaderRecoveryState]).toEqual(['2@4 [2] []', 0])
+  })
 })
 
 function move(play: ClusterPlay, replicas: number[] | null, allowReplicationFactorChange = true): string {

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { TestBroker } from './broker.ts'
 import { batchOf, createTopic, deleteTopic, produce, readAll } from './client.ts'
+import { initProducer } from './transaction-client.ts'
 
 const METADATA = '__cluster_metadata-0'
 
@@ -87,4 +88,23 @@ test('partitions that it does not know are kept, from segments and journals, and
     ['journaled', 'too'],
   ])
   expect(await strays()).toEqual(['lost-0'])
+})
+
+test.each([
+  ['a kill', false],
+  ['a clean stop of a version that keeps no mark', true],
+])('no producer id is allocated again after %s, although only the transaction log knows it', async (_, isEarlier) => {
+  const few = { ...settings(), 'transaction.state.log.num.partitions': 1 }
+  const newProducer = async (id: string) => (await initProducer(await broker.connect(), id)).producerId
+  broker = await TestBroker.start(few)
+  await newProducer('first')
+  await broker.stop()
+  await backUp('older')
+  await broker.start(few)
+  const forgotten = await newProducer('second')
+  await (isEarlier ? broker.stop() : broker.crash())
+  if (isEarlier) await rm(join(root, 'first', 'millrace.producer-ids'))
+  await restore('older')
+  await broker.start(few)
+  expect(await newProducer('third')).toBeGreaterThan(forgotten)
 })

@@ -42,7 +42,8 @@ export class Difference extends Error {}
 
 /**
  * There is nothing to compare from here on. Kafka's classes threw what they never mean to throw; or they have left a replica eligible that
- * was moved away, and would lead with an empty log when it comes back; or they go by eligible replicas that they have cleared.
+ * was moved away, and would lead with an empty log when it comes back; or they go by eligible replicas that they have cleared;
+ * or they have cleared those of an offline partition, which then stays offline.
  */
 export class KafkaFails extends Error {}
 
@@ -232,7 +233,18 @@ export class ControllerHistory {
   #compareRecords(theirs, ours, fenced = []) {
     // Kafka fences a broker again that is fenced.
     const isNews = (record) => !(record.fenced === FENCE && fenced.includes(record.brokerId))
-    const both = [theirs.filter(isNews), ours].map((records) => records.map((record) => this.#plain(record)).sort())
+    // With the feature Kafka stores the default of min.insync.replicas, too, which would override the brokers' files.
+    const setsFeature = theirs.some(({ type }) => type === 'FeatureLevelRecord')
+    const isNeeded = ({ resourceName, value }) => !(setsFeature && resourceName === '' && value === '1')
+    if (
+      ours.some(({ type }) => type === 'ClearElrRecord') &&
+      ours.some(({ type }) => type === 'PartitionChangeRecord')
+    ) {
+      throw new KafkaFails('an offline partition has lost its eligible replicas')
+    }
+    const both = [theirs.filter(isNews).filter(isNeeded), ours].map((records) =>
+      records.map((record) => this.#plain(record)).sort(),
+    )
     if (both[0].join('\n') !== both[1].join('\n')) {
       const only = (from, others) => from.filter((record) => !others.includes(record)).join('\n           ')
       throw new Difference(`records\n    theirs ${only(both[0], both[1])}\n    ours   ${only(both[1], both[0])}`)

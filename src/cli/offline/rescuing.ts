@@ -1,4 +1,5 @@
 // What `millrace cluster rescue` does on the disk of a stopped controller.
+import { writeRescueNote } from '../../broker/rescue-note.ts'
 import { loadSettings, type SettingsSources } from '../../config/settings.ts'
 import { lockDirectory } from '../../lib/directory-lock.ts'
 import { realEnv } from '../../lib/real-env.ts'
@@ -28,7 +29,9 @@ export async function rescue(sources: SettingsSources): Promise<Rescued> {
   const unlock = await lockDirectory(path, lockFile)
   try {
     const self = { id: node, directoryId: directory.directoryId, endpoints: [ownController(settings)] }
-    return { path, node, records: await nameSoleVoter(env, path, crc32c, self) }
+    const records = await nameSoleVoter(env, path, crc32c, self)
+    await writeRescueNote(env.disk, path)
+    return { path, node, records }
   } finally {
     unlock()
   }

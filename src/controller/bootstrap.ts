@@ -1,0 +1,70 @@
+// The first command of each term: it gives a new cluster its features, and finishes what the last controller left undone. Pure.
+import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
+import type { CommandOf } from './commands.ts'
+import { commonInSyncMin, ELR_FEATURE, isElrEnabled } from './eligible-replicas.ts'
+import { METADATA_VERSION, TRANSACTION_FEATURE, TRANSACTION_VERSION, VERSION_FEATURE } from './features.ts'
+import { fence } from './heartbeats.ts'
+import { isLeaderless, updatePartitions } from './partition-updates.ts'
+import { skipLostProducerIds } from './producer-ids.ts'
+import { type ControllerState, type Outcome, PAUSE } from './state.ts'
+
+/**
+ * The last controller may have stopped within a transaction: nobody has seen its records, and nobody will. Or it
+ * has unfenced a broker, and not yet had it lead all that it can.
+ */
+export function bootstrap(state: ControllerState, command: CommandOf<'bootstrap'>): Outcome<null> {
+  function* changes(): Generator<readonly AnyMetadataRecord[], void> {
+    yield firstRecords(state, command)
+    if (command.isRescued) yield* fenceLostNodes(state)
+    yield* updatePartitions(state, {}, isLeaderless)
+  }
+  // On a lone node partitions get their leader by a command of their own.
+  const isLone = (state.settings.cluster ?? null) === null
+  return { records: isLone ? firstRecords(state, command) : changes(), answer: null }
+}
+
+/**
+ * The brokers of the lost controllers leave every ISR before this node's broker registers again. Else this one would leave first, and its
+ * partitions would wait for nodes that never come back.
+ */
+function* fenceLostNodes(state: ControllerState): Generator<readonly AnyMetadataRecord[], void> {
+  const { image, sessions, settings } = state
+  for (const id of image.controllers.keys()) {
+    if (id === settings.cluster!.nodeId || !image.brokers.isAlive(id)) continue
+    sessions.end(id)
+    yield* fence(state, id)
+    // The next broker leaves the ISR as it is by then.
+    yield PAUSE
+  }
+}
+
+function firstRecords(state: ControllerState, command: CommandOf<'bootstrap'>): readonly AnyMetadataRecord[] {
+  const { image } = state
+  const records: AnyMetadataRecord[] = []
+  if (image.inTransaction) {
+    records.push({ type: 'AbortTransactionRecord', reason: 'the leader that began it has stopped' })
+  }
+  const isNew = !image.features.has(VERSION_FEATURE)
+  const given = isNew ? (command.records ?? []) : []
+  // Whoever formats a directory chooses all levels.
+  const isUnformatted =
+    isNew && !given.some((each) => each.type === 'FeatureLevelRecord' && each.name === VERSION_FEATURE)
+  if (isUnformatted) {
+    records.push({ type: 'FeatureLevelRecord', name: VERSION_FEATURE, featureLevel: METADATA_VERSION })
+    records.push({ type: 'FeatureLevelRecord', name: TRANSACTION_FEATURE, featureLevel: TRANSACTION_VERSION })
+  }
+  records.push(...given)
+  const isCluster = (state.settings.cluster ?? null) !== null
+  if (isCluster && !isElrEnabled(state) && (isUnformatted || hasServedAlone(state))) {
+    records.push({ type: 'FeatureLevelRecord', name: ELR_FEATURE, featureLevel: 1 })
+  }
+  const enablesElr = (record: AnyMetadataRecord) =>
+    record.type === 'FeatureLevelRecord' && record.name === ELR_FEATURE && record.featureLevel > 0
+  if (isElrEnabled(state) || records.some(enablesElr)) records.push(...commonInSyncMin(state))
+  return [...records, ...skipLostProducerIds(state, command)]
+}
+
+/** This node begins a cluster with the metadata that it had alone: only the controller of a lone node never registers. */
+function hasServedAlone({ image: { brokers, controllers }, settings }: ControllerState): boolean {
+  return controllers.size === 0 && brokers.count === 1 && brokers.get(settings.cluster!.nodeId) !== undefined
+}
