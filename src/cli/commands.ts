@@ -6,6 +6,7 @@ import { addCompletionCommand } from './completion.ts'
 import { addConfigCommands } from './config.ts'
 import { addDoctorCommand } from './doctor/doctor.ts'
 import { addExamples } from './examples.ts'
+import { addFeatureCommands } from './feature.ts'
 import { addFormatCommand } from './format.ts'
 import { addGroupCommands } from './group.ts'
 import { addLogCommands } from './log.ts'
@@ -28,6 +29,7 @@ export function addCommands(command: Command, terminal: Terminal, program: strin
   addLogCommands(command, terminal)
   addFormatCommand(command, terminal)
   addClusterCommands(command, terminal, program)
+  addFeatureCommands(command, terminal)
   addDoctorCommand(command, terminal)
   addBundleCommand(command, terminal)
   addCompletionCommand(command, terminal)

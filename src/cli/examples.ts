@@ -75,6 +75,12 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   'cluster remove': ['millrace cluster remove 3'],
   'cluster rescue': ['millrace cluster rescue server.properties'],
   'cluster moves': ['millrace cluster moves', 'millrace cluster moves --wait'],
+  feature: ['millrace feature list', 'millrace feature set eligible.leader.replicas.version=1'],
+  'feature list': ['millrace feature list', 'millrace feature list --json'],
+  'feature set': [
+    'millrace feature set eligible.leader.replicas.version=1',
+    'millrace feature set eligible.leader.replicas.version=0 --downgrade',
+  ],
   doctor: ['millrace doctor', 'millrace doctor server.properties'],
   bundle: ['millrace bundle server.properties --log /var/log/millrace.log'],
   completion: [

@@ -1,4 +1,4 @@
-// The APIs by which an operator moves replicas and takes nodes away, as `Client` takes them.
+// The APIs by which an operator moves replicas, sets features and takes nodes away, as `Client` takes them.
 import { apiVersionsApi, readApiVersionsResponse, writeApiVersionsRequest } from '../wire/generated/18-api-versions.ts'
 import {
   describeLogDirsApi,
@@ -20,6 +20,11 @@ import {
   readListPartitionReassignmentsResponse,
   writeListPartitionReassignmentsRequest,
 } from '../wire/generated/46-list-partition-reassignments.ts'
+import {
+  readUpdateFeaturesResponse,
+  updateFeaturesApi,
+  writeUpdateFeaturesRequest,
+} from '../wire/generated/57-update-features.ts'
 import {
   readUnregisterBrokerResponse,
   unregisterBrokerApi,
@@ -67,6 +72,11 @@ export const listConfigResources = {
   ...listConfigResourcesApi,
   write: writeListConfigResourcesRequest,
   read: readListConfigResourcesResponse,
+}
+export const updateFeatures = {
+  ...updateFeaturesApi,
+  write: writeUpdateFeaturesRequest,
+  read: readUpdateFeaturesResponse,
 }
 export const unregisterBroker = {
   ...unregisterBrokerApi,

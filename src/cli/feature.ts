@@ -1,0 +1,74 @@
+// `millrace feature`: the levels that a cluster has agreed on, as Apache Kafka's `kafka-features` shows and sets them.
+import { type Command, InvalidArgumentError } from 'commander'
+import { apiVersions, updateFeatures } from '../client/admin-apis.ts'
+import { type Client, SOFTWARE, throwIfRefused } from '../client/client.ts'
+import { type RemoteOptions, type Result, refusalOf, remote, runRemote, type Terminal } from './remote.ts'
+import { table } from './table.ts'
+
+/** Kafka's numbers for the type of an update. */
+const UPGRADE = 1
+const SAFE_DOWNGRADE = 2
+const TIMEOUT_MS = 30_000
+/** A level is an int16. */
+const LEVEL_MAX = 32_767
+
+interface Level {
+  readonly name: string
+  readonly level: number
+}
+
+interface SetOptions extends RemoteOptions {
+  readonly downgrade?: boolean
+}
+
+export function addFeatureCommands(parent: Command, terminal: Terminal): void {
+  const feature = parent.command('feature').description('The features that a cluster has agreed on.')
+  remote(feature.command('list').description('Each feature with its level, and the levels that are supported.')).action(
+    (options: RemoteOptions) => runRemote(options, terminal, listFeatures),
+  )
+  remote(feature.command('set').description('Set levels while the cluster runs: all of them, or none.'))
+    .argument('<name=level...>', 'one or more', collectLevel)
+    .option('--downgrade', 'lower the levels')
+    .action((levels: Level[], options: SetOptions) =>
+      runRemote(options, terminal, (client) => setFeatures(client, levels, options)),
+    )
+}
+
+function collectLevel(text: string, earlier: readonly Level[] = []): Level[] {
+  const [, name, level] = /^([\w.]+)=(\d+)$/.exec(text) ?? []
+  if (name === undefined || Number(level) > LEVEL_MAX) throw new InvalidArgumentError('It is not name=level.')
+  if (earlier.some((each) => each.name === name)) throw new InvalidArgumentError('It names a feature twice.')
+  return [...earlier, { name, level: Number(level) }]
+}
+
+async function listFeatures(client: Client): Promise<Result> {
+  const { errorCode, supportedFeatures, finalizedFeatures } = await client.request(apiVersions, SOFTWARE)
+  throwIfRefused(errorCode, null)
+  const features = supportedFeatures
+    .map(({ name, minVersion: min, maxVersion: max }) => {
+      const level = finalizedFeatures.find((each) => each.name === name)?.maxVersionLevel ?? 0
+      return { name, level, min, max }
+    })
+    .sort((a, b) => (a.name < b.name ? -1 : 1))
+  const rows = features.map(({ name, level, min, max }) => [name, `${level}`, `${min}-${max}`])
+  return { json: features, text: table(['FEATURE', 'LEVEL', 'SUPPORTED'], rows) }
+}
+
+async function setFeatures(
+  client: Client,
+  levels: readonly Level[],
+  { downgrade = false }: SetOptions,
+): Promise<Result> {
+  const featureUpdates = levels.map(({ name, level }) => ({
+    feature: name,
+    maxVersionLevel: level,
+    allowDowngrade: downgrade,
+    upgradeType: downgrade ? SAFE_DOWNGRADE : UPGRADE,
+  }))
+  const request = { timeoutMs: TIMEOUT_MS, featureUpdates, validateOnly: false }
+  const { errorCode, errorMessage, results } = await client.request(updateFeatures, request)
+  throwIfRefused(errorCode, errorMessage)
+  const refusals = results.flatMap((each) => refusalOf(each.feature, each.errorCode, each.errorMessage))
+  if (refusals.length > 0) return { json: null, text: '', refusals }
+  return { json: { set: levels }, text: `set ${levels.map(({ name, level }) => `${name}=${level}`).join(', ')}` }
+}
