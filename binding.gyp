@@ -18,6 +18,7 @@
         'native/file_lock.cc',
         'native/file_sender.cc',
         'native/frame_input.cc',
+        'native/names.cc',
         'native/output_queue.cc',
         'native/page_cache.cc',
         'native/reactor.cc',

@@ -134,7 +134,7 @@ export interface ControlContext extends RequestContext {
   readonly producerIds: ProducerIdPool
   readonly brokerConfigs: readonly BrokerConfig[]
   /** How topics of the cluster's own are made, by name; a client's request for one that is missing makes it the same. */
-  readonly internalTopics: ReadonlyMap<string, InternalTopic>
+  readonly internalTopics: InternalTopics
   /** The metadata log's, of this moment. */
   quorum(): QuorumDescription
   /** Names the quorum: requests that change its voters must be meant for it. */
@@ -190,6 +190,8 @@ export interface InternalTopic {
   readonly replicationFactor: number
   readonly configs: readonly { readonly name: string; readonly value: string }[]
 }
+
+export type InternalTopics = Pick<ReadonlyMap<string, InternalTopic>, 'get'>
 
 export interface ApiCodec<Request, Response> {
   read(reader: Reader, version: number): Request

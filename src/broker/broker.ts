@@ -21,6 +21,7 @@ import { ErrorCounts } from '../observe/error-counts.ts'
 import type { HttpPort } from '../observe/http.ts'
 import { LimitedLog } from '../observe/limited-log.ts'
 import type { Log } from '../observe/log.ts'
+import { readLogDirectory } from '../raft/log-directory.ts'
 import { createSharedMemory, type SharedMemory } from '../shard/shared-memory.ts'
 import { BrokerRun } from './broker-run.ts'
 import { BrokerShards, type ShardsPlace } from './broker-shards.ts'
@@ -31,11 +32,13 @@ import { ControlRequests } from './control-requests.ts'
 import { ControllerListeners } from './controller-listeners.ts'
 import { startController } from './controller-node.ts'
 import { DataDirectories, type DataDirectory } from './data-directories.ts'
+import { listenAddress } from './listen-address.ts'
 import { type BoundListener, Listeners } from './listeners.ts'
 import { LoneMembership } from './lone-membership.ts'
 import { lastRunOf, type Membership, registrationOf } from './membership.ts'
 import { needsJudging } from './metadata-guard.ts'
 import { openMetricsPort } from './metrics-port.ts'
+import { NodeConnector } from './node-connector.ts'
 import { planeOptions } from './plane-options.ts'
 import { shardCount } from './shard-handle.ts'
 import { SnapshotThread } from './snapshot-thread.ts'
@@ -117,6 +120,7 @@ class LocalBroker implements PeerBroker {
   readonly #listenerNames: readonly string[]
   readonly #listeners: Listeners
   readonly #shards: BrokerShards
+  readonly #connector: NodeConnector
   readonly #membership: Membership
   readonly #snapshots: SnapshotThread
   #directories: DataDirectories | null = null
@@ -189,10 +193,12 @@ class LocalBroker implements PeerBroker {
         logDirs: this.#directories!.servingIds,
         ...lastRunOf(this.#run!.last),
       })
+    this.#connector = new NodeConnector(this.#native.resolveName, this.#env.clock)
+    const { connect } = this.#connector
     this.#membership =
       settings.cluster === null
         ? new LoneMembership(this.submit, registration)
-        : new ClusterMembership({ env: this.#env, settings, registration, log, onFatal: this.#fail })
+        : new ClusterMembership({ env: this.#env, settings, connect, registration, log, onFatal: this.#fail })
   }
 
   get listeners(): readonly BoundListener[] {
@@ -219,7 +225,7 @@ class LocalBroker implements PeerBroker {
     const runEpoch = await nextRunEpoch(this.#env.disk, directories.firstPath)
     run.look(plane.image)
     await run.announce()
-    if (this.#settings.cluster !== null) await this.#listeners.bind()
+    if (this.#settings.cluster !== null) await this.#bindListeners()
     // What is missing in metadata is judged only when this node has all of it.
     await this.#unlessFailed(this.#membership.join(plane, directories))
     const { image, deletedTopics } = plane
@@ -315,10 +321,19 @@ class LocalBroker implements PeerBroker {
     this.#listeners.close()
   }
 
+  #bindListeners(): Promise<void> {
+    const options = { connector: this.#connector, settings: this.#settings, clock: this.#env.clock, log: this.#log }
+    return this.#listeners.bind((host) => listenAddress(host, options))
+  }
+
   async #openDirectories(): Promise<DataDirectories> {
     const { 'log.dirs': paths, 'metadata.log.dir': metadataLogDir, 'node.id': nodeId, cluster } = this.#settings
     const { lockFile } = this.#native
-    const directories = await DataDirectories.open(this.#env, paths, nodeId, lockFile, cluster === null, metadataLogDir)
+    const open = (isAlone: boolean) => DataDirectories.open(this.#env, paths, nodeId, lockFile, isAlone, metadataLogDir)
+    // A new sole controller makes up its identity as a single node does.
+    if (cluster?.isSoleController && (await readLogDirectory(this.#env.disk, paths[0]!)) === null)
+      (await open(true)).unlock()
+    const directories = await open(cluster === null)
     this.#directories = directories
     warnOfMetadataElsewhere(this.#settings, directories.metadata.path, this.#log)
     directories.onLost = (directory) => this.#onDirectoryLost(directory)
@@ -342,15 +357,15 @@ class LocalBroker implements PeerBroker {
     const onProblem = (what: string) =>
       this.#clientLog.writeSeldom('quorum', 'warn', () => ({ component: 'quorum' }), what)
     if (settings.cluster !== null && settings['process.roles'].includes('controller')) {
-      const { clusterId } = metadata
-      const log = this.#log
-      this.#controllers = await ControllerListeners.open({ env: this.#env, settings, clusterId, log, onProblem })
+      const options = { env: this.#env, settings, metadata, connector: this.#connector, log: this.#log }
+      this.#controllers = await ControllerListeners.open({ ...options, onProblem, onFatal: this.#fail })
     }
     if (settings.cluster !== null) await this.#snapshots.load()
     const plane = await ControlPlane.start({
       ...planeOptions(settings, metadata, this.#controllers?.bound ?? [], this.#run!.incarnationId),
       env: this.#env,
       crc32c: this.#native.crc32c,
+      connect: this.#connector.connect,
       ...(settings.cluster !== null && { makeSnapshot: this.#snapshots.make }),
       onBatch: (batch, image) => this.#onBatch(batch, image),
       onLeader: (leader) => {
@@ -362,11 +377,13 @@ class LocalBroker implements PeerBroker {
     })
     this.#plane = plane
     plane.failed.then((error) => this.#fail(error))
-    this.#controllers?.serve(plane, this.#controlRequests(plane, directories))
+    await this.#controllers?.serve(plane, this.#controlRequests(plane, directories))
     return plane
   }
 
   #onBatch(batch: MetadataBatch, image: MetadataImage): void {
+    // Shards take the broker epoch and leaderships from their images, so they must never see those of a successor (KIP-903).
+    if (this.#membership.endIfReplaced()) return
     this.#run!.look(image, batch.records)
     if (needsJudging(batch)) this.#warnOfStored?.()
     this.#shards.applyMetadata(batch)
@@ -415,6 +432,7 @@ class LocalBroker implements PeerBroker {
   }
 
   async #unlessFailed(step: Promise<void>): Promise<void> {
-    await Promise.race([step, this.failed.then((error) => Promise.reject(error))])
+    await Promise.race([step, this.failed])
+    if (this.#failure !== null) throw this.#failure
   }
 }

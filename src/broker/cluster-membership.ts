@@ -1,7 +1,7 @@
 // A broker among others, and all that it says to the active controller.
 //
 // Owner: the control thread.
-import { isLoopback } from '../config/listeners.ts'
+import { formatEndpoint, isLoopback } from '../config/listeners.ts'
 import type { Settings } from '../config/settings.ts'
 import type { Env } from '../lib/env.ts'
 import { canonicalHostName, isNameOf } from '../lib/host-name.ts'
@@ -13,14 +13,15 @@ import { requireNoPartitions } from '../raft/metadata-location.ts'
 import type { QuorumLeader } from '../raft/quorum-driver.ts'
 import type { IsrChange } from '../replication/in-sync.ts'
 import { ActiveController } from './active-controller.ts'
-import { internalTopics } from './control-context.ts'
 import type { ControlPlane } from './control-plane.ts'
 import { ControllerChannel } from './controller-channel.ts'
 import type { DataDirectories } from './data-directories.ts'
 import { Forwarding } from './forwarding.ts'
 import { groupFeaturesAdvice, inheritedFeatures } from './group-features.ts'
 import { shareInSyncMin } from './in-sync-min.ts'
+import { internalTopics } from './internal-topics.ts'
 import type { Membership, Registration } from './membership.ts'
+import type { NodeConnector } from './node-connector.ts'
 import { areOthersInSync } from './others-in-sync.ts'
 import { type IsrAsker, PartitionChanges } from './partition-changes.ts'
 import { ReplicaPlacement } from './replica-placement.ts'
@@ -32,6 +33,7 @@ const FORWARD_MS_MAX = 30_000
 export interface ClusterMembershipOptions {
   readonly env: Env
   readonly settings: Settings
+  readonly connect: NodeConnector['connect']
   /** As it is when the listeners are bound. */
   readonly registration: () => Registration
   readonly log: Log
@@ -47,6 +49,10 @@ export class ClusterMembership implements Membership {
   #session: SessionDriver | null = null
   #placement: ReplicaPlacement | null = null
   #changes: PartitionChanges | null = null
+  #image: MetadataImage | null = null
+  /** This process's first registration, once the image has it. */
+  #first: { readonly epoch: number; readonly incarnationId: Uuid } | null = null
+  #isReplaced = false
   #appliedOffset = -1
 
   constructor(options: ClusterMembershipOptions) {
@@ -56,6 +62,7 @@ export class ClusterMembership implements Membership {
     this.#channel = new ControllerChannel({
       clock: env.clock,
       controller: this.#controller,
+      connect: options.connect,
       nodeId: settings['node.id'],
       answerMs: FORWARD_MS_MAX,
       triesMs: FORWARD_MS_MAX,
@@ -64,14 +71,15 @@ export class ClusterMembership implements Membership {
       clock: env.clock,
       channel: this.#channel,
       settings,
-      internalTopics: internalTopics(settings),
+      internalTopics: internalTopics(settings, () => this.#image?.brokers.count ?? 1),
       brokerEpoch: () => this.#brokerEpoch(),
     })
   }
 
   async join(plane: Pick<ControlPlane, 'image' | 'current' | 'quorum'>, directories: DataDirectories): Promise<void> {
     const { image } = plane
-    const { env, settings, log, onFatal } = this.#options
+    const { env, settings, connect, log, onFatal } = this.#options
+    this.#image = image
     const registration = this.#options.registration()
     // A node that refuses the metadata leaves no registration in it.
     const ready = plane.current.then(() => this.#readyRegistration(registration, image, directories))
@@ -79,6 +87,7 @@ export class ClusterMembership implements Membership {
     const session = new SessionDriver({
       clock: env.clock,
       controller,
+      connect,
       settings,
       registration: ready,
       featuresRefusal: ({ features }) => groupFeaturesAdvice(image, features),
@@ -89,6 +98,8 @@ export class ClusterMembership implements Membership {
     this.#session = session
     session.onApplied(Math.max(this.#appliedOffset, image.offset))
     await Promise.all([ready, session.register()])
+    this.#first = { epoch: session.brokerEpoch, incarnationId: registration.incarnationId }
+    if (this.endIfReplaced()) return
     requireReachable(registration, settings['inter.broker.listener.name'], image)
     const asked = { clock: env.clock, image, channel: this.#channel, brokerEpoch: () => this.#brokerEpoch(), log }
     this.#placement = new ReplicaPlacement({ ...asked, disk: env.disk, directories, given: settings.given })
@@ -112,6 +123,19 @@ export class ClusterMembership implements Membership {
     this.#changes?.close()
     this.#session?.close()
     this.#channel.close()
+  }
+
+  endIfReplaced(): boolean {
+    const { settings, onFatal } = this.#options
+    const registered = this.#image?.brokers.get(settings['node.id'])
+    const first = this.#first
+    if (this.#isReplaced || first === null || registered === undefined) return this.#isReplaced
+    if (registered.incarnationId === first.incarnationId || registered.epoch < first.epoch) return false
+    this.#isReplaced = true
+    this.close()
+    const where = registered.endPoints.map(formatEndpoint).join(', ')
+    onFatal(new Error(`another process has registered as broker ${registered.id}, at ${where}: this one is replaced`))
+    return true
   }
 
   onLeader(leader: QuorumLeader): void {

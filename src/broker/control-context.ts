@@ -1,14 +1,13 @@
 // What the handlers of admin requests know, beside the request and who sent it.
 //
 // Owner: the control thread.
-import type { ControlContext, InternalTopic, PartitionName } from '../api/define-api.ts'
+import type { ControlContext, PartitionName } from '../api/define-api.ts'
 import { describeSettings } from '../config/describe.ts'
 import type { Settings } from '../config/settings.ts'
 import type { Refusal } from '../controller/commands.ts'
 import { type Allocate, ProducerIdPool } from '../controller/producer-id-pool.ts'
 import type { Env } from '../lib/env.ts'
 import { ErrorCode, errorName } from '../model/error-codes.ts'
-import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../model/ids.ts'
 import { randomUuid } from '../model/uuid.ts'
 import { NotLeaderError } from '../raft/proposals.ts'
 import type { ChangeVotersAnswer } from '../raft/quorum-messages.ts'
@@ -16,6 +15,7 @@ import { allowAll } from '../security/authorizer.ts'
 import type { BrokerShards } from './broker-shards.ts'
 import type { ControlPlane } from './control-plane.ts'
 import type { DataDirectories } from './data-directories.ts'
+import { internalTopics } from './internal-topics.ts'
 
 export interface ControlContextOptions {
   readonly env: Env
@@ -42,7 +42,7 @@ export function controlContext(options: ControlContextOptions): SharedContext {
     newUuid: () => randomUuid((count) => env.random.bytes(count)),
     producerIds: new ProducerIdPool(allocateProducerIds),
     brokerConfigs: describeSettings(settings),
-    internalTopics: internalTopics(settings),
+    internalTopics: internalTopics(settings, () => plane.image.brokers.count),
     quorum: () => plane.quorum.describe(),
     quorumName: { clusterId, listenerName: settings['controller.listener.names'][0] ?? '' },
     changeVoters: async (request) => refusalIn((await plane.quorum.ask(request)) as ChangeVotersAnswer),
@@ -60,51 +60,4 @@ export function controlContext(options: ControlContextOptions): SharedContext {
 function refusalIn({ error, message }: ChangeVotersAnswer): Refusal | null {
   if (error === ErrorCode.NotLeaderOrFollower) throw new NotLeaderError('this node is not the active controller')
   return error === ErrorCode.None ? null : { error, message: message ?? errorName(error) }
-}
-
-/** How topics of the cluster's own are made. */
-export function internalTopics(settings: Settings): ReadonlyMap<string, InternalTopic> {
-  return new Map([
-    [OFFSETS_TOPIC, offsetsTopic(settings)],
-    [TRANSACTIONS_TOPIC, transactionsTopic(settings)],
-  ])
-}
-
-/** As Kafka makes it; compaction keeps the last word on each group and offset. */
-function offsetsTopic(settings: Settings): InternalTopic {
-  return {
-    partitionCount: settings['offsets.topic.num.partitions'],
-    replicationFactor: settings['offsets.topic.replication.factor'],
-    configs: [
-      { name: 'cleanup.policy', value: 'compact' },
-      { name: 'compression.type', value: 'producer' },
-      { name: 'segment.bytes', value: `${settings['offsets.topic.segment.bytes']}` },
-      ...ownConfigs(settings),
-    ],
-  }
-}
-
-/** As Kafka makes it: no replica leads that could lack a decision. */
-function transactionsTopic(settings: Settings): InternalTopic {
-  return {
-    partitionCount: settings['transaction.state.log.num.partitions'],
-    replicationFactor: settings['transaction.state.log.replication.factor'],
-    configs: [
-      { name: 'unclean.leader.election.enable', value: 'false' },
-      { name: 'compression.type', value: 'uncompressed' },
-      { name: 'cleanup.policy', value: 'compact' },
-      { name: 'min.insync.replicas', value: `${settings['transaction.state.log.min.isr']}` },
-      { name: 'segment.bytes', value: `${settings['transaction.state.log.segment.bytes']}` },
-      ...ownConfigs(settings),
-    ],
-  }
-}
-
-/** Said only where the broker's default is another: else the topic's configs are Kafka's. */
-function ownConfigs(settings: Settings): InternalTopic['configs'] {
-  const holdGroups = 'millrace.retention.hold.groups'
-  return [
-    ...(settings['millrace.durability'] === 'durable' ? [] : [{ name: 'millrace.durability', value: 'durable' }]),
-    ...(settings[holdGroups].length === 0 ? [] : [{ name: holdGroups, value: '' }]),
-  ]
 }

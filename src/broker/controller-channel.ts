@@ -4,12 +4,13 @@
 // twice, as with Apache Kafka's brokers.
 import { type BareRequest, unwrapAnswer, wrapRequest } from '../api/envelope.ts'
 import type { ClientApi } from '../client/apis.ts'
-import { Client } from '../client/client.ts'
+import type { Client } from '../client/client.ts'
 import { ConnectionError } from '../client/connection.ts'
 import { envelope } from '../client/controller-apis.ts'
 import type { Clock } from '../lib/env.ts'
 import { ErrorCode, errorName } from '../model/error-codes.ts'
 import type { ActiveController } from './active-controller.ts'
+import type { NodeConnector } from './node-connector.ts'
 
 const RETRY_MS = 50
 
@@ -21,6 +22,7 @@ export class NoControllerError extends Error {
 export interface ControllerChannelOptions {
   readonly clock: Clock
   readonly controller: ActiveController
+  readonly connect: NodeConnector['connect']
   readonly nodeId: number
   /** How long one try waits for its answer. */
   readonly answerMs: number
@@ -83,10 +85,10 @@ export class ControllerChannel {
 
   /** To the controller that is active now; null if none is known. */
   #connect(): Promise<Client> | null {
-    const { controller, nodeId, answerMs } = this.#options
+    const { controller, connect, nodeId, answerMs } = this.#options
     const { address } = controller
     if (address === null || this.#isClosed) return null
-    this.#client ??= Client.connect(address, { clientId: `${nodeId}`, timeoutMs: answerMs })
+    this.#client ??= connect(address, `${nodeId}`, answerMs)
     return this.#client
   }
 

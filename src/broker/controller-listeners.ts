@@ -4,7 +4,6 @@
 // Owner: the control thread.
 import { lookup } from 'node:dns/promises'
 import { controllerApis } from '../api/table.ts'
-import { isRefusedAt } from '../client/connection.ts'
 import { isWildcard } from '../config/listeners.ts'
 import type { Settings } from '../config/settings.ts'
 import { registeredFeatures } from '../controller/features.ts'
@@ -13,6 +12,7 @@ import { NO_BROKER } from '../model/ids.ts'
 import { randomUuid } from '../model/uuid.ts'
 import { addressLimits } from '../net/connection-quota.ts'
 import type { Log } from '../observe/log.ts'
+import type { LogDirectory } from '../raft/log-directory.ts'
 import type { QuorumLeader } from '../raft/quorum-driver.ts'
 import { ActiveController } from './active-controller.ts'
 import type { ControlPlane } from './control-plane.ts'
@@ -21,14 +21,16 @@ import { ControllerChannel } from './controller-channel.ts'
 import { ControllerPort, type ServedFeatures } from './controller-port.ts'
 import { ControllerRegistrar } from './controller-registrar.ts'
 import { DeadBrokers } from './dead-brokers.ts'
-import { type BoundListener, cannotListen } from './listeners.ts'
+import { listenAddress } from './listen-address.ts'
+import { advertisedOf, type BoundListener, cannotListen } from './listeners.ts'
 import { featureRanges, registeredListeners } from './membership.ts'
+import type { NodeConnector } from './node-connector.ts'
+import { ReachedBrokers } from './reached-brokers.ts'
+import { RivalQuorums } from './rival-quorums.ts'
 
 const CONNECTIONS_MAX = 4096
 const BYTES_IN_FLIGHT_MAX = 64 << 20
 
-/** Whoever refuses a connection does so at once. */
-const REFUSAL_MS_MAX = 1000
 /** How long a registration looks for the active controller before that is worth a line in the log. */
 const REGISTRATION_MS_MAX = 10_000
 
@@ -40,8 +42,12 @@ interface Served {
 export interface ControllerListenersOptions {
   readonly env: Env
   readonly settings: Settings
-  readonly clusterId: string
+  /** This directory has the metadata log. */
+  readonly metadata: LogDirectory
+  readonly connector: NodeConnector
   readonly log: Log
+  /** This node must not go on. */
+  readonly onFatal: (error: Error) => void
   /** Something for the node's log. It may come often. */
   readonly onProblem: (what: string) => void
 }
@@ -54,6 +60,8 @@ export class ControllerListeners {
   readonly #channel: ControllerChannel
   readonly #deadBrokers: DeadBrokers
   #registrar: ControllerRegistrar | null = null
+  #reached: ReachedBrokers | null = null
+  #rivals: RivalQuorums | null = null
   #served: Served | null = null
   /** Of the quorum, as far as this node has heard. */
   #lastLeaderId = NO_BROKER
@@ -77,18 +85,20 @@ export class ControllerListeners {
     this.#serving = new Promise((resolve) => {
       this.#beginServing = resolve
     })
-    const { env, settings, log } = options
+    const { env, settings, connector, log } = options
     this.#deadBrokers = new DeadBrokers({
       clock: env.clock,
       nodeId: settings['node.id'],
       plane: () => this.#served?.plane ?? null,
-      isRefused: (address) => isRefusedAt(address, REFUSAL_MS_MAX),
+      reachedAt: (broker) => this.#reached?.addressesOf(broker) ?? [],
+      isRefused: connector.isRefused,
       log,
     })
     this.#active = new ActiveController(settings['controller.listener.names'][0]!)
     this.#channel = new ControllerChannel({
       clock: env.clock,
       controller: this.#active,
+      connect: connector.connect,
       nodeId: settings['node.id'],
       answerMs: REGISTRATION_MS_MAX,
       triesMs: REGISTRATION_MS_MAX,
@@ -103,8 +113,23 @@ export class ControllerListeners {
     this.#lastLeaderId = leaderId
   }
 
-  serve(plane: ControlPlane, requests: ControlRequests): void {
-    const { env, settings, onProblem } = this.#options
+  /** Rejects if another quorum has this cluster's id. No request of its leader has reached this node's quorum then. */
+  async serve(plane: ControlPlane, requests: ControlRequests): Promise<void> {
+    const { env, settings, metadata, connector, onProblem, onFatal } = this.#options
+    this.#rivals = new RivalQuorums({
+      clock: env.clock,
+      self: { id: metadata.nodeId, directoryId: metadata.directoryId },
+      clusterId: metadata.clusterId,
+      servers: settings.cluster!.isSoleController
+        ? []
+        : settings.cluster!.bootstrap.filter((each) => !connector.isOwn(each)),
+      voters: () => plane.quorum.describe().voters,
+      connect: connector.connect,
+      onProblem,
+      onFatal,
+    })
+    await this.#rivals.start()
+    this.#reached = new ReachedBrokers({ clock: env.clock, image: plane.image, reach: connector.reach })
     this.#served = { plane, requests }
     this.#beginServing(this.#served)
     this.#registrar = new ControllerRegistrar({
@@ -124,29 +149,35 @@ export class ControllerListeners {
 
   /** After the plane: its last words need them. */
   async close(): Promise<void> {
+    this.#rivals?.close()
     this.#registrar?.close()
     this.#channel.close()
     await Promise.all(this.#ports.map((port) => port.close()))
   }
 
   async #open(): Promise<void> {
-    const { settings } = this.#options
+    const { env, settings, connector, log } = this.#options
     const names = settings['controller.listener.names']
     for (const { name, host, port } of settings.listeners.filter((listener) => names.includes(listener.name))) {
-      const address = isWildcard(host) ? { port } : { host: (await lookup(host)).address, port }
-      const opened = await this.#listen(name, address).catch((error) => {
-        throw cannotListen({ host, port }, error)
-      })
+      const address = await listenAddress(host, { connector, settings, clock: env.clock, log })
+      const opened = await this.#listen(name, isWildcard(address) ? { port } : { host: address, port }).catch(
+        (error) => {
+          throw cannotListen({ host, port }, error)
+        },
+      )
       this.#ports.push(opened)
-      this.bound.push({ name, host, port: opened.port })
+      const bound = { name, host, port: opened.port }
+      this.bound.push(bound)
+      const [advertised] = advertisedOf(settings, [bound])
+      connector.addOwn(advertised!, { host: isWildcard(address) ? '127.0.0.1' : address, port: opened.port })
     }
   }
 
   async #listen(listenerName: string, address: { host?: string; port: number }): Promise<ControllerPort> {
-    const { settings, clusterId, onProblem } = this.#options
+    const { settings, metadata, onProblem } = this.#options
     const { perAddressMax, overrides } = await addressLimits(settings, async (host) => (await lookup(host)).address)
     return ControllerPort.listen(address, {
-      cluster: { clusterId, listenerName },
+      cluster: { clusterId: metadata.clusterId, listenerName },
       quorum: { ask: async (request) => (await this.#serving).plane.quorum.ask(request) },
       apis: controllerApis.advertised,
       features: () => this.#features(),

@@ -21,6 +21,7 @@ import { ControllerListeners } from './controller-listeners.ts'
 import { DataDirectories } from './data-directories.ts'
 import type { BoundListener } from './listeners.ts'
 import { openMetricsPort } from './metrics-port.ts'
+import { NodeConnector } from './node-connector.ts'
 import { planeOptions } from './plane-options.ts'
 import { SnapshotThread } from './snapshot-thread.ts'
 import { warnOfMetadataElsewhere } from './stored-settings.ts'
@@ -85,17 +86,26 @@ class ControllerNode implements Broker {
     warnOfMetadataElsewhere(settings, path, this.#log)
     this.#directories = directories
     directories.onFatal = this.#fail
-    const { clusterId } = directories.metadata
     const linesMax = settings['millrace.log.client.lines.max']
     const log = new LimitedLog(this.#log, linesMax, () => this.#env.clock.nowMs())
     const onProblem = (what: string) => log.writeSeldom('quorum', 'warn', () => ({ component: 'quorum' }), what)
-    const listeners = await ControllerListeners.open({ env: this.#env, settings, clusterId, log: this.#log, onProblem })
+    const connector = new NodeConnector(native.resolveName, this.#env.clock)
+    const listeners = await ControllerListeners.open({
+      env: this.#env,
+      settings,
+      metadata: directories.metadata,
+      connector,
+      log: this.#log,
+      onProblem,
+      onFatal: this.#fail,
+    })
     this.#listeners = listeners
     await this.#snapshots.load()
     const plane = await ControlPlane.start({
       ...planeOptions(settings, directories.metadata, listeners.bound),
       env: this.#env,
       crc32c: native.crc32c,
+      connect: connector.connect,
       makeSnapshot: this.#snapshots.make,
       onLeader: (leader) => listeners.onLeader(leader),
       onProblem,
@@ -117,7 +127,7 @@ class ControllerNode implements Broker {
     const errors = new ErrorCounts(errorCounts, 0)
     const { clock } = env
     const counters = this.#counters
-    listeners.serve(plane, new ControlRequests({ clock, shared, forwarding: null, counters, errors, log }))
+    await listeners.serve(plane, new ControlRequests({ clock, shared, forwarding: null, counters, errors, log }))
     this.#http = await openMetricsPort({
       settings,
       plane,

@@ -2,9 +2,9 @@
 // new incarnation of the broker can then register at once, too.
 //
 // A node that lives always has a connection to the active controller, where it waits for metadata. When the last one of a broker has
-// closed, this node tries to connect to the listeners that the broker registered. The broker is dead if every one of them refuses: then
-// its machine says that no process is there. Anything else leaves the broker to its session: an answer, which another process on that
-// port may give; a reset; silence; a machine that cannot be reached.
+// closed, this node connects to the addresses at which it has reached that process before (reached-brokers.ts). The broker is dead if
+// every one of them refuses: then its machine says that no process is there. Anything else leaves the broker to its session: a connection,
+// which another process on that port may accept; a reset; silence; a broker that was never reached.
 //
 // A busy machine closes a dead process's connections some time before its listeners. So this node tries a few times.
 //
@@ -14,6 +14,7 @@
 import type { Address } from '../client/connection.ts'
 import type { Clock } from '../lib/env.ts'
 import { nextTurn } from '../lib/timers.ts'
+import type { BrokerImage } from '../metadata/brokers.ts'
 import type { Log } from '../observe/log.ts'
 import { NotLeaderError } from '../raft/proposals.ts'
 import type { ControlPlane } from './control-plane.ts'
@@ -29,6 +30,8 @@ export interface DeadBrokersOptions {
   readonly nodeId: number
   /** Null while the node starts. */
   readonly plane: () => Pick<ControlPlane, 'image' | 'isActive' | 'submit'> | null
+  /** This node has connected to the broker's current process at these. */
+  readonly reachedAt: (broker: BrokerImage) => readonly Address[]
   /** Whether the machine at the address says that no process listens there. */
   readonly isRefused: (address: Address) => Promise<boolean>
   readonly log: Log
@@ -82,13 +85,14 @@ export class DeadBrokers {
   }
 
   async #fenceIfDead(brokerId: number): Promise<void> {
-    const { clock, nodeId, isRefused, log } = this.#options
+    const { clock, nodeId, reachedAt, isRefused, log } = this.#options
     const plane = this.#options.plane()
     const broker = plane?.image.brokers.get(brokerId)
     const isGone = () => plane?.isActive === true && !this.#connections.has(brokerId)
-    if (plane === null || broker === undefined || broker.endPoints.length === 0 || brokerId === nodeId || !isGone())
-      return
-    const isDead = async () => !(await Promise.all(broker.endPoints.map(isRefused))).includes(false)
+    if (plane === null || broker === undefined || brokerId === nodeId || !isGone()) return
+    const addresses = reachedAt(broker)
+    if (addresses.length === 0) return
+    const isDead = async () => !(await Promise.all(addresses.map(isRefused))).includes(false)
     for (let tries = 1; !(await isDead()); tries++) {
       if (tries === TRIES_MAX || !isGone()) return
       await clock.sleep(TRIED_AGAIN_MS)

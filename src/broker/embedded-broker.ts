@@ -92,7 +92,7 @@ export class Broker {
       if (memoryDirectories.size === 0) process.off('exit', removeMemoryDirectories)
     }
     try {
-      const { settings } = loadSettings({ overrides: overrides(options, directory, shards) })
+      const { settings } = loadSettings({ overrides: overrides(options, directory, shards), isSingleNode: true })
       requireLoneNode(settings, 'Broker.start')
       if (directory !== null && settings['log.dirs'].includes(directory)) {
         requireMemoryFiles(MEMORY_DIRECTORY, diskReserveBytes(settings['millrace.journal.bytes'], shards || 1))

@@ -2,7 +2,7 @@
 //
 // Owner: the control thread.
 
-import type { InternalTopic } from '../api/define-api.ts'
+import type { InternalTopics } from '../api/define-api.ts'
 import type { BareRequest } from '../api/envelope.ts'
 import { createTopics, describeQuorum } from '../client/apis.ts'
 import { allocateProducerIds } from '../client/controller-apis.ts'
@@ -25,7 +25,7 @@ export interface ForwardingOptions {
   readonly clock: Clock
   readonly channel: ControllerChannel
   readonly settings: Settings
-  readonly internalTopics: ReadonlyMap<string, InternalTopic>
+  readonly internalTopics: InternalTopics
   readonly brokerEpoch: () => number
 }
 

@@ -60,13 +60,13 @@ export class Listeners {
   }
 
   /** Takes the addresses. Whoever connects waits until `open`. */
-  async bind(): Promise<void> {
+  async bind(addressOf: (host: string) => Promise<string>): Promise<void> {
     const { configured, native } = this.#options
     if (native.kind !== 'addon') throw new Error('a node of a cluster needs the native add-on')
     const acceptors = await this.#accept()
     this.#acceptors = acceptors
     for (const [number, { name, host, port }] of configured.entries()) {
-      const address = await resolveAddress(host)
+      const address = await resolveAddress(await addressOf(host))
       this.bound.push({ name, host, port: this.#bind(acceptors, number, host, address, port) })
       acceptors.pause()
     }

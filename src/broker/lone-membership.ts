@@ -1,4 +1,4 @@
-// A broker that has the only controller: it registers by a command, and no timer runs.
+// The broker of a single node, which no other can join: it registers by a command, and no timer runs.
 import { NO_EPOCH } from '../model/ids.ts'
 import type { Uuid } from '../model/uuid.ts'
 import type { ControlPlane } from './control-plane.ts'
@@ -17,7 +17,21 @@ export class LoneMembership implements Membership {
     this.#registration = registration
   }
 
-  async join(): Promise<void> {}
+  /** Rejects if other brokers have replicas: a single node would acknowledge acks=all without them. */
+  async join({ image }: Pick<ControlPlane, 'image'>): Promise<void> {
+    const { brokers, topics } = image
+    const { brokerId } = this.#registration()
+    const isOther = (id: number) => id !== brokerId && brokers.get(id) !== undefined
+    if (![...brokers.all()].some(({ id }) => isOther(id))) return
+    for (const { name, partitions } of topics.all()) {
+      const other = partitions.flatMap(({ replicas }) => replicas).find(isOther)
+      if (other === undefined) continue
+      throw new Error(
+        `broker ${other} has a replica of ${name}, and as a single node this one would acknowledge records without it. Run ` +
+          '`millrace start` with a controller listener, and name that in controller.quorum.voters or controller.quorum.bootstrap.servers',
+      )
+    }
+  }
 
   async prepare(): Promise<void> {
     await this.#submit('renew-leaderships', { brokerId: this.#registration().brokerId })
@@ -38,6 +52,10 @@ export class LoneMembership implements Membership {
   async leave(): Promise<void> {}
 
   close(): void {}
+
+  endIfReplaced(): boolean {
+    return false
+  }
 
   onLeader(): void {}
 

@@ -28,6 +28,8 @@ export interface Membership {
   leave(): Promise<void>
   /** Tells nobody. */
   close(): void
+  /** Fails the node, and returns true from then on, once the image has a later process's registration under this broker's id. */
+  endIfReplaced(): boolean
   onLeader(leader: QuorumLeader): void
   /** Every thread has the metadata up to and including `offset`. */
   onApplied(offset: number): void

@@ -47,6 +47,7 @@ function quorumOptions(
       bootstrap: cluster.bootstrap.map(endpointOf),
       endpoints: advertisedOf(settings, controllers),
       isVoter: settings['process.roles'].includes('controller'),
+      isSoleController: cluster.isSoleController,
       joinsByItself: settings['controller.quorum.auto.join.enable'],
     },
     times: {

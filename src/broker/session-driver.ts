@@ -13,6 +13,7 @@ import type { ActiveController } from './active-controller.ts'
 import { BrokerSession, type Heartbeat, refusalWords, type SessionEffect, type SessionEvent } from './broker-session.ts'
 import { ControllerChannel } from './controller-channel.ts'
 import type { Registration } from './membership.ts'
+import type { NodeConnector } from './node-connector.ts'
 
 /** The longest time that a timer takes. */
 const TIMER_MS_MAX = 2 ** 31 - 1
@@ -20,6 +21,7 @@ const TIMER_MS_MAX = 2 ** 31 - 1
 export interface SessionDriverOptions {
   readonly clock: Clock
   readonly controller: ActiveController
+  readonly connect: NodeConnector['connect']
   readonly settings: Settings
   /** Resolves when the broker may register. The time for the registration runs meanwhile. */
   readonly registration: Promise<Registration>
@@ -43,12 +45,13 @@ export class SessionDriver {
   #isClosed = false
 
   constructor(options: SessionDriverOptions) {
-    const { clock, controller, settings } = options
+    const { clock, controller, connect, settings } = options
     this.#options = options
     const sessionMs = settings['broker.session.timeout.ms']
     this.#channel = new ControllerChannel({
       clock,
       controller,
+      connect,
       nodeId: settings['node.id'],
       // A controller that died without a word must not cost the session.
       answerMs: Math.floor(sessionMs / 2),

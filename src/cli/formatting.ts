@@ -65,16 +65,18 @@ function votersOf(
 ): readonly Voter[] | null {
   const isController = settings['process.roles'].includes('controller')
   const hasStatic = (settings.cluster?.voters.length ?? 0) > 0
+  const isSole = settings.cluster?.isSoleController ?? false
   if (standalone || typeof initialControllers === 'string') {
-    if (hasStatic) {
+    if (hasStatic && !isSole) {
       throw new Error('controller.quorum.voters names the controllers already: use controller.quorum.bootstrap.servers')
     }
     if (!standalone) return parseVoters(initialControllers as string, settings)
     if (!isController) throw new Error('--standalone is for a node with the role of a controller')
     return [soleVoter(settings, random)]
   }
-  // A node that names nobody else is a quorum of its own, and finds that out by itself.
+  // A single node needs no record of voters.
   if (initialControllers === false || hasStatic || !isController || settings.cluster === null) return null
+  if (isSole) return [soleVoter(settings, random)]
   throw new Error(
     'who are the first controllers? Give --standalone, --initial-controllers or --no-initial-controllers, or set ' +
       'controller.quorum.voters',

@@ -93,8 +93,10 @@ async function runStart(file: string | undefined, { override = [] }: { override?
     import('../observe/log.ts'),
     import('./start.ts'),
   ])
+  // A broker of a cluster needs the add-on.
+  const isSingleNode = process.env.MILLRACE_NATIVE === 'off'
   await start(
-    { ...(file !== undefined && { file }), overrides: override, environment: process.env },
+    { ...(file !== undefined && { file }), overrides: override, environment: process.env, isSingleNode },
     {
       version,
       createLog,

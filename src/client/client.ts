@@ -78,7 +78,11 @@ export class Client {
       throw new TypeError('Client.connect takes an address: an object with host and port')
     checkOptions('Client.connect', options, { clientId: ['string'], timeoutMs: ['number'], signal: ['object'] })
     const { clientId = 'millrace', timeoutMs = TIMEOUT_MS, signal } = options
-    const connection = await Connection.open(address, clientId, timeoutMs, signal)
+    return Client.over(address, await Connection.open(address, clientId, timeoutMs, signal))
+  }
+
+  /** @internal The client owns the connection from now on. */
+  static async over(address: Address, connection: Connection): Promise<Client> {
     try {
       return new Client(address, connection, await negotiate(connection))
     } catch (error) {

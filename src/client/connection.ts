@@ -38,17 +38,6 @@ interface Waiting {
   readonly reject: (error: Error) => void
 }
 
-/** Whether the machine at the address says that no process listens there. Silence and all other failures say nothing. */
-export async function isRefusedAt(address: Address, timeoutMs: number): Promise<boolean> {
-  try {
-    const connection = await Connection.open(address, '', timeoutMs)
-    connection.close()
-    return false
-  } catch (error) {
-    return error instanceof ConnectionError && error.isRefused
-  }
-}
-
 export class Connection {
   /** Resolves when the connection has ended, for whatever reason. */
   readonly ended: Promise<void>
@@ -60,9 +49,14 @@ export class Connection {
   #correlationId = 0
   #failure: Error | null = null
 
-  static open({ host, port }: Address, clientId: string, timeoutMs: number, signal?: AbortSignal): Promise<Connection> {
+  static async open(address: Address, clientId: string, timeoutMs: number, signal?: AbortSignal): Promise<Connection> {
+    const { host, port } = address
+    return Connection.over(connect({ host, port, noDelay: true, signal }), address, clientId, timeoutMs)
+  }
+
+  /** `socket` is connecting to the address. */
+  static over(socket: Socket, { host, port }: Address, clientId: string, timeoutMs: number): Promise<Connection> {
     return new Promise((resolve, reject) => {
-      const socket = connect({ host, port, noDelay: true, signal })
       const fail = (words: string, isRefused = false) => {
         socket.destroy()
         reject(new ConnectionError(`cannot connect to ${host}:${port}: ${words}`, isRefused))

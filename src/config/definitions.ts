@@ -24,7 +24,7 @@ const KAFKA_DEFINITIONS = {
   },
   'controller.quorum.voters': {
     documentation:
-      'The controllers, as `id@host:port`, if they never change. The same on every node. Not set, or this node alone: a single node.',
+      'The controllers, as `id@host:port`, if they never change. The same on every node. If neither this nor `controller.quorum.bootstrap.servers` is set, no other node can join this one.',
   },
   'controller.quorum.bootstrap.servers': {
     documentation:

@@ -1,10 +1,10 @@
 // The node's place in a cluster: its roles, and the controllers that it goes by. Kafka's rules.
 //
-// Pure. A node that names no controller but itself is a quorum of its own, and needs none of this.
+// Pure. A node that names no controller at all is a single node, and needs none of this.
 import { isNameOf } from '../lib/host-name.ts'
 import type { Machine } from '../lib/machine.ts'
 import type { Values } from './definitions.ts'
-import { type Endpoint, formatEndpoint, isLoopback } from './listeners.ts'
+import { formatEndpoint, isLoopback, isWildcard } from './listeners.ts'
 import type { Report } from './resolve.ts'
 import type { ResolvedListeners } from './resolve-listeners.ts'
 
@@ -24,6 +24,8 @@ export interface ClusterSettings {
   readonly voters: readonly StaticVoter[]
   /** From `controller.quorum.bootstrap.servers`: whom to ask for the leader. */
   readonly bootstrap: readonly Address[]
+  /** The node is a broker and the only controller that its settings name. It starts as a single node does, and brokers may join it. */
+  readonly isSoleController: boolean
 }
 
 export function resolveRoles(values: Values, report: Report): readonly ProcessRole[] {
@@ -34,21 +36,27 @@ export function resolveRoles(values: Values, report: Report): readonly ProcessRo
   return roles
 }
 
-/** Returns null for a node that is broker and controller, and names no other controller. */
+/** Returns null for a single node. `canServeOthers`: the caller can run a node that other nodes connect to. */
 export function resolveCluster(
   values: Values,
   nodeId: number,
   roles: readonly ProcessRole[],
   listeners: ResolvedListeners,
   machine: Machine,
+  canServeOthers: boolean,
   report: Report,
 ): ClusterSettings | null {
   const voters = parseVoters(values, report)
   const bootstrap = parseServers(values, report)
-  const isOwn = (server: Address) => listeners.controllers.some((controller) => isSameNode(controller, server))
+  const isOwn = (server: Address) => isOwnController(server, listeners, machine)
   if (roles.length === 2 && voters.every(({ id }) => id === nodeId) && bootstrap.every(isOwn)) {
+    const isNamed = voters.length + bootstrap.length > 0
+    if (isNamed && canServeOthers && listeners.controllers.length > 0) {
+      requireHeartbeats(values, report)
+      return { voters: voters.slice(0, 1), bootstrap: voters.length > 0 ? [] : bootstrap, isSoleController: true }
+    }
     for (const controller of listeners.controllers) {
-      report.warn(`${formatEndpoint(controller)} is not opened: the controller of a single node has no one to talk to`)
+      report.warn(`${formatEndpoint(controller)} is not opened: this is a single node, which no broker can join`)
     }
     return null
   }
@@ -64,7 +72,7 @@ export function resolveCluster(
     requireReachable([...voters, ...bootstrap], listeners, machine, report)
     requireHeartbeats(values, report)
   }
-  return { voters, bootstrap }
+  return { voters, bootstrap, isSoleController: false }
 }
 
 function parseVoters(values: Values, report: Report): StaticVoter[] {
@@ -93,9 +101,19 @@ function parseAddress(text: string): Address | undefined {
   return port === undefined ? undefined : { host: bracketed ?? host, port: Number(port) }
 }
 
-/** A host name may stand for any address of this machine, so the port decides, unless both are plainly different. */
-function isSameNode(controller: Endpoint, { host, port }: Address): boolean {
-  return controller.port === port && (isLoopback(host) || !isLoopback(controller.host))
+/** Only what is certain counts: hosts of one cluster have the same ports, and no name is looked up here. */
+function isOwnController({ host, port }: Address, listeners: ResolvedListeners, machine: Machine): boolean {
+  const advertised = listeners.advertised.filter(({ name }) => listeners.controllerNames.includes(name))
+  const isOwnHost = (own: string) =>
+    isSameHost(own, host) ||
+    (isWildcard(own) && (isLoopback(host) || isWildcard(host))) ||
+    (!isLoopback(own) && isNameOf(host, machine.hostName))
+  return [...listeners.controllers, ...advertised].some((own) => own.port === port && isOwnHost(own.host))
+}
+
+function isSameHost(a: string, b: string): boolean {
+  const canonical = (host: string) => (host === '127.0.0.1' || host === '::1' ? 'localhost' : host.toLowerCase())
+  return canonical(a) === canonical(b)
 }
 
 function requireControllers(

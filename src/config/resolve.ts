@@ -43,20 +43,21 @@ export interface Report {
 
 /** What several settings come to together. */
 export interface Derived {
-  /** Null: the node is a quorum of its own. */
+  /** Null: this is a single node, which no other can join. */
   readonly cluster: ClusterSettings | null
 }
 
 export function resolveSettings(
   values: Values,
   machine: Machine,
+  canServeOthers: boolean,
   report: Report,
 ): Omit<Values, keyof Resolved> & Resolved & Derived {
   const nodeId = resolveNodeId(values, report)
   const roles = resolveRoles(values, report)
   const listeners = resolveListeners(values, roles, machine, report)
   const journalBytes = resolveJournalBytes(values, report)
-  const cluster = resolveCluster(values, nodeId, roles, listeners, machine, report)
+  const cluster = resolveCluster(values, nodeId, roles, listeners, machine, canServeOthers, report)
   return {
     ...values,
     cluster,
@@ -98,7 +99,7 @@ function resolveNodeId(values: Values, report: Report): number {
   return alias
 }
 
-type ReplicaCount =
+export type ReplicaCount =
   | 'offsets.topic.replication.factor'
   | 'transaction.state.log.replication.factor'
   | 'transaction.state.log.min.isr'

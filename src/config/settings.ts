@@ -31,6 +31,8 @@ export interface SettingsSources {
   readonly overrides: readonly string[]
   /** `KAFKA_…` variables, for what neither file nor overrides say. */
   readonly environment?: Environment
+  /** The caller cannot serve other nodes, so a node that names only its own controller is a single node. */
+  readonly isSingleNode?: boolean
 }
 
 /** What the operator wrote does not hold: one line for each thing that is wrong. */
@@ -87,7 +89,7 @@ export function loadSettings(
     isGiven: (key) => given.has(key),
   }
   // Values that did not parse have their default here, so that the rest is still judged.
-  const resolved = resolveSettings(written as unknown as Values, machine, report)
+  const resolved = resolveSettings(written as unknown as Values, machine, sources.isSingleNode !== true, report)
   const settings: Settings = { ...resolved, given: textsOf(Array.from(given.values(), ({ key, text }) => [key, text])) }
   problems.push(...assertLimits(settings))
   if (problems.length > 0) throw new SettingsError(cut(problems))

@@ -147,7 +147,7 @@ export class Engine extends EventEmitter<EngineEvents> {
     checkWholeNumber('memoryBytes', memoryBytes, MEMORY_BYTES_MIN, MEMORY_BYTES_LIMIT)
     checkWholeNumber('batchBytes', batchBytes, BATCH_BYTES_MIN, LIMITS.arenaBlockBytes)
     checkWholeNumber('lingerMs', lingerMs, 0, 2 ** 31 - 1)
-    const { settings } = loadSettings({ overrides: overrides(options, shards) })
+    const { settings } = loadSettings({ overrides: overrides(options, shards), isSingleNode: true })
     requireLoneNode(settings, 'Engine.open')
     const native = loadNative()
     // Not by its text: a path may have a comma.

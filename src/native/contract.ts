@@ -428,6 +428,28 @@ export interface BatchOpener {
 
 // ---------------------------------------------------------------------------------------------------------------
 
+/** A name is looked up again when it is asked for so long after its last look-up has ended. */
+export const NAME_REFRESH_MS = 250
+/** Beyond so many names, the one that was looked up longest ago is forgotten. */
+export const NAMES_MAX = 4096
+
+/** A name with neither addresses nor an error is being looked up for the first time. */
+export interface ResolvedName {
+  /** The last look-up that succeeded found these, in the resolver's order. */
+  readonly addresses: readonly string[]
+  /** The last look-up failed with this message. */
+  readonly error: string | null
+}
+
+/**
+ * Returns what is known of a host name now, and refreshes it in the background. It never waits for a name server.
+ *
+ * Thread: any. The add-on has one table for the process, with one look-up in flight for each name.
+ */
+export type ResolveName = (host: string) => ResolvedName
+
+// ---------------------------------------------------------------------------------------------------------------
+
 /** What an implementation offers; `src/native/load.ts` picks one. */
 export interface Native {
   readonly kind: 'addon' | 'stand-in'
@@ -462,4 +484,5 @@ export interface Native {
    * EAGAIN, if another has it locked.
    */
   lockFile(descriptor: number): void
+  readonly resolveName: ResolveName
 }

@@ -24,7 +24,8 @@ import * as contract from './contract.ts'
 import { standIn } from './stand-in/stand-in.ts'
 
 /** What the add-on's module table holds. */
-export interface Addon extends Pick<Native, 'crc32c' | 'ringDoorbell' | 'pinThread' | 'nameThread' | 'lockFile'> {
+export interface Addon
+  extends Pick<Native, 'crc32c' | 'ringDoorbell' | 'pinThread' | 'nameThread' | 'lockFile' | 'resolveName'> {
   readonly constants: Readonly<Record<string, number>>
   readonly Reactor: new (tables: ReactorTables, onTick: OnTick) => Reactor
   readonly Acceptor: new (onAccepted: OnAccepted) => Acceptor
@@ -91,5 +92,6 @@ function fromAddon(addon: Addon): Native {
     pinThread: addon.pinThread,
     nameThread: addon.nameThread,
     lockFile: addon.lockFile,
+    resolveName: addon.resolveName,
   }
 }

@@ -138,6 +138,7 @@ export class FrameLoop {
       answerMsMax: options.answerMsMax,
       arena,
       output: this.#output,
+      resolveName: options.native.resolveName,
       clock: options.clock,
       log,
       wake: () => this.#ringOwn(),

@@ -1,12 +1,12 @@
 // A connection to another broker, which this shard opens, and opens anew whenever it ends. First it asks which versions the other side
 // speaks. Then its user's requests go out, and their answers come in, in order.
 //
-// Owner: the shard's loop, by way of PeerConnections. All of it happens within a tick, but for the search of a host's addresses.
-import { lookup } from 'node:dns/promises'
+// Owner: the shard's loop, by way of PeerConnections. All of it happens within a tick.
 import { isIP } from 'node:net'
 import { LIMITS } from '../config/limits.ts'
 import type { Arena } from '../memory/arena.ts'
 import { ErrorCode, errorName } from '../model/error-codes.ts'
+import type { ResolveName } from '../native/contract.ts'
 import type { BrokerLink, LinkUser, SpokenApi } from '../shard/broker-links.ts'
 import { DecodeError } from '../wire/errors.ts'
 import { apiVersionsApi, readApiVersionsResponse, writeApiVersionsRequest } from '../wire/generated/18-api-versions.ts'
@@ -14,6 +14,7 @@ import { requestHeaderVersion, responseHeaderVersion } from '../wire/generated/a
 import type { Reader } from '../wire/reader.ts'
 import { RequestHeader, ResponseHeader, readResponseHeader, writeRequestHeader } from '../wire/request-header.ts'
 import type { Writer } from '../wire/writer.ts'
+import { MoveWatch } from './move-watch.ts'
 import { NoMemoryError, type Output } from './output.ts'
 
 /** Every broker that can be followed speaks it. */
@@ -34,6 +35,7 @@ export interface PeerHost {
   readonly clientId: string
   /** How long an answer may take. */
   readonly answerMsMax: number
+  readonly resolveName: ResolveName
   nowMs(): number
   /** Returns the socket's number. Throws if there is none to be had. */
   connect(address: string, port: number, connection: PeerConnection): number
@@ -47,7 +49,7 @@ export interface PeerHost {
 }
 
 /** `closed`: for good. */
-type State = 'resting' | 'searching' | 'opening' | 'ready' | 'closed'
+type State = 'resting' | 'opening' | 'ready' | 'closed'
 
 export class PeerConnection implements BrokerLink {
   readonly #peers: PeerHost
@@ -61,8 +63,10 @@ export class PeerConnection implements BrokerLink {
   /** When a pause ends, or an answer is too late. */
   deadlineMs = 0
   #pauseMs = PAUSE_MS_MIN
-  /** The host's, which are tried one after the other. */
-  #addresses: string[] = []
+  /** Counts the connections that never became ready, so that a host's addresses are tried one after the other. */
+  #failedCount = 0
+  /** Null while there is no socket, and for a host that is given by its address. */
+  #moveWatch: MoveWatch | null = null
   /** API key and version of each request that has no answer, oldest first. */
   readonly #asked: number[] = []
   #nextRequest = 0
@@ -124,9 +128,9 @@ export class PeerConnection implements BrokerLink {
   /** Once a tick. False while there is no memory for an answer. */
   run(nowMs: number): boolean {
     if (nowMs >= this.deadlineMs) {
-      if (this.#state === 'resting') this.#open()
+      if (this.#state === 'resting') this.#open(nowMs)
       else this.#fail('it does not answer in time')
-    }
+    } else if (this.#moveWatch?.hasMoved(nowMs)) this.#fail('its name has another address now')
     return this.#longBytes === 0 || this.#takeLong()
   }
 
@@ -183,12 +187,9 @@ export class PeerConnection implements BrokerLink {
     return true
   }
 
-  #open(): void {
-    const address = isIP(this.#host) === 0 ? this.#addresses.shift() : this.#host
-    if (address === undefined) {
-      this.#search()
-      return
-    }
+  #open(nowMs: number): void {
+    const address = isIP(this.#host) === 0 ? this.#resolve(nowMs) : this.#host
+    if (address === null) return
     try {
       this.#socket = this.#peers.connect(address, this.#port, this)
     } catch (error) {
@@ -203,22 +204,18 @@ export class PeerConnection implements BrokerLink {
     else this.#fail('there is no memory to ask it')
   }
 
-  /** Finds the addresses of a host that is given by name. They may be others each time. */
-  #search(): void {
-    this.#state = 'searching'
-    this.deadlineMs = Number.POSITIVE_INFINITY
-    lookup(this.#host, { all: true }).then(
-      (found) => this.#onFound(found.map(({ address }) => address)),
-      (error: Error) => this.#fail(error.message),
-    )
-  }
-
-  #onFound(addresses: string[]): void {
-    if (this.#state === 'closed') return
-    this.#addresses = addresses
-    this.#state = 'resting'
-    this.deadlineMs = 0
-    this.#peers.wake()
+  /** Returns the host's address to try now. Without one the connection backs off. */
+  #resolve(nowMs: number): string | null {
+    const { resolveName } = this.#peers
+    const { addresses, error } = resolveName(this.#host)
+    if (addresses.length === 0) {
+      if (error === null) this.#backOff()
+      else this.#fail(`its name does not resolve: ${error}`)
+      return null
+    }
+    const address = addresses[this.#failedCount % addresses.length]!
+    this.#moveWatch = new MoveWatch(resolveName, this.#host, address, nowMs)
+    return address
   }
 
   #onVersions(reader: Reader): void {
@@ -238,16 +235,22 @@ export class PeerConnection implements BrokerLink {
   #fail(why: string): void {
     if (this.#state === 'closed') return
     const { isReady } = this
+    if (!isReady) this.#failedCount++
     this.#letGo()
-    this.#state = 'resting'
-    this.deadlineMs = this.#peers.nowMs() + this.#pauseMs
-    this.#pauseMs = Math.min(this.#pauseMs * 2, PAUSE_MS_MAX)
+    this.#backOff()
     this.#peers.onFailed(`${this.#host}:${this.#port}`, why)
     this.#peers.wake()
     if (isReady) this.#user.onLost()
   }
 
+  #backOff(): void {
+    this.#state = 'resting'
+    this.deadlineMs = this.#peers.nowMs() + this.#pauseMs
+    this.#pauseMs = Math.min(this.#pauseMs * 2, PAUSE_MS_MAX)
+  }
+
   #letGo(): void {
+    this.#moveWatch = null
     if (this.#socket !== NO_SOCKET) this.#peers.drop(this.#socket)
     this.#socket = NO_SOCKET
     this.#asked.length = 0

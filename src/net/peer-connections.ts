@@ -4,7 +4,7 @@
 // Owner: the shard's loop. A socket's number is its connection's until the reactor is told to forget it.
 import type { Clock } from '../lib/env.ts'
 import type { Arena } from '../memory/arena.ts'
-import { EVENT_CLOSED, EVENT_FRAME, EVENT_NEED, type Reactor } from '../native/contract.ts'
+import { EVENT_CLOSED, EVENT_FRAME, EVENT_NEED, type Reactor, type ResolveName } from '../native/contract.ts'
 import type { LimitedLog } from '../observe/limited-log.ts'
 import type { BrokerLink, BrokerLinks, LinkUser } from '../shard/broker-links.ts'
 import { peerClosedReason } from './closed-reason.ts'
@@ -17,6 +17,7 @@ export interface PeerConnectionsOptions {
   answerMsMax: number
   arena: Arena
   output: Output
+  resolveName: ResolveName
   clock: Clock
   log: LimitedLog
   /** Has a tick run soon. */
@@ -28,6 +29,7 @@ export class PeerConnections implements BrokerLinks, PeerHost {
   readonly output: Output
   readonly clientId: string
   readonly answerMsMax: number
+  readonly resolveName: ResolveName
   readonly wake: () => void
   readonly window: ReceiveWindow
   readonly #clock: Clock
@@ -42,6 +44,7 @@ export class PeerConnections implements BrokerLinks, PeerHost {
     this.output = options.output
     this.clientId = options.clientId
     this.answerMsMax = options.answerMsMax
+    this.resolveName = options.resolveName
     this.wake = options.wake
     this.#clock = options.clock
     this.#log = options.log

@@ -52,7 +52,7 @@ interface Link {
 export interface PeerAnswer {
   /** Null if none came, or if no leader may send what it has. */
   readonly answer: QuorumAnswer | null
-  /** No process listens at the node's address. */
+  /** No process listens any more at the node's address. */
   readonly isDead: boolean
 }
 
@@ -83,7 +83,9 @@ export class Peers {
     try {
       if (link === null) throw new ConnectionError(`nobody knows where node ${peer.id} listens`)
       const answer = await this.#request(await link.client, request)
-      if (ORDINARY_ERRORS.has(answer.error)) this.#problems.delete(peer.id)
+      // A voter that is looked for at a bootstrap server is mostly not there.
+      const isSearched = peer.id < 0 && answer.error === ErrorCode.InvalidVoterKey
+      if (ORDINARY_ERRORS.has(answer.error) || isSearched) this.#problems.delete(peer.id)
       else
         this.#onProblem(
           peer,

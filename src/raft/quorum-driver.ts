@@ -20,6 +20,7 @@ import { ErrorCode } from '../model/error-codes.ts'
 import { NO_BROKER } from '../model/ids.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 import { Alarm } from './alarm-driver.ts'
+import { markSingleNode } from './first-controller.ts'
 import { makeSnapshot, type SnapshotTask } from './make-snapshot.ts'
 import type { FetchedRecords } from './messages/fetch.ts'
 import { OwnSnapshots } from './own-snapshots.ts'
@@ -30,11 +31,11 @@ import { describeQuorum, type QuorumDescription } from './quorum-description.ts'
 import type { QuorumMachine } from './quorum-machine.ts'
 import type { ChangeVotersAnswer, ChangeVotersRequest, QuorumAnswer, QuorumRequest } from './quorum-messages.ts'
 import type { QuorumTimes } from './quorum-node.ts'
-import { type ClusterPlace, controllerListener, machineAt, namesVoters, QUORUM_TIMES } from './quorum-start.ts'
+import { bootstrapPeers, type ClusterPlace, controllerListener, machineAt, QUORUM_TIMES } from './quorum-start.ts'
 import { QuorumStore } from './quorum-store.ts'
 import type { BatchContent } from './record-batches.ts'
 import { MetadataEncoder } from './record-codec.ts'
-import { type RecoveredMetadata, recoverMetadata } from './recovery.ts'
+import { namesVoters, type RecoveredMetadata, recoverMetadata } from './recovery.ts'
 import {
   DYNAMIC_VOTERS,
   type Endpoint,
@@ -45,6 +46,7 @@ import {
   withKraftVersions,
 } from './replicas.ts'
 import type { SnapshotId } from './snapshot.ts'
+import { VoterSearch } from './voter-search.ts'
 
 /** The nodes of a cluster start one after the other. Whoever is missing later is missed again. */
 const START_MS = 10_000
@@ -112,6 +114,7 @@ export class QuorumDriver {
   readonly #store: QuorumStore
   readonly #snapshots: OwnSnapshots
   readonly #peers: Peers
+  readonly #search: VoterSearch
   readonly #encoder: MetadataEncoder
   readonly #proposals = new Proposals()
   readonly #alarm: Alarm
@@ -167,6 +170,7 @@ export class QuorumDriver {
     })
     const patientUntilMs = env.clock.nowMs() + START_MS
     this.#alarm = new Alarm(env.clock, () => this.#push({ type: 'time' }))
+    this.#search = new VoterSearch(self, cluster?.endpoints ?? [], bootstrapPeers(cluster?.bootstrap ?? []))
     this.#peers = new Peers({
       cluster: { clusterId, listenerName: controllerListener(cluster) },
       nodeId: self.id,
@@ -198,6 +202,7 @@ export class QuorumDriver {
       driver = new QuorumDriver(options, recovered, machineAt(self, cluster, recovered, times, env))
       if (cluster !== null && cluster.staticVoters !== null && namesVoters(recovered))
         options.onProblem?.(OBSOLETE_VOTERS)
+      await markSingleNode(env.disk, recovered, cluster)
       await driver.#start()
       return driver
     } catch (error) {
@@ -462,7 +467,9 @@ export class QuorumDriver {
   }
 
   async #send(peer: Peer, ticket: number, request: QuorumRequest): Promise<void> {
-    const { answer, isDead } = await this.#peers.ask(peer, request)
+    const target = this.#search.targetOf(peer, request)
+    const { answer, isDead } = await this.#peers.ask(target, request)
+    this.#search.onAnswer(peer, target, request, answer, this.#machine.voters)
     if (!this.#isStopped) this.#push({ type: 'answer', from: peer.id, ticket, answer, isDead })
   }
 

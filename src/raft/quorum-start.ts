@@ -1,11 +1,12 @@
 // The quorum's machine as a node starts with it: from its settings, and from what its disk has. Control thread.
 import type { Env } from '../lib/env.ts'
+import { becomesFirstVoter } from './first-controller.ts'
 import { LogDirectoryError } from './log-directory.ts'
 import { LogOutline } from './log-outline.ts'
 import { QuorumMachine } from './quorum-machine.ts'
 import type { QuorumTimes } from './quorum-node.ts'
-import type { RecoveredMetadata } from './recovery.ts'
-import { type Endpoint, isSameReplica, type ReplicaKey, type Voter } from './replicas.ts'
+import { namesVoters, type RecoveredMetadata } from './recovery.ts'
+import { type Endpoint, isSameReplica, type Peer, type ReplicaKey, type Voter } from './replicas.ts'
 
 /** A node's place in a cluster. */
 export interface ClusterPlace {
@@ -17,6 +18,8 @@ export interface ClusterPlace {
   readonly endpoints: readonly Endpoint[]
   /** The node has the role of a controller. */
   readonly isVoter: boolean
+  /** Its settings name no other controller. */
+  readonly isSoleController?: boolean
   /** As a controller it asks for a vote by itself: `controller.quorum.auto.join.enable`. */
   readonly joinsByItself?: boolean
 }
@@ -41,6 +44,10 @@ export function controllerListener(cluster: ClusterPlace | null): string {
 /** Ids of addresses whose nodes are not known yet count down from here. */
 const BOOTSTRAP_ID = -2
 
+export function bootstrapPeers(servers: readonly Endpoint[]): Peer[] {
+  return servers.map((endpoint, i) => ({ id: BOOTSTRAP_ID - i, endpoints: [endpoint] }))
+}
+
 export function machineAt(
   self: ReplicaKey,
   cluster: ClusterPlace | null,
@@ -56,9 +63,7 @@ export function machineAt(
   }
   const own = firstVoters?.find((voter) => isSameReplica(voter, self))
   const isNamed = namesVoters(recovered)
-  const comesFromAlone = cluster?.isVoter === true && !isNamed && wasAlone(recovered, self)
-  if (comesFromAlone) requireNoOthers(recovered, self, cluster)
-  const becomesFirst = comesFromAlone && cluster.staticVoters === null
+  const becomesFirst = cluster !== null && becomesFirstVoter(recovered, self, cluster)
   const hasDynamicVoters = isNamed || becomesFirst
   // When the log names the voters, the settings may still know somebody who knows the leader.
   const known = hasDynamicVoters ? (cluster?.staticVoters ?? []).flatMap(({ endpoints }) => endpoints) : []
@@ -79,10 +84,7 @@ export function machineAt(
       isUnnamed: becomesFirst,
     }),
     persisted,
-    bootstrap: [...(cluster?.bootstrap ?? []), ...known].map((endpoint, i) => ({
-      id: BOOTSTRAP_ID - i,
-      endpoints: [endpoint],
-    })),
+    bootstrap: bootstrapPeers([...(cluster?.bootstrap ?? []), ...known]),
     times,
     chance: () => env.random.uint32() / 2 ** 32,
   })
@@ -98,43 +100,11 @@ function requireAlone({ log, voterIds }: RecoveredMetadata, { id }: ReplicaKey):
 }
 
 /**
- * The node was a quorum of its own until now. So it has all the metadata there is, and is the first controller of its cluster. It has voted
- * for itself, and its log has the registration of its broker and of no other node. One of several controllers may have voted for itself,
- * too, but its log names the others as voters, or has their registrations.
- */
-function wasAlone({ persisted, voterIds, snapshot, batches }: RecoveredMetadata, self: ReplicaKey): boolean {
-  if (persisted === null) return false
-  const voted = { id: persisted.votedId, directoryId: persisted.votedDirectoryId }
-  if (!isSameReplica(voted, self) || voterIds?.some((id) => id !== self.id)) return false
-  const registered = [...(snapshot?.outline ?? []), ...batches.flatMap(({ batch }) => batch.records)].flatMap(
-    (record) => {
-      if (record.type === 'RegisterBrokerRecord') return record.brokerId
-      return record.type === 'RegisterControllerRecord' ? record.controllerId : []
-    },
-  )
-  return registered.length > 0 && registered.every((id) => id === self.id)
-}
-
-/** The others have nothing of the log, and as a majority they would begin another one: the cluster would lose its topics. */
-function requireNoOthers({ log }: RecoveredMetadata, self: ReplicaKey, { staticVoters }: ClusterPlace): void {
-  if (staticVoters?.every(({ id }) => id === self.id) ?? true) return
-  throw new LogDirectoryError(
-    `${log.directory} is of a node that was the only controller. Controllers in controller.quorum.voters could begin without its ` +
-      'metadata: name them in controller.quorum.bootstrap.servers instead, and they join this one',
-  )
-}
-
-/** The log, or a snapshot, says who votes. The settings have no say then. */
-export function namesVoters({ firstVoters, voterSets }: RecoveredMetadata): boolean {
-  return firstVoters !== null || voterSets.length > 0
-}
-
-/**
  * Two majorities, one of each kind, would elect two leaders. But where an operator has raised kraft.version, all nodes have the voters of
  * the log, and those of the settings may stay there.
  */
 function requireOneKindOfVoters({ log, isFormattedWithVoters }: RecoveredMetadata, cluster: ClusterPlace): void {
-  if (cluster.staticVoters === null || !isFormattedWithVoters) return
+  if (cluster.staticVoters === null || cluster.isSoleController || !isFormattedWithVoters) return
   throw new LogDirectoryError(
     `${log.directory} names the controllers itself: controller.quorum.voters must not. ` +
       'Name some of them in controller.quorum.bootstrap.servers',

@@ -7,6 +7,7 @@ import { join } from '../lib/paths.ts'
 import type { MetadataBatch } from '../metadata/image.ts'
 import type { MetadataSnapshot } from '../metadata/snapshot-difference.ts'
 import { batchBaseOffset } from '../wire/record-batch.ts'
+import { BOOTSTRAP_CHECKPOINT } from './bootstrap-checkpoint.ts'
 import { finishTaking } from './fetched-snapshot.ts'
 import type { VoterSet } from './log-outline.ts'
 import { MetadataLog, metadataDirectory } from './metadata-log.ts'
@@ -14,6 +15,9 @@ import { readQuorumState, type StoredElection } from './quorum-state.ts'
 import { MetadataDecoder } from './record-codec.ts'
 import type { Voter } from './replicas.ts'
 import { listSnapshots, readLatestSnapshot } from './snapshot.ts'
+
+/** This empty file beside the log says that the node has run without other controllers by its settings. */
+export const SINGLE_NODE = 'single-node'
 
 export interface MetadataRecoveryOptions {
   readonly disk: Disk
@@ -45,6 +49,15 @@ export interface RecoveredMetadata {
   readonly isFormattedWithVoters: boolean
   /** Those that the log behind it names. */
   readonly voterSets: readonly VoterSet[]
+  /** An operator gave the directory its cluster id. Otherwise a start made one up. */
+  readonly isFormatted: boolean
+  /** A formatted directory has the file `SINGLE_NODE`. */
+  readonly isMarkedSingle: boolean
+}
+
+/** The log, or a snapshot, says who votes. The settings have no say then. */
+export function namesVoters({ firstVoters, voterSets }: RecoveredMetadata): boolean {
+  return firstVoters !== null || voterSets.length > 0
 }
 
 export async function recoverMetadata(options: MetadataRecoveryOptions): Promise<RecoveredMetadata> {
@@ -56,6 +69,8 @@ export async function recoverMetadata(options: MetadataRecoveryOptions): Promise
   const snapshot = await readLatestSnapshot(disk, directory, crc32c, decoder)
   const firstVoters = decoder.voterSets.splice(0).at(-1)?.voters ?? null
   const isFormattedWithVoters = (await listSnapshots(disk, directory))[0]?.endOffset === 0
+  const isFormatted = await disk.exists(join(logDirectory, BOOTSTRAP_CHECKPOINT))
+  const isMarkedSingle = isFormatted && (await disk.exists(join(directory, SINGLE_NODE)))
   const batches: FoundBatch[] = []
   const log = await MetadataLog.open(
     {
@@ -68,5 +83,16 @@ export async function recoverMetadata(options: MetadataRecoveryOptions): Promise
   )
   const voterIds = persisted?.voterIds ?? decoder.voterIds
   const { voterSets } = decoder
-  return { persisted, log, snapshot, batches, voterIds, firstVoters, isFormattedWithVoters, voterSets }
+  return {
+    persisted,
+    log,
+    snapshot,
+    batches,
+    voterIds,
+    firstVoters,
+    isFormattedWithVoters,
+    voterSets,
+    isFormatted,
+    isMarkedSingle,
+  }
 }

@@ -53,10 +53,12 @@ export function isSameReplica(a: ReplicaKey, b: ReplicaKey): boolean {
   )
 }
 
+export function isSameEndpoint(a: Endpoint, b: Endpoint): boolean {
+  return a.name === b.name && a.host === b.host && a.port === b.port
+}
+
 export function isSameEndpoints(a: readonly Endpoint[], b: readonly Endpoint[]): boolean {
-  const isIn = ({ name, host, port }: Endpoint) =>
-    b.some((each) => each.name === name && each.host === host && each.port === port)
-  return a.length === b.length && a.every(isIn)
+  return a.length === b.length && a.every((one) => b.some((other) => isSameEndpoint(one, other)))
 }
 
 export function majorityOf(voterCount: number): number {

@@ -8,9 +8,8 @@ import { join } from '../lib/paths.ts'
 import { NO_BROKER } from '../model/ids.ts'
 import { ControlEncoder } from './control-batches.ts'
 import { LogDirectoryError } from './log-directory.ts'
-import { namesVoters } from './quorum-start.ts'
 import { writeQuorumState } from './quorum-state.ts'
-import { recoverMetadata } from './recovery.ts'
+import { namesVoters, recoverMetadata } from './recovery.ts'
 import type { Voter } from './replicas.ts'
 
 /** Nobody else uses the directory. Returns how many records of metadata it has. */

@@ -3,9 +3,11 @@ import { afterEach, expect, test } from 'vitest'
 import { wrapAnswer } from '../../src/api/envelope.ts'
 import { ActiveController } from '../../src/broker/active-controller.ts'
 import { ControllerChannel, NoControllerError } from '../../src/broker/controller-channel.ts'
+import { NodeConnector } from '../../src/broker/node-connector.ts'
 import { allocateProducerIds } from '../../src/client/controller-apis.ts'
 import { realClock } from '../../src/lib/real-env.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
+import { loadNative } from '../../src/native/load.ts'
 import { readEnvelopeRequest, writeEnvelopeResponse } from '../../src/wire/generated/58-envelope.ts'
 import { writeAllocateProducerIdsResponse } from '../../src/wire/generated/67-allocate-producer-ids.ts'
 import { type Answer, FakeController } from './fake-controller.ts'
@@ -22,7 +24,8 @@ async function start(answer: Answer): Promise<FakeController> {
 }
 
 function channelTo(controller: ActiveController, triesMs = 20_000): ControllerChannel {
-  const channel = new ControllerChannel({ clock: realClock, controller, nodeId: 7, answerMs: 60_000, triesMs })
+  const { connect } = new NodeConnector(loadNative().resolveName, realClock)
+  const channel = new ControllerChannel({ clock: realClock, controller, connect, nodeId: 7, answerMs: 60_000, triesMs })
   closing.push(channel)
   return channel
 }

@@ -11,6 +11,8 @@ const settled = () => new Promise(setImmediate)
 class Watched {
   readonly play = new ClusterPlay()
   readonly refusing = new Set<number>()
+  /** No connection to these ports has ever been accepted. */
+  readonly firewalled = new Set<number>()
   isActive = true
   /** Lets those who sleep go on. */
   wake = (): void => undefined
@@ -40,6 +42,7 @@ class Watched {
         },
         submit: async (type, command) => play.do(type, command).answer,
       }),
+      reachedAt: ({ endPoints }) => endPoints.filter(({ port }) => !this.firewalled.has(port)),
       isRefused: async ({ port }) => this.refusing.has(port),
       log: { warn: () => undefined } as unknown as Log,
     })
@@ -81,11 +84,27 @@ test('a broker whose listeners close after its connections is fenced a moment la
   expect(watched.leaders).toEqual([2, 2])
 })
 
+test('a listener that this controller has never reached has no say', async () => {
+  const watched = new Watched()
+  watched.firewalled.add(11)
+  watched.refusing.add(10)
+  await watched.disconnect(1)
+  expect(watched.leaders).toEqual([2, 2])
+})
+
 test.each<[string, (watched: Watched) => Promise<void>]>([
   [
     'is unreachable, or another process has its port',
     async (watched) => {
       watched.refusing.add(10)
+      await watched.disconnect(1)
+    },
+  ],
+  [
+    'is behind a firewall that has always refused this controller',
+    async (watched) => {
+      watched.firewalled.add(10).add(11)
+      watched.refusing.add(10).add(11)
       await watched.disconnect(1)
     },
   ],

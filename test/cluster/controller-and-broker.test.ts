@@ -15,7 +15,7 @@ import {
 } from '../../src/wire/generated/22-init-producer-id.ts'
 import { freePort } from './free-port.ts'
 import { until } from './kafka-controller.ts'
-import { leadersOf, type NodeSettings, nodeSettings, startNode, valuesIn } from './nodes.ts'
+import { describeQuorum, leadersOf, type NodeSettings, nodeSettings, startNode, valuesIn } from './nodes.ts'
 
 const initProducerId = { ...initProducerIdApi, write: writeInitProducerIdRequest, read: readInitProducerIdResponse }
 
@@ -127,17 +127,20 @@ test('a broker that was killed is let in again at once, with all that it had', a
   })
 })
 
-test('the controller comes back with the cluster’s metadata, and finds that the broker which served meanwhile has died', async () => {
+test('the controller comes back with the cluster’s metadata, reaches the broker which served meanwhile, and notices its death', async () => {
   const snapshots = async () =>
     (await readdir(join(base, 'node-1', '__cluster_metadata-0'))).map((name) => extname(name))
   await until(async () => (await snapshots()).includes('.checkpoint'))
+  const committedEnd = (await describeQuorum(client)).highWatermark
   await controller.kill()
   await produceRecords(client, 'asked-for', 0, [{ value: 'meanwhile' }])
   const port = Number(/@127\.0\.0\.1:(\d+)/.exec(`${brokerSettings['controller.quorum.voters']}`)![1])
-  client.close()
-  await broker.kill()
   const settings = { ...CONTROLLER, listeners: `CONTROLLER://127.0.0.1:${port}` }
   controller = await startNode(base, nodeSettings(base, 1, `1@127.0.0.1:${port}`, settings))
+  // Its own registration is the second record of the new term.
+  await until(async () => (await describeQuorum(client)).highWatermark > committedEnd + 1)
+  client.close()
+  await broker.kill()
   await startBroker()
   await until(async () => (await leadersOf(client, 'asked-for')).join() === '2,2,2,2,2,2')
   expect(await valuesIn(client, 'asked-for', 0)).toEqual(['kept', 'meanwhile'])

@@ -1,11 +1,14 @@
-import { readdirSync, rmSync } from 'node:fs'
+import { mkdirSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { realEnv } from '../../src/lib/real-env.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
+import { writeBootstrapCheckpoint } from '../../src/raft/bootstrap-checkpoint.ts'
+import { QUORUM_TIMES } from '../../src/raft/quorum-start.ts'
 import { nameSoleVoter } from '../../src/raft/sole-voter.ts'
 import { brokerRecord, uuid } from '../metadata/records.ts'
 import { crc32c } from '../raft/crc32c.ts'
+import { until } from './kafka-controller.ts'
 import { type QuorumNode, TestQuorum } from './quorum-nodes.ts'
 
 /** As with `controller.quorum.bootstrap.servers` and `controller.quorum.auto.join.enable`. */
@@ -86,6 +89,77 @@ test('a node that was alone does not start among controllers that the settings n
   await first.append('a')
   await first.stop()
   await expect(first.start()).rejects.toThrow(/controller\.quorum\.bootstrap\.servers instead, and they join this one/)
+})
+
+/** The other hosts have the node's own port. */
+const onEqualPorts = (quorum: TestQuorum, node: QuorumNode) => {
+  const bootstrap = [1, 2, 3].map((host) => ({ ...node.voter.endpoints[0]!, host: `127.0.0.${host}` }))
+  return { cluster: { ...among(quorum, node).cluster, bootstrap } }
+}
+
+async function beFormattedAndAlone(node: QuorumNode): Promise<void> {
+  mkdirSync(node.directory, { recursive: true })
+  await writeBootstrapCheckpoint(realEnv().disk, node.directory, [], crc32c, 0)
+  await beAlone(node)
+  await node.append('a')
+  await node.stop()
+}
+
+test('a formatted node that was alone by its settings is the first controller', async () => {
+  await using quorum = await TestQuorum.of(1)
+  const [node] = quorum.nodes as [QuorumNode]
+  await beFormattedAndAlone(node)
+  await node.start(onEqualPorts(quorum, node))
+  await quorum.until(() => node.leads)
+  expect(node.names).toEqual(['a'])
+})
+
+test('a node that an earlier release ran alone by its ports is refused, and keeps its topics for a rescue', async () => {
+  await using quorum = await TestQuorum.of(1)
+  const [node] = quorum.nodes as [QuorumNode]
+  await beFormattedAndAlone(node)
+  rmSync(join(node.directory, '__cluster_metadata-0', 'single-node'))
+  await expect(node.start(onEqualPorts(quorum, node))).rejects.toThrow(
+    /has run alone.*cluster rescue.*To join the others/,
+  )
+  await nameSoleVoter(realEnv(), node.directory, crc32c, node.voter)
+  await node.start(onEqualPorts(quorum, node))
+  await quorum.until(() => node.leads)
+  expect(node.names).toEqual(['a'])
+})
+
+test('a node that was alone does not follow other controllers as a mere broker', async () => {
+  await using quorum = await TestQuorum.of(1)
+  const [node] = quorum.nodes as [QuorumNode]
+  await beFormattedAndAlone(node)
+  const cluster = { ...among(quorum, node).cluster, isVoter: false }
+  await expect(node.start({ cluster })).rejects.toThrow(
+    /was the only controller, so no other controller knows its topics/,
+  )
+})
+
+test.each([
+  ['new addresses', () => [0, 0, 0]],
+  ["each other's addresses", (ports: number[]) => [...ports.slice(1), ports[0]!]],
+])('voters that all get %s at once elect a leader, and the log names where they are', async (_, move) => {
+  await using quorum = await TestQuorum.of(3)
+  const { nodes } = quorum
+  await beAlone(nodes[0]!)
+  await nodes[0]!.stop()
+  await Promise.all(nodes.map((node) => node.start(among(quorum, node))))
+  await quorum.until(() => nodes[0]!.leads)
+  await untilVotersAre(quorum, nodes[0]!, [1, 2, 3])
+  await nodes[0]!.append('a')
+
+  for (const node of nodes) await node.kill()
+  const ports = move(nodes.map(({ portNumber }) => portNumber))
+  for (const [i, node] of nodes.entries()) await Object.assign(node, { portNumber: ports[i] }).listen()
+  const times = { ...QUORUM_TIMES, electionTimeoutMs: 200, fetchTimeoutMs: 600, fetchWaitMsMax: 100 }
+  await Promise.all(nodes.map((node) => node.start({ ...among(quorum, node), times })))
+  const logged = () => nodes[0]!.driver!.describe().voters.map(({ id, endpoints }) => `${id}@${endpoints[0]!.port}`)
+  const wanted = nodes.map(({ id, portNumber }) => `${id}@${portNumber}`)
+  await until(() => `${logged().toSorted()}` === `${wanted}`, 60_000)
+  await quorum.until(() => nodes.every(({ names }) => names.includes('a')))
 })
 
 test('one of several controllers was not alone, though it has voted for itself and only its snapshot is left', async () => {

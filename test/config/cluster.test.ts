@@ -1,5 +1,6 @@
 // Settings of a node among others: roles, controllers, and addresses that the others can reach.
 import { expect, test } from 'vitest'
+import { internalTopics } from '../../src/broker/internal-topics.ts'
 import { loadSettings, requireLoneNode, SettingsError } from '../../src/config/settings.ts'
 
 const machine = { hostName: 'mill', coreCount: 2 }
@@ -30,6 +31,7 @@ test('a broker has its own listeners, and names that of the controllers', () => 
       { id: 2, host: '127.0.0.1', port: 9193 },
     ],
     bootstrap: [],
+    isSoleController: false,
   })
   expect(warnings).toEqual([])
   expect(problems('process.roles=broker', 'node.id=7', VOTERS, ...BOTH)).toEqual([
@@ -94,6 +96,45 @@ test('a broker that would tell nodes on other hosts to connect to themselves is 
   // Both on this machine, whatever it is called.
   const here = broker.with(3, 'controller.quorum.bootstrap.servers=mill:9093')
   expect(load(...here).settings.cluster).not.toBeNull()
+})
+
+const kindOf = (own: string, named: string, isSingleNode = false) => {
+  const key = named.includes('@') ? 'voters' : 'bootstrap.servers'
+  const listeners = `listeners=PLAINTEXT://mill:9092,CONTROLLER://${own}`
+  const overrides = [listeners, NAMES, `controller.quorum.${key}=${named}`]
+  const { cluster } = loadSettings({ overrides, isSingleNode }, machine).settings
+  if (cluster === null) return 'a single node'
+  return cluster.isSoleController ? 'a sole controller' : 'one of several'
+}
+
+test.each([
+  ['node-2:9093', 'node-1:9093,node-2:9093,node-3:9093', 'one of several'],
+  ['node-2:9093', 'node-1:9093', 'one of several'],
+  ['127.0.0.2:9093', '127.0.0.1:9093', 'one of several'],
+  [':9093', 'node-1:9093', 'one of several'],
+  [':9093', 'mill:9093,node-2:9093', 'one of several'],
+  [':9093', 'localhost:9193', 'one of several'],
+  [':9093', 'localhost:9093', 'a sole controller'],
+  [':9093', 'mill:9093', 'a sole controller'],
+  ['127.0.0.1:9093', 'localhost:9093', 'a sole controller'],
+  ['node-1:9093', 'NODE-1:9093', 'a sole controller'],
+  [':9093', '1@anywhere:9093', 'a sole controller'],
+  [':9093', '', 'a single node'],
+])('a node whose controller listens on %s, and that names %j, is %s', (own, named, kind) => {
+  expect(kindOf(own, named)).toBe(kind)
+  expect(kindOf(own, named, true)).toBe(kind === 'one of several' ? kind : 'a single node')
+})
+
+test.each([
+  [1, 1, '1'],
+  [2, 2, '2'],
+  [5, 3, '2'],
+])('with %i brokers a sole controller gives internal topics %i replicas', (brokerCount, replicationFactor, value) => {
+  const { settings } = load(...BOTH, 'controller.quorum.voters=1@127.0.0.1:9093')
+  const topics = internalTopics(settings, () => brokerCount)
+  expect(topics.get('__consumer_offsets')).toMatchObject({ replicationFactor })
+  expect(topics.get('__transaction_state')).toMatchObject({ replicationFactor })
+  expect(topics.get('__transaction_state')!.configs).toContainEqual({ name: 'min.insync.replicas', value })
 })
 
 test('a broker in another process can only be a cluster of its own', () => {

@@ -110,7 +110,7 @@ test('a controller listener needs no entry in the default map, and is not opened
     'controller.listener.names=controller',
   )
   expect(settings['controller.listener.names']).toEqual(['CONTROLLER'])
-  expect(warnings).toEqual(['CONTROLLER://:2 is not opened: the controller of a single node has no one to talk to'])
+  expect(warnings).toEqual(['CONTROLLER://:2 is not opened: this is a single node, which no broker can join'])
 })
 
 test('security.inter.broker.protocol and inter.broker.listener.name exclude each other', () => {

@@ -65,7 +65,6 @@ test('the server.properties that Kafka 4 ships starts, with one line for the key
       'socket.receive.buffer.bytes, num.recovery.threads.per.data.dir, share.coordinator.state.topic.replication.factor, ' +
       'share.coordinator.state.topic.min.isr',
     'PLAINTEXT://:9092 is open beyond this machine, without encryption or authentication',
-    'CONTROLLER://:9093 is not opened: the controller of a single node has no one to talk to',
   ])
 })
 
@@ -188,16 +187,18 @@ test('broker.id is node.id, and must not contradict it', () => {
   expect(problems('broker.id=7', 'node.id=8')[0]).toContain('differs from node.id=8')
 })
 
-test('a node that names no controller but itself is a cluster of its own', () => {
+test('a node that names no controller but itself needs no other', () => {
   const controller = [
     'listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://10.0.0.1:9093',
     'controller.listener.names=CONTROLLER',
   ]
   expect(load().settings.cluster).toBeNull()
-  expect(load(...controller, 'controller.quorum.bootstrap.servers=mill:9093').settings.cluster).toBeNull()
+  expect(load(...controller, 'controller.quorum.bootstrap.servers=mill:9093').settings.cluster?.isSoleController).toBe(
+    true,
+  )
   expect(load('node.id=3', 'controller.quorum.voters=3@localhost:9093').settings.cluster).toBeNull()
   const both = ['controller.quorum.voters=1@mill:9093', 'controller.quorum.bootstrap.servers=mill:9093']
-  expect(load(...controller, ...both).settings.cluster).toBeNull()
+  expect(load(...controller, ...both).settings.cluster?.isSoleController).toBe(true)
   expect(problems('controller.quorum.voters=a:9093')).toEqual([
     'controller.quorum.voters=a:9093 (-o) is not a list of id@host:port',
   ])

@@ -6,6 +6,7 @@ import { StandInAcceptor } from './acceptor.ts'
 import { StandInBatchValidator } from './batch.ts'
 import { crc32c } from './crc32c.ts'
 import { StandInDiskQueue } from './disk-queue.ts'
+import { resolveName } from './names.ts'
 import { StandInReactor } from './reactor.ts'
 import { systemError } from './system-error.ts'
 import { wake } from './wake.ts'
@@ -23,6 +24,7 @@ export const standIn: Native = {
   createBatchOpener: () => null,
   crc32c,
   ringDoorbell: wake,
+  resolveName,
   pinThread() {},
   nameThread() {},
   lockFile() {

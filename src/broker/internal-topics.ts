@@ -1,0 +1,60 @@
+// Says how the internal topics are created: `__consumer_offsets` and `__transaction_state`. Pure.
+import type { InternalTopic, InternalTopics } from '../api/define-api.ts'
+import type { ReplicaCount } from '../config/resolve.ts'
+import type { Settings } from '../config/settings.ts'
+import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../model/ids.ts'
+
+type ReplicasOf = (key: ReplicaCount) => number
+
+/** A sole controller may stay the only broker, so its defaults do not wait for more brokers than are registered. */
+export function internalTopics(settings: Settings, brokerCount: () => number): InternalTopics {
+  const replicasOf: ReplicasOf = (key) =>
+    settings.cluster?.isSoleController && settings.given[key] === undefined
+      ? Math.min(settings[key], brokerCount())
+      : settings[key]
+  return {
+    get(name) {
+      if (name === OFFSETS_TOPIC) return offsetsTopic(settings, replicasOf)
+      return name === TRANSACTIONS_TOPIC ? transactionsTopic(settings, replicasOf) : undefined
+    },
+  }
+}
+
+/** As Kafka makes it; compaction keeps the last word on each group and offset. */
+function offsetsTopic(settings: Settings, replicasOf: ReplicasOf): InternalTopic {
+  return {
+    partitionCount: settings['offsets.topic.num.partitions'],
+    replicationFactor: replicasOf('offsets.topic.replication.factor'),
+    configs: [
+      { name: 'cleanup.policy', value: 'compact' },
+      { name: 'compression.type', value: 'producer' },
+      { name: 'segment.bytes', value: `${settings['offsets.topic.segment.bytes']}` },
+      ...ownConfigs(settings),
+    ],
+  }
+}
+
+/** As Kafka makes it: no replica leads that could lack a decision. */
+function transactionsTopic(settings: Settings, replicasOf: ReplicasOf): InternalTopic {
+  return {
+    partitionCount: settings['transaction.state.log.num.partitions'],
+    replicationFactor: replicasOf('transaction.state.log.replication.factor'),
+    configs: [
+      { name: 'unclean.leader.election.enable', value: 'false' },
+      { name: 'compression.type', value: 'uncompressed' },
+      { name: 'cleanup.policy', value: 'compact' },
+      { name: 'min.insync.replicas', value: `${replicasOf('transaction.state.log.min.isr')}` },
+      { name: 'segment.bytes', value: `${settings['transaction.state.log.segment.bytes']}` },
+      ...ownConfigs(settings),
+    ],
+  }
+}
+
+/** Said only where the broker's default is another: else the topic's configs are Kafka's. */
+function ownConfigs(settings: Settings): InternalTopic['configs'] {
+  const holdGroups = 'millrace.retention.hold.groups'
+  return [
+    ...(settings['millrace.durability'] === 'durable' ? [] : [{ name: 'millrace.durability', value: 'durable' }]),
+    ...(settings[holdGroups].length === 0 ? [] : [{ name: holdGroups, value: '' }]),
+  ]
+}

@@ -1,0 +1,46 @@
+// Finds the address that a listener of a cluster's node binds. Control thread, at start.
+//
+// A node's own name may resolve only some time after its process has started, as a pod's does.
+import { isIP } from 'node:net'
+import { isLoopback, isWildcard } from '../config/listeners.ts'
+import type { Settings } from '../config/settings.ts'
+import type { Clock } from '../lib/env.ts'
+import { NAME_REFRESH_MS } from '../native/contract.ts'
+import type { Log } from '../observe/log.ts'
+import type { NodeConnector } from './node-connector.ts'
+
+const TIMEOUT = 'initial.broker.registration.timeout.ms'
+
+export interface ListenAddressOptions {
+  readonly connector: Pick<NodeConnector, 'resolve'>
+  readonly settings: Pick<Settings, typeof TIMEOUT>
+  readonly clock: Clock
+  readonly log: Log
+}
+
+/** A wildcard and an IP address stay as they are. Rejects if the name does not resolve in time. */
+export async function listenAddress(host: string, options: ListenAddressOptions): Promise<string> {
+  if (isWildcard(host) || isIP(host) !== 0) return host
+  const address = await resolveInTime(host, options)
+  // Debian writes a host's own name beside 127.0.1.1.
+  if (isLoopback(address) && !isLoopback(host)) {
+    options.log.warn(
+      `${host} is ${address} on this host, so no other host can connect to its listener. Correct /etc/hosts, or listen on ` +
+        '0.0.0.0 and name the host in advertised.listeners',
+    )
+  }
+  return address
+}
+
+async function resolveInTime(host: string, { connector, settings, clock, log }: ListenAddressOptions): Promise<string> {
+  const deadlineMs = clock.nowMs() + settings[TIMEOUT]
+  const isInTime = () => clock.nowMs() < deadlineMs
+  for (let tries = 0; ; tries++) {
+    const { addresses, error } = await connector.resolve(host, isInTime)
+    if (addresses.length > 0) return addresses[0]!
+    const why = `the name does not resolve (${error ?? 'no name server responds'})`
+    if (!isInTime()) throw new Error(`cannot listen on ${host} after ${TIMEOUT}=${settings[TIMEOUT]}: ${why}`)
+    if (tries === 0) log.warn(`cannot listen on ${host} yet: ${why}`)
+    await clock.sleep(NAME_REFRESH_MS)
+  }
+}
