@@ -42,11 +42,14 @@ import {
 import type { ShardDirectories } from '../storage/own-directory.ts'
 import { removeDoomed } from '../storage/renamed-directories.ts'
 import { directoryOfPartition, directoryOfShard, shardsOfDirectory } from '../storage/routes.ts'
+import { KnownDirectories, MissingDiskError } from './known-directories.ts'
 
 export interface DataDirectory {
   readonly path: string
   /** Null: it could not be opened, so nobody knows which partitions are there. */
   readonly identity: LogDirectory | null
+  /** This start has formatted it. */
+  readonly isNew: boolean
   /** Null while it serves. */
   failure: Error | null
   logStarts: LogStartCheckpoint | null
@@ -95,22 +98,25 @@ export class DataDirectories {
     if (isElsewhere && (hasMetadata || !isAlone)) {
       for (const path of [metadataPath, paths[0]!]) await requireFormatted(env.disk, path)
     }
+    const known = await KnownDirectories.read(env.disk, paths, isAlone && !hasMetadata)
     const all: DataDirectory[] = []
     const unlock: (() => void)[] = []
     try {
       for (const path of paths) {
         const clusterId = all[0]?.identity?.clusterId ?? null
         try {
+          const isNew = await known.isNew(path)
+          if (!isAlone && all.length === 0) await requireFormatted(env.disk, path)
           await makeLogDirectory(env.disk, path)
           unlock.push(await lockDirectory(path, lockFile))
-          if (!isAlone && all.length === 0) await requireFormatted(env.disk, path)
           const identity = await openLogDirectory(env, path, nodeId, clusterId)
           await removeDoomed(env.disk, path)
           await syncLastRun(env.disk, path)
-          all.push({ path, identity, failure: null, logStarts: null, cleanOffsets: null })
+          all.push({ path, identity, isNew, failure: null, logStarts: null, cleanOffsets: null })
         } catch (error) {
-          if (all.length === 0 || path === metadataPath || !(error instanceof DiskError)) throw error
-          all.push({ path, identity: null, failure: error, logStarts: null, cleanOffsets: null })
+          const isOffline = error instanceof DiskError || error instanceof MissingDiskError
+          if (all.length === 0 || path === metadataPath || !isOffline) throw error
+          all.push({ path, identity: null, isNew: false, failure: error, logStarts: null, cleanOffsets: null })
         }
       }
       if (!paths.includes(metadataPath)) {
@@ -119,7 +125,9 @@ export class DataDirectories {
       }
       const first = all[0]!.identity!
       const metadata = isElsewhere ? await openLogDirectory(env, metadataPath, nodeId, first.clusterId) : first
-      return new DataDirectories(env.disk, all, metadata, unlock, isAlone)
+      const directories = new DataDirectories(env.disk, all, metadata, unlock, isAlone)
+      await known.store(directories.ids)
+      return directories
     } catch (error) {
       for (const each of unlock) each()
       throw error

@@ -137,6 +137,6 @@ test('a topic that becomes durable is not synced before the next start', async (
 
 test('nobody knows what a run lost that one of the directories has missed', async () => {
   await run(10, null)
-  await rm(paths[1]!, { recursive: true })
+  await rm(join(paths[1]!, 'millrace.last-run'))
   expect(await run(20, 0)).toBe(-1)
 })
