@@ -63,6 +63,8 @@ export type SessionEffect =
   | { readonly type: 'caught-up' }
   /** Clients are sent to this broker from now on. Once. */
   | { readonly type: 'unfenced' }
+  /** The broker is ready, and stays fenced because its disk is full. At most once, before `unfenced`. */
+  | { readonly type: 'stood-back' }
   /** Nothing depends on this broker any more, or nobody answers who could say so. Once. */
   | { readonly type: 'may-stop' }
   /** A request was refused, and is tried again. Not repeated for the same reason. */
@@ -105,6 +107,7 @@ export class BrokerSession {
   #isUnfenced = false
   #isStopping = false
   #isDiskFull = false
+  #hasStartedFenced = false
   readonly #areOthersInSync: () => boolean
   /** The last heartbeat asked others to lead in this broker's place. */
   #hasStoodBack = false
@@ -231,9 +234,18 @@ export class BrokerSession {
       else this.#askAgain(nowMs)
     } else {
       this.#succeeded(nowMs + this.#times.intervalMs)
-      if (isFenced || this.#isUnfenced) return
+      if (!this.#isUnfenced) this.#endStart(isFenced, effects)
+    }
+  }
+
+  /** A start on a full disk does not wait for room: the node has to serve its metrics, and to wait for room in its writes. */
+  #endStart(isFenced: boolean, effects: SessionEffect[]): void {
+    if (!isFenced) {
       this.#isUnfenced = true
       effects.push({ type: 'unfenced' })
+    } else if (this.#isReady && !this.#hasStartedFenced) {
+      this.#hasStartedFenced = true
+      effects.push({ type: 'stood-back' })
     }
   }
 

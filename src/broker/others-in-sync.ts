@@ -1,9 +1,10 @@
 import type { MetadataImage } from '../metadata/image.ts'
 
-/** Whether every partition that the broker is in sync with would still have a leader without it. */
+/** Whether every partition that the broker is in sync with would still have a leader without it, and none waits for it to lead. */
 export function areOthersInSync({ topics, brokers }: MetadataImage, brokerId: number): boolean {
   for (const { partitions } of topics.all()) {
-    for (const { isr } of partitions) {
+    for (const { leader, isr, eligibleLeaderReplicas, lastKnownElr } of partitions) {
+      if (leader < 0 && (eligibleLeaderReplicas.includes(brokerId) || lastKnownElr.includes(brokerId))) return false
       if (isr.includes(brokerId) && !isr.some((id) => id !== brokerId && brokers.isAlive(id))) return false
     }
   }

@@ -77,7 +77,7 @@ export class SessionDriver {
     return this.#caughtUp.given
   }
 
-  /** Resolves when clients are sent to this broker. */
+  /** Resolves when clients are sent to this broker, or would be if its disk had room. */
   unfence(): Promise<void> {
     this.#step({ type: 'ready' })
     return this.#unfenced.given
@@ -132,6 +132,7 @@ export class SessionDriver {
         this.#caughtUp.give()
         break
       case 'unfenced':
+      case 'stood-back':
         this.#unfenced.give()
         break
       case 'may-stop':

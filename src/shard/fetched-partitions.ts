@@ -16,6 +16,8 @@ const CHANGE_WAIT_MS = 20
 const READ_MS = 1000
 /** To look again whether replication is still held back. */
 const HELD_MS_MAX = 500
+/** A leader may send one batch all the same. */
+const WITHOUT_ROOM_BYTES = 1
 
 export interface FetchedPartitionsOptions {
   /** The most bytes of one partition in an answer. */
@@ -23,6 +25,8 @@ export interface FetchedPartitionsOptions {
   readonly pauseMsMax: number
   /** How long replication is held back for the partition; 0 if it is not. */
   readonly heldMs: (partition: FollowedPartition) => number
+  /** Whether the disk takes the partition's records. */
+  readonly hasRoom: (partition: FollowedPartition) => boolean
   /** Of this tick. */
   readonly nowMs: () => number
   /** Has a tick run soon. */
@@ -192,7 +196,8 @@ export class FetchedPartitions {
     asked.fetchOffset = log.endOffset
     asked.lastFetchedEpoch = log.lastRecordEpoch
     asked.logStartOffset = log.logStartOffset
-    asked.partitionMaxBytes = this.#options.bytesMax
+    partition.isAskedWithoutRoom = !this.#options.hasRoom(partition)
+    asked.partitionMaxBytes = partition.isAskedWithoutRoom ? WITHOUT_ROOM_BYTES : this.#options.bytesMax
     partition.isRead = !log.waits.consumers.isEmpty || this.#options.nowMs() - partition.readAtMs < READ_MS
     if (partition.isRead) asked.highWatermark = log.highWatermark
     partition.askedEpoch = log.leaderEpoch

@@ -31,6 +31,8 @@ export class FollowedPartition implements Timed {
   /** What was asked for last. An answer is about that. */
   askedEpoch = -1
   askedOffset = -1
+  /** The disk had no room for its records, so only the leader's offsets were asked for. */
+  isAskedWithoutRoom = false
   /** When a pause ends. */
   deadlineMs = 0
   heapIndex = -1

@@ -21,6 +21,7 @@ export interface FollowerChangesOptions {
   starts: Pick<LogStarts, 'advance'>
   trustedRuns: Pick<TrustedRuns, 'append'>
   directWrites: Pick<DirectWrites, 'rested' | 'sync'>
+  isDiskFull: () => boolean
   onFailure: (error: Error) => void
 }
 
@@ -37,9 +38,9 @@ export class FollowerChanges {
     return this.#run(() => this.#options.truncations.truncate(log, offset))
   }
 
-  /** Empties the log, which begins at `offset` then. */
+  /** Empties the log, which begins at `offset` then, behind its end. */
   restart(log: PartitionLog, offset: number): Promise<void> {
-    return this.#run(() => this.#options.truncations.restart(log, offset))
+    return this.#deleteBefore(log, offset, () => this.#options.truncations.restart(log, offset))
   }
 
   /** Whether the batch at `offset` in the arena is refused only because the log, which has no record yet, begins within it. */
@@ -71,7 +72,7 @@ export class FollowerChanges {
 
   /** Deletes the records before `offset`. */
   advanceStart(log: PartitionLog, offset: number): Promise<void> {
-    return this.#run(() => this.#options.starts.advance([{ log, offset }]))
+    return this.#deleteBefore(log, offset, () => this.#options.starts.advance([{ log, offset }]))
   }
 
   /** Whether a transaction marker is among the valid batches that lie in the arena from `offset` on. */
@@ -96,6 +97,13 @@ export class FollowerChanges {
   /** Resolves when nothing is under way. */
   async idle(): Promise<void> {
     while (this.#underWay.size > 0) await Promise.all(this.#underWay)
+  }
+
+  /** `change` drains the records before `offset` first, which takes room. On a full disk the segments go before that, and give it. */
+  #deleteBefore(log: PartitionLog, offset: number, change: () => Promise<unknown>): Promise<void> {
+    const { isDiskFull, starts } = this.#options
+    if (!isDiskFull() || offset <= log.drainedOffset) return this.#run(change)
+    return this.#run(() => starts.advance([{ log, offset: log.drainedOffset }]).then(change))
   }
 
   #run(change: () => Promise<unknown>): Promise<void> {

@@ -3,6 +3,7 @@
 // Owner: the shard. Metadata says which broker leads a partition. Its notices come after the logs have changed with it.
 import { replicationBytes } from '../config/limits.ts'
 import type { Settings } from '../config/settings.ts'
+import { isInternalTopic } from '../controller/topic-names.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { Arena } from '../memory/arena.ts'
 import type { MetadataImage } from '../metadata/image.ts'
@@ -39,6 +40,7 @@ export interface FollowerFetchesOptions {
   truncations: Truncations
   starts: LogStarts
   throttles: ReplicationThrottles
+  isDiskFull: () => boolean
   log: Log
   onFailure: (error: Error) => void
   /** Of this tick. */
@@ -200,6 +202,14 @@ export class FollowerFetches implements ImageListener {
     return this.#followed.get(topicId)?.[partition]
   }
 
+  /** Offset commits and transactions go on while disks are full. They wait for the ISR of the internal topics, so it copies on. */
+  #hasRoom({ route }: FollowedPartition): boolean {
+    const { isDiskFull, nodeId } = this.#options
+    if (!isDiskFull()) return true
+    const { name, partitions } = route.topic.image
+    return isInternalTopic(name) && partitions[route.partition]!.isr.includes(nodeId)
+  }
+
   #fetcherOf(leaderId: number): LeaderFetcher {
     const known = this.#fetchers.get(leaderId)
     if (known !== undefined) return known
@@ -213,6 +223,7 @@ export class FollowerFetches implements ImageListener {
       brokerEpoch: () => image.brokers.get(nodeId)?.epoch ?? -1,
       find: (topicId, partition) => this.#find(topicId, partition),
       topicIdOf: (name) => routes.topicByName(name)?.image.topicId,
+      hasRoom: (partition) => this.#hasRoom(partition),
       trustedRuns,
       changes: this.#changes,
       throttles,

@@ -3,6 +3,9 @@
 // Owner: the shard. An answer, a sync, and the next fetch follow each other: the next fetch acknowledges, so it waits until everything of
 // the last answer is as durable as its topic asks for.
 //
+// While the disk is full, records are dropped, and each partition is fetched once a backoff. The responses still tell what the leader has
+// deleted, which frees room here.
+//
 // Invariant: an answer counts only for a partition that was asked for in the epoch in which it still is.
 import { ErrorCode, errorName } from '../model/error-codes.ts'
 import { EARLIEST, LATEST } from '../model/offset-marks.ts'
@@ -61,6 +64,8 @@ export interface LeaderFetcherOptions {
   /** The partition as it is followed now, from whichever leader. */
   readonly find: (topicId: string, partition: number) => FollowedPartition | undefined
   readonly topicIdOf: (name: string) => string | undefined
+  /** Whether the disk takes the partition's records. */
+  readonly hasRoom: (partition: FollowedPartition) => boolean
   readonly trustedRuns: Pick<TrustedRuns, 'append'>
   readonly changes: FollowerChanges
   readonly throttles: ReplicationThrottles
@@ -98,10 +103,10 @@ export class LeaderFetcher implements LinkUser {
   constructor(options: LeaderFetcherOptions) {
     this.#options = options
     this.reader = options.reader
-    const { settings, throttles, nowMs, wake } = options
+    const { settings, throttles, hasRoom, nowMs, wake } = options
     const heldMs = ({ log }: FollowedPartition) => throttles.heldMs(log.identity)
     const { partitionBytesMax: bytesMax, pauseMsMax } = settings
-    this.#partitions = new FetchedPartitions({ bytesMax, pauseMsMax, heldMs, nowMs, wake })
+    this.#partitions = new FetchedPartitions({ bytesMax, pauseMsMax, heldMs, hasRoom, nowMs, wake })
   }
 
   get isEmpty(): boolean {
@@ -256,8 +261,9 @@ export class LeaderFetcher implements LinkUser {
       this.#truncate(partition, cutFor(log.leaderEpochs, log.endOffset, divergingEpoch))
       return
     }
+    const hasRoom = !partition.isAskedWithoutRoom && this.#options.hasRoom(partition)
     const error =
-      recordsLength > 0
+      recordsLength > 0 && hasRoom
         ? this.#options.trustedRuns.append(log, recordsOffset, recordsLength, block)
         : (ErrorCode.None as ErrorCode)
     this.#options.throttles.onReceived(log.identity, recordsLength)
@@ -268,7 +274,8 @@ export class LeaderFetcher implements LinkUser {
       if (!log.config.durable && log.transactions !== null) this.#syncTransactions(partition, data)
       this.#partitions.onAppended(partition)
     }
-    if (error !== ErrorCode.None) this.#onRefused(partition, error, data, block)
+    if (!hasRoom) this.#partitions.pause(partition, ErrorCode.KafkaStorageError)
+    else if (error !== ErrorCode.None) this.#onRefused(partition, error, data, block)
     else if (recordsLength > 0 && log.endOffset === askedOffset) this.#onError(partition, ErrorCode.CorruptMessage)
   }
 

@@ -185,10 +185,20 @@ export abstract class ShardParts {
       lagMsMax: settings['replica.lag.time.max.ms'],
       alterIsr: options.alterIsr ?? (() => undefined),
     })
+    const isDiskFull = () => storage.isFull
     this.followers =
       !hasFollowers || links === undefined
         ? null
-        : new FollowerFetches({ ...common, links, trustedRuns, directWrites, truncations, starts, throttles })
+        : new FollowerFetches({
+            ...common,
+            links,
+            trustedRuns,
+            directWrites,
+            truncations,
+            starts,
+            throttles,
+            isDiskFull,
+          })
 
     const tables = new SliceTables(arena, arenas, holds)
     const reads = new PartitionReads({

@@ -1,8 +1,8 @@
 // Decides whether the log directory takes more records.
 //
 // Acknowledged records are in the journal, whose files have their full length from the start; but they have to go on to segments. So room
-// is kept for that, and producers are refused while there still is some. If other programs take that room, writes wait until there is
-// more, and nothing is lost.
+// is kept for that: producers are refused, and followers stop copying, while there still is some. If other programs take that room, writes
+// wait until there is more, and nothing is lost.
 //
 // Owner: the shard. `run` is called once a tick. While nothing is appended nobody looks.
 import type { PatientDisk } from '../lib/patient-disk.ts'
@@ -47,7 +47,13 @@ export class DiskSpace {
     for (const words of this.#options.progress) Atomics.store(words, PROGRESS_PATIENT, isPatient ? 1 : 0)
   }
 
-  /** `appendedBytes`: of all records since the start. */
+  /** Looks before the first record is taken. Else each restart would take some of the room that is kept. */
+  async open(): Promise<void> {
+    const { disk, directory } = this.#options
+    this.#freeBytes = await disk.freeBytes(directory)
+  }
+
+  /** `appendedBytes`: of all records since the start, from producers and from leaders. */
   run(nowMs: number, appendedBytes: number): void {
     const { reserveBytes, onChange, onStuck } = this.#options
     const appended = appendedBytes - this.#checkedAppended

@@ -64,6 +64,8 @@ export class Drainer {
   #isRelieving = false
   readonly #slices = new Int32Array(SLICES_A_WRITE * SLICE_WORDS)
   bytesInMemory = 0
+  /** All that was appended since the start, to logs that lead and to those that follow. */
+  appendedBytes = 0
 
   constructor(options: DrainerOptions) {
     this.#options = options
@@ -101,6 +103,7 @@ export class Drainer {
   onAppended(batch: Batch): void {
     const { log, length, position } = batch
     this.bytesInMemory += length
+    this.appendedBytes += length
     if (position === 0 && log.segments.length > 1) this.#onSealed(log.segments.at(-2)!)
     if (!log.isDirect && log.tail!.count === 1) this.#dirty.add(log)
   }

@@ -191,7 +191,7 @@ export class Storage {
     })
   }
 
-  /** The only room left is kept for acknowledged records, so producers are refused. */
+  /** The only room left is kept for acknowledged records, so producers are refused and followers copy nothing. */
   get isFull(): boolean {
     return this.#space.isShort
   }
@@ -271,6 +271,7 @@ export class Storage {
       onFailure: (error) => this.onFailure(error),
     })
     await this.#checkpointer.begin()
+    await this.#space.open()
   }
 
   /** Starts the journal of this run. Not before every shard has its checkpoint: until then the last run's may be needed. */
@@ -334,7 +335,7 @@ export class Storage {
     if (this.#isLost) return
     this.#queues.poll()
     this.directWrites.run(nowMs)
-    if (this.#journal !== null) this.#space.run(nowMs, this.#options.counters.get(COUNTER.appendedBytes))
+    if (this.#journal !== null) this.#space.run(nowMs, this.drainer.appendedBytes)
   }
 
   /**

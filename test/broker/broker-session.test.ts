@@ -145,6 +145,21 @@ test('a broker whose disk is full lets others lead until there is room', () => {
   expect(heartbeatIn(history.step({ type: 'disk', isFull: false }))).toMatchObject({ wantFence: false })
 })
 
+test('a broker that starts on a full disk ends its start fenced, and is unfenced when there is room', () => {
+  const history = new History()
+  const fenced = { ...ALIVE, isFenced: true }
+  history.step({ type: 'time' })
+  history.step({ type: 'registered', error: ErrorCode.None, brokerEpoch: 38 })
+  history.step({ type: 'applied', offset: 38 })
+  history.step({ type: 'disk', isFull: true })
+  expect(history.step(fenced).map(({ type }) => type)).toEqual(['heartbeat'])
+  history.step(fenced)
+  expect(heartbeatIn(history.step({ type: 'ready' }))).toMatchObject({ wantFence: true })
+  expect(history.step(fenced)).toEqual([{ type: 'stood-back' }])
+  history.step({ type: 'disk', isFull: false })
+  expect(history.step(ALIVE)).toEqual([{ type: 'unfenced' }])
+})
+
 test('a broker whose disk is full goes on while only it has some partition', () => {
   const history = new History().serving()
   history.areOthersInSync = false

@@ -8,3 +8,10 @@ test('a broker can go only while each of its partitions has another replica in s
   play.topic(2, [1])
   expect([1, 2, 3].map((id) => areOthersInSync(play.committed, id))).toEqual([false, true, true])
 })
+
+test('a fenced broker is needed by a partition that waits for it as its eligible leader', () => {
+  const play = new ClusterPlay({ elr: true }).join(1, 2).topic(1, [1])
+  play.beat(1, { wantFence: true })
+  expect(play.partition()).toMatchObject({ leader: -1, isr: [] })
+  expect([1, 2].map((id) => areOthersInSync(play.committed, id))).toEqual([false, true])
+})

@@ -23,6 +23,7 @@ function partitionsOf() {
     bytesMax: 1000,
     pauseMsMax: 1000,
     heldMs: () => 0,
+    hasRoom: () => true,
     nowMs: () => 0,
     wake: () => undefined,
   })

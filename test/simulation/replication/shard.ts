@@ -242,6 +242,7 @@ export class Shard {
       trustedRuns,
       throttles,
       truncations: this.storage,
+      isDiskFull: () => false,
       starts: {
         advance: ([start]: [{ log: PartitionLog; offset: number }]) =>
           this.storage.advanceStart(start.log, start.offset),

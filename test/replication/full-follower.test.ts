@@ -1,0 +1,88 @@
+// The disk of this broker is full while it follows broker 2, which is the test. scripts/verify/full-follower.mjs fills a real disk.
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { realDisk } from '../../src/lib/real-env.ts'
+import { ErrorCode } from '../../src/model/error-codes.ts'
+import { brokerRecord } from '../metadata/records.ts'
+import { leadersBatch, MockLeader, type PartitionAnswer } from './mock-leader.ts'
+import { TwoShards } from './two-shards.ts'
+
+const SESSION = 7
+const PLENTY_BYTES = 1 << 30
+
+let shards: TwoShards
+let leader: MockLeader
+let freeBytes = 0
+
+beforeEach(() => {
+  vi.spyOn(realDisk, 'freeBytes').mockImplementation(async () => freeBytes)
+})
+
+afterEach(async () => {
+  await shards.close()
+  await leader.close()
+  vi.restoreAllMocks()
+})
+
+async function startWith(bytes: number): Promise<void> {
+  freeBytes = bytes
+  shards = await TwoShards.start('replica.fetch.backoff.ms=10')
+  leader = await MockLeader.start()
+  const endPoints = [{ name: 'PLAINTEXT', host: '127.0.0.1', port: leader.port, securityProtocol: 0 }]
+  await shards.apply(brokerRecord(2, { endPoints }))
+}
+
+/** Gives the response to the next fetch that names the partition. Resolves to what that fetch asked for. */
+async function respond(topicId: string, response: (fetchOffset: number) => PartitionAnswer = () => ({})) {
+  for (;;) {
+    const asked = await leader.next()
+    const [partition] = asked.partitions
+    if (partition === undefined) {
+      asked.answer(SESSION)
+      continue
+    }
+    asked.answer(SESSION, topicId, response(partition.fetchOffset))
+    return { ...partition, isForRecords: asked.request.topics.at(0).partitions.at(0).partitionMaxBytes > 1 }
+  }
+}
+
+const oneRecord = (offset: number) => ({
+  records: leadersBatch(['x'.repeat(300_000)], offset),
+  highWatermark: offset + 1,
+})
+
+test('a follower stops copying when its disk is full, deletes what the leader has deleted, and goes on with room', async () => {
+  await startWith(PLENTY_BYTES)
+  const { topicId } = await shards.partition({ leader: 2 })
+  freeBytes = 0
+  let asked = await respond(topicId, oneRecord)
+  while (asked.isForRecords) {
+    expect(asked.fetchOffset, 'it notices before its reserve of 10 MB is gone').toBeLessThan(30)
+    asked = await respond(topicId, oneRecord)
+  }
+  const end = asked.fetchOffset
+  while (asked.logStartOffset === 0)
+    asked = await respond(topicId, (offset) => ({ ...oneRecord(offset), logStartOffset: 1 }))
+  expect(asked).toMatchObject({ fetchOffset: end, isForRecords: false })
+
+  leader.range = { startOffset: 100, endOffset: 101 }
+  await respond(topicId, () => ({ errorCode: ErrorCode.OffsetOutOfRange }))
+  expect(await respond(topicId, oneRecord)).toMatchObject({ logStartOffset: 100, fetchOffset: 100 })
+
+  freeBytes = PLENTY_BYTES
+  while (!(await respond(topicId, oneRecord)).isForRecords);
+  expect(await respond(topicId)).toMatchObject({ fetchOffset: 101 })
+})
+
+test.each([
+  ['orders', [1, 2], 0],
+  ['__consumer_offsets', [2], 0],
+  ['__consumer_offsets', [1, 2], 1],
+])(
+  'a broker that starts on a full disk follows %s with the ISR %j: it copies %i records',
+  async (topic, isr, count) => {
+    await startWith(0)
+    const { topicId } = await shards.partition({ leader: 2, isr }, 'durable', topic)
+    await respond(topicId, oneRecord)
+    expect(await respond(topicId)).toMatchObject({ fetchOffset: count })
+  },
+)
