@@ -329,7 +329,13 @@ class LocalBroker implements PeerBroker {
   async #openDirectories(): Promise<DataDirectories> {
     const { 'log.dirs': paths, 'metadata.log.dir': metadataLogDir, 'node.id': nodeId, cluster } = this.#settings
     const { lockFile } = this.#native
-    const open = (isAlone: boolean) => DataDirectories.open(this.#env, paths, nodeId, lockFile, isAlone, metadataLogDir)
+    const open = async (isAlone: boolean) => {
+      const opened = await DataDirectories.open(this.#env, paths, nodeId, lockFile, isAlone, metadataLogDir)
+      const { clusterId } = opened.metadata
+      for (const { path, isNew } of opened.all)
+        if (isNew) this.#log.info({ clusterId }, `${path} was empty, and is formatted now`)
+      return opened
+    }
     // A new sole controller makes up its identity as a single node does.
     if (cluster?.isSoleController && (await readLogDirectory(this.#env.disk, paths[0]!)) === null)
       (await open(true)).unlock()
