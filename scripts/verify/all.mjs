@@ -27,6 +27,7 @@ const SCRIPTS = [
   'cluster-clients',
   'mixed',
   'replication',
+  'hosts',
   'grow',
   'rolling',
   'recovery-time',

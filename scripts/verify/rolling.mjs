@@ -1,5 +1,6 @@
 // Can a cluster be upgraded node by node while it serves, and back? Three nodes of the last release are replaced by this one, by that one
-// again, and by this one for good; then every partition gets three replicas. A producer and a consumer group see no error.
+// again, and by this one for good; then eligible leader replicas are switched on.
+// Every partition has three replicas. A producer and a consumer group see no error.
 //
 //   node scripts/verify/rolling.mjs [--small] [--keep]     needs a clone with its history, a JDK, and Maven once
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -7,17 +8,15 @@ import { fileURLToPath } from 'node:url'
 import { live } from './grow/life.mjs'
 import { Client, createTopic } from './lib/client.mjs'
 import { run } from './lib/process.mjs'
-import { installRelease } from './lib/releases.mjs'
+import { installRelease, RELEASES } from './lib/releases.mjs'
 import { STRESS_SETTINGS, TestCluster } from './lib/test-cluster.mjs'
 import { verify } from './lib/verify.mjs'
 
 const MILLRACE = fileURLToPath(new URL('../../dist/cli/millrace.js', import.meta.url))
-/** The last one with clusters. */
-const LAST = '203238e567fb2a19e3a7265106dd992a03814e05'
 const SETTLED_MS_MAX = 60_000
 
 await verify('rolling', {}, async ({ small }, { directory, check, say }) => {
-  const last = installRelease(LAST)
+  const last = installRelease(RELEASES.at(-1).commit)
   /** By node: what runs. */
   const releases = new Map([1, 2, 3].map((id) => [id, last]))
   const settings = { ...STRESS_SETTINGS, 'offsets.topic.replication.factor': 1, 'offsets.topic.num.partitions': 6 }
@@ -29,19 +28,24 @@ await verify('rolling', {}, async ({ small }, { directory, check, say }) => {
   client.close()
   const life = await live(servers, 'life')
 
+  await succeeds('cluster spread --replication-factor 3', 'every partition gets three replicas')
   await replaceAll('upgraded', null)
   if (!small) {
     await replaceAll('brought back to the last release', last)
     await replaceAll('upgraded again', null)
   }
-  const { code, stderr } = await millrace(['cluster', 'spread', '--replication-factor', '3', '--bootstrap', servers])
-  check(code === 0, `every partition gets three replicas${stderr && `: ${stderr}`}`)
+  await succeeds('feature set eligible.leader.replicas.version=1', 'eligible leader replicas are switched on')
 
   const { problems, sent, acknowledged, read, longestMs } = await life.end()
   check(problems.length === 0, 'the producer and the consumer group had no error')
   for (const problem of problems) say(`  ${problem}`)
   check(acknowledged === sent && read === sent, `${sent} records sent, ${acknowledged} acknowledged, ${read} read`)
   say(`the slowest record was acknowledged after ${(longestMs / 1000).toFixed(1)} s`)
+
+  async function succeeds(line, claim) {
+    const { code, stderr } = await millrace([...line.split(' '), '--bootstrap', servers])
+    check(code === 0, `${claim}${stderr && `: ${stderr}`}`)
+  }
 
   /** `release`: null for this one. */
   async function replaceAll(what, release) {

@@ -8,7 +8,10 @@ import { fileURLToPath } from 'node:url'
 const root = fileURLToPath(new URL('../../..', import.meta.url))
 
 /** The first release of each data format. A release that changes the format adds a line. */
-export const RELEASES = [{ format: 1, commit: '2056d52fae89f0660fa03e86dea11b5c53d359f6' }]
+export const RELEASES = [
+  { format: 1, commit: '2056d52fae89f0660fa03e86dea11b5c53d359f6' },
+  { format: 2, commit: 'ea9eaae5d56f16f6971ea7813b23cd355b179937' },
+]
 
 /** Resolves to the folder of the release, ready to run. */
 export function installRelease(commit) {
