@@ -1,8 +1,9 @@
 // Connections to brokers, by address: opened when they are needed, and opened anew when they have ended.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Client, type ClientOptions } from '../client/client.ts'
+import type { Client, ClientOptions } from '../client/client.ts'
 import { type Address, ConnectionError } from '../client/connection.ts'
 import { formatAddress } from '../config/listeners.ts'
+import { connectTo } from './connect.ts'
 
 /** Brokers describe their state in milliseconds. A view reports one that takes longer than this as silent, and goes on without it. */
 export const PATIENCE_MS = 2000
@@ -52,7 +53,7 @@ export class Connections {
     const known = this.#pooled.get(key)
     if (known !== undefined && !known.ending.signal.aborted) return known
     const ending = new AbortController()
-    const pooled = { lane, ending, client: Client.connect(address, { ...this.#options, signal: ending.signal }) }
+    const pooled = { lane, ending, client: connectTo(address, { ...this.#options, signal: ending.signal }) }
     const forget = () => this.#pooled.get(key) === pooled && this.#pooled.delete(key)
     pooled.client.then(({ ended }) => ended).then(forget, forget)
     this.#pooled.set(key, pooled)
@@ -72,7 +73,7 @@ export async function connectToAny(
   for (const address of addresses) {
     const ending = new AbortController()
     endings.push(ending)
-    attempts.push(within(patienceMs, address, ending, Client.connect(address, { ...options, signal: ending.signal })))
+    attempts.push(within(patienceMs, address, ending, connectTo(address, { ...options, signal: ending.signal })))
     const turnEnded = Promise.race([attempts.at(-1), sleep(HEAD_START_MS, null, { ref: false })])
     chosen = (await Promise.race([Promise.any(attempts), turnEnded]).catch(() => null)) ?? null
     if (chosen !== null) break

@@ -15,7 +15,8 @@ import { type Address, Connection, ConnectionError } from './connection.ts'
 
 /** @internal */
 export const SOFTWARE = { clientSoftwareName: 'millrace', clientSoftwareVersion: '1' }
-const TIMEOUT_MS = 30_000
+/** @internal */
+export const DEFAULT_OPTIONS = { clientId: 'millrace', timeoutMs: 30_000 }
 
 /** The broker answered, and the answer is no. */
 export class RefusedError extends Error {
@@ -77,7 +78,7 @@ export class Client {
     if (address?.port === undefined)
       throw new TypeError('Client.connect takes an address: an object with host and port')
     checkOptions('Client.connect', options, { clientId: ['string'], timeoutMs: ['number'], signal: ['object'] })
-    const { clientId = 'millrace', timeoutMs = TIMEOUT_MS, signal } = options
+    const { clientId = DEFAULT_OPTIONS.clientId, timeoutMs = DEFAULT_OPTIONS.timeoutMs, signal } = options
     return Client.over(address, await Connection.open(address, clientId, timeoutMs, signal))
   }
 

@@ -1,0 +1,28 @@
+// The names of dead nodes may take long to fail. A command neither waits for them, nor lets them hold up the name of a living node.
+import { execFile } from 'node:child_process'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import { expect, onTestFinished, test } from 'vitest'
+import { killBrokers, startBroker } from '../../scripts/verify/lib/broker.mjs'
+import { Names } from '../../scripts/verify/lib/names.mjs'
+
+const PROGRAM = fileURLToPath(new URL('../../dist/cli/millrace.js', import.meta.url))
+
+test('status answers and exits while a name server is silent about two nodes', async () => {
+  const base = await mkdtemp(join(tmpdir(), 'millrace-names-'))
+  onTestFinished(() => killBrokers().then(() => rm(base, { recursive: true })))
+  const names = new Names(base)
+  for (const name of ['one.test', 'two.test']) names.set(name, 'silent')
+  names.set('three.test', '127.0.0.1')
+  const { port } = await startBroker({
+    directory: join(base, 'data'),
+    settings: { 'millrace.journal.bytes': 16 << 20 },
+  })
+  const bootstrap = ['one', 'two', 'three'].map((name) => `${name}.test:${port}`).join()
+  const options = { env: { ...process.env, ...names.environment }, timeout: 60_000, killSignal: 'SIGKILL' as const }
+  const words = [PROGRAM, 'status', '--timeout', '30', '--bootstrap', bootstrap]
+  expect((await promisify(execFile)(process.execPath, words, options)).stdout).toContain('all is well')
+})
