@@ -65,6 +65,8 @@ export interface RunStart {
 }
 
 export class BrokerShards {
+  /** These shards refuse records for want of room. */
+  readonly fullShards = new Set<number>()
   readonly #options: BrokerShardsOptions
   readonly #cleaners: CleanerPool
   /** That wait for their shards; none if the shard is here. */
@@ -232,7 +234,7 @@ export class BrokerShards {
     const image = plane.image.copy()
     onImage(image)
     const applied = new AppliedMetadata(shared.shards, onApplied)
-    const fullShards = new Set<number>()
+    const { fullShards } = this
     this.all = threads.map((thread, shardIndex) => {
       const directory = directories.ofShard(shardIndex)
       return new ShardHandle({

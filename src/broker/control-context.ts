@@ -51,7 +51,10 @@ export function controlContext(options: ControlContextOptions): SharedContext {
       shards === null ? partitions.map(() => []) : shards.activeProducers(partitions),
     describeLogDirs: async () => {
       const sizes = shards === null ? [] : await shards.logSizes()
-      return directories.describe(plane.image.topics, sizes.flat())
+      const described = await directories.describe(plane.image.topics, sizes.flat())
+      // The room that a full disk has left is reserved for acknowledged records: no client can use it.
+      const full = new Set(Array.from(shards?.fullShards ?? [], (shard) => directories.ofShard(shard).path))
+      return described.map((each) => (full.has(each.path) && !each.hasFailed ? { ...each, usableBytes: 0 } : each))
     },
   }
 }
