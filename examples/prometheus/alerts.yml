@@ -2,6 +2,25 @@
 groups:
   - name: millrace
     rules:
+      # A node that is down has no metrics to say so. The job's name finds a node that has never been up.
+      - alert: MillraceNodeDown
+        expr: up{job="millrace"} == 0 or (up == 0 and on (job, instance) last_over_time(millrace_build_info[1d]))
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} does not answer Prometheus.'
+      - alert: MillraceNodeSilent
+        expr: max by (node) (millrace_node_up) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Node {{ $labels.node }} does not fetch metadata: it is down, is cut off, or has never joined.'
+      - alert: MillraceControllerWithoutVote
+        expr: millrace_quorum_voter == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} is a controller, but has not joined the voters.'
       - alert: MillraceThreadSilent
         expr: millrace_shard_up == 0
         for: 1m
@@ -48,7 +67,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'No node knows of an active controller.'
+          summary: 'No node hears an active controller: the quorum has lost its majority.'
       - alert: MillraceDiskFull
         expr: millrace_disk_full == 1
         labels: {severity: critical}
@@ -64,6 +83,29 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The disk of {{ $labels.instance }} has changed stored records.'
+      - alert: MillraceTransactionHangs
+        expr: millrace_open_transaction_seconds{state="Hanging"}
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'A transaction hangs in {{ $labels.topic }}-{{ $labels.partition }} from offset {{ $labels.start_offset }} on.'
+      - alert: MillraceTransactionOpenForLong
+        expr: millrace_open_transaction_seconds{state!="Hanging"} > 900
+        labels: {severity: warning}
+        annotations:
+          summary: 'Readers of {{ $labels.topic }}-{{ $labels.partition }} have waited {{ $value | humanizeDuration }} for a transaction.'
+      - alert: MillraceTransactionMarkerRefused
+        expr: millrace_transaction_marker_refused > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.topic }}-{{ $labels.partition }} refuses the end of transaction {{ $labels.transactional_id }}.'
+      - alert: MillraceGroupLagUnknown
+        expr: count by (group, cause) (millrace_group_lag_unknown)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The lag of {{ $labels.group }} is unknown in {{ $value }} partitions: {{ $labels.cause }}.'
       - alert: MillraceGroupFarBehind
         expr: millrace_held_for_groups_used_ratio_max > 0.8
         for: 5m

@@ -12,10 +12,12 @@ import type { CounterName, Counters } from '../observe/counters.ts'
 import { ErrorCounts } from '../observe/error-counts.ts'
 import { HISTOGRAM, type Histograms, stagesOf, sumOf } from '../observe/histograms.ts'
 import { buildInfo, processMetrics } from '../observe/process-metrics.ts'
-import { counter, type Family, gauge, histogram, render } from '../observe/prometheus.ts'
+import { counter, type Family, gauge, histogram, render, type Sample } from '../observe/prometheus.ts'
 import type { GroupLag, GroupLags } from '../shard/group-lags.ts'
 import type { AllPartitionOffsets, PartitionOffsets, ReplicaLag } from '../shard/partition-offsets.ts'
 import { apis } from '../wire/generated/apis.ts'
+import { partitionMetrics } from './partition-metrics.ts'
+import type { QuorumMetrics } from './quorum-metrics.ts'
 import type { ShardHandle } from './shard-handle.ts'
 
 /** `failure`: null while it serves. */
@@ -44,7 +46,7 @@ export interface BrokerMetricsOptions {
   /** What ended the broker; null while it is well. */
   readonly failure: () => Error | null
   /** Those of a cluster's node. */
-  readonly quorum?: () => readonly Family[]
+  readonly quorum?: () => QuorumMetrics
 }
 
 /** Each is a family of one sample a shard. */
@@ -110,13 +112,16 @@ export class BrokerMetrics {
       this.#asked((shard) => shard.groupLags()),
       this.#asked((shard) => shard.partitionOffsets()),
     ])
+    const { image, inSyncMinOf } = this.#options
+    const quorum = this.#options.quorum?.()
     return render([
       ...this.#counted(),
       ...this.#times(),
       this.#errors(),
       ...this.#ofNow(states),
-      ...this.#partitions(),
-      ...(this.#options.quorum?.() ?? []),
+      this.#directories(),
+      ...partitionMetrics(image, inSyncMinOf, quorum?.isLeaderHeard ?? true),
+      ...(quorum?.families ?? []),
       ...this.#partitionOffsets(offsets.filter((each) => each !== null)),
       ...this.#groups(lags.filter((each) => each !== null)),
       buildInfo(),
@@ -267,7 +272,7 @@ export class BrokerMetrics {
       ),
       gauge(
         'open_transaction_seconds',
-        'How long the readers of committed records of a partition have waited for its oldest transaction, if it is half a minute.',
+        'How long the readers of committed records of a partition have waited for its oldest transaction, if it is half a minute or the transaction hangs.',
         up.flatMap(({ state }) =>
           state.heldPartitions.map(({ topic, partition, startOffset, producerId, transactionalId, state, ms }) => ({
             labels: {
@@ -301,48 +306,15 @@ export class BrokerMetrics {
     ]
   }
 
-  #partitions(): Family[] {
-    let partitions = 0
-    let underReplicated = 0
-    let underMinIsr = 0
-    let offline = 0
-    let moving = 0
-    const { image, inSyncMinOf } = this.#options
-    const { topics, brokers } = image
-    for (const topic of topics.all()) {
-      for (const { leader, isr, replicas, directories, addingReplicas, removingReplicas } of topic.partitions) {
-        partitions++
-        if (addingReplicas.length + removingReplicas.length > 0) moving++
-        // Those that are on their way here are not missing.
-        const count = replicas.length - addingReplicas.length
-        if (!brokers.serves(leader, directories[replicas.indexOf(leader)])) offline++
-        if (isr.length >= count) continue
-        underReplicated++
-        // A partition with fewer replicas needs all of them.
-        if (isr.length < Math.min(inSyncMinOf(topic.name), count)) underMinIsr++
-      }
-    }
-    const one = (name: string, help: string, value: number) => gauge(name, help, [{ value }])
-    return [
-      one('topics', 'Topics of the cluster.', topics.count),
-      one('partitions', 'Partitions of the cluster.', partitions),
-      one('moving_partitions', 'Partitions whose replicas are on their way to other brokers.', moving),
-      one('under_replicated_partitions', 'Partitions that lack an in-sync replica.', underReplicated),
-      one(
-        'under_min_isr_partitions',
-        'Of these, those that refuse acks=all: fewer replicas are in sync than min.insync.replicas says.',
-        underMinIsr,
-      ),
-      gauge(
-        'log_directory_offline',
-        'Whether the log directory has failed, and its partitions with it.',
-        this.#options.logDirectories.map(({ path, failure }) => ({
-          labels: { directory: path },
-          value: failure === null ? 0 : 1,
-        })),
-      ),
-      one('offline_partitions', 'Partitions without a leader that serves them.', offline),
-    ]
+  #directories(): Family {
+    return gauge(
+      'log_directory_offline',
+      'Whether the log directory has failed, and its partitions with it.',
+      this.#options.logDirectories.map(({ path, failure }) => ({
+        labels: { directory: path },
+        value: failure === null ? 0 : 1,
+      })),
+    )
   }
 
   /** By the leader. */
@@ -396,26 +368,31 @@ export class BrokerMetrics {
     const all = answers.flatMap(({ lags }) => lags)
     const shown = all.slice(0, this.#options.groupLagsMax)
     const leftOut = answers.reduce((sum, answer) => sum + answer.leftOut, all.length - shown.length)
-    const each = (shownOf: (lag: GroupLag) => number) =>
-      shown.map((lag) => {
-        const { group, topic, partition } = lag
-        return { labels: { group, topic, partition }, value: shownOf(lag) }
-      })
+    const labelled = ({ group, topic, partition }: GroupLag) => ({ group, topic, partition })
+    const known: Sample[] = []
+    const unknown: Sample[] = []
+    for (const lag of shown) {
+      const { committedOffset, endOffset } = lag
+      // A group that was reset past the end, or whose partition was truncated, is not behind.
+      if (typeof endOffset === 'number')
+        known.push({ labels: labelled(lag), value: Math.max(0, endOffset - committedOffset) })
+      else unknown.push({ labels: { ...labelled(lag), cause: endOffset.unknown }, value: 1 })
+    }
     return [
-      gauge('group_lag', 'Records between the committed offset and the end of the partition.', each(lagOf)),
+      gauge('group_lag', 'Records between the committed offset and the end of the partition.', known),
+      gauge(
+        'group_lag_unknown',
+        'Stands in for the lag while the leader of the partition does not tell its end.',
+        unknown,
+      ),
       gauge(
         'group_committed_offset',
         'Where the group reads on.',
-        each(({ committedOffset }) => committedOffset),
+        shown.map((lag) => ({ labels: labelled(lag), value: lag.committedOffset })),
       ),
       gauge('group_lags_left_out', 'Committed offsets beyond those whose lag is shown.', [{ value: leftOut }]),
     ]
   }
-}
-
-/** A group that was reset past the end, or whose partition was cut, is not behind. */
-function lagOf({ committedOffset, endOffset }: GroupLag): number {
-  return Math.max(0, endOffset - committedOffset)
 }
 
 /** By the names that they had before there were the standard ones. */

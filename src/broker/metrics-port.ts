@@ -57,7 +57,9 @@ export async function openMetricsPort(options: MetricsPortOptions): Promise<Http
     logDirectories: directories.all,
     inSyncMinOf: (topic) => topicSettings(configs.ofTopic(topic), defaults).minInSyncReplicas,
     failure,
-    ...(settings.cluster !== null && { quorum: () => quorumMetrics(plane) }),
+    ...(settings.cluster !== null && {
+      quorum: () => quorumMetrics(plane, settings['process.roles'].includes('controller')),
+    }),
     groupLagsMax: LIMITS.groupLagsMax,
     partitionOffsetsMax: LIMITS.partitionOffsetsMax,
     stateTimeoutMs: SHARD_STATE_TIMEOUT_MS,

@@ -288,7 +288,14 @@ export abstract class ShardParts {
     })
     this.messages = new PeerMessages(this, options.onAccepted)
     const { logs, queries, transactions } = this
-    this.reports = new ShardReports({ ...common, logs, coordinators: groups, transactions, queries })
+    this.reports = new ShardReports({
+      ...common,
+      logs,
+      coordinators: groups,
+      transactions,
+      queries,
+      others: this.questions,
+    })
 
     // A coordinator begins with its partition's log, and a follower too.
     for (const each of [throttles, manager, groups, this.coordinators, this.fetches, this.shownBrokers])

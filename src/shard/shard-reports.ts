@@ -4,10 +4,12 @@
 import type { LogSize } from '../api/define-api.ts'
 import type { RefusedMarker } from '../coordinator/transactions/border.ts'
 import type { Clock } from '../lib/env.ts'
+import type { MetadataImage } from '../metadata/image.ts'
 import type { PartitionOffset } from '../storage/offset-checkpoint.ts'
 import type { Routes } from '../storage/routes.ts'
 import type { CleaningState } from '../upkeep/cleaning.ts'
 import type { HeldState } from '../upkeep/retention-holds.ts'
+import type { BrokerQuestions } from './broker-questions.ts'
 import type { GroupCoordinators } from './group-coordinators.ts'
 import { type GroupLags, groupLags } from './group-lags.ts'
 import type { HeldPartition } from './held-readers.ts'
@@ -24,12 +26,15 @@ const LOADS_MS = 500
 const TROUBLES_MAX = 100
 
 export interface ShardReportsOptions {
+  nodeId: number
+  image: MetadataImage
   clock: Clock
   routes: Routes
   logs: OwnLogs
   coordinators: GroupCoordinators
   transactions: Transactions
   queries: Queries
+  others: BrokerQuestions
   /** Of this tick. */
   nowMs: () => number
   /** Has a tick run soon, if none is under way. */

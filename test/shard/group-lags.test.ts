@@ -1,42 +1,52 @@
 // The lag of a shard's groups, from coordinators and partitions that only seem to be there.
 import { expect, test } from 'vitest'
+import type { MetadataImage } from '../../src/metadata/image.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import { groupLags } from '../../src/shard/group-lags.ts'
+import { type GroupLag, type GroupLagsOptions, groupLags } from '../../src/shard/group-lags.ts'
 import type { PartitionRoute, TopicRoute } from '../../src/storage/routes.ts'
 
 type Committed = readonly [group: string, topic: string, partition: number, offset: number]
 
-/** Of `orders`, by partition; null: it can't be asked. */
-function stage(committed: readonly Committed[], ends: readonly (number | null)[]) {
+const [SELF, OTHER, SILENT, FENCED] = [1, 2, 3, 4]
+
+/** `ends` and `leaders` are those of `orders`, by partition. A leader refuses to tell an end that is null. */
+function stage(committed: readonly Committed[], ends: readonly (number | null)[], leaders: readonly number[] = []) {
   const asked: number[] = []
   const partitions = ends.map((_, partition) => ({ handle: partition, partition }) as PartitionRoute)
-  const options = {
+  const endOf = (partition: number) => {
+    asked.push(partition)
+    const error = ends[partition] === null ? ErrorCode.NotLeaderOrFollower : ErrorCode.None
+    return { error, offset: ends[partition] ?? -1, timestamp: -1, leaderEpoch: 0 }
+  }
+  const orders = { partitions: ends.map((_, partition) => ({ leader: leaders[partition] ?? SELF })) }
+  const options: GroupLagsOptions = {
+    nodeId: SELF,
+    image: {
+      topics: { byName: (name: string) => (name === 'orders' ? orders : undefined) },
+      brokers: { isAlive: (id: number) => id > 0 && id !== FENCED },
+    } as unknown as MetadataImage,
+    clock: { sleep: () => new Promise((resolve) => setImmediate(resolve)) },
     coordinators: {
       forEachCommitted: (visit: (...each: Committed) => void) => {
         for (const each of committed) visit(...each)
       },
     },
-    routes: {
-      topicByName: (name: string) => (name === 'orders' ? ({ partitions } as TopicRoute) : undefined),
-    },
-    queries: {
-      offsetFor: async ({ partition }: PartitionRoute) => {
-        asked.push(partition)
-        const end = ends[partition] ?? null
-        const error = end === null ? ErrorCode.UnknownTopicOrPartition : ErrorCode.None
-        return { error, offset: end ?? -1, timestamp: -1, leaderEpoch: 0 }
+    routes: { topicByName: () => ({ partitions }) as TopicRoute },
+    queries: { offsetFor: async ({ partition }: PartitionRoute) => endOf(partition) },
+    others: {
+      ask: <Response>(broker: number) => {
+        if (broker === SILENT) return new Promise<never>(() => undefined)
+        const led = partitions.filter(({ partition }) => leaders[partition] === broker)
+        const found = led.map(({ partition }) => ({ partitionIndex: partition, errorCode: 0, ...endOf(partition) }))
+        return Promise.resolve({ topics: [{ name: 'orders', partitions: found }] } as Response)
       },
     },
   }
   return { asked, lags: (countMax: number) => groupLags(options, countMax) }
 }
 
-const shown = ({
-  group,
-  partition,
-  committedOffset,
-  endOffset,
-}: Awaited<ReturnType<typeof groupLags>>['lags'][number]) => `${group} ${partition}: ${committedOffset} of ${endOffset}`
+const shown = ({ group, partition, committedOffset, endOffset }: GroupLag) =>
+  `${group} ${partition}: ${committedOffset} of ${typeof endOffset === 'number' ? endOffset : endOffset.unknown}`
 
 test('every committed offset has the end of its partition, which is asked once', async () => {
   const committed: Committed[] = [
@@ -76,10 +86,23 @@ test('an id that is too long for a label is left out', async () => {
 test('a partition that is gone has no lag', async () => {
   const committed: Committed[] = [
     ['a', 'lost', 0, 1],
-    ['a', 'orders', 0, 1],
     ['a', 'orders', 7, 1],
     ['a', 'orders', 1, 1],
   ]
-  const { lags } = stage(committed, [null, 4])
+  const { lags } = stage(committed, [0, 4])
   expect((await lags(10)).lags.map(shown)).toEqual(['a 1: 1 of 4'])
+})
+
+test('other brokers are asked for the partitions that they lead, and an end that nobody tells has its cause', async () => {
+  const leaders = [SELF, OTHER, SILENT, FENCED, -1, SELF]
+  const committed = leaders.map((_, partition): Committed => ['a', 'orders', partition, 1])
+  const { lags } = stage(committed, [5, 6, 7, 8, 9, null], leaders)
+  expect((await lags(10)).lags.map(shown)).toEqual([
+    'a 0: 1 of 5',
+    'a 1: 1 of 6',
+    'a 2: 1 of broker 3 does not answer',
+    'a 3: 1 of offline',
+    'a 4: 1 of offline',
+    'a 5: 1 of NOT_LEADER_OR_FOLLOWER',
+  ])
 })

@@ -1,0 +1,68 @@
+// The metrics of a broker that only seems to be there.
+import { tmpdir } from 'node:os'
+import { BrokerMetrics, type BrokerMetricsOptions } from '../../src/broker/broker-metrics.ts'
+import { MetadataImage } from '../../src/metadata/image.ts'
+import { ErrorCode } from '../../src/model/error-codes.ts'
+import { Counters, createCountersMemory } from '../../src/observe/counters.ts'
+import { createErrorCountsMemory, ErrorCounts } from '../../src/observe/error-counts.ts'
+import { createHistogramsMemory, Histograms } from '../../src/observe/histograms.ts'
+
+const never = new Promise<never>(() => undefined)
+const NO_LAGS = { lags: [], leftOut: 0 }
+const NO_OFFSETS = { offsets: [], lags: [], leftOut: 0 }
+export const STATE = {
+  connections: [2],
+  requestsInFlight: 3,
+  arenaHeldBytes: 1 << 20,
+  groupHeldBytes: 2048,
+  cleaning: { dirtyBytes: 700, dirtyRatioMax: 0.25, idleMs: 1500, logsSetAside: 1 },
+  isRetentionHeld: true,
+  heldForGroups: { bytes: 900, usedShareMax: 0.75 },
+  isDiskFull: false,
+  heldPartitions: [
+    {
+      ...{ topic: 'orders', partition: 0, startOffset: 8, producerId: 9 },
+      ...{ transactionalId: null, state: 'Hanging', ms: 31_500 },
+    },
+  ],
+  refusedMarkers: [
+    { transactionalId: 'till', at: { topic: 'orders', partition: 3 }, error: ErrorCode.InvalidProducerEpoch },
+  ],
+}
+
+type Shard = BrokerMetricsOptions['shards'][number]
+
+export function shardWith(answers: Partial<Shard>): Shard {
+  return {
+    state: () => Promise.resolve(STATE),
+    groupLags: () => Promise.resolve(NO_LAGS),
+    partitionOffsets: () => Promise.resolve(NO_OFFSETS),
+    ...answers,
+  }
+}
+
+export const late: Shard = { state: () => never, groupLags: () => never, partitionOffsets: () => never }
+
+export function stage(options: Partial<BrokerMetricsOptions> = {}) {
+  const counters = new Counters(createCountersMemory(1), 0)
+  const histograms = new Histograms(createHistogramsMemory(1), 0)
+  const errorsMemory = createErrorCountsMemory(2)
+  const [errors, controlErrors] = [new ErrorCounts(errorsMemory, 0), new ErrorCounts(errorsMemory, 1)]
+  const metrics = new BrokerMetrics({
+    image: new MetadataImage(),
+    shards: [shardWith({})],
+    groupLagsMax: 3,
+    partitionOffsetsMax: 2,
+    counters: [counters],
+    histograms: [histograms],
+    errors: [errors, controlErrors],
+    arenaBytes: 16 << 20,
+    listenerNames: ['PLAINTEXT', 'INSIDE'],
+    logDirectories: [{ path: tmpdir(), failure: null }],
+    inSyncMinOf: () => 1,
+    stateTimeoutMs: 10,
+    failure: () => null,
+    ...options,
+  })
+  return { metrics, counters, histograms, errors, controlErrors }
+}

@@ -1,0 +1,75 @@
+// Every alert rule fires on the metrics that a node renders. outages.test.ts has real nodes; here the rarer faults are staged.
+import { readFile } from 'node:fs/promises'
+import { expect, test } from 'vitest'
+import type { ControlPlane } from '../../src/broker/control-plane.ts'
+import { quorumMetrics } from '../../src/broker/quorum-metrics.ts'
+import { MetadataImage } from '../../src/metadata/image.ts'
+import { COUNTER } from '../../src/observe/counters.ts'
+import { late, STATE, shardWith, stage } from '../broker/staged-metrics.ts'
+import { brokerRecord, partitionRecord, topicRecord } from '../metadata/records.ts'
+import { ALERTS, firingAlerts, rulesText } from './promtool.ts'
+
+const NOW_MS = 1_000_000
+
+function quorumOf(image: MetadataImage, described: object, uncleanCount = 0) {
+  const description = {
+    ...{ leaderId: 1, isLeaderHeard: true, isVoter: true, epoch: 1, highWatermark: 10, observers: [] },
+    voters: [{ id: 1, endOffset: 10, fetchedAtMs: NOW_MS }],
+    ...described,
+  }
+  const quorum = { endOffset: 10, describe: () => description }
+  const plane = { quorum, image, isActive: description.isLeaderHeard, uncleanElections: { count: uncleanCount } }
+  return () => quorumMetrics({ ...plane, electionCount: 1 } as unknown as ControlPlane, true)
+}
+
+function wellNode(described = {}): Promise<string> {
+  const state = { ...STATE, heldPartitions: [], refusedMarkers: [] }
+  const shards = [shardWith({ state: async () => state })]
+  return stage({ shards, quorum: quorumOf(new MetadataImage(), described) }).metrics.text()
+}
+
+function illNode(): Promise<string> {
+  const image = new MetadataImage()
+  const offline = partitionRecord(1, 0, { replicas: [1, 2], directories: [], isr: [2], leader: -1 })
+  const brokers = [brokerRecord(1), { ...brokerRecord(2), fenced: true }]
+  image.apply({ offset: 10, epoch: 1, records: [...brokers, topicRecord('orders', 1), offline] })
+  const [hanging] = STATE.heldPartitions
+  const state = {
+    ...{ ...STATE, isDiskFull: true, heldForGroups: { bytes: 900, usedShareMax: 0.9 } },
+    heldPartitions: [hanging!, { ...hanging!, partition: 1, state: 'Ongoing', ms: 960_000 }],
+  }
+  const at = { topic: 'orders', partition: 0 }
+  const shard = shardWith({
+    state: async () => state,
+    groupLags: async () => ({
+      lags: [{ ...at, group: 'readers', committedOffset: 3, endOffset: { unknown: 'offline' } }],
+      leftOut: 0,
+    }),
+    partitionOffsets: async () => ({ offsets: [], lags: [{ ...at, replica: 2, records: 7, ms: 11_000 }], leftOut: 0 }),
+  })
+  const { metrics, counters } = stage({
+    ...{ image, shards: [shard, late], inSyncMinOf: () => 2, quorum: quorumOf(image, { isVoter: false }, 1) },
+    logDirectories: [{ path: '/second', failure: new Error('EIO') }],
+  })
+  counters.set(COUNTER.damagedSegments, 1)
+  counters.set(COUNTER.unreadBytes, 4096)
+  return metrics.text()
+}
+
+test('every rule fires, and none on a node that is well', async () => {
+  const well = await wellNode()
+  expect(await firingAlerts({ one: well }, { one: well })).toEqual([])
+  const fired = [
+    ...(await firingAlerts({ one: well, two: well }, { one: await illNode(), two: null })),
+    ...(await firingAlerts({ one: well }, { one: await wellNode({ isLeaderHeard: false }) })),
+  ]
+  expect(fired.map((alert) => alert.split(':')[0]).sort()).toEqual(ALERTS.toSorted())
+  // A label that a summary names, and the series lacks, leaves a gap.
+  expect(fired.filter((alert) => /: [ -]| {2}| [.-]|-[ .]|<no value>/.test(alert))).toEqual([])
+})
+
+test('the manual lists the metrics that have rules, and no others', async () => {
+  const manual = await readFile(new URL('../../docs/operating.md', import.meta.url), 'utf8')
+  const listed = new Set(manual.match(/(?<=^\| `)(?:millrace_\w+|up)/gm))
+  expect(new Set(rulesText.match(/(?<=expr: .*?)\b(?:millrace_(?!build_info)\w+|up)\b/g))).toEqual(listed)
+})

@@ -1,0 +1,348 @@
+// Kinds of outage × `status`, the console, metrics and alerts, on real nodes: none says that all is well, and each names the cause.
+//
+// Nodes 1 and 2 are brokers and controllers, 3 is a controller, 4 a broker. Node 5 is a controller that nobody gives a vote. Node 9 runs
+// alone, on two disks that can fail.
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
+import { type BrokerProcess, killBrokers } from '../../scripts/verify/lib/broker.mjs'
+import { DiskFaults } from '../../scripts/verify/lib/disk-faults.mjs'
+import { createTopics } from '../../src/client/apis.ts'
+import { Client } from '../../src/client/client.ts'
+import { produceRecords } from '../../src/client/records.ts'
+import { millrace } from '../cli/millrace.ts'
+import { freePort } from '../cluster/free-port.ts'
+import { type NodeSettings, startNode } from '../cluster/nodes.ts'
+import { Client as TestClient } from '../scenarios/client.ts'
+import { initProducer, write } from '../scenarios/transaction-client.ts'
+import { firingAlerts, type Scrapes } from './promtool.ts'
+
+const ROLES = { 1: 'broker,controller', 2: 'broker,controller', 3: 'controller', 4: 'broker', 5: 'controller' }
+const VOTERS = [1, 2, 3]
+const LONE = 9
+const SOON = { timeout: 60_000, interval: 100 }
+
+let base: string
+let faults: DiskFaults
+const ports = new Map<number, { client: number; controller: number; http: number }>()
+const nodes = new Map<number, BrokerProcess>()
+const paused = new Set<number>()
+/** Prometheus has scraped these while each node was well. */
+const lastWell: Record<string, string | null> = {}
+
+beforeAll(async () => {
+  base = await mkdtemp(join(tmpdir(), 'millrace-outages-'))
+  for (const id of [1, 2, 3, 4, 5, LONE]) {
+    const client = await freePort([1, 2])
+    ports.set(id, { client, controller: client + 1, http: client + 2 })
+  }
+  faults = new DiskFaults(base, base)
+  await start(1, 2, 4, LONE)
+})
+
+afterEach(resume)
+
+afterAll(async () => {
+  await killBrokers()
+  await rm(base, { recursive: true, force: true })
+})
+
+const controllerOf = (id: number) => `127.0.0.1:${ports.get(id)!.controller}`
+
+function settingsOf(id: number): NodeSettings {
+  const { client, http } = ports.get(id)!
+  const roles = ROLES[id as keyof typeof ROLES]
+  const [forClients, forControllers] = [`PLAINTEXT://127.0.0.1:${client}`, `CONTROLLER://${controllerOf(id)}`]
+  const common = {
+    ...{ 'node.id': id, 'millrace.http.listener': `127.0.0.1:${http}`, 'millrace.journal.bytes': 16 << 20 },
+    ...{ 'transaction.state.log.num.partitions': 1, 'group.initial.rebalance.delay.ms': 0 },
+  }
+  if (id === LONE) return { ...common, listeners: forClients, 'log.dirs': `${base}/first,${base}/second` }
+  return {
+    ...{ ...common, 'process.roles': roles, 'log.dirs': join(base, `node-${id}`) },
+    listeners: roles.replace('broker', forClients).replace('controller', forControllers),
+    'controller.listener.names': 'CONTROLLER',
+    'controller.quorum.bootstrap.servers': VOTERS.map(controllerOf).join(),
+  }
+}
+
+async function start(...ids: number[]): Promise<void> {
+  const initialControllers = VOTERS.map((id) => `${id}@${controllerOf(id)}:${`${id}`.repeat(21)}A`).join()
+  const started = ids.map(async (id) => {
+    const node =
+      id === LONE
+        ? startNode(base, settingsOf(id), 2, { environment: faults.environment })
+        : startNode(base, settingsOf(id), 1, {
+            formatting: { initialControllers: VOTERS.includes(id) && initialControllers },
+          })
+    nodes.set(id, await node)
+  })
+  await Promise.all(started)
+}
+
+const kill = (...ids: number[]) => Promise.all(ids.map((id) => nodes.get(id)!.kill()))
+
+function pause(...ids: number[]): void {
+  for (const id of ids) {
+    process.kill(nodes.get(id)!.pid, 'SIGSTOP')
+    paused.add(id)
+  }
+}
+
+function resume(): void {
+  for (const id of paused) process.kill(nodes.get(id)!.pid, 'SIGCONT')
+  paused.clear()
+}
+
+const command = async (line: string, id = 1, input: string[] = []) =>
+  (await millrace(line, `127.0.0.1:${ports.get(id)!.client}`, { input })).join('\n')
+
+/** Resolves to null if nobody listens. Prometheus would wait for a paused node until its timeout. */
+async function get(id: number, path: string): Promise<string | null> {
+  if (paused.has(id)) return null
+  const url = `http://127.0.0.1:${ports.get(id)!.http}${path}`
+  return fetch(url)
+    .then((response) => response.text())
+    .catch(() => null)
+}
+
+const consoleOf = async (path: string, id = 1) => JSON.parse((await get(id, `/console/api/${path}`)) ?? 'null')
+
+/** Scrapes the cluster of node `at`. */
+async function scrape(at: number): Promise<Scrapes> {
+  const ids = [...nodes.keys()].filter((id) => (id === LONE) === (at === LONE))
+  return Object.fromEntries(await Promise.all(ids.map(async (id) => [`node-${id}`, await get(id, '/metrics')])))
+}
+
+async function withClient<Result>(id: number, action: (client: Client) => Promise<Result>): Promise<Result> {
+  const client = await Client.connect({ host: '127.0.0.1', port: ports.get(id)!.client })
+  return action(client).finally(() => client.close())
+}
+
+/** `replicas`: those of each partition. */
+async function createTopic(name: string, replicas: number[][], inSyncMin = 1, id = 1): Promise<void> {
+  const assignments = replicas.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds }))
+  const configs = [{ name: 'min.insync.replicas', value: `${inSyncMin}` }]
+  const topics = [{ name, numPartitions: -1, replicationFactor: -1, assignments, configs }]
+  const created = await withClient(id, (client) =>
+    client.request(createTopics, { topics, timeoutMs: 30_000, validateOnly: false }),
+  )
+  expect(created.topics[0]!.errorCode).toBe(0)
+}
+
+/** The rolling upgrade of the manual waits like this. */
+async function untilWell(at: number): Promise<void> {
+  await vi.waitFor(async () => expect(await command('status', at)).toMatch(/^exit 0\n.*: all is well\n/), SOON)
+  Object.assign(lastWell, await scrape(at))
+}
+
+interface Outage {
+  readonly kind: string
+  /** The node that is asked. */
+  readonly at?: number
+  begin(): unknown
+  /** `status` and the console name the cause in the same words. */
+  readonly cause: RegExp
+  readonly metric: RegExp
+  readonly alert: RegExp
+  /** Other views are checked during the outage. */
+  also?(): Promise<void>
+  /** Not given: this is the last outage of its cluster. */
+  end?(): unknown
+}
+
+const appendTo = (topic: string, partition: number) =>
+  withClient(LONE, (client) => produceRecords(client, topic, partition, [{ value: 'a' }])).catch(() => undefined)
+
+const OUTAGES: readonly Outage[] = [
+  {
+    kind: 'a voter has never joined',
+    begin: () => undefined,
+    cause: /node 3 \(controller\) has never fetched metadata .* has not joined/,
+    metric: /^millrace_node_up\{node="3"\} 0$/m,
+    alert: /^MillraceNodeSilent: Node 3 does not fetch/m,
+    end: () => start(3),
+  },
+  {
+    kind: 'a controller is dead',
+    begin: () => kill(3),
+    cause: /node 3 \(controller\) has not fetched metadata for/,
+    metric: /^millrace_node_up\{node="3"\} 0$/m,
+    alert: /^MillraceNodeSilent: Node 3 does not fetch/m,
+    end: () => start(3),
+  },
+  {
+    kind: 'a broker hangs',
+    begin: () => pause(4),
+    cause: /node 4 \(broker\) .*does not answer \(no response from 127.0.0.1:\d+ in 2000 ms\)/,
+    metric: /^millrace_node_up\{node="4"\} 0$/m,
+    alert: /^MillraceNodeSilent: Node 4 does not fetch/m,
+    end: resume,
+  },
+  {
+    kind: 'a dead broker leaves too few replicas',
+    begin: () => createTopic('strict', [[1, 4]], 2).then(() => kill(4)),
+    cause: /node 4 \(broker\) is fenced; it does not answer \(.* nobody listens there\)\n.*partitions: 1 under min ISR/,
+    metric: /^millrace_under_min_isr_partitions 1$/m,
+    alert: /^MillracePartitionsRefuseProducers: 1 partitions/m,
+    end: () => Promise.all([command('topic delete strict'), start(4)]),
+  },
+  {
+    kind: 'a partition is offline',
+    async begin() {
+      await createTopic('__consumer_offsets', [[1]])
+      await createTopic('logs', [[4], [2]])
+      for (const partition of [0, 1])
+        await command(`produce logs --partition ${partition}`, 1, ['a line\n'.repeat(100)])
+      await command('group reset-offsets shipper --topic logs --to-offset 10')
+      // Other brokers than the group's coordinator lead both partitions.
+      await vi.waitFor(
+        async () => expect((await get(1, '/metrics'))!.match(/^millrace_group_lag\{.* 90$/gm)).toHaveLength(2),
+        SOON,
+      )
+      await kill(4)
+    },
+    cause: /partitions: 1 offline/,
+    metric: /^millrace_group_lag_unknown\{group="shipper",topic="logs",partition="0",cause="offline"\} 1$/m,
+    alert: /^MillracePartitionsOffline: 1 partitions/m,
+    async also() {
+      const problem = 'the offsets of logs-0 are unknown: offline, without a leader'
+      const problems = [problem]
+      expect(await consoleOf('messages?topic=logs')).toMatchObject({ problems })
+      expect(await consoleOf('partitions?topic=logs')).toMatchObject({
+        problems,
+        rows: [{ endOffset: null }, { endOffset: 100 }],
+      })
+      expect(await consoleOf('topics')).toMatchObject({ rows: [{ topic: 'logs', bytes: null, lacking: 1 }] })
+      expect(await consoleOf('groups')).toMatchObject({ problems, rows: [{ lag: null, isLagUnknown: true }] })
+      expect(await consoleOf('group?group=shipper')).toMatchObject({ problems, lag: null })
+      expect(await command('status')).toMatch(/^logs +0 +offline .* it waits for 4$/m)
+      for (const line of ['topic describe logs', 'group describe shipper']) {
+        expect(await command(line)).toMatch(new RegExp(`^exit 0\n.*\n.*logs +0 .* unknown +unknown.*\n.*\n${problem}$`))
+      }
+      const bootstrap = `127.0.0.1:${ports.get(1)!.client}`
+      const watched = await millrace('group watch shipper', bootstrap, afterFirstOutput())
+      expect(watched).toEqual(expect.arrayContaining([problem, 'the whole lag is unknown, and at least 90 records']))
+    },
+    end: () => start(4),
+  },
+  {
+    kind: 'no quorum: two controllers hang',
+    begin: () => pause(2, 3),
+    cause: /no active controller answers .*\n.*node 2 \(broker.*does not answer/,
+    metric: /^millrace_offline_partitions NaN$[\s\S]*^millrace_quorum_leader -1$/m,
+    alert: /^MillraceNoController/m,
+    end: resume,
+  },
+  {
+    kind: 'a controller has no vote',
+    begin: () => start(5).then(() => vi.waitFor(async () => expect(await command('status')).toMatch(/^exit 1/), SOON)),
+    cause: /node 5 \(controller\) has not joined the voters/,
+    metric: /^millrace_quorum_voter 0$/m,
+    alert: /^MillraceControllerWithoutVote: node-5 /m,
+    end: () => kill(5),
+  },
+  {
+    kind: 'no quorum: two controllers are dead',
+    begin: () => kill(2, 3),
+    cause: /no active controller answers .* the quorum has lost its majority/,
+    metric: /^millrace_quorum_leader -1$[\s\S]*^millrace_brokers_fenced (NaN|1)$/m,
+    alert: /^MillraceNoController: .* the quorum has lost its majority/m,
+  },
+  {
+    kind: 'a transaction hangs',
+    at: LONE,
+    async begin() {
+      await createTopic('orders', [[LONE], [LONE]], 1, LONE)
+      const client = await TestClient.connect(ports.get(LONE)!.client)
+      await write(client, await initProducer(client, 'till'), 'orders', [[0, 'lost']])
+      client.close()
+      // An open transaction is no fault while its coordinator knows it.
+      await untilWell(LONE)
+      await command('topic delete __transaction_state', LONE)
+    },
+    cause: /a transaction hangs in orders-0.* millrace transaction abort --topic orders:0 --start-offset 0/,
+    metric: /^millrace_open_transaction_seconds\{topic="orders",partition="0",start_offset="0",.*state="Hanging"\}/m,
+    alert: /^MillraceTransactionHangs: A transaction hangs in orders-0 from offset 0 on/m,
+    end: () => command('transaction abort --topic orders:0 --start-offset 0', LONE),
+  },
+  {
+    kind: 'a disk is full',
+    at: LONE,
+    async begin() {
+      faults.arm({ action: 'ENOSPC', calls: ['write'], path: 'second/*', lasting: true })
+      await Promise.all([0, 1].map((partition) => appendTo('orders', partition)))
+    },
+    cause: /node 9 .* refuses records: the disk of \S+\/second is full/,
+    metric: /^millrace_disk_full\{shard="1"\} 1$/m,
+    alert: /^MillraceDiskFull: node-9 /m,
+    end: () => faults.disarm(),
+  },
+  {
+    kind: 'a disk has failed',
+    at: LONE,
+    async begin() {
+      faults.arm({ action: 'EIO', calls: ['sync'], path: 'second/*', lasting: true })
+      await Promise.all([0, 1].map((partition) => appendTo('orders', partition)))
+    },
+    cause: /node 9 .* has lost the log directory \S+\/second/,
+    metric: /^millrace_log_directory_offline\{directory="\S+\/second"\} 1$/m,
+    alert: /^MillraceLogDirectoryFailed: \S+\/second of node-9 /m,
+    async end() {
+      await kill(LONE)
+      faults.disarm()
+      await start(LONE)
+    },
+  },
+]
+
+function afterFirstOutput() {
+  let onOutput!: () => void
+  const interrupt = new Promise<void>((resolve) => (onOutput = resolve))
+  return { interrupt, onOutput }
+}
+
+test.each(OUTAGES)('$kind', async ({ at = 1, begin, cause, metric, alert, also, end }) => {
+  await begin()
+  // The cause may take a moment to show, but from the first request on nobody may say that all is well.
+  const verdicts = new Set<unknown>()
+  await Promise.all([
+    vi.waitFor(async () => {
+      const status = await command('status', at)
+      verdicts.add(status.slice(0, 'exit 1'.length))
+      expect(status).toMatch(cause)
+    }, SOON),
+    vi.waitFor(async () => {
+      const { isWell = false, problems = [] } = await consoleOf('status', at)
+      verdicts.add(isWell)
+      expect(problems.join('\n')).toMatch(cause)
+    }, SOON),
+    vi.waitFor(async () => {
+      const scraped = await scrape(at)
+      expect(Object.values(scraped).join('\n')).toMatch(metric)
+      const before = Object.keys(scraped).map((instance) => [instance, lastWell[instance] ?? null])
+      expect((await firingAlerts(Object.fromEntries(before), scraped)).join('\n')).toMatch(alert)
+    }, SOON),
+  ])
+  expect(verdicts).toEqual(new Set(['exit 1', false]))
+  await also?.()
+  if (end === undefined) return
+  await end()
+  await untilWell(at)
+})
+
+test('a node that is alone is dead', async () => {
+  const well = await scrape(LONE)
+  expect(await consoleOf('status', LONE)).toMatchObject({ isWell: true, problems: [] })
+  expect(await firingAlerts(well, well)).toEqual([])
+  await kill(LONE)
+  expect(await command('status', LONE)).toMatch(/^exit 1\n! millrace: cannot connect to .* nobody listens there$/)
+  expect(await firingAlerts(well, await scrape(LONE))).toEqual(['MillraceNodeDown: node-9 does not answer Prometheus.'])
+})
+
+test('a first broker that hangs does not hold up the next', async () => {
+  pause(4)
+  const bootstrap = [4, 1].map((id) => `127.0.0.1:${ports.get(id)!.client}`).join()
+  expect(await millrace('topic list', bootstrap)).toContain('exit 0')
+})
