@@ -13,6 +13,7 @@ import { serverPropertyOf } from '../metadata/topic-defaults.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import { isUnplaced } from '../model/directory-ids.ts'
 import { ErrorCode, errorName } from '../model/error-codes.ts'
+import { NO_BROKER } from '../model/ids.ts'
 import type { Uuid } from '../model/uuid.ts'
 import type { Log } from '../observe/log.ts'
 import type { AskedDirectory } from '../wire/generated/73-assign-replicas-to-dirs.ts'
@@ -93,10 +94,11 @@ export class ReplicaPlacement {
   #mayPlace({ topic, partition }: Replica): boolean {
     const { image, directories: own } = this.#options
     const { nodeId } = own.metadata
-    const { replicas, directories, isr, eligibleLeaderReplicas, lastKnownElr } = topic.partitions[partition]!
+    const { leader, replicas, directories, isr, eligibleLeaderReplicas, lastKnownElr } = topic.partitions[partition]!
     if (isUnplaced(directories[replicas.indexOf(nodeId)])) return true
     if (own.all.some(({ failure }) => failure !== null)) return false
-    if (![isr, eligibleLeaderReplicas, lastKnownElr].some((ids) => ids.includes(nodeId))) return true
+    const electable = leader === NO_BROKER ? [...isr, ...eligibleLeaderReplicas, ...lastKnownElr] : isr
+    if (!electable.includes(nodeId)) return true
     const canOthersLead = replicas.some((id, i) => id !== nodeId && image.brokers.serves(id, directories[i]))
     return !canOthersLead && this.#allowsUncleanElection(topic)
   }

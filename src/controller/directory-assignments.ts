@@ -24,7 +24,10 @@ export function assignDirectories(
     const partition = topic.partitions[partitionId]
     if (partition === undefined) return ErrorCode.UnknownTopicOrPartition
     if (!partition.replicas.includes(brokerId)) return ErrorCode.NotLeaderOrFollower
-    const wish = { placed: { brokerId, directory } }
+    // A replica that leaves a directory which is gone begins empty, so it is not eligible to lead any more.
+    const before = partition.directories[partition.replicas.indexOf(brokerId)]
+    const isEmpty = !brokers.hasDirectory(brokerId, before) && brokers.hasDirectory(brokerId, directory)
+    const wish = { placed: { brokerId, directory }, ...(isEmpty && { uncleanBroker: brokerId }) }
     const circumstances = circumstancesOf(state, topic, partition)
     const record = changePartition(topic.topicId, partitionId, partition, wish, circumstances)
     if (record !== null) records.push(record)

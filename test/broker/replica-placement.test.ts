@@ -21,12 +21,14 @@ async function placed(failure: Error | null = null, configs: MetadataRecord[] = 
     { directories: [REPLACED, OTHER], isr: [1] },
     { directories: [], isr: [1, 2] },
     // The controller would elect these, too.
-    { directories: [REPLACED, OTHER], isr: [], eligibleLeaderReplicas: [1] },
-    { directories: [REPLACED, OTHER], isr: [], lastKnownElr: [1] },
+    { directories: [REPLACED, OTHER], leader: -1, isr: [], eligibleLeaderReplicas: [1] },
+    { directories: [REPLACED, OTHER], leader: -1, isr: [], lastKnownElr: [1] },
     // No other replica could lead these.
     { replicas: [1], directories: [REPLACED], isr: [1] },
-    { replicas: [1], directories: [REPLACED], isr: [], lastKnownElr: [1] },
-    { replicas: [1, 3], directories: [REPLACED, uuid(104)], isr: [], lastKnownElr: [1] },
+    { replicas: [1], directories: [REPLACED], leader: -1, isr: [], lastKnownElr: [1] },
+    { replicas: [1, 3], directories: [REPLACED, uuid(104)], leader: -1, isr: [], lastKnownElr: [1] },
+    // Its leader commits nothing until it has copied the log.
+    { directories: [REPLACED, OTHER], leader: 2, isr: [2], eligibleLeaderReplicas: [1] },
   ]
   const records = partitions.map((each, i) => partitionRecord(1, i, { replicas: [1, 2], ...each }))
   const brokers = [brokerRecord(1), { ...brokerRecord(2), fenced: false, logDirs: [OTHER] }]
@@ -61,13 +63,13 @@ async function placed(failure: Error | null = null, configs: MetadataRecord[] = 
 }
 
 test('replicas of a disk that was replaced begin anew, unless nobody else has their records', async () => {
-  expect(await placed()).toEqual([1, 3])
+  expect(await placed()).toEqual([1, 3, 9])
 })
 
 const UNCLEAN = [configRecord('t', 'unclean.leader.election.enable', 'true')]
 
 test('an unclean election gets a replica on a new disk only if no other replica can lead', async () => {
-  expect(await placed(null, UNCLEAN)).toEqual([1, 3, 6, 7, 8])
+  expect(await placed(null, UNCLEAN)).toEqual([1, 3, 6, 7, 8, 9])
 })
 
 test('while a directory has failed its replicas wait for it', async () => {

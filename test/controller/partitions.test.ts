@@ -167,6 +167,16 @@ describe('with eligible leader replicas', () => {
     expect(play.state()).toBe('2@4 [2] []')
   })
 
+  test('a replica that begins anew in another directory is eligible no more', () => {
+    const play = threeOf({ ...elr, sessionTimeoutMs: 0 })
+    play.askForIsr([1])
+    play.register(2, { incarnationId: uuid(7), logDirs: [uuid(8)], previousBrokerEpoch: play.epochOf(2) })
+    expect(play.state()).toBe('1@0 [1] [2,3]')
+    const directories = [{ id: uuid(8), topics: [{ topicId: uuid(1), partitions: [{ partitionIndex: 0 }] }] }]
+    play.do('assign-directories', { brokerId: 2, brokerEpoch: play.epochOf(2), directories })
+    expect(play.state()).toBe('1@0 [1] [3]')
+  })
+
   test('another replica leads when the node that stopped last comes back without its disk', () => {
     const play = threeOf({ ...elr, sessionTimeoutMs: 0 })
     stop(play, 1, 2, 3)

@@ -26,6 +26,8 @@ import { decoded, encoded, recordText } from './kafka-controller.mjs'
 
 const SESSION_MS = 9000
 const BROKERS = [1, 2, 3, 4, 5]
+/** AssignReplicasToDirs. */
+const ASSIGN_KEY = 73
 const FEATURES = {
   'metadata.version': [7, 30],
   'kraft.version': [0, 1],
@@ -43,7 +45,7 @@ export class Difference extends Error {}
 /**
  * There is nothing to compare from here on. Kafka's classes threw what they never mean to throw; or they have left a replica eligible that
  * was moved away, and would lead with an empty log when it comes back; or they go by eligible replicas that they have cleared;
- * or they have cleared those of an offline partition, which then stays offline.
+ * or they have cleared those of an offline partition, which then stays offline; or they keep a replica eligible whose directory is gone.
  */
 export class KafkaFails extends Error {}
 
@@ -215,7 +217,10 @@ export class ControllerHistory {
       this.#compareRecords(theirs.records, records, fenced)
     } catch (error) {
       const goesByCleared = this.#hasCleared && (codec === registration || codec === unregisterBroker)
-      throw goesByCleared ? new KafkaFails(error.message) : error
+      const dropsEmptied =
+        key === ASSIGN_KEY &&
+        records.some((record) => record.eligibleLeaderReplicas?.includes(request.brokerId) === false)
+      throw goesByCleared || dropsEmptied ? new KafkaFails(error.message) : error
     }
     for (const record of theirs.records) this.#takeDirectories(record)
     if (theirs.error !== null) {
