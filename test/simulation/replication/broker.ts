@@ -408,7 +408,7 @@ export class Broker implements ShardHost {
       lose: (_directory: unknown, error: Error) => this.onFailure(error),
     } as unknown as DataDirectories
     const env = {
-      clock: { wallMs: () => 0 },
+      clock: { nowMs: () => 0, wallMs: () => 0 },
       random: { bytes: () => Buffer.from(uuid(10_000 * this.id + this.run), 'base64url') },
     } as unknown as Env
     return new BrokerRun(env, { 'node.id': this.id, given: {} }, directories, NO_LOG)
