@@ -3,6 +3,7 @@
 // /etc/hosts lacks takes ten seconds to fail.
 //
 //   node scripts/verify/hosts.mjs [--small] [--keep] [--part NAME]     needs root, iproute2, kcat, a clone with its history, a JDK
+import assert from 'node:assert/strict'
 import { createSocket } from 'node:dgram'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -182,9 +183,17 @@ await verify('hosts', { part: { type: 'string' } }, async ({ small, part }, { di
     writeNames()
     const cutAtMs = performance.now()
     check(!isDone, `node-${leader} leads, and is cut off while kcat writes`)
+    const secondsSinceCut = () => ((performance.now() - cutAtMs) / 1000).toFixed(1)
+    const { code, stdout } = await client.attempt(status)
+    check(
+      code === 1 && stdout.includes(`node ${leader} `),
+      `status names it, and has ended ${secondsSinceCut()} s after the cut`,
+    )
+    const living = `node-${others[0]}`
+    await eventually('another node leads', async () => assert.notEqual((await partition(living)).leader, leader))
+    say(`another node leads after ${secondsSinceCut()} s`)
     await producing
-    say(`kcat had every acknowledgement ${((performance.now() - cutAtMs) / 1000).toFixed(1)} s after the cut`)
-    check((await partition(`node-${others[0]}`)).leader !== leader, 'another node leads')
+    say(`kcat has every acknowledgement after ${secondsSinceCut()} s`)
     network.heal(leader)
     addresses.set(`node-${leader}`, network.hostOf(leader))
     writeNames()

@@ -322,7 +322,12 @@ class LocalBroker implements PeerBroker {
   }
 
   #bindListeners(): Promise<void> {
-    const options = { connector: this.#connector, settings: this.#settings, clock: this.#env.clock, log: this.#log }
+    const options = {
+      resolveName: this.#native.resolveName,
+      settings: this.#settings,
+      clock: this.#env.clock,
+      log: this.#log,
+    }
     return this.#listeners.bind((host) => listenAddress(host, options))
   }
 

@@ -159,7 +159,7 @@ export class ControllerListeners {
     const { env, settings, connector, log } = this.#options
     const names = settings['controller.listener.names']
     for (const { name, host, port } of settings.listeners.filter((listener) => names.includes(listener.name))) {
-      const address = await listenAddress(host, { connector, settings, clock: env.clock, log })
+      const address = await listenAddress(host, { resolveName: connector.resolveName, settings, clock: env.clock, log })
       const opened = await this.#listen(name, isWildcard(address) ? { port } : { host: address, port }).catch(
         (error) => {
           throw cannotListen({ host, port }, error)

@@ -2,17 +2,17 @@
 //
 // A node's own name may resolve only some time after its process has started, as a pod's does.
 import { isIP } from 'node:net'
+import { firstLookup } from '../client/name-lookup.ts'
 import { isLoopback, isWildcard } from '../config/listeners.ts'
 import type { Settings } from '../config/settings.ts'
 import type { Clock } from '../lib/env.ts'
-import { NAME_REFRESH_MS } from '../native/contract.ts'
+import { NAME_REFRESH_MS, type ResolveName } from '../native/contract.ts'
 import type { Log } from '../observe/log.ts'
-import type { NodeConnector } from './node-connector.ts'
 
 const TIMEOUT = 'initial.broker.registration.timeout.ms'
 
 export interface ListenAddressOptions {
-  readonly connector: Pick<NodeConnector, 'resolve'>
+  readonly resolveName: ResolveName
   readonly settings: Pick<Settings, typeof TIMEOUT>
   readonly clock: Clock
   readonly log: Log
@@ -32,11 +32,14 @@ export async function listenAddress(host: string, options: ListenAddressOptions)
   return address
 }
 
-async function resolveInTime(host: string, { connector, settings, clock, log }: ListenAddressOptions): Promise<string> {
+async function resolveInTime(
+  host: string,
+  { resolveName, settings, clock, log }: ListenAddressOptions,
+): Promise<string> {
   const deadlineMs = clock.nowMs() + settings[TIMEOUT]
   const isInTime = () => clock.nowMs() < deadlineMs
   for (let tries = 0; ; tries++) {
-    const { addresses, error } = await connector.resolve(host, isInTime)
+    const { addresses, error } = await firstLookup(resolveName, host, isInTime)
     if (addresses.length > 0) return addresses[0]!
     const why = `the name does not resolve (${error ?? 'no name server responds'})`
     if (!isInTime()) throw new Error(`cannot listen on ${host} after ${TIMEOUT}=${settings[TIMEOUT]}: ${why}`)

@@ -2,23 +2,23 @@
 //
 // Invariants: a connection never waits for a name server if the name has resolved before. A refused connection counts as
 //             `isRefused` only at an address that this process has connected to: elsewhere a firewall may be what refuses.
-import { isIP, type LookupFunction, Socket } from 'node:net'
+import { isIP, Socket } from 'node:net'
 import { Client } from '../client/client.ts'
 import { type Address, Connection, ConnectionError } from '../client/connection.ts'
+import { connectByName } from '../client/name-lookup.ts'
 import { formatAddress } from '../config/listeners.ts'
 import type { Clock } from '../lib/env.ts'
 import { clearTimeout, setTimeout } from '../lib/timers.ts'
-import type { ResolvedName, ResolveName } from '../native/contract.ts'
+import type { ResolveName } from '../native/contract.ts'
 import { MoveWatch } from '../net/move-watch.ts'
 
-const FIRST_LOOKUP_POLL_MS = 5
 /** The oldest address is forgotten beyond so many. */
 const REACHED_MAX = 16_384
 /** A host that accepts or refuses a connection does so at once. */
 const PROBE_MS_MAX = 1000
 
 export class NodeConnector {
-  readonly #resolveName: ResolveName
+  readonly resolveName: ResolveName
   readonly #clock: Clock
   /** Each entry is an IP address with its port. */
   readonly #reached = new Set<string>()
@@ -26,7 +26,7 @@ export class NodeConnector {
   readonly #own = new Map<string, Address>()
 
   constructor(resolveName: ResolveName, clock: Clock) {
-    this.#resolveName = resolveName
+    this.resolveName = resolveName
     this.#clock = clock
   }
 
@@ -65,27 +65,11 @@ export class NodeConnector {
       (error) => error instanceof ConnectionError && error.isRefused,
     )
 
-  /** Waits for the name's first look-up, while `isWanted`. */
-  async resolve(host: string, isWanted: () => boolean): Promise<ResolvedName> {
-    for (;;) {
-      const name = this.#resolveName(host)
-      if (name.addresses.length > 0 || name.error !== null || !isWanted()) return name
-      await this.#clock.sleep(FIRST_LOOKUP_POLL_MS)
-    }
-  }
-
   async #open(address: Address, clientId: string, timeoutMs: number) {
     const { host, port } = this.#own.get(formatAddress(address)) ?? address
     if (port < 1 || port > 65_535) throw new ConnectionError(`cannot connect to ${host}:${port}: that is no port`)
-    const socket = new Socket().setNoDelay(true)
-    let tried: readonly string[] = [host]
-    const lookup: LookupFunction = async (_host, _options, done) => {
-      const { addresses, error } = await this.resolve(host, () => !socket.destroyed)
-      tried = addresses
-      const found = addresses.map((each) => ({ address: each, family: isIP(each) }))
-      done(found.length > 0 ? null : new Error(`the name does not resolve: ${error}`), found)
-    }
-    socket.connect({ host, port, autoSelectFamily: true, lookup })
+    const socket = new Socket()
+    const tried = connectByName(socket, host, port, this.resolveName)
     try {
       const connection = await Connection.over(socket, address, clientId, timeoutMs)
       const reached = { host: socket.remoteAddress ?? host, port }
@@ -93,7 +77,7 @@ export class NodeConnector {
       if (isIP(host) === 0) this.#closeWhenMoved(socket, host, reached.host)
       return { connection, reached }
     } catch (error) {
-      const wasReached = tried.some((each) => this.#reached.has(formatAddress({ host: each, port })))
+      const wasReached = tried().some((each) => this.#reached.has(formatAddress({ host: each, port })))
       throw wasReached ? error : new ConnectionError((error as Error).message)
     }
   }
@@ -105,7 +89,7 @@ export class NodeConnector {
 
   #closeWhenMoved(socket: Socket, host: string, address: string): void {
     const clock = this.#clock
-    const watch = new MoveWatch(this.#resolveName, host, address, clock.nowMs())
+    const watch = new MoveWatch(this.resolveName, host, address, clock.nowMs())
     let timer: NodeJS.Timeout | undefined
     const check = () => {
       if (watch.hasMoved(clock.nowMs())) socket.destroy(new Error('the name has another address now'))

@@ -21,7 +21,9 @@ async function completed(shell: keyof typeof CALLS, lines: readonly string[]): P
   return stdout.trimEnd().split('\n')
 }
 
-test.each(['bash', 'zsh'] as const)('%s completes commands, their commands and options', async (shell) => {
+const shells = (['bash', 'zsh'] as const).filter((shell) => spawnSync(shell, ['-c', 'true']).status === 0)
+
+test.each(shells)('%s completes commands, their commands and options', async (shell) => {
   const lines = ['millrace to', 'millrace topic de', 'millrace topic create orders --part', 'millrace group watch --in']
   const offers = await completed(shell, lines)
   // Zsh filters the offers by the typed word later.

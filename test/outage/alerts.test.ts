@@ -7,7 +7,7 @@ import { MetadataImage } from '../../src/metadata/image.ts'
 import { COUNTER } from '../../src/observe/counters.ts'
 import { late, STATE, shardWith, stage } from '../broker/staged-metrics.ts'
 import { brokerRecord, partitionRecord, topicRecord } from '../metadata/records.ts'
-import { ALERTS, firingAlerts, rulesText } from './promtool.ts'
+import { ALERTS, firingAlerts, hasPromtool, rulesText } from './promtool.ts'
 
 const NOW_MS = 1_000_000
 
@@ -56,7 +56,7 @@ function illNode(): Promise<string> {
   return metrics.text()
 }
 
-test('every rule fires, and none on a node that is well', async () => {
+test.runIf(hasPromtool)('every rule fires, and none on a node that is well', async () => {
   const well = await wellNode()
   expect(await firingAlerts({ one: well }, { one: well })).toEqual([])
   const fired = [

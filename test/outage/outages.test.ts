@@ -16,7 +16,7 @@ import { freePort } from '../cluster/free-port.ts'
 import { type NodeSettings, startNode } from '../cluster/nodes.ts'
 import { Client as TestClient } from '../scenarios/client.ts'
 import { initProducer, write } from '../scenarios/transaction-client.ts'
-import { firingAlerts, type Scrapes } from './promtool.ts'
+import { firingAlerts, hasPromtool, type Scrapes } from './promtool.ts'
 
 const ROLES = { 1: 'broker,controller', 2: 'broker,controller', 3: 'controller', 4: 'broker', 5: 'controller' }
 const VOTERS = [1, 2, 3]
@@ -321,6 +321,7 @@ test.each(OUTAGES)('$kind', async ({ at = 1, begin, cause, metric, alert, also, 
     vi.waitFor(async () => {
       const scraped = await scrape(at)
       expect(Object.values(scraped).join('\n')).toMatch(metric)
+      if (!hasPromtool) return
       const before = Object.keys(scraped).map((instance) => [instance, lastWell[instance] ?? null])
       expect((await firingAlerts(Object.fromEntries(before), scraped)).join('\n')).toMatch(alert)
     }, SOON),
@@ -332,7 +333,7 @@ test.each(OUTAGES)('$kind', async ({ at = 1, begin, cause, metric, alert, also, 
   await untilWell(at)
 })
 
-test('a node that is alone is dead', async () => {
+test.runIf(hasPromtool)('a node that is alone is dead', async () => {
   const well = await scrape(LONE)
   expect(await consoleOf('status', LONE)).toMatchObject({ isWell: true, problems: [] })
   expect(await firingAlerts(well, well)).toEqual([])

@@ -1,11 +1,12 @@
 // Has Prometheus' own tool evaluate the rules of examples/prometheus/alerts.yml over scraped metrics.
-import { execFile } from 'node:child_process'
+import { execFile, spawnSync } from 'node:child_process'
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
 const RULES = fileURLToPath(new URL('../../examples/prometheus/alerts.yml', import.meta.url))
+export const hasPromtool = spawnSync('promtool', ['--version']).status === 0
 export const rulesText = await readFile(RULES, 'utf8')
 export const ALERTS = Array.from(rulesText.matchAll(/- alert: (\w+)/g), ([, name]) => name!)
 /** This is longer than any rule waits. */
