@@ -21,7 +21,7 @@ import { ErrorCounts } from '../observe/error-counts.ts'
 import type { HttpPort } from '../observe/http.ts'
 import { LimitedLog } from '../observe/limited-log.ts'
 import type { Log } from '../observe/log.ts'
-import { readLogDirectory } from '../raft/log-directory.ts'
+import { hasMetadataLog, locateMetadata } from '../raft/metadata-location.ts'
 import { createSharedMemory, type SharedMemory } from '../shard/shared-memory.ts'
 import { BrokerRun } from './broker-run.ts'
 import { BrokerShards, type ShardsPlace } from './broker-shards.ts'
@@ -222,6 +222,7 @@ class LocalBroker implements PeerBroker {
     const run = new BrokerRun(this.#env, this.#settings, directories, this.#log)
     this.#run = run
     const plane = await this.#startPlane(directories)
+    await directories.storeKnown()
     const runEpoch = await nextRunEpoch(this.#env.disk, directories.firstPath)
     run.look(plane.image)
     await run.announce()
@@ -334,6 +335,7 @@ class LocalBroker implements PeerBroker {
   async #openDirectories(): Promise<DataDirectories> {
     const { 'log.dirs': paths, 'metadata.log.dir': metadataLogDir, 'node.id': nodeId, cluster } = this.#settings
     const { lockFile } = this.#native
+    const { disk } = this.#env
     const open = async (isAlone: boolean) => {
       const opened = await DataDirectories.open(this.#env, paths, nodeId, lockFile, isAlone, metadataLogDir)
       const { clusterId } = opened.metadata
@@ -341,8 +343,8 @@ class LocalBroker implements PeerBroker {
         if (isNew) this.#log.info({ clusterId }, `${path} was empty, and is formatted now`)
       return opened
     }
-    // A new sole controller makes up its identity as a single node does.
-    if (cluster?.isSoleController && (await readLogDirectory(this.#env.disk, paths[0]!)) === null)
+    // A sole controller without metadata begins as a single node does: it makes up its identity, unless it finds partitions.
+    if (cluster?.isSoleController && !(await hasMetadataLog(disk, await locateMetadata(disk, paths, metadataLogDir))))
       (await open(true)).unlock()
     const directories = await open(cluster === null)
     this.#directories = directories

@@ -200,9 +200,12 @@ export class ControlPlane {
   }
 
   async #onRecovered(recovered: RecoveredMetadata): Promise<void> {
-    const { env, logDirectory, crc32c, cluster = null, judged = null } = this.#options
+    const { env, logDirectory, nodeId, crc32c, cluster = null, judged = null } = this.#options
     const outline = outlineOf(recovered)
-    if (cluster === null) requireServed(outline, judged)
+    // The only voter has all the metadata that there is.
+    const { voterIds } = recovered
+    const isOnlyVoter = voterIds === null ? cluster?.isSoleController : voterIds.length === 1 && voterIds[0] === nodeId
+    if (cluster === null || isOnlyVoter) requireServed(outline, judged)
     // In a cluster the log may yet be truncated, so only a snapshot proves that the metadata has begun.
     const hasBegun = cluster === null ? outline.features.size > 0 : recovered.snapshot !== null
     if (!hasBegun) this.#firstRecords = await firstRecords(env.disk, logDirectory, crc32c)

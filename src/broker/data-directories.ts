@@ -76,6 +76,7 @@ export class DataDirectories {
   /** The first has failed. */
   onFatal: (error: Error) => void = () => undefined
   readonly #disk: Disk
+  readonly #known: KnownDirectories
   readonly #unlock: readonly (() => void)[]
   #incarnations: Incarnations | null = null
 
@@ -125,9 +126,7 @@ export class DataDirectories {
       }
       const first = all[0]!.identity!
       const metadata = isElsewhere ? await openLogDirectory(env, metadataPath, nodeId, first.clusterId) : first
-      const directories = new DataDirectories(env.disk, all, metadata, unlock, isAlone)
-      await known.store(directories.ids)
-      return directories
+      return new DataDirectories(env.disk, all, metadata, known, unlock, isAlone)
     } catch (error) {
       for (const each of unlock) each()
       throw error
@@ -138,6 +137,7 @@ export class DataDirectories {
     disk: Disk,
     all: readonly DataDirectory[],
     metadata: LogDirectory,
+    known: KnownDirectories,
     unlock: readonly (() => void)[],
     isAlone: boolean,
   ) {
@@ -145,6 +145,7 @@ export class DataDirectories {
     this.isAlone = isAlone
     this.all = all
     this.metadata = metadata
+    this.#known = known
     this.#unlock = unlock
   }
 
@@ -176,6 +177,11 @@ export class DataDirectories {
       isNeeded: number === 0,
       isLost: this.all[number]!.failure !== null,
     }
+  }
+
+  /** Records which directories the node has. It is not a part of `open`, so that a start which refuses its metadata writes nothing. */
+  storeKnown(): Promise<void> {
+    return this.#known.store(this.ids)
   }
 
   /** Kafka's checkpoints of where partitions begin, and how far they are compacted. */

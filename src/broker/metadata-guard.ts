@@ -1,7 +1,7 @@
 // Ends a node whose metadata asks for a feature or a protection that millrace does not have, before the node acts on that metadata.
 //
 // Owner: the control thread. A node of a cluster replays history while it catches up, and its own copy may be outdated. So it is judged
-// from the moment at which its metadata is current. A lone node is judged by its disk, before it writes there.
+// from the moment at which its metadata is current. The only voter of a quorum is judged by its disk, before it writes there.
 import { featuresRefusal } from '../controller/features.ts'
 import { type MetadataBatch, MetadataImage } from '../metadata/image.ts'
 import { type JudgedSettings, mayProtect, protectionsRefusal } from '../metadata/protections.ts'

@@ -1,6 +1,6 @@
 // Metadata that Apache Kafka has written is acted on, harmless, or ends the node.
 import { createHash } from 'node:crypto'
-import { readdir, readFile } from 'node:fs/promises'
+import { readdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { refuseProtective } from '../../src/api/alter-configs.ts'
@@ -16,6 +16,7 @@ import { protectionsRefusal } from '../../src/metadata/protections.ts'
 import { readLogDirectory } from '../../src/raft/log-directory.ts'
 import { METADATA_RECORD_VERSIONS } from '../../src/wire/generated/metadata-records.ts'
 import { type AnyMetadataRecord, type KeptRecord, kindOfKept } from '../../src/wire/metadata-record.ts'
+import { soleController } from '../cluster/nodes.ts'
 import { configRecord, topicRecord, uuid } from '../metadata/records.ts'
 import { crc32c } from '../raft/crc32c.ts'
 import { TestBroker } from '../scenarios/broker.ts'
@@ -125,8 +126,11 @@ test.each([
   expect(batches).toEqual([])
   await plane.halt()
 
+  // Apache Kafka leaves no such file.
+  await rm(join(broker.directory, 'millrace.log-dirs'))
   const before = await contentsOf(broker.directory)
   await expect(broker.start()).rejects.toThrow(words)
+  await expect(broker.start(await soleController())).rejects.toThrow(words)
   expect(await contentsOf(broker.directory)).toEqual(before)
   await broker.start({ 'millrace.metadata.ignore': ignored })
 })

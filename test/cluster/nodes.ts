@@ -17,6 +17,7 @@ import {
   readDescribeClusterResponse,
   writeDescribeClusterRequest,
 } from '../../src/wire/generated/60-describe-cluster.ts'
+import { freePort } from './free-port.ts'
 import { CLUSTER_ID } from './kafka-controller.ts'
 
 export type NodeSettings = Readonly<Record<string, string | number>>
@@ -39,6 +40,16 @@ export function nodeSettings(base: string, id: number, voters: string, settings:
 export interface NodeOptions {
   readonly formatting?: Partial<FormattingOptions>
   readonly environment?: Readonly<Record<string, string>>
+}
+
+/** Kafka's usual settings for a single node: it names itself as the only voter. */
+export async function soleController(): Promise<NodeSettings> {
+  const controller = `127.0.0.1:${await freePort()}`
+  return {
+    listeners: `PLAINTEXT://127.0.0.1:0,CONTROLLER://${controller}`,
+    'controller.listener.names': 'CONTROLLER',
+    'controller.quorum.voters': `1@${controller}`,
+  }
 }
 
 /** Resolves when clients, or other nodes, can connect. Its directories are formatted the first time. */

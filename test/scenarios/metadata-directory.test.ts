@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { millrace } from '../cli/millrace.ts'
 import { freePort } from '../cluster/free-port.ts'
+import { soleController } from '../cluster/nodes.ts'
 import { TestBroker } from './broker.ts'
 import { batchOf, createTopic, produce, readAll } from './client.ts'
 
@@ -47,6 +48,9 @@ test('a lone node keeps its metadata there, and does not begin without it', asyn
   expect(before).not.toContain(LOG)
 
   await expect(broker.start({ 'log.dirs': data })).rejects.toThrow('Is metadata.log.dir not set')
+  await expect(broker.start({ 'log.dirs': data, ...(await soleController()) })).rejects.toThrow(
+    'Is metadata.log.dir not set',
+  )
   await rename(apart, `${apart}-unmounted`)
   await expect(broker.start(options)).rejects.toThrow('is its disk missing')
   await rename(`${apart}-unmounted`, apart)
