@@ -105,7 +105,9 @@ export class Checkpointer {
    * than `logsMax`, the logs with little stay in the journal. Resolves to how many stay.
    */
   async finish(logsMax: number): Promise<number> {
-    await this.whenIdle()
+    // A run may begin between the end of the wait and this task's next step. Two runs would write one file.
+    do await this.whenIdle()
+    while (this.#running !== null)
     const { drainer, bounds } = this.#options
     const logs = [...drainer.dirty].filter(({ isClosed }) => !isClosed)
     const drained = logs.length <= logsMax ? logs : logs.filter(({ tail }) => tail!.byteLength > bounds.logBytesMax)
