@@ -4,7 +4,7 @@ import { FetchRequest } from '../wire/generated/01-fetch.ts'
 
 const ACKS_ALL = -1
 const ACKS_TIMEOUT_MS = 30_000
-const FETCH_BYTES_MAX = 16 << 20
+export const FETCH_BYTES_MAX = 16 << 20
 
 /** `batches`: [partition, bytes] pairs. */
 export function produceRequest(

@@ -22,7 +22,7 @@ import { RecordCursor } from '../wire/record-cursor.ts'
 import { encodeText } from '../wire/text.ts'
 import { fetch, produce } from './apis.ts'
 import { type Client, throwIfRefused } from './client.ts'
-import { fetchRequest, produceRequest } from './record-requests.ts'
+import { FETCH_BYTES_MAX, type FetchBounds, fetchRequest, produceRequest } from './record-requests.ts'
 
 const RECORD_FIELDS = ['key', 'value', 'timestampMs', 'headers']
 /** What the records of a compressed batch may come to. */
@@ -102,7 +102,7 @@ export async function produceBatch(
 }
 
 /**
- * The records from `offset` on that one answer brings, 16 MiB at most; none, if none come within `maxWaitMs`. Rejects with a
+ * The records from `offset` up to the partition's present end, 16 MiB at most; none, if none come within `maxWaitMs`. Rejects with a
  * `RefusedError` if the offset or the partition is not there.
  */
 export async function fetchRecords(
@@ -112,12 +112,28 @@ export async function fetchRecords(
   offset: number,
   maxWaitMs = 0,
 ): Promise<FetchedRecord[]> {
-  const { bytes, response } = await client.request(fetch, fetchRequest(topic, [[partition, offset]], { maxWaitMs }))
+  const first = await fetchOnce(client, topic, partition, offset, { maxWaitMs })
+  const pieces = [first.records]
+  let bytesLeft = FETCH_BYTES_MAX - first.byteLength
+  // A response ends where its segment ends, or where the records in memory begin. The next call reports what fails from here on.
+  for (let { nextOffset } = first; nextOffset >= 0 && nextOffset < first.highWatermark && bytesLeft > 0; ) {
+    const more = await fetchOnce(client, topic, partition, nextOffset, { maxBytes: bytesLeft }).catch(() => null)
+    if (more === null || more.byteLength > bytesLeft || more.nextOffset <= nextOffset) break
+    pieces.push(more.records)
+    bytesLeft -= more.byteLength
+    nextOffset = more.nextOffset
+  }
+  return pieces.flat()
+}
+
+async function fetchOnce(client: Client, topic: string, partition: number, offset: number, bounds: FetchBounds) {
+  const { bytes, response } = await client.request(fetch, fetchRequest(topic, [[partition, offset]], bounds))
   throwIfRefused(response.errorCode)
-  const { errorCode, recordsOffset, recordsLength } = response.responses.at(0).partitions.at(0)
+  const { errorCode, recordsOffset, recordsLength, highWatermark } = response.responses.at(0).partitions.at(0)
   throwIfRefused(errorCode)
-  const { records } = recordsIn(bytes, recordsOffset, recordsOffset + Math.max(0, recordsLength))
-  return records.filter((record) => record.offset >= offset)
+  const byteLength = Math.max(0, recordsLength)
+  const { records, nextOffset } = recordsIn(bytes, recordsOffset, recordsOffset + byteLength)
+  return { records: records.filter((record) => record.offset >= offset), nextOffset, byteLength, highWatermark }
 }
 
 /** @internal The records of the whole batches that lie there, and the offset after them: the last batch may have none. */
