@@ -41,6 +41,11 @@ export function awaitsSync({ highWatermark, endOffset, isClosed, leader, leads }
   return highWatermark < endOffset && leader.isAlone && leads && !isClosed
 }
 
+/** A new leader's high watermark may be behind what was committed before, until it has reached the start of the leader's epoch. */
+export function isHighWatermarkStale({ highWatermark, leaderEpochs }: PartitionLog): boolean {
+  return highWatermark < leaderEpochs.latestStartOffset
+}
+
 /** Told when the reader's limit has moved. A follower that waited for the high watermark would wait for itself. */
 export function watchersOf(log: PartitionLog, kind: ReaderKind): GrowthWatchers {
   if (kind === READS_ALL_PROMPTLY) return log.waits.promptFollowers

@@ -7,6 +7,7 @@ import type { AbortedSearch } from '../log/aborted-search.ts'
 import {
   awaitsSync,
   isFollowers,
+  isHighWatermarkStale,
   limitOf,
   READS_ALL,
   READS_STABLE,
@@ -97,7 +98,9 @@ export class PartitionReads {
     if (answer.error !== ErrorCode.None) return true
     if (!log.leads) this.#options.onFollowerRead(log)
     takeOffsets(answer, log)
-    answer.hasUncommitted = fetchOffset < log.endOffset && awaitsSync(log)
+    // After an election the partition would look shorter than it is, to a consumer that stops at the end.
+    const awaitsIsr = log.leads && !isFollowers(readerKind) && isHighWatermarkStale(log)
+    answer.hasUncommitted = fetchOffset < log.endOffset && (awaitsIsr || awaitsSync(log))
     if (diverging !== null) {
       answer.divergingEpoch = diverging.epoch
       answer.divergingEndOffset = diverging.endOffset

@@ -4,7 +4,14 @@
 // Owner: the shard.
 import type { EpochEndAnswer, OffsetAnswer, PartitionQueries } from '../api/define-api.ts'
 import type { Clock } from '../lib/env.ts'
-import { isAnyReplicas, limitOf, READS_ALL, READS_COMMITTED, type ReaderKind } from '../log/commit-limit.ts'
+import {
+  isAnyReplicas,
+  isHighWatermarkStale,
+  limitOf,
+  READS_ALL,
+  READS_COMMITTED,
+  type ReaderKind,
+} from '../log/commit-limit.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { TimedOffset } from '../log/record-search.ts'
 import type { TimeLookup } from '../log/time-lookup.ts'
@@ -238,12 +245,9 @@ function epochEndOf(log: PartitionLog | null, leaderEpoch: number, currentLeader
   return { error, leaderEpoch: end?.epoch ?? -1, endOffset: end?.endOffset ?? -1 }
 }
 
-/**
- * The high watermark of a new leader may be behind what clients have read, until it has passed the start of the epoch: before that,
- * nobody is told where the partition ends, or it would seem to go backwards.
- */
+/** While the high watermark is stale, nobody is told where the partition ends, or it would seem to go backwards. */
 function hasNoEndYet(log: PartitionLog, timestamp: number, readerKind: ReaderKind, found: TimedOffset | null): boolean {
-  if (readerKind === READS_ALL || log.highWatermark >= log.leaderEpochs.latestStartOffset) return false
+  if (readerKind === READS_ALL || !isHighWatermarkStale(log)) return false
   return found === null || timestamp === LATEST
 }
 

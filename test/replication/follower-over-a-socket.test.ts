@@ -305,6 +305,15 @@ describe('a new leader that does not know yet what is committed', () => {
     expect(await end(5)).toMatchObject({ errorCode: 0, offset: 3 })
   })
 
+  test('gives a consumer that does not wait the committed record, when the ISR fetches a moment later', async () => {
+    const partition = await elected()
+    const { near, topic, topicId } = partition
+    const reading = fetch(near, topic, 0, 2, { topicId, maxWaitMs: 0 })
+    await offsetAt(partition.far, topic, 0, 0)
+    await follow(partition, 3)
+    expect(recordsIn((await reading).bytes)).toMatchObject([{ value: 'c' }])
+  })
+
   test('has the current epoch end with the log, and a consumer that is further waits', async () => {
     const partition = await elected()
     expect(await epochEnd(partition.far, partition.topic, 0, 2)).toMatchObject({ leaderEpoch: 2, endOffset: 3 })
