@@ -1,6 +1,6 @@
 // Does a cluster outlast leaders that change all the time? Three nodes with three shards, small segments and small journals; retention
-// and compaction are at work. One fault follows the other, by chance. No node may end by itself, no acknowledged record may be lost, and
-// every data directory must be whole in the end.
+// and compaction are at work. Elections and faults follow each other, by chance. No node may end by itself, no acknowledged record may be
+// lost, and every data directory must be whole in the end.
 //
 //   node scripts/verify/churn.mjs [--minutes 15] [--seed N] [--small] [--keep]
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -25,6 +25,8 @@ const KEY_BYTES = 1000
 const PAUSE_MS = 20
 /** Followers stand still so long before their leader fails. */
 const BEHIND_MS = 700
+/** Rounds of elections between two faults. */
+const ELECTIONS = 2
 const TRUNCATED = /the leader does not have/
 
 const options = {
@@ -43,21 +45,28 @@ await verify('churn', options, async (values, report) => {
   const { cluster } = world
   const endBulk = await startBulk(cluster, seededRandom(Number(values.seed) + 1))
   const topics = ['orders', ...BULK_TOPICS]
-  const faults = { elect, kill, stop, 'kill ahead of followers': killAhead, 'pause ahead of followers': pauseAhead }
+  const faults = { kill, stop, 'kill ahead of followers': killAhead, 'pause ahead of followers': pauseAhead }
   const counts = new Map(Object.keys(faults).map((name) => [name, 0]))
   let truncations = 0
+  let slowest = { ms: 0, name: '' }
 
+  await heal()
   for (const endMs = performance.now() + minutes * 60_000; performance.now() < endMs; ) {
-    await untilInSync(cluster, oneOf(cluster.ids), topics)
-    await sleep(random() * 1500)
+    for (let i = 0; i < ELECTIONS; i++) await elect(oneOf(cluster.ids))
+    await sleep(random() * 1000)
     if (unexpectedEnds.length > 0) break
     const name = oneOf([...counts.keys()])
+    const startedAt = performance.now()
     await faults[name](oneOf(cluster.ids))
+    await heal()
     counts.set(name, counts.get(name) + 1)
+    const ms = performance.now() - startedAt
+    if (ms > slowest.ms) slowest = { ms, name }
   }
   check(unexpectedEnds.length === 0, `no node has ended by itself in ${minutes} minutes`)
   if (unexpectedEnds.length > 0) return
   say(Array.from(counts, ([name, count]) => `${count} × ${name}`).join(', '))
+  say(`the slowest fault was healed after ${(slowest.ms / 1000).toFixed(1)} s: ${slowest.name}`)
   say(`${megabytes(await endBulk())} with acks=1`)
   await world.end()
   await untilInSync(cluster, 1, topics)
@@ -101,8 +110,6 @@ await verify('churn', options, async (values, report) => {
     await sleep(SESSION_MS + 2000 + random() * 3000)
     cluster.processOf(id).signal('SIGCONT')
     await sleep(1000)
-    await world.untilFull()
-    await world.balance()
   }
 
   /** Node `id` takes records that no other node gets, until `fail` is done. */
@@ -117,7 +124,11 @@ await verify('churn', options, async (values, report) => {
   async function comeBack(id) {
     await sleep(random() * 2000)
     await cluster.start(id)
-    await world.untilFull()
+  }
+
+  /** Resolves when all nodes know that every replica is in sync. */
+  async function heal() {
+    for (const id of cluster.ids) await untilInSync(cluster, id, topics)
     await world.balance()
   }
 

@@ -18,6 +18,7 @@ import { Progress } from './exactly-once/progress.mjs'
 import { Transformers } from './exactly-once/transformers.mjs'
 import { killBrokers } from './lib/broker.mjs'
 import { ask, createTopic, partitionsBy, untilInSync } from './lib/cluster-admin.mjs'
+import { STRESS_SETTINGS } from './lib/test-cluster.mjs'
 import { seededRandom, verify } from './lib/verify.mjs'
 import { listRecords } from './transactions/questions.mjs'
 
@@ -45,6 +46,8 @@ const OPEN_TRANSACTIONS = {
   transactionalIdPattern: null,
 }
 const ABORTED_TRIES_MIN = 20
+/** The kills are counted by the whole history of the transaction log, so compaction has to leave it alone. */
+const SETTINGS = { ...STRESS_SETTINGS, 'log.cleaner.min.compaction.lag.ms': 86_400_000 }
 
 const options = {
   clients: { type: 'string', default: CLIENTS },
@@ -68,7 +71,7 @@ await verify('exactly-once', options, async (given, { directory, check, say }) =
   for (const nodes of given.nodes.split(',').map(Number)) {
     const home = join(directory, `${nodes}`)
     mkdirSync(home)
-    const cluster = await startCluster(home, { nodes, maker: given.maker })
+    const cluster = await startCluster(home, { nodes, maker: given.maker, settings: SETTINGS })
     say(`${nodes} nodes, ${count} records for each client, ${clientKills} kills of it, ${nodeKills} of nodes`)
     await Promise.all(clients.map((client) => prepare(cluster, client)))
     const progresses = clients.map(({ key }) => new Progress(cluster, key, inputOf(key), PARTITIONS))

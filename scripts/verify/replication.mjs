@@ -7,13 +7,13 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createTopics } from '../../dist/client/apis.js'
 import { Client, produce, readPartition, recordBatch } from './lib/client.mjs'
-import { STRESS_SETTINGS, TestCluster } from './lib/test-cluster.mjs'
+import { TestCluster } from './lib/test-cluster.mjs'
 import { megabytes, verify } from './lib/verify.mjs'
 
 const ARENA_BYTES = 64 << 20
 const SETTINGS = {
-  ...STRESS_SETTINGS,
   'millrace.arena.bytes': ARENA_BYTES,
+  'millrace.journal.bytes': 16 << 20,
   'socket.request.max.bytes': 8 << 20,
 }
 const IDS = [1, 2]

@@ -1,11 +1,18 @@
 // A cluster as small as it can be and still keep transactions: `nodes` replicas of everything, and one of them may be away.
-import { STRESS_SETTINGS, TestCluster } from '../lib/test-cluster.mjs'
+import { TestCluster } from '../lib/test-cluster.mjs'
 
 /** `maker`: millrace or kafka. */
-export function startCluster(directory, { nodes, maker }) {
+export function startCluster(directory, { nodes, maker, settings = {} }) {
   const ids = Array.from({ length: nodes }, (_, i) => i + 1)
-  const settings = { ...(maker === 'millrace' && STRESS_SETTINGS), ...settingsFor(nodes) }
-  return TestCluster.start(directory, settings, { ids, makerOf: () => maker })
+  return TestCluster.start(
+    directory,
+    { ...settingsFor(nodes), ...settings },
+    {
+      ids,
+      launch: () => ({ shards: 2 }),
+      makerOf: () => maker,
+    },
+  )
 }
 
 function settingsFor(nodes) {
