@@ -19,6 +19,7 @@ const SCRIPTS = [
   'fail-at',
   'fail-engine',
   'full-disk',
+  'full-follower',
   'power-loss',
   'quorum',
   'cluster',
