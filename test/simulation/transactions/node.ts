@@ -60,6 +60,7 @@ const TIMEOUT_INTERVAL_MS = 1000
 /** Stands for all other replicas. */
 const OTHER = 0
 const COMMIT_MS_MAX = 2000
+const METADATA_WAIT_MS = 50
 /** So that transactions reach over segments. */
 const SEGMENT_BYTES = 1000
 const CALLER = callerNamed('client')
@@ -262,6 +263,7 @@ export class Node {
       queries,
       authorizer: allowAll,
       writeMarker: async (...given: Parameters<typeof write>) => (await write(...given)).error,
+      awaitMetadata: () => clock.sleep(METADATA_WAIT_MS),
       takeProducerId: async () => host.takeProducerId(),
       activeProducers: async (names: Parameters<typeof activeProducers>[1]) => activeProducers(routes, names),
     } as unknown as ShardContext
