@@ -7,8 +7,9 @@
 // applied, the command is answered. So whoever has an answer finds its effect in this thread's image. A command that changes many
 // partitions is decided a part a turn of the loop, and others wait for it: heartbeats and votes go on meanwhile.
 //
-// Invariants: answers come in the order of the commands, but producer ids wait for their mark. A controller lives for one term: when another node leads, what it had
-//             decided beyond what is committed goes with it. After `failed` no command is answered, only rejected.
+// Invariants: answers come in the order of the commands, but producer ids wait for their mark. A controller lives for one term: when
+//             another node leads, what it had decided beyond what is committed goes with it. After `failed` no command is answered,
+//             only rejected.
 
 import type { AnswerOf, CommandOf, CommandType } from '../controller/commands.ts'
 import { Controller } from '../controller/controller.ts'

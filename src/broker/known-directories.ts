@@ -65,7 +65,7 @@ export class KnownDirectories {
     )
   }
 
-  /** `ids`: of the directories of this run, '' for one that could not be opened. Durable when it resolves. */
+  /** `ids` names this run's directories, with '' for one that could not be opened. The file is durable when it resolves. */
   async store(ids: readonly Uuid[]): Promise<void> {
     const known = this.#known
     const isComplete = !ids.includes('')

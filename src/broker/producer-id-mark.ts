@@ -21,7 +21,7 @@ export class ProducerIdMark {
   #stored: number
   #storing: Promise<void> = Promise.resolve()
 
-  /** `endOffset`: of the metadata log as it was found. */
+  /** The metadata log ended at `endOffset` when it was found. */
   static async open(disk: Disk, logDirectory: string, endOffset: number): Promise<ProducerIdMark> {
     const path = join(logDirectory, FILE)
     const text = await readSmallFile(disk, path)

@@ -89,7 +89,7 @@ async function offsetsIn(
   topics: readonly MetadataResponseTopic[],
 ): Promise<{
   offsetsOf(topic: string, partition: number): PartitionOffsets
-  /** Of replicas that lack any. */
+  /** Only replicas that lack records are listed. */
   lagsOf(topic: string, partition: MetadataResponsePartition): ReplicaLag[]
   ends: readonly FoundOffset[]
 }> {

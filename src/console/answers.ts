@@ -57,7 +57,7 @@ export interface TopicRow {
   readonly partitions: number
   readonly replicas: number
   readonly isInternal: boolean
-  /** Of one replica of each partition. Null: the leader of a partition does not say. */
+  /** One replica of each partition counts. It is null if a partition's leader does not respond. */
   readonly bytes: number | null
   /** Partitions without a leader, or with replicas that are not in sync. */
   readonly lacking: number

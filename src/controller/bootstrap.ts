@@ -46,7 +46,7 @@ function firstRecords(state: ControllerState, command: CommandOf<'bootstrap'>): 
   }
   const isNew = !image.features.has(VERSION_FEATURE)
   const given = isNew ? (command.records ?? []) : []
-  // Whoever formats a directory chooses all levels.
+  // A formatted directory names all levels itself.
   const isUnformatted =
     isNew && !given.some((each) => each.type === 'FeatureLevelRecord' && each.name === VERSION_FEATURE)
   if (isUnformatted) {

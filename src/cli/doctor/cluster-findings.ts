@@ -1,4 +1,4 @@
-// What the controllers of a node's cluster say about features that protect records.
+// Asks the controllers of a node's cluster about features that protect records.
 import { ConnectionError } from '../../client/connection.ts'
 import type { Settings } from '../../config/settings.ts'
 import { Connections, PATIENCE_MS } from '../connections.ts'

@@ -75,7 +75,7 @@ export class RecordReader {
     const { untilEnd } = this.#reading
     const name = `${topic}-${index}`
     const position = new PartitionPosition(origin, untilEnd, (words) => notify(`${name}: ${words}`))
-    // Who follows a topic waits for an offline partition as long as it takes.
+    // A reader that follows a topic waits for an offline partition as long as it takes.
     const failures = new Failures(name, notify, untilEnd ? PATIENCE_MS : Number.POSITIVE_INFINITY)
     this.#partitions.set(index, { index, position, failures, isBusy: false, retryAtMs: 0 })
   }

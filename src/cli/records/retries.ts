@@ -1,4 +1,4 @@
-// Which failures pass by themselves, and how long `produce` and `consume` wait for that.
+// Says which errors are retriable, and how long `produce` and `consume` retry them.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { RefusedError } from '../../client/client.ts'
 import { ConnectionError } from '../../client/connection.ts'

@@ -21,7 +21,7 @@ export interface OpenTransaction extends TopicPartition {
   readonly owner: TransactionState | null
 }
 
-/** What is open in these partitions, by offset, and why some of them cannot be asked. Throws a `RefusedError` if a coordinator is missing. */
+/** Lists the open transactions of these partitions by offset, and why some of them cannot be asked. Throws a `RefusedError` if a coordinator is missing. */
 export async function openTransactionsIn(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
@@ -85,7 +85,7 @@ async function ownersOf(cluster: Cluster, producerIds: ReadonlySet<number>): Pro
 
 type CoordinatedTransaction = ListedTransaction & { readonly coordinatorId: number }
 
-/** What every broker coordinates. `gaps` has a line for each reason why transactions may be missing. */
+/** Lists the transactions of all coordinators. `gaps` has a line for each reason why transactions may be missing. */
 export async function listedTransactions(
   cluster: Cluster,
   filters: { readonly states?: readonly string[]; readonly producerIds?: ReadonlySet<number> } = {},
