@@ -183,11 +183,11 @@ test.each(['index', 'timeindex'])(
     const truncation = node.truncate('t', 0, 2)
     await world.until(() => create !== null)
     // To find out how quick its disk is, a shard writes checkpoints.
-  const checkpoint = node.shards[0]!.mayMovePartitions()
+    const checkpoint = node.shards[0]!.mayMovePartitions()
     for (let ticks = 0; ticks < 20; ticks++) await node.tick()
     create!()
     const [endOffset] = await node.settle(Promise.all([truncation, checkpoint]))
-  expect(endOffset).toBe(2)
+    expect(endOffset).toBe(2)
     expect(node.disk.bytesOf(segmentPath(DIRECTORY, 0, 'index'))).toEqual(world.log.active.offsetIndex!.encode(0))
     expect(world.log.active.offsetIndex!.count).toBe(1)
   },
