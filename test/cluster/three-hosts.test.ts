@@ -92,14 +92,15 @@ test('the page makes one cluster, also if the name of a node resolves only after
   expect((await orders(2)).isrNodes.toSorted()).toEqual([1, 2, 3])
 })
 
-test('two nodes serve while the name of the dead third hangs, each with one look-up in flight for it', async () => {
+test('two nodes serve while the name of the dead third hangs, and none has two look-ups in flight for it', async () => {
   names.set('node-1', 'silent')
   await nodes.get(1)!.kill()
   await eventually(async () => [2, 3].includes((await at(2, describeQuorum)).leaderId))
   await write(2, 'second')
-  const inFlight = () => [2, 3].map((id) => names.inFlight('node-1', nodes.get(id)!.pid))
-  await eventually(async () => !inFlight().includes(0))
-  expect(inFlight()).toEqual([1, 1])
+  // The active controller keeps trying the dead voter. The other node may have no reason to look its name up again.
+  const mostInFlight = () => Math.max(...[2, 3].map((id) => names.inFlight('node-1', nodes.get(id)!.pid)))
+  await eventually(async () => mostInFlight() > 0)
+  expect(mostInFlight()).toBe(1)
   const values = await at((await orders(2)).leaderId, (client) => valuesIn(client, 'orders', 0))
   expect([...new Set(values)]).toEqual(['first', 'second'])
 })
