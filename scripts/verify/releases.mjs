@@ -37,7 +37,7 @@ await verify('releases', {}, async (_values, { directory, check, say }) => {
       await checkBroker(release, join(directory, `${format}-${end}`), end)
       await checkEngine(release, join(directory, `${format}-engine-${end}`), end)
     }
-    await checkPrograms(commit, join(directory, `${format}-programs`))
+    await checkPrograms(format, commit, join(directory, `${format}-programs`))
   }
 
   async function checkBroker(release, data, end) {
@@ -65,23 +65,23 @@ await verify('releases', {}, async (_values, { directory, check, say }) => {
   }
 
   /** The release's tests, beside this release's package. */
-  async function checkPrograms(commit, folder) {
+  async function checkPrograms(format, commit, folder) {
     unpackRelease(commit, folder)
     copyFileSync(join(root, 'package.json'), join(folder, 'package.json'))
     for (const name of ['dist', 'build', 'node_modules']) symlinkSync(join(root, name), join(folder, name))
     await checkTests(folder, PROGRAMS, "tests of its users' programs")
     copyFileSync(COMMAND, join(folder, 'test', 'cli', 'millrace.ts'))
-    await checkTests(folder, LINES, "tests of its command's lines")
+    await checkTests(folder, LINES, "tests of its command's lines", { MILLRACE_TESTS_FORMAT: `${format}` })
     rmSync(folder, { recursive: true })
   }
 
-  async function checkTests(folder, names, what) {
+  async function checkTests(folder, names, what, env = {}) {
     const vitest = join(folder, 'node_modules', 'vitest', 'vitest.mjs')
     const output = join(folder, 'results.json')
     const tests = names.map((name) => `test/${name}`)
     const limits = [`--testTimeout=${TEST_MS_MAX}`, `--hookTimeout=${TEST_MS_MAX}`]
     const command = [process.execPath, vitest, 'run', ...limits, '--reporter=json', `--outputFile=${output}`, ...tests]
-    await run(command, { cwd: folder, secondsMax: PROGRAMS_SECONDS_MAX })
+    await run(command, { cwd: folder, env, secondsMax: PROGRAMS_SECONDS_MAX })
     const { testResults } = JSON.parse(readFileSync(output, 'utf8'))
     const results = testResults.flatMap(({ assertionResults }) => assertionResults)
     const failed = results.filter(({ status }) => status === 'failed')
