@@ -179,7 +179,8 @@ export async function tools({ directory, check }) {
     // Kafka's shell may run its command before it has the snapshot's image. The file is the same in each try.
     const shell = { server, tries: 3 }
     await says('metadata-shell', [...snapshot, 'ls', '/image/topics/byName'], /orders/, shell)
-    await says('metadata-shell', [...snapshot, 'cat', '/image/topics/byName/orders/0'], /replicas=\[\d\]/, shell)
+    // The snapshot may be of the time while this partition was reassigned.
+    await says('metadata-shell', [...snapshot, 'cat', '/image/topics/byName/orders/0'], /replicas=\[\d(, \d)*\]/, shell)
     await says('metadata-shell', [...snapshot, 'find', '/image/cluster'], /\/image\/cluster\/brokers\/3/, shell)
     await cluster.start(1)
   }
