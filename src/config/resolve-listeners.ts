@@ -181,7 +181,7 @@ function resolveInterBrokerName(
   return name
 }
 
-function warnOfExposure(listeners: readonly Listener[], report: Report): void {
+export function warnOfExposure(listeners: readonly Listener[], report: Report): void {
   for (const listener of listeners) {
     if (isLoopback(listener.host)) continue
     report.warn(`${formatEndpoint(listener)} is open beyond this machine, without encryption or authentication`)

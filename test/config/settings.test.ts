@@ -65,6 +65,7 @@ test('the server.properties that Kafka 4 ships starts, with one line for the key
       'socket.receive.buffer.bytes, num.recovery.threads.per.data.dir, share.coordinator.state.topic.replication.factor, ' +
       'share.coordinator.state.topic.min.isr',
     'PLAINTEXT://:9092 is open beyond this machine, without encryption or authentication',
+    'CONTROLLER://:9093 is open beyond this machine, without encryption or authentication',
   ])
 })
 
