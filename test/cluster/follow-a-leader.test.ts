@@ -92,7 +92,8 @@ test('a partition moves from one make to the other, and back', options, async ()
   const assignments = [{ partitionIndex: 0, brokerIds: [KAFKA] }]
   const [there, here] = [await clientOf(kafka), await clientOf(millrace)]
   await there.request(createTopics, { topics: [{ ...wanted, assignments }], timeoutMs: 20_000, validateOnly: false })
-  await until(async () => (await leadersOf(there, topic))[0] === KAFKA)
+  // Kafka names itself as the leader a moment before it serves the partition.
+  await until(() => valuesIn(there, topic, 0).then(Boolean, () => false))
   for (const value of ['a', 'b', 'c']) await produceRecords(there, topic, 0, [{ value }])
   expect(await reassign(there, topic, [MILLRACE])).toBe(0)
   await until(async () => (await leadersOf(here, topic))[0] === MILLRACE)
