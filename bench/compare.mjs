@@ -7,7 +7,7 @@
 //   --peers      names of bench/peers
 //   --settings   default, tuned: both sides' settings of that name, one comparison each; a side that does not know the name
 //                is tuned (kafka knows zgc too, millrace os: page cache beside page cache); some rows insist on default
-//   --ours       ours, if they shall have another name than the peer's
+//   --ours       ours, if they shall have another name than the peer's: two-shards, for one
 //   --variants   of the rows, by name; all, if not given
 //   --directory  where the data goes; the system's temporary directory, if not given
 //   --output     where results go: bench/results, and for --small nowhere
@@ -25,7 +25,7 @@ import { durabilityText } from './compare/durability.mjs'
 import { describeMachine, isOfSameSources } from './compare/machine.mjs'
 import { compare, latencies, mergedLatencies, takePairs } from './compare/pairs.mjs'
 import { keepResult, keptResult, printResult, printSample, resultsFolder } from './compare/report.mjs'
-import { Run } from './compare/run.mjs'
+import { Run, rowFor } from './compare/run.mjs'
 import * as kafka from './peers/kafka.mjs'
 import * as millrace from './peers/millrace.mjs'
 
@@ -169,18 +169,21 @@ function besideText({ ours, theirs }) {
   return ours.settings === theirs.settings ? '' : `, beside ${ours.settings}`
 }
 
-async function measure(row, sides) {
+async function measure(whole, sides) {
   const variants = []
   const wanted = given.variants?.split(',')
-  const kept = given.again ? keptOf(row, sides) : null
-  const shapes = { ...kept?.variants[0].shapes }
+  const kept = given.again ? keptOf(whole, sides) : null
+  let shapes = {}
   const described = given.again ? joinedMachine(kept.machine) : machine
-  for (const variant of row.variants) {
+  for (const variant of whole.variants) {
+    const row = rowFor(whole, variant)
     const before = kept?.variants.find((each) => each.variant === variant)
     if (wanted !== undefined && !wanted.includes(variant)) {
       if (before !== undefined) variants.push(before)
       continue
     }
+    // Variants without shapes of their own share the one that the first of them found best.
+    shapes = { ...(row.shapes === whole.shapes && shapes), ...before?.shapes }
     let best
     for (const which of ['ours', 'theirs']) {
       const found = await calibrate(row, variant, shapes[which] ? [shapes[which]] : row.shapes, sides, which)
@@ -203,11 +206,11 @@ async function measure(row, sides) {
       latency = mergedLatencies(before.latency, latency)
     }
     // Ratios are set against Kafka; beside others they say nothing.
-    const targets = sides.theirs.peer === kafka ? (row.variantTargets?.[variant] ?? row.targets) : {}
+    const targets = sides.theirs.peer === kafka ? row.targets : {}
     const measures = compare(row.measures, targets, taken.pairs)
     variants.push({ variant, shapes: { ...shapes }, ...taken, isComplete, measures, latency })
   }
-  const { number, name, title, durability, floor, floors, target, ceiling } = row
+  const { number, name, title, durability, floor, floors, target, ceiling } = whole
   const side = ({ peer, settings, shown }) => ({
     name: peer.name,
     title: peer.title,

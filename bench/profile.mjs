@@ -17,7 +17,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { describeMachine } from './compare/machine.mjs'
 import { resultsFolder } from './compare/report.mjs'
-import { Run } from './compare/run.mjs'
+import { Run, rowFor } from './compare/run.mjs'
 import { digits } from './compare/statistics.mjs'
 import { isKernelThread, processes } from './load/broker.mjs'
 import * as millrace from './peers/millrace.mjs'
@@ -38,8 +38,9 @@ const { values: given } = parseArgs({
     small: { type: 'boolean', default: false },
   },
 })
-const row = await rowOf(Number(given.row))
-const variant = given.variant ?? row.variants[0]
+const whole = await rowOf(Number(given.row))
+const variant = given.variant ?? whole.variants[0]
+const row = rowFor(whole, variant)
 const shape = given.shape === undefined ? row.shapes?.[0] : JSON.parse(given.shape)
 const settings = row.settings ?? given.settings
 const directory = mkdtempSync(join(given.directory, 'millrace-profile-'))

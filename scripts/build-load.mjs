@@ -20,7 +20,12 @@ function build() {
   const command = ['flock', join(out, 'lock'), 'make', '--silent', '-j2', '-C', join(root, 'bench', 'load')]
   const { status, error } = spawnSync(command[0], command.slice(1), { stdio: ['ignore', 'inherit', 'inherit'] })
   if (status !== 0) throw new Error('bench/load could not be built', { cause: error })
-  return { load: join(out, 'load'), nullBroker: join(out, 'null-broker'), syncLoop: join(out, 'sync-loop') }
+  return {
+    load: join(out, 'load'),
+    nullBroker: join(out, 'null-broker'),
+    syncLoop: join(out, 'sync-loop'),
+    writeTwice: join(out, 'write-twice'),
+  }
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {

@@ -5,6 +5,7 @@ import { closeSync, fdatasyncSync, ftruncateSync, openSync, readFileSync, readSy
 import { cpus, release, totalmem } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { buildLoad } from '../../scripts/build-load.mjs'
 import { isKernelThread, kernelThreadsCpu, processes } from '../load/broker.mjs'
 import { median } from './statistics.mjs'
 
@@ -84,6 +85,15 @@ export function probeSync(directory, count) {
   closeSync(file)
   rmSync(path)
   return median(times)
+}
+
+/** What the disk takes from a bare loop that writes every byte twice: see load/write_twice.cc. */
+export function writtenTwiceMbASecond(directory, ms) {
+  const { bytes, seconds } = JSON.parse(
+    execFileSync(buildLoad().writeTwice, [directory, `${ms}`], { encoding: 'utf8' }),
+  )
+  syncFileSystem(directory)
+  return bytes / 1e6 / seconds
 }
 
 /**

@@ -84,6 +84,7 @@ function isMet(target, ours, ratio) {
   if (target === undefined) return null
   return (
     (target.ratio === undefined || ratio.median >= target.ratio) &&
+    (target.least === undefined || ours.median >= target.least) &&
     (target.most === undefined || ours.median <= target.most)
   )
 }

@@ -132,6 +132,7 @@ function runsText(pairs) {
 function measureLine({ title, unit, ours, theirs, ratio, expected, repeat, target, isMet }) {
   const wanted = [
     target?.ratio === undefined ? '' : `≥ ${target.ratio}×`,
+    target?.least === undefined ? '' : `≥ ${target.least}`,
     target?.most === undefined ? '' : `≤ ${target.most}`,
     isMet === null ? '' : isMet ? '**met**' : '**missed**',
   ]
@@ -161,7 +162,7 @@ function settingsText(settings) {
     .join(' ')
 }
 
-/** Of all that is in the folder, the measures that have a target (beside others than Kafka all); each row with the machine and commit it is of. */
+/** Of all that is in the folder, the measures that have a target (all, where none has one); each row with the machine and commit it is of. */
 function summaryOf(folder) {
   const results = readdirSync(folder)
     .filter((name) => /^row-\d+.*\.json$/.test(name))
@@ -197,7 +198,7 @@ function summaryLines({ name, row, machine, ...sides }, { variant, pairs, measur
   const count = `${pairs.filter((pair) => !pair.isVoid).length}${runsText(pairs)}`
   const when = [machine.commit, machine.date].map((each) => each.split('; ').at(-1)).join(', ')
   return measures
-    .filter(({ target }) => target !== null || sides.theirs.name !== 'kafka')
+    .filter(({ target }) => target !== null || measures.every((each) => each.target === null))
     .map((measure) => {
       const [, ours, peers, ratio, expected, last, target] = measureLine(measure).slice(2, -2).split(' | ')
       const what = `[${row.title}](results/${name}.md), ${variant}`

@@ -16,6 +16,11 @@ const OTHERS_CORES_MAX = 0.15
 
 let topics = 0
 
+/** A row as it is for one of its variants, which may have measures, targets, shapes and a sample of its own. */
+export function rowFor(row, variant) {
+  return { ...row, ...row.byVariant?.[variant] }
+}
+
 export class Run {
   /** `side` is { peer, settings, server }; the server is missing if the row starts its own. */
   constructor({ row, side, variant, shape, directory, isSmall, bytes }) {
@@ -71,17 +76,21 @@ export class Run {
   async charged(mode, options) {
     const begun = this.charge()
     const isProduced = options.acks !== undefined && mode !== 'end-to-end'
-    const load = await this.load(mode, isProduced ? { ...options, verify: 1 } : options)
+    const load = await this.load(mode, isProduced && !options.batch ? { ...options, verify: 1 } : options)
     const cpu = begun.end()
     if (isProduced && this.side.peer.speaksKafka) await this.readBack(options, load)
     return { load, cpu }
   }
 
-  /** Fails unless all that was acknowledged is in the topic, once and in order, with the same checksum. */
-  async readBack({ topic, partitions }, { records, checksum }) {
+  /**
+   * Fails unless all that was acknowledged is in the topic, once and in order, with the same checksum. Batches from a file are all alike,
+   * so they are only counted.
+   */
+  async readBack({ topic, partitions, batch }, { records, checksum }) {
     if (this.side.peer.forgets) return
-    const expected = { verify: 1, expectRecords: records, expectChecksum: checksum }
-    await this.load('fetch', { topic, partitions, connections: Math.min(partitions, 8), ...expected })
+    const expected = batch ? {} : { verify: 1, expectRecords: records, expectChecksum: checksum }
+    const read = await this.load('fetch', { topic, partitions, connections: Math.min(partitions, 8), ...expected })
+    if (read.records !== records) throw new Error(`${topic} has ${read.records} of ${records} records`)
   }
 
   settle() {

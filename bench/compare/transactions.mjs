@@ -1,20 +1,15 @@
 // Apache Kafka's own producers, with transactions, as a load; and what consumers then see of it.
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
-import { kafkaClassPath } from '../../scripts/verify/lib/kafka.mjs'
+import { runJava } from './java.mjs'
 
 const program = fileURLToPath(new URL('./Transactions.java', import.meta.url))
-/** Beyond what the load itself takes. */
-const SECONDS_MAX = 120
 const NS_A_MS = 1e6
 
 /** Resolves to { seconds, commits, aborts, latencyMs, seen }; `seen` is for `readTransactions`. */
 export async function runTransactions(server, load) {
   const { topic, partitions, producers, records, recordBytes, warmUpSeconds, seconds } = load
   const numbers = [partitions, producers, records, recordBytes, warmUpSeconds, seconds]
-  const result = await run(warmUpSeconds + seconds, ['write', server.servers[0], topic, ...numbers])
+  const result = await runJava(program, warmUpSeconds + seconds, ['write', server.servers[0], topic, ...numbers])
   return {
     seconds: result.seconds,
     commits: result.commits,
@@ -26,16 +21,7 @@ export async function runTransactions(server, load) {
 
 /** Fails unless a consumer sees every record that was committed, and no other. */
 export async function readTransactions(server, { topic, partitions }, expected) {
-  const seen = await run(0, ['read', server.servers[0], topic, partitions])
+  const seen = await runJava(program, 0, ['read', server.servers[0], topic, partitions])
   if (seen.records === expected.records && seen.sum === expected.sum) return
   throw new Error(`committed: ${JSON.stringify(expected)}, read: ${JSON.stringify(seen)}`)
-}
-
-async function run(seconds, parameters) {
-  const limit = ['-k', '5', `${seconds + SECONDS_MAX}`]
-  const java = ['java', '-Xmx1g', '-cp', kafkaClassPath(), program, ...parameters.map(String)]
-  const child = spawn('timeout', [...limit, ...java], { stdio: ['ignore', 'pipe', 'pipe'] })
-  const [said, complaints, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])
-  if (code !== 0) throw new Error(`producers ended with ${code}: ${complaints.slice(-2000)}`)
-  return JSON.parse(said)
 }

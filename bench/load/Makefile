@@ -1,4 +1,4 @@
-# Builds the load generator, the null broker and the bare loop of syncs. By make and the system's C++ compiler alone,
+# Builds the load generator, the null broker and the bare loops of writes and syncs. By make and the system's C++ compiler alone,
 # which the add-on's own build needs as well: nothing has to be fetched for it, as CMake or the headers of Node would.
 #
 #   make -C bench/load
@@ -13,7 +13,7 @@ LOAD = load client cluster consumer histogram options producer report socket tal
 NULL_BROKER = null_broker null_answers null_server memory_log page_cache_log sink
 SYNC_LOOP = sync_loop histogram
 
-all: $(OUT)/load $(OUT)/null-broker $(OUT)/sync-loop
+all: $(OUT)/load $(OUT)/null-broker $(OUT)/sync-loop $(OUT)/write-twice
 
 $(OUT)/load: $(SHARED:%=$(OUT)/%.o) $(LOAD:%=$(OUT)/%.o)
 	$(CXX) $(CXXFLAGS) -pthread -o $@ $^
@@ -23,6 +23,9 @@ $(OUT)/null-broker: $(SHARED:%=$(OUT)/%.o) $(NULL_BROKER:%=$(OUT)/%.o)
 
 $(OUT)/sync-loop: $(SYNC_LOOP:%=$(OUT)/%.o)
 	$(CXX) $(CXXFLAGS) -pthread -o $@ $^
+
+$(OUT)/write-twice: $(OUT)/write_twice.o
+	$(CXX) $(CXXFLAGS) -o $@ $^
 
 $(OUT)/%.o: %.cc Makefile
 	@mkdir -p $(OUT)

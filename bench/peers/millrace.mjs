@@ -1,6 +1,7 @@
 // millrace, in the shape of its peers.
 //
 //   default   nothing set
+//   two-shards  what three cores give by default
 //   tuned     one shard, since a load generator takes the other core, and a journal that fills a quarter as often
 //   os        the same with Apache Kafka's promise: written to the page cache once, not synced before the answer
 //
@@ -23,6 +24,7 @@ const tuned = { 'millrace.shards': 1, 'millrace.journal.bytes': 268_435_456 }
 
 export const settings = {
   default: {},
+  'two-shards': { 'millrace.shards': 2 },
   tuned,
   os: { ...tuned, 'millrace.durability': 'os' },
 }

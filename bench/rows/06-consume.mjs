@@ -17,9 +17,9 @@ export default {
   floors: ['produce 128 x 1 KB written', 'fetch 1 MB by sendfile'],
   ceiling: 'fetch 1 MB',
   target: 'throughput ≥ 1.1×, CPU ≥ 2.5× at the tail and ≥ 1.4× catching up',
-  variantTargets: {
-    tail: { throughput: { ratio: 1.1 }, cpuPerGb: { ratio: 2.5 } },
-    'catch-up': { throughput: { ratio: 1.1 }, cpuPerGb: { ratio: 1.4 } },
+  byVariant: {
+    tail: { targets: { throughput: { ratio: 1.1 }, cpuPerGb: { ratio: 2.5 } } },
+    'catch-up': { targets: { throughput: { ratio: 1.1 }, cpuPerGb: { ratio: 1.4 } } },
   },
   measures: {
     throughput: { title: 'consumed', unit: 'MB/s', better: 'more' },

@@ -24,7 +24,7 @@ export default {
   floor: 'the scan of a journal',
   target: 'ready ≥ 5× sooner (≥ 20× for 1-record batches), ≤ 1 s',
   targets: { readySeconds: { ratio: 5, most: 1 } },
-  variantTargets: { '1-record batches': { readySeconds: { ratio: 20, most: 1 } } },
+  byVariant: { '1-record batches': { targets: { readySeconds: { ratio: 20, most: 1 } } } },
   measures: {
     readySeconds: { title: 'ready', unit: 's', better: 'less' },
     producedSeconds: { title: 'first record answered', unit: 's', better: 'less' },
