@@ -6,6 +6,7 @@
 #pragma once
 
 #include <napi.h>
+#include <sys/mman.h>
 
 #include <cstdint>
 #include <utility>
@@ -19,6 +20,19 @@ struct Span {
 
   bool holds(uint64_t offset, uint64_t count) const { return offset <= length && count <= length - offset; }
 };
+
+/**
+ * Asks for huge pages behind the first bytes of an arena. A busy shard goes through tens of MB, and with small pages most of its accesses
+ * miss the TLB. A light load stays within the first bytes, and so takes no more memory.
+ */
+inline void ask_for_huge_pages(const Span& arena) {
+  constexpr uintptr_t HUGE_PAGE_BYTES = 2 << 20;
+  constexpr uintptr_t SMALL_BYTES = 8 << 20;
+  const uintptr_t start = reinterpret_cast<uintptr_t>(arena.data);
+  const uintptr_t from = (start + SMALL_BYTES + HUGE_PAGE_BYTES - 1) & ~(HUGE_PAGE_BYTES - 1);
+  const uintptr_t to = (start + arena.length) & ~(HUGE_PAGE_BYTES - 1);
+  if (from < to) madvise(reinterpret_cast<void*>(from), to - from, MADV_HUGEPAGE);
+}
 
 /** A typed array of the wanted type as a C array; nothing if the value is another one. */
 template <typename Element>

@@ -12,9 +12,14 @@
 #include "arena.h"
 #include "batch.h"
 #include "border.h"
+#include "clock.h"
+#include "raised_count.h"
 #include "thread.h"
 
 namespace millrace {
+
+/** While more batches wait, the doorbell rings no more often than this: a tick for each batch would cost as much as opening it. */
+static constexpr uint64_t RING_EVERY_NS = 200'000;
 
 struct BatchPlace {
   const uint8_t* arena;
@@ -26,7 +31,7 @@ struct BatchPlace {
 //
 // Ownership: `places_[n % OPENER_SLOTS]` and the same rows of both tables belong to the thread from when `submitted_` has
 //            passed n until OPENER_DONE has; before and after to the owner, which never has more than OPENER_SLOTS under way.
-// Doorbell:  it rings once for each time that the owner has looked: OPENER_RUNG, which the owner clears before it looks.
+// Doorbell:  it rings at most once for each time that the owner has looked: OPENER_RUNG, which the owner clears before it looks.
 class OpenerThread {
  public:
   OpenerThread(int32_t* progress, int32_t* results, int32_t* rows, int doorbell, size_t opened_bytes_max)
@@ -45,9 +50,8 @@ class OpenerThread {
       if (error != 0) return error;
       is_running_ = true;
     }
-    places_[submitted_.load(std::memory_order_relaxed) % OPENER_SLOTS] = place;
-    submitted_.fetch_add(1, std::memory_order_release);
-    submitted_.notify_one();
+    places_[submitted_.own() % OPENER_SLOTS] = place;
+    submitted_.raise();
     return 0;
   }
 
@@ -55,8 +59,7 @@ class OpenerThread {
   void finish() {
     if (!is_running_) return;
     is_ending_.store(true, std::memory_order_relaxed);
-    submitted_.fetch_add(1, std::memory_order_release);
-    submitted_.notify_one();
+    submitted_.raise();
     pthread_join(thread_, nullptr);
     is_running_ = false;
   }
@@ -69,14 +72,18 @@ class OpenerThread {
   }
 
   void open_all() {
+    uint64_t rung_ns = 0;
     for (uint32_t at = 0;; at++) {
-      submitted_.wait(at, std::memory_order_acquire);
+      submitted_.wait_beyond(at);
       if (is_ending_.load(std::memory_order_relaxed)) return;
       const uint32_t slot = at % OPENER_SLOTS;
       const BatchPlace& place = places_[slot];
       BatchRows row{rows_ + slot * BATCH_WORDS, 0, 1};
       validate_run(place.arena, place.from, place.to, 1 | RUN_OPENS, opening_, row, results_ + slot * RUN_RESULT_WORDS);
       std::atomic_ref<int32_t>(progress_[OPENER_DONE]).store(static_cast<int32_t>(at + 1));
+      const uint64_t done_ns = now_ns();
+      if (submitted_.seen() != at + 1 && done_ns - rung_ns < RING_EVERY_NS) continue;
+      rung_ns = done_ns;
       if (std::atomic_ref<int32_t>(progress_[OPENER_RUNG]).exchange(1) == 0) ring();
     }
   }
@@ -97,7 +104,7 @@ class OpenerThread {
   pthread_t thread_{};
   bool is_running_ = false;
   std::atomic<bool> is_ending_{false};
-  alignas(64) std::atomic<uint32_t> submitted_{0};
+  alignas(64) RaisedCount submitted_;
 };
 
 // new BatchOpener(arenas: readonly Uint8Array[], tables: OpenerTables, doorbell: number, openedBytesMax: number)

@@ -18,6 +18,7 @@
 #include "arena.h"
 #include "border.h"
 #include "clock.h"
+#include "file_writes.h"
 #include "raised_count.h"
 #include "slices.h"
 #include "thread.h"
@@ -31,6 +32,10 @@ static constexpr int64_t HERE_BYTES_MAX = 16 << 10;
 /** If that took so long, the next ones go to the thread, which may wait: for so many times as long. */
 static constexpr uint64_t HERE_NS_MAX = 500'000;
 static constexpr uint64_t HERE_REST = 200;
+/** While more tasks wait, unhurried ones ring the doorbell no more often than this. */
+static constexpr uint64_t UNHURRIED_NS = 1'000'000;
+/** So many syncs that wait in a row have their files written back together, so that the disk flushes once for them all. */
+static constexpr uint32_t WRITTEN_BACK_MAX = 8;
 
 /** What one ticket asks for. The slices are a copy; the bytes they point to are the owner's. */
 struct Task {
@@ -42,32 +47,6 @@ struct Task {
   off_t position = 0;
   std::vector<iovec> slices;
 };
-
-// Writes all of the slices, whatever the kernel takes at a time; moves their beginnings. Returns an errno, or 0. Where there
-// is no room, `waits_for_room()` says whether to try again.
-template <typename WaitsForRoom>
-static int write_slices(int descriptor, off_t position, std::vector<iovec>& slices, WaitsForRoom waits_for_room) {
-  size_t first = 0;
-  while (first < slices.size()) {
-    const int count = static_cast<int>(std::min<size_t>(slices.size() - first, IOV_MAX));
-    const ssize_t result = pwritev(descriptor, &slices[first], count, position);
-    if (result < 0 && errno == EINTR) continue;
-    if (result < 0) {
-      const int error = errno;
-      if ((error == ENOSPC || error == EDQUOT) && waits_for_room()) continue;
-      return error;
-    }
-    if (result == 0) return EIO;
-    position += result;
-    size_t written = static_cast<size_t>(result);
-    while (first < slices.size() && written >= slices[first].iov_len) written -= slices[first++].iov_len;
-    if (written > 0) {
-      slices[first].iov_base = static_cast<uint8_t*>(slices[first].iov_base) + written;
-      slices[first].iov_len -= written;
-    }
-  }
-  return 0;
-}
 
 static int sync_data(int descriptor) {
   while (fdatasync(descriptor) != 0) {
@@ -166,16 +145,37 @@ class DiskThread {
     for (uint32_t at = 0;; at++) {
       submitted_.wait_beyond(at);
       Task& task = tasks_[at % SLOTS];
-      if (task.ticket == LAST || is_abandoned_.load(std::memory_order_relaxed) || !carry_out(task)) return;
+      if (task.ticket == LAST || is_abandoned_.load(std::memory_order_relaxed)) return;
+      if (at == written_back_) begin_write_back(at);
+      if (!carry_out(task)) return;
+      const bool is_hurried = (task.flags & DISK_UNHURRIED) == 0;
       completed_.store(at + 1, std::memory_order_release);
+      if (is_hurried || !is_unhurried(at + 1) || now_ns() - rung_ns_ >= UNHURRIED_NS) ring();
     }
+  }
+
+  /** Whether the task of this number is submitted, and unhurried. */
+  bool is_unhurried(uint32_t at) const {
+    const Task& task = tasks_[at % SLOTS];
+    return submitted_.seen() != at && task.ticket != LAST && (task.flags & DISK_UNHURRIED) != 0;
+  }
+
+  /** This only begins the writes. Their errors stay with the file, for its sync to report. */
+  void begin_write_back(uint32_t at) {
+    uint32_t end = at;
+    while (end - at < WRITTEN_BACK_MAX && is_unhurried(end) && tasks_[end % SLOTS].slices.empty()) end++;
+    written_back_ = end == at ? at + 1 : end;
+    for (; end - at > 1; end--) sync_file_range(tasks_[(end - 1) % SLOTS].descriptor, 0, 0, SYNC_FILE_RANGE_WRITE);
   }
 
   bool carry_out(Task& task) {
     if (task.error != 0) return fail(task, task.error);
     if (!task.slices.empty()) {
       if ((task.flags & DISK_ALIGNED) != 0) aligned_.gather(task.slices);
-      const int error = write_slices(task.descriptor, task.position, task.slices, [this] { return waits_for_room(); });
+      const WaitsForRoom waits = [this] { return waits_for_room(); };
+      const int error = (task.flags & DISK_UNCACHED) != 0
+                            ? write_uncached(task.descriptor, task.position, task.slices, aligned_, waits)
+                            : write_slices(task.descriptor, task.position, task.slices, waits);
       if (error != 0) return fail(task, error);
       if (is_waiting_) say_waiting(false);
     }
@@ -186,7 +186,6 @@ class DiskThread {
       if (error != 0) return fail(task, error);
     }
     publish(PROGRESS_DONE, task.ticket);
-    ring();
     return true;
   }
 
@@ -217,6 +216,7 @@ class DiskThread {
   // An eventfd that is too full to take the count has rung already.
   void ring() {
     if (doorbell_ < 0) return;
+    rung_ns_ = now_ns();
     const uint64_t one = 1;
     while (::write(doorbell_, &one, sizeof(one)) < 0 && errno == EINTR) {
     }
@@ -228,6 +228,9 @@ class DiskThread {
   const int doorbell_;
   /** The thread's. */
   bool is_waiting_ = false;
+  uint64_t rung_ns_ = 0;
+  /** The first task that `begin_write_back` has not looked at. */
+  uint32_t written_back_ = 0;
   AlignedBuffer aligned_;
   std::array<Task, SLOTS> tasks_;
   pthread_t thread_{};
@@ -302,8 +305,11 @@ class DiskQueue : public Napi::ObjectWrap<DiskQueue> {
       Napi::Error::New(env, "submit: the queue is closed").ThrowAsJavaScriptException();
       return env.Undefined();
     }
-    constexpr int32_t FLAGS = DISK_ALIGNED | DISK_SYNC | DISK_RING_WRITTEN | DISK_HERE;
+    constexpr int32_t FLAGS = DISK_ALIGNED | DISK_SYNC | DISK_RING_WRITTEN | DISK_HERE | DISK_UNCACHED | DISK_UNHURRIED;
     if ((request.flags & ~FLAGS) != 0) return refuse(env, "submit: unknown flags");
+    if ((request.flags & DISK_ALIGNED) != 0 && (request.flags & DISK_UNCACHED) != 0) {
+      return refuse(env, "submit: an aligned write is not uncached too");
+    }
     if (!request.is_position_valid()) return refuse(env, "submit: position is no offset in a file");
 
     Task* task = thread_->next_task();
@@ -362,6 +368,8 @@ void register_disk_queue(Napi::Env env, Napi::Object exports) {
     {"DISK_SYNC", DISK_SYNC},
     {"DISK_RING_WRITTEN", DISK_RING_WRITTEN},
     {"DISK_HERE", DISK_HERE},
+    {"DISK_UNHURRIED", DISK_UNHURRIED},
+    {"DISK_UNCACHED", DISK_UNCACHED},
   });
 }
 

@@ -12,6 +12,7 @@ inline constexpr int32_t RING_BYTES_MAX = 16 << 10;
 
 /** A flag of `DiskRing.submit`, beside those of the queue. */
 inline constexpr int32_t DISK_WAIT = 16;
+inline constexpr int32_t DISK_QUIET = 128;
 
 // What becomes of a write.
 inline constexpr int32_t RING_UNDER_WAY = 0;

@@ -1,8 +1,5 @@
 #include "output_queue.h"
 
-#include <sys/socket.h>
-#include <sys/uio.h>
-
 #include <algorithm>
 #include <cerrno>
 #include <cstdlib>
@@ -14,7 +11,6 @@ namespace millrace {
 
 /** What one connection may send in one tick before others have their turn. */
 constexpr uint32_t SHARE_BYTES = 4 * 1024 * 1024;
-constexpr int SLICES_MAX = 64;
 /** Of a file, at a time: what must be cached to be sent, and as much again behind it is read ahead. */
 constexpr uint32_t PIECE_BYTES = 1024 * 1024;
 constexpr uint32_t AHEAD_BYTES_MIN = 128 * 1024;
@@ -111,36 +107,47 @@ bool OutputQueue::on_read(uint32_t ticket) {
   return true;
 }
 
-/** One call for all that lies before the next file. */
 int OutputQueue::send_bytes(int descriptor, uint32_t& share, int32_t connection, EventTable& events,
                             Counters& counters) {
-  iovec slices[SLICES_MAX];
-  int slice_count = 0;
-  size_t total = 0;
-  size_t next = head_;
-  for (; next < segments_.size() && slice_count < SLICES_MAX; next++) {
-    const Segment& segment = segments_[next];
+  Message message;
+  begin_message(message);
+  counters.send_calls++;
+  const ssize_t result = sendmsg(descriptor, &message.header, message.flags);
+  if (result > 0) share -= static_cast<uint32_t>(std::min<size_t>(share, result));
+  return end_message(message, result < 0 ? -errno : result, connection, events, counters);
+}
+
+bool OutputQueue::begin_message(Message& message) const {
+  int count = 0;
+  message.bytes = 0;
+  for (message.end = head_; message.end < segments_.size() && count < Message::SLICES_MAX; message.end++) {
+    const Segment& segment = segments_[message.end];
     if (segment.kind == Kind::File) break;
-    slices[slice_count++] = {segment.bytes, segment.range.length};
-    total += segment.range.length;
+    message.bytes += segment.range.length;
+    // Responses that were encoded one after the other lie side by side.
+    iovec* const last = count > 0 ? &message.slices[count - 1] : nullptr;
+    if (last != nullptr && static_cast<uint8_t*>(last->iov_base) + last->iov_len == segment.bytes) {
+      last->iov_len += segment.range.length;
+    } else {
+      message.slices[count++] = {segment.bytes, segment.range.length};
+    }
   }
   // More follows at once: let it share packets.
-  const int flags = MSG_NOSIGNAL | MSG_DONTWAIT | (next < segments_.size() ? MSG_MORE : 0);
-  counters.send_calls++;
-  msghdr message{};
-  message.msg_iov = slices;
-  message.msg_iovlen = slice_count;
-  const ssize_t result = sendmsg(descriptor, &message, flags);
-  if (result < 0) {
-    if (errno == EINTR) return 0;
-    if (errno != EAGAIN) return errno;
-    blocked_ = true;
-    return 0;
-  }
+  message.flags = MSG_NOSIGNAL | MSG_DONTWAIT | (message.end < segments_.size() ? MSG_MORE : 0);
+  message.header = {};
+  message.header.msg_iov = message.slices;
+  message.header.msg_iovlen = count;
+  return message.bytes > 0 && !blocked_ && awaited_ == 0;
+}
+
+int OutputQueue::end_message(const Message& message, ssize_t result, int32_t connection, EventTable& events,
+                             Counters& counters) {
+  if (result == -EINTR) return 0;
+  if (result < 0 && result != -EAGAIN) return static_cast<int>(-result);
+  blocked_ = result < static_cast<ssize_t>(message.bytes);
+  if (result < 0) return 0;
   counters.sent_bytes += result;
-  share -= static_cast<uint32_t>(std::min<size_t>(share, result));
-  blocked_ = static_cast<size_t>(result) < total;
-  for (size_t left = result; head_ < next;) {
+  for (size_t left = result; head_ < message.end;) {
     Segment& segment = segments_[head_];
     const uint32_t count = static_cast<uint32_t>(std::min<size_t>(left, segment.range.length));
     segment.bytes += count;

@@ -9,6 +9,9 @@
 //             not empty and waits for EPOLLOUT.
 #pragma once
 
+#include <sys/socket.h>
+#include <sys/uio.h>
+
 #include <cstdint>
 #include <vector>
 
@@ -21,6 +24,18 @@ namespace millrace {
 
 class OutputQueue {
  public:
+  /** One call's worth of the queue's first bytes: all that lies before the next file. */
+  struct Message {
+    static constexpr int SLICES_MAX = 64;
+
+    msghdr header;
+    iovec slices[SLICES_MAX];
+    int flags;
+    size_t bytes;
+    /** The segment behind its last one. */
+    size_t end;
+  };
+
   /** `held_bytes` is counted up and down with this queue's copied bytes, and may be that of many. */
   explicit OutputQueue(uint64_t& held_bytes) : held_bytes_(held_bytes) {}
   OutputQueue(const OutputQueue&) = delete;
@@ -41,6 +56,10 @@ class OutputQueue {
 
   /** Sends until the socket, the queue, this tick's share or the page cache ends. Returns an errno, 0 if the connection is well. */
   int send(int descriptor, int32_t connection, ReadAhead& reads, EventTable& events, Counters& counters);
+  /** For a caller that makes the call itself. False if the queue does not begin with bytes that may be sent now. */
+  bool begin_message(Message& message) const;
+  /** `result`: the bytes that the socket took of the message, or a negative errno. Returns as `send`. */
+  int end_message(const Message& message, ssize_t result, int32_t connection, EventTable& events, Counters& counters);
   /** Copies what is Borrowed; false if more than `bytes_max` would then be copied bytes. */
   bool keep(uint32_t bytes_max, Counters& counters);
   /** Forgets everything and gives the tokens back. */

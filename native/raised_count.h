@@ -18,6 +18,9 @@ class RaisedCount {
   /** Only the thread that raises it may ask. */
   uint32_t own() const { return count_.load(std::memory_order_relaxed); }
 
+  /** The thread that waits sees all that was written before this count. */
+  uint32_t seen() const { return count_.load(std::memory_order_acquire); }
+
   /** The thread that waited sees all that was written before. */
   void raise() {
     count_.fetch_add(1);

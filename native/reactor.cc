@@ -107,11 +107,13 @@ bool Reactor::take_tables(const Napi::Object& tables) {
     int32_t* table = &lane == &lanes_[0] ? window.data : opened_window.data;
     lane.window.attach(own->data, static_cast<int32_t>(own->length), holders.data, static_cast<int32_t>(block_bytes), table);
   }
+  ask_for_huge_pages(*own);
   intake_.events.attach(events.data, events.length);
   intake_.frame_bytes_max = static_cast<int32_t>(frame_bytes_max);
   intake_.first_frame_bytes_max = static_cast<int32_t>(first_frame_bytes_max);
   vigil_.set_limits(first_frame_ms, progress_ms, idle_ms);
   counter_words_ = counters.data;
+  is_ring_wanted_ = tables.Get("isRingWanted").ToBoolean();
   output_bytes_max_ = static_cast<uint32_t>(output_bytes_max);
   output_bytes_high_ = static_cast<uint32_t>(output_bytes_high);
   held_output_bytes_max_ = static_cast<uint64_t>(held_output_bytes_max);
@@ -161,6 +163,7 @@ Napi::Value Reactor::flush(const Napi::CallbackInfo& info) {
   for (int32_t index = 0; refusal == nullptr && index < send_count; index++) {
     if (!carry_out(sends_.data + size_t{SEND_WORDS} * index)) refusal = "reactor: bad send row";
   }
+  send_together();
   for (const int32_t number : touched_) {
     // It may have been forgotten since it was touched.
     Connection* connection = find(number);
@@ -235,6 +238,7 @@ void Reactor::tear_down() {
   if (is_closed_) return;
   is_closed_ = true;
   reads_.close();
+  send_ring_.reset();
   for (std::unique_ptr<Connection>& connection : connections_) {
     if (connection == nullptr) continue;
     connection->input.drop();
@@ -416,29 +420,6 @@ bool Reactor::push_output(const int32_t* row, Connection& connection, int32_t nu
   }
   touch(number, connection);
   return true;
-}
-
-/** Sends what there is, keeps what can't leave, and asks epoll for what is then of interest. */
-void Reactor::settle(int32_t number, Connection& connection) {
-  connection.is_touched = false;
-  OutputQueue& output = connection.output;
-  if (connection.descriptor < 0) return output.drop(number, intake_.events);
-  const uint64_t sent_before = intake_.counters.sent_bytes;
-  const int error = output.send(connection.descriptor, number, reads_, intake_.events, intake_.counters);
-  if (intake_.counters.sent_bytes != sent_before) connection.watched.active_ms = connection.watched.left_ms = now_ms_;
-  if (error != 0) return shut(number, connection, CLOSED_BY_ERROR, error);
-  if (!output.keep(output_bytes_max_, intake_.counters)) return shut(number, connection, CLOSED_OUTPUT_OVERFLOW, 0);
-  output.is_high = output.copied_bytes() > output_bytes_high_ || (output.is_high && !output.is_empty());
-  update_interest(number, connection);
-}
-
-/** Lets connections send again that have waited for a disk. */
-void Reactor::go_on_sending() {
-  reads_.take_done(have_read_);
-  for (const auto [number, ticket] : have_read_) {
-    Connection* connection = find(number);
-    if (connection != nullptr && connection->output.on_read(ticket)) settle(number, *connection);
-  }
 }
 
 /** Takes in the blocks that JavaScript has put into the tables; false if one of them is no block's part. */

@@ -21,6 +21,7 @@
 #include "clock.h"
 #include "frame_input.h"
 #include "output_queue.h"
+#include "send_ring.h"
 #include "vigil.h"
 
 namespace millrace {
@@ -68,6 +69,7 @@ class Reactor : public Napi::ObjectWrap<Reactor> {
     bool is_paused = false;
     bool is_starved = false;  // left unread until the window has a block
     bool is_touched = false;  // stands in `touched_`
+    bool is_sending = false;  // has a message in the send ring
     bool is_timed = false;    // the vigil knows that a frame is begun
     Watched watched;
     FrameInput input;
@@ -101,6 +103,7 @@ class Reactor : public Napi::ObjectWrap<Reactor> {
   // The flush.
   bool carry_out(const int32_t* row);
   bool push_output(const int32_t* row, Connection& connection, int32_t number);
+  void send_together();
   void settle(int32_t number, Connection& connection);
   bool adopt_windows();
   bool were_windows_used_up();
@@ -146,6 +149,10 @@ class Reactor : public Napi::ObjectWrap<Reactor> {
   std::vector<int32_t> free_numbers_;
   std::vector<int32_t> touched_;
   std::array<Lane, 2> lanes_;  // of the connections that came, and of those that were opened here
+
+  /** It is opened by the first flush that has a use for it. */
+  std::unique_ptr<SendRing> send_ring_;
+  bool is_ring_wanted_ = false;
 
   ReadAhead reads_;
   std::vector<ReadAhead::Waiter> have_read_;

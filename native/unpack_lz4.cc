@@ -92,6 +92,18 @@ static ptrdiff_t unpack_block(const uint8_t* in, size_t in_length, uint8_t* cons
     if (in == in_end) return -1;
     const uint8_t token = *in++;
     size_t literals = token >> 4;
+    // Most sequences are short and far from both ends. They are copied in pieces of fixed length, with one check.
+    if (literals < 15 && (token & 15) < 15 && in_end - in >= 32 && out_end - out >= 64) {
+      const size_t distance = little_endian<uint16_t>(in + literals);
+      if (distance >= 18 && distance <= static_cast<size_t>(out - out_start) + literals) {
+        std::memcpy(out, in, 16);
+        in += literals + 2;
+        out += literals;
+        std::memcpy(out, out - distance, 18);
+        out += (token & 15) + 4;
+        continue;
+      }
+    }
     if (literals == 15 && !read_more(in, in_end, literals)) return -1;
     if (literals > static_cast<size_t>(in_end - in) || literals > static_cast<size_t>(out_end - out)) return -1;
     if (literals <= 16 && in_end - in >= 16) {

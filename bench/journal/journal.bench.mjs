@@ -61,6 +61,7 @@ function journal() {
     ring: null,
     checksum: crc32c,
     checkpointGeneration: () => 1,
+    oldestSequence: () => Number.POSITIVE_INFINITY,
     listener,
     carried: { isEmpty: true, onGroupDurable: () => undefined, onNoRoom: () => undefined },
   })

@@ -75,6 +75,7 @@ const COUNTED: readonly (readonly [CounterName, name: string, help: string])[] =
     'direct_bytes_total',
     'Bytes written to segment files past the journal: of os topics, and of what streams.',
   ],
+  ['uncachedBytes', 'uncached_bytes_total', 'Bytes written to segment files past the page cache.'],
   ['streamSyncs', 'stream_syncs_total', 'Syncs of segment files for durable partitions that stream past the journal.'],
   ['carriedBytes', 'carried_bytes_total', 'Bytes written into the journal once more instead of to segment files.'],
   ['checkpoints', 'checkpoints_total', 'Checkpoints written.'],
@@ -162,13 +163,17 @@ export class BrokerMetrics {
   }
 
   #counted(): Family[] {
-    return COUNTED.map(([counted, name, help]) => {
-      const samples = this.#options.counters.map((each, shard) => ({
-        labels: { shard },
-        value: each.snapshot()[counted],
-      }))
-      return counter(name, help, samples)
-    })
+    const snapshots = this.#options.counters.map((each) => each.snapshot())
+    const samplesOf = (counted: CounterName) =>
+      snapshots.map((each, shard) => ({ labels: { shard }, value: each[counted] }))
+    return [
+      ...COUNTED.map(([counted, name, help]) => counter(name, help, samplesOf(counted))),
+      gauge(
+        'journal_size_bytes',
+        "Size of the journal's files, which grows under load.",
+        samplesOf('journalSizeBytes'),
+      ),
+    ]
   }
 
   #times(): Family[] {

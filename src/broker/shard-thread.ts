@@ -75,6 +75,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false)
     counters: counters[shardIndex]!,
     errors: new ErrorCounts(shared.errors, shardIndex),
     limits: connectionLimits(settings),
+    isRingWanted: settings['millrace.io.uring.enable'],
     clientId: `broker-${data.nodeId}-shard-${shardIndex}`,
     answerMsMax: settings['replica.socket.timeout.ms'],
     log: clientLog,

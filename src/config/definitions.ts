@@ -282,7 +282,15 @@ const MILLRACE_DEFINITIONS = {
     type: 'LONG',
     default: '67108864',
     min: 1_048_576,
-    documentation: 'Size of the journal of a shard. If not set, at least eight times `message.max.bytes`.',
+    documentation:
+      'Size of the journal of a shard, until it grows. If not set, at least eight times `message.max.bytes`.',
+  },
+  'millrace.journal.bytes.max': {
+    type: 'LONG',
+    default: null,
+    min: 1_048_576,
+    documentation:
+      'The journal of a shard grows up to this size while many partitions are busy, so that their segments are synced less often. If not set, eight times its size; but a journal whose `millrace.journal.bytes` is set does not grow.',
   },
   'millrace.stop.drains.max': {
     type: 'INT',
@@ -294,7 +302,8 @@ const MILLRACE_DEFINITIONS = {
   'millrace.io.uring.enable': {
     type: 'BOOLEAN',
     default: 'true',
-    documentation: 'Whether io_uring syncs small appends, where the kernel allows it. It is faster than a thread.',
+    documentation:
+      'Whether io_uring syncs small appends and sends to many connections at once, where the kernel allows it. Without it, threads and one system call for each connection do that.',
   },
   'millrace.durability': {
     type: 'STRING',

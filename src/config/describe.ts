@@ -26,6 +26,7 @@ const RESOLVED: ReadonlySet<string> = new Set<SettingName>([
   'millrace.shards',
   'millrace.arena.bytes',
   'millrace.journal.bytes',
+  'millrace.journal.bytes.max',
   'offsets.topic.replication.factor',
   'transaction.state.log.replication.factor',
   'transaction.state.log.min.isr',

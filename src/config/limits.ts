@@ -66,6 +66,13 @@ export const LIMITS = {
   internedNamesMax: 131072,
   /** Batches in memory that make a partition drain to its segment. */
   drainBytes: MIB,
+  /** A log that is being read keeps so many of its newest bytes in memory: as much as a consumer fetches by default. */
+  followedBytes: MIB,
+  /** A reader counts until so many bytes of its log were written to segments after its last fetch. */
+  readerBytes: 64 * MIB,
+  /** A shorter write to a segment goes through the page cache, where it joins the next ones. A longer one is written in pieces. */
+  uncachedBytesMin: 128 * KIB,
+  uncachedPieceBytes: 2 * MIB,
   /** A shard syncs and checkpoints after so much was written straight to segments, or so long: a start walks no more. */
   directCheckpointBytes: 256 * MIB,
   /**
@@ -80,9 +87,13 @@ export const LIMITS = {
   groupLagsMax: 2048,
   /** Partitions that metrics show the offsets of: three series each. */
   partitionOffsetsMax: 1024,
-  /** Files of a shard's journal, and how many of them are kept free for what comes: of the others the oldest is cleared. */
+  /** A journal has so many files until it grows, and the batches in memory never span more. So many are kept free for what comes. */
   journalFiles: 4,
   journalFilesFree: 2,
+  /** Unless it is set, a journal may grow to so many times its size. */
+  journalGrowthMax: 8,
+  /** A busy journal grows by so much for each segment that a checkpoint syncs. A start replays up to as much for each. */
+  journalBytesASegment: 128 * KIB,
   /** A log with more in memory is drained when a journal file is cleared; one with less may be carried forward. */
   stragglerBytesMax: 64 * KIB,
   /** Carried bytes of one group: what an append waits for beside it. */
@@ -111,8 +122,6 @@ export const LIMITS = {
   checkpointPieceBytes: 64 * KIB,
   /** What a journal group takes beside its batches at most: header and one entry. */
   journalGroupOverheadBytes: 112,
-  /** A log of which each sync carries so much streams: see storage/journal-bypass.ts. */
-  streamBytesASync: 64 * KIB,
   /** Writes and syncs under way in one disk queue. */
   diskTicketsMax: 64,
 } as const
@@ -245,11 +254,27 @@ export function carryBounds(journalBytes: number): CarryBounds {
   return { bytesMax, groupBytesMax, logBytesMax: Math.min(LIMITS.stragglerBytesMax, groupBytesMax) }
 }
 
-/** When a durable log's batches are written past the journal, and how: see storage/journal-bypass.ts. */
+/** When batches go from memory to their segment, and how. */
+export interface DrainBounds {
+  /** A log with so much in memory is drained. */
+  drainBytes: number
+  followedBytes: number
+  readerBytes: number
+  uncachedBytesMin: number
+}
+
+/** A small journal has all of them smaller. */
+export function drainBounds(journalBytes: number): DrainBounds {
+  return {
+    drainBytes: Math.min(LIMITS.drainBytes, journalBytes / 8),
+    followedBytes: Math.min(LIMITS.followedBytes, journalBytes / 8),
+    readerBytes: Math.min(LIMITS.readerBytes, journalBytes),
+    uncachedBytesMin: Math.min(LIMITS.uncachedBytesMin, journalBytes / 64),
+  }
+}
+
+/** How a durable log is written that bypasses the journal: see storage/journal-bypass.ts. */
 export interface StreamBounds {
-  /** With so much of it a sync it begins, with less than this it ends. */
-  muchBytesASync: number
-  leastBytesASync: number
   /** Written and not synced, of one log: then it is synced though nobody waits for it. */
   pausedBytesMax: number
   /** The same: then its writes wait. */
@@ -259,10 +284,7 @@ export interface StreamBounds {
 }
 
 export function streamBounds(journalBytes: number): StreamBounds {
-  const muchBytesASync = Math.min(LIMITS.streamBytesASync, journalBytes / 256)
   return {
-    muchBytesASync,
-    leastBytesASync: muchBytesASync / 4,
     pausedBytesMax: journalBytes / 64,
     unsyncedBytesMax: journalBytes,
     untoldBytesMax: journalBytes / 16,

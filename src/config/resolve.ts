@@ -4,7 +4,7 @@
 import type { Machine } from '../lib/machine.ts'
 import type { Values } from './definitions.ts'
 import { fitToMachine } from './fit.ts'
-import { journalBytesFor } from './limits.ts'
+import { journalBytesFor, LIMITS } from './limits.ts'
 import type { Endpoint, Listener, SecurityProtocol } from './listeners.ts'
 import { isLoopback, parseEndpoint } from './listeners.ts'
 import { RACK_AWARE_SELECTOR } from './replica-selector.ts'
@@ -27,6 +27,7 @@ export interface Resolved {
   /** -1: for ever. */
   readonly 'log.retention.ms': number
   readonly 'millrace.shards': number
+  readonly 'millrace.journal.bytes.max': number
   readonly 'millrace.http.listener': Pick<Endpoint, 'host' | 'port'> | null
   readonly 'millrace.http.token': string | null
   readonly 'max.connections.per.ip.overrides': readonly { readonly host: string; readonly count: number }[]
@@ -81,6 +82,7 @@ export function resolveSettings(
     'log.roll.ms': resolveRollMs(values, report),
     'log.retention.ms': resolveRetentionMs(values, report),
     'millrace.journal.bytes': journalBytes,
+    'millrace.journal.bytes.max': resolveJournalBytesMax(values, journalBytes, report),
     ...fitToMachine(values, journalBytes, machine, report),
     'millrace.http.listener': resolveHttp(values, report),
     'millrace.http.token': resolveToken(values, report),
@@ -114,6 +116,14 @@ function resolveJournalBytes(values: Values, report: Report): number {
   const bytes = values['millrace.journal.bytes']
   if (report.isGiven('millrace.journal.bytes')) return bytes
   return Math.max(bytes, journalBytesFor(values['message.max.bytes']))
+}
+
+function resolveJournalBytesMax(values: Values, journalBytes: number, report: Report): number {
+  const key = 'millrace.journal.bytes.max'
+  const bytes = values[key]
+  if (bytes === null) return journalBytes * (report.isGiven('millrace.journal.bytes') ? 1 : LIMITS.journalGrowthMax)
+  if (bytes < journalBytes) report.problem(key, `is less than millrace.journal.bytes=${journalBytes}`)
+  return bytes
 }
 
 function resolveSelector(values: Values, report: Report): string | null {

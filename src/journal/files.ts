@@ -2,10 +2,13 @@
 // (a sync then writes data only), and opened past the page cache. Where files are only memory they take what was written.
 //
 // Owner: the shard. They come one after the other while the shard serves already: a new data directory needs some time to
-// write them, and the journal goes on as soon as it has one.
+// write them, and the journal goes on as soon as it has one. A journal that grows gets more files (storage/journal-growth.ts).
+//
+// Invariant: a file's name is durable before the file has a group, and the files with groups that are needed have no gap in their numbers.
 import { LIMITS } from '../config/limits.ts'
 import type { Disk, DiskFile } from '../lib/env.ts'
 import { forEachLimited } from '../lib/limited.ts'
+import { isWithoutRoom } from '../lib/patient-disk.ts'
 import { journalPath, SHARD_FILE, shardsOnDisk } from './checkpoint.ts'
 
 const CHUNK_BYTES = 1 << 20
@@ -26,33 +29,76 @@ export interface JournalFilesOptions {
 export class JournalFiles {
   readonly #options: JournalFilesOptions
   readonly #files: DiskFile[] = []
-  readonly #opening: Promise<void>
+  /** The last change of the files. Each waits for the one before it. */
+  #changing: Promise<void> = Promise.resolve()
   /** New files are filled with it. */
   #zeros = new Uint8Array(0)
   #isClosed = false
 
   constructor(options: JournalFilesOptions) {
     this.#options = options
-    this.#opening = this.#openAll().catch(options.onFailure)
+    this.#change(async () => {
+      while (this.count < LIMITS.journalFiles && !this.#isClosed) await this.#openNext()
+      await this.#removeGrown()
+    })
+  }
+
+  get count(): number {
+    return this.#files.length
+  }
+
+  /** Adds a file. Nothing happens if the disk has no room for it. */
+  grow(): Promise<void> {
+    return this.#change(() =>
+      this.#openNext().catch((error) => {
+        if (!isWithoutRoom(error)) throw error
+      }),
+    )
+  }
+
+  /** Removes the files that `grow` has added. None of them has a group that is needed. */
+  shrink(): Promise<void> {
+    return this.#change(async () => {
+      for (const file of this.#files.splice(LIMITS.journalFiles)) await file.close()
+      await this.#removeGrown()
+    })
   }
 
   /** Nothing is written any more. */
   async close(): Promise<void> {
     this.#isClosed = true
-    await this.#opening
+    await this.#changing
     for (const file of this.#files) await file.close()
   }
 
-  async #openAll(): Promise<void> {
+  #change(change: () => Promise<void>): Promise<void> {
+    this.#changing = this.#changing
+      .then(() => (this.#isClosed ? undefined : change()))
+      .catch(this.#options.onFailure)
+      .finally(() => {
+        this.#zeros = new Uint8Array(0)
+      })
+    return this.#changing
+  }
+
+  async #openNext(): Promise<void> {
     const { disk, directory, shard, onOpened } = this.#options
-    for (let number = 0; number < LIMITS.journalFiles && !this.#isClosed; number++) {
-      const path = journalPath(directory, shard, number)
-      if (await this.#prewrite(path)) await disk.syncDirectory(directory)
-      const file = await disk.open(path, 'direct')
-      this.#files.push(file)
-      if (!this.#isClosed) onOpened(file)
+    const path = journalPath(directory, shard, this.count)
+    if (await this.#prewrite(path)) await disk.syncDirectory(directory)
+    const file = await disk.open(path, 'direct')
+    this.#files.push(file)
+    if (!this.#isClosed) onOpened(file)
+  }
+
+  /** Removes this run's and the last run's. The last file goes first, so that a crash leaves none behind a gap. */
+  async #removeGrown(): Promise<void> {
+    const { disk, directory, shard } = this.#options
+    let end = LIMITS.journalFiles as number
+    while (await disk.exists(journalPath(directory, shard, end))) end++
+    while (end > LIMITS.journalFiles && !this.#isClosed) {
+      await disk.remove(journalPath(directory, shard, --end))
+      await disk.syncDirectory(directory)
     }
-    this.#zeros = new Uint8Array(0)
   }
 
   /** False if the file was there in full. */

@@ -5,9 +5,9 @@
 import { assert } from '../lib/assert.ts'
 import {
   DISK_ALIGNED,
+  DISK_QUIET,
   DISK_RING_WRITTEN,
   DISK_SYNC,
-  DISK_WAIT,
   type DiskQueue,
   type DiskRing,
   PROGRESS_DONE,
@@ -48,8 +48,9 @@ export class GroupWriter {
   }
 
   /**
-   * `bytes`: of all slices. `tellsWritten`: the doorbell rings when the group is written, too. `waits`: this returns when
-   * there is something to tell, or after a while; the doorbell may miss what comes then.
+   * `bytes`: of all slices. `tellsWritten`: the doorbell rings when the group is written, too. `manner`: with DISK_WAIT this
+   * returns when there is something to tell, or after a while; the doorbell may miss what comes then. With DISK_QUIET it misses what
+   * comes before the next `poll`. Both need `canWait`.
    */
   submit(
     descriptor: number,
@@ -58,7 +59,7 @@ export class GroupWriter {
     sliceCount: number,
     bytes: number,
     tellsWritten: boolean,
-    waits = false,
+    manner = 0,
   ): void {
     this.#descriptor = descriptor
     this.#position = position
@@ -70,9 +71,9 @@ export class GroupWriter {
     this.isSynced = false
     if (this.#ring === null || bytes > RING_BYTES_MAX) this.#enqueue()
     else {
-      this.#ring.submit(descriptor, position, slices, sliceCount, waits ? this.#flags | DISK_WAIT : this.#flags)
+      this.#ring.submit(descriptor, position, slices, sliceCount, this.#flags | manner)
       // The kernel never tells of an entry that it did not take.
-      this.#pollRing()
+      if (manner !== DISK_QUIET) this.#pollRing()
     }
   }
 

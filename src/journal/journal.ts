@@ -8,7 +8,6 @@
 // The journal's files have their full length from the start. So a full disk loses no acknowledged batch: a drain that finds no room ends
 // the process, and the next start finds everything here.
 
-import { LIMITS } from '../config/limits.ts'
 import { assert } from '../lib/assert.ts'
 import type { Crc32c } from '../lib/crc32c.ts'
 import { DiskError, type DiskFile } from '../lib/env.ts'
@@ -16,7 +15,8 @@ import { errnoName } from '../lib/errno.ts'
 import type { Batch } from '../log/batch.ts'
 import { isBatchEntry } from '../log/entry-kinds.ts'
 import type { Arena } from '../memory/arena.ts'
-import { type DiskQueue, type DiskRing, SLICE_WORDS } from '../native/contract.ts'
+import { DISK_QUIET, DISK_WAIT, type DiskQueue, type DiskRing, SLICE_WORDS } from '../native/contract.ts'
+import { FileRotation } from './file-rotation.ts'
 import {
   GROUP_ENTRY_BYTES,
   GROUP_HEADER_BYTES,
@@ -46,6 +46,8 @@ export interface JournalOptions {
   checksum: Crc32c
   /** The generation of the last durable checkpoint. Groups name it, so that a replay notices when it has an older checkpoint. */
   checkpointGeneration: () => number
+  /** No group before this one has a batch that no segment has. */
+  oldestSequence: () => number
   listener: JournalListener
   carried: CarriedBatches
   /** Not given: no group is waited for. */
@@ -72,12 +74,13 @@ export interface JournalListener {
   onDurable(batch: Batch): void
   /** After the `onDurable` of a group's last batch. */
   onGroupDurable(): void
-  /** The journal goes on in its next file: clear what is before `sequenceToFree`, then `release`. */
+  /** The journal goes on in its next file: see `files` for what is to be drained and released. */
   onFileFull(): void
   onFailure(error: Error): void
 }
 
 export class Journal {
+  readonly files = new FileRotation()
   readonly #options: JournalOptions
   readonly #writer: GroupWriter
   readonly #slices = new Int32Array((1 + GROUP_ENTRIES_MAX) * SLICE_WORDS)
@@ -96,14 +99,12 @@ export class Journal {
   #sliceCount = 1
   #bytes = 0
   #isGroupWritten = false
-  /** The shard has waited for the group, and gone on before it was synced. */
+  /** The doorbell was off while the group was in flight. */
   #isMissed = false
-  readonly #files: DiskFile[] = []
-  /** The one that is written, and where in it: none before the first group. */
-  #file = -1
-  #position: number
-  /** For each file, the sequence after its last group while it may not be written again; 0 when free. */
-  readonly #fileEnds: number[] = []
+  /** By the number of the file. */
+  readonly #descriptors: number[] = []
+  /** Where the next group goes in the current file. */
+  #position = 0
   #syncedSequence: number
   groupsSynced = 0
   bytesWritten = 0
@@ -115,7 +116,6 @@ export class Journal {
     const tableBytes = GROUP_HEADER_BYTES + GROUP_ENTRIES_MAX * GROUP_ENTRY_BYTES
     this.#tableStart = options.arena.allocate(tableBytes)
     assert(this.#tableStart >= 0, 'the arena is empty when the journal starts')
-    this.#position = options.fileBytes
     this.#syncedSequence = 0
     this.#header = {
       sequence: 0,
@@ -142,23 +142,16 @@ export class Journal {
     return this.#first === null && !this.#isInFlight
   }
 
-  /** One more file is free once the groups before this one are cleared and released. 0 while enough files are free. */
-  get sequenceToFree(): number {
-    let oldest = 0
-    let free = 0
-    for (let i = 0; i < this.#fileEnds.length; i++) {
-      const end = this.#fileEnds[i]!
-      if (i === this.#file) continue
-      if (end === 0) free++
-      else if (oldest === 0 || end < oldest) oldest = end
-    }
-    return free < LIMITS.journalFilesFree ? oldest : 0
-  }
-
   /** A file more to write: prewritten, all of `fileBytes`, opened past the page cache. Groups wait for the first one. */
   addFile(file: DiskFile): void {
-    this.#files.push(file)
-    this.#fileEnds.push(0)
+    this.#descriptors.push(file.descriptor)
+    this.files.add()
+  }
+
+  /** No more groups go to the files behind the first `count`. They may be closed once `files.isRetiring` is false. */
+  retireFiles(count: number): void {
+    this.#descriptors.length = count
+    this.files.retire(count)
   }
 
   enqueue(batch: Batch): void {
@@ -192,9 +185,7 @@ export class Journal {
 
   /** Nothing before `sequence` is needed, and the checkpoint says so: files that end before it may be written again. */
   release(sequence: number): void {
-    for (let i = 0; i < this.#fileEnds.length; i++) {
-      if (i !== this.#file && this.#fileEnds[i]! > 0 && this.#fileEnds[i]! <= sequence) this.#fileEnds[i] = 0
-    }
+    this.files.release(sequence)
     this.pump()
   }
 
@@ -283,37 +274,48 @@ export class Journal {
     this.#groupCount = count
     this.#isGroupWritten = false
     this.#options.listener.onGroupStarted()
+    this.files.onGroup(sequence)
     this.#submit(wantsWritten)
     this.#first = batch
     if (batch === null) this.#last = null
     if (last !== null) last.next = batch
     this.#tellFailure()
     this.#position += paddedLength(this.#bytes)
-    this.#fileEnds[this.#file] = sequence + 1
     this.bytesWritten += paddedLength(this.#bytes)
   }
 
   #submit(wantsWritten: boolean): void {
     const { spareTime } = this.#options
-    const { descriptor } = this.#files[this.#file]!
-    const waits = spareTime?.isThere === true && this.#writer.canWait(this.#bytes) && !this.#isFollowed()
+    const descriptor = this.#descriptors[this.files.current]!
+    const hasTime = spareTime?.isThere === true && this.#writer.canWait(this.#bytes)
+    const followed = hasTime ? this.#followedCount() : 0
+    const waits = hasTime && followed === 0
+    // A follower's next fetch wakes the shard, and before that the sync lets nobody go on.
+    const isQuiet = followed > 0 && followed === this.#groupCount && !wantsWritten && !this.#hasControls()
     const tellsWritten = wantsWritten && !(waits && spareTime.isDiskQuick)
+    const manner = waits ? DISK_WAIT : isQuiet ? DISK_QUIET : 0
     spareTime?.onGroupStarted()
     if (waits) spareTime.beginWait()
-    this.#writer.submit(descriptor, this.#position, this.#slices, this.#sliceCount, this.#bytes, tellsWritten, waits)
+    this.#writer.submit(descriptor, this.#position, this.#slices, this.#sliceCount, this.#bytes, tellsWritten, manner)
     if (waits) spareTime.endWait(this.#writer.isWritten)
-    this.#isMissed = waits && !this.#writer.isSynced
+    this.#isMissed = manner !== 0 && !this.#writer.isSynced
   }
 
-  /** Other replicas fetch some batch of the group, and sync it at the same time: they must not wait for us. */
-  #isFollowed(): boolean {
+  /** How many batches of the group other replicas fetch. They sync them at the same time, and must not wait for us. */
+  #followedCount(): number {
+    let count = 0
     let batch = this.#groupFirst
     for (let i = 0; i < this.#groupCount; i++) {
       const { leads, leader } = batch!.log
-      if (leads && !leader.isAlone) return true
+      if (leads && !leader.isAlone) count++
       batch = batch!.next
     }
-    return false
+    return count
+  }
+
+  /** No follower fetches a control record. */
+  #hasControls(): boolean {
+    return this.#sliceCount - 1 < this.#entries
   }
 
   /** False when the group that is being made has no room for the batch. */
@@ -334,15 +336,14 @@ export class Journal {
     return true
   }
 
-  /** Makes `#file` and `#position` a place for `bytes`; false while the next file is not free. */
+  /** Makes the current file and `#position` a place for `bytes`; false while no file can follow. */
   #findRoom(bytes: number): boolean {
-    if (this.#position + bytes <= this.#options.fileBytes) return true
-    const next = (this.#file + 1) % this.#files.length
-    if (this.#fileEnds[next] !== 0) return false
-    const isFirst = this.#file < 0
-    this.#file = next
+    const { fileBytes, oldestSequence, listener } = this.#options
+    const hasFile = this.files.current >= 0
+    if (hasFile && this.#position + bytes <= fileBytes) return true
+    if (!this.files.advance(oldestSequence())) return false
     this.#position = 0
-    if (!isFirst) this.#options.listener.onFileFull()
+    if (hasFile) listener.onFileFull()
     return true
   }
 }

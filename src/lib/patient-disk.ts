@@ -30,6 +30,8 @@ export class PatientDisk implements Disk {
    * on, and the next sync, of whoever else comes to it, would say that all is well: so they go one after the other.
    */
   readonly #syncs = new Map<string, Promise<void>>()
+  /** The directories whose last sync has not begun. It serves whoever asks meanwhile. */
+  readonly #unbegun = new Set<string>()
   #hasFailed = false
 
   constructor({ disk, clock }: Pick<Env, 'disk' | 'clock'>) {
@@ -74,7 +76,12 @@ export class PatientDisk implements Disk {
   }
 
   syncDirectory(path: string): Promise<void> {
-    return this.syncInTurn(path, () => this.#whenDescriptor(() => this.#disk.syncDirectory(path)))
+    if (this.#unbegun.has(path)) return this.#syncs.get(path)!
+    this.#unbegun.add(path)
+    return this.syncInTurn(path, () => {
+      this.#unbegun.delete(path)
+      return this.#whenDescriptor(() => this.#disk.syncDirectory(path))
+    })
   }
 
   /** Every later sync fails without a try. Its owner has failed, perhaps by a sync of another thread, and must not say that all is well. */

@@ -13,7 +13,10 @@ import { TimeIndex } from './time-index.ts'
 
 const NOTHING = new Uint8Array(0)
 
-/** Adds the entries that are not in the files yet. A segment has both files, as Kafka's tools expect, be they empty. */
+/**
+ * Adds the entries of drained batches that are not in the files yet. A start would have to take entries of later batches out again. A
+ * segment has both files, as Kafka's tools expect, be they empty.
+ */
 export async function storeIndexes(disk: Disk, segment: Segment): Promise<void> {
   await indexTurns.run(segment, () => appendEntries(disk, segment))
   await storeAborted(disk, segment)
@@ -21,23 +24,26 @@ export async function storeIndexes(disk: Disk, segment: Segment): Promise<void> 
 
 async function appendEntries(disk: Disk, segment: Segment): Promise<void> {
   if (segment.isGone) return
-  if (!segment.hasIndexFiles) {
-    segment.hasIndexFiles = true
-    await writeAt(disk, segment.indexPath('index'), NOTHING, 0)
-    await writeAt(disk, segment.indexPath('timeindex'), NOTHING, 0)
+  const { offsetIndex: offsets, timeIndex: times, storedOffsetEntries, storedTimeEntries, hasIndexFiles } = segment
+  let offsetBytes: Uint8Array = NOTHING
+  let timeBytes: Uint8Array = NOTHING
+  if (offsets !== null && times !== null) {
+    const offsetsEnd = offsets.countBefore(segment.drainedBytes)
+    let timesEnd = times.count
+    if (segment.drainedBytes < segment.appendedBytes) {
+      const lastOffset = offsetsEnd > 0 ? offsets.offsetAt(offsetsEnd - 1) : -1
+      while (timesEnd > 0 && times.offsetAt(timesEnd - 1) > lastOffset) timesEnd--
+    }
+    segment.storedOffsetEntries = Math.max(storedOffsetEntries, offsetsEnd)
+    segment.storedTimeEntries = Math.max(storedTimeEntries, timesEnd)
+    offsetBytes = offsets.encode(storedOffsetEntries, segment.storedOffsetEntries)
+    timeBytes = times.encode(storedTimeEntries, segment.storedTimeEntries)
   }
-  const offsets = segment.offsetIndex
-  const times = segment.timeIndex
-  if (offsets !== null && offsets.count > segment.storedOffsetEntries) {
-    const first = segment.storedOffsetEntries
-    segment.storedOffsetEntries = offsets.count
-    await writeAt(disk, segment.indexPath('index'), offsets.encode(first), first * 8)
-  }
-  if (times !== null && times.count > segment.storedTimeEntries) {
-    const first = segment.storedTimeEntries
-    segment.storedTimeEntries = times.count
-    await writeAt(disk, segment.indexPath('timeindex'), times.encode(first), first * 12)
-  }
+  segment.hasIndexFiles = true
+  if (!hasIndexFiles || offsetBytes.length > 0)
+    await writeAt(disk, segment.indexPath('index'), offsetBytes, storedOffsetEntries * 8)
+  if (!hasIndexFiles || timeBytes.length > 0)
+    await writeAt(disk, segment.indexPath('timeindex'), timeBytes, storedTimeEntries * 12)
 }
 
 export interface Indexes {
@@ -45,9 +51,10 @@ export interface Indexes {
   readonly times: TimeIndex
 }
 
-/** Indexes that were loaded. `isStored`: the files say the same. */
+/** Indexes that were loaded, and whether the file of each says the same. */
 export interface FoundIndexes extends Indexes {
-  readonly isStored: boolean
+  readonly areOffsetsStored: boolean
+  readonly areTimesStored: boolean
 }
 
 /**
@@ -84,7 +91,7 @@ export function loadTruncatedIndexes(
 /** `rest` has taken the place of the segment that was truncated, and nothing was appended yet. Durable when it resolves. */
 export function storeTruncatedIndexes(disk: Disk, rest: Segment, found: FoundIndexes): Promise<void> {
   return indexTurns.run(rest, async () => {
-    if (!found.isStored && !rest.isGone) await rewriteIndexes(disk, rest, found)
+    if (!rest.isGone) await rewriteIndexes(disk, rest, found)
   })
 }
 
@@ -97,7 +104,7 @@ async function loadInTurn(
 ): Promise<Indexes> {
   if (segment.isGone) return rebuildIndexes(segment, file, intervalBytes)
   const found = await findIndexes(disk, segment, file, intervalBytes, endOffset)
-  if (!found.isStored) await rewriteIndexes(disk, segment, found)
+  await rewriteIndexes(disk, segment, found)
   return found
 }
 
@@ -121,8 +128,8 @@ async function findIndexes(
   const found = isRight ? give(segment, { offsets, times }) : await rebuildIndexes(segment, file, intervalBytes)
   segment.storedOffsetEntries = found.offsets.count
   segment.storedTimeEntries = found.times.count
-  const isStored = isSame(offsetBytes, found.offsets.encode(0)) && isSame(timeBytes, found.times.encode(0))
-  return { ...found, isStored }
+  const areOffsetsStored = isSame(offsetBytes, found.offsets.encode(0))
+  return { ...found, areOffsetsStored, areTimesStored: isSame(timeBytes, found.times.encode(0)) }
 }
 
 function give(segment: Segment, indexes: Indexes): Indexes {
@@ -214,14 +221,14 @@ function takeTimestamps(segment: Segment, { largestTimestamp, largestTimestampOf
   segment.largestTimestampOffset = largestTimestampOffset
 }
 
-async function rewriteIndexes(disk: Disk, segment: Segment, { offsets, times }: Indexes): Promise<void> {
-  await replaceBytes(disk, segment.indexPath('index'), offsets.encode(0))
-  await replaceBytes(disk, segment.indexPath('timeindex'), times.encode(0))
-  segment.hasIndexFiles = true
+/** Writes the files anew that do not say what was found. */
+async function rewriteIndexes(disk: Disk, segment: Segment, found: FoundIndexes): Promise<void> {
+  if (!found.areOffsetsStored) await replaceBytes(disk, segment.indexPath('index'), found.offsets.encode(0))
+  if (!found.areTimesStored) await replaceBytes(disk, segment.indexPath('timeindex'), found.times.encode(0))
 }
 
 function isSame(one: Uint8Array, other: Uint8Array): boolean {
-  return one.length === other.length && one.every((byte, i) => byte === other[i])
+  return Buffer.compare(one, other) === 0
 }
 
 export interface BatchHeader {

@@ -86,11 +86,16 @@ export class OffsetIndex {
     return index < this.#count ? this.#entries[index * 2]! : Number.POSITIVE_INFINITY
   }
 
-  /** Entries from number `first` on, as they stand in the file. */
-  encode(first: number): Uint8Array {
-    const bytes = new Uint8Array((this.#count - first) * ENTRY_BYTES)
+  /** How many entries are of batches before `position`. */
+  countBefore(position: number): number {
+    return this.#lastAtMost(position - 1, 1) + 1
+  }
+
+  /** The entries from number `first` to before `end`, as they stand in the file. */
+  encode(first: number, end = this.#count): Uint8Array {
+    const bytes = new Uint8Array((end - first) * ENTRY_BYTES)
     const view = new DataView(bytes.buffer)
-    for (let i = first * 2; i < this.#count * 2; i++) view.setInt32((i - first * 2) * 4, this.#entries[i]!)
+    for (let i = first * 2; i < end * 2; i++) view.setInt32((i - first * 2) * 4, this.#entries[i]!)
     return bytes
   }
 

@@ -76,8 +76,8 @@ export class Tail {
   }
 
   /**
-   * Puts the oldest batches into `slices`, as many as one write takes: of one segment, and none that ends beyond `endOffset`.
-   * Returns how many.
+   * Puts the oldest batches into `slices`, as many as one write takes: of one segment, and up to the one that holds the record before
+   * `endOffset`. Returns how many.
    */
   gather(slices: Int32Array, endOffset: number): number {
     const { segment, position } = this.at(0)
@@ -86,13 +86,23 @@ export class Tail {
     for (; count < this.#count && count < SLICES_A_WRITE; count++) {
       const batch = this.at(count)
       const isNext = batch.segment === segment && batch.position - position < BYTES_A_WRITE
-      if (!isNext || batch.nextOffset > endOffset) break
+      if (!isNext || batch.baseOffset - batch.gap >= endOffset) break
       const slice = count * SLICE_WORDS
       slices[slice] = batch.arena
       slices[slice + 1] = batch.offset
       slices[slice + 2] = batch.length
     }
     return count
+  }
+
+  /** Where the newest batches begin that have `bytesMax` at most together, and are in no journal group before `sequence`. */
+  startOfNewest(bytesMax: number, sequence: number): number {
+    for (let i = this.#count - 1, bytes = 0; i >= 0; i--) {
+      const batch = this.at(i)
+      bytes += batch.length
+      if (bytes > bytesMax || (batch.sequence !== 0 && batch.sequence < sequence)) return batch.nextOffset
+    }
+    return this.startOffset
   }
 
   /** Where the tail begins: the end of the last batch that left it, or never was in it. Not while it is empty. */

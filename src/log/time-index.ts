@@ -74,10 +74,10 @@ export class TimeIndex {
   }
 
   /** Entries from number `first` on, as they stand in the file. */
-  encode(first: number): Uint8Array {
-    const bytes = new Uint8Array((this.#count - first) * ENTRY_BYTES)
+  encode(first: number, end = this.#count): Uint8Array {
+    const bytes = new Uint8Array((end - first) * ENTRY_BYTES)
     const view = new DataView(bytes.buffer)
-    for (let i = first, at = 0; i < this.#count; i++, at += ENTRY_BYTES) {
+    for (let i = first, at = 0; i < end; i++, at += ENTRY_BYTES) {
       view.setInt32(at, highWord(this.#timestamps[i]!))
       view.setInt32(at + 4, lowWord(this.#timestamps[i]!))
       view.setInt32(at + 8, this.#relativeOffsets[i]!)

@@ -1,12 +1,15 @@
-// How one log is written at present: whether a direct write is under way, what its files have that is not synced, and how much each
-// sync carries.
+// How one log is written at present: whether a direct write is under way, what its files have that is not synced, how much each
+// sync carries, and where its readers are.
 //
-// Owner: the shard. The classes of storage/ that write segments change it: direct-writes.ts, stream-syncs.ts and journal-bypass.ts.
+// Owner: the shard. The classes of storage/ that write segments change it: drainer.ts, direct-writes.ts, stream-syncs.ts and
+// journal-bypass.ts. Fetches tell it of their reads.
 import { RecentWrites } from './recent-writes.ts'
 import type { Segment } from './segment.ts'
 
 /** As a shift: the average is over about two to the power of it. */
 const SYNCS_AVERAGED = 3
+/** Counts end here, where V8 still keeps them as small integers. */
+const LONG_AGO_BYTES = 2 ** 29
 
 /** Where the batches before an offset end in a segment's file. */
 export interface SegmentEnd {
@@ -24,6 +27,9 @@ export class WriteState {
   #syncedEnd: SegmentEnd | null = null
   #groupBytes = 0
   #averageSyncBytes = 0
+  /** Bytes that went to segments since the last read of any kind, and since the last read from a file. */
+  #bytesSinceRead = LONG_AGO_BYTES
+  #bytesSinceFileRead = LONG_AGO_BYTES
 
   /** A direct write is under way, or about to be: what is appended meanwhile gathers. */
   get isBusy(): boolean {
@@ -48,6 +54,26 @@ export class WriteState {
   /** The log's bytes in the journal group whose sync is being told. */
   get groupBytes(): number {
     return this.#groupBytes
+  }
+
+  get bytesSinceRead(): number {
+    return this.#bytesSinceRead
+  }
+
+  get bytesSinceFileRead(): number {
+    return this.#bytesSinceFileRead
+  }
+
+  /** A consumer or a follower has fetched records. */
+  onRead(isFromFile: boolean): void {
+    this.#bytesSinceRead = 0
+    if (isFromFile) this.#bytesSinceFileRead = 0
+  }
+
+  /** So many bytes go to a segment. */
+  countWritten(bytes: number): void {
+    this.#bytesSinceRead = Math.min(this.#bytesSinceRead + bytes, LONG_AGO_BYTES)
+    this.#bytesSinceFileRead = Math.min(this.#bytesSinceFileRead + bytes, LONG_AGO_BYTES)
   }
 
   begin(): void {

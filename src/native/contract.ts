@@ -153,6 +153,8 @@ export interface ReactorTables {
    */
   progressMs: number
   idleMs: number
+  /** A flush sends to several connections in one system call, where the kernel allows io_uring. (The stand-in never does.) */
+  isRingWanted?: boolean
 }
 
 /**
@@ -253,6 +255,16 @@ export const DISK_RING_WRITTEN = 4
  * has nothing under way, and such writes were quick lately. `progress` says so then, and no doorbell. (The stand-in never does.)
  */
 export const DISK_HERE = 8
+/**
+ * The whole 4 KiB blocks of the write go past the page cache, where the filesystem allows it, in pieces of `alignedBytesMax`. The file is
+ * the same as after any other write, and needs its sync as well. Not with DISK_ALIGNED. (The stand-in uses the page cache.)
+ */
+export const DISK_UNCACHED = 32
+/**
+ * No client waits for this ticket. Its doorbell may come with that of the next unhurried one, and its sync may first begin to write back
+ * the files of the unhurried syncs behind it.
+ */
+export const DISK_UNHURRIED = 64
 
 /**
  * One thread that carries out writes in the order they were submitted. It begins with the first.
@@ -287,6 +299,8 @@ export const RING_BYTES_MAX = 16_384
  * latest. `poll` tells which. The doorbell rings only for what comes later, and in rare cases misses that: poll again after a while.
  */
 export const DISK_WAIT = 16
+/** Flag of `DiskRing.submit`, alone: the doorbell does not ring for this write before the next `poll`. No thread is woken for its sync. */
+export const DISK_QUIET = 128
 
 /** What `DiskRing.poll` says of the last write; below zero it failed, with that errno. */
 export const RING_UNDER_WAY = 0

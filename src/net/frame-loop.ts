@@ -72,6 +72,8 @@ export interface FrameLoopOptions {
   counters: Counters
   errors: ErrorCounts
   limits: ConnectionLimits
+  /** Whether the sends of a tick may go by io_uring. */
+  isRingWanted?: boolean
   /** What other brokers are told that this shard is, and how long they have for an answer. */
   clientId: string
   answerMsMax: number
@@ -162,6 +164,7 @@ export class FrameLoop {
       firstFrameMs: limits.firstFrameMs,
       progressMs: limits.progressMs,
       idleMs: limits.idleMs,
+      isRingWanted: options.isRingWanted === true,
     }
     this.#reactor = native.createReactor(tables, (eventCount) => this.#tick(eventCount))
     this.links.attach(this.#reactor)

@@ -36,7 +36,11 @@ export const COUNTER_NAMES = [
   'peerBorrowedBytes',
   'journalGroups',
   'journalBytes',
+  /** How long the journal's files are now, together. */
+  'journalSizeBytes',
   'drainedBytes',
+  /** Written to segments past the page cache. */
+  'uncachedBytes',
   /** Written straight to segments; and syncs of those whose topics are durable. */
   'directBytes',
   'streamSyncs',

@@ -95,6 +95,10 @@ export class Fetches implements FetchContext, ImageListener {
     return this.nowMs < this.#followersComeUntilMs ? COMING_WAIT_MS : LIMITS.fetchWaitMsMax
   }
 
+  partitionAdded(topic: TopicImage, partition: number): void {
+    if (topic.partitions[partition]!.replicas.length > 1) this.partitionChanged(topic, partition)
+  }
+
   /** A follower has one fetch under way. If this node leads the partition from now on, the next one names it. */
   partitionChanged({ partitions }: TopicImage, partition: number): void {
     if (partitions[partition]!.leader !== this.nodeId) return

@@ -83,6 +83,7 @@ export class OwnLogs {
       directory: shard.directory,
       isOnlyMemory: shard.isOnlyMemory,
       journalBytes: settings['millrace.journal.bytes'],
+      journalBytesMax: settings['millrace.journal.bytes.max'],
       segmentFilesMax: shared.segmentFilesMax,
       indexBytesMax: settings['millrace.shard.index.bytes.max'],
       isRingWanted: settings['millrace.io.uring.enable'],

@@ -149,7 +149,9 @@ export class PartitionReads {
     const { reader, tables, counters } = this.#options
     const read = this.#readOf(log, fetchOffset, readerKind)
     if (read === null) return false
-    if (reader.isInMemory(log, fetchOffset)) {
+    const isInMemory = reader.isInMemory(log, fetchOffset)
+    log.writes.onRead(!isInMemory)
+    if (isInMemory) {
       if (reader.readMemory(log, fetchOffset, bytesMax, read)) takeTable(answer, tables)
       counters.add(COUNTER.fetchedMemoryBytes, answer.byteLength)
       return true

@@ -1,30 +1,23 @@
-// Frees journal files, so that they can be written again: drains the batches of the oldest file or carries them forward, syncs the
-// segments, and writes a checkpoint that says so. Runs when a journal file is full, when many segments wait to be synced, and at a
-// clean stop.
+// Frees journal files, so that they can be written again: syncs the segments, and writes a checkpoint that says so. It does that when the
+// journal is short of files and the oldest is cleared (journal-clearer.ts), when many segments wait to be synced, and at a clean stop.
 //
-// Owner: the shard. There is one run at a time; asked during a run, it runs once more. A run takes as many checkpoints as it needs,
-// each with a bounded number of logs.
+// Owner: the shard. There is one checkpoint at a time.
 //
 // Invariant: a journal file is free when each of its batches is in a synced segment that a checkpoint knows, or lies durably in a
 //            later group too.
 import { type CarryBounds, LIMITS } from '../config/limits.ts'
 import type { PartitionCheckpoint } from '../journal/checkpoint.ts'
 import type { CheckpointWriter } from '../journal/checkpoint-writer.ts'
-import { GROUP_ENTRY_BYTES } from '../journal/group.ts'
 import { forEachLimited } from '../lib/limited.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
-import type { Carrier } from './carrier.ts'
 import type { Drainer } from './drainer.ts'
 import type { OffsetChange } from './offset-checkpoint.ts'
 import type { RowChanges } from './row-changes.ts'
 
-/** A log takes at most this part of what can still be carried, so that there is room for small logs. */
-const CARRY_SHARE = 8
 const FILES_AT_ONCE = 16
 
 export interface CheckpointerOptions {
   drainer: Drainer
-  carrier: Carrier
   bounds: CarryBounds
   rows: RowChanges
   writer: CheckpointWriter
@@ -39,32 +32,28 @@ export interface CheckpointerOptions {
   storeLogStarts: (changes: readonly OffsetChange[]) => Promise<void>
   /** The log's row is durable: `isWalked` if it says that recovery believes its segments. */
   onRow: (log: PartitionLog, isWalked: boolean) => void
-  /** A checkpoint is durable: journal groups before `replayFromSequence` are not needed any more. */
-  onCheckpoint: (replayFromSequence: number) => void
+  /** A checkpoint is durable: journal groups before `replayFromSequence` are not needed any more. It has synced so many segments. */
+  onCheckpoint: (replayFromSequence: number, segments: number) => void
   onFailure: (error: Error) => void
 }
 
 export class Checkpointer {
   readonly #options: CheckpointerOptions
   #running: Promise<void> | null = null
-  #isAskedAgain = false
   #isDue = false
   #failure: Error | null = null
   /** Callbacks that wait for the next checkpoint to be durable. */
   #awaiting: (() => void)[] = []
-  /** The file that is to be freed, by the sequence at which its groups end, and how much may still be carried out of it. */
-  #carriedFor = 0
-  #carryBytesLeft = 0
 
   constructor(options: CheckpointerOptions) {
     this.#options = options
   }
 
-  /** Starts a run in the background, or has one follow the present one. It ends when there is nothing to clear. */
+  /** Begins a checkpoint in the background if one is needed. It looks again after each. */
   start(): void {
-    if (this.#failure !== null) return
-    if (this.#running !== null) this.#isAskedAgain = true
-    else this.#begin(this.#run()).catch((error: Error) => this.#options.onFailure(error))
+    if (this.#failure !== null || this.#running !== null || !this.#isNeeded()) return
+    this.#isDue = false
+    this.#begin(this.#write()).catch((error: Error) => this.#options.onFailure(error))
   }
 
   /**
@@ -89,7 +78,13 @@ export class Checkpointer {
     })
   }
 
-  /** Rejects if a run has failed. */
+  /** Resolves when the checkpoint in flight, if there is one, is durable. Rejects after a failure. */
+  async whenWritten(): Promise<void> {
+    await this.#running
+    if (this.#failure !== null) throw this.#failure
+  }
+
+  /** Rejects after a failure. */
   async whenIdle(): Promise<void> {
     while (this.#running !== null) await this.#running
     if (this.#failure !== null) throw this.#failure
@@ -105,7 +100,7 @@ export class Checkpointer {
    * than `logsMax`, the logs with little stay in the journal. Resolves to how many stay.
    */
   async finish(logsMax: number): Promise<number> {
-    // A run may begin between the end of the wait and this task's next step. Two runs would write one file.
+    // A checkpoint may begin between the end of the wait and this task's next step. Two would write one file.
     do await this.whenIdle()
     while (this.#running !== null)
     const { drainer, bounds } = this.#options
@@ -122,8 +117,6 @@ export class Checkpointer {
     }
     this.#running = work.catch(failed).finally(() => {
       this.#running = null
-      if (!this.#isAskedAgain) return
-      this.#isAskedAgain = false
       this.start()
     })
     return this.#running
@@ -134,40 +127,11 @@ export class Checkpointer {
     await this.#write()
   }
 
-  async #run(): Promise<void> {
+  #isNeeded(): boolean {
     const { sequenceToFree, drainer } = this.#options
-    for (;;) {
-      const sequence = sequenceToFree()
-      if (sequence === 0 && drainer.unsyncedSegments < LIMITS.checkpointSegmentsMax && !this.#isDue) return
-      this.#isDue = false
-      if (sequence > 0) await this.#clearBefore(sequence)
-      await this.#write()
-    }
-  }
-
-  /** Carries or drains logs that have batches in journal groups before `sequence`: the oldest first, and a bounded number. */
-  async #clearBefore(sequence: number): Promise<void> {
-    const { drainer, carrier, bounds } = this.#options
-    if (this.#carriedFor !== sequence) {
-      this.#carriedFor = sequence
-      this.#carryBytesLeft = bounds.bytesMax
-    }
-    const carried: PartitionLog[] = []
-    const drained: PartitionLog[] = []
-    let agedDrains = 0
-    for (const log of drainer.dirtyBefore(sequence)) {
-      if (carried.length === LIMITS.checkpointCarriesMax || drained.length === LIMITS.checkpointDrainsMax) break
-      const { byteLength, count, timesCarried } = log.tail!
-      const bytes = byteLength + count * GROUP_ENTRY_BYTES
-      const isAged = timesCarried >= LIMITS.carriesMax && agedDrains++ < LIMITS.agedDrainsMax
-      const isFew = bytes <= bounds.logBytesMax && bytes * CARRY_SHARE <= this.#carryBytesLeft
-      if (isAged || !isFew || drainer.isDraining(log)) drained.push(log)
-      else {
-        this.#carryBytesLeft -= bytes
-        carried.push(log)
-      }
-    }
-    await Promise.all([carrier.carry(carried), drainer.drainEach(drained)])
+    if (this.#isDue || drainer.unsyncedSegments >= LIMITS.checkpointSegmentsMax) return true
+    const sequence = sequenceToFree()
+    return sequence > 0 && drainer.oldestSequence >= sequence
   }
 
   async #write(): Promise<void> {
@@ -184,6 +148,7 @@ export class Checkpointer {
       // A durable topic's logs have syncs of their own: see stream-syncs.ts.
       .filter(({ isDirect, config }) => isDirect && !config.durable)
       .map((log) => [log, log.drainedOffset] as const)
+    const segments = drainer.unsyncedSegments
     await drainer.syncAll()
     for (const [log, offset] of written) {
       // A log that is journaled by now is synced, and may have been cut.
@@ -200,7 +165,7 @@ export class Checkpointer {
       log.checkpoint.onRowDurable(log.isSparse)
       onRow(log, snapshot.walked.has(log))
     }
-    onCheckpoint(replayFromSequence)
+    onCheckpoint(replayFromSequence, segments)
     for (const tell of awaiting) tell()
   }
 }

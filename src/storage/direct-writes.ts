@@ -27,6 +27,7 @@ import { DISK_HERE, DISK_SYNC, SLICE_WORDS } from '../native/contract.ts'
 import { HISTOGRAM, type Histograms, type TickClock } from '../observe/histograms.ts'
 import type { DiskTask, DiskWriter } from './disk-writer.ts'
 import type { Drainer } from './drainer.ts'
+import type { PageCacheUse } from './page-cache-use.ts'
 import type { SegmentSyncs } from './segment-syncs.ts'
 import type { StreamSyncs } from './stream-syncs.ts'
 import { TimedFlushes } from './timed-flushes.ts'
@@ -41,6 +42,7 @@ export interface DirectWritesOptions {
   files: SegmentFiles
   holds: DescriptorHolds
   drainer: Drainer
+  pageCache: PageCacheUse
   histograms: Histograms
   tick: TickClock
   /** Sets `tick` to the present time. */
@@ -211,7 +213,7 @@ export class DirectWrites {
       this.#rest(log)
       return
     }
-    const { files, writer, syncs, holds, tick, streamSyncs } = this.#options
+    const { files, writer, syncs, holds, tick, streamSyncs, pageCache } = this.#options
     if (streamSyncs.isBehind(log)) return
     const tail = log.tail!
     const { segment, position } = tail.at(0)
@@ -229,7 +231,8 @@ export class DirectWrites {
     const queue = isJoined ? syncs.beginWrite(holder) : writer
     // The files of durable logs are being synced nearly always, which a write may have to wait for.
     const isHere = !durable && this.#beganCount++ < HERE_MAX
-    const flags = (isJoined ? DISK_SYNC : 0) | (isHere ? DISK_HERE : 0)
+    const bytes = last.endPosition - position
+    const flags = (isJoined ? DISK_SYNC : 0) | (isHere ? DISK_HERE : pageCache.flagsOf(log, bytes))
     if (!queue.submit(file.descriptor, position, this.#slices, count, flags, write)) {
       if (isJoined) syncs.endWrite(holder)
       // The next tick finds more of it.
@@ -237,10 +240,11 @@ export class DirectWrites {
       this.#ready.push(log)
       return
     }
+    pageCache.onWrite(log, bytes, flags)
     write.log = log
     write.segment = segment
     write.count = count
-    write.bytes = last.endPosition - position
+    write.bytes = bytes
     write.nextOffset = last.nextOffset
     write.startedAt = tick.micros
     write.isJoined = isJoined

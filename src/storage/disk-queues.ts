@@ -8,9 +8,6 @@ import { type ArenaBytes, type DiskQueue, type DiskRing, type Native, PROGRESS_W
 import type { Log } from '../observe/log.ts'
 import { DiskWriter } from './disk-writer.ts'
 
-/** Only the journal's writes need an aligned buffer of any size. */
-const ALIGNED_BYTES = 4096
-
 export interface DiskQueuesOptions {
   shardIndex: number
   native: Native
@@ -73,7 +70,7 @@ export class DiskQueues {
     const { native, doorbell, directory } = this.#options
     const progress = progressWords()
     this.progress.push(progress)
-    const queue = native.createDiskQueue(this.#arenaBytes, progress, doorbell, ALIGNED_BYTES)
+    const queue = native.createDiskQueue(this.#arenaBytes, progress, doorbell, LIMITS.uncachedPieceBytes)
     return new DiskWriter(queue, progress, directory, operation)
   }
 }

@@ -11,6 +11,8 @@ import { PROGRESS_PATIENT, PROGRESS_WAITING } from '../native/contract.ts'
 const CHECKED_EVERY_MS = 1000
 /** Between checks no more than this part of what is kept may be appended. */
 const CHECKED_PARTS = 8
+/** Room is to spare while so many times what is kept stays free. */
+const SPARE_RESERVES = 4
 
 export interface DiskSpaceOptions {
   directory: string
@@ -51,6 +53,11 @@ export class DiskSpace {
   async open(): Promise<void> {
     const { disk, directory } = this.#options
     this.#freeBytes = await disk.freeBytes(directory)
+  }
+
+  /** Whether so many bytes can be taken for something that is only useful. */
+  canSpare(bytes: number): boolean {
+    return !this.isShort && this.#freeBytes - bytes >= SPARE_RESERVES * this.#options.reserveBytes
   }
 
   /** `appendedBytes`: of all records since the start, from producers and from leaders. */

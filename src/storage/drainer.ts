@@ -7,9 +7,9 @@
 //   - a journal file is to be cleared, and has more of the log than can be carried forward, or
 //   - memory runs short: then all logs are.
 //
-// Until then a log with few batches costs no file and no write. Direct logs are written by storage/direct-writes.ts, and only synced
-// here.
-import { LIMITS } from '../config/limits.ts'
+// Until then a log with few batches costs no file and no write. In the first two cases a log that is being read keeps its newest batches,
+// so that readers at its end need no file. Direct logs are written by storage/direct-writes.ts, and only synced here.
+import { type DrainBounds, LIMITS } from '../config/limits.ts'
 import { assert } from '../lib/assert.ts'
 import type { Crc32c } from '../lib/crc32c.ts'
 import type { Disk } from '../lib/env.ts'
@@ -26,13 +26,16 @@ import type { SegmentFiles } from '../log/segment-files.ts'
 import { SLICES_A_WRITE } from '../log/tail.ts'
 import type { ArenaView } from '../memory/arena.ts'
 import type { DescriptorHolds } from '../memory/descriptor-holds.ts'
-import { SLICE_WORDS } from '../native/contract.ts'
+import { DISK_UNHURRIED, SLICE_WORDS } from '../native/contract.ts'
 import { DirtyLogs } from './dirty-logs.ts'
 import type { DiskWriter } from './disk-writer.ts'
+import type { PageCacheUse } from './page-cache-use.ts'
 import type { SegmentSyncs } from './segment-syncs.ts'
 
 /** So many logs are drained, or segments synced, at once: each needs an open file. */
 const AT_ONCE = 64
+/** When a journal file is cleared, a log keeps at most this part of its tail for its readers. */
+const FOLLOWED_SHARE = 1 / 4
 
 export interface DrainerOptions {
   disk: Disk
@@ -44,7 +47,8 @@ export interface DrainerOptions {
   holds: DescriptorHolds
   arenas: readonly ArenaView[]
   batches: Pool<Batch>
-  drainBytes: number
+  bounds: DrainBounds
+  pageCache: PageCacheUse
   /** Every journal group before it is synced. */
   unsyncedSequence: () => number
   onDrained: (bytes: number) => void
@@ -130,7 +134,11 @@ export class Drainer {
   }
 
   onDurable(log: PartitionLog): void {
-    if (log.tail !== null && log.tail.byteLength >= this.#options.drainBytes) this.start(log)
+    const { tail } = log
+    const { drainBytes } = this.#options.bounds
+    if (tail === null || tail.byteLength < drainBytes) return
+    const keptBytes = this.#followedBytesOf(log)
+    if (tail.byteLength >= drainBytes + keptBytes) this.start(log, tail.startOfNewest(keptBytes, 0))
   }
 
   /** The segment's files have, or are about to have, bytes that are not synced. */
@@ -154,11 +162,11 @@ export class Drainer {
     this.#options.batches.give(batch)
   }
 
-  /** Drains what is durable of the log, in the background. */
-  start(log: PartitionLog): Promise<void> {
+  /** Drains what is durable of the log before `endOffset`, in the background. Nothing more happens while a drain of it is in flight. */
+  start(log: PartitionLog, endOffset = log.endOffset): Promise<void> {
     let draining = this.#draining.get(log)
     if (draining === undefined) {
-      draining = this.#drain(log)
+      draining = this.#drain(log, Math.min(endOffset, log.durableOffset))
         .catch((error: Error) => this.#fail(error))
         .finally(() => this.#draining.delete(log))
       this.#draining.set(log, draining)
@@ -178,17 +186,34 @@ export class Drainer {
 
   /** Resolves when the batches of the logs that are durable now are in segments, and all segments are synced. */
   async drainAndSync(logs: readonly PartitionLog[]): Promise<void> {
-    // In turns, because a file that is closed before it is synced has to be opened once more.
-    for (let first = 0; first < logs.length; first += LIMITS.checkpointDrainsMax) {
-      await this.drainEach(logs.slice(first, first + LIMITS.checkpointDrainsMax))
-      await this.syncAll()
-    }
+    await this.drainInTurns(logs)
     await this.syncAll()
+  }
+
+  /** As `drainEach`, for any number of logs. It syncs only where it must: a file that is closed before its sync has to be opened again. */
+  async drainInTurns(logs: readonly PartitionLog[]): Promise<void> {
+    for (let first = 0; first < logs.length; ) {
+      if (this.#unsynced.size >= LIMITS.checkpointSegmentsMax) await this.syncAll()
+      const end = first + Math.max(1, LIMITS.checkpointSegmentsMax - this.#unsynced.size)
+      await this.drainEach(logs.slice(first, end))
+      first = end
+    }
   }
 
   /** Resolves when the batches of the logs that are durable now are in segments. The first logs come first. */
   drainEach(logs: Iterable<PartitionLog>): Promise<void> {
     return forEachLimited(logs, AT_ONCE, (log) => this.drainTo(log, log.durableOffset))
+  }
+
+  /** As `drainEach`, for the batches of the journal groups before `sequence` at least. */
+  drainBefore(logs: Iterable<PartitionLog>, sequence: number): Promise<void> {
+    return forEachLimited(logs, AT_ONCE, async (log) => {
+      const { tail } = log
+      if (tail === null || tail.count === 0) return
+      const keptBytes = Math.min(this.#followedBytesOf(log), tail.byteLength * FOLLOWED_SHARE)
+      const endOffset = Math.min(tail.startOfNewest(keptBytes, sequence), log.durableOffset)
+      await this.drainTo(log, endOffset, endOffset)
+    })
   }
 
   /** Resolves when everything that is in segments at the call is synced. */
@@ -217,13 +242,16 @@ export class Drainer {
     await indexTurns.whenIdle(segment)
   }
 
-  /** Resolves when everything before `offset`, which is durable, is in segments. Rejects after a failed write. */
-  async drainTo(log: PartitionLog, offset: number): Promise<void> {
+  /**
+   * Resolves when everything before `offset`, which is durable, is in segments. What is before `endOffset` goes along. Rejects after a
+   * failed write.
+   */
+  async drainTo(log: PartitionLog, offset: number, endOffset = Number.POSITIVE_INFINITY): Promise<void> {
     while (log.drainedOffset < offset && !log.isClosed) {
       if (this.#failure !== null) throw this.#failure
       // The loop would never end, nor let anything else run.
       assert(log.drainedOffset < log.durableOffset, 'only what is durable is drained')
-      await this.start(log)
+      await this.start(log, endOffset)
     }
   }
 
@@ -232,17 +260,26 @@ export class Drainer {
     this.#options.onFailure(error)
   }
 
-  async #drain(log: PartitionLog): Promise<void> {
-    while (!log.isClosed && log.drainedOffset < log.durableOffset) await this.#drainRun(log)
-    if (log.tail === null) return
+  /** How many of the log's newest bytes stay in memory for its readers. */
+  #followedBytesOf({ writes }: PartitionLog): number {
+    const { readerBytes, followedBytes } = this.#options.bounds
+    return writes.bytesSinceRead < readerBytes ? followedBytes : 0
+  }
+
+  async #drain(log: PartitionLog, endOffset: number): Promise<void> {
+    while (!log.isClosed && log.drainedOffset < Math.min(endOffset, log.durableOffset))
+      await this.#drainRun(log, endOffset)
+    // With durable batches left, the log keeps its place among the dirty ones.
+    if (log.tail === null || (!log.isClosed && log.drainedOffset < Math.min(log.durableOffset, log.journaledOffset)))
+      return
     if (log.tail.count > 0 && log.drainedOffset < log.journaledOffset) this.#dirty.add(log)
     else this.#dirty.delete(log)
     log.dropEmptyTail()
   }
 
   /** One write: the oldest batches of one segment, as many as fit. */
-  async #drainRun(log: PartitionLog): Promise<void> {
-    const { files, writer, holds, syncs } = this.#options
+  async #drainRun(log: PartitionLog, endOffset: number): Promise<void> {
+    const { files, writer, holds, syncs, pageCache } = this.#options
     const tail = log.tail!
     const { segment, position, gap } = tail.at(0)
     // A start that walks segments believes one that begins behind a large gap: so nothing before the gap may be missing.
@@ -251,12 +288,14 @@ export class Drainer {
     if (file === null) return
     // The log directory was lost meanwhile.
     if (tail.count === 0) return
-    const count = tail.gather(this.#slices, log.durableOffset)
+    const count = tail.gather(this.#slices, Math.min(endOffset, log.durableOffset))
     const end = tail.at(count - 1).endPosition
     const holder = files.holderOf(segment)
+    const flags = pageCache.flagsOf(log, end - position)
+    pageCache.onWrite(log, end - position, flags)
     holds.hold(holder)
     try {
-      await writer.write(file.descriptor, position, this.#slices, count, 0)
+      await writer.write(file.descriptor, position, this.#slices, count, flags | DISK_UNHURRIED)
     } finally {
       holds.release(holder)
     }
@@ -281,7 +320,7 @@ export class Drainer {
     if (segment.isGone) return
     await storeIndexes(this.#options.disk, segment)
     await storeSegmentSnapshot(this.#options.disk, segment, this.#options.crc32c)
-    await this.#options.syncs.sync(segment)
+    await this.#options.syncs.sync(segment, DISK_UNHURRIED)
     if (segment.isComplete) this.#options.indexes.add(segment)
   }
 }

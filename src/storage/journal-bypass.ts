@@ -1,33 +1,29 @@
-// Decides which durable logs bypass the journal: their batches go straight to the segment, which is synced for them alone.
+// Lets durable logs bypass the journal, as the shard's `BypassChoice` says: their batches go straight to the segment, which is synced for
+// them alone.
 //
-// Owner: the shard. The journal shares one sync among all logs, but has every byte written twice. Once a sync carries much of one
-// log, the second copy costs more than a sync of its own.
-import type { StreamBounds } from '../config/limits.ts'
+// Owner: the shard. A log follows the choice at its next sync.
 import type { PartitionLog } from '../log/partition-log.ts'
-
-export interface JournalBypassOptions {
-  bounds: StreamBounds
-  /** A log shall change between journaled and direct, which the next checkpoint lets it do. */
-  onChanged: () => void
-}
+import { BypassChoice } from './bypass-choice.ts'
 
 export class JournalBypass {
-  readonly #options: JournalBypassOptions
+  readonly choice = new BypassChoice()
+  readonly #onChanged: () => void
 
-  constructor(options: JournalBypassOptions) {
-    this.#options = options
+  /** `onChanged`: a log shall change between journaled and direct, which the next checkpoint lets it do. */
+  constructor(onChanged: () => void) {
+    this.#onChanged = onChanged
   }
 
   /** A sync has carried so many bytes of the log: the journal's sync, or the segment's. */
   onSynced(log: PartitionLog, bytes: number): void {
     if (!log.config.durable) return
-    const { bounds, onChanged } = this.#options
     const { writes } = log
-    const isStreaming =
-      writes.averageSync(bytes) >= (writes.isStreaming ? bounds.leastBytesASync : bounds.muchBytesASync)
+    const bytesASync = writes.averageSync(bytes)
+    this.choice.onSynced(bytes, bytesASync)
+    const isStreaming = this.choice.admits(bytesASync, writes.isStreaming)
     if (isStreaming === writes.isStreaming) return
     log.beforeRowChange()
     writes.stream(isStreaming)
-    onChanged()
+    this.#onChanged()
   }
 }

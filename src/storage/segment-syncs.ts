@@ -40,8 +40,11 @@ export class SegmentSyncs {
     for (const segment of unsynced(log, offset)) await this.sync(segment)
   }
 
-  /** Resolves when everything written to the file by now survives a power cut, and so does its name. At once if the segment is gone. */
-  async sync(segment: Segment): Promise<void> {
+  /**
+   * Resolves when everything written to the file by now survives a power cut, and so does its name. At once if the segment is gone.
+   * `flags` are the disk queue's.
+   */
+  async sync(segment: Segment, flags = 0): Promise<void> {
     const file = this.#files.fileOf(segment) ?? (await this.#files.open(segment))
     if (file === null) return
     const holder = this.#files.holderOf(segment)
@@ -49,7 +52,7 @@ export class SegmentSyncs {
     const syncing = this.#begin(holder)
     try {
       const drained = segment.drainedBytes
-      await syncing.writer.write(file.descriptor, 0, NOTHING, 0, DISK_SYNC)
+      await syncing.writer.write(file.descriptor, 0, NOTHING, 0, flags | DISK_SYNC)
       if (!segment.isNameDurable) await this.#disk.syncDirectory(segment.identity.directory)
       segment.isNameDurable = true
       segment.syncedBytes = Math.max(segment.syncedBytes, drained)

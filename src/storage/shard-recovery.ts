@@ -119,6 +119,7 @@ export async function recoverShard(options: ShardRecoveryOptions): Promise<Recov
   )
   sleeping.endReplay()
   await makeRoom()
+  await options.drainer.syncAll()
   for (const log of manager.logs) {
     const { topicId, partition } = log.identity
     const control = controls.get(topicId, partition) ?? NO_CONTROLS
@@ -163,13 +164,13 @@ export async function trustedCheckpoints(
 }
 
 /**
- * Drains the replayed batches to segments, and syncs them. For very many logs that would take minutes. Then logs with little stay in
+ * Drains the replayed batches to segments. For very many logs that would take minutes. Then logs with little stay in
  * memory, and the first checkpoint has their batches.
  */
 async function drainReplayed(options: ShardRecoveryOptions): Promise<void> {
   const { drainer, keep } = options
   const logs = [...drainer.dirty]
-  await drainer.drainAndSync(areFew(options) ? logs : logs.filter((log) => !keep(log)))
+  await drainer.drainInTurns(areFew(options) ? logs : logs.filter((log) => !keep(log)))
 }
 
 /** Whether so few logs have replayed batches that all can be drained. Until there are more, no log sleeps. */

@@ -19,6 +19,8 @@ export interface StorageOptions {
   /** The directory's files take memory, and no disk. */
   isOnlyMemory: boolean
   journalBytes: number
+  /** The journal may grow to this. */
+  journalBytesMax: number
   /** Open at a time. */
   segmentFilesMax: number
   /** For the indexes of segments that are written no more. */

@@ -6,6 +6,7 @@ import {
   carryBounds,
   checkpointDeltaBytes,
   diskReserveBytes,
+  drainBounds,
   journalBatchBytesMax,
   journalFileBytes,
   journalGroupBytesMax,
@@ -36,8 +37,11 @@ import { DiskSpace } from './disk-space.ts'
 import { Drainer } from './drainer.ts'
 import { FileChanges } from './file-changes.ts'
 import { JournalBypass } from './journal-bypass.ts'
+import { JournalClearer } from './journal-clearer.ts'
+import { JournalGrowth } from './journal-growth.ts'
 import { JournalProgress } from './journal-progress.ts'
 import { LogDirectories } from './log-directories.ts'
+import { PageCacheUse } from './page-cache-use.ts'
 import { RowChanges } from './row-changes.ts'
 import { SegmentSyncs } from './segment-syncs.ts'
 import { SleepingLogs } from './sleeping-logs.ts'
@@ -73,6 +77,8 @@ export class Storage {
   readonly #space: DiskSpace
   #journal: Journal | null = null
   #journalFiles: JournalFiles | null = null
+  #clearer: JournalClearer | null = null
+  #growth: JournalGrowth | null = null
   #checkpointer: Checkpointer | null = null
   #checkpointWriter: CheckpointWriter | null = null
   #nowMs = 0
@@ -102,6 +108,11 @@ export class Storage {
     this.#queues = new DiskQueues(options)
     const { writer, syncers, progress } = this.#queues
     const syncs = new SegmentSyncs(env.disk, syncers, this.files, holds)
+    const pageCache = new PageCacheUse({
+      bounds: drainBounds(options.journalBytes),
+      isOnlyMemory: options.isOnlyMemory,
+      onUncached: (bytes) => counters.add(COUNTER.uncachedBytes, bytes),
+    })
     this.drainer = new Drainer({
       disk: env.disk,
       crc32c: options.native.crc32c,
@@ -112,7 +123,8 @@ export class Storage {
       holds,
       arenas,
       batches: this.batches,
-      drainBytes: LIMITS.drainBytes,
+      bounds: drainBounds(options.journalBytes),
+      pageCache,
       unsyncedSequence: () => this.#unsyncedSequence(),
       onFailure,
       onDrained: (bytes) => this.#onDrained(bytes),
@@ -139,13 +151,12 @@ export class Storage {
       bytesMax: journalFileBytes(options.journalBytes),
     })
     this.records = new ControlRecords({ journal: () => this.journal, batches: this.batches, wake })
-    const bounds = streamBounds(options.journalBytes)
-    this.#bypass = new JournalBypass({ bounds, onChanged: () => this.onRouteChanged() })
+    this.#bypass = new JournalBypass(() => this.onRouteChanged())
     const streamSyncs = new StreamSyncs({
       syncs,
       bypass: this.#bypass,
       records: this.records,
-      bounds,
+      bounds: streamBounds(options.journalBytes),
       onSynced: () => counters.add(COUNTER.streamSyncs, 1),
       onResumed: (log) => this.directWrites.onResumed(log),
       onFailure,
@@ -158,6 +169,7 @@ export class Storage {
       files: this.files,
       holds,
       drainer: this.drainer,
+      pageCache,
       histograms,
       tick,
       readClock: () => tick.read(env.clock.nowMs()),
@@ -226,7 +238,8 @@ export class Storage {
   nextDeadlineMs(): number {
     if (this.#isLost) return Number.POSITIVE_INFINITY
     const lookAtMs = this.#journal?.mustLook ? this.#nowMs + LOOK_MS : Number.POSITIVE_INFINITY
-    return Math.min(lookAtMs, this.directWrites.nextDeadlineMs(), this.#space.nextDeadlineMs())
+    const shrinkAtMs = this.#growth?.nextDeadlineMs() ?? Number.POSITIVE_INFINITY
+    return Math.min(lookAtMs, shrinkAtMs, this.directWrites.nextDeadlineMs(), this.#space.nextDeadlineMs())
   }
 
   /** Writes the first checkpoint of this run, after `last`. Not before every shard has recovered: they read those of the last run. */
@@ -247,26 +260,27 @@ export class Storage {
     this.#checkpointWriter = writer
     this.#checkpointer = new Checkpointer({
       drainer: this.drainer,
-      carrier: this.#carrier,
       bounds: carryBounds(journalBytes),
       rows: this.rows,
       writer,
       logs,
       sleepingRows: () => this.sleeping.rows(),
       unsyncedSequence: () => this.#unsyncedSequence(),
-      sequenceToFree: () => this.#journal?.sequenceToFree ?? 0,
+      sequenceToFree: () => this.#journal?.files.sequenceToFree ?? 0,
       storeLogStarts,
       storeLeaderEpochs: (log) => this.directories.storeLeaderEpochs(log),
       onRow: (log, isWalked) => {
         if (!this.#isClosing) this.directWrites.onRow(log, isWalked)
       },
-      onCheckpoint: (sequence) => {
+      onCheckpoint: (sequence, segments) => {
         counters.add(COUNTER.checkpoints, 1)
         counters.set(COUNTER.checkpointBases, writer.basesWritten)
         counters.set(COUNTER.checkpointBytes, writer.bytesWritten)
         // Between ticks: a group that waited for a file starts now, not when the last tick was.
         tick.read(env.clock.nowMs())
         this.#journal?.release(sequence)
+        this.#growth?.onCheckpoint(segments)
+        this.#clearer?.start()
       },
       onFailure: (error) => this.onFailure(error),
     })
@@ -291,6 +305,7 @@ export class Storage {
       ring: this.#queues.openRing(),
       checksum: native.crc32c,
       checkpointGeneration: () => this.#checkpointWriter!.generation,
+      oldestSequence: () => this.drainer.oldestSequence,
       listener: new JournalProgress({
         journal: () => this.journal,
         drainer: this.drainer,
@@ -299,12 +314,19 @@ export class Storage {
         histograms,
         tick,
         onGroupDurable,
-        onFileFull: () => this.#checkpointer!.start(),
+        onFileFull: () => {
+          this.#growth?.onFileFull()
+          this.#clearer!.start()
+        },
         onFailure: (error) => this.onFailure(error),
       }),
       carried: this.#carrier,
       spareTime: this.spareTime,
     })
+    const onResized = () => {
+      counters.set(COUNTER.journalSizeBytes, this.#journalFiles!.count * fileBytes)
+      wake()
+    }
     this.#journalFiles = new JournalFiles({
       disk: env.disk,
       directory,
@@ -313,10 +335,26 @@ export class Storage {
       isOnlyMemory: this.#options.isOnlyMemory,
       onOpened: (file) => {
         this.#journal!.addFile(file)
-        wake()
+        onResized()
       },
       onFailure: (error) => this.onFailure(error),
     })
+    this.#clearer = new JournalClearer({
+      drainer: this.drainer,
+      carrier: this.#carrier,
+      checkpointer: this.#checkpointer!,
+      bounds: carryBounds(journalBytes),
+      // A file that was retired may have a group in flight.
+      sequenceToDrain: () => Math.min(this.journal.files.sequenceToDrain, this.journal.unsyncedSequence),
+      wake,
+      onFailure: (error) => this.onFailure(error),
+    })
+    const filesMax = Math.floor(this.#options.journalBytesMax / fileBytes)
+    if (filesMax > LIMITS.journalFiles && !this.#options.isOnlyMemory) {
+      const onRetiring = () => this.#clearer!.start()
+      const parts = { journal: this.#journal, files: this.#journalFiles, space: this.#space }
+      this.#growth = new JournalGrowth({ ...parts, fileBytes, filesMax, onRetiring, onResized })
+    }
     this.#space.setPatient(true)
     // Settings may have changed since the first checkpoint.
     for (const log of logs()) if (log.isDirect !== log.wantsDirect) this.onRouteChanged()
@@ -333,8 +371,10 @@ export class Storage {
     this.#journal?.pump()
     // The journal may have found that the directory has failed.
     if (this.#isLost) return
+    if (!this.#isClosing) this.#growth?.run(nowMs)
     this.#queues.poll()
     this.directWrites.run(nowMs)
+    this.#bypass.choice.run(nowMs)
     if (this.#journal !== null) this.#space.run(nowMs, this.drainer.appendedBytes)
   }
 
@@ -394,6 +434,7 @@ export class Storage {
     if (this.#isLost) return 0
     this.#isClosing = true
     const { env, native, logs } = this.#options
+    await this.#clearer?.stop()
     const { count } = this.sleeping
     const left = count + ((await this.#checkpointer?.finish(drainsMax - count)) ?? 0)
     if (left === 0) {

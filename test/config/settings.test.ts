@@ -227,6 +227,15 @@ test('settings whose bounds do not fit each other are refused', () => {
   )
 })
 
+test('a journal grows to eight times its size, unless its size is set', () => {
+  const megabytesMax = (...overrides: string[]) =>
+    loadSettings({ overrides }).settings['millrace.journal.bytes.max'] / 2 ** 20
+  expect(megabytesMax()).toBe(512)
+  expect(megabytesMax('millrace.journal.bytes=16777216')).toBe(16)
+  expect(megabytesMax('millrace.journal.bytes=16777216', 'millrace.journal.bytes.max=33554432')).toBe(32)
+  expect(problems('millrace.journal.bytes.max=33554432')[0]).toContain('is less than millrace.journal.bytes=67108864')
+})
+
 test("memory and journal are as large as Kafka's own settings ask for", () => {
   const sizes = (...overrides: string[]) => {
     const { settings } = load(...overrides)

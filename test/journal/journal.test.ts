@@ -14,6 +14,7 @@ import { ENTRY_APPEND, ENTRY_LOG_START } from '../../src/log/entry-kinds.ts'
 import type { PartitionLog } from '../../src/log/partition-log.ts'
 import { Arena, createArenaMemory } from '../../src/memory/arena.ts'
 import {
+  DISK_QUIET,
   DISK_RING_WRITTEN,
   DISK_WAIT,
   PROGRESS_DONE,
@@ -102,6 +103,7 @@ class World {
       spareTime: this.spareTime as unknown as SpareTime,
       checksum,
       checkpointGeneration: () => this.generation,
+      oldestSequence: () => Number.POSITIVE_INFINITY,
       listener: {
         onWritten: (batch) => this.told.push(`written ${batch.baseOffset}`),
         onDurable: (batch) => this.told.push(`durable ${batch.baseOffset}`),
@@ -388,12 +390,12 @@ test('the oldest file is to be made free when fewer than two are', () => {
   for (let i = 0; i < 9; i++) {
     world.enqueue(19_000)
     world.flush()
-    free.push(world.journal.sequenceToFree)
+    free.push(world.journal.files.sequenceToFree)
   }
   // Files hold three groups each: with the second one's first group a single file is free.
   expect(free).toEqual([0, 0, 0, 4, 4, 4, 4, 4, 4])
   world.journal.release(4)
-  expect(world.journal.sequenceToFree).toBe(7)
+  expect(world.journal.files.sequenceToFree).toBe(7)
 })
 
 describe('replay', () => {
@@ -551,4 +553,21 @@ test('acks=1 hears of the write before the sync, unless the shard has time and t
   expect(flagsWith({ isThere: true, isDiskQuick: false })).toBe(DISK_WAIT | DISK_RING_WRITTEN)
   expect(flagsWith({ isThere: false, isDiskQuick: true })).toBe(DISK_RING_WRITTEN)
   expect(flagsWith({ isThere: true, isDiskQuick: true })).toBe(DISK_WAIT)
+})
+
+test('a group that only waits for followers rings no doorbell, but is looked after', async () => {
+  const world = await World.open(new FakeDisk(), 7, true)
+  const flagsWith = (...batches: { isFollowed: boolean; waitsForWrite?: boolean }[]) => {
+    for (const { isFollowed, waitsForWrite } of batches) {
+      Object.assign(world.enqueue(100, waitsForWrite).log, { leads: true, leader: { isAlone: !isFollowed } })
+    }
+    world.journal.pump()
+    const { mustLook } = world.journal
+    world.journal.pump()
+    expect(world.journal.isIdle).toBe(true)
+    return [world.ringFlags.at(-1), mustLook]
+  }
+  expect(flagsWith({ isFollowed: true }, { isFollowed: true })).toEqual([DISK_QUIET, true])
+  expect(flagsWith({ isFollowed: true }, { isFollowed: false })).toEqual([0, false])
+  expect(flagsWith({ isFollowed: true, waitsForWrite: true })).toEqual([DISK_RING_WRITTEN, false])
 })

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import {
   closeSync,
   constants,
@@ -18,6 +19,8 @@ import {
   DISK_HERE,
   DISK_RING_WRITTEN,
   DISK_SYNC,
+  DISK_UNCACHED,
+  DISK_UNHURRIED,
   type DiskQueue,
   PROGRESS_DONE,
   PROGRESS_ERRNO,
@@ -100,6 +103,27 @@ describe.each(Object.entries(implementations))('disk queue, %s', (_name, create)
     expect(disk.submit(3, slices)).toBe(1)
     expectSame(await disk.end(1), Buffer.concat([Buffer.alloc(3), disk.bytes(slices)]))
     expect(disk.progress[PROGRESS_WRITTEN]).toBe(1)
+  })
+
+  test('uncached writes of any length, at any place, leave the same file as others', async () => {
+    const disk = open(16_384)
+    const random = seededRandom(7)
+    const lengths = [1, 4095, 4096, 8192, 5, 100_000, 0, 3, 4090, 70_000]
+    const writes = lengths.map((length) =>
+      [0, 1].map((arena) => [arena, random(1000), arena === 0 ? length : length >> 1]),
+    )
+    let position = 0
+    for (const slices of writes) {
+      disk.submit(position, slices, DISK_UNCACHED | DISK_UNHURRIED)
+      position += disk.bytes(slices).length
+    }
+    expectSame(await disk.end(writes.length), disk.bytes(writes.flat()))
+  })
+
+  test('a write is aligned or uncached, not both', async () => {
+    const disk = open()
+    expect(() => disk.submit(0, [[0, 0, 1]], DISK_ALIGNED | DISK_UNCACHED)).toThrow(RangeError)
+    await disk.end(0)
   })
 
   test('a write that finds no room waits for it while its owner has patience, then it fails', async () => {
@@ -294,6 +318,21 @@ describe.each(Object.entries(implementations))('disk queue, %s', (_name, create)
   })
 })
 
+test('of an uncached write, only the two ends are in the page cache', () => {
+  const cachedBytes = (flags: number) => {
+    const path = join(folder, `cached-${flags}`)
+    const descriptor = openSync(path, 'w')
+    const progress = new Int32Array(new SharedArrayBuffer(PROGRESS_WORDS * 4))
+    const queue = new AddonDiskQueue([new Uint8Array(new SharedArrayBuffer(1 << 20))], progress, -1, 1 << 20)
+    queue.submit(descriptor, 100, Int32Array.of(0, 0, 1 << 20), 1, flags)
+    queue.close()
+    closeSync(descriptor)
+    return Number(execFileSync('fincore', ['--bytes', '--noheadings', '--output', 'RES', path], { encoding: 'utf8' }))
+  }
+  expect(cachedBytes(0)).toBeGreaterThan(1 << 20)
+  expect(cachedBytes(DISK_UNCACHED)).toBeLessThanOrEqual(128 << 10)
+})
+
 test('the add-on drains before close returns', () => {
   const progress = new Int32Array(new SharedArrayBuffer(PROGRESS_WORDS * 4))
   const arena = new Uint8Array(new SharedArrayBuffer(1 << 20)).fill(7)
@@ -330,6 +369,7 @@ test('the doorbell rings when done, when failed, and when written if asked', () 
   }
   expect(rings(0)).toBe(1)
   expect(rings(DISK_SYNC)).toBe(1)
+  expect(rings(DISK_SYNC | DISK_UNHURRIED)).toBe(1)
   expect(rings(DISK_SYNC | DISK_RING_WRITTEN)).toBe(2)
   expect(rings(DISK_SYNC, 1_000_000)).toBe(1)
   closeSync(descriptor)

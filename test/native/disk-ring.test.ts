@@ -3,6 +3,7 @@ import { constants as osConstants, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
 import {
+  DISK_QUIET,
   DISK_RING_WRITTEN,
   DISK_WAIT,
   RING_BYTES_MAX,
@@ -91,7 +92,7 @@ describe.skipIf(isForbidden())('disk ring', () => {
     const expected = Buffer.alloc(1 << 18)
     for (let at = 0; at < 60; at++) {
       const slices = [[at % 2, 100 * at, 1 + at]]
-      disk.submit(4096 * at, slices, [DISK_WAIT, 0, DISK_WAIT | DISK_RING_WRITTEN][at % 3])
+      disk.submit(4096 * at, slices, [DISK_WAIT, 0, DISK_WAIT | DISK_RING_WRITTEN, DISK_QUIET][at % 4])
       expect(await disk.ended()).toBe(RING_SYNCED)
       disk.bytes(slices).copy(expected, 4096 * at)
     }

@@ -15,8 +15,10 @@ import {
   COUNTER_MOVED_INPUT_BYTES,
   COUNTER_RECEIVE_CALLS,
   COUNTER_RECEIVED_BYTES,
+  COUNTER_SEND_CALLS,
   COUNTER_SENDFILE_BYTES,
   COUNTER_SENT_BYTES,
+  type Native,
   WAIT_NONE,
   WINDOW_OFFSET,
 } from '../../src/native/contract.ts'
@@ -97,6 +99,15 @@ function fileOf(bytes: Uint8Array): number {
   return descriptor
 }
 
+function hasIoUring(native: Native): boolean {
+  try {
+    native.createDiskRing([], -1).close()
+    return true
+  } catch {
+    return false
+  }
+}
+
 describe.each([
   { name: 'add-on', native: loadNative({ ...process.env, MILLRACE_NATIVE: 'on' }) },
   { name: 'stand-in', native: loadNative({ MILLRACE_NATIVE: 'off' }) },
@@ -113,6 +124,36 @@ describe.each([
     await shard.until(() => shard.connections.length > before)
     return { client, connection: shard.connections[before]! }
   }
+
+  test.each([true, false])(
+    'one flush serves 40 connections, one full and one gone; io_uring %s',
+    async (isRingWanted) => {
+      const shard = open({ isRingWanted })
+      const all = []
+      for (let i = 0; i < 40; i++) all.push(await connected(shard))
+      const [full, gone, ...rest] = all
+      const long = patterned(30 * 64 * 1024, 1)
+      const offset = shard.takeBlocks(30)
+      shard.fill(offset, long)
+      full!.client.socket.pause()
+      for (let i = 0; i < 8; i++) shard.sendLeased(full!.connection, offset, long.length, i)
+      shard.pause(gone!.connection)
+      shard.flush()
+      gone!.client.socket.resetAndDestroy()
+      const callsBefore = shard.counter(COUNTER_SEND_CALLS)
+      for (const part of [0, 1])
+        for (const [i, { connection }] of all.entries()) shard.send(connection, patterned(100 + i, part))
+      shard.flush()
+      const calls = shard.counter(COUNTER_SEND_CALLS) - callsBefore
+      if (native.kind === 'addon') expect(calls).toBe(isRingWanted && hasIoUring(native) ? 2 : 39)
+      const expected = (i: number) => Buffer.concat([0, 1].map((part) => patterned(100 + i, part)))
+      for (const [i, { client }] of rest.entries()) expect(await client.got(204 + 2 * i)).toEqual(expected(i + 2))
+      full!.client.socket.resume()
+      const whole = Buffer.concat([...Array(8).fill(long), expected(0)])
+      expect(digest(await full!.client.got(whole.length))).toBe(digest(whole))
+      await shard.until(() => shard.happened('closed').some(([, connection]) => connection === gone!.connection))
+    },
+  )
 
   describe('frames', () => {
     test('many in one packet come out in order', async () => {

@@ -44,6 +44,7 @@ export interface ShardOptions {
   firstFrameMs: number
   progressMs: number
   idleMs: number
+  isRingWanted: boolean
 }
 
 const defaults: ShardOptions = {
@@ -59,6 +60,7 @@ const defaults: ShardOptions = {
   firstFrameMs: 600_000,
   progressMs: 600_000,
   idleMs: 600_000,
+  isRingWanted: true,
 }
 
 /** `['closed', connection, reason, errno]` and so on. */
@@ -120,6 +122,7 @@ export class SmallShard {
       firstFrameMs: this.options.firstFrameMs,
       progressMs: this.options.progressMs,
       idleMs: this.options.idleMs,
+      isRingWanted: this.options.isRingWanted,
     }
     this.onFrame = (connection, bytes) => this.frames.push({ connection, bytes: Buffer.from(bytes) })
     this.onAccepted = (descriptor) => {

@@ -1,8 +1,9 @@
 // Topics with millrace.durability=os, on a shard whose disk does a step a tick: when they are answered, what they leave on
 // the disk, and how they become durable and back.
-import { describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { uuid } from '../metadata/records.ts'
+import { forceBypass } from '../simulation/forced-bypass.ts'
 import { World } from './world.ts'
 
 const CHECKPOINT_MS = 60_000
@@ -249,6 +250,7 @@ describe('durability is changed', () => {
 
 describe('a durable topic of which each sync carries much', () => {
   const LONG = 'x'.repeat(100_000)
+  beforeEach(() => forceBypass(16 << 10))
 
   /** It goes straight to its segment. */
   async function streaming(): Promise<World> {

@@ -52,7 +52,9 @@ async function load(node: SmallNode, history: History, random: () => number, cou
         moving = null
       })
       // The tick tells of the power.
-      moving.catch(() => undefined)
+      moving.catch((error) => {
+        node.failure ??= error
+      })
     }
     const isBusy = random() % 3 !== 0
     const partition = isBusy ? random() % BUSY : BUSY + (random() % (PARTITIONS - BUSY))

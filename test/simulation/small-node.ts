@@ -1,6 +1,5 @@
 // The shards of one node without sockets, threads or a machine: real shards on a fake disk, ticked by hand, so that the
 // power can be cut at every write, and what comes back compared with what was promised.
-import { constants } from 'node:os'
 import type { ProduceCall } from '../../src/api/00-produce.ts'
 import type { DeletionAnswer } from '../../src/api/define-api.ts'
 import { apisOf } from '../../src/api/table.ts'
@@ -8,28 +7,15 @@ import { movePartition } from '../../src/broker/partition-mover.ts'
 import { cleanLog } from '../../src/cleaner/clean-log.ts'
 import { KeyHash } from '../../src/cleaner/key-hash.ts'
 import { KAFKA_KEYS } from '../../src/config/kafka-keys.ts'
-import { journalBatchBytesMax, replicationBytes } from '../../src/config/limits.ts'
+import { journalBatchBytesMax, LIMITS, replicationBytes } from '../../src/config/limits.ts'
 import { loadSettings, type Settings } from '../../src/config/settings.ts'
 import { removeOldJournals } from '../../src/journal/files.ts'
-import { type Clock, DiskError } from '../../src/lib/env.ts'
+import type { Clock } from '../../src/lib/env.ts'
 import type { PartitionLog } from '../../src/log/partition-log.ts'
 import { findRecord } from '../../src/log/record-search.ts'
 import { Arena, ArenaView } from '../../src/memory/arena.ts'
 import type { ImageCopy, MetadataBatch } from '../../src/metadata/image.ts'
-import {
-  DISK_ALIGNED,
-  DISK_HERE,
-  DISK_SYNC,
-  type DiskQueue,
-  type Native,
-  PROGRESS_DONE,
-  PROGRESS_ERRNO,
-  PROGRESS_FAILED,
-  PROGRESS_PATIENT,
-  PROGRESS_WAITING,
-  PROGRESS_WRITTEN,
-  SLICE_WORDS,
-} from '../../src/native/contract.ts'
+import type { Native } from '../../src/native/contract.ts'
 import { standIn } from '../../src/native/stand-in/stand-in.ts'
 import { Callers } from '../../src/net/callers.ts'
 import { ShardRequests } from '../../src/net/cold-requests.ts'
@@ -54,14 +40,13 @@ import type { PartitionOffset } from '../../src/storage/offset-checkpoint.ts'
 import type { ShardDirectories } from '../../src/storage/own-directory.ts'
 import { produceApi } from '../../src/wire/generated/00-produce.ts'
 import { Writer } from '../../src/wire/writer.ts'
-import { FakeDisk, type FakeFile, fakeEnv } from '../raft/fake-disk.ts'
+import { FakeDisk, fakeEnv } from '../raft/fake-disk.ts'
 import type { End, Wire } from './cluster/network.ts'
 import { SimulatedReactor } from './cluster/reactor.ts'
+import { FakeQueue } from './fake-queue.ts'
 
 const ARENA_BYTES = 16 << 20
-const ALIGNMENT = 4096
 const MESSAGE_BYTES_MAX = Number(KAFKA_KEYS['message.max.bytes'].default)
-const ENOSPC = 'ENOSPC'
 const TICKS_MAX = 30_000
 /** Its records are as old as the test likes. */
 const keyHash = new KeyHash(fakeEnv(new FakeDisk(), 1).random)
@@ -78,94 +63,6 @@ const spareMemory = new Map<string, SharedMemory[]>()
 const settingsOf = new Map<string, Settings>()
 const log = createLog({ level: 'fatal', thread: 'shard' })
 const clientLog = new LimitedLog(log, 0, () => 0)
-
-interface Task {
-  descriptor: number
-  position: number
-  bytes: Uint8Array
-  flags: number
-}
-
-/** A disk queue whose thread does a step when it is told to: a write, or a sync. */
-class FakeQueue implements DiskQueue {
-  readonly #disk: FakeDisk
-  readonly #arenas: readonly Uint8Array[]
-  readonly #progress: Int32Array
-  readonly #tasks: Task[] = []
-  #submitted = 0
-  #done = 0
-  #isWritten = false
-  #isFailed = false
-
-  readonly #isQuick: () => boolean
-
-  constructor(disk: FakeDisk, arenas: readonly Uint8Array[], progress: Int32Array, isQuick: () => boolean) {
-    this.#disk = disk
-    this.#isQuick = isQuick
-    this.#arenas = arenas
-    this.#progress = progress
-  }
-
-  submit(descriptor: number, position: number, slices: Int32Array, sliceCount: number, flags: number): number {
-    if (this.#tasks.length === 64) return 0
-    const parts: Uint8Array[] = []
-    for (let i = 0; i < sliceCount; i++) {
-      const [arena, offset, length] = slices.subarray(i * SLICE_WORDS, (i + 1) * SLICE_WORDS)
-      parts.push(this.#arenas[arena!]!.slice(offset!, offset! + length!))
-    }
-    const joined = Buffer.concat(parts)
-    const padded = flags & DISK_ALIGNED ? Math.ceil(joined.length / ALIGNMENT) * ALIGNMENT : joined.length
-    this.#tasks.push({ descriptor, position, bytes: Buffer.concat([joined], padded), flags })
-    const ticket = ++this.#submitted
-    if (flags === DISK_HERE && this.#tasks.length === 1 && this.#isQuick()) this.step()
-    return ticket
-  }
-
-  /** Throws PowerCut. */
-  step(): void {
-    const task = this.#tasks[0]
-    if (task === undefined || this.#isFailed) return
-    const file = this.#disk.files[task.descriptor]!
-    if (file.isClosed) {
-      this.#fail()
-      return
-    }
-    try {
-      this.#carryOut(file, task)
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error
-      const isPatient = Atomics.load(this.#progress, PROGRESS_PATIENT) !== 0
-      // Tried again with the next step.
-      if (isPatient && error.code === ENOSPC) Atomics.store(this.#progress, PROGRESS_WAITING, 1)
-      else this.#fail(error.code === ENOSPC ? constants.errno.ENOSPC : constants.errno.EIO)
-    }
-  }
-
-  #carryOut(file: FakeFile, task: Task): void {
-    if (!this.#isWritten) {
-      if (task.bytes.length > 0) file.writeNow(task.bytes, task.position)
-      this.#isWritten = true
-      Atomics.store(this.#progress, PROGRESS_WAITING, 0)
-      Atomics.store(this.#progress, PROGRESS_WRITTEN, this.#done + 1)
-      if (task.flags & DISK_SYNC) return
-    }
-    if (task.flags & DISK_SYNC) file.syncNow()
-    this.#isWritten = false
-    this.#tasks.shift()
-    Atomics.store(this.#progress, PROGRESS_DONE, ++this.#done)
-  }
-
-  /** For good: nothing after it is carried out. */
-  #fail(errno = constants.errno.EIO): void {
-    this.#isFailed = true
-    Atomics.store(this.#progress, PROGRESS_ERRNO, errno)
-    Atomics.store(this.#progress, PROGRESS_FAILED, this.#done + 1)
-  }
-
-  close(): void {
-    while (this.#tasks.length > 0 && !this.#isFailed) this.step()
-  }
-}
 
 /** Of a node among others: who it is, and its way to them. Its clients come by the same way. */
 export interface Place {
@@ -198,6 +95,7 @@ export interface Deeds {
   batchesAhead: number
   cleanedLogs: number
   streamSyncs: number
+  uncachedBytes: number
   /** Truncations that took something. */
   truncations: number
 }
@@ -210,6 +108,7 @@ export function noDeeds(): Deeds {
     batchesAhead: 0,
     cleanedLogs: 0,
     streamSyncs: 0,
+    uncachedBytes: 0,
     truncations: 0,
   }
 }
@@ -288,7 +187,12 @@ export class SmallNode {
         directory: 'data',
         isOnlyMemory: false,
         // No index stays that could be read again.
-        settings: { ...settings, 'millrace.journal.bytes': journalBytes, 'millrace.shard.index.bytes.max': 0 },
+        settings: {
+          ...settings,
+          'millrace.journal.bytes': journalBytes,
+          'millrace.journal.bytes.max': journalBytes * this.journalGrowthMax,
+          'millrace.shard.index.bytes.max': 0,
+        },
         env: { ...fakeEnv(disk, shardIndex), clock: this.clock },
         native,
         shared,
@@ -332,6 +236,10 @@ export class SmallNode {
 
   protected get hasFollowers(): boolean {
     return true
+  }
+
+  protected get journalGrowthMax(): number {
+    return 1
   }
 
   #openLoop(place: Place, arena: Arena, shardIndex: number, settings: Settings, native: Native): FrameLoop {
@@ -439,9 +347,16 @@ export class SmallNode {
       deeds.carriedBatches += counters.get(COUNTER.carriedBatches)
       deeds.cleanedLogs += counters.get(COUNTER.cleanedLogs)
       deeds.streamSyncs += counters.get(COUNTER.streamSyncs)
+      deeds.uncachedBytes += counters.get(COUNTER.uncachedBytes)
       deeds.checkpoints += counters.get(COUNTER.checkpoints)
       deeds.checkpointBases += counters.get(COUNTER.checkpointBases)
     }
+  }
+
+  /** Some shard writes to a journal file that it has added under load. */
+  get isInGrownFile(): boolean {
+    // biome-ignore lint/complexity/useLiteralKeys: the field is protected
+    return this.shards.some((shard) => shard['logs'].storage.journal.files.current >= LIMITS.journalFiles)
   }
 
   /** Whether there is a block for one more append by way of this shard. */
@@ -588,6 +503,13 @@ export class SmallNode {
 export class LoneNode extends SmallNode {
   protected override get hasFollowers(): boolean {
     return false
+  }
+}
+
+/** A node whose journals grow under load. */
+export class GrowingNode extends SmallNode {
+  protected override get journalGrowthMax(): number {
+    return 2
   }
 }
 

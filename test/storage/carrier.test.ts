@@ -26,8 +26,6 @@ const stragglers = Array.from({ length: STRAGGLERS }, (_, partition) => partitio
 async function startOn(disk: FakeDisk, run: number): Promise<SmallNode> {
   const node = new SmallNode(disk, 1, run, JOURNAL_BYTES, METADATA, null, [], 64 << 20)
   await node.start()
-  // However much comes, it does not go past the journal.
-  for (let i = 0; i < 8; i++) node.logOf('logs', BUSY).writes.averageSync(-(2 ** 30))
   return node
 }
 
@@ -67,7 +65,7 @@ describe('what waits in memory while the journal goes round', () => {
     const { carriedBatches, checkpointBases, checkpoints } = deedsOf(node)
     expect(carriedBatches).toBeGreaterThan(4 * STRAGGLERS)
     // Deltas of the one partition that is drained; after some of them a new base.
-    expect([checkpointBases, checkpoints > 6]).toEqual([3, true])
+    expect([checkpointBases, checkpoints > 6]).toEqual([4, true])
     const after = disk.afterPowerCut(seededRandom(1))
     expect(ends(await startOn(after, 2))).toEqual(stragglers.map(() => 1))
     expect(filesOf(after).length).toBeGreaterThan(0)

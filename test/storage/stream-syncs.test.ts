@@ -6,8 +6,6 @@ import { WriteState } from '../../src/log/write-state.ts'
 import { StreamSyncs, type StreamSyncsOptions } from '../../src/storage/stream-syncs.ts'
 
 const BOUNDS = {
-  muchBytesASync: 100,
-  leastBytesASync: 25,
   pausedBytesMax: 200,
   unsyncedBytesMax: 1000,
   untoldBytesMax: 500,

@@ -12,6 +12,8 @@ import {
   DISK_HERE,
   DISK_RING_WRITTEN,
   DISK_SYNC,
+  DISK_UNCACHED,
+  DISK_UNHURRIED,
   type DiskQueue,
   PROGRESS_DONE,
   PROGRESS_ERRNO,
@@ -71,8 +73,10 @@ export class StandInDiskQueue implements DiskQueue {
   submit(descriptor: number, position: number, slices: Int32Array, sliceCount: number, flags: number): number {
     if (this.#isClosed) throw new Error('submit: the queue is closed')
     if (sliceCount * SLICE_WORDS > slices.length) throw new RangeError('submit: more slices than rows')
-    if ((flags & ~(DISK_ALIGNED | DISK_SYNC | DISK_RING_WRITTEN | DISK_HERE)) !== 0)
+    if ((flags & ~(DISK_ALIGNED | DISK_SYNC | DISK_RING_WRITTEN | DISK_HERE | DISK_UNCACHED | DISK_UNHURRIED)) !== 0)
       throw new RangeError('submit: unknown flags')
+    if ((flags & DISK_ALIGNED) !== 0 && (flags & DISK_UNCACHED) !== 0)
+      throw new RangeError('submit: an aligned write is not uncached too')
     if (!(position >= 0 && Number.isSafeInteger(position))) {
       throw new RangeError('submit: position is no offset in a file')
     }

@@ -3,15 +3,15 @@
 // starts on each of these disks, is checked, and may go on and crash again, also while it recovers.
 //
 // Everything comes from the seed: the same seed is the same run.
-import { syncLastRun } from '../../../src/journal/files.ts'
+import { JournalFiles, syncLastRun } from '../../../src/journal/files.ts'
 import { PatientDisk } from '../../../src/lib/patient-disk.ts'
-import { JournalBypass } from '../../../src/storage/journal-bypass.ts'
 import { LogStartCheckpoint } from '../../../src/storage/log-start-checkpoint.ts'
 import { removeDirectory, removeDoomed } from '../../../src/storage/renamed-directories.ts'
 import { listStrays, settleStrays } from '../../../src/storage/stray-directories.ts'
 import { FakeDisk, fakeEnv, seededRandom } from '../../raft/fake-disk.ts'
+import { forceBypass } from '../forced-bypass.ts'
 import { replaceMethod } from '../replace-method.ts'
-import { noDeeds, SmallNode } from '../small-node.ts'
+import { GrowingNode, noDeeds, SmallNode } from '../small-node.ts'
 import { check, checkStopped, type Found, Violation } from './check.ts'
 import { breakDisk, fillDisk, slowDisk } from './faults.ts'
 import { History, KIND_NAMES } from './history.ts'
@@ -33,6 +33,9 @@ const DEPTH_MAX = 3
 const ROTTEN_DISKS = 5
 /** One history of so many has a slow disk. */
 const SLOW_EVERY = 3
+/** Where logs bypass the journal, the shard chooses against that for the last part of so many syncs. */
+const CHOICE_SYNCS = 60
+const BYPASS_SYNCS = 45
 
 export interface Outcome {
   /** Crashes that a node has recovered from, or had to report. */
@@ -54,6 +57,11 @@ export interface Outcome {
   cleanedLogs: number
   /** Syncs of durable logs that went past the journal. */
   streamSyncs: number
+  /** Bytes that went to segments past the page cache. */
+  uncachedBytes: number
+  /** Crashes with a journal that had grown, and journals that shrank again. */
+  grown: number
+  shrunk: number
   /** Truncations that took something. */
   truncations: number
   /** Crashes after which a log had a gap, or an empty batch, of its leader's. */
@@ -78,6 +86,9 @@ export function nothingYet(): Outcome {
     batchesAhead: 0,
     cleanedLogs: 0,
     streamSyncs: 0,
+    uncachedBytes: 0,
+    grown: 0,
+    shrunk: 0,
     truncations: 0,
     gaps: 0,
     emptyBatches: 0,
@@ -113,10 +124,21 @@ export class Campaign {
 
   /** Rejects with a Violation that says where it was found. */
   async run(): Promise<Outcome> {
-    if (this.#seed % 2 === 0) return this.#run()
+    const { outcome } = this
+    let syncs = 0
     // In half of the histories nothing goes past the journal, so that it comes round.
-    const undo = replaceMethod(JournalBypass.prototype, 'onSynced', () => () => undefined)
-    return this.#run().finally(undo)
+    const isChosen = () => this.#seed % 2 === 0 && syncs++ % CHOICE_SYNCS < BYPASS_SYNCS
+    const undoBypass = forceBypass(this.#journalBytes / 256, isChosen)
+    const undoCount = replaceMethod(
+      JournalFiles.prototype,
+      'shrink',
+      (original: JournalFiles['shrink']) =>
+        function (this: JournalFiles): Promise<void> {
+          outcome.shrunk++
+          return original.call(this)
+        },
+    )
+    return this.#run().finally(undoBypass).finally(undoCount)
   }
 
   async #run(): Promise<Outcome> {
@@ -175,6 +197,7 @@ export class Campaign {
   async #tryPoint(point: Point, depth: number, path: string): Promise<void> {
     const { disk, history } = point
     const random = seededRandom(this.#seed * 7919 + point.number * 31 + depth)
+    if ([...disk.names.keys()].some((path) => path.endsWith('.journal-4'))) this.outcome.grown++
     const again = random() % 900
     const later = this.#watch(disk, history, () => depth < DEPTH_MAX && disk.operations === again)
     let node: SmallNode
@@ -254,7 +277,8 @@ export class Campaign {
     const metadata = { offset: history.metadataOffset, epoch: 1, records }
     const shards = SHARD_COUNTS[random() % SHARD_COUNTS.length]!
     const overrides = ['log.retention.check.interval.ms=40', 'log.initial.task.delay.ms=20', CLEANER_BACKOFF]
-    const node = new SmallNode(disk, shards, runEpoch, this.#journalBytes, metadata, starts, overrides, ARENA_BYTES)
+    const Node = this.#seed % 4 < 2 ? GrowingNode : SmallNode
+    const node = new Node(disk, shards, runEpoch, this.#journalBytes, metadata, starts, overrides, ARENA_BYTES)
     node.isDiskQuick = runEpoch % 2 === 0
     await node.start()
     // As the control thread does: of each of them metadata has the deletion.
@@ -270,6 +294,7 @@ export class Campaign {
     this.outcome.batchesAhead += deeds.batchesAhead
     this.outcome.cleanedLogs += deeds.cleanedLogs
     this.outcome.streamSyncs += deeds.streamSyncs
+    this.outcome.uncachedBytes += deeds.uncachedBytes
     this.outcome.truncations += deeds.truncations
     node.discard()
   }

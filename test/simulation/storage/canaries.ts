@@ -1,20 +1,23 @@
 // Bugs put into the storage on purpose. Each must be found, or the campaign looks the wrong way.
 
+import { FileRotation } from '../../../src/journal/file-rotation.ts'
 import { Journal } from '../../../src/journal/journal.ts'
 import { textHash } from '../../../src/lib/text-hash.ts'
 import { ENTRY_LOG_START } from '../../../src/log/entry-kinds.ts'
 import { indexTurns } from '../../../src/log/index-turns.ts'
 import { PartitionLog } from '../../../src/log/partition-log.ts'
 import { ProducerState } from '../../../src/log/producer-state.ts'
+import type { Segment } from '../../../src/log/segment.ts'
 import { Transactions } from '../../../src/log/transactions.ts'
 import type { TopicImage } from '../../../src/metadata/topics.ts'
-import { DISK_SYNC } from '../../../src/native/contract.ts'
+import { DISK_SYNC, DISK_UNCACHED } from '../../../src/native/contract.ts'
 import { Leader } from '../../../src/replication/leader.ts'
 import { ControlRecords } from '../../../src/storage/control-records.ts'
 import { DirectWrites } from '../../../src/storage/direct-writes.ts'
 import { DiskSpace } from '../../../src/storage/disk-space.ts'
 import { DiskWriter } from '../../../src/storage/disk-writer.ts'
 import { Drainer } from '../../../src/storage/drainer.ts'
+import { PageCacheUse } from '../../../src/storage/page-cache-use.ts'
 import { Routes } from '../../../src/storage/routes.ts'
 import { RowChanges } from '../../../src/storage/row-changes.ts'
 import { SegmentSyncs } from '../../../src/storage/segment-syncs.ts'
@@ -83,6 +86,62 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
             )
           },
       ),
+  },
+  'uncached-write-taken-for-synced': {
+    points: 1000,
+    install: () => {
+      const uncached = new WeakSet<Segment>()
+      const undoWrite = replaceMethod(
+        PageCacheUse.prototype,
+        'onWrite',
+        () => (log: PartitionLog, _bytes: number, flags: number) => {
+          if (flags & DISK_UNCACHED) uncached.add(log.tail!.at(0).segment)
+        },
+      )
+      const undoSync = replaceMethod(
+        Drainer.prototype,
+        'onWritten',
+        (original: Drainer['onWritten']) =>
+          function (this: Drainer, segment: Segment): void {
+            if (!uncached.delete(segment)) original.call(this, segment)
+          },
+      )
+      return () => {
+        undoWrite()
+        undoSync()
+      }
+    },
+  },
+  'batches-left-for-readers-taken-for-new': {
+    points: 2000,
+    install: () =>
+      replaceMethod(
+        Drainer.prototype,
+        'start',
+        (original: Drainer['start']) =>
+          async function (this: Drainer, ...[log, endOffset]: Parameters<Drainer['start']>): Promise<void> {
+            await original.call(this, log, endOffset)
+            if (!log.isDirect && !log.isClosed) this.onJournaled(log)
+          },
+      ),
+  },
+  'grown-journal-file-without-durable-name': {
+    points: 5000,
+    install: () =>
+      replaceMethod(
+        FakeDisk.prototype,
+        'syncDirectory',
+        (original: FakeDisk['syncDirectory']) =>
+          async function (this: FakeDisk, path: string): Promise<void> {
+            const [live, durable] = [this.names, this.durableNames]
+            const isForGrown = [...live.keys()].some((name) => /journal-[4-7]$/.test(name) && !durable.has(name))
+            if (path !== 'data' || !isForGrown) await original.call(this, path)
+          },
+      ),
+  },
+  'journal-shrinks-before-its-checkpoint': {
+    points: 5000,
+    install: () => replaceMethod(FileRotation.prototype, 'isRetiring', () => () => false),
   },
   'directory-not-synced': {
     points: 500,

@@ -29,6 +29,8 @@ const SYNCED: ReadonlySet<Kind> = new Set([
 ])
 /** By then a checkpoint is due. */
 export const CHECKPOINT_MS = 60_000
+/** By then a journal that has grown shrinks. */
+const SHRINK_MS = 120_000
 const PENDING_MAX = 6
 /** Of one producer: of more a partition would forget the last batch before, which then nobody sends again. */
 const IN_FLIGHT_MAX = 4
@@ -79,6 +81,9 @@ export class Workload {
     // The others get little, now and then, and wait in memory while the journal goes round.
     const told = topic.partitions[this.#random() % 3 === 0 ? this.#random() % topic.partitions.length : 0]!
     const dice = this.#random() % 60
+    // A reader changes what a drain leaves in memory, and how it writes.
+    if (dice > 50) this.#node.logOf(topic.name, told.partition).writes.onRead(dice === 59)
+    if (dice > 54 && this.#node.isInGrownFile) await this.#node.pass(SHRINK_MS)
     if (dice === 0) await this.#node.pass(CHECKPOINT_MS)
     else if (dice < 3) this.#relieve()
     else if (dice < 5) this.#pending.push(this.#deleteRecords(topic, told))
