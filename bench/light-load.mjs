@@ -3,12 +3,14 @@
 //
 //   npm run build && node bench/light-load.mjs [--directory PATH] [--small] [--keep]
 //
-// The servers of a table first have the load side by side, for longer than partitions take to gather. Then they have it in turn.
+// The servers of a table first have the load side by side, until they are warm. Then they have it in turn. The first table is of brokers
+// that have just started, with the light load of row 23.
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { createTopic } from './compare/admin.mjs'
+import { EVERYDAY } from './compare/everyday.mjs'
 import { charge, describeMachine } from './compare/machine.mjs'
 import { processCounts } from './compare/server.mjs'
 import { digits, spreadOf, spreadText } from './compare/statistics.mjs'
@@ -27,7 +29,7 @@ const { values: given } = parseArgs({
     keep: { type: 'boolean', default: false },
   },
 })
-const [warmUpSeconds, seconds, rounds, manyShards] = given.small ? [0.1, 0.2, 1, 3] : [90, 8, 3, 64]
+const [warmUpSeconds, seconds, rounds, manyShards] = given.small ? [0.1, 0.2, 1, 3] : [30, 10, 3, 64]
 const directory = mkdtempSync(join(given.directory, 'millrace-light-'))
 const lines = []
 
@@ -35,6 +37,7 @@ say('# A light load\n')
 say(`1,000 records a second of 100 bytes, one a request, acks=1; \`node bench/light-load.mjs --keep\`.`)
 say(`Median [least–greatest] of ${rounds} rounds of ${seconds} s. CPU includes the kernel's threads.`)
 try {
+  await compareFirstSeconds()
   await compare('Producers only', { mode: 'produce', connections: PARTITIONS }, [
     ['C++ server, page cache', (path) => bare({ store: path })],
     ['millrace, `os`', (path) => millrace(path, 1, UNSYNCED)],
@@ -61,12 +64,34 @@ function bare(options) {
   return startNullBroker({ partitions: PARTITIONS, ...options })
 }
 
-async function millrace(path, shards, settings = {}) {
+async function millrace(path, shards, settings = {}, partitions = PARTITIONS) {
   const broker = await startBroker({ directory: path, settings: { 'millrace.shards': shards, ...settings } })
-  await createTopic({ port: broker.port, servers: [`127.0.0.1:${broker.port}`] }, LOAD.topic, {
-    partitions: PARTITIONS,
-  })
+  await createTopic({ port: broker.port, servers: [`127.0.0.1:${broker.port}`] }, LOAD.topic, { partitions })
   return broker
+}
+
+async function compareFirstSeconds() {
+  const load = { ...EVERYDAY.light.load, ...EVERYDAY.light.shapes[0], mode: 'end-to-end', acks: -1 }
+  const sides = [1, 4].map((shards) => ({ name: `${shards} shard${shards > 1 ? 's' : ''}`, shards, samples: [] }))
+  for (let round = 0; round < rounds; round++) {
+    for (const side of round % 2 === 0 ? sides : sides.toReversed()) {
+      const server = await millrace(mkdtempSync(join(directory, 'first-')), side.shards, {}, load.partitions)
+      try {
+        side.samples.push(await sample(server, load, seconds))
+      } finally {
+        await server.stop()
+      }
+    }
+  }
+  sayTable(`The first ${seconds} s after a start: 200 bytes, acks=all, consumers, default settings`, sides)
+}
+
+function sayTable(title, sides) {
+  say(`\n## ${title}\n\n| | core | p50, ms | p99, ms | memory, MB |\n|---|---|---|---|---|`)
+  for (const { name, samples } of sides) {
+    const cells = ['core', 'p50', 'p99'].map((key) => spreadText(spreadOf(samples.map((each) => each[key]))))
+    say(`| ${name} | ${cells.join(' | ')} | ${digits(samples.at(-1).residentMb)} |`)
+  }
 }
 
 async function compare(title, load, starts) {
@@ -81,11 +106,7 @@ async function compare(title, load, starts) {
         samples.push(await sample(server, load, seconds))
       }
     }
-    say(`\n## ${title}\n\n| | core | p50, ms | p99, ms | memory, MB |\n|---|---|---|---|---|`)
-    for (const { name, server, samples } of sides) {
-      const cells = ['core', 'p50', 'p99'].map((key) => spreadText(spreadOf(samples.map((each) => each[key]))))
-      say(`| ${name} | ${cells.join(' | ')} | ${digits(processCounts([server.pid]).residentBytes() / 1e6)} |`)
-    }
+    sayTable(title, sides)
   } finally {
     for (const { server } of sides) await server.stop()
   }
@@ -95,7 +116,12 @@ async function sample({ pid, port }, load, time) {
   const begun = charge({ pids: [pid], cpuSeconds: () => cpuOf(pid).all }, directory)
   const { produced, endToEnd } = await runLoad({ ...LOAD, ...load, port, seconds: time })
   const { p50Ns, p99Ns } = endToEnd ?? produced.latency
-  return { core: begun.end().charged / time, p50: p50Ns / 1e6, p99: p99Ns / 1e6 }
+  return {
+    core: begun.end().charged / time,
+    p50: p50Ns / 1e6,
+    p99: p99Ns / 1e6,
+    residentMb: processCounts([pid]).residentBytes() / 1e6,
+  }
 }
 
 function say(line) {

@@ -8,10 +8,10 @@ import { CleanerPool } from '../cleaner/cleaner-pool.ts'
 import type { Settings } from '../config/settings.ts'
 import type { Env } from '../lib/env.ts'
 import type { ImageCopy, MetadataBatch } from '../metadata/image.ts'
-import type { Uuid } from '../model/uuid.ts'
 import type { ClosedLogs, ToControl, ToShard } from '../net/thread-messages.ts'
 import type { Log } from '../observe/log.ts'
 import { packMetadata } from '../raft/packed-metadata.ts'
+import type { PartitionLoad } from '../shard/partition-loads.ts'
 import type { SharedMemory } from '../shard/shared-memory.ts'
 import type { PartitionOffset } from '../storage/offset-checkpoint.ts'
 import type { RecoveryReport } from '../storage/shard-recovery.ts'
@@ -24,6 +24,7 @@ import type { DataDirectories, DataDirectory } from './data-directories.ts'
 import { movePartition } from './partition-mover.ts'
 import { ShardBalancer } from './shard-balancer.ts'
 import { callingThread, ShardHandle, type ShardHandleOptions, type ShardThread, workerThread } from './shard-handle.ts'
+import { hasSpreadNote, storeSpreadNote } from './spread-note.ts'
 
 /** In workers, those that were started for them if there are any, or all in the calling thread. */
 export type ShardsPlace = readonly ShardThread[] | 'workers' | 'here'
@@ -35,6 +36,8 @@ export interface BrokerShardsOptions {
   shared: SharedMemory
   /** `here`: there is one. */
   where: ShardsPlace
+  /** A program that embeds the engine has no connection that could follow a partition to its new shard. */
+  hasCaller: boolean
   /** Resolves with what ended the broker: nothing is waited for then. */
   failed: Promise<Error>
   onFatal: (error: Error) => void
@@ -75,6 +78,7 @@ export class BrokerShards {
   /** Metadata that came while the shards were recovering, or while a partition moves: logs stay as they are until then. */
   #held: MetadataBatch[] | null = []
   #balancer: ShardBalancer | null = null
+  #beginsTogether = false
   #isClosing = false
   /** The last move of a partition. */
   #moving: Promise<unknown> = Promise.resolve()
@@ -100,6 +104,7 @@ export class BrokerShards {
     const { plane, directories } = run
     const { topics } = plane.image
     await directories.openOffsets((topic) => topics.byName(topic)?.topicId)
+    this.#beginsTogether = this.#mayMove && !(await hasSpreadNote(this.#options.env.disk, directories.firstPath))
     await this.#startThreads(run)
     const reports = await this.#each((shard) => shard.recovered())
     for (const [shard, { unknownPartitions: _, ...report }] of reports.entries()) {
@@ -118,22 +123,35 @@ export class BrokerShards {
   /** From now on partitions move to where they cost least. `welcomeAt`: see `ShardBalancer`. */
   balance(welcomeAt: (shard: number | null) => void): void {
     const { env, settings, log } = this.#options
-    const lightMsMin = settings['millrace.shards.gather.ms']
-    const mayMove = settings.cluster === null && settings['log.dirs'].length === 1
-    if (!mayMove || lightMsMin < 0 || this.all.length < 2) return
+    if (!this.#mayMove) return
     this.#balancer = new ShardBalancer({
       clock: env.clock,
       shards: this.all,
-      lightMsMin,
-      move: ({ topicId, partition }, from, to) => this.move(topicId, partition, from, to),
+      lightMsMin: settings['millrace.shards.gather.ms'],
+      beginsTogether: this.#beginsTogether,
+      move: (...move) => this.#move(...move),
+      storeSpread: (isSpread) => storeSpreadNote(env.disk, settings['log.dirs'][0]!, isSpread),
       welcomeAt,
       log,
     })
   }
 
-  /** Moves a partition to another shard of its log directory. Resolves to false if it has stayed. One at a time. */
-  async move(topicId: Uuid, partition: number, from: number, to: number): Promise<boolean> {
-    const mayMove = await Promise.all([from, to].map((shard) => this.all[shard]!.mayMovePartitions()))
+  /** A partition keeps its log directory, so it moves only where all shards have the same one. */
+  get #mayMove(): boolean {
+    const { settings, shared, hasCaller } = this.#options
+    return (
+      settings['millrace.shards.gather.ms'] >= 0 && settings['log.dirs'].length === 1 && shared.shards > 1 && !hasCaller
+    )
+  }
+
+  /** Moves a partition to another shard. Resolves to false if it has stayed. One at a time. */
+  async #move(
+    { topicId, partition }: PartitionLoad,
+    from: number,
+    to: number,
+    checkpointMsMax: number,
+  ): Promise<boolean> {
+    const mayMove = await Promise.all([from, to].map((shard) => this.all[shard]!.mayMovePartitions(checkpointMsMax)))
     if (mayMove.includes(false) || this.#isClosing) return false
     this.#held = []
     const moving = movePartition(this.all, topicId, partition, from, to).finally(() => this.#applyHeld())
@@ -269,6 +287,7 @@ export class BrokerShards {
         nodeId,
         // Where the controller is ours alone no other broker can register.
         hasFollowers: settings.cluster !== null,
+        beginsTogether: this.#beginsTogether,
         clusterId,
         runEpoch,
         settings,

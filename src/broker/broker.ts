@@ -177,6 +177,7 @@ class LocalBroker implements PeerBroker {
       listenerNames: this.#listenerNames,
       shared: this.shared,
       where,
+      hasCaller: this.#caller !== null,
       failed: this.failed,
       onFatal: this.#fail,
       onWorkerEnded: (shardIndex) => turns.onThreadEnded(shardIndex),
@@ -254,8 +255,7 @@ class LocalBroker implements PeerBroker {
     await this.#unlessFailed(this.#membership.serve())
     this.#http = await this.#openHttp(plane, directories)
     this.#env.disk.isPatient = true
-    // A program that embeds the engine has no connection that could follow a partition to its new shard.
-    if (this.#caller === null) this.#shards.balance((shard) => this.#listeners.welcomeAt(shard))
+    this.#shards.balance((shard) => this.#listeners.welcomeAt(shard))
   }
 
   unref(): void {

@@ -2,16 +2,17 @@
 // together. What each of them does is in shard/moving-partition.ts and storage/log-moves.ts.
 //
 // Thread: control. One partition moves at a time, and no metadata is applied meanwhile.
-import type { PartitionCheckpoint } from '../journal/checkpoint.ts'
+
 import type { Uuid } from '../model/uuid.ts'
+import type { MovedLog } from '../storage/log-moves.ts'
 
 /** A shard as the moves see it: `Shard` itself, or its handle. */
 export interface MovingShard {
   /** Resolves to false if the partition has to stay where it is. */
   holdPartition(topicId: Uuid, partition: number): Promise<boolean>
-  /** The same; `take` has another shard take the log that the row describes. */
-  givePartition(to: number, take: (row: PartitionCheckpoint) => Promise<void>): Promise<boolean>
-  takePartition(row: PartitionCheckpoint): Promise<void>
+  /** The same; `take` has another shard take the log. */
+  givePartition(to: number, take: (log: MovedLog) => Promise<void>): Promise<boolean>
+  takePartition(log: MovedLog): Promise<void>
   /** The partition is with that shard, whether or not it has moved. */
   partitionMoved(shard: number): void
 }
@@ -26,8 +27,7 @@ export async function movePartition(
 ): Promise<boolean> {
   const held = await Promise.all(shards.map((shard) => shard.holdPartition(topicId, partition)))
   const hasMoved =
-    held.every((isHeld) => isHeld) &&
-    (await shards[from]!.givePartition(to, (checkpointRow) => shards[to]!.takePartition(checkpointRow)))
+    held.every((isHeld) => isHeld) && (await shards[from]!.givePartition(to, (log) => shards[to]!.takePartition(log)))
   for (const shard of shards) shard.partitionMoved(hasMoved ? to : from)
   return hasMoved
 }

@@ -1,7 +1,6 @@
 // Measures how much the shards work, and has partitions moved as `ShardBalance` says.
 //
-// Thread: control. Only where the broker is alone, with one log directory: a partition keeps its directory, and other brokers' replicas
-// stay where they are.
+// Thread: control. A node begins with its first partitions and all connections on one shard, unless its last run had spread them.
 import { LIMITS } from '../config/limits.ts'
 import type { Clock } from '../lib/env.ts'
 import type { ThreadTime } from '../lib/thread-time.ts'
@@ -11,8 +10,10 @@ import { partitionsToMove, ShardBalance, type Shift } from './shard-balance.ts'
 
 /** The shards are measured so often, and less often while they have nothing to do: an idle broker shall sleep. */
 const MEASURE_MS = 1000
-const IDLE_MEASURE_MS = 5000
+const IDLE_MEASURE_MS = 2000
 const IDLE_SHARE = 0.01
+/** Partitions move only while a checkpoint takes no longer. Clients shall not notice a gathering; a full shard has them wait anyway. */
+const CHECKPOINT_MS_MAX = { gather: 30, spread: 500 }
 
 export interface BalancedShard {
   threadTime(): ThreadTime
@@ -27,8 +28,11 @@ export interface ShardBalancerOptions {
   readonly shards: readonly BalancedShard[]
   /** How long the load must have been light. */
   readonly lightMsMin: number
+  readonly beginsTogether: boolean
   /** Resolves to false if the partition has stayed. */
-  readonly move: (load: PartitionLoad, from: number, to: number) => Promise<boolean>
+  readonly move: (load: PartitionLoad, from: number, to: number, checkpointMsMax: number) => Promise<boolean>
+  /** Tells the next start whether the load is spread. */
+  readonly storeSpread: (isSpread: boolean) => Promise<void>
   /** New connections go to this shard from now on. Null: each goes to the shard with the fewest connections. */
   readonly welcomeAt: (shard: number | null) => void
   readonly log: Log
@@ -40,11 +44,15 @@ export class ShardBalancer {
   #timer: NodeJS.Timeout | null = null
   #measuredMs: number
   #times: ThreadTime[]
+  /** All new connections go to one shard. */
+  #isTogether: boolean
   #isClosed = false
 
   constructor(options: ShardBalancerOptions) {
     this.#options = options
     this.#balance = new ShardBalance(options.lightMsMin)
+    this.#isTogether = options.beginsTogether
+    if (this.#isTogether) options.welcomeAt(0)
     this.#measuredMs = options.clock.nowMs()
     this.#times = options.shards.map((shard) => shard.threadTime())
     this.#measureIn(Math.min(MEASURE_MS, options.lightMsMin))
@@ -86,15 +94,23 @@ export class ShardBalancer {
 
   /** Resolves to how many partitions have moved. If a full shard can give none, other shards help it with its connections. */
   async #carryOut(shift: Shift): Promise<number> {
-    const { clock, shards, move, welcomeAt, log } = this.#options
+    const { clock, shards, move, welcomeAt, storeSpread, log } = this.#options
     const { kind, from } = shift
     welcomeAt(kind === 'gather' ? shift.to : null)
+    if (this.#isTogether !== (kind === 'gather')) {
+      this.#isTogether = kind === 'gather'
+      storeSpread(!this.#isTogether).catch((error) =>
+        log.warn({ err: error }, 'the next start will not know how the load is spread'),
+      )
+      // A connection that serves many partitions follows none of them.
+      if (kind === 'spread') shards[from]!.shareConnections()
+    }
     const moves = partitionsToMove(shift, await shards[from]!.partitionLoads())
     const startedMs = clock.nowMs()
     let moved = 0
     for (const { load, to } of moves.slice(0, LIMITS.partitionsMovedMax)) {
       if (this.#isClosed) break
-      if (await move(load, from, to)) moved++
+      if (await move(load, from, to, CHECKPOINT_MS_MAX[kind])) moved++
     }
     const tookMs = Math.round(clock.nowMs() - startedMs)
     if (moved > 0)

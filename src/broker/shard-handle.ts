@@ -5,7 +5,6 @@ import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads'
 import type { ActiveProducer, LogSize, PartitionName } from '../api/define-api.ts'
 import { LIMITS } from '../config/limits.ts'
 import type { Settings } from '../config/settings.ts'
-import type { PartitionCheckpoint } from '../journal/checkpoint.ts'
 import { DiskError } from '../lib/env.ts'
 import { threadFlags } from '../lib/thread-flags.ts'
 import { type ThreadTime, threadTimeOf } from '../lib/thread-time.ts'
@@ -16,6 +15,7 @@ import type { IsrAnswer, IsrChange } from '../replication/in-sync.ts'
 import type { GroupLags } from '../shard/group-lags.ts'
 import type { PartitionLoad } from '../shard/partition-loads.ts'
 import type { AllPartitionOffsets } from '../shard/partition-offsets.ts'
+import type { MovedLog } from '../storage/log-moves.ts'
 import type { RecoveryReport } from '../storage/shard-recovery.ts'
 import type { UnknownPartition } from '../storage/unknown-partition.ts'
 import type { MovingShard } from './partition-mover.ts'
@@ -217,9 +217,9 @@ export class ShardHandle implements MovingShard, BalancedShard {
     return loads
   }
 
-  /** Whether it can give or take a partition without a pause that clients notice. */
-  async mayMovePartitions(): Promise<boolean> {
-    const { mayMove } = await this.#ask({ type: 'ask-may-move' }, 'may-move')
+  /** Whether it can give or take a partition now: its disk has room, and a checkpoint takes no longer than this. */
+  async mayMovePartitions(checkpointMsMax: number): Promise<boolean> {
+    const { mayMove } = await this.#ask({ type: 'ask-may-move', checkpointMsMax }, 'may-move')
     return mayMove
   }
 
@@ -233,18 +233,18 @@ export class ShardHandle implements MovingShard, BalancedShard {
     return isHeld
   }
 
-  async givePartition(shard: number, take: (row: PartitionCheckpoint) => Promise<void>): Promise<boolean> {
+  async givePartition(shard: number, take: (log: MovedLog) => Promise<void>): Promise<boolean> {
     this.#post({ type: 'give-partition', shard })
-    const { checkpointRow } = await this.#next('partition-given')
-    if (checkpointRow === null) return false
-    await take(checkpointRow)
+    const { log } = await this.#next('partition-given')
+    if (log === null) return false
+    await take(log)
     this.#post({ type: 'leave-partition' })
     await this.#next('partition-left')
     return true
   }
 
-  async takePartition(checkpointRow: PartitionCheckpoint): Promise<void> {
-    this.#post({ type: 'take-partition', checkpointRow })
+  async takePartition(log: MovedLog): Promise<void> {
+    this.#post({ type: 'take-partition', log })
     await this.#next('partition-taken')
   }
 

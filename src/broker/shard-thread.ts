@@ -117,6 +117,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false)
     shardIndex,
     nodeId: data.nodeId,
     hasFollowers: data.hasFollowers,
+    beginsTogether: data.beginsTogether,
     hasOnlyPeers: ownsThread && data.listeners.length === 0,
     links: loop.links,
     runEpoch: data.runEpoch,
@@ -231,7 +232,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false)
         shard.open().then(() => post({ type: 'opened', threadId: kernelThreadId() }), onFatal)
         break
       case 'ask-may-move':
-        shard.mayMovePartitions().then((mayMove) => post({ type: 'may-move', mayMove }), onFatal)
+        shard.mayMovePartitions(message.checkpointMsMax).then((mayMove) => post({ type: 'may-move', mayMove }), onFatal)
         break
       case 'share-connections':
         loop.connections.share(shared.shards)
@@ -248,7 +249,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false)
         onTaken()
         break
       case 'take-partition':
-        shard.takePartition(message.checkpointRow).then(() => post({ type: 'partition-taken' }), onFatal)
+        shard.takePartition(message.log).then(() => post({ type: 'partition-taken' }), onFatal)
         break
       case 'partition-moved':
         shard.partitionMoved(message.shard)
@@ -273,13 +274,13 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false)
   }
 
   async function givePartition(to: number): Promise<void> {
-    const hasMoved = await shard.givePartition(to, (checkpointRow) => {
-      post({ type: 'partition-given', checkpointRow })
+    const hasMoved = await shard.givePartition(to, (log) => {
+      post({ type: 'partition-given', log })
       return new Promise((resolve) => {
         onTaken = resolve
       })
     })
-    post(hasMoved ? { type: 'partition-left' } : { type: 'partition-given', checkpointRow: null })
+    post(hasMoved ? { type: 'partition-left' } : { type: 'partition-given', log: null })
   }
 
   function listen({ listener, address, port, backlog }: Extract<ToShard, { type: 'listen' }>): void {

@@ -262,7 +262,7 @@ const MILLRACE_DEFINITIONS = {
     default: '60000',
     min: -1,
     documentation:
-      'When the shards have had little to do for so many milliseconds, partitions gather on one shard, where they cost least. They spread again as the load grows. -1: partitions stay where they are.',
+      'The first partitions begin on one shard, where a light load costs least, and spread as the load grows. They gather again when the shards have had little to do for so many milliseconds. -1: partitions are spread from the start, and stay where they are.',
   },
   'millrace.pin.threads': {
     type: 'BOOLEAN',

@@ -81,7 +81,7 @@ export const LIMITS = {
    */
   cachedCheckpointBytes: 2048 * MIB,
   directCheckpointMs: 60_000,
-  /** So many partitions may move to another shard before the load is measured again. */
+  /** So many partitions may move to another shard before the load is measured again. As many begin together on one shard. */
   partitionsMovedMax: 64,
   /** Partitions of groups that metrics show the lag of: two series each. */
   groupLagsMax: 2048,

@@ -7,7 +7,6 @@ import type { CleaningReport } from '../cleaner/clean-log.ts'
 import type { CleaningJob } from '../cleaner/cleaning-job.ts'
 import type { Settings } from '../config/settings.ts'
 import type { RefusedMarker } from '../coordinator/transactions/border.ts'
-import type { PartitionCheckpoint } from '../journal/checkpoint.ts'
 import type { DiskError } from '../lib/env.ts'
 import type { ImageCopy } from '../metadata/image.ts'
 import type { Caller } from '../model/caller.ts'
@@ -19,6 +18,7 @@ import type { HeldPartition } from '../shard/held-readers.ts'
 import type { PartitionLoad } from '../shard/partition-loads.ts'
 import type { AllPartitionOffsets } from '../shard/partition-offsets.ts'
 import type { SharedMemory } from '../shard/shared-memory.ts'
+import type { MovedLog } from '../storage/log-moves.ts'
 import type { OffsetChange, PartitionOffset } from '../storage/offset-checkpoint.ts'
 import type { ShardDirectories } from '../storage/own-directory.ts'
 import type { RecoveryReport } from '../storage/shard-recovery.ts'
@@ -32,6 +32,7 @@ export interface ShardData {
   nodeId: number
   /** See `ShardOptions`. */
   hasFollowers: boolean
+  beginsTogether: boolean
   clusterId: string
   runEpoch: number
   /** The shard's log directory. */
@@ -113,10 +114,10 @@ export type ToShard =
   /** What the controller says to changes that the shard has asked for. */
   | { type: 'isr-altered'; answers: readonly IsrAnswer[] }
   /** A partition is to move to another shard of its log directory: see broker/partition-mover.ts. */
-  | { type: 'ask-may-move' }
+  | { type: 'ask-may-move'; checkpointMsMax: number }
   | { type: 'hold-partition'; topicId: Uuid; partition: number }
   | { type: 'give-partition'; shard: number }
-  | { type: 'take-partition'; checkpointRow: PartitionCheckpoint }
+  | { type: 'take-partition'; log: MovedLog }
   /** The other shard has taken it. */
   | { type: 'leave-partition' }
   /** It is with that shard now, whether or not it has moved. */
@@ -173,7 +174,7 @@ export type ToControl =
   /** False: the partition has to stay where it is. */
   | { type: 'partition-held'; isHeld: boolean }
   /** As the log rests; null: it has to stay. */
-  | { type: 'partition-given'; checkpointRow: PartitionCheckpoint | null }
+  | { type: 'partition-given'; log: MovedLog | null }
   | { type: 'partition-taken' }
   | { type: 'partition-left' }
   /** The shard needs a producer id. */

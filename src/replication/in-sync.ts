@@ -140,6 +140,11 @@ export class InSync {
     return this.#others
   }
 
+  /** Whether the state is the one of `partitionEpoch`, and no other is proposed. */
+  restsAt(partitionEpoch: number): boolean {
+    return this.#proposed === null && this.#others.partitionEpoch === partitionEpoch
+  }
+
   /** The controller has settled the partition's state. False if that is known already, or something newer. */
   settle(others: OtherReplicas): boolean {
     const { partitionEpoch } = this.#others

@@ -94,6 +94,10 @@ export class FollowerChanges {
     })
   }
 
+  get isIdle(): boolean {
+    return this.#underWay.size === 0
+  }
+
   /** Resolves when nothing is under way. */
   async idle(): Promise<void> {
     while (this.#underWay.size > 0) await Promise.all(this.#underWay)

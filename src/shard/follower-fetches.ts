@@ -114,6 +114,27 @@ export class FollowerFetches implements ImageListener {
     if (partition !== undefined) this.#fetchers.get(partition.leaderId)?.onRead(partition)
   }
 
+  // --- a partition moves to another shard: see moving-partition.ts ---------------------------------------------------
+
+  /** Some log is being truncated, begun anew or synced for its leader. */
+  get isChanging(): boolean {
+    return !this.#changes.isIdle
+  }
+
+  /** The partition is not fetched until `onMoved`. */
+  onMoving({ topic, partition }: PartitionRoute): void {
+    if (this.#isOpen) this.#look(topic.image, partition)
+  }
+
+  /** If the partition is here now, its fetcher connects anew: the fetch in flight may wait long at the leader, and does not name it. */
+  onMoved({ topic, partition }: PartitionRoute): void {
+    if (!this.#isOpen) return
+    this.#look(topic.image, partition)
+    const followed = this.#find(topic.image.topicId, partition)
+    if (followed !== undefined) this.#fetchers.get(followed.leaderId)!.close()
+    this.#connect()
+  }
+
   // --- metadata -----------------------------------------------------------------------------------------------------
 
   partitionAdded(topic: TopicImage, partition: number): void {
@@ -152,7 +173,8 @@ export class FollowerFetches implements ImageListener {
     const { nodeId, shardIndex, routes } = this.#options
     const route = routes.topicById(topic.topicId)?.partitions[partition]
     const { leader } = topic.partitions[partition]!
-    const isHere = route !== undefined && route.shard === shardIndex && route.placement === 'here'
+    const isHere =
+      route !== undefined && route.shard === shardIndex && route.placement === 'here' && route.moved === null
     const isFollower = isHere && leader >= 0 && leader !== nodeId
     const known = this.#find(topic.topicId, partition)
     if (known !== undefined) {

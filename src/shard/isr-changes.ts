@@ -127,7 +127,7 @@ export class IsrChanges implements Circumstances {
 
   #decideAll(): void {
     for (const log of this.#joining) {
-      if (log.inSync === null) this.#joining.delete(log)
+      if (log.inSync === null || log.isClosed) this.#joining.delete(log)
       else this.#decide(log, log.inSync)
     }
   }
@@ -146,6 +146,8 @@ export class IsrChanges implements Circumstances {
   }
 
   #decide(log: PartitionLog, inSync: InSync): void {
+    // The log's next shard would not know of the proposal, and so not wait for a replica that joins.
+    if (log.isMoving || log.isClosed) return
     const members = inSync.propose(log, this)
     if (members !== null) {
       this.#asked.push(this.#changeOf(log, inSync, members))

@@ -6,10 +6,11 @@
 // after `arrive`.
 //
 // Invariant: between `hold` and `arrive` no metadata is applied.
+import type { PartitionLog } from '../log/partition-log.ts'
 import type { PartitionRoute } from '../storage/routes.ts'
 
 /** Batches that are under way may take so long to be answered. After that the partition stays where it is. */
-const QUIET_MS_MAX = 50
+const QUIET_MS_MAX = 200
 
 interface Moving {
   readonly route: PartitionRoute
@@ -70,7 +71,7 @@ export class MovingPartition {
     const moving = this.#moving
     if (moving === null || moving.onQuiet === null) return
     const { route, quietByMs, onQuiet } = moving
-    const isQuiet = route.appendsAsked === 0 && (route.log === null || route.log.waits.appends === 0)
+    const isQuiet = route.appendsAsked === 0 && (route.log === null || isSettled(route.log))
     if (!isQuiet && nowMs < quietByMs) return
     moving.onQuiet = null
     onQuiet(isQuiet)
@@ -81,4 +82,9 @@ export class MovingPartition {
     const moving = this.#moving
     return moving === null || moving.onQuiet === null ? Number.POSITIVE_INFINITY : moving.quietByMs
   }
+}
+
+/** Every producer is answered, and the other replicas have what was answered without them. */
+function isSettled({ waits, inSync, highWatermark, endOffset }: PartitionLog): boolean {
+  return waits.appends === 0 && (inSync === null || highWatermark === endOffset)
 }

@@ -162,6 +162,9 @@ export class OwnLogs {
       onFailure,
     })
     this.moves = new LogMoves({
+      hasFollowers: shard.hasFollowers ?? false,
+      passJournal: () => this.storage.passJournal(),
+      endCleaning: (log) => this.upkeep.leave(log),
       disk: env.disk,
       native,
       arenas,

@@ -18,6 +18,8 @@ export interface ShardOptions extends UpkeepSetup {
    * cluster that is no more, and nobody is waited for.
    */
   hasFollowers?: boolean
+  /** A light load is expected, so the first partitions begin on one shard: see `Routes.beginTogether`. */
+  beginsTogether?: boolean
   /** The shard has a thread to itself, and no sockets: only other threads come, by their rings. Not given: others may come. */
   hasOnlyPeers?: boolean
   /** Connections to the brokers that this one follows. Not given: it follows none. */

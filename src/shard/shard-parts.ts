@@ -113,6 +113,7 @@ export abstract class ShardParts {
     this.arenas = arenas
     const openLog = (route: PartitionRoute) => this.logs.manager.openNew(route)
     this.routes = new Routes(shared.shards, openLog, options.directories?.ids, nodeId, settings.cluster === null)
+    if (options.beginsTogether) this.routes.beginTogether(LIMITS.partitionsMovedMax)
     this.counters = new Counters(shared.counters, shardIndex)
     this.histograms = new Histograms(shared.histograms, shardIndex)
     this.sleep = new SleepFlags(shared.sleep)

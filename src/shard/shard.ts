@@ -1,9 +1,10 @@
 // Runs a shard: the start of its partitions, the work of a tick, and their end.
 //
 // Thread: its worker. `work` runs once a tick, between the reading of sockets and their writing.
-import type { PartitionCheckpoint } from '../journal/checkpoint.ts'
+
 import type { MetadataBatch } from '../metadata/image.ts'
 import type { Uuid } from '../model/uuid.ts'
+import type { MovedLog } from '../storage/log-moves.ts'
 import type { PartitionRoute } from '../storage/routes.ts'
 import type { RecoveryReport } from '../storage/shard-recovery.ts'
 import type { UnknownPartition } from '../storage/unknown-partition.ts'
@@ -53,25 +54,28 @@ export class Shard extends ShardParts {
 
   // --- a partition moves to another shard: see moving-partition.ts ---------------------------------------------------
 
-  /** Whether this shard can give or take a partition without a pause that clients notice. */
-  mayMovePartitions(): Promise<boolean> {
-    return this.logs.moves.isDiskQuick()
+  /** Whether this shard can give or take a partition now. */
+  async mayMovePartitions(checkpointMsMax: number): Promise<boolean> {
+    return !this.logs.storage.isFull && this.logs.moves.isDiskQuick(checkpointMsMax)
   }
 
   /** Every shard does this first. Resolves to false if the partition has to stay where it is. `partitionMoved` follows. */
   async holdPartition(topicId: Uuid, partition: number): Promise<boolean> {
     const route = this.#routeOf(topicId, partition)
-    return route !== undefined && this.moving.hold(route)
+    if (route === undefined) return false
+    const isHeld = this.moving.hold(route)
+    this.followers?.onMoving(route)
+    return isHeld
   }
 
   /** Then the shard that has it. Resolves to false if the partition has to stay. */
-  givePartition(to: number, take: (row: PartitionCheckpoint) => Promise<void>): Promise<boolean> {
-    return this.logs.moves.give(this.moving.route!, to, take)
+  async givePartition(to: number, take: (log: MovedLog) => Promise<void>): Promise<boolean> {
+    return this.followers?.isChanging !== true && this.logs.moves.give(this.moving.route!, to, take)
   }
 
   /** The shard that is to have it takes it. */
-  takePartition(row: PartitionCheckpoint): Promise<void> {
-    return this.logs.moves.take(this.moving.route!, row)
+  takePartition(log: MovedLog): Promise<void> {
+    return this.logs.moves.take(this.moving.route!, log)
   }
 
   /** At last every shard is told where the partition is. */
@@ -80,6 +84,7 @@ export class Shard extends ShardParts {
     if (route === null) return
     if (route.shard !== shard) this.routes.move(route, shard)
     this.moving.arrive()
+    this.followers?.onMoved(route)
   }
 
   #routeOf(topicId: Uuid, partition: number): PartitionRoute | undefined {

@@ -31,6 +31,8 @@ export class JournalClearer {
   readonly #options: JournalClearerOptions
   #running: Promise<void> | null = null
   #isStopped = false
+  /** The caller of `clearBefore` waits. There is one at a time. */
+  #asked: { readonly sequence: number; readonly resolve: () => void } | null = null
   /** The file that is being cleared, by the sequence at which its groups end, and how much may still be carried out of it. */
   #carriedFor = 0
   #carryBytesLeft = 0
@@ -44,7 +46,11 @@ export class JournalClearer {
     if (this.#running !== null || this.#isStopped) return
     const { drainer, checkpointer, sequenceToDrain, wake, onFailure } = this.#options
     checkpointer.start()
-    const sequence = sequenceToDrain()
+    if (this.#asked !== null && drainer.oldestSequence >= this.#asked.sequence) {
+      this.#asked.resolve()
+      this.#asked = null
+    }
+    const sequence = Math.max(sequenceToDrain(), this.#asked?.sequence ?? 0)
     if (sequence === 0 || drainer.oldestSequence >= sequence) return
     this.#running = this.#round(sequence).then(() => {
       this.#running = null
@@ -52,6 +58,14 @@ export class JournalClearer {
       wake()
       this.start()
     }, onFailure)
+  }
+
+  /** Resolves when no batch in memory has its last copy in a group before `sequence`. All those groups are synced. */
+  clearBefore(sequence: number): Promise<void> {
+    return new Promise((resolve) => {
+      this.#asked = { sequence, resolve }
+      this.start()
+    })
   }
 
   /** Resolves when the round in flight has ended. No other follows. */

@@ -152,7 +152,7 @@ export class LogManager implements ImageListener {
     // row, but it wakes before its topic's settings change, so it does not want to be direct.
     if (log.wantsDirect) log.goDirect()
     // No row needs this epoch: a start, too, has the epoch begin where the log ends.
-    if (this.#leads(route)) log.leaderEpochs.assign(log.leaderEpoch, log.endOffset)
+    if (this.leads(route)) log.leaderEpochs.assign(log.leaderEpoch, log.endOffset)
     return log
   }
 
@@ -168,7 +168,7 @@ export class LogManager implements ImageListener {
   sleeperOf(topicId: Uuid, partition: number): PartitionRoute | null {
     const { routes, hasFollowers } = this.#options
     const route = routes.topicById(topicId)?.partitions[partition]
-    if (hasFollowers || !this.#isOwn(route) || route.log !== null || !this.#leads(route)) return null
+    if (hasFollowers || !this.#isOwn(route) || route.log !== null || !this.leads(route)) return null
     const config = this.configOf(route.topic.image.name)
     return maySleep(route, config) && !this.#takesLongBatches(config) ? route : null
   }
@@ -321,17 +321,20 @@ export class LogManager implements ImageListener {
     // The route changes before `close` tells readers: they look there for the partition's new shard.
     routes.move(route, shard)
     this.#logs.delete(log)
+    this.#compacted.delete(log)
     this.#held.delete(log)
     directories.forget(log.identity)
     log.close(ErrorCode.NotLeaderOrFollower)
   }
 
   /** Opens the log of a partition that another shard had. */
-  take(route: PartitionRoute, state: RecoveredLog, highWatermark: number): void {
+  take(route: PartitionRoute, state: RecoveredLog, highWatermark: number): PartitionLog {
     const { routes, shardIndex } = this.#options
     // Nothing runs between the two calls. Whoever asked for the partition then would open an empty log.
     routes.move(route, shardIndex)
-    this.open(route, state, highWatermark).beforeRowChange()
+    const log = this.open(route, state, highWatermark)
+    log.beforeRowChange()
+    return log
   }
 
   identityOf(route: PartitionRoute): LogIdentity {
@@ -429,10 +432,11 @@ export class LogManager implements ImageListener {
 
   #beginEpoch(log: PartitionLog): void {
     const { topicId, partition } = log.identity
-    if (this.#leads(this.#options.routes.topicById(topicId)!.partitions[partition]!)) log.beginEpoch()
+    if (this.leads(this.#options.routes.topicById(topicId)!.partitions[partition]!)) log.beginEpoch()
   }
 
-  #leads({ topic, partition }: PartitionRoute): boolean {
+  /** Whether metadata has this node lead the partition. */
+  leads({ topic, partition }: PartitionRoute): boolean {
     return topic.image.partitions[partition]!.leader === this.#options.nodeId
   }
 

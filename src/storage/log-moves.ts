@@ -10,6 +10,9 @@
 //
 // So a crash finds a row at any time. It finds two only while both say the same, and every batch that no row knows of is in the journal of
 // one shard. Batches that the old shard's journal still has are in segments, and a start skips them.
+//
+// A replica may be truncated, and a start orders truncations and batches only within one journal. So in a cluster step 1 goes on until a
+// start needs nothing of the old shard's journal that is about the log.
 import type { PartitionCheckpoint } from '../journal/checkpoint.ts'
 import type { Disk } from '../lib/env.ts'
 import { ENTRY_LOG_START } from '../log/entry-kinds.ts'
@@ -27,11 +30,18 @@ import { recoverLog } from './log-recovery.ts'
 import type { PartitionRoute } from './routes.ts'
 import { rowOf } from './row-changes.ts'
 
-/** A move takes two checkpoints, while producers wait. The first one tried may have much to sync. */
-const CHECKPOINT_MS_MAX = 30
+/** The first checkpoint that is tried may have much to sync. */
 const CHECKPOINTS_TRIED = 3
 
+/** What the new shard opens a log by. It can be posted. */
+export interface MovedLog {
+  readonly checkpointRow: PartitionCheckpoint
+  readonly cleanOffset: number
+}
+
 export interface LogMovesOptions {
+  /** See `ShardOptions`. */
+  hasFollowers: boolean
   disk: Disk
   native: Pick<Native, 'crc32c'>
   arenas: readonly ArenaView[]
@@ -43,6 +53,10 @@ export interface LogMovesOptions {
   records: ControlRecords
   /** Resolves when a checkpoint is durable that began after this call. */
   checkpoint: () => Promise<void>
+  /** Resolves when a start needs no journal group that is synced now. */
+  passJournal: () => Promise<void>
+  /** Resolves when the log is not being compacted. */
+  endCleaning: (log: PartitionLog) => Promise<void>
   nowMs: () => number
   /** Time of day. */
   wallMs: () => number
@@ -55,13 +69,13 @@ export class LogMoves {
     this.#options = options
   }
 
-  /** Whether a checkpoint takes so little time now that clients do not notice a move. Writes what would take long in one. */
-  async isDiskQuick(): Promise<boolean> {
+  /** Whether a checkpoint takes no longer now. A move takes two or three, while producers wait. Writes what would take long in them. */
+  async isDiskQuick(checkpointMsMax: number): Promise<boolean> {
     const { checkpoint, nowMs } = this.#options
     for (let i = 0; i < CHECKPOINTS_TRIED; i++) {
       const startedMs = nowMs()
       await checkpoint()
-      if (nowMs() - startedMs <= CHECKPOINT_MS_MAX) return true
+      if (nowMs() - startedMs <= checkpointMsMax) return true
     }
     return false
   }
@@ -70,22 +84,21 @@ export class LogMoves {
    * Gives the log of the partition to `shard`, which has taken it when `take` resolves. Resolves to false if the log has to stay: nothing
    * has happened then.
    */
-  async give(
-    route: PartitionRoute,
-    shard: number,
-    take: (row: PartitionCheckpoint) => Promise<void>,
-  ): Promise<boolean> {
+  async give(route: PartitionRoute, shard: number, take: (log: MovedLog) => Promise<void>): Promise<boolean> {
     const { arenas, manager, drainer, files, fileChanges, records, checkpoint } = this.#options
+    const { hasFollowers, passJournal, endCleaning } = this.#options
     const { log } = route
     // A change of its files may take long: the scrubber reads them slowly.
-    if (log === null || !mayMove(log) || fileChanges.isUnderWay(log)) return false
+    if (log === null || !this.#mayMove(route, log) || fileChanges.isUnderWay(log)) return false
     log.beginMove()
+    await endCleaning(log)
     const end = await fileChanges.begin(log)
     try {
       // The record follows those of earlier deletions, so the log's start does not move any more.
       const startRests = records.write(log, ENTRY_LOG_START, log.logStartOffset, () => undefined)
       await Promise.all([this.#rest(log), startRests])
-      await take(rowOf(log, arenas))
+      if (hasFollowers || log.checkpoint.wasCut) await passJournal()
+      await take({ checkpointRow: rowOf(log, arenas), cleanOffset: log.cleanOffset })
       manager.letGo(route, shard)
       await drainer.discard(log)
       await checkpoint()
@@ -95,6 +108,19 @@ export class LogMoves {
     }
     for (const segment of log.segments) await files.forget(segment)
     return true
+  }
+
+  /**
+   * The new shard knows what the row and the metadata say, as after a start. So the log has to be in the state that metadata has, and a
+   * leader's records have to be committed. Internal topics stay, since their coordinators cannot move.
+   */
+  #mayMove(route: PartitionRoute, log: PartitionLog): boolean {
+    const { isClosed, isTruncating, inSync, leads, highWatermark, endOffset } = log
+    const { leaderEpoch, partitionEpoch, replicas } = route.topic.image.partitions[route.partition]!
+    if (route.topic.isInternal || isClosed || isTruncating || endOffset === 0 || log.leaderEpoch !== leaderEpoch)
+      return false
+    if (leads !== this.#options.manager.leads(route) || (!leads && replicas.length < 2)) return false
+    return inSync === null || (inSync.restsAt(partitionEpoch) && highWatermark === endOffset)
   }
 
   /** Brings all of the log into synced segments. Nothing is appended meanwhile, and every producer is answered. */
@@ -110,8 +136,8 @@ export class LogMoves {
     log.commit()
   }
 
-  /** Takes the log of the partition, which rests as `checkpointRow` says. Resolves when this shard may append to it. */
-  async take(route: PartitionRoute, checkpointRow: PartitionCheckpoint): Promise<void> {
+  /** Takes the log of the partition, which rests as its row says. Resolves when this shard may append to it. */
+  async take(route: PartitionRoute, { checkpointRow, cleanOffset }: MovedLog): Promise<void> {
     const { disk, native, manager, checkpoint, wallMs } = this.#options
     const { crc32c } = native
     const identity = manager.identityOf(route)
@@ -130,18 +156,7 @@ export class LogMoves {
       isBatchIntact: (bytes) => isBatchIntact(bytes, crc32c),
       nowMs: wallMs(),
     })
-    manager.take(route, state, checkpointRow.highWatermark)
+    manager.take(route, state, checkpointRow.highWatermark).markClean(cleanOffset)
     await checkpoint()
   }
-}
-
-/**
- * A log that was cut stays, because the records of cuts count in the order of one journal. So do logs whose files others change, or of
- * which a shard knows more than the row says: compacted ones, those with transactions, and those that are held for groups.
- */
-function mayMove(log: PartitionLog): boolean {
-  const { config, checkpoint, transactions, retentionHold, inSync } = log
-  const isPlain = !config.cleanupPolicy.compact && !log.hasGaps && transactions === null && retentionHold === null
-  const isAtWork = log.isClosed || log.isTruncating || !log.leads || inSync !== null
-  return isPlain && !isAtWork && !checkpoint.wasCut && log.endOffset > 0
 }

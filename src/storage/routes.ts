@@ -93,10 +93,12 @@ export class Routes {
   readonly #ordinals = new Int16Array(NAME_SLOTS).fill(-1)
   #slotsTaken = 0
   /**
-   * The shards of partitions that have moved, by topic name and partition. A topic that is made again under that name lives there too,
+   * The shards of partitions that have moved or began together, by topic name and partition. A topic that is made again under that name lives there too,
    * for the same reason.
    */
   readonly #homes = new Map<string, number>()
+  /** So many more partitions begin on the first shard. */
+  #togetherLeft = 0
 
   /**
    * `openLog` makes the log of a partition that has none yet; null where it does not live. `directories`: the ids of the log
@@ -115,6 +117,14 @@ export class Routes {
     this.#directories = directories
     this.#nodeId = nodeId
     this.#isAlone = isAlone
+  }
+
+  /**
+   * The first `count` partitions that come here begin on the first shard, until one of them moves. Those of internal topics do not,
+   * since they cannot move. Every shard does this before the first topic, in a node with one log directory.
+   */
+  beginTogether(count: number): void {
+    this.#togetherLeft = count
   }
 
   addTopic(image: TopicImage): void {
@@ -168,6 +178,7 @@ export class Routes {
   /** The partition lives on another shard from now on. Every shard does this between the same two records of metadata. */
   move(route: PartitionRoute, shard: number): void {
     route.shard = shard
+    this.#togetherLeft = 0
     this.#homes.set(homeOf(route), shard)
   }
 
@@ -203,6 +214,10 @@ export class Routes {
     const directory = isHere ? 0 : directoryOfPartition(image, this.#nodeId, this.#directories, this.#isAlone)
     const { topic, partition, placement } = route
     if (placement !== 'here') {
+      if (this.#togetherLeft > 0 && directory >= 0 && !topic.isInternal && !this.#homes.has(homeOf(route))) {
+        this.#togetherLeft--
+        this.#homes.set(homeOf(route), 0)
+      }
       const home = this.#homes.size === 0 ? undefined : this.#homes.get(homeOf(route))
       route.shard = home ?? this.#shardOf(topic.ordinal + partition, Math.max(0, directory))
     }

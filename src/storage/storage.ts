@@ -421,6 +421,12 @@ export class Storage {
     return this.#isClosing ? new Promise(() => undefined) : this.#checkpointer!.checkpoint()
   }
 
+  /** Resolves when a start needs no journal group that is synced now. */
+  async passJournal(): Promise<void> {
+    await this.#clearer!.clearBefore(this.journal.unsyncedSequence)
+    await this.checkpointAgain()
+  }
+
   /** From now on a write that finds no room fails: somebody waits for a stop, and room may never come. */
   endPatience(): void {
     this.#space.setPatient(false)

@@ -130,7 +130,7 @@ export class Cleaning {
     await this.#pass?.done
   }
 
-  /** The log is closed: resolves when nothing of it is written any more. */
+  /** The log is closed, or about to move: resolves when nothing of it is written any more. */
   async leave(log: PartitionLog): Promise<void> {
     this.#troubles.delete(log)
     if (this.#pass?.log !== log) return
@@ -182,7 +182,7 @@ export class Cleaning {
   }
 
   #lookAt(log: PartitionLog, nowMs: number, timeMs: number): void {
-    if ((this.#undatable.get(log) ?? 0) > nowMs) return
+    if (log.isMoving || (this.#undatable.get(log) ?? 0) > nowMs) return
     for (const segment of segmentsToDate(log)) {
       const isDated = segment.firstTimestamp >= 0 && segment.largestTimestamp >= 0
       if (isDated || this.#timeless.has(segment) || this.#undated.length === DATED_AT_ONCE) continue
@@ -252,7 +252,7 @@ export class Cleaning {
       await Promise.race([checkpoint(), untilAborted(signal)])
     }
     await retentionHolds.learn([log])
-    if (log.isClosed || signal.aborted || log.checkpoint.durableOffset < found.endOffset) return
+    if (log.isClosed || log.isMoving || signal.aborted || log.checkpoint.durableOffset < found.endOffset) return
     const segments = [...log.segments]
     const { logStartOffset } = log
     let report: CleaningReport | null

@@ -12,5 +12,5 @@ test('bench/light-load.mjs', () => {
   const script = fileURLToPath(new URL('../../bench/light-load.mjs', import.meta.url))
   const output = execFileSync(process.execPath, [script, '--small'], { encoding: 'utf8' })
   const rows = output.match(/^\| [^|]+( \| [\d.,]+){4} \|$/gm)
-  expect(rows).toHaveLength(9)
+  expect(rows).toHaveLength(11)
 })

@@ -91,6 +91,7 @@ export class TwoShards {
         shardIndex,
         nodeId: this.#nodeId,
         hasFollowers: true,
+        beginsTogether: false,
         clusterId: 'the-cluster',
         runEpoch: 1,
         settings,

@@ -38,17 +38,13 @@ function newNode(disk: FakeDisk, shards: number, runEpoch: number): SmallNode {
   return new SmallNode(disk, shards, runEpoch, JOURNAL_BYTES, { offset: 10, epoch: 1, records: METADATA })
 }
 
-/** Partitions that have gone to another shard. */
-let moves = 0
-
 /** Appends `count` batches, several at a time; returns when all are answered. */
 async function load(node: SmallNode, history: History, random: () => number, count: number): Promise<void> {
   const pending: Promise<unknown>[] = []
   let moving: Promise<void> | null = null
   for (let i = 0; i < count; i++) {
     if (moving === null && node.shards.length > 1 && random() % 10 === 0) {
-      moving = node.move('logs', random() % BUSY, random() % node.shards.length).then((hasMoved) => {
-        if (hasMoved) moves++
+      moving = node.move('logs', random() % BUSY, random() % node.shards.length).then(() => {
         moving = null
       })
       // The tick tells of the power.
@@ -161,8 +157,8 @@ describe('the power is cut', () => {
   })
 
   test('while there was something to cut', () => {
-    process.stdout.write(`${nodes} shards: ${JSON.stringify({ ...deeds, moves })}\n`)
-    expect(moves).toBeGreaterThan(100)
+    process.stdout.write(`${nodes} shards: ${JSON.stringify(deeds)}\n`)
+    expect(deeds.moves).toBeGreaterThan(100)
     expect(deeds.carriedBatches).toBeGreaterThan(1000)
     // Each shard that got so far began with a base.
     expect(deeds.checkpoints - deeds.checkpointBases).toBeGreaterThan(100)

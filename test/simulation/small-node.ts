@@ -98,6 +98,8 @@ export interface Deeds {
   uncachedBytes: number
   /** Truncations that took something. */
   truncations: number
+  /** Partitions that went to another shard. */
+  moves: number
 }
 
 export function noDeeds(): Deeds {
@@ -110,6 +112,7 @@ export function noDeeds(): Deeds {
     streamSyncs: 0,
     uncachedBytes: 0,
     truncations: 0,
+    moves: 0,
   }
 }
 
@@ -138,6 +141,7 @@ export class SmallNode {
   msPerTick = 1
   #batchesAhead = 0
   #truncations = 0
+  #moves = 0
   readonly #shared: SharedMemory
   /** Of the shards of a node that has a place. */
   readonly #loops: { readonly loop: FrameLoop; readonly reactor: SimulatedReactor }[] = []
@@ -343,6 +347,7 @@ export class SmallNode {
   count(deeds: Deeds): void {
     deeds.batchesAhead += this.#batchesAhead
     deeds.truncations += this.#truncations
+    deeds.moves += this.#moves
     for (const { counters } of this.shards) {
       deeds.carriedBatches += counters.get(COUNTER.carriedBatches)
       deeds.cleanedLogs += counters.get(COUNTER.cleanedLogs)
@@ -418,16 +423,19 @@ export class SmallNode {
 
   /** As it is where it lives. */
   logOf(topic: string, partition: number): PartitionLog {
-    const { shard } = this.shards[0]!.routes.topicByName(topic)!.partitions[partition]!
-    const { routes } = this.shards[shard]!
-    return routes.logOf(routes.topicByName(topic)!.partitions[partition])!
+    const routeOn = (shard: number) => this.shards[shard]!.routes.topicByName(topic)!.partitions[partition]!
+    // While the partition moves, only the shards that give and take it know where it is.
+    const shard = routeOn(routeOn(0).shard).shard
+    return this.shards[shard]!.routes.logOf(routeOn(shard))!
   }
 
   /** Moves the partition to another shard, as the control thread does. Resolves to false if it has stayed. */
-  move(topic: string, partition: number, to: number): Promise<boolean> {
+  async move(topic: string, partition: number, to: number): Promise<boolean> {
     const { image, partitions } = this.shards[0]!.routes.topicByName(topic)!
     const { shard } = partitions[partition]!
-    return shard === to ? Promise.resolve(false) : movePartition(this.shards, image.topicId, partition, shard, to)
+    const hasMoved = shard !== to && (await movePartition(this.shards, image.topicId, partition, shard, to))
+    if (hasMoved) this.#moves++
+    return hasMoved
   }
 
   /** Deletes by way of `via` what is before `offset`. */

@@ -26,6 +26,25 @@ test('a topic that is made again lives where the one before it did', () => {
   expect(again.toReversed()).toEqual(first)
 })
 
+test('the first partitions begin together, but not those of internal topics, and none after a move', () => {
+  const routes = new Routes(SHARDS)
+  routes.beginTogether(7)
+  expect(shardsOf(routes, topic('__consumer_offsets', 1))).toEqual([0, 1, 2])
+  const first = topic('first', 2)
+  expect([shardsOf(routes, first), shardsOf(routes, topic('second', 3))].flat()).toEqual([0, 0, 0, 0, 0, 0])
+  routes.move(routes.topicByName('second')!.partitions[0]!, 3)
+  expect(shardsOf(routes, topic('third', 4))).toEqual([3, 0, 1])
+  routes.removeTopic(first)
+  expect(shardsOf(routes, topic('first', 5))).toEqual([0, 0, 0])
+})
+
+test('partitions beyond those that begin together are spread', () => {
+  const routes = new Routes(SHARDS)
+  routes.beginTogether(1)
+  expect(shardsOf(routes, topic('wide', 1))).toEqual([0, 1, 2])
+  expect(shardsOf(routes, topic('next', 2))).toEqual([1, 2, 3])
+})
+
 test('a few topics are spread evenly, many nearly so', () => {
   const routes = new Routes(SHARDS)
   const few = ['orders', 'payments', 'users', 'events'].map((name, i) => shardsOf(routes, topic(name, i))[0])

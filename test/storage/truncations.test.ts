@@ -183,7 +183,7 @@ test.each(['index', 'timeindex'])(
     const truncation = node.truncate('t', 0, 2)
     await world.until(() => create !== null)
     // To find out how quick its disk is, a shard writes checkpoints.
-    const checkpoint = node.shards[0]!.mayMovePartitions()
+    const checkpoint = node.shards[0]!.mayMovePartitions(30)
     for (let ticks = 0; ticks < 20; ticks++) await node.tick()
     create!()
     const [endOffset] = await node.settle(Promise.all([truncation, checkpoint]))

@@ -39,6 +39,8 @@ class BrokerProcess extends NodeProcess {
       'log.dirs': directory,
       listeners: 'PLAINTEXT://127.0.0.1:0',
       ...(shards !== null && { 'millrace.shards': shards }),
+      // Who asks for several shards wants requests to cross between them. The first release does not know this setting.
+      ...(shards > 1 && release === root && { 'millrace.shards.gather.ms': -1 }),
       'num.partitions': 6,
       ...settings,
     }

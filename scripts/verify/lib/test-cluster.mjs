@@ -19,6 +19,7 @@ const CONNECT_MS_MAX = 2000
  */
 export const STRESS_SETTINGS = {
   'millrace.shards': 3,
+  'millrace.shards.gather.ms': -1,
   'millrace.journal.bytes': 4 << 20,
   'message.max.bytes': 510_000,
   'log.segment.bytes': 1 << 20,

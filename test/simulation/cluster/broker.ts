@@ -167,6 +167,8 @@ class BrokerProcess {
   #activeId = NO_BROKER
   /** Metadata that the control thread has, and the shards have not. */
   #arrived: MetadataBatch[] = []
+  /** Resolves when the partition is at rest that goes to another shard; null while none does. */
+  #moving: Promise<void> | null = null
   #hasEnded = false
 
   constructor(world: World, broker: SimulatedBroker, run: number) {
@@ -201,6 +203,7 @@ class BrokerProcess {
     })
     this.#step({ type: 'stop' })
     await mayStop
+    await this.#moving
     const { node } = this
     // After a power cut the broker has another.
     const { disk } = this.#broker
@@ -218,6 +221,22 @@ class BrokerProcess {
     node.discard()
     // Whoever leads the quorum says that it goes.
     await this.plane?.close()
+  }
+
+  /** Has the partition go to the next shard, as the balancer would. */
+  moveToNextShard(topic: string, partition: number): void {
+    const { node } = this
+    if (node === null || !this.isOpen || this.isStopping || this.#moving !== null) return
+    const route = node.shards[0]!.routes.topicByName(topic)?.partitions[partition]
+    if (route?.placement !== 'here') return
+    const role = node.logOf(topic, partition)?.leads ? 'leadersMoved' : 'followersMoved'
+    this.#moving = node.move(topic, partition, (route.shard + 1) % node.shards.length).then(
+      (hasMoved) => {
+        if (hasMoved) this.#world.outcome[role]++
+        this.#moving = null
+      },
+      (error) => this.#fail(error),
+    )
   }
 
   /** A tick of all its threads. A node that starts has its own. */
@@ -367,7 +386,7 @@ class BrokerProcess {
   /** The logs stay as they are while they recover. */
   #takeMetadata(): void {
     const isRecovering = this.node !== null && !this.isOpen
-    if (isRecovering || this.#world.random() % 4 === 0) return
+    if (isRecovering || this.#moving !== null || this.#world.random() % 4 === 0) return
     for (const batch of this.#arrived.splice(0)) {
       for (const shard of this.node?.shards ?? []) shard.applyMetadata(batch)
       if (!batch.isPart) this.#step({ type: 'applied', offset: batch.offset })

@@ -32,6 +32,13 @@ export class Faults {
       agenda.after(this.#world.chance() * 1000, deleteSome)
     }
     agenda.after(500, deleteSome)
+    const moveSome = () => {
+      if (this.#world.isHealed) return
+      const { name, partitionCount } = this.#world.oneOf(topics)
+      this.#world.oneOf(this.#world.brokers).process?.moveToNextShard(name, this.#world.random() % partitionCount)
+      agenda.after(this.#world.chance() * 300, moveSome)
+    }
+    if (setup.shardCount > 1) agenda.after(500, moveSome)
     const disturb = () => {
       if (this.#world.isHealed) return
       this.#disturb()

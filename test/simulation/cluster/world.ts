@@ -42,6 +42,9 @@ export interface Outcome {
   stops: number
   /** Of partitions to other replicas. */
   moves: number
+  /** Replicas that went to another shard of their node. */
+  leadersMoved: number
+  followersMoved: number
   fullDisks: number
   stuckDisks: number
   /** Of memory. */
@@ -102,6 +105,8 @@ export class World {
     kills: 0,
     stops: 0,
     moves: 0,
+    leadersMoved: 0,
+    followersMoved: 0,
     fullDisks: 0,
     stuckDisks: 0,
     shortages: 0,
@@ -131,7 +136,7 @@ export class World {
       isElrEnabled: this.chance() < 0.7,
       isQuorumDynamic: this.chance() < 0.5,
       snapshotLogBytes: this.oneOf([3000, 20_000]),
-      shardCount: this.oneOf([1, 1, 2]),
+      shardCount: this.oneOf([1, 2, 2]),
       journalBytes: 4 * this.oneOf([16, 32, 64]) * 1024,
       valueBytesMax,
       pauseMs: this.oneOf([20, 60, 200]),

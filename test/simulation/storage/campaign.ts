@@ -64,6 +64,8 @@ export interface Outcome {
   shrunk: number
   /** Truncations that took something. */
   truncations: number
+  /** Partitions that went to another shard. */
+  moves: number
   /** Crashes after which a log had a gap, or an empty batch, of its leader's. */
   gaps: number
   emptyBatches: number
@@ -90,6 +92,7 @@ export function nothingYet(): Outcome {
     grown: 0,
     shrunk: 0,
     truncations: 0,
+    moves: 0,
     gaps: 0,
     emptyBatches: 0,
     compactedFollowers: 0,
@@ -295,6 +298,7 @@ export class Campaign {
     this.outcome.cleanedLogs += deeds.cleanedLogs
     this.outcome.streamSyncs += deeds.streamSyncs
     this.outcome.uncachedBytes += deeds.uncachedBytes
+    this.outcome.moves += deeds.moves
     this.outcome.truncations += deeds.truncations
     node.discard()
   }

@@ -21,6 +21,7 @@ import { PageCacheUse } from '../../../src/storage/page-cache-use.ts'
 import { Routes } from '../../../src/storage/routes.ts'
 import { RowChanges } from '../../../src/storage/row-changes.ts'
 import { SegmentSyncs } from '../../../src/storage/segment-syncs.ts'
+import { Storage } from '../../../src/storage/storage.ts'
 import { FakeDisk, FakeFile } from '../../raft/fake-disk.ts'
 import { replaceMethod } from '../replace-method.ts'
 import { History } from './history.ts'
@@ -140,8 +141,12 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'journal-shrinks-before-its-checkpoint': {
-    points: 5000,
+    points: 20_000,
     install: () => replaceMethod(FileRotation.prototype, 'isRetiring', () => () => false),
+  },
+  'moved-log-left-in-the-old-journal': {
+    points: 20_000,
+    install: () => replaceMethod(Storage.prototype, 'passJournal', nothingYet),
   },
   'directory-not-synced': {
     points: 500,
@@ -305,7 +310,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'index-files-without-turns': {
     points: 1000,
-    firstSeed: 33,
+    firstSeed: 384,
     install: () => {
       indexTurns.run = (_segment, task) => task()
       return () => void Reflect.deleteProperty(indexTurns, 'run')

@@ -76,7 +76,7 @@ async function lead(): Promise<void> {
     `${sum.reported} of ${sum.rotten} damages reported`,
     `${sum.carriedBatches} batches carried forward, ${sum.batchesAhead} ahead of others at a replay, ${sum.cleanedLogs} logs compacted`,
     `${sum.streamSyncs} syncs of logs that went past the journal, ${sum.uncachedBytes} bytes past the page cache`,
-    `${sum.grown} crashes with a journal that had grown, ${sum.shrunk} journals shrank`,
+    `${sum.grown} crashes with a journal that had grown, ${sum.shrunk} journals shrank, ${sum.moves} partitions changed shards`,
     `${Math.round(sum.points / seconds)} crashes a second`,
     `followers of a compacted topic in ${sum.compactedFollowers} crashes, of an os topic in ${sum.osFollowers}, of a transactional one in ${sum.transactionalFollowers}`,
     `${sum.truncations} truncations, ${sum.gaps} crashes with gaps, ${sum.emptyBatches} with empty batches`,

@@ -84,6 +84,7 @@ export class Workload {
     // A reader changes what a drain leaves in memory, and how it writes.
     if (dice > 50) this.#node.logOf(topic.name, told.partition).writes.onRead(dice === 59)
     if (dice > 54 && this.#node.isInGrownFile) await this.#node.pass(SHRINK_MS)
+    if (dice >= 15 && dice < 25) await this.#changeShard(topic, told)
     if (dice === 0) await this.#node.pass(CHECKPOINT_MS)
     else if (dice < 3) this.#relieve()
     else if (dice < 5) this.#pending.push(this.#deleteRecords(topic, told))
@@ -245,6 +246,15 @@ export class Workload {
     this.#apply(next.records(history.runs))
   }
 
+  /** The partition goes to another shard, if it can. No metadata comes meanwhile. */
+  async #changeShard({ name }: TopicHistory, { partition, askedStart }: PartitionHistory): Promise<void> {
+    const node = this.#node
+    if (node.shards.length === 1 || node.disk.fault !== null) return
+    // A deletion that a move overtakes is refused, and its client tries again.
+    if (askedStart > 0) await this.#settle()
+    await node.settle(node.move(name, partition, this.#random() % node.shards.length))
+  }
+
   #move(topic: TopicHistory): void {
     topic.isDurable = !topic.isDurable
     this.#apply([topic.durability()])
@@ -277,6 +287,8 @@ export class Workload {
     const beginsWithGap = log.segments[0]!.baseOffset > logStartOffset
     const isEmptied = expected < logStartOffset || (expected === logStartOffset && beginsWithGap)
     if (isEmptied) told.restart = expected
+    // A shard that is asked this writes checkpoints, which meet the cut in the log's files.
+    if (this.#random() % 2 === 0) for (const shard of node.shards) shard.mayMovePartitions(-1).catch(() => undefined)
     const end = await node.settle(node.truncate(topic.name, told.partition, asked))
     if (end !== expected) throw new Violation(`${topic.name}-${told.partition} is cut at ${end}, not ${expected}`)
     await this.#settle()
