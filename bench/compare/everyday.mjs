@@ -67,6 +67,7 @@ export async function sampleEveryday(run) {
     acks: -1,
     batch: options.compression && writeEvents(run.machineDirectory, options.compression),
     seconds: run.size(6, 0.5),
+    ...(options.rate === undefined && { warmUpSeconds: run.size(3, 0.1) }),
   })
   return { values: values(load, cpu), load, cpu }
 }

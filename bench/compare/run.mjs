@@ -72,13 +72,19 @@ export class Run {
     return charge(this.server, this.machineDirectory)
   }
 
-  /** A load, and the CPU that went into it. What was produced is read back afterwards, on nobody's bill. */
-  async charged(mode, options) {
-    const begun = this.charge()
+  /**
+   * A load, and the CPU that went into it. What was produced is read back afterwards, on nobody's bill. `warmUpSeconds`: producers send
+   * the same load for so long before, so that the topic's files exist and the broker's memory is in use.
+   */
+  async charged(mode, { warmUpSeconds, ...options }) {
     const isProduced = options.acks !== undefined && mode !== 'end-to-end'
-    const load = await this.load(mode, isProduced && !options.batch ? { ...options, verify: 1 } : options)
+    const verified = isProduced && !options.batch ? { ...options, verify: 1 } : options
+    const before = warmUpSeconds && (await this.load(mode, { ...verified, seconds: warmUpSeconds }))
+    if (before) this.settle()
+    const begun = this.charge()
+    const load = await this.load(mode, verified)
     const cpu = begun.end()
-    if (isProduced && this.side.peer.speaksKafka) await this.readBack(options, load)
+    if (isProduced && this.side.peer.speaksKafka) await this.readBack(options, before ? sumOf(before, load) : load)
     return { load, cpu }
   }
 
@@ -133,4 +139,10 @@ export class Run {
       if (this.topics.length > 0) await this.idle(this.size(REMOVAL_SECONDS, 0))
     }
   }
+}
+
+/** What two loads have written together. Their checksums are sums of 64 bits. */
+function sumOf(first, second) {
+  const sum = BigInt.asUintN(64, BigInt(`0x${first.checksum ?? 0}`) + BigInt(`0x${second.checksum ?? 0}`))
+  return { records: first.records + second.records, checksum: sum.toString(16).padStart(16, '0') }
 }

@@ -47,7 +47,7 @@ export class Storage {
     this.#progress = new JournalProgress({
       journal: () => ({ groupsSynced: 0, bytesWritten: 0 }),
       drainer: { onDurable: nothing },
-      bypass: { onSynced: nothing },
+      bypass: { onSynced: nothing, choice: { onGroup: nothing } },
       counters: { set: nothing },
       histograms: { observe: nothing },
       tick: { micros: 0 },
