@@ -3,9 +3,9 @@
 // Pure: bytes and times in, a choice out. The journal shares one sync among all logs, but has every byte written twice. A bypass writes
 // once, but syncs each log by itself. Disks differ too much for a rule, so the shard measures both:
 //
-//   1. The journal is the limit: it is busy nearly all the time. Its rate tells what a second copy costs, and its fastest group what a
-//      sync costs.
-//   2. Most bytes are of logs whose second copy costs more than a few syncs. Then those logs bypass the journal, as a trial.
+//   1. The journal is the limit: it is busy nearly all the time. Its rate tells what a second copy costs.
+//   2. Most bytes are of logs whose second copy takes longer than a sync of their own might. Those logs bypass the journal, as a trial,
+//      which tells what their syncs cost.
 //   3. They go on while the shard takes in more than it did with the journal. After a trial that failed, the next one waits longer.
 
 /** Rates are taken over windows of this length. The first window after a change is left out, since logs switch in it. */
@@ -13,8 +13,8 @@ const WINDOW_MS = 150
 const WINDOWS_JUDGED = 2
 /** A journal that has a group in flight for this part of the time is the limit. */
 const BUSY_SHARE = 0.8
-/** A segment's sync writes the file's size and its blocks too, so it costs several of the journal's. */
-const SYNCS_A_SEGMENT_SYNC = 3
+/** No disk is expected to spend less on a segment's sync, which writes the file's size and its blocks too. */
+const SEGMENT_SYNC_MS_MIN = 0.4
 /** A log with fewer bytes for each sync is never tried, and one with more always is. */
 const BYTES_A_SYNC_MIN = 32 << 10
 const BYTES_A_SYNC_MAX = 128 << 10
@@ -33,7 +33,6 @@ const RETRY_MS_MAX = 300_000
 export class BypassChoice {
   #isBypassing = false
   #bytesASync = BYTES_A_SYNC_MAX
-  #syncMs = Number.POSITIVE_INFINITY
   /** The window that is being measured. */
   #beganMs = Number.NEGATIVE_INFINITY
   #bytes = 0
@@ -58,7 +57,6 @@ export class BypassChoice {
   /** A journal group took so long from its start until it was synced. */
   onGroup(ms: number): void {
     this.#busyMs += ms
-    if (ms > 0 && ms < this.#syncMs) this.#syncMs = ms
   }
 
   /** So many bytes of a log are synced, by the journal or in its segment. */
@@ -88,7 +86,7 @@ export class BypassChoice {
       this.#journalRateAtMs = nowMs
     }
     // The disk has written every byte twice at this rate.
-    const bytesASync = SYNCS_A_SEGMENT_SYNC * this.#syncMs * 2 * this.#journalRate
+    const bytesASync = SEGMENT_SYNC_MS_MIN * 2 * this.#journalRate
     this.#bytesASync = Math.min(Math.max(bytesASync, BYTES_A_SYNC_MIN), BYTES_A_SYNC_MAX)
     if (nowMs < this.#changeAtMs || this.#heavyBytes * 2 <= this.#bytes) return
     this.#change(true, nowMs + this.#bypassMs)

@@ -24,7 +24,6 @@ class Shard {
   /** Each round syncs `bytes` of each log, and the next follows after `pauseMs`. Returns the part of the time that was spent bypassing. */
   run(disk: Disk, { logs, bytes }: { logs: number; bytes: number }, ms: number, pauseMs = 0): number {
     const { choice } = this
-    choice.onGroup(disk.syncMs)
     let bypassingMs = 0
     for (const endMs = this.nowMs + ms; this.nowMs < endMs; ) {
       const copyMs = (logs * bytes) / disk.bytesAMs
@@ -46,6 +45,10 @@ test('a throttled disk writes large batches once', () => {
   const shard = new Shard()
   expect(shard.run(THROTTLED, LARGE, 5000)).toBeGreaterThan(0.85)
   expect(shard.run(THROTTLED, LARGE, 600_000)).toBeGreaterThan(0.99)
+})
+
+test('a throttled disk writes batches of 16 KB once, too, if its syncs are cheap', () => {
+  expect(new Shard().run(THROTTLED, { logs: 12, bytes: 70_000 }, 60_000)).toBeGreaterThan(0.9)
 })
 
 test('small batches share the sync of the journal, and are not even tried', () => {
