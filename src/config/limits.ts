@@ -73,6 +73,8 @@ export const LIMITS = {
   /** A shorter write to a segment goes through the page cache, where it joins the next ones. A longer one is written in pieces. */
   uncachedBytesMin: 128 * KIB,
   uncachedPieceBytes: 2 * MIB,
+  /** The index files of an active segment may lack the entries of so many of its synced bytes. */
+  unindexedBytes: 512 * KIB,
   /** A shard syncs and checkpoints after so much was written straight to segments, or so long: a start walks no more. */
   directCheckpointBytes: 256 * MIB,
   /**
@@ -261,6 +263,7 @@ export interface DrainBounds {
   followedBytes: number
   readerBytes: number
   uncachedBytesMin: number
+  unindexedBytes: number
 }
 
 /** A small journal has all of them smaller. */
@@ -270,6 +273,7 @@ export function drainBounds(journalBytes: number): DrainBounds {
     followedBytes: Math.min(LIMITS.followedBytes, journalBytes / 8),
     readerBytes: Math.min(LIMITS.readerBytes, journalBytes),
     uncachedBytesMin: Math.min(LIMITS.uncachedBytesMin, journalBytes / 64),
+    unindexedBytes: Math.min(LIMITS.unindexedBytes, journalBytes / 64),
   }
 }
 

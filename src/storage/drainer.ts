@@ -16,7 +16,6 @@ import type { Disk } from '../lib/env.ts'
 import { forEachLimited } from '../lib/limited.ts'
 import type { Pool } from '../lib/pool.ts'
 import type { Batch } from '../log/batch.ts'
-import { storeIndexes } from '../log/index-files.ts'
 import { indexTurns } from '../log/index-turns.ts'
 import type { LoadedIndexes } from '../log/loaded-indexes.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
@@ -29,6 +28,7 @@ import type { DescriptorHolds } from '../memory/descriptor-holds.ts'
 import { DISK_UNHURRIED, SLICE_WORDS } from '../native/contract.ts'
 import { DirtyLogs } from './dirty-logs.ts'
 import type { DiskWriter } from './disk-writer.ts'
+import { IndexStores } from './index-stores.ts'
 import type { PageCacheUse } from './page-cache-use.ts'
 import type { SegmentSyncs } from './segment-syncs.ts'
 
@@ -59,6 +59,7 @@ export interface DrainerOptions {
 export class Drainer {
   readonly #options: DrainerOptions
   readonly #dirty: DirtyLogs
+  readonly #indexStores: IndexStores
   readonly #draining = new Map<PartitionLog, Promise<void>>()
   /** Segments with bytes in the file that are not synced. */
   readonly #unsynced = new Set<Segment>()
@@ -74,6 +75,7 @@ export class Drainer {
   constructor(options: DrainerOptions) {
     this.#options = options
     this.#dirty = new DirtyLogs(options.unsyncedSequence)
+    this.#indexStores = new IndexStores(options.disk, options.bounds.unindexedBytes)
   }
 
   /** Segments with bytes in the file that are not synced. */
@@ -184,10 +186,11 @@ export class Drainer {
     })
   }
 
-  /** Resolves when the batches of the logs that are durable now are in segments, and all segments are synced. */
+  /** Resolves when the batches of the logs that are durable now are in segments, and all segments are synced and indexed. */
   async drainAndSync(logs: readonly PartitionLog[]): Promise<void> {
     await this.drainInTurns(logs)
     await this.syncAll()
+    await this.#indexStores.storeWaiting()
   }
 
   /** As `drainEach`, for any number of logs. It syncs only where it must: a file that is closed before its sync has to be opened again. */
@@ -222,9 +225,10 @@ export class Drainer {
     return forEachLimited(segments, AT_ONCE, (segment) => this.#sync(segment))
   }
 
-  /** Resolves when everything that is in the log's segments at the call is synced. */
+  /** Resolves when everything that is in the log's segments at the call is synced and indexed. */
   async syncLog(log: PartitionLog): Promise<void> {
     for (const segment of log.segments) await this.#sync(segment)
+    await this.#indexStores.storeWaiting(log.segments)
   }
 
   /** The log is closed for deletion. Gives its batches back when no write reads them, and resolves when its files rest. */
@@ -239,6 +243,7 @@ export class Drainer {
   async leave(segment: Segment): Promise<void> {
     this.#unsynced.delete(segment)
     await this.#syncing.get(segment)
+    this.#indexStores.forget(segment)
     await indexTurns.whenIdle(segment)
   }
 
@@ -318,7 +323,7 @@ export class Drainer {
 
   async #syncFile(segment: Segment): Promise<void> {
     if (segment.isGone) return
-    await storeIndexes(this.#options.disk, segment)
+    await this.#indexStores.beforeSync(segment)
     await storeSegmentSnapshot(this.#options.disk, segment, this.#options.crc32c)
     await this.#options.syncs.sync(segment, DISK_UNHURRIED)
     if (segment.isComplete) this.#options.indexes.add(segment)

@@ -246,6 +246,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'cut-remembers-five-batches': {
     points: 1000,
+    firstSeed: 2,
     install: () =>
       replaceMethod(
         PartitionLog.prototype,
