@@ -30,6 +30,8 @@ const PARTITIONS = 6
 const SHARDS = 3
 const SENDFILE_PART_MIN = 0.95
 const SETTLE_MS = 1000
+const QUIET_MS = 200
+const QUIET_TRIES = 25
 const SHORT_WAIT_MS = 500
 const TICKS_MORE_MAX = 2
 
@@ -109,6 +111,7 @@ await verify('sendfile', {}, async ({ small }, { directory, check, say }) => {
     const broker = await startBroker({ directory: data, shards: SHARDS, settings, nodeArguments })
     const client = await Client.connect(broker.port)
     await createTopic(client, 'idle', PARTITIONS)
+    await untilQuiet(broker.pid)
     const ends = Array.from({ length: PARTITIONS }, (_, partition) => [partition, 0])
     const startedAt = performance.now()
     const answer = fetch(client, 'idle', ends, { maxWaitMs, minBytes: 1 })
@@ -134,6 +137,17 @@ await verify('sendfile', {}, async ({ small }, { directory, check, say }) => {
     return { elapsedMs, watchedMs, switches, switchesBefore, ticks: shards.map(({ ticks }) => ticks) }
   }
 })
+
+/** The threads of V8 are busy for a while after a start: for more than a second, if two brokers start at once. */
+async function untilQuiet(pid) {
+  const total = () => [...switchCounts(pid).values()].reduce((sum, { count }) => sum + count, 0)
+  for (let tries = 0; tries < QUIET_TRIES; tries++) {
+    const before = total()
+    await sleep(QUIET_MS)
+    if (total() === before) return
+  }
+  throw new Error(`an idle broker was not quiet within ${QUIET_MS * QUIET_TRIES} ms`)
+}
 
 /** How often each thread of the process was switched in, by its id. */
 function switchCounts(pid) {
