@@ -1,4 +1,5 @@
-// What does a consumer cost a broker: at the tail, beside the producer that feeds it, and catching up from the page cache?
+// What does a consumer cost a broker: at the tail, beside the producer that feeds it; as the first reader of records that nobody followed;
+// and catching up from the page cache?
 import { seen } from '../compare/durability.mjs'
 import { GB } from '../compare/values.mjs'
 
@@ -11,7 +12,7 @@ const fetched = { partitions: PARTITIONS, connections: PARTITIONS, maxBytes: 1 <
 export default {
   number: 6,
   name: 'consume',
-  title: 'Consuming 1 KB records: at the tail, and from the page cache',
+  title: 'Consuming 1 KB records: at the tail, for the first time, and from the page cache',
   durability: seen,
   floor: 'sendfile; at the tail also to receive, check the CRC and write to the page cache',
   floors: ['produce 128 x 1 KB written', 'fetch 1 MB by sendfile'],
@@ -19,6 +20,7 @@ export default {
   target: 'throughput ≥ 1.1×, CPU ≥ 2.5× at the tail and ≥ 1.4× catching up',
   byVariant: {
     tail: { targets: { throughput: { ratio: 1.1 }, cpuPerGb: { ratio: 2.5 } } },
+    'first-read': { targets: {} },
     'catch-up': { targets: { throughput: { ratio: 1.1 }, cpuPerGb: { ratio: 1.4 } } },
   },
   measures: {
@@ -27,7 +29,7 @@ export default {
     processCpuPerGb: { title: 'CPU of the process', unit: 's/GB', better: 'less' },
   },
   /** At the tail a GB costs what it costs to take it in and to give it out. */
-  variants: ['tail', 'catch-up'],
+  variants: ['tail', 'first-read', 'catch-up'],
   keepsServer: true,
   pace: 'throughput',
   shapes: [
@@ -37,7 +39,7 @@ export default {
   async sample(run) {
     const bytes = run.size(2 * GB, GB / 16)
     const topic = await run.topic({ partitions: PARTITIONS })
-    const { load, cpu } = run.variant === 'tail' ? await tail(run, topic, bytes) : await catchUp(run, topic, bytes)
+    const { load, cpu } = await (run.variant === 'tail' ? tail : catchUp)(run, topic, bytes)
     const gigabytes = load.bytes / GB
     const values = {
       throughput: load.bytes / 1e6 / load.seconds,
@@ -64,7 +66,7 @@ async function tail(run, topic, bytes) {
 async function catchUp(run, topic, bytes) {
   const made = await run.load('produce', { topic, ...produced, ...run.shape, verify: 1, bytesMax: bytes })
   run.settle()
-  const charged = await run.charged('fetch', { topic, ...fetched, repeat: 1, bytesMax: READINGS * bytes })
+  const first = run.variant === 'first-read' && (await run.charged('fetch', { topic, ...fetched }))
   await run.readBack({ topic, ...produced }, made)
-  return charged
+  return first || (await run.charged('fetch', { topic, ...fetched, repeat: 1, bytesMax: READINGS * bytes }))
 }
