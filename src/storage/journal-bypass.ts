@@ -19,7 +19,7 @@ export class JournalBypass {
     if (!log.config.durable) return
     const { writes } = log
     const bytesASync = writes.averageSync(bytes)
-    this.choice.onSynced(bytes, bytesASync)
+    this.choice.onSynced(bytes, bytesASync, log.isDirect)
     const isStreaming = this.choice.admits(bytesASync, writes.isStreaming)
     if (isStreaming === writes.isStreaming) return
     log.beforeRowChange()

@@ -68,7 +68,6 @@ export class JournalProgress implements JournalListener {
       log.writes.clearGroupBytes()
     }
     this.#touched.clear()
-    bypass.choice.onGroup(((tick.micros - this.#groupStartedAt) >>> 0) / 1000)
     histograms.observe(HISTOGRAM.journalSync, this.#groupStartedAt, tick.micros)
     counters.set(COUNTER.journalGroups, journal().groupsSynced)
     counters.set(COUNTER.journalBytes, journal().bytesWritten)

@@ -374,7 +374,7 @@ export class Storage {
     if (!this.#isClosing) this.#growth?.run(nowMs)
     this.#queues.poll()
     this.directWrites.run(nowMs)
-    this.#bypass.choice.run(nowMs)
+    this.#bypass.choice.run(nowMs, this.#journal?.isIdle === false || !this.directWrites.isIdle)
     if (this.#journal !== null) this.#space.run(nowMs, this.drainer.appendedBytes)
   }
 

@@ -20,6 +20,9 @@ class Shard {
   nowMs = 0
   isBypassing = false
   changes = 0
+  /** Logs follow the choice after so long, as they do after a checkpoint. */
+  switchMs = 0
+  #agreedAtMs = 0
 
   /** Each round syncs `bytes` of each log, and the next follows after `pauseMs`. Returns the part of the time that was spent bypassing. */
   run(disk: Disk, { logs, bytes }: { logs: number; bytes: number }, ms: number, pauseMs = 0): number {
@@ -29,13 +32,15 @@ class Shard {
       const copyMs = (logs * bytes) / disk.bytesAMs
       const roundMs = this.isBypassing ? copyMs + logs * disk.segmentSyncMs : 2 * copyMs + disk.syncMs
       if (this.isBypassing) bypassingMs += roundMs + pauseMs
-      else choice.onGroup(roundMs)
-      for (let i = 0; i < logs; i++) choice.onSynced(bytes, bytes)
+      choice.run(this.nowMs, true)
+      for (let i = 0; i < logs; i++) choice.onSynced(bytes, bytes, this.isBypassing)
+      choice.run(this.nowMs + roundMs, false)
       this.nowMs += roundMs + pauseMs
-      choice.run(this.nowMs)
-      const isBypassing = choice.admits(bytes, this.isBypassing)
-      if (isBypassing !== this.isBypassing) this.changes++
-      this.isBypassing = isBypassing
+      if (choice.admits(bytes, this.isBypassing) === this.isBypassing) this.#agreedAtMs = this.nowMs
+      else if (this.nowMs >= this.#agreedAtMs + this.switchMs) {
+        this.isBypassing = !this.isBypassing
+        this.changes++
+      }
     }
     return bypassingMs / ms
   }
@@ -43,7 +48,7 @@ class Shard {
 
 test('a throttled disk writes large batches once', () => {
   const shard = new Shard()
-  expect(shard.run(THROTTLED, LARGE, 5000)).toBeGreaterThan(0.85)
+  expect(shard.run(THROTTLED, LARGE, 5000)).toBeGreaterThan(0.8)
   expect(shard.run(THROTTLED, LARGE, 600_000)).toBeGreaterThan(0.99)
 })
 
@@ -70,12 +75,26 @@ test('a journal that keeps up is not bypassed', () => {
   expect(shard.changes).toBe(0)
 })
 
-test('the bypass ends when the load falls to what the journal takes', () => {
+test('the bypass lapses when the load falls to what the journal takes', () => {
   const shard = new Shard()
   shard.run(THROTTLED, LARGE, 5000)
   expect(shard.isBypassing).toBe(true)
-  shard.run(THROTTLED, LARGE, 2000, 40)
+  shard.run(THROTTLED, LARGE, 10_000, 40)
   expect(shard.isBypassing).toBe(false)
+})
+
+test('a trial is judged only once the logs have switched', () => {
+  const shard = new Shard()
+  shard.switchMs = 1500
+  shard.run(THROTTLED, LARGE, 9000)
+  expect([shard.isBypassing, shard.changes]).toEqual([true, 1])
+})
+
+test('a pause of the load does not end the bypass', () => {
+  const shard = new Shard()
+  shard.run(THROTTLED, LARGE, 3000)
+  shard.run(THROTTLED, LARGE, 1, 2000)
+  expect([shard.run(THROTTLED, LARGE, 3000) >= 1, shard.changes]).toEqual([true, 1])
 })
 
 test('a disk that stalls for a second does not make the bypass look good', () => {
