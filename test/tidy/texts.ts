@@ -116,18 +116,3 @@ export function unmeasuredFigures(files: Files): string[] {
 function hasFigure(text: string, figure: string): boolean {
   return text.split(/[^\d.,]+/).includes(figure)
 }
-
-/**
- * Of programs that nobody compiles, which would tell when they are next run. What is built is not here yet; clients' programs
- * are run elsewhere, beside what they import.
- */
-export function missingImports(files: Files): string[] {
-  return [...files]
-    .filter(([path]) => path.endsWith('.mjs') && !path.endsWith('/program.mjs'))
-    .flatMap(([path, text]) =>
-      [...text.matchAll(/^(?:import|export|\}) ?.*from '(\.[^']+)'/gm)]
-        .map(([, target]) => join(dirname(path), target!))
-        .filter((target) => !target.startsWith('dist/') && !files.has(target))
-        .map((target) => `${path} imports ${target}, which is not there`),
-    )
-}

@@ -1,16 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import { bannedUses } from './banned.ts'
 import { folderCycles, importCycles, impureImports, upwardImports } from './imports.ts'
+import { missingImports } from './script-imports.ts'
 import { type Files, parseSources, projectFiles } from './source-files.ts'
-import {
-  deadLinks,
-  deadReferences,
-  longFiles,
-  looseDependencies,
-  missingImports,
-  traces,
-  unmeasuredFigures,
-} from './texts.ts'
+import { deadLinks, deadReferences, longFiles, looseDependencies, traces, unmeasuredFigures } from './texts.ts'
 
 const files = projectFiles(new URL('../..', import.meta.url).pathname)
 const sources = parseSources(files)
@@ -194,11 +187,20 @@ describe('each rule bites', () => {
     expect(unmeasured('', '1,439 requests')).toHaveLength(1)
   })
 
-  test('imports of what is not there', () => {
-    const missing = (text: string) => missingImports(pieces({ 'bench/a.mjs': text, 'scripts/lib/b.mjs': '' }))
-    expect(missing(`import { b } from '../scripts/lib/b.mjs'\nimport { c } from '../dist/c.js'`)).toEqual([])
-    expect(missing(`import {\n  b,\n} from '../scripts/b.mjs'`)).toEqual([
+  test('imports of a file or a name that is not there, in dist/ too', () => {
+    const others = {
+      'scripts/lib/b.mjs': 'export function b() {}',
+      'src/c.ts': 'export const c = 1; export type T = 1',
+    }
+    const missing = (text: string) => missingImports(pieces({ 'bench/a.mjs': text, ...others }))
+    expect(missing(`import { b } from '../scripts/lib/b.mjs'\nimport { c as d } from '../dist/c.js'`)).toEqual([])
+    expect(missing(`import {\n  b,\n} from '../scripts/b.mjs'; import '../dist/d.js'`)).toEqual([
       'bench/a.mjs imports scripts/b.mjs, which is not there',
+      'bench/a.mjs imports dist/d.js, which is not there',
+    ])
+    expect(missing(`import { T } from '../dist/c.js'; import * as all from '../dist/c.js'; all.c(all.e)`)).toEqual([
+      'bench/a.mjs imports T, which src/c.ts lacks',
+      'bench/a.mjs imports e, which src/c.ts lacks',
     ])
   })
 })
