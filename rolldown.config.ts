@@ -27,7 +27,7 @@ const LOADED_APART = [
   'cli/offline/dump',
   'cli/offline/rescuing',
   'native/load',
-  'broker/shard-thread',
+  'broker/threads/shard-thread',
 ]
 
 /** What the package exports, by its name in dist/esm/ and dist/cjs/. */

@@ -3,7 +3,7 @@
 //
 //   v2  isolation level   v4  leader epochs   v5  no end yet   v6  flexible   v7  -3 the largest timestamp   v8  -4 earliest local
 //   v9  -5 latest tiered (nothing is tiered: -1)            v10  timeout                  v11  -6 earliest not uploaded
-import { isAnyReplicas, READS_ALL, READS_COMMITTED, READS_STABLE, type ReaderKind } from '../log/commit-limit.ts'
+import { isAnyReplicas, READS_ALL, READS_COMMITTED, READS_STABLE, type ReaderKind } from '../log/read/commit-limit.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import {
   DURABLE,
@@ -30,7 +30,7 @@ import {
 } from '../wire/generated/02-list-offsets.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { READ_COMMITTED } from './isolation-level.ts'
-import { patientLeaderRefusal } from './leader-refusal.ts'
+import { patientLeaderRefusal } from './leader-error.ts'
 import { isTopicAllowed } from './permissions.ts'
 
 const codec = { read: readListOffsetsRequest, write: writeListOffsetsResponse }

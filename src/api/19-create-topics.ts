@@ -17,8 +17,8 @@ import {
 } from '../wire/generated/19-create-topics.ts'
 import { type BrokerConfig, configsInForce } from './broker-config.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
+import { errorFields, noTimeLeft } from './errors.ts'
 import { divide, isClusterAllowed, isTopicAllowed, topicDenied } from './permissions.ts'
-import { errorFields, noTimeLeft } from './refusals.ts'
 import { topicConfigEntries } from './topic-config-entries.ts'
 
 const codec = { read: readCreateTopicsRequest, write: writeCreateTopicsResponse }

@@ -14,8 +14,8 @@ import {
   writeDeleteTopicsResponse,
 } from '../wire/generated/20-delete-topics.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
+import { errorFields, noTimeLeft } from './errors.ts'
 import { isClusterAllowed, isTopicAllowed, topicDenied } from './permissions.ts'
-import { errorFields, noTimeLeft } from './refusals.ts'
 
 const TOPIC_ID_VERSION = 6
 /** Before this version clients don't know TOPIC_DELETION_DISABLED. */

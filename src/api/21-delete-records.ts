@@ -15,7 +15,7 @@ import {
   writeDeleteRecordsResponse,
 } from '../wire/generated/21-delete-records.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
-import { leaderRefusal } from './leader-refusal.ts'
+import { leaderRefusal } from './leader-error.ts'
 import { isTopicAllowed } from './permissions.ts'
 
 const DELETIONS_AT_ONCE = 64

@@ -14,7 +14,7 @@ import {
   writeOffsetForLeaderEpochResponse,
 } from '../wire/generated/23-offset-for-leader-epoch.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
-import { patientLeaderRefusal } from './leader-refusal.ts'
+import { patientLeaderRefusal } from './leader-error.ts'
 import { isClusterAllowed, isTopicAllowed } from './permissions.ts'
 
 const codec = { read: readOffsetForLeaderEpochRequest, write: writeOffsetForLeaderEpochResponse }

@@ -15,7 +15,7 @@ import {
   writeWriteTxnMarkersResponse,
 } from '../wire/generated/27-write-txn-markers.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
-import { leaderRefusal } from './leader-refusal.ts'
+import { leaderRefusal } from './leader-error.ts'
 import { isClusterAllowed } from './permissions.ts'
 
 const MARKERS_AT_ONCE = 64

@@ -25,8 +25,8 @@ import {
 } from '../wire/generated/32-describe-configs.ts'
 import { type BrokerConfig, configsInForce } from './broker-config.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
+import { errorFields } from './errors.ts'
 import { configDenial } from './permissions.ts'
-import { errorFields } from './refusals.ts'
 import { ConfigSource, sourceOf, topicConfigEntries, topicConfigSynonyms } from './topic-config-entries.ts'
 
 /** Kafka's numbers for the types of values. */

@@ -7,8 +7,8 @@ import {
   writeCreatePartitionsResponse,
 } from '../wire/generated/37-create-partitions.ts'
 import { defineControlApi } from './define-api.ts'
+import { errorFields, noTimeLeft } from './errors.ts'
 import { divide, isTopicAllowed, topicDenied } from './permissions.ts'
-import { errorFields, noTimeLeft } from './refusals.ts'
 
 const codec = { read: readCreatePartitionsRequest, write: writeCreatePartitionsResponse }
 

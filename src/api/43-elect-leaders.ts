@@ -12,8 +12,8 @@ import {
   writeElectLeadersResponse,
 } from '../wire/generated/43-elect-leaders.ts'
 import { defineControlApi } from './define-api.ts'
+import { errorFields } from './errors.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
-import { errorFields } from './refusals.ts'
 
 /** By their numbers on the wire. */
 const ELECTIONS = ['preferred', 'unclean'] as const

@@ -10,8 +10,8 @@ import {
   writeAlterPartitionReassignmentsResponse,
 } from '../wire/generated/45-alter-partition-reassignments.ts'
 import { defineControlApi } from './define-api.ts'
+import { errorFields } from './errors.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
-import { errorFields } from './refusals.ts'
 
 const codec = { read: readAlterPartitionReassignmentsRequest, write: writeAlterPartitionReassignmentsResponse }
 

@@ -8,8 +8,8 @@ import {
   writeListPartitionReassignmentsResponse,
 } from '../wire/generated/46-list-partition-reassignments.ts'
 import { defineControlApi } from './define-api.ts'
+import { errorFields } from './errors.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
-import { errorFields } from './refusals.ts'
 
 const codec = { read: readListPartitionReassignmentsRequest, write: writeListPartitionReassignmentsResponse }
 

@@ -8,8 +8,8 @@ import {
   writeDescribeClientQuotasResponse,
 } from '../wire/generated/48-describe-client-quotas.ts'
 import { defineShardApi } from './define-api.ts'
+import { errorFields } from './errors.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
-import { errorFields } from './refusals.ts'
 
 const codec = { read: readDescribeClientQuotasRequest, write: writeDescribeClientQuotasResponse }
 

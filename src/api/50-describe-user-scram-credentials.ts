@@ -11,8 +11,8 @@ import {
   writeDescribeUserScramCredentialsResponse,
 } from '../wire/generated/50-describe-user-scram-credentials.ts'
 import { defineControlApi } from './define-api.ts'
+import { errorFields } from './errors.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
-import { errorFields } from './refusals.ts'
 
 const codec = { read: readDescribeUserScramCredentialsRequest, write: writeDescribeUserScramCredentialsResponse }
 

@@ -4,7 +4,7 @@
 //   v1  when each voter has fetched and caught up       v2  directory ids, nodes, messages
 import { ErrorCode } from '../model/error-codes.ts'
 import { METADATA_PARTITION, METADATA_TOPIC } from '../model/ids.ts'
-import type { DescribedReplica, QuorumDescription } from '../raft/quorum-description.ts'
+import type { DescribedReplica, QuorumDescription } from '../raft/machine/quorum-description.ts'
 import { Operation } from '../security/authorizer.ts'
 import {
   type DescribeQuorumRequest,
@@ -15,8 +15,8 @@ import {
   writeDescribeQuorumResponse,
 } from '../wire/generated/55-describe-quorum.ts'
 import { defineControlApi } from './define-api.ts'
+import { errorFields } from './errors.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
-import { errorFields } from './refusals.ts'
 
 const codec = { read: readDescribeQuorumRequest, write: writeDescribeQuorumResponse }
 

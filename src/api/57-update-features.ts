@@ -11,8 +11,8 @@ import {
   writeUpdateFeaturesResponse,
 } from '../wire/generated/57-update-features.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
+import { errorFields } from './errors.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
-import { errorFields } from './refusals.ts'
 
 const RESULTS_VERSION_MAX = 1
 /** By their numbers on the wire. */

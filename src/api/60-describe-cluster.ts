@@ -16,8 +16,8 @@ import {
 import { authorizedOperations, OPERATIONS_NOT_ASKED } from './authorized-operations.ts'
 import { controllerForClients } from './controller-for-clients.ts'
 import { defineControlApi, defineShardApi, type RequestContext } from './define-api.ts'
+import { errorFields } from './errors.ts'
 import { isClusterAllowed } from './permissions.ts'
-import { errorFields } from './refusals.ts'
 
 const BROKERS = 1
 const CONTROLLERS = 2

@@ -14,8 +14,8 @@ import {
   writeDescribeProducersResponse,
 } from '../wire/generated/61-describe-producers.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
+import { errorFields } from './errors.ts'
 import { isTopicAllowed, topicDenied } from './permissions.ts'
-import { errorFields } from './refusals.ts'
 
 const codec = { read: readDescribeProducersRequest, write: writeDescribeProducersResponse }
 

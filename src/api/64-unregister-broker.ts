@@ -7,8 +7,8 @@ import {
   writeUnregisterBrokerResponse,
 } from '../wire/generated/64-unregister-broker.ts'
 import { defineControlApi } from './define-api.ts'
+import { errorFields } from './errors.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
-import { errorFields } from './refusals.ts'
 
 const codec = { read: readUnregisterBrokerRequest, write: writeUnregisterBrokerResponse }
 

@@ -7,8 +7,8 @@ import {
   writeControllerRegistrationResponse,
 } from '../wire/generated/70-controller-registration.ts'
 import { defineControlApi } from './define-api.ts'
+import { errorFields } from './errors.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
-import { errorFields } from './refusals.ts'
 
 const codec = { read: readControllerRegistrationRequest, write: writeControllerRegistrationResponse }
 

@@ -25,8 +25,8 @@ import {
   writeDeleteAclsResponse,
 } from '../wire/generated/31-delete-acls.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
+import { errorFields } from './errors.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
-import { errorFields } from './refusals.ts'
 
 function refusal(operation: Operation, context: ShardContext, message = 'No Authorizer is configured.') {
   const disabled: Refusal = { error: ErrorCode.SecurityDisabled, message }

@@ -11,8 +11,8 @@ import { RESOURCE_BROKER, RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, RESOURCE_TOPI
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
 import type { ControlContext, ForwardingContext } from './define-api.ts'
+import { errorFields } from './errors.ts'
 import { configDenial } from './permissions.ts'
-import { errorFields } from './refusals.ts'
 
 /** Kafka's numbers for operations. */
 const OPERATIONS: readonly ConfigChange['operation'][] = ['set', 'delete', 'append', 'subtract']

@@ -1,7 +1,7 @@
 // The partitions that a fetch looks at: those that its request names or, in a session that goes on, those that have news.
 //
 // Owner: its call. What it has made is used again by the next request.
-import { READS_ALL, READS_ALL_PROMPTLY, type ReaderKind } from '../log/commit-limit.ts'
+import { READS_ALL, READS_ALL_PROMPTLY, type ReaderKind } from '../log/read/commit-limit.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { FetchPartition } from '../wire/generated/01-fetch.ts'
 import { ROWS_KEPT_MAX } from '../wire/rows.ts'

@@ -3,8 +3,8 @@
 //
 // Any broker takes them, and hands them on. On the controllers' own listener the quorum reads them itself: see raft/messages.
 import type { ErrorCode } from '../model/error-codes.ts'
+import type { ChangeVotersRequest } from '../raft/machine/quorum-messages.ts'
 import { voterToAdd, voterToRemove } from '../raft/messages/change-voters.ts'
-import type { ChangeVotersRequest } from '../raft/quorum-messages.ts'
 import { Operation } from '../security/authorizer.ts'
 import {
   addRaftVoterApi,
@@ -17,8 +17,8 @@ import {
   writeRemoveRaftVoterResponse,
 } from '../wire/generated/81-remove-raft-voter.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
+import { errorFields } from './errors.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
-import { errorFields } from './refusals.ts'
 
 export const addRaftVoter = defineControlApi(
   addRaftVoterApi,

@@ -9,7 +9,7 @@ import type { MetadataImage } from '../metadata/image.ts'
 import { ErrorCode, errorName } from '../model/error-codes.ts'
 import type { Log } from '../observe/log.ts'
 import type { Reader } from '../wire/reader.ts'
-import type { ControllerChannel } from './controller-channel.ts'
+import type { ControllerChannel } from './control/controller-channel.ts'
 
 const SET = 0
 

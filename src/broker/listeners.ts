@@ -15,8 +15,8 @@ import type { LimitedLog } from '../observe/limited-log.ts'
 import type { Log } from '../observe/log.ts'
 import { SleepFlags } from '../ring/sleep.ts'
 import type { SharedMemory } from '../shard/shared-memory.ts'
-import { Acceptors } from './acceptors.ts'
-import type { ShardHandle } from './shard-handle.ts'
+import { Acceptors } from './threads/acceptors.ts'
+import type { ShardHandle } from './threads/shard-handle.ts'
 
 const BACKLOG = 1024
 const EVERY_ADDRESS = '::'

@@ -5,7 +5,7 @@
 import { featuresRefusal } from '../controller/features.ts'
 import { type MetadataBatch, MetadataImage } from '../metadata/image.ts'
 import { type JudgedSettings, mayProtect, protectionsRefusal } from '../metadata/protections.ts'
-import type { RecoveredMetadata } from '../raft/recovery.ts'
+import type { RecoveredMetadata } from '../raft/store/recovery.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 
 /** `settings`: null judges the features alone. */

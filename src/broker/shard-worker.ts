@@ -3,7 +3,7 @@ import { parentPort } from 'node:worker_threads'
 import { assert } from '../lib/assert.ts'
 import { loadNative } from '../native/load.ts'
 import type { ShardData } from '../net/thread-messages.ts'
-import { runShard } from './shard-thread.ts'
+import { runShard } from './threads/shard-thread.ts'
 
 const port = parentPort
 assert(port !== null, 'a shard runs in a worker thread')

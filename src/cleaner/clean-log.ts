@@ -9,9 +9,9 @@ import { decompressedBatch } from '../compression/record-batches.ts'
 import { LIMITS } from '../config/limits.ts'
 import type { Crc32c } from '../lib/crc32c.ts'
 import type { Disk, DiskFile } from '../lib/env.ts'
-import { readBatchRun } from '../log/batch-run.ts'
+import { readBatchRun } from '../log/read/batch-run.ts'
 import { TombstoneHold, type TombstoneReport } from '../log/retention-hold.ts'
-import { segmentPath } from '../log/segment.ts'
+import { segmentPath } from '../log/segment/segment.ts'
 import {
   BATCH_MAGIC,
   batchBaseOffset,

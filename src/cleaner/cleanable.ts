@@ -8,7 +8,7 @@
 // The segment that holds the last stable offset keeps all its batches: consumers of committed records wait for their position to
 // get there, and it does so only by the batches before.
 import type { PartitionLog } from '../log/partition-log.ts'
-import type { Segment } from '../log/segment.ts'
+import type { Segment } from '../log/segment/segment.ts'
 
 export interface Cleanable {
   readonly log: PartitionLog

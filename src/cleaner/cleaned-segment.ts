@@ -2,7 +2,7 @@
 // with its indexes. While all that comes is as it was in the one segment that it stands for, nothing is written.
 import type { Disk, DiskFile } from '../lib/env.ts'
 import type { LogIdentity } from '../log/identity.ts'
-import { Segment } from '../log/segment.ts'
+import { Segment } from '../log/segment/segment.ts'
 import { batchBaseOffset, batchLastOffset, batchMaxTimestamp } from '../wire/record-batch.ts'
 import { Writer } from '../wire/writer.ts'
 import { cleanedPath } from './segment-swap.ts'

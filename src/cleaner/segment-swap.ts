@@ -7,8 +7,8 @@
 //   <base>.log             its name once the files of those are gone, and that is durable.
 import type { Disk } from '../lib/env.ts'
 import type { LogIdentity } from '../log/identity.ts'
-import { Segment, segmentPath } from '../log/segment.ts'
-import { removeSegmentFiles } from '../log/segment-files.ts'
+import { Segment, segmentPath } from '../log/segment/segment.ts'
+import { removeSegmentFiles } from '../log/segment/segment-files.ts'
 
 const INDEXES = ['index', 'timeindex'] as const
 

@@ -7,7 +7,7 @@ import { ZERO_UUID } from '../model/uuid.ts'
 import { chosenOf } from './chosen-partitions.ts'
 import { byTopic, type Cluster, nameOf, type TopicChoice, type TopicPartition } from './cluster.ts'
 import { committedBy, describedBy } from './group-describe.ts'
-import { groupRefusalOf, throwIfGroupRefused } from './group-refusals.ts'
+import { groupRefusalOf, throwIfGroupRefused } from './group-errors.ts'
 import type { Result } from './remote.ts'
 import { table } from './table.ts'
 

@@ -89,7 +89,7 @@ async function runStart(file: string | undefined, { override = [] }: { override?
   setFlagsFromString('--no-memory-reducer')
   // Loaded here, so that the other commands do without.
   const [{ startWorkers }, { createLog }, { start }] = await Promise.all([
-    import('../broker/shard-handle.ts'),
+    import('../broker/threads/shard-handle.ts'),
     import('../observe/log.ts'),
     import('./start.ts'),
   ])

@@ -5,7 +5,7 @@ import { topicConfigs } from './topic-configs.ts'
 import type { KeyFacts } from './values.ts'
 
 /** By name. They do no more than give topics a default, but for the rates of replication and the expiration of producers. */
-export const changeableDefaults: ReadonlyMap<string, KeyFacts> = new Map([
+export const changeableDefaults: ReadonlyMap<string, KeyFacts> = new Map<string, KeyFacts>([
   ...[...topicConfigs.values()].flatMap(({ synonyms }) =>
     synonyms.flatMap(({ name }) => {
       const facts: KeyFacts | undefined = KAFKA_KEYS[name as keyof typeof KAFKA_KEYS]

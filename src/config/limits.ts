@@ -180,7 +180,7 @@ export function journalGroupBytesMax(journalBytes: number): number {
   return journalFileBytes(journalBytes) / 2
 }
 
-/** The longest batch that goes by way of such a journal. A topic that takes longer ones goes past it: see storage/direct-writes.ts. */
+/** The longest batch that goes by way of such a journal. A topic that takes longer ones goes past it: see storage/write/direct-writes.ts. */
 export function journalBatchBytesMax(journalBytes: number): number {
   return journalGroupBytesMax(journalBytes) - LIMITS.journalGroupOverheadBytes
 }
@@ -277,7 +277,7 @@ export function drainBounds(journalBytes: number): DrainBounds {
   }
 }
 
-/** How a durable log is written that bypasses the journal: see storage/journal-bypass.ts. */
+/** How a durable log is written that bypasses the journal: see storage/write/journal-bypass.ts. */
 export interface StreamBounds {
   /** Written and not synced, of one log: then it is synced though nobody waits for it. */
   pausedBytesMax: number

@@ -1,6 +1,6 @@
-// The console's thread: see broker/console-thread.ts, which starts and ends it.
+// The console's thread: see broker/http/console-thread.ts, which starts and ends it.
 import { parentPort, workerData } from 'node:worker_threads'
-import type { ConsoleNode, ConsoleQuestion, ConsoleReply } from '../broker/console-thread.ts'
+import type { ConsoleNode, ConsoleQuestion, ConsoleReply } from '../broker/http/console-thread.ts'
 import { ConsolePages } from './console.ts'
 
 const pages = new ConsolePages(workerData as ConsoleNode)

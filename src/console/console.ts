@@ -3,7 +3,7 @@
 //   /console/            the page                     to everybody who may connect
 //   /console/api/…       what it shows, as JSON       with the token, or to all on this machine if the node is open
 //   POST …               changes                      with the token
-import type { ConsoleNode } from '../broker/console-thread.ts'
+import type { ConsoleNode } from '../broker/http/console-thread.ts'
 import { statusOf } from '../cli/health/health.ts'
 import { InputError, type Result } from '../cli/remote.ts'
 import { RefusedError } from '../client/client.ts'

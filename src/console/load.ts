@@ -1,5 +1,5 @@
 // What the node has done since its start, read from the memory that its threads count in: nobody is asked.
-import type { ConsoleNode } from '../broker/console-thread.ts'
+import type { ConsoleNode } from '../broker/http/console-thread.ts'
 import { COUNTER, TotalCounters } from '../observe/counters.ts'
 import { bucketEndMicros, HISTOGRAM, Histograms, sumOf } from '../observe/histograms.ts'
 import type { Load } from './answers.ts'

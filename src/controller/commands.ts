@@ -96,7 +96,7 @@ export interface Commands {
     command: {
       /** A new cluster gets these, or as little as it needs. */
       readonly records?: readonly AnyMetadataRecord[]
-      /** See broker/producer-id-mark.ts. */
+      /** See broker/directories/producer-id-mark.ts. */
       readonly producerIdMark?: number
       /** The other controllers are lost for good, and with them the end of the metadata log. */
       readonly isRescued?: boolean

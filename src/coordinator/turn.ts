@@ -3,7 +3,7 @@
 
 import { assert } from '../lib/assert.ts'
 import { Deadlines, type Timed } from '../lib/deadlines.ts'
-import type { CoordinatorRecord, EndedTransaction, GroupEffects, TransactionProducer } from './group-border.ts'
+import type { CoordinatorRecord, EndedTransaction, GroupEffects, TransactionProducer } from './groups/group-border.ts'
 
 /**
  * A timer that may be put off again and again at no cost: it keeps its place in the heap, and when its turn comes too

@@ -18,11 +18,11 @@ import {
   WINDOW_WORDS,
 } from '../native/contract.ts'
 import { SleepFlags } from '../ring/sleep.ts'
-import { WATCH_ANSWER } from '../shard/messages/kinds.ts'
-import type { Message, Request } from '../shard/messages/message.ts'
-import { relieve } from '../shard/messages/relieve.ts'
-import { WatchCancel, WatchMessage } from '../shard/messages/watch.ts'
-import { Peers } from '../shard/peers.ts'
+import { WATCH_ANSWER } from '../shard/cross-shard/messages/kinds.ts'
+import type { Message, Request } from '../shard/cross-shard/messages/message.ts'
+import { relieve } from '../shard/cross-shard/messages/relieve.ts'
+import { WatchCancel, WatchMessage } from '../shard/cross-shard/messages/watch.ts'
+import { Peers } from '../shard/cross-shard/shard-channels.ts'
 import type { SharedMemory } from '../shard/shared-memory.ts'
 
 /** Waking a thread costs as much as filling a batch: messages that lend so many bytes between them share it. */

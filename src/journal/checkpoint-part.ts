@@ -254,7 +254,7 @@ export interface PartBody {
 export type IsWanted = (topicId: string, partition: number) => boolean
 
 /**
- * A sleeping log writes a row that has nothing but batches (storage/sleeping-logs.ts). The decoder offers those batches to this function.
+ * A sleeping log writes a row that has nothing but batches (storage/recovery/sleeping-logs.ts). The decoder offers those batches to this function.
  * If it takes them it returns true, and the row is not decoded.
  */
 export type TakeBare = (topicId: string, partition: number, batches: Uint8Array) => boolean

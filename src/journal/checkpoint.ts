@@ -12,8 +12,8 @@
 // run before it as it was: its checkpoints in the other slots, its journals untouched.
 import type { Crc32c } from '../lib/crc32c.ts'
 import type { Disk, DiskFile } from '../lib/env.ts'
-import type { ProducerBatch } from '../log/producer-state.ts'
-import type { TransactionalProducer } from '../log/transactions.ts'
+import type { ProducerBatch } from '../log/producers/producer-state.ts'
+import type { TransactionalProducer } from '../log/producers/transactions.ts'
 import {
   decodeBody,
   decodePartHeader,

@@ -2,7 +2,7 @@
 // (a sync then writes data only), and opened past the page cache. Where files are only memory they take what was written.
 //
 // Owner: the shard. They come one after the other while the shard serves already: a new data directory needs some time to
-// write them, and the journal goes on as soon as it has one. A journal that grows gets more files (storage/journal-growth.ts).
+// write them, and the journal goes on as soon as it has one. A journal that grows gets more files (storage/checkpoint/journal-growth.ts).
 //
 // Invariant: a file's name is durable before the file has a group, and the files with groups that are needed have no gap in their numbers.
 import { LIMITS } from '../config/limits.ts'

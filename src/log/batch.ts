@@ -7,7 +7,7 @@
 // A control record, which the journal keeps for the log and which is no part of it, travels as a batch without bytes.
 import { ENTRY_APPEND } from './entry-kinds.ts'
 import type { PartitionLog } from './partition-log.ts'
-import type { Segment } from './segment.ts'
+import type { Segment } from './segment/segment.ts'
 
 /** The sequence of a batch that recovery has kept in memory: in this run's journal it is not, but in the log's row. */
 export const KEPT = -1

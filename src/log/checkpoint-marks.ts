@@ -1,6 +1,6 @@
 // Remembers what checkpoints say of one log: which snapshot has its last row, and whether that row is durable.
 //
-// Owner: the shard. Snapshots (storage/row-changes.ts) and the checkpointer (storage/checkpointer.ts) tell it what they did; the log
+// Owner: the shard. Snapshots (storage/checkpoint/row-changes.ts) and the checkpointer (storage/checkpoint/checkpointer.ts) tell it what they did; the log
 // itself tells it of a cut, and of the first gap between its offsets.
 
 export class CheckpointMarks {

@@ -3,7 +3,7 @@
 import { LeaderEpochs } from '../replication/leader-epochs.ts'
 import type { LogIdentity } from './identity.ts'
 import type { RecoveredLog } from './partition-log.ts'
-import { Segment } from './segment.ts'
+import { Segment } from './segment/segment.ts'
 
 export function emptyLogAt(identity: LogIdentity, offset: number, leaderEpoch = 0): RecoveredLog {
   return {

@@ -1,7 +1,7 @@
-// Reports read this summary of a log. An open log is its own summary. A sleeping log makes one without waking (storage/sleeping-logs.ts).
+// Reports read this summary of a log. An open log is its own summary. A sleeping log makes one without waking (storage/recovery/sleeping-logs.ts).
 import type { LogIdentity } from './identity.ts'
 import type { LogProgress } from './log-progress.ts'
-import type { Segment } from './segment.ts'
+import type { Segment } from './segment/segment.ts'
 
 export interface LogSummary
   extends Pick<LogProgress, 'endOffset' | 'durableOffset' | 'highWatermark' | 'inSync' | 'isClosed'> {

@@ -5,7 +5,7 @@
 //
 // A journaled log has its batches durable in the journal before they are drained to their segment. A direct log has them written to
 // its segment only: its topic has `millrace.durability=os`, or so much comes that a second copy would cost too much; see
-// storage/direct-writes.ts, which also takes a log from one to the other.
+// storage/write/direct-writes.ts, which also takes a log from one to the other.
 //
 // Offsets have no gaps, except where compaction left some out, here or at the leader that this log follows.
 //
@@ -20,14 +20,14 @@ import { CheckpointMarks } from './checkpoint-marks.ts'
 import { ENTRY_APPEND_SPARSE } from './entry-kinds.ts'
 import type { LogIdentity } from './identity.ts'
 import { LogProgress } from './log-progress.ts'
-import { snapshotOf } from './producer-snapshot.ts'
-import { ProducerState, SEQUENCE_OK } from './producer-state.ts'
+import { ProducerState, SEQUENCE_OK } from './producers/producer-state.ts'
+import { Transactions } from './producers/transactions.ts'
 import { RetentionHold } from './retention-hold.ts'
-import { mustRoll } from './rolling.ts'
-import { SEGMENT_GAP_MAX, type Segment } from './segment.ts'
-import { type RollSource, SegmentList } from './segment-list.ts'
+import { snapshotOf } from './segment/producer-snapshot.ts'
+import { mustRoll } from './segment/rolling.ts'
+import { SEGMENT_GAP_MAX, type Segment } from './segment/segment.ts'
+import { type RollSource, SegmentList } from './segment/segment-list.ts'
 import { Tail } from './tail.ts'
-import { Transactions } from './transactions.ts'
 
 /** Is told before what a log's row in a checkpoint says changes. */
 export interface RowWatcher {

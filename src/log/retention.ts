@@ -9,7 +9,7 @@
 //
 // Pure, and without an allocation, since each log is asked in turn and most are idle.
 import type { PartitionLog } from './partition-log.ts'
-import type { Segment } from './segment.ts'
+import type { Segment } from './segment/segment.ts'
 
 /** How many of the oldest segments go at `timeMs`. A segment whose age is not known stays: see `undatedSegment`. */
 export function expiredCount(log: PartitionLog, timeMs: number): number {

@@ -4,7 +4,7 @@
 // Owner: the shard. The classes of storage/ that write segments change it: drainer.ts, direct-writes.ts, stream-syncs.ts and
 // journal-bypass.ts. Fetches tell it of their reads.
 import { RecentWrites } from './recent-writes.ts'
-import type { Segment } from './segment.ts'
+import type { Segment } from './segment/segment.ts'
 
 /** As a shift: the average is over about two to the power of it. */
 const SYNCS_AVERAGED = 3
@@ -36,7 +36,7 @@ export class WriteState {
     return this.#isBusy
   }
 
-  /** So much comes that a copy in the journal would cost more than syncs of the log's own; see storage/journal-bypass.ts. */
+  /** So much comes that a copy in the journal would cost more than syncs of the log's own; see storage/write/journal-bypass.ts. */
   get isStreaming(): boolean {
     return this.#isStreaming
   }

@@ -4,7 +4,7 @@
 // Owner: the shard's loop. A connection moves between two requests: nothing of it is under way, here or in the reactor. One
 // goes a tick at most, and none to a shard that has more of them, so that a partition to which everybody writes does not
 // gather all connections. One that goes after its partition, which has moved, goes to any.
-import { AcceptedConnection } from '../shard/messages/accepted.ts'
+import { AcceptedConnection } from '../shard/cross-shard/messages/accepted.ts'
 import type { Connection } from './connection.ts'
 
 export interface MovesOptions {

@@ -13,15 +13,15 @@ import type { Caller } from '../model/caller.ts'
 import type { Uuid } from '../model/uuid.ts'
 import type { PackedMetadata } from '../raft/packed-metadata.ts'
 import type { IsrAnswer, IsrChange } from '../replication/in-sync.ts'
-import type { GroupLags } from '../shard/group-lags.ts'
-import type { HeldPartition } from '../shard/held-readers.ts'
-import type { PartitionLoad } from '../shard/partition-loads.ts'
-import type { AllPartitionOffsets } from '../shard/partition-offsets.ts'
+import type { GroupLags } from '../shard/reports/group-lags.ts'
+import type { PartitionLoad } from '../shard/reports/partition-loads.ts'
+import type { AllPartitionOffsets } from '../shard/reports/partition-offsets.ts'
 import type { SharedMemory } from '../shard/shared-memory.ts'
+import type { HeldPartition } from '../shard/transactions/hanging-transactions.ts'
+import type { OffsetChange, PartitionOffset } from '../storage/disk/offset-checkpoint.ts'
+import type { ShardDirectories } from '../storage/disk/shard-directory.ts'
 import type { MovedLog } from '../storage/log-moves.ts'
-import type { OffsetChange, PartitionOffset } from '../storage/offset-checkpoint.ts'
-import type { ShardDirectories } from '../storage/own-directory.ts'
-import type { RecoveryReport } from '../storage/shard-recovery.ts'
+import type { RecoveryReport } from '../storage/recovery/shard-recovery.ts'
 import type { UnknownPartition } from '../storage/unknown-partition.ts'
 import type { CleaningState } from '../upkeep/cleaning.ts'
 import type { HeldState } from '../upkeep/retention-holds.ts'
@@ -113,7 +113,7 @@ export type ToShard =
   | { type: 'topics-created'; id: number; errors: ReadonlyMap<string, number> }
   /** What the controller says to changes that the shard has asked for. */
   | { type: 'isr-altered'; answers: readonly IsrAnswer[] }
-  /** A partition is to move to another shard of its log directory: see broker/partition-mover.ts. */
+  /** A partition is to move to another shard of its log directory: see broker/threads/partition-mover.ts. */
   | { type: 'ask-may-move'; checkpointMsMax: number }
   | { type: 'hold-partition'; topicId: Uuid; partition: number }
   | { type: 'give-partition'; shard: number }

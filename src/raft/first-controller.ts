@@ -5,10 +5,10 @@
 import type { Disk } from '../lib/env.ts'
 import { replaceSmallFile } from '../lib/files.ts'
 import { join } from '../lib/paths.ts'
-import { LogDirectoryError } from './log-directory.ts'
+import { isSameReplica, type ReplicaKey } from './machine/replicas.ts'
 import type { ClusterPlace } from './quorum-start.ts'
-import { namesVoters, type RecoveredMetadata, SINGLE_NODE } from './recovery.ts'
-import { isSameReplica, type ReplicaKey } from './replicas.ts'
+import { LogDirectoryError } from './store/log-directory.ts'
+import { namesVoters, type RecoveredMetadata, SINGLE_NODE } from './store/recovery.ts'
 
 /** The operator does this with a node whose history is not the cluster's. */
 export const HOW_TO_REJOIN =

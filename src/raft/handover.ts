@@ -5,9 +5,9 @@
 import { nextTurn } from '../lib/timers.ts'
 import type { MetadataBatch } from '../metadata/image.ts'
 import { batchBaseOffset, batchBytes, batchLastOffset } from '../wire/record-batch.ts'
-import type { MetadataLog } from './metadata-log.ts'
-import type { MetadataDecoder } from './record-codec.ts'
-import type { FoundBatch } from './recovery.ts'
+import type { MetadataLog } from './store/metadata-log.ts'
+import type { MetadataDecoder } from './store/record-codec.ts'
+import type { FoundBatch } from './store/recovery.ts'
 
 /** One turn of the loop decodes so much, unless a batch is longer. */
 const READ_BYTES_MAX = 64 << 10

@@ -1,7 +1,7 @@
 // Metadata on its way from the control thread to the shards: as bytes, like in the log. To copy its records to each shard as objects
 // would take the control thread several times as long, for each of them.
 import type { MetadataBatch } from '../metadata/image.ts'
-import { MetadataDecoder, MetadataEncoder } from './record-codec.ts'
+import { MetadataDecoder, MetadataEncoder } from './store/record-codec.ts'
 
 /** Plain data, fit for postMessage. */
 export interface PackedMetadata extends Pick<MetadataBatch, 'offset' | 'epoch' | 'isPart'> {

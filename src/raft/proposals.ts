@@ -1,6 +1,6 @@
 // Keeps what this node proposes while it leads: commands that wait for the next batch, and callers that wait for a commit. Pure.
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
-import type { MetadataEncoder } from './record-codec.ts'
+import type { MetadataEncoder } from './store/record-codec.ts'
 
 /** More records of a command are divided between batches. */
 const COMMAND_RECORDS_MAX = 10_000

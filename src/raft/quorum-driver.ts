@@ -3,7 +3,7 @@
 //
 //   proposals.ts      what is to be written while this node leads
 //   quorum-store.ts   the disk, and what is handed over from there
-//   peers-driver.ts   requests to the other nodes
+//   connections-driver.ts   requests to the other nodes
 //
 // Owned by the control thread. All that comes of an event is carried out before the next; only writes of the log go on behind.
 //
@@ -20,22 +20,13 @@ import { ErrorCode } from '../model/error-codes.ts'
 import { NO_BROKER } from '../model/ids.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 import { Alarm } from './alarm-driver.ts'
+import { type ConnectToPeer, Peers } from './connections-driver.ts'
 import { markSingleNode } from './first-controller.ts'
-import { makeSnapshot, type SnapshotTask } from './make-snapshot.ts'
-import type { FetchedRecords } from './messages/fetch.ts'
-import { OwnSnapshots } from './own-snapshots.ts'
-import { type ConnectToPeer, Peers } from './peers-driver.ts'
-import { BATCH_RECORDS_MAX, NotLeaderError, Proposals } from './proposals.ts'
-import type { QuorumEffect, QuorumEvent } from './quorum-border.ts'
-import { describeQuorum, type QuorumDescription } from './quorum-description.ts'
-import type { QuorumMachine } from './quorum-machine.ts'
-import type { ChangeVotersAnswer, ChangeVotersRequest, QuorumAnswer, QuorumRequest } from './quorum-messages.ts'
-import type { QuorumTimes } from './quorum-node.ts'
-import { bootstrapPeers, type ClusterPlace, controllerListener, machineAt, QUORUM_TIMES } from './quorum-start.ts'
-import { QuorumStore } from './quorum-store.ts'
-import type { BatchContent } from './record-batches.ts'
-import { MetadataEncoder } from './record-codec.ts'
-import { namesVoters, type RecoveredMetadata, recoverMetadata } from './recovery.ts'
+import type { QuorumEffect, QuorumEvent } from './machine/quorum-border.ts'
+import { describeQuorum, type QuorumDescription } from './machine/quorum-description.ts'
+import type { QuorumMachine } from './machine/quorum-machine.ts'
+import type { ChangeVotersAnswer, ChangeVotersRequest, QuorumAnswer, QuorumRequest } from './machine/quorum-messages.ts'
+import type { QuorumTimes } from './machine/quorum-node.ts'
 import {
   DYNAMIC_VOTERS,
   type Endpoint,
@@ -44,9 +35,18 @@ import {
   type ReplicaKey,
   STATIC_VOTERS,
   withKraftVersions,
-} from './replicas.ts'
-import type { SnapshotId } from './snapshot.ts'
-import { VoterSearch } from './voter-search.ts'
+} from './machine/replicas.ts'
+import type { SnapshotId } from './machine/snapshot-id.ts'
+import { VoterSearch } from './machine/voter-search.ts'
+import type { FetchedRecords } from './messages/fetch.ts'
+import { BATCH_RECORDS_MAX, NotLeaderError, Proposals } from './proposals.ts'
+import { bootstrapPeers, type ClusterPlace, controllerListener, machineAt, QUORUM_TIMES } from './quorum-start.ts'
+import { OwnSnapshots } from './store/local-snapshots.ts'
+import { makeSnapshot, type SnapshotTask } from './store/make-snapshot.ts'
+import { QuorumStore } from './store/quorum-store.ts'
+import type { BatchContent } from './store/record-batches.ts'
+import { MetadataEncoder } from './store/record-codec.ts'
+import { namesVoters, type RecoveredMetadata, recoverMetadata } from './store/recovery.ts'
 
 /** The nodes of a cluster start one after the other. Whoever is missing later is missed again. */
 const START_MS = 10_000

@@ -1,12 +1,12 @@
 // The quorum's machine as a node starts with it: from its settings, and from what its disk has. Control thread.
 import type { Env } from '../lib/env.ts'
 import { becomesFirstVoter } from './first-controller.ts'
-import { LogDirectoryError } from './log-directory.ts'
-import { LogOutline } from './log-outline.ts'
-import { QuorumMachine } from './quorum-machine.ts'
-import type { QuorumTimes } from './quorum-node.ts'
-import { namesVoters, type RecoveredMetadata } from './recovery.ts'
-import { type Endpoint, isSameReplica, type Peer, type ReplicaKey, type Voter } from './replicas.ts'
+import { LogOutline } from './machine/log-outline.ts'
+import { QuorumMachine } from './machine/quorum-machine.ts'
+import type { QuorumTimes } from './machine/quorum-node.ts'
+import { type Endpoint, isSameReplica, type Peer, type ReplicaKey, type Voter } from './machine/replicas.ts'
+import { LogDirectoryError } from './store/log-directory.ts'
+import { namesVoters, type RecoveredMetadata } from './store/recovery.ts'
 
 /** A node's place in a cluster. */
 export interface ClusterPlace {

@@ -1,7 +1,7 @@
 // Makes a snapshot of the metadata on a thread of its own: it reads and writes files only. See lib/worker-pool.ts.
 import { realDisk } from '../lib/real-env.ts'
 import { loadNative } from '../native/load.ts'
-import { makeSnapshot, type SnapshotTask } from './make-snapshot.ts'
+import { makeSnapshot, type SnapshotTask } from './store/make-snapshot.ts'
 
 export default function run(task: SnapshotTask): Promise<boolean> {
   return makeSnapshot(realDisk, loadNative().crc32c, task)

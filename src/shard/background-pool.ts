@@ -1,9 +1,9 @@
 // The background thread of a shard, of its own: short work never waits behind that of others.
 import { WorkerPool } from '../lib/worker-pool.ts'
-import type { RecordSearch, TimedOffset } from '../log/record-search.ts'
+import type { RecordSearch, TimedOffset } from '../log/read/record-search.ts'
 import type { Log } from '../observe/log.ts'
 import type { Background } from './background.ts'
-import type { Recoded, RecodingJob } from './recode.ts'
+import type { Recoded, RecodingJob } from './produce/recompress.ts'
 
 export class BackgroundPool implements Background {
   readonly #threads: WorkerPool

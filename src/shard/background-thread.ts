@@ -1,7 +1,7 @@
 // A background thread: see background.ts.
-import { findRecord } from '../log/record-search.ts'
+import { findRecord } from '../log/read/record-search.ts'
 import { loadNative } from '../native/load.ts'
-import { type Recoded, type RecodingJob, recodeAll } from './recode.ts'
+import { type Recoded, type RecodingJob, recodeAll } from './produce/recompress.ts'
 
 const { crc32c } = loadNative()
 

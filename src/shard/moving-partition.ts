@@ -1,5 +1,5 @@
 // The partition that is on its way from one shard to another, as every shard sees it. The control thread moves one at a time
-// (broker/partition-mover.ts). How its log goes is in storage/log-moves.ts.
+// (broker/threads/partition-mover.ts). How its log goes is in storage/log-moves.ts.
 //
 // Owner: the shard. From `hold` on the shard sends no batch to the partition: new ones wait here, in order, until `arrive`. So the log
 // rests when every shard has held, and no producer's batches change their order. Readers go on; those that find the log gone read again

@@ -1,13 +1,13 @@
-// The options that a shard is started with. Its thread puts them together: see broker/shard-thread.ts.
+// The options that a shard is started with. Its thread puts them together: see broker/threads/shard-thread.ts.
 
 import type { Arena, ArenaView } from '../memory/arena.ts'
 import type { Native } from '../native/contract.ts'
 import type { IsrChange } from '../replication/in-sync.ts'
-import type { OffsetChange, PartitionOffset } from '../storage/offset-checkpoint.ts'
-import type { ShardDirectories } from '../storage/own-directory.ts'
+import type { OffsetChange, PartitionOffset } from '../storage/disk/offset-checkpoint.ts'
+import type { ShardDirectories } from '../storage/disk/shard-directory.ts'
 import type { UpkeepSetup } from '../upkeep/upkeep.ts'
 import type { Background } from './background.ts'
-import type { BrokerLinks } from './broker-links.ts'
+import type { BrokerLinks } from './inter-broker/broker-links.ts'
 import type { SharedMemory } from './shared-memory.ts'
 
 export interface ShardOptions extends UpkeepSetup {

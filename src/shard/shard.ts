@@ -5,10 +5,10 @@
 import type { MetadataBatch } from '../metadata/image.ts'
 import type { Uuid } from '../model/uuid.ts'
 import type { MovedLog } from '../storage/log-moves.ts'
+import type { RecoveryReport } from '../storage/recovery/shard-recovery.ts'
 import type { PartitionRoute } from '../storage/routes.ts'
-import type { RecoveryReport } from '../storage/shard-recovery.ts'
 import type { UnknownPartition } from '../storage/unknown-partition.ts'
-import { relieve } from './messages/relieve.ts'
+import { relieve } from './cross-shard/messages/relieve.ts'
 import { ShardParts } from './shard-parts.ts'
 
 export class Shard extends ShardParts {

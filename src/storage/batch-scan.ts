@@ -4,14 +4,14 @@
 // Owner: the shard of the partition. What is in memory is drained first, so that the segment files are all of it; till it is
 // read, they are not changed.
 
-import { readBatchRun } from '../log/batch-run.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
-import type { Segment } from '../log/segment.ts'
-import type { SegmentFiles } from '../log/segment-files.ts'
+import { readBatchRun } from '../log/read/batch-run.ts'
+import type { Segment } from '../log/segment/segment.ts'
+import type { SegmentFiles } from '../log/segment/segment-files.ts'
 import type { DescriptorHolds } from '../memory/descriptor-holds.ts'
 import { BATCH_HEADER_BYTES } from '../wire/record-batch.ts'
-import type { Drainer } from './drainer.ts'
-import type { FileChanges } from './file-changes.ts'
+import type { FileChanges } from './disk/file-changes.ts'
+import type { Drainer } from './write/drainer.ts'
 
 export class BatchScan {
   readonly #drainer: Drainer

@@ -8,7 +8,7 @@ import type { Native } from '../native/contract.ts'
 import type { Counters } from '../observe/counters.ts'
 import type { Histograms, TickClock } from '../observe/histograms.ts'
 import type { Log } from '../observe/log.ts'
-import type { OffsetChange } from './offset-checkpoint.ts'
+import type { OffsetChange } from './disk/offset-checkpoint.ts'
 
 export interface StorageOptions {
   shardIndex: number

@@ -4,11 +4,11 @@
 // Used at a start, and after a cut. What a start walks or replays is counted in later, batch by batch.
 import type { PartitionCheckpoint } from '../journal/checkpoint.ts'
 import type { Disk } from '../lib/env.ts'
-import { dropAborted, reopenAborted, replaceAborted } from '../log/aborted-index.ts'
-import { type AbortedTransaction, NONE_ABORTED } from '../log/aborted-transactions.ts'
-import type { Segment } from '../log/segment.ts'
-import { forEachBatch } from '../log/segment-walk.ts'
-import { Transactions } from '../log/transactions.ts'
+import { type AbortedTransaction, NONE_ABORTED } from '../log/producers/aborted-transactions.ts'
+import { Transactions } from '../log/producers/transactions.ts'
+import { forEachBatch } from '../log/read/segment-walk.ts'
+import { dropAborted, reopenAborted, replaceAborted } from '../log/segment/aborted-index.ts'
+import type { Segment } from '../log/segment/segment.ts'
 import { TRANSACTIONS_TOPIC } from '../model/ids.ts'
 import { batchIsTransactional } from '../wire/record-batch.ts'
 

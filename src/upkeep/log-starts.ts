@@ -7,9 +7,9 @@
 import { forEachLimited } from '../lib/limited.ts'
 import { ENTRY_LOG_START } from '../log/entry-kinds.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
-import type { ControlRecords } from '../storage/control-records.ts'
-import type { Drainer } from '../storage/drainer.ts'
 import type { LogManager } from '../storage/log-manager.ts'
+import type { Drainer } from '../storage/write/drainer.ts'
+import type { ControlRecords } from '../storage/write/journal-entry-writer.ts'
 
 /** Logs that are drained, or whose files are removed, at a time. */
 const AT_ONCE = 8

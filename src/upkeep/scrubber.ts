@@ -2,11 +2,12 @@
 // changed in them. A segment that has no checksums yet gets them, once its batches are found whole.
 //
 // Owner: the shard. One segment at a time, in pieces that a tick does not feel, so many bytes a second. Damage is told, and its range is
-// not read to clients any more (log/reader.ts), until another replica has given the bytes back (segment-repairs.ts). Nothing is cut.
+// not read to clients any more (log/read/reader.ts), until another replica has given the bytes back (segment-repairs.ts). Nothing is cut.
 import type { Disk, DiskFile } from '../lib/env.ts'
 import { BatchOrder } from '../log/batch-order.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
-import type { Segment } from '../log/segment.ts'
+import { forEachBatch } from '../log/read/segment-walk.ts'
+import type { Segment } from '../log/segment/segment.ts'
 import {
   BlockSums,
   checksumsBytes,
@@ -16,12 +17,11 @@ import {
   encodeChecksums,
   readChecksums,
   type SegmentChecksums,
-} from '../log/segment-checksums.ts'
-import { forEachBatch } from '../log/segment-walk.ts'
+} from '../log/segment/segment-checksums.ts'
 import type { Native } from '../native/contract.ts'
 import { COUNTER, type Counters } from '../observe/counters.ts'
 import type { Log } from '../observe/log.ts'
-import type { FileChanges } from '../storage/file-changes.ts'
+import type { FileChanges } from '../storage/disk/file-changes.ts'
 import { isBatchIntact } from '../wire/record-batch.ts'
 import type { SegmentRepairs } from './segment-repairs.ts'
 

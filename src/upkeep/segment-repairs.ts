@@ -4,11 +4,11 @@
 // does not fit where compaction has left other records in each replica. Nothing but the damaged bytes is written.
 import type { Crc32c } from '../lib/crc32c.ts'
 import type { Disk, DiskFile } from '../lib/env.ts'
-import { batchHeaders } from '../log/index-files.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
-import type { Segment } from '../log/segment.ts'
-import { BLOCK_BYTES, type Damage, type SegmentChecksums } from '../log/segment-checksums.ts'
-import type { FileChanges } from '../storage/file-changes.ts'
+import { batchHeaders } from '../log/segment/index-files.ts'
+import type { Segment } from '../log/segment/segment.ts'
+import { BLOCK_BYTES, type Damage, type SegmentChecksums } from '../log/segment/segment-checksums.ts'
+import type { FileChanges } from '../storage/disk/file-changes.ts'
 import { batchBytes, batchLastOffset, isBatchIntact } from '../wire/record-batch.ts'
 
 /** As much is held in memory. A multiple of a block. */

@@ -5,10 +5,10 @@
 import { decideSwap, finishSwap, replacementOf, type SegmentChange } from '../cleaner/segment-swap.ts'
 import type { Disk } from '../lib/env.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
-import type { Segment } from '../log/segment.ts'
-import type { SegmentFiles } from '../log/segment-files.ts'
-import type { Drainer } from '../storage/drainer.ts'
-import type { FileChanges } from '../storage/file-changes.ts'
+import type { Segment } from '../log/segment/segment.ts'
+import type { SegmentFiles } from '../log/segment/segment-files.ts'
+import type { FileChanges } from '../storage/disk/file-changes.ts'
+import type { Drainer } from '../storage/write/drainer.ts'
 
 export interface SegmentReplacementsOptions {
   disk: Disk

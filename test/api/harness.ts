@@ -1,7 +1,7 @@
 // Calls a handler as a connection does: the request as bytes in, the response as bytes out, in a given version.
 import type { AdvertisedApi, ColdApi, ControlContext, ShardContext } from '../../src/api/define-api.ts'
-import { ControlPlane } from '../../src/broker/control-plane.ts'
-import { featureRanges } from '../../src/broker/membership.ts'
+import { ControlPlane } from '../../src/broker/control/control-plane.ts'
+import { featureRanges } from '../../src/broker/registration.ts'
 import { Controller } from '../../src/controller/controller.ts'
 import { supportedFeatures } from '../../src/controller/features.ts'
 import { ProducerIdPool } from '../../src/controller/producer-id-pool.ts'

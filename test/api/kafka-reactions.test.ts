@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { writeTxnMarkers } from '../../src/api/27-write-txn-markers.ts'
 import type { ShardContext } from '../../src/api/define-api.ts'
-import { refusingSubmit } from '../../src/broker/refusing-submit.ts'
+import { refusingSubmit } from '../../src/broker/control/not-controller-submit.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { NotLeaderError } from '../../src/raft/proposals.ts'
 import {

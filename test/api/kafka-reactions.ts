@@ -59,9 +59,9 @@ export const REACTIONS: readonly Reactions[] = [
     handler: 'AbstractFetcherThread: it stops until the next leader epoch, resets its log, or asks the remote tier',
     sources: [
       'api/01-fetch.ts',
-      'api/leader-refusal.ts',
-      'shard/replica-fetches.ts',
-      'shard/partition-reads.ts',
+      'api/leader-error.ts',
+      'shard/replica/replica-fetches.ts',
+      'shard/fetch/partition-reads.ts',
       'log/log-progress.ts',
     ],
     grave: ['FencedLeaderEpoch', 'OffsetOutOfRange', 'OffsetMovedToTieredStorage'],
@@ -76,7 +76,7 @@ export const REACTIONS: readonly Reactions[] = [
     sources: [
       'api/23-offset-for-leader-epoch.ts',
       'api/02-list-offsets.ts',
-      'api/leader-refusal.ts',
+      'api/leader-error.ts',
       'log/log-progress.ts',
     ],
     grave: ['FencedLeaderEpoch'],
@@ -109,7 +109,7 @@ export const REACTIONS: readonly Reactions[] = [
   {
     request: 'Envelope',
     handler: "ForwardingManager: it fails the client's request, or closes the client's connection",
-    sources: ['api/58-envelope.ts', 'broker/control-requests.ts'],
+    sources: ['api/58-envelope.ts', 'broker/control/control-requests.ts'],
     grave: [
       'ClusterAuthorizationFailed',
       'InvalidRequest',
@@ -129,7 +129,12 @@ export const REACTIONS: readonly Reactions[] = [
   {
     request: 'Vote, BeginQuorumEpoch, EndQuorumEpoch, Fetch, FetchSnapshot and UpdateRaftVoter',
     handler: 'KafkaRaftClient: it throws, which ends the process',
-    sources: ['raft/quorum-machine.ts', 'raft/leading.ts', 'raft/voter-changes.ts', 'raft/served-snapshots.ts'],
+    sources: [
+      'raft/machine/quorum-machine.ts',
+      'raft/machine/leading.ts',
+      'raft/machine/voter-changes.ts',
+      'raft/store/served-snapshots.ts',
+    ],
     grave: ['ClusterAuthorizationFailed', 'InvalidRequest'],
     sent: {
       InvalidRequest:

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { AppliedMetadata } from '../../src/broker/applied-metadata.ts'
+import { AppliedMetadata } from '../../src/broker/threads/applied-metadata.ts'
 
 test('waits for the slowest shard, and for nobody when all are there', async () => {
   const applied = new AppliedMetadata(3)

@@ -1,6 +1,6 @@
 // What a broker says to the active controller, and when. Each test is a history in milliseconds.
 import { expect, test } from 'vitest'
-import { BrokerSession, type SessionEffect, type SessionEvent } from '../../src/broker/broker-session.ts'
+import { BrokerSession, type SessionEffect, type SessionEvent } from '../../src/broker/lifecycle/broker-lifecycle.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 
 const TIMES = { intervalMs: 2000, sessionMs: 9000, registrationMs: 60_000, directoryFailureMs: 30_000 }

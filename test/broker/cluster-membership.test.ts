@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { requireReachable } from '../../src/broker/cluster-membership.ts'
+import { requireReachable } from '../../src/broker/lifecycle/cluster-membership.ts'
 import { imageOf } from '../api/harness.ts'
 import { brokerRecord } from '../metadata/records.ts'
 

@@ -2,7 +2,7 @@
 import { afterEach, expect, test } from 'vitest'
 import { wrapAnswer } from '../../src/api/envelope.ts'
 import { ActiveController } from '../../src/broker/active-controller.ts'
-import { ControllerChannel, NoControllerError } from '../../src/broker/controller-channel.ts'
+import { ControllerChannel, NoControllerError } from '../../src/broker/control/controller-channel.ts'
 import { NodeConnector } from '../../src/broker/node-connector.ts'
 import { allocateProducerIds } from '../../src/client/controller-apis.ts'
 import { realClock } from '../../src/lib/real-env.ts'

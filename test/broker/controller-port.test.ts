@@ -1,12 +1,12 @@
 // The controller's listener, asked by strangers: who is slow, hostile, or simply another version.
 import { connect, type Socket } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
-import { ControllerPort, type ControllerPortOptions } from '../../src/broker/controller-port.ts'
+import { ControllerPort, type ControllerPortOptions } from '../../src/broker/control/controller-port.ts'
 import { Client, RefusedError } from '../../src/client/client.ts'
 import { Connection } from '../../src/client/connection.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
+import type { QuorumAnswer, QuorumRequest, VoteRequest } from '../../src/raft/machine/quorum-messages.ts'
 import { vote } from '../../src/raft/messages/vote.ts'
-import type { QuorumAnswer, QuorumRequest, VoteRequest } from '../../src/raft/quorum-messages.ts'
 import { readApiVersionsResponse, writeApiVersionsRequest } from '../../src/wire/generated/18-api-versions.ts'
 import { uuid } from '../metadata/records.ts'
 

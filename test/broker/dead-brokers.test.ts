@@ -1,6 +1,6 @@
 // A controller with its brokers, whose connections open and close. `refusing`: the ports on which no process listens.
 import { expect, test } from 'vitest'
-import { DeadBrokers } from '../../src/broker/dead-brokers.ts'
+import { DeadBrokers } from '../../src/broker/control/dead-brokers.ts'
 import { NO_BROKER } from '../../src/model/ids.ts'
 import type { Log } from '../../src/observe/log.ts'
 import { ClusterPlay } from '../controller/cluster-play.ts'

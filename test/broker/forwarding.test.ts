@@ -1,7 +1,7 @@
 // What a broker asks of the active controller for its clients, which may be out of reach.
 import { expect, test } from 'vitest'
-import type { ControllerChannel } from '../../src/broker/controller-channel.ts'
-import { Forwarding } from '../../src/broker/forwarding.ts'
+import type { ControllerChannel } from '../../src/broker/control/controller-channel.ts'
+import { Forwarding } from '../../src/broker/control/forwarding.ts'
 import { loadSettings } from '../../src/config/settings.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 

@@ -1,10 +1,10 @@
 // Brokers in a cluster that has switched on kinds of groups which millrace does not serve.
 import { expect, test } from 'vitest'
 import { groupFeaturesAdvice, inheritedFeatures } from '../../src/broker/group-features.ts'
-import { featureRanges, lastRunOf, registrationOf } from '../../src/broker/membership.ts'
+import { featureRanges, lastRunOf, registrationOf } from '../../src/broker/registration.ts'
 import { loadSettings } from '../../src/config/settings.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import { UNKNOWN_RUN } from '../../src/storage/last-run.ts'
+import { UNKNOWN_RUN } from '../../src/storage/recovery/last-run.ts'
 import { ClusterPlay } from '../controller/cluster-play.ts'
 import { uuid } from '../metadata/records.ts'
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { ControllerChannel } from '../../src/broker/controller-channel.ts'
+import type { ControllerChannel } from '../../src/broker/control/controller-channel.ts'
 import { shareInSyncMin } from '../../src/broker/in-sync-min.ts'
 import { ELR_FEATURE, IN_SYNC_MIN } from '../../src/controller/eligible-replicas.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'

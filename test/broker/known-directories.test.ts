@@ -3,12 +3,12 @@ import { mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { DataDirectories } from '../../src/broker/data-directories.ts'
+import { DataDirectories } from '../../src/broker/directories/data-directories.ts'
 import { formatNode } from '../../src/cli/formatting.ts'
 import { missingMountOf } from '../../src/lib/mounts.ts'
 import { realEnv } from '../../src/lib/real-env.ts'
 import { loadNative } from '../../src/native/load.ts'
-import { metadataDirectory } from '../../src/raft/metadata-log.ts'
+import { metadataDirectory } from '../../src/raft/store/metadata-log.ts'
 
 let base: string
 let clusterId: string

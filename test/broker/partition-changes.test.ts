@@ -1,8 +1,8 @@
 // Changes of the ISR on their way to the controller, which the test plays.
 import { expect, test } from 'vitest'
-import type { ControllerChannel } from '../../src/broker/controller-channel.ts'
-import { NoControllerError } from '../../src/broker/controller-channel.ts'
-import { type IsrAsker, PartitionChanges } from '../../src/broker/partition-changes.ts'
+import type { ControllerChannel } from '../../src/broker/control/controller-channel.ts'
+import { NoControllerError } from '../../src/broker/control/controller-channel.ts'
+import { type IsrAsker, PartitionChanges } from '../../src/broker/lifecycle/alter-partition-manager.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { createLog } from '../../src/observe/log.ts'

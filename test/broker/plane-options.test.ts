@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { planeOptions } from '../../src/broker/plane-options.ts'
+import { planeOptions } from '../../src/broker/control/plane-options.ts'
 import { loadSettings } from '../../src/config/settings.ts'
 import { uuid } from '../metadata/records.ts'
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { ReachedBrokers } from '../../src/broker/reached-brokers.ts'
+import { ReachedBrokers } from '../../src/broker/control/reached-brokers.ts'
 import { ClusterPlay } from '../controller/cluster-play.ts'
 import { uuid } from '../metadata/records.ts'
 

@@ -1,9 +1,9 @@
 // Node 2 is the only voter of its quorum, and asks a bootstrap server whose responses the test gives.
 import { expect, test } from 'vitest'
-import { RivalQuorums } from '../../src/broker/rival-quorums.ts'
+import { RivalQuorums } from '../../src/broker/control/rival-quorums.ts'
 import { describeCluster } from '../../src/client/apis.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import type { PeerClient } from '../../src/raft/peers-driver.ts'
+import type { PeerClient } from '../../src/raft/connections-driver.ts'
 import { uuid } from '../metadata/records.ts'
 
 const self = { id: 2, directoryId: uuid(2) }

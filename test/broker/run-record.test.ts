@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { RunRecordKeeper } from '../../src/broker/run-record.ts'
+import { RunRecordKeeper } from '../../src/broker/directories/run-record.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
-import type { RunRecord } from '../../src/storage/last-run.ts'
+import type { RunRecord } from '../../src/storage/recovery/last-run.ts'
 import type { MetadataRecord } from '../../src/wire/generated/metadata-records.ts'
 import { brokerRecord, configRecord, topicRecord, uuid } from '../metadata/records.ts'
 

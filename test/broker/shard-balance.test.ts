@@ -1,6 +1,6 @@
 // When partitions gather on one shard, and when they spread: measurements in, shifts out.
 import { expect, test } from 'vitest'
-import { partitionsToMove, ShardBalance, type ShardTime } from '../../src/broker/shard-balance.ts'
+import { partitionsToMove, ShardBalance, type ShardTime } from '../../src/broker/threads/shard-balance.ts'
 
 const LIGHT_MS = 10_000
 

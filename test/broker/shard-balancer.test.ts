@@ -1,6 +1,6 @@
 // What the balancer does around the moves: connections, and the note for the next start.
 import { afterEach, expect, test, vi } from 'vitest'
-import { ShardBalancer } from '../../src/broker/shard-balancer.ts'
+import { ShardBalancer } from '../../src/broker/threads/shard-balancer.ts'
 import { createLog } from '../../src/observe/log.ts'
 
 afterEach(() => vi.useRealTimers())

@@ -1,6 +1,6 @@
 // The metrics of a broker that only seems to be there.
 import { tmpdir } from 'node:os'
-import { BrokerMetrics, type BrokerMetricsOptions } from '../../src/broker/broker-metrics.ts'
+import { BrokerMetrics, type BrokerMetricsOptions } from '../../src/broker/http/broker-metrics.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { Counters, createCountersMemory } from '../../src/observe/counters.ts'

@@ -1,10 +1,10 @@
 // Partitions that metadata does not have: set aside, told, and removed when their day is over.
 import { expect, test } from 'vitest'
-import type { DataDirectories } from '../../src/broker/data-directories.ts'
-import { Strays } from '../../src/broker/strays.ts'
+import type { DataDirectories } from '../../src/broker/directories/data-directories.ts'
+import { Strays } from '../../src/broker/directories/strays.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import type { Log } from '../../src/observe/log.ts'
-import { LogDirectories } from '../../src/storage/log-directories.ts'
+import { LogDirectories } from '../../src/storage/disk/log-directories.ts'
 import { imageOf } from '../api/harness.ts'
 import { brokerRecord, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
 import { FakeDisk, fakeEnv } from '../raft/fake-disk.ts'

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { cleanable, segmentsToDate } from '../../src/cleaner/cleanable.ts'
 import type { TopicSettings } from '../../src/config/topic-configs.ts'
 import type { PartitionLog } from '../../src/log/partition-log.ts'
-import { Transactions } from '../../src/log/transactions.ts'
+import { Transactions } from '../../src/log/producers/transactions.ts'
 import { logOf as segmentedLog } from '../log/segmented-log.ts'
 
 /** Offsets from 0 on, ten to a segment of so many bytes; the last one is active. */

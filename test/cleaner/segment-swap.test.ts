@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { CleanedSegment } from '../../src/cleaner/cleaned-segment.ts'
 import { cleanedPath, decideSwap, finishSwap, settleSwaps } from '../../src/cleaner/segment-swap.ts'
 import type { Disk } from '../../src/lib/env.ts'
-import { segmentPath } from '../../src/log/segment.ts'
+import { segmentPath } from '../../src/log/segment/segment.ts'
 import { FakeDisk, seededRandom, untilCut } from '../raft/fake-disk.ts'
 import { batchOf } from '../scenarios/client.ts'
 

@@ -1,11 +1,11 @@
 // A leader that sends what no leader may: nothing of it reaches the log, and the node goes on asking.
 import { expect, test } from 'vitest'
-import { ControllerPort } from '../../src/broker/controller-port.ts'
+import { ControllerPort } from '../../src/broker/control/controller-port.ts'
 import { realDisk } from '../../src/lib/real-env.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import type { FetchRequest, QuorumAnswer, QuorumRequest } from '../../src/raft/quorum-messages.ts'
-import { MetadataEncoder } from '../../src/raft/record-codec.ts'
-import { snapshotName, writeSnapshot } from '../../src/raft/snapshot.ts'
+import type { FetchRequest, QuorumAnswer, QuorumRequest } from '../../src/raft/machine/quorum-messages.ts'
+import { MetadataEncoder } from '../../src/raft/store/record-codec.ts'
+import { snapshotName, writeSnapshot } from '../../src/raft/store/snapshot.ts'
 import { crc32c } from '../raft/crc32c.ts'
 import { CLUSTER_ID, TestQuorum, topics } from './quorum-nodes.ts'
 

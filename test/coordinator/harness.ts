@@ -7,7 +7,7 @@ import {
   GroupMemory,
   type GroupSettings,
   type TransactionProducer,
-} from '../../src/coordinator/group-machine.ts'
+} from '../../src/coordinator/groups/group-machine.ts'
 import { type GroupMetadataValue, readGroupMetadataValue } from '../../src/wire/generated/group-records.ts'
 import { callerNamed } from '../model/callers.ts'
 import { readerOf } from '../wire/support/messages.ts'

@@ -1,6 +1,6 @@
 // A large group: heartbeats cost the same whatever its size, and next to no memory.
 import { expect, test } from 'vitest'
-import { GroupMachine, GroupMemory } from '../../src/coordinator/group-machine.ts'
+import { GroupMachine, GroupMemory } from '../../src/coordinator/groups/group-machine.ts'
 import { callerNamed } from '../model/callers.ts'
 import { bytes, SETTINGS } from './harness.ts'
 

@@ -1,6 +1,6 @@
 // What groups take of memory: counted as they come and go, and refused, when there is no more, to what would be new.
 import { expect, test } from 'vitest'
-import { subscribedTopicsOf } from '../../src/coordinator/consumer-protocol.ts'
+import { subscribedTopicsOf } from '../../src/coordinator/groups/classic/consumer-protocol.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { Random } from '../wire/support/random.ts'
 import { Bench, bytes, subscription } from './harness.ts'

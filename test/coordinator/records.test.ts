@@ -1,7 +1,7 @@
 // The log as other versions of Kafka wrote it, and as nobody did.
 import { expect, test } from 'vitest'
-import { subscribedTopicsOf } from '../../src/coordinator/consumer-protocol.ts'
-import { groupTombstone, offsetRecord, readGroupRecord } from '../../src/coordinator/group-records.ts'
+import { subscribedTopicsOf } from '../../src/coordinator/groups/classic/consumer-protocol.ts'
+import { groupTombstone, offsetRecord, readGroupRecord } from '../../src/coordinator/groups/group-records.ts'
 import { ZERO_UUID } from '../../src/model/uuid.ts'
 import { DecodeError } from '../../src/wire/errors.ts'
 import { Bench, bytes, ORDERS, subscription } from './harness.ts'

@@ -3,7 +3,7 @@ import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, type Stats } from 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { DataDirectories } from '../../src/broker/data-directories.ts'
+import { DataDirectories } from '../../src/broker/directories/data-directories.ts'
 import { DirectoryInUseError, lockDirectory } from '../../src/lib/directory-lock.ts'
 import { stat } from '../../src/lib/node-files.ts'
 import { realEnv } from '../../src/lib/real-env.ts'

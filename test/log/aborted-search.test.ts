@@ -1,10 +1,10 @@
 // Which aborted transactions a reader of committed records is told of.
 import { expect, test } from 'vitest'
-import { ABORTED_IN_ANSWER_MAX, AbortedSearch } from '../../src/log/aborted-search.ts'
-import type { AbortedTransaction } from '../../src/log/aborted-transactions.ts'
-import { LoadedIndexes } from '../../src/log/loaded-indexes.ts'
 import type { PartitionLog } from '../../src/log/partition-log.ts'
-import type { Segment } from '../../src/log/segment.ts'
+import type { AbortedTransaction } from '../../src/log/producers/aborted-transactions.ts'
+import { ABORTED_IN_ANSWER_MAX, AbortedSearch } from '../../src/log/read/aborted-search.ts'
+import { LoadedIndexes } from '../../src/log/segment/loaded-indexes.ts'
+import type { Segment } from '../../src/log/segment/segment.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
 
 type Entry = readonly [firstOffset: number, marker: number, lastStableOffset: number]

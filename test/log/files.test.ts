@@ -1,11 +1,11 @@
 // Open files and directories: few slots, holds, deletions, and a topic that comes again under its name.
 import { describe, expect, test } from 'vitest'
-import { Segment } from '../../src/log/segment.ts'
-import { SegmentFiles } from '../../src/log/segment-files.ts'
+import { Segment } from '../../src/log/segment/segment.ts'
+import { SegmentFiles } from '../../src/log/segment/segment-files.ts'
 import { createDescriptorHoldsMemory, DescriptorHolds } from '../../src/memory/descriptor-holds.ts'
-import { clearOtherTopic, LogDirectories } from '../../src/storage/log-directories.ts'
-import { removeDoomed } from '../../src/storage/renamed-directories.ts'
-import { settleStrays } from '../../src/storage/stray-directories.ts'
+import { clearOtherTopic, LogDirectories } from '../../src/storage/disk/log-directories.ts'
+import { removeDoomed } from '../../src/storage/disk/renamed-directories.ts'
+import { settleStrays } from '../../src/storage/disk/stray-directories.ts'
 import { FakeDisk, type FakeFile } from '../raft/fake-disk.ts'
 
 const idOf = (life: number) => `AAAAAAAAAAAAAAAAAAAAA${'ABCDEFGH'[life]}`

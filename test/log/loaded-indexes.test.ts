@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { LoadedIndexes } from '../../src/log/loaded-indexes.ts'
-import { Segment } from '../../src/log/segment.ts'
+import { LoadedIndexes } from '../../src/log/segment/loaded-indexes.ts'
+import { Segment } from '../../src/log/segment/segment.ts'
 
 const IDENTITY = { topic: 't', topicId: 'AAAAAAAAAAAAAAAAAAAAEQ', partition: 0, directory: 'data/t-0' }
 

@@ -1,14 +1,14 @@
 // What a reader makes of a log: transactions, compression, damage; and how the log is read for it.
 import { describe, expect, test } from 'vitest'
 import { compress } from '../../src/compression/codecs.ts'
-import { LogRecords } from '../../src/log/log-records.ts'
 import type { PartitionLog } from '../../src/log/partition-log.ts'
-import { Segment } from '../../src/log/segment.ts'
-import { SegmentFiles } from '../../src/log/segment-files.ts'
+import { LogRecords } from '../../src/log/read/log-records.ts'
+import { Segment } from '../../src/log/segment/segment.ts'
+import { SegmentFiles } from '../../src/log/segment/segment-files.ts'
 import { createDescriptorHoldsMemory, DescriptorHolds } from '../../src/memory/descriptor-holds.ts'
 import { BatchScan } from '../../src/storage/batch-scan.ts'
-import type { Drainer } from '../../src/storage/drainer.ts'
-import { FileChanges } from '../../src/storage/file-changes.ts'
+import { FileChanges } from '../../src/storage/disk/file-changes.ts'
+import type { Drainer } from '../../src/storage/write/drainer.ts'
 import {
   BATCH_CRC_FROM,
   BATCH_HEADER_BYTES,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { OffsetIndex } from '../../src/log/offset-index.ts'
+import { OffsetIndex } from '../../src/log/segment/offset-index.ts'
 
 /** Batches of ten records and 5,000 bytes, each with an entry. */
 function indexOf(batches: number): OffsetIndex {

@@ -1,13 +1,13 @@
 // Kafka's producer snapshots: written from a log at rest, read back, and refused when they are damaged.
 import { expect, test } from 'vitest'
 import type { PartitionLog } from '../../src/log/partition-log.ts'
+import { ProducerState } from '../../src/log/producers/producer-state.ts'
+import { Transactions } from '../../src/log/producers/transactions.ts'
 import {
   decodeProducerSnapshot,
   encodeProducerSnapshot,
   storeProducerSnapshot,
-} from '../../src/log/producer-snapshot.ts'
-import { ProducerState } from '../../src/log/producer-state.ts'
-import { Transactions } from '../../src/log/transactions.ts'
+} from '../../src/log/segment/producer-snapshot.ts'
 import { crc32c } from '../raft/crc32c.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
 import { transactionalBatches } from './transactional-batches.ts'

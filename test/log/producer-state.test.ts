@@ -1,5 +1,10 @@
 import { expect, test } from 'vitest'
-import { ProducerState, SEQUENCE_DUPLICATE, SEQUENCE_OK, sequenceAfter } from '../../src/log/producer-state.ts'
+import {
+  ProducerState,
+  SEQUENCE_DUPLICATE,
+  SEQUENCE_OK,
+  sequenceAfter,
+} from '../../src/log/producers/producer-state.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 
 const GAP = ErrorCode.OutOfOrderSequenceNumber

@@ -1,6 +1,6 @@
 // A sealed segment whose disk changes something in it: every byte is found out, and nothing of the log is lost for it.
 import { expect, test } from 'vitest'
-import { BlockSums, decodeChecksums, differences, encodeChecksums } from '../../src/log/segment-checksums.ts'
+import { BlockSums, decodeChecksums, differences, encodeChecksums } from '../../src/log/segment/segment-checksums.ts'
 import { loadNative } from '../../src/native/load.ts'
 import { seededRandom } from '../raft/fake-disk.ts'
 import { batchOf } from '../scenarios/client.ts'

@@ -2,7 +2,7 @@
 import type { TopicSettings } from '../../src/config/topic-configs.ts'
 import { Batch } from '../../src/log/batch.ts'
 import { PartitionLog } from '../../src/log/partition-log.ts'
-import { Segment } from '../../src/log/segment.ts'
+import { Segment } from '../../src/log/segment/segment.ts'
 import { LeaderEpochs } from '../../src/replication/leader-epochs.ts'
 
 const IDENTITY = { topic: 't', topicId: 'AAAAAAAAAAAAAAAAAAAAEQ', partition: 0, directory: 'data/t-0' }

@@ -1,8 +1,8 @@
 // Markers that end transactions: which are written, and which mean something when they are read.
 import { expect, test } from 'vitest'
-import { ProducerState } from '../../src/log/producer-state.ts'
-import { markerBatch, markerRefusal, readMarker } from '../../src/log/transaction-marker.ts'
-import { Transactions } from '../../src/log/transactions.ts'
+import { ProducerState } from '../../src/log/producers/producer-state.ts'
+import { markerBatch, markerRefusal, readMarker } from '../../src/log/producers/transaction-marker.ts'
+import { Transactions } from '../../src/log/producers/transactions.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { RecordBatchBuilder } from '../../src/wire/record-batch-builder.ts'
 import { crc32c } from '../raft/crc32c.ts'

@@ -1,7 +1,7 @@
 // What a partition knows of its transactions, batch by batch.
 import { expect, test } from 'vitest'
-import type { AbortedTransaction } from '../../src/log/aborted-transactions.ts'
-import { Transactions } from '../../src/log/transactions.ts'
+import type { AbortedTransaction } from '../../src/log/producers/aborted-transactions.ts'
+import { Transactions } from '../../src/log/producers/transactions.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { batchIsTransactional } from '../../src/wire/record-batch.ts'
 import { logOf } from './segmented-log.ts'

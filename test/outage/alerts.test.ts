@@ -1,8 +1,8 @@
 // Every alert rule fires on the metrics that a node renders. outages.test.ts has real nodes; here the rarer faults are staged.
 import { readFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
-import type { ControlPlane } from '../../src/broker/control-plane.ts'
-import { quorumMetrics } from '../../src/broker/quorum-metrics.ts'
+import type { ControlPlane } from '../../src/broker/control/control-plane.ts'
+import { quorumMetrics } from '../../src/broker/http/quorum-metrics.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { COUNTER } from '../../src/observe/counters.ts'
 import { late, STATE, shardWith, stage } from '../broker/staged-metrics.ts'

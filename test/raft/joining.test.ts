@@ -1,12 +1,12 @@
 // A controller that has no vote asks for one, step by step. With sockets: test/cluster/quorum-growth.test.ts.
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import { LogOutline } from '../../src/raft/log-outline.ts'
-import type { QuorumEffect, QuorumEvent } from '../../src/raft/quorum-border.ts'
-import { QuorumMachine } from '../../src/raft/quorum-machine.ts'
-import type { LogBatch, QuorumAnswer } from '../../src/raft/quorum-messages.ts'
+import { LogOutline } from '../../src/raft/machine/log-outline.ts'
+import type { QuorumEffect, QuorumEvent } from '../../src/raft/machine/quorum-border.ts'
+import { QuorumMachine } from '../../src/raft/machine/quorum-machine.ts'
+import type { LogBatch, QuorumAnswer } from '../../src/raft/machine/quorum-messages.ts'
+import type { Voter } from '../../src/raft/machine/replicas.ts'
 import { QUORUM_TIMES } from '../../src/raft/quorum-start.ts'
-import type { Voter } from '../../src/raft/replicas.ts'
 import { uuid } from '../metadata/records.ts'
 
 const voter = (id: number, directory = id, host = `node-${id}`): Voter => {

@@ -2,7 +2,7 @@
 // they would record by record.
 import { expect, test } from 'vitest'
 import { MetadataImage } from '../../src/metadata/image.ts'
-import { MetadataDecoder, MetadataEncoder } from '../../src/raft/record-codec.ts'
+import { MetadataDecoder, MetadataEncoder } from '../../src/raft/store/record-codec.ts'
 import type { MetadataRecord } from '../../src/wire/generated/metadata-records.ts'
 import { partitionChange, partitionRecord, topicRecord } from '../metadata/records.ts'
 import { seededRandom } from './fake-disk.ts'

@@ -1,8 +1,8 @@
 // Batches that came in one fetch are written and synced at once. A power cut may tear any of them, and nothing before them.
 import { expect, test } from 'vitest'
-import { DamagedLogError } from '../../src/raft/log-scan.ts'
-import { LogWriter } from '../../src/raft/log-writer.ts'
-import { MetadataLog } from '../../src/raft/metadata-log.ts'
+import { DamagedLogError } from '../../src/raft/store/log-scan.ts'
+import { LogWriter } from '../../src/raft/store/log-writer.ts'
+import { MetadataLog } from '../../src/raft/store/metadata-log.ts'
 import { RecordBatchBuilder } from '../../src/wire/record-batch-builder.ts'
 import { crc32c } from './crc32c.ts'
 import { FakeDisk, seededRandom } from './fake-disk.ts'

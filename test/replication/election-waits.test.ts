@@ -1,8 +1,8 @@
 // Batches that come before the metadata which makes this node their leader. Logs are plain objects here.
 import { expect, test } from 'vitest'
 import { LIMITS } from '../../src/config/limits.ts'
-import type { Append } from '../../src/shard/append.ts'
-import { ElectionWaits } from '../../src/shard/election-waits.ts'
+import type { Append } from '../../src/shard/produce/append.ts'
+import { ElectionWaits } from '../../src/shard/produce/election-waits.ts'
 
 const follower = { leads: false, isClosed: false, lostEpoch: -1, leaderEpoch: 3 }
 

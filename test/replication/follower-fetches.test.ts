@@ -1,6 +1,6 @@
 // This broker follows broker 2, which is the test: it sees each fetch, and gives each answer.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { markerBatch } from '../../src/log/transaction-marker.ts'
+import { markerBatch } from '../../src/log/producers/transaction-marker.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { DURABLE, REPLICA_SYNCED } from '../../src/model/offset-marks.ts'
 import { loadNative } from '../../src/native/load.ts'

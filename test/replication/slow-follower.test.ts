@@ -2,7 +2,7 @@
 import { afterEach, expect, test } from 'vitest'
 import type { FetchCall } from '../../src/api/01-fetch.ts'
 import { FetchPart } from '../../src/api/fetch-part.ts'
-import { READS_ALL } from '../../src/log/commit-limit.ts'
+import { READS_ALL } from '../../src/log/read/commit-limit.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { COUNTER } from '../../src/observe/counters.ts'
 import { brokerRecord, partitionRecord, topicRecord } from '../metadata/records.ts'

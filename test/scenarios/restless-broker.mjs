@@ -2,7 +2,7 @@
 // Arguments: its directory, and settings.
 
 import { startBroker } from '../../dist/broker/broker.js'
-import { ShardBalance } from '../../dist/broker/shard-balance.js'
+import { ShardBalance } from '../../dist/broker/threads/shard-balance.js'
 import { loadSettings } from '../../dist/config/settings.js'
 import { createLog } from '../../dist/observe/log.js'
 

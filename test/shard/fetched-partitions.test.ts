@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { FetchedPartitions } from '../../src/shard/fetched-partitions.ts'
-import { FollowedPartition } from '../../src/shard/followed-partition.ts'
+import { FetchedPartitions } from '../../src/shard/replica/fetched-partitions.ts'
+import { FollowedPartition } from '../../src/shard/replica/followed-partition.ts'
 import { FetchRequest } from '../../src/wire/generated/01-fetch.ts'
 
 const LEADER = 1

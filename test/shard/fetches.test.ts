@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { FetchCall } from '../../src/api/01-fetch.ts'
-import { Fetches, type FetchesOptions } from '../../src/shard/fetches.ts'
+import { Fetches, type FetchesOptions } from '../../src/shard/fetch/fetches.ts'
 
 test('a fetch that finds no memory for its answer tries once a tick: else no memory could become free', () => {
   const fetches = new Fetches({ shardIndex: 0 } as FetchesOptions)

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import type { MetadataImage } from '../../src/metadata/image.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import { type GroupLag, type GroupLagsOptions, groupLags } from '../../src/shard/group-lags.ts'
+import { type GroupLag, type GroupLagsOptions, groupLags } from '../../src/shard/reports/group-lags.ts'
 import type { PartitionRoute, TopicRoute } from '../../src/storage/routes.ts'
 
 type Committed = readonly [group: string, topic: string, partition: number, offset: number]

@@ -4,9 +4,9 @@ import type { TopicPartition } from '../../src/coordinator/transactions/border.t
 import type { MetadataImage } from '../../src/metadata/image.ts'
 import { ErrorCode, errorName } from '../../src/model/error-codes.ts'
 import { NO_BROKER } from '../../src/model/ids.ts'
-import type { BrokerQuestions, Question } from '../../src/shard/broker-questions.ts'
-import type { MarkerErrors } from '../../src/shard/marker-questions.ts'
-import { MarkerSender } from '../../src/shard/marker-sender.ts'
+import type { BrokerQuestions, Question } from '../../src/shard/inter-broker/broker-requests.ts'
+import type { MarkerErrors } from '../../src/shard/transactions/marker-requests.ts'
+import { MarkerSender } from '../../src/shard/transactions/marker-sender.ts'
 import type { Routes } from '../../src/storage/routes.ts'
 import { writeTxnMarkersApi } from '../../src/wire/generated/27-write-txn-markers.ts'
 

@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { MESSAGE_WORDS } from '../../src/ring/descriptor.ts'
-import { metadataVersionOf } from '../../src/shard/messages/message.ts'
+import { metadataVersionOf } from '../../src/shard/cross-shard/messages/message.ts'
 import { Random } from '../wire/support/random.ts'
 
 interface AnyMessage {
@@ -10,7 +10,7 @@ interface AnyMessage {
   read(words: Int32Array, at: number): this
 }
 
-const folder = new URL('../../src/shard/messages/', import.meta.url)
+const folder = new URL('../../src/shard/cross-shard/messages/', import.meta.url)
 const modules = await Promise.all(
   readdirSync(folder).map(async (file) => Object.entries(await import(new URL(file, folder).href))),
 )

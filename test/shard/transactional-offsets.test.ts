@@ -5,7 +5,7 @@ import { offsetFetchCodec, txnOffsetCommitCodec } from '../../src/api/group-code
 import { ANONYMOUS } from '../../src/model/caller.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { OFFSETS_TOPIC } from '../../src/model/ids.ts'
-import type { PartitionQuestion } from '../../src/shard/transaction-questions.ts'
+import type { PartitionQuestion } from '../../src/shard/produce/verification-requests.ts'
 import { partitionChange, partitionRecord, topicRecord } from '../metadata/records.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
 import { SmallNode } from '../simulation/small-node.ts'

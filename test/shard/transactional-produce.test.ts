@@ -2,7 +2,7 @@
 // plays the coordinator.
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import type { PartitionQuestion } from '../../src/shard/transaction-questions.ts'
+import type { PartitionQuestion } from '../../src/shard/produce/verification-requests.ts'
 import { TRANSACTIONAL } from '../../src/wire/record-batch.ts'
 import { RecordBatchBuilder } from '../../src/wire/record-batch-builder.ts'
 import { partitionChange, partitionRecord, topicRecord } from '../metadata/records.ts'

@@ -1,9 +1,9 @@
 // Connections of simulated quorums. What they carry is encoded, and decoded on the other side, as on a socket.
 import type { ClientApi } from '../../src/client/apis.ts'
 import { ConnectionError } from '../../src/client/connection.ts'
+import type { PeerClient } from '../../src/raft/connections-driver.ts'
 import type { Cluster } from '../../src/raft/messages/quorum-api.ts'
 import { servedQuorumApis } from '../../src/raft/messages/quorum-apis.ts'
-import type { PeerClient } from '../../src/raft/peers-driver.ts'
 import type { QuorumDriver } from '../../src/raft/quorum-driver.ts'
 import { Reader } from '../../src/wire/reader.ts'
 import { Writer } from '../../src/wire/writer.ts'

@@ -5,7 +5,7 @@
 import { describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { COUNTER } from '../../src/observe/counters.ts'
-import { LogStartCheckpoint } from '../../src/storage/log-start-checkpoint.ts'
+import { LogStartCheckpoint } from '../../src/storage/disk/log-start-checkpoint.ts'
 import type { MetadataRecord } from '../../src/wire/generated/metadata-records.ts'
 import { configRecord, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
 import { FakeDisk, seededRandom, untilCut } from '../raft/fake-disk.ts'

@@ -1,6 +1,6 @@
 // A shard chooses between journal and bypass on disks that charge differently for a sync and for a byte.
 import { expect, test } from 'vitest'
-import { BypassChoice } from '../../src/storage/bypass-choice.ts'
+import { BypassChoice } from '../../src/storage/write/bypass-choice.ts'
 
 const MB_A_SECOND = 1000
 

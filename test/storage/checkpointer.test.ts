@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { Checkpointer, type CheckpointerOptions } from '../../src/storage/checkpointer.ts'
-import { RowChanges } from '../../src/storage/row-changes.ts'
+import { Checkpointer, type CheckpointerOptions } from '../../src/storage/checkpoint/checkpointer.ts'
+import { RowChanges } from '../../src/storage/checkpoint/row-changes.ts'
 
 /** A checkpointer whose first sync fails; and what it has done. */
 function failing() {

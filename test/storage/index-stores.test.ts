@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { Segment } from '../../src/log/segment.ts'
-import { IndexStores } from '../../src/storage/index-stores.ts'
+import { Segment } from '../../src/log/segment/segment.ts'
+import { IndexStores } from '../../src/storage/write/index-stores.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
 
 const BATCH_BYTES = 100

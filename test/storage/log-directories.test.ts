@@ -1,7 +1,7 @@
 // Partitions' directories: nothing is written into one before it is there.
 import { expect, test } from 'vitest'
 import type { PartitionLog } from '../../src/log/partition-log.ts'
-import { LogDirectories } from '../../src/storage/log-directories.ts'
+import { LogDirectories } from '../../src/storage/disk/log-directories.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
 
 test('leader epochs that are stored while a directory is being made wait for it', async () => {

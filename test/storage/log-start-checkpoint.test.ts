@@ -1,6 +1,6 @@
 // The file of log starts: its form, what is believed of it, and how many writes it takes.
 import { expect, test } from 'vitest'
-import { LogStartCheckpoint } from '../../src/storage/log-start-checkpoint.ts'
+import { LogStartCheckpoint } from '../../src/storage/disk/log-start-checkpoint.ts'
 import { FakeDisk, seededRandom } from '../raft/fake-disk.ts'
 
 const PATH = 'data/log-start-offset-checkpoint'

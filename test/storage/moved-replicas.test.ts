@@ -1,7 +1,7 @@
 // A replica goes to another broker, and comes back: it begins anew then, whatever a crash has left of the one before.
 import { describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import { LogStartCheckpoint } from '../../src/storage/log-start-checkpoint.ts'
+import { LogStartCheckpoint } from '../../src/storage/disk/log-start-checkpoint.ts'
 import { configRecord, partitionChange, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
 import { FakeDisk, seededRandom } from '../raft/fake-disk.ts'
 import { batchOf } from '../scenarios/client.ts'

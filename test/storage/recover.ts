@@ -1,7 +1,7 @@
 // Opens a log as a start does: what is not given is as after a stop.
 import type { TopicSettings } from '../../src/config/topic-configs.ts'
-import { segmentPath } from '../../src/log/segment.ts'
-import { type RecoveryOptions, recoverLog } from '../../src/storage/log-recovery.ts'
+import { segmentPath } from '../../src/log/segment/segment.ts'
+import { type RecoveryOptions, recoverLog } from '../../src/storage/recovery/log-recovery.ts'
 import { crc32c } from '../raft/crc32c.ts'
 import type { FakeDisk } from '../raft/fake-disk.ts'
 

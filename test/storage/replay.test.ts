@@ -1,6 +1,6 @@
 // What a start takes from the journal, where little is left of a log's files.
 import { expect, test } from 'vitest'
-import { LogStartCheckpoint } from '../../src/storage/log-start-checkpoint.ts'
+import { LogStartCheckpoint } from '../../src/storage/disk/log-start-checkpoint.ts'
 import { configRecord, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
 import { batchOf } from '../scenarios/client.ts'

@@ -3,11 +3,11 @@ import { expect, test } from 'vitest'
 import type { TopicSettings } from '../../src/config/topic-configs.ts'
 import { Batch } from '../../src/log/batch.ts'
 import { PartitionLog } from '../../src/log/partition-log.ts'
-import { Segment } from '../../src/log/segment.ts'
+import { Segment } from '../../src/log/segment/segment.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { LeaderEpochs } from '../../src/replication/leader-epochs.ts'
-import { DirtyLogs } from '../../src/storage/dirty-logs.ts'
-import { RowChanges, type RowSnapshot } from '../../src/storage/row-changes.ts'
+import { RowChanges, type RowSnapshot } from '../../src/storage/checkpoint/row-changes.ts'
+import { DirtyLogs } from '../../src/storage/write/dirty-logs.ts'
 
 const rows = new RowChanges([])
 

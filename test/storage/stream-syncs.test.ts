@@ -1,9 +1,9 @@
 // A log that streams is synced while it is written: one sync after the other, and never too far behind.
 import { expect, test } from 'vitest'
 import type { PartitionLog } from '../../src/log/partition-log.ts'
-import type { Segment } from '../../src/log/segment.ts'
+import type { Segment } from '../../src/log/segment/segment.ts'
 import { WriteState } from '../../src/log/write-state.ts'
-import { StreamSyncs, type StreamSyncsOptions } from '../../src/storage/stream-syncs.ts'
+import { StreamSyncs, type StreamSyncsOptions } from '../../src/storage/write/stream-syncs.ts'
 
 const BOUNDS = {
   pausedBytesMax: 200,

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import type { PartitionCheckpoint } from '../../src/journal/checkpoint.ts'
 import { decodeBody, encodeRow, type PartHeader, rowBytes } from '../../src/journal/checkpoint-part.ts'
-import { decodeAbortedTransactions } from '../../src/log/aborted-transactions.ts'
+import { decodeAbortedTransactions } from '../../src/log/producers/aborted-transactions.ts'
 import { transactionalBatches } from '../log/transactional-batches.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
 import { IDENTITY, pathOf, recover } from './recover.ts'

@@ -1,8 +1,8 @@
 // A log is cut, as a follower's is when its leader never had what it has: what is left is known as well as before.
 import { describe, expect, test } from 'vitest'
-import type { ProducerState } from '../../src/log/producer-state.ts'
-import { producersAt } from '../../src/log/producers-at.ts'
-import { segmentPath } from '../../src/log/segment.ts'
+import type { ProducerState } from '../../src/log/producers/producer-state.ts'
+import { producersAt } from '../../src/log/read/producers-at.ts'
+import { segmentPath } from '../../src/log/segment/segment.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { crc32c } from '../raft/crc32c.ts'
 import type { FakeDisk } from '../raft/fake-disk.ts'

@@ -19,6 +19,16 @@ const LAYERS: readonly (readonly string[])[] = [
   ['', 'cli', 'console'],
 ]
 
+/** From the bottom up. A subfolder may import those before it; the files of the folder itself may import any. */
+const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
+  log: ['producers', 'segment', 'read'],
+  raft: ['machine', 'messages', 'store'],
+  coordinator: ['groups', 'transactions'],
+  storage: ['disk', 'write', 'checkpoint', 'removal', 'recovery'],
+  shard: ['cross-shard', 'inter-broker', 'produce', 'replica', 'fetch', 'coordinators', 'transactions', 'reports'],
+  broker: ['directories', 'control', 'threads', 'lifecycle', 'http'],
+}
+
 /** Machines: a step from an event to effects. Their drivers, which carry effects out, are named `…driver.ts`. */
 const PURE_FOLDERS = new Set(['metadata', 'raft', 'controller', 'coordinator', 'replication'])
 const PURE_MAY_IMPORT =
@@ -39,6 +49,18 @@ export function upwardImports(sources: readonly Source[]): string[] {
     if (layer < 0) return [`${path} is in a folder that has no layer`]
     return imports
       .filter(({ target, isOurs }) => isOurs && target.startsWith('src/') && layerOf(target) > layer)
+      .map(({ target }) => `${path} imports ${target}, which is above it`)
+  })
+}
+
+export function upwardImportsOfSubfolders(sources: readonly Source[]): string[] {
+  return sources.flatMap(({ path, imports }) => {
+    const order = SUBFOLDERS[folderOf(path)]
+    if (order === undefined || path.split('/').length < 4) return []
+    const placeOf = (file: string) => order.indexOf(file.split('/')[2]!)
+    if (placeOf(path) < 0) return [`${path} is in a subfolder that has no place in the order`]
+    return imports
+      .filter(({ target, isOurs }) => isOurs && folderOf(target) === folderOf(path) && placeOf(target) > placeOf(path))
       .map(({ target }) => `${path} imports ${target}, which is above it`)
   })
 }

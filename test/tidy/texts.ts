@@ -40,7 +40,7 @@ export function looseDependencies(files: Files): string[] {
 
 /** The pages that explain the source: src/README.md, and one in some folders. */
 function sourcePages(files: Files): [path: string, text: string][] {
-  return [...files].filter(([path]) => /^src\/(\w+\/)?README\.md$/.test(path))
+  return [...files].filter(([path]) => /^src\/([\w-]+\/)*README\.md$/.test(path))
 }
 
 /** `file.ts:name` in the pages of the source, the path from src/; `native/file.cc` from the root of the project. */

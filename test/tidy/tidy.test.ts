@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { bannedUses } from './banned.ts'
-import { folderCycles, importCycles, impureImports, upwardImports } from './imports.ts'
+import { folderCycles, importCycles, impureImports, upwardImports, upwardImportsOfSubfolders } from './imports.ts'
 import { missingImports } from './script-imports.ts'
 import { type Files, parseSources, projectFiles } from './source-files.ts'
 import { deadLinks, deadReferences, longFiles, looseDependencies, traces, unmeasuredFigures } from './texts.ts'
@@ -22,6 +22,7 @@ describe('the project', () => {
     expect(files.has('package.json')).toBe(true)
   })
   test('imports run downwards only', () => expect(upwardImports(sources)).toEqual([]))
+  test('so do those between subfolders', () => expect(upwardImportsOfSubfolders(sources)).toEqual([]))
   test('machines import nothing that touches the world', () => expect(impureImports(sources)).toEqual([]))
   test('no import cycles', () => expect(importCycles(sources)).toEqual([]))
   test('no circle of folders, types included', () => expect(folderCycles(sources)).toEqual([]))
@@ -62,6 +63,13 @@ describe('each rule bites', () => {
     )
     expect(upwardImports(parsed({ 'src/api/a.ts': `import '../broker.ts'` }))).toHaveLength(1)
     expect(upwardImports(parsed({ 'src/odds/a.ts': '' }))).toEqual(['src/odds/a.ts is in a folder that has no layer'])
+  })
+
+  test('imports upwards between subfolders', () => {
+    const upwards = (path: string, text: string) => upwardImportsOfSubfolders(parsed({ [path]: text }))
+    expect(upwards('src/raft/machine/a.ts', `import type { B } from '../store/b.ts'`)).toHaveLength(1)
+    expect(upwards('src/raft/store/a.ts', `import '../machine/b.ts'; import '../c.ts'`)).toEqual([])
+    expect(upwards('src/raft/odds/a.ts', '')).toHaveLength(1)
   })
 
   test('impure imports of a machine, but not of its driver', () => {

@@ -1,7 +1,7 @@
 // Compaction of a log that another broker leads: it takes nothing that a replica may still need.
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import { LogStartCheckpoint } from '../../src/storage/log-start-checkpoint.ts'
+import { LogStartCheckpoint } from '../../src/storage/disk/log-start-checkpoint.ts'
 import type { RecordToAppend } from '../../src/wire/record-batch-builder.ts'
 import { leaderBatch } from '../log/leader-batches.ts'
 import { configRecord, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'

@@ -1,8 +1,8 @@
 // The batches of a segment, of the metadata log or of a snapshot of it; on request with their records.
 import { decompressedBatch } from '../../compression/record-batches.ts'
-import { forEachBatch } from '../../log/segment-walk.ts'
+import { forEachBatch } from '../../log/read/segment-walk.ts'
 import { Codec } from '../../model/codec.ts'
-import { MetadataDecoder } from '../../raft/record-codec.ts'
+import { MetadataDecoder } from '../../raft/store/record-codec.ts'
 import {
   batchAttributes,
   batchBaseOffset,

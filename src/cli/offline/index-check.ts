@@ -1,9 +1,9 @@
 // Whether the index files of a sealed segment say what its batches say: fed with the batches in order.
 //
 // An index that is missing, or ends early, is none that lies: it is made again when it is needed.
-import type { OffsetIndex } from '../../log/offset-index.ts'
-import type { BatchMeasures } from '../../log/segment.ts'
-import type { TimeIndex } from '../../log/time-index.ts'
+import type { OffsetIndex } from '../../log/segment/offset-index.ts'
+import type { BatchMeasures } from '../../log/segment/segment.ts'
+import type { TimeIndex } from '../../log/segment/time-index.ts'
 
 export class IndexCheck {
   readonly #baseOffset: number

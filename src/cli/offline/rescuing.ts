@@ -1,12 +1,12 @@
 // What `millrace cluster rescue` does on the disk of a stopped controller.
-import { writeRescueNote } from '../../broker/rescue-note.ts'
+import { writeRescueNote } from '../../broker/directories/rescue-note.ts'
 import { loadSettings, type SettingsSources } from '../../config/settings.ts'
 import { lockDirectory } from '../../lib/directory-lock.ts'
 import { realEnv } from '../../lib/real-env.ts'
 import { loadNative } from '../../native/load.ts'
-import { LogDirectoryError, readLogDirectory } from '../../raft/log-directory.ts'
-import { locateMetadata } from '../../raft/metadata-location.ts'
-import { nameSoleVoter } from '../../raft/sole-voter.ts'
+import { LogDirectoryError, readLogDirectory } from '../../raft/store/log-directory.ts'
+import { locateMetadata } from '../../raft/store/metadata-location.ts'
+import { nameSoleVoter } from '../../raft/store/sole-voter.ts'
 import { ownController } from '../formatting.ts'
 
 export interface Rescued {

@@ -1,12 +1,12 @@
 // Reads the segments of one log from end to end, as far as a start would believe them: what recovery takes for granted.
 import type { Disk, DiskFile } from '../../lib/env.ts'
 import { BatchOrder } from '../../log/batch-order.ts'
-import { OffsetIndex } from '../../log/offset-index.ts'
 import type { RecoveredLog } from '../../log/partition-log.ts'
-import type { Segment } from '../../log/segment.ts'
-import { BlockSums, differences, readChecksums } from '../../log/segment-checksums.ts'
-import { type BatchVisitor, forEachBatch } from '../../log/segment-walk.ts'
-import { TimeIndex } from '../../log/time-index.ts'
+import { type BatchVisitor, forEachBatch } from '../../log/read/segment-walk.ts'
+import { OffsetIndex } from '../../log/segment/offset-index.ts'
+import type { Segment } from '../../log/segment/segment.ts'
+import { BlockSums, differences, readChecksums } from '../../log/segment/segment-checksums.ts'
+import { TimeIndex } from '../../log/segment/time-index.ts'
 import type { Native } from '../../native/contract.ts'
 import {
   batchBaseOffset,

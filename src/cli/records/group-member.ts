@@ -4,7 +4,7 @@
 import { heartbeat, joinGroup, leaveGroup, metadata, offsetCommit, offsetFetch, syncGroup } from '../../client/apis.ts'
 import { type Client, throwIfRefused } from '../../client/client.ts'
 import { assignedTopicsOf } from '../../client/consumer-assignment.ts'
-import { subscribedTopicsOf } from '../../coordinator/consumer-protocol.ts'
+import { subscribedTopicsOf } from '../../coordinator/groups/classic/consumer-protocol.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { ZERO_UUID } from '../../model/uuid.ts'
 import type { JoinGroupResponseMember } from '../../wire/generated/11-join-group.ts'

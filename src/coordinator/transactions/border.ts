@@ -4,8 +4,8 @@
 // the order they are made. It reports appended batches in the order of their tickets, which have no gap. The tickets of other effects are
 // numbered on their own. What those ask for comes back as an event at any time, but never within the effect.
 import type { ErrorCode } from '../../model/error-codes.ts'
-import type { CoordinatorRecord, GroupRequestEvent } from '../group-border.ts'
 import type { GroupMemory } from '../group-memory.ts'
+import type { CoordinatorRecord, GroupRequestEvent } from '../groups/group-border.ts'
 
 export interface TopicPartition {
   readonly topic: string

@@ -4,7 +4,7 @@ import type {
   TransactionState as DescribedTransaction,
   DescribeTransactionsRequest,
 } from '../../wire/generated/65-describe-transactions.ts'
-import type { GroupRequestEvent } from '../group-border.ts'
+import type { GroupRequestEvent } from '../groups/group-border.ts'
 import type { Markers } from './markers.ts'
 import { STATUS_NAMES } from './transaction-state.ts'
 import type { TransactionTurn } from './transaction-turn.ts'

@@ -3,9 +3,9 @@
 // A client that got no answer asks again. In version 5 its epoch tells such a question from one about the next transaction.
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { EndTxnRequest } from '../../wire/generated/26-end-txn.ts'
-import type { GroupRequestEvent } from '../group-border.ts'
+import type { GroupRequestEvent } from '../groups/group-border.ts'
 import type { Endings } from './endings.ts'
-import { abortableError, fencedError } from './refusals.ts'
+import { abortableError, fencedError } from './errors.ts'
 import { CLIENT_EPOCH_MAX, producerAfter, Status, type TransactionState } from './transaction-state.ts'
 import type { TransactionTurn } from './transaction-turn.ts'
 import type { TransactionalIds } from './transactional-ids.ts'

@@ -2,10 +2,10 @@
 // and epoch that it has.
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { InitProducerIdRequest } from '../../wire/generated/22-init-producer-id.ts'
-import type { GroupRequestEvent } from '../group-border.ts'
+import type { GroupRequestEvent } from '../groups/group-border.ts'
 import type { TransactionSettings } from './border.ts'
 import type { Endings } from './endings.ts'
-import { fencedError } from './refusals.ts'
+import { fencedError } from './errors.ts'
 import {
   CLIENT_EPOCH_MAX,
   isEpochLast,

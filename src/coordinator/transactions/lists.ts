@@ -7,7 +7,7 @@ import type {
   TransactionState as ListedTransaction,
   ListTransactionsRequest,
 } from '../../wire/generated/66-list-transactions.ts'
-import type { GroupRequestEvent } from '../group-border.ts'
+import type { GroupRequestEvent } from '../groups/group-border.ts'
 import { GroupTimer } from '../turn.ts'
 import { STATUS_NAMES, type TransactionState } from './transaction-state.ts'
 import type { TransactionTurn } from './transaction-turn.ts'

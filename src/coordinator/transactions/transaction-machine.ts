@@ -16,7 +16,7 @@ import { addOffsetsToTxnApi } from '../../wire/generated/25-add-offsets-to-txn.t
 import { endTxnApi } from '../../wire/generated/26-end-txn.ts'
 import { describeTransactionsApi } from '../../wire/generated/65-describe-transactions.ts'
 import { listTransactionsApi } from '../../wire/generated/66-list-transactions.ts'
-import type { GroupRequestEvent } from '../group-border.ts'
+import type { GroupRequestEvent } from '../groups/group-border.ts'
 import { AddPartitions } from './add-partitions.ts'
 import type { RefusedMarker, TransactionEffects, TransactionEvent, TransactionMachineOptions } from './border.ts'
 import { Descriptions } from './descriptions.ts'

@@ -8,7 +8,7 @@ import {
 } from '../../wire/generated/transaction-records.ts'
 import { Reader } from '../../wire/reader.ts'
 import { Writer } from '../../wire/writer.ts'
-import type { CoordinatorRecord } from '../group-border.ts'
+import type { CoordinatorRecord } from '../groups/group-border.ts'
 import { openBytes } from '../record-bytes.ts'
 import { NO_PARTITIONS, Status, type TransactionState } from './transaction-state.ts'
 

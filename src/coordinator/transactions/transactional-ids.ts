@@ -4,7 +4,7 @@
 //             another change is sent away. `memory` counts what is there.
 import { ErrorCode } from '../../model/error-codes.ts'
 import { type GroupMemory, textBytes } from '../group-memory.ts'
-import { appendRefusal } from '../refusals.ts'
+import { appendRefusal } from '../groups/errors.ts'
 import type { TransactionSettings } from './border.ts'
 import { partitionsBytes } from './partitions.ts'
 import { stateRecord } from './transaction-records.ts'

@@ -25,8 +25,8 @@ import {
   writeUpdateRaftVoterRequest,
   writeUpdateRaftVoterResponse,
 } from '../../wire/generated/82-update-raft-voter.ts'
-import type { ChangeVotersAnswer, ChangeVotersRequest } from '../quorum-messages.ts'
-import { type Endpoint, OWN_KRAFT_VERSIONS, withKraftVersions } from '../replicas.ts'
+import type { ChangeVotersAnswer, ChangeVotersRequest } from '../machine/quorum-messages.ts'
+import { type Endpoint, OWN_KRAFT_VERSIONS, withKraftVersions } from '../machine/replicas.ts'
 import { type Cluster, isOfCluster, type QuorumApi, refusalOf } from './quorum-api.ts'
 
 type ChangeVotersApi = QuorumApi<ChangeVotersRequest, ChangeVotersAnswer>

@@ -17,7 +17,7 @@ import {
   writeEndQuorumEpochResponse,
 } from '../../wire/generated/54-end-quorum-epoch.ts'
 import type { Reader } from '../../wire/reader.ts'
-import type { BeginEpochRequest, EndEpochRequest, EpochAnswer } from '../quorum-messages.ts'
+import type { BeginEpochRequest, EndEpochRequest, EpochAnswer } from '../machine/quorum-messages.ts'
 import {
   type Cluster,
   endpointsIn,

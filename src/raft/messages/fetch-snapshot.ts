@@ -8,7 +8,7 @@ import {
   writeFetchSnapshotRequest,
   writeFetchSnapshotResponse,
 } from '../../wire/generated/59-fetch-snapshot.ts'
-import type { FetchSnapshotAnswer, FetchSnapshotRequest } from '../quorum-messages.ts'
+import type { FetchSnapshotAnswer, FetchSnapshotRequest } from '../machine/quorum-messages.ts'
 import { endpointsIn, isOfCluster, nodeEndpointsOf, type QuorumApi, refusalOf } from './quorum-api.ts'
 
 const NONE = { endOffset: -1, epoch: -1 }

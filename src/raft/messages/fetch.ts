@@ -13,7 +13,7 @@ import {
   writeFetchRequest,
   writeFetchResponse,
 } from '../../wire/generated/01-fetch.ts'
-import type { FetchAnswer, FetchRequest } from '../quorum-messages.ts'
+import type { FetchAnswer, FetchRequest } from '../machine/quorum-messages.ts'
 import { endpointsIn, isOfCluster, nodeEndpointsOf, type QuorumApi, refusalOf } from './quorum-api.ts'
 
 /** The answer as it comes: its records are not looked at yet. */

@@ -4,8 +4,8 @@ import { METADATA_PARTITION, METADATA_TOPIC, NO_BROKER } from '../../model/ids.t
 import type { Api } from '../../wire/generated/apis.ts'
 import type { Reader } from '../../wire/reader.ts'
 import type { Writer } from '../../wire/writer.ts'
-import type { QuorumAnswer, QuorumRequest, Standing } from '../quorum-messages.ts'
-import type { Endpoint } from '../replicas.ts'
+import type { QuorumAnswer, QuorumRequest, Standing } from '../machine/quorum-messages.ts'
+import type { Endpoint } from '../machine/replicas.ts'
 
 /** Messages say this beside what the machine needs. */
 export interface Cluster {

@@ -1,5 +1,5 @@
 // The quorum's requests by what carries them: for those that this node sends, and for those that it answers.
-import type { QuorumAnswer, QuorumRequest } from '../quorum-messages.ts'
+import type { QuorumAnswer, QuorumRequest } from '../machine/quorum-messages.ts'
 import { addVoter, removeVoter, updateVoter } from './change-voters.ts'
 import { beginEpoch, endEpoch } from './epochs.ts'
 import { fetch } from './fetch.ts'

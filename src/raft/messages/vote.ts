@@ -9,7 +9,7 @@ import {
   writeVoteRequest,
   writeVoteResponse,
 } from '../../wire/generated/52-vote.ts'
-import type { VoteAnswer, VoteRequest } from '../quorum-messages.ts'
+import type { VoteAnswer, VoteRequest } from '../machine/quorum-messages.ts'
 import {
   endpointsIn,
   isOfCluster,

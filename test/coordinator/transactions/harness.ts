@@ -1,7 +1,7 @@
 // A transaction machine whose time, disk, partitions and clients are the test's. Whatever it asks for is done at once, unless it is held.
 
-import type { CoordinatorRecord } from '../../../src/coordinator/group-border.ts'
 import { GroupMemory } from '../../../src/coordinator/group-memory.ts'
+import type { CoordinatorRecord } from '../../../src/coordinator/groups/group-border.ts'
 import {
   type RefusedMarker,
   type TopicPartition,
@@ -13,7 +13,7 @@ import {
 } from '../../../src/coordinator/transactions/transaction-machine.ts'
 import { readStateRecord } from '../../../src/coordinator/transactions/transaction-records.ts'
 import type { ErrorCode } from '../../../src/model/error-codes.ts'
-import { OWN_CALLER } from '../../../src/shard/coordinator-requests.ts'
+import { OWN_CALLER } from '../../../src/shard/coordinators/coordinator-requests.ts'
 import { callerNamed } from '../../model/callers.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: answers are looked into field by field

@@ -1,13 +1,13 @@
 // Bugs that are put in on purpose, where only whole nodes show them: between what a replica has told the others and what its disk still
 // has after a crash.
 
-import { RunRecordKeeper } from '../../../src/broker/run-record.ts'
-import { GroupMachine } from '../../../src/coordinator/group-machine.ts'
+import { RunRecordKeeper } from '../../../src/broker/directories/run-record.ts'
+import { GroupMachine } from '../../../src/coordinator/groups/group-machine.ts'
 import { ENTRY_TRUNCATE } from '../../../src/log/entry-kinds.ts'
 import { PartitionLog } from '../../../src/log/partition-log.ts'
 import { Leader } from '../../../src/replication/leader.ts'
-import { ControlRecords } from '../../../src/storage/control-records.ts'
 import { LogManager } from '../../../src/storage/log-manager.ts'
+import { ControlRecords } from '../../../src/storage/write/journal-entry-writer.ts'
 import { FakeFile } from '../../raft/fake-disk.ts'
 import { replaceMethod } from '../replace-method.ts'
 

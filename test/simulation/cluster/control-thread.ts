@@ -1,12 +1,12 @@
 // The control plane of a simulated node: that of production, with its log on the node's disk, and the other nodes behind the simulated
 // network.
-import { ControlPlane, type ControlPlaneOptions } from '../../../src/broker/control-plane.ts'
+import { ControlPlane, type ControlPlaneOptions } from '../../../src/broker/control/control-plane.ts'
 import { ConnectionError } from '../../../src/client/connection.ts'
 import type { Env } from '../../../src/lib/env.ts'
 import type { Uuid } from '../../../src/model/uuid.ts'
 import { loadNative } from '../../../src/native/load.ts'
-import { formatDirectories } from '../../../src/raft/format-directories.ts'
-import type { Voter } from '../../../src/raft/replicas.ts'
+import type { Voter } from '../../../src/raft/machine/replicas.ts'
+import { formatDirectories } from '../../../src/raft/store/format-directories.ts'
 import type { MetadataRecord } from '../../../src/wire/generated/metadata-records.ts'
 import { uuid } from '../../metadata/records.ts'
 import type { FakeDisk } from '../../raft/fake-disk.ts'

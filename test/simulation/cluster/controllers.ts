@@ -1,6 +1,6 @@
 // The controllers of the simulated cluster: every broker's node has one. Here is what they have committed together, and the way to the one
 // that is active. Nothing of it is decided here.
-import type { ControlPlane } from '../../../src/broker/control-plane.ts'
+import type { ControlPlane } from '../../../src/broker/control/control-plane.ts'
 import type { AnswerOf, CommandOf, CommandType, NewTopic } from '../../../src/controller/commands.ts'
 import { type MetadataBatch, MetadataImage } from '../../../src/metadata/image.ts'
 import { imageRecords } from '../../../src/metadata/image-records.ts'

@@ -1,7 +1,7 @@
 // Bugs put into the machine on purpose. Each must be found, or the simulation looks the wrong way.
-import { Group } from '../../../src/coordinator/group.ts'
-import type { GroupRequestEvent } from '../../../src/coordinator/group-border.ts'
-import { Rebalances } from '../../../src/coordinator/rebalance.ts'
+import { Group } from '../../../src/coordinator/groups/classic/group.ts'
+import { Rebalances } from '../../../src/coordinator/groups/classic/rebalance.ts'
+import type { GroupRequestEvent } from '../../../src/coordinator/groups/group-border.ts'
 import { replaceMethod } from '../replace-method.ts'
 import type { Canary } from './coordinator.ts'
 

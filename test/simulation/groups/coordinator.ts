@@ -7,7 +7,7 @@ import {
   type GroupRequestEvent,
   type GroupSettings,
   type TopicNames,
-} from '../../../src/coordinator/group-machine.ts'
+} from '../../../src/coordinator/groups/group-machine.ts'
 import { callerNamed } from '../../model/callers.ts'
 import type { Random } from '../../wire/support/random.ts'
 import type { Schedule } from './schedule.ts'

@@ -1,5 +1,5 @@
 // Bugs of the disk's side that the simulation must find. Apache Kafka had those with a number.
-import { MetadataLog } from '../../../src/raft/metadata-log.ts'
+import { MetadataLog } from '../../../src/raft/store/metadata-log.ts'
 import { FakeFile } from '../../raft/fake-disk.ts'
 import { replaceMethod } from '../replace-method.ts'
 

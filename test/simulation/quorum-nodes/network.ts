@@ -1,7 +1,7 @@
 // The way between simulated nodes: it takes its time, loses messages, and divides.
 import type { Address } from '../../../src/client/connection.ts'
 import { ConnectionError } from '../../../src/client/connection.ts'
-import type { PeerClient } from '../../../src/raft/peers-driver.ts'
+import type { PeerClient } from '../../../src/raft/connections-driver.ts'
 import { connectPeer } from '../quorum-peers.ts'
 import type { SimulatedNode } from './node.ts'
 import type { World } from './world.ts'

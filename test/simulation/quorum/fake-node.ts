@@ -1,10 +1,10 @@
 // One node of a simulated quorum: the production machine, and a driver that writes to a disk which forgets what was not synced.
-import { LogOutline, type LogState } from '../../../src/raft/log-outline.ts'
-import type { ElectionState, QuorumEffect, QuorumEvent } from '../../../src/raft/quorum-border.ts'
-import { QuorumMachine } from '../../../src/raft/quorum-machine.ts'
-import type { FetchAnswer, LogBatch, QuorumAnswer, QuorumRequest } from '../../../src/raft/quorum-messages.ts'
-import type { Voter } from '../../../src/raft/replicas.ts'
-import type { SnapshotId } from '../../../src/raft/snapshot.ts'
+import { LogOutline, type LogState } from '../../../src/raft/machine/log-outline.ts'
+import type { ElectionState, QuorumEffect, QuorumEvent } from '../../../src/raft/machine/quorum-border.ts'
+import { QuorumMachine } from '../../../src/raft/machine/quorum-machine.ts'
+import type { FetchAnswer, LogBatch, QuorumAnswer, QuorumRequest } from '../../../src/raft/machine/quorum-messages.ts'
+import type { Voter } from '../../../src/raft/machine/replicas.ts'
+import type { SnapshotId } from '../../../src/raft/machine/snapshot-id.ts'
 import { type Surroundings, TIMES } from './surroundings.ts'
 
 export interface Snapshot {

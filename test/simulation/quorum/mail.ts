@@ -1,5 +1,5 @@
 // The network of the simulation: it loses, delays and repeats messages, and separates nodes.
-import type { QuorumAnswer, QuorumRequest } from '../../../src/raft/quorum-messages.ts'
+import type { QuorumAnswer, QuorumRequest } from '../../../src/raft/machine/quorum-messages.ts'
 import type { Agenda } from '../agenda.ts'
 import type { Climate } from './climate.ts'
 import type { FakeNode } from './fake-node.ts'

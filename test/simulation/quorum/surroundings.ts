@@ -1,9 +1,9 @@
 // A node of the simulation has this around it, instead of a machine with disks, a clock and connections.
-import type { QuorumEffect } from '../../../src/raft/quorum-border.ts'
-import type { QuorumAnswer, QuorumRequest } from '../../../src/raft/quorum-messages.ts'
-import type { QuorumTimes } from '../../../src/raft/quorum-node.ts'
-import type { Voter } from '../../../src/raft/replicas.ts'
-import type { SnapshotId } from '../../../src/raft/snapshot.ts'
+import type { QuorumEffect } from '../../../src/raft/machine/quorum-border.ts'
+import type { QuorumAnswer, QuorumRequest } from '../../../src/raft/machine/quorum-messages.ts'
+import type { QuorumTimes } from '../../../src/raft/machine/quorum-node.ts'
+import type { Voter } from '../../../src/raft/machine/replicas.ts'
+import type { SnapshotId } from '../../../src/raft/machine/snapshot-id.ts'
 import type { FakeNode, Snapshot } from './fake-node.ts'
 
 export const TIMES: QuorumTimes = {

@@ -1,6 +1,6 @@
 // What must hold in every quorum at every moment, whatever happens to it.
-import type { QuorumEffect } from '../../../src/raft/quorum-border.ts'
-import { isSameReplica, majorityOf, type Voter } from '../../../src/raft/replicas.ts'
+import type { QuorumEffect } from '../../../src/raft/machine/quorum-border.ts'
+import { isSameReplica, majorityOf, type Voter } from '../../../src/raft/machine/replicas.ts'
 import type { FakeNode, LogEnd, Snapshot } from './fake-node.ts'
 import { TIMES } from './surroundings.ts'
 

@@ -1,9 +1,9 @@
 // A quorum under faults: nodes that crash and lose what they had not synced, pauses, replaced disks, and a network that loses, delays,
 // repeats and separates. The same seed gives the same history.
-import type { QuorumEffect } from '../../../src/raft/quorum-border.ts'
-import type { QuorumAnswer, QuorumRequest } from '../../../src/raft/quorum-messages.ts'
-import { isSameReplica, type Voter } from '../../../src/raft/replicas.ts'
-import type { SnapshotId } from '../../../src/raft/snapshot.ts'
+import type { QuorumEffect } from '../../../src/raft/machine/quorum-border.ts'
+import type { QuorumAnswer, QuorumRequest } from '../../../src/raft/machine/quorum-messages.ts'
+import { isSameReplica, type Voter } from '../../../src/raft/machine/replicas.ts'
+import type { SnapshotId } from '../../../src/raft/machine/snapshot-id.ts'
 import { uuid } from '../../metadata/records.ts'
 import { Random } from '../../wire/support/random.ts'
 import { Agenda } from '../agenda.ts'

@@ -1,5 +1,5 @@
 // The network of the simulation: it delays messages, loses them with their connection, and separates nodes.
-import type { BrokerLink, LinkUser, SpokenApi } from '../../../src/shard/broker-links.ts'
+import type { BrokerLink, LinkUser, SpokenApi } from '../../../src/shard/inter-broker/broker-links.ts'
 import type { Writer } from '../../../src/wire/writer.ts'
 import type { Broker } from './broker.ts'
 import type { Climate } from './climate.ts'

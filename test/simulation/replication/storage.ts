@@ -3,8 +3,8 @@
 // It stands for src/journal and src/storage: `PartitionLog` and `JournalProgress` are the real ones.
 import type { Batch } from '../../../src/log/batch.ts'
 import type { PartitionLog } from '../../../src/log/partition-log.ts'
-import { Segment } from '../../../src/log/segment.ts'
-import { JournalProgress, type JournalProgressOptions } from '../../../src/storage/journal-progress.ts'
+import { Segment } from '../../../src/log/segment/segment.ts'
+import { JournalProgress, type JournalProgressOptions } from '../../../src/storage/write/journal-progress.ts'
 import { arena } from './memory.ts'
 import { StoredBatch, StoredLog } from './stored-log.ts'
 

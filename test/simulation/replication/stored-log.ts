@@ -1,6 +1,6 @@
 // One partition's log as a simulated disk has it. A crash takes what was not written, and a power cut also what was not synced.
-import { ProducerState } from '../../../src/log/producer-state.ts'
-import { countProducer } from '../../../src/log/segment-walk.ts'
+import { ProducerState } from '../../../src/log/producers/producer-state.ts'
+import { countProducer } from '../../../src/log/read/segment-walk.ts'
 import type { ArenaView } from '../../../src/memory/arena.ts'
 import { LeaderEpochs } from '../../../src/replication/leader-epochs.ts'
 import {

@@ -5,9 +5,9 @@
 // Everything comes from the seed: the same seed is the same run.
 import { JournalFiles, syncLastRun } from '../../../src/journal/files.ts'
 import { PatientDisk } from '../../../src/lib/patient-disk.ts'
-import { LogStartCheckpoint } from '../../../src/storage/log-start-checkpoint.ts'
-import { removeDirectory, removeDoomed } from '../../../src/storage/renamed-directories.ts'
-import { listStrays, settleStrays } from '../../../src/storage/stray-directories.ts'
+import { LogStartCheckpoint } from '../../../src/storage/disk/log-start-checkpoint.ts'
+import { removeDirectory, removeDoomed } from '../../../src/storage/disk/renamed-directories.ts'
+import { listStrays, settleStrays } from '../../../src/storage/disk/stray-directories.ts'
 import { FakeDisk, fakeEnv, seededRandom } from '../../raft/fake-disk.ts'
 import { forceBypass } from '../forced-bypass.ts'
 import { replaceMethod } from '../replace-method.ts'

@@ -1,12 +1,13 @@
 // What holds after every start: what was promised is there, in order and without a gap; what the node knows of its logs is what
 // a scan of their files finds; and all of it is synced, for it is served from now on.
-import { type AbortedTransaction, readAbortedTransactions } from '../../../src/log/aborted-transactions.ts'
-import { loadIndexes } from '../../../src/log/index-files.ts'
-import type { OffsetIndex } from '../../../src/log/offset-index.ts'
+
 import type { PartitionLog } from '../../../src/log/partition-log.ts'
-import { SEQUENCE_DUPLICATE, SEQUENCE_OK } from '../../../src/log/producer-state.ts'
-import { Segment } from '../../../src/log/segment.ts'
-import type { TimeIndex } from '../../../src/log/time-index.ts'
+import { type AbortedTransaction, readAbortedTransactions } from '../../../src/log/producers/aborted-transactions.ts'
+import { SEQUENCE_DUPLICATE, SEQUENCE_OK } from '../../../src/log/producers/producer-state.ts'
+import { loadIndexes } from '../../../src/log/segment/index-files.ts'
+import type { OffsetIndex } from '../../../src/log/segment/offset-index.ts'
+import { Segment } from '../../../src/log/segment/segment.ts'
+import type { TimeIndex } from '../../../src/log/segment/time-index.ts'
 import { ErrorCode } from '../../../src/model/error-codes.ts'
 import type { FakeDisk } from '../../raft/fake-disk.ts'
 import type { Inode } from '../../raft/fake-inode.ts'

@@ -1,5 +1,5 @@
 // The leader that a log follows: its batches as compaction has left them, behind gaps, thinned out or empty, and in transactions.
-import { markerBatch } from '../../../src/log/transaction-marker.ts'
+import { markerBatch } from '../../../src/log/producers/transaction-marker.ts'
 import { setBatchBaseOffset, setBatchLeaderEpoch, TRANSACTIONAL } from '../../../src/wire/record-batch.ts'
 import { RecordBatchBuilder } from '../../../src/wire/record-batch-builder.ts'
 import { leaderBatch } from '../../log/leader-batches.ts'

@@ -1,5 +1,5 @@
 // What a log's batches say of its producers and their transactions, found out by nothing that the node itself uses.
-import type { AbortedTransaction } from '../../../src/log/aborted-transactions.ts'
+import type { AbortedTransaction } from '../../../src/log/producers/aborted-transactions.ts'
 import type { ScannedBatch } from './scan.ts'
 
 /** A producer behind some batches. */

@@ -1,5 +1,5 @@
 // One broker: a process that comes and goes, and stands still now and then.
-import type { Question } from '../../../src/shard/broker-questions.ts'
+import type { Question } from '../../../src/shard/inter-broker/broker-requests.ts'
 import type { Random } from '../../wire/support/random.ts'
 import type { Message } from '../replication/memory.ts'
 import type { Network } from './network.ts'

@@ -1,6 +1,6 @@
 // A consumer of committed records, which leaves out aborted ones as Kafka's do.
-import type { AbortedTransaction } from '../../../src/log/aborted-transactions.ts'
-import { readMarker } from '../../../src/log/transaction-marker.ts'
+import type { AbortedTransaction } from '../../../src/log/producers/aborted-transactions.ts'
+import { readMarker } from '../../../src/log/producers/transaction-marker.ts'
 import { ErrorCode } from '../../../src/model/error-codes.ts'
 import { batchIsControl, batchIsTransactional, batchProducerId } from '../../../src/wire/record-batch.ts'
 import { RecordCursor } from '../../../src/wire/record-cursor.ts'

@@ -2,7 +2,7 @@
 //
 // An application reads positions 0, 1, 2 … of some input, one in each transaction, and writes records for it. Its group's offset is a part
 // of the transaction, so that each position is done once, whatever happens. Records name the attempt that they belong to.
-import { readMarker } from '../../../src/log/transaction-marker.ts'
+import { readMarker } from '../../../src/log/producers/transaction-marker.ts'
 import { batchIsControl, batchProducerId } from '../../../src/wire/record-batch.ts'
 import { RecordCursor } from '../../../src/wire/record-cursor.ts'
 import type { Partition } from './partitions.ts'

@@ -1,0 +1,71 @@
+// What the handlers of admin requests know, beside the request and who sent it.
+//
+// Owner: the control thread.
+import type { ControlContext, PartitionName } from '../../api/define-api.ts'
+import { describeSettings } from '../../config/describe.ts'
+import type { Settings } from '../../config/settings.ts'
+import type { Refusal } from '../../controller/commands.ts'
+import { type Allocate, ProducerIdPool } from '../../controller/producer-id-pool.ts'
+import type { Env } from '../../lib/env.ts'
+import { ErrorCode, errorName } from '../../model/error-codes.ts'
+import { randomUuid } from '../../model/uuid.ts'
+import type { ChangeVotersAnswer } from '../../raft/machine/quorum-messages.ts'
+import { NotLeaderError } from '../../raft/proposals.ts'
+import { allowAll } from '../../security/authorizer.ts'
+import type { DataDirectories } from '../directories/data-directories.ts'
+import { internalTopics } from '../internal-topics.ts'
+import type { ControlPlane } from './control-plane.ts'
+
+/** Admin requests ask the shards for these. */
+interface ShardQueries extends Pick<ControlContext, 'activeProducers'> {
+  readonly fullShards: Iterable<number>
+  logSizes(): Promise<Parameters<DataDirectories['describe']>[1][]>
+}
+
+export interface ControlContextOptions {
+  readonly env: Env
+  readonly settings: Settings
+  readonly plane: ControlPlane
+  readonly directories: DataDirectories
+  /** Null on a node that has none. */
+  readonly shards: ShardQueries | null
+  readonly allocateProducerIds: Allocate
+}
+
+/** What all requests share. */
+export type SharedContext = Omit<ControlContext, 'apiVersion' | 'caller' | 'answerForwarded'>
+
+export function controlContext(options: ControlContextOptions): SharedContext {
+  const { env, settings, plane, directories, shards, allocateProducerIds } = options
+  const { nodeId, clusterId } = directories.metadata
+  return {
+    authorizer: allowAll,
+    image: plane.image,
+    nodeId,
+    clusterId,
+    submit: plane.submit.bind(plane),
+    newUuid: () => randomUuid((count) => env.random.bytes(count)),
+    producerIds: new ProducerIdPool(allocateProducerIds),
+    brokerConfigs: describeSettings(settings),
+    internalTopics: internalTopics(settings, () => plane.image.brokers.count),
+    quorum: () => plane.quorum.describe(),
+    quorumName: { clusterId, listenerName: settings['controller.listener.names'][0] ?? '' },
+    changeVoters: async (request) => refusalIn((await plane.quorum.ask(request)) as ChangeVotersAnswer),
+    nameVoters: async (isTrial) => refusalIn(await plane.quorum.nameVoters(isTrial)),
+    activeProducers: async (partitions: readonly PartitionName[]) =>
+      shards === null ? partitions.map(() => []) : shards.activeProducers(partitions),
+    describeLogDirs: async () => {
+      const sizes = shards === null ? [] : await shards.logSizes()
+      const described = await directories.describe(plane.image.topics, sizes.flat())
+      // The room that a full disk has left is reserved for acknowledged records: no client can use it.
+      const full = new Set(Array.from(shards?.fullShards ?? [], (shard) => directories.ofShard(shard).path))
+      return described.map((each) => (full.has(each.path) && !each.hasFailed ? { ...each, usableBytes: 0 } : each))
+    },
+  }
+}
+
+/** Throws if another controller is active. */
+function refusalIn({ error, message }: ChangeVotersAnswer): Refusal | null {
+  if (error === ErrorCode.NotLeaderOrFollower) throw new NotLeaderError('this node is not the active controller')
+  return error === ErrorCode.None ? null : { error, message: message ?? errorName(error) }
+}

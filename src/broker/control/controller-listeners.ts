@@ -1,0 +1,210 @@
+// The controllers' listeners of this node: bound before the quorum's driver starts, since that tells the others where they are; served
+// when there is metadata to answer from, which then names them.
+//
+// Owner: the control thread.
+import { lookup } from 'node:dns/promises'
+import { controllerApis } from '../../api/table.ts'
+import { isWildcard } from '../../config/listeners.ts'
+import type { Settings } from '../../config/settings.ts'
+import { registeredFeatures } from '../../controller/features.ts'
+import type { Env } from '../../lib/env.ts'
+import { NO_BROKER } from '../../model/ids.ts'
+import { randomUuid } from '../../model/uuid.ts'
+import { addressLimits } from '../../net/connection-quota.ts'
+import type { Log } from '../../observe/log.ts'
+import type { QuorumLeader } from '../../raft/quorum-driver.ts'
+import type { LogDirectory } from '../../raft/store/log-directory.ts'
+import { ActiveController } from '../active-controller.ts'
+import { listenAddress } from '../listen-address.ts'
+import { advertisedOf, type BoundListener, cannotListen } from '../listeners.ts'
+import type { NodeConnector } from '../node-connector.ts'
+import { featureRanges, registeredListeners } from '../registration.ts'
+import type { ControlPlane } from './control-plane.ts'
+import type { ControlRequests } from './control-requests.ts'
+import { ControllerChannel } from './controller-channel.ts'
+import { ControllerPort, type ServedFeatures } from './controller-port.ts'
+import { ControllerRegistrar } from './controller-registrar.ts'
+import { DeadBrokers } from './dead-brokers.ts'
+import { ReachedBrokers } from './reached-brokers.ts'
+import { RivalQuorums } from './rival-quorums.ts'
+
+const CONNECTIONS_MAX = 4096
+const BYTES_IN_FLIGHT_MAX = 64 << 20
+
+/** How long a registration looks for the active controller before that is worth a line in the log. */
+const REGISTRATION_MS_MAX = 10_000
+
+interface Served {
+  readonly plane: ControlPlane
+  readonly requests: ControlRequests
+}
+
+export interface ControllerListenersOptions {
+  readonly env: Env
+  readonly settings: Settings
+  /** This directory has the metadata log. */
+  readonly metadata: LogDirectory
+  readonly connector: NodeConnector
+  readonly log: Log
+  /** This node must not go on. */
+  readonly onFatal: (error: Error) => void
+  /** Something for the node's log. It may come often. */
+  readonly onProblem: (what: string) => void
+}
+
+export class ControllerListeners {
+  readonly bound: BoundListener[] = []
+  readonly #options: ControllerListenersOptions
+  readonly #ports: ControllerPort[] = []
+  readonly #active: ActiveController
+  readonly #channel: ControllerChannel
+  readonly #deadBrokers: DeadBrokers
+  #registrar: ControllerRegistrar | null = null
+  #reached: ReachedBrokers | null = null
+  #rivals: RivalQuorums | null = null
+  #served: Served | null = null
+  /** Of the quorum, as far as this node has heard. */
+  #lastLeaderId = NO_BROKER
+  /** Resolves to it. Who asks while the node starts waits, as long as it likes. */
+  readonly #serving: Promise<Served>
+  #beginServing: (served: Served) => void = () => undefined
+
+  static async open(options: ControllerListenersOptions): Promise<ControllerListeners> {
+    const listeners = new ControllerListeners(options)
+    try {
+      await listeners.#open()
+      return listeners
+    } catch (error) {
+      await listeners.close()
+      throw error
+    }
+  }
+
+  private constructor(options: ControllerListenersOptions) {
+    this.#options = options
+    this.#serving = new Promise((resolve) => {
+      this.#beginServing = resolve
+    })
+    const { env, settings, connector, log } = options
+    this.#deadBrokers = new DeadBrokers({
+      clock: env.clock,
+      nodeId: settings['node.id'],
+      plane: () => this.#served?.plane ?? null,
+      reachedAt: (broker) => this.#reached?.addressesOf(broker) ?? [],
+      isRefused: connector.isRefused,
+      log,
+    })
+    this.#active = new ActiveController(settings['controller.listener.names'][0]!)
+    this.#channel = new ControllerChannel({
+      clock: env.clock,
+      controller: this.#active,
+      connect: connector.connect,
+      nodeId: settings['node.id'],
+      answerMs: REGISTRATION_MS_MAX,
+      triesMs: REGISTRATION_MS_MAX,
+    })
+  }
+
+  onLeader(leader: QuorumLeader): void {
+    const { leaderId } = leader
+    this.#active.set(leader)
+    if (leaderId === NO_BROKER) return
+    if (leaderId === this.#options.settings['node.id']) this.#deadBrokers.takeOffice(this.#lastLeaderId)
+    this.#lastLeaderId = leaderId
+  }
+
+  /** Rejects if another quorum has this cluster's id. No request of its leader has reached this node's quorum then. */
+  async serve(plane: ControlPlane, requests: ControlRequests): Promise<void> {
+    const { env, settings, metadata, connector, onProblem, onFatal } = this.#options
+    this.#rivals = new RivalQuorums({
+      clock: env.clock,
+      self: { id: metadata.nodeId, directoryId: metadata.directoryId },
+      clusterId: metadata.clusterId,
+      servers: settings.cluster!.isSoleController
+        ? []
+        : settings.cluster!.bootstrap.filter((each) => !connector.isOwn(each)),
+      voters: () => plane.quorum.describe().voters,
+      connect: connector.connect,
+      onProblem,
+      onFatal,
+    })
+    await this.#rivals.start()
+    this.#reached = new ReachedBrokers({ clock: env.clock, image: plane.image, reach: connector.reach })
+    this.#served = { plane, requests }
+    this.#beginServing(this.#served)
+    this.#registrar = new ControllerRegistrar({
+      clock: env.clock,
+      image: plane.image,
+      channel: this.#channel,
+      registration: {
+        controllerId: settings['node.id'],
+        incarnationId: randomUuid((count) => env.random.bytes(count)),
+        zkMigrationReady: false,
+        listeners: registeredListeners(settings, this.bound),
+        features: featureRanges(),
+      },
+      onProblem: (what) => onProblem(plane.quorum.explain(what)),
+    })
+  }
+
+  /** After the plane: its last words need them. */
+  async close(): Promise<void> {
+    this.#rivals?.close()
+    this.#registrar?.close()
+    this.#channel.close()
+    await Promise.all(this.#ports.map((port) => port.close()))
+  }
+
+  async #open(): Promise<void> {
+    const { env, settings, connector, log } = this.#options
+    const names = settings['controller.listener.names']
+    for (const { name, host, port } of settings.listeners.filter((listener) => names.includes(listener.name))) {
+      const address = await listenAddress(host, { resolveName: connector.resolveName, settings, clock: env.clock, log })
+      const opened = await this.#listen(name, isWildcard(address) ? { port } : { host: address, port }).catch(
+        (error) => {
+          throw cannotListen({ host, port }, error)
+        },
+      )
+      this.#ports.push(opened)
+      const bound = { name, host, port: opened.port }
+      this.bound.push(bound)
+      const [advertised] = advertisedOf(settings, [bound])
+      connector.addOwn(advertised!, { host: isWildcard(address) ? '127.0.0.1' : address, port: opened.port })
+    }
+  }
+
+  async #listen(listenerName: string, address: { host?: string; port: number }): Promise<ControllerPort> {
+    const { settings, metadata, onProblem } = this.#options
+    const { perAddressMax, overrides } = await addressLimits(settings, async (host) => (await lookup(host)).address)
+    return ControllerPort.listen(address, {
+      cluster: { clusterId: metadata.clusterId, listenerName },
+      quorum: { ask: async (request) => (await this.#serving).plane.quorum.ask(request) },
+      apis: controllerApis.advertised,
+      features: () => this.#features(),
+      clients: this.#deadBrokers,
+      handle: async (request) => (await this.#serving).requests.answer(controllerApis, request),
+      onProblem,
+      requestBytesMax: settings['socket.request.max.bytes'],
+      connectionsMax: CONNECTIONS_MAX,
+      isShutOut: (from) => (overrides.get(from) ?? perAddressMax) === 0,
+      bytesInFlightMax: BYTES_IN_FLIGHT_MAX,
+      idleMsMax: settings['connections.max.idle.ms'],
+    })
+  }
+
+  #features(): ServedFeatures {
+    const { image, quorum } = this.#served?.plane ?? {}
+    const levels = new Map(image?.features)
+    // It is in no record that an image has.
+    if (quorum !== undefined && quorum.kraftVersion > 0) levels.set('kraft.version', quorum.kraftVersion)
+    return {
+      supportedFeatures: registeredFeatures.map((feature) => ({ ...feature })),
+      finalizedFeaturesEpoch: image?.offset ?? -1,
+      finalizedFeatures: Array.from(levels, ([name, level]) => ({
+        name,
+        minVersionLevel: level,
+        maxVersionLevel: level,
+      })),
+    }
+  }
+}

@@ -1,0 +1,105 @@
+// One run of a broker on its log directories: what it finds of the runs before, and what it leaves for the next.
+//
+// Owner: the control thread. In order: `announce` before others are told of this run; `begin` before a log is opened; `recovered` when all
+// logs are synced; `end` after a clean stop.
+import type { Settings } from '../../config/settings.ts'
+import { bootId } from '../../lib/boot-id.ts'
+import type { Clock, Env } from '../../lib/env.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import { randomUuid, type Uuid } from '../../model/uuid.ts'
+import type { ClosedLogs } from '../../net/thread-messages.ts'
+import type { Log } from '../../observe/log.ts'
+import type { PartitionOffset } from '../../storage/disk/offset-checkpoint.ts'
+import { type LastRun, UNKNOWN_RUN } from '../../storage/recovery/last-run.ts'
+import type { AnyMetadataRecord } from '../../wire/metadata-record.ts'
+import type { DataDirectories } from './data-directories.ts'
+import { RunRecordKeeper } from './run-record.ts'
+
+export class BrokerRun {
+  readonly incarnationId: Uuid
+  /** What it was, and may have lost. Known after `announce`. */
+  last: LastRun = UNKNOWN_RUN
+  readonly #settings: Pick<Settings, 'node.id' | 'given'>
+  readonly #directories: DataDirectories
+  readonly #log: Log
+  readonly #clock: Clock
+  /** Who was registered before this run; null if nobody was. */
+  #predecessor: Uuid | null = null
+  /** Null before `announce`, and after `end`. */
+  #record: RunRecordKeeper | null = null
+  /** How far the wall clock was from the monotonic one at `announce`. */
+  #clockDistanceMs = 0
+
+  constructor(env: Env, settings: Pick<Settings, 'node.id' | 'given'>, directories: DataDirectories, log: Log) {
+    this.incarnationId = randomUuid((count) => env.random.bytes(count))
+    this.#settings = settings
+    this.#directories = directories
+    this.#log = log
+    this.#clock = env.clock
+  }
+
+  async announce(): Promise<void> {
+    const machine = bootId()
+    this.#clockDistanceMs = this.#clock.wallMs() - this.#clock.nowMs()
+    this.last = await this.#directories.lastRun(machine, this.#clock.wallMs())
+    const { isAlone } = this.#directories
+    if (!isAlone) await this.#directories.announceRun(this.incarnationId)
+    const first = this.#directories.all[0]!
+    this.#record = new RunRecordKeeper({
+      settings: this.#settings,
+      incarnationId: this.incarnationId,
+      bootId: machine,
+      unsyncedTopics: this.last.unsyncedTopics,
+      lossMs: this.last.lossMs,
+      isAlone,
+      store: (record) => this.#directories.recordRun(record),
+      onFailure: (error) => this.#directories.lose(first, error),
+    })
+  }
+
+  /** `last.lossMs` by the wall clock as it is now: that is often set soon after a boot, while the node waits for its cluster. */
+  get lossMs(): number {
+    const stepMs = this.#clock.wallMs() - this.#clock.nowMs() - this.#clockDistanceMs
+    return this.last.lossMs < 0 ? this.last.lossMs : Math.max(0, this.last.lossMs + stepMs)
+  }
+
+  /** After each batch, which the image has: until `begin` this run may register. */
+  look(image: MetadataImage, records: readonly AnyMetadataRecord[] = []): void {
+    const registered = image.brokers.get(this.#directories.metadata.nodeId)?.incarnationId
+    if (registered !== undefined && registered !== this.incarnationId) this.#predecessor = registered
+    this.#record?.look(image, records)
+  }
+
+  /** Resolves to how far another broker that was here before us had synced its logs. */
+  async begin(image: MetadataImage): Promise<readonly PartitionOffset[]> {
+    const recoveryPoints = await this.#directories.beginRun(this.#predecessor, this.incarnationId)
+    await this.#record?.begin(image)
+    if (recoveryPoints !== null) this.#log.info('another broker has run here: its logs are read from end to end')
+    return recoveryPoints ?? []
+  }
+
+  async recovered(image: MetadataImage): Promise<void> {
+    await this.#record?.recovered(image)
+  }
+
+  /** If everything acknowledged is in segments, Apache Kafka may be the next one here. */
+  async end(closed: readonly ClosedLogs[], brokerEpoch: number): Promise<void> {
+    const record = this.#record
+    this.#record = null
+    await record?.settled()
+    const partitions = closed.reduce((sum, { logsLeft }) => sum + logsLeft, 0)
+    if (partitions > 0) {
+      this.#log.warn(
+        { partitions },
+        'records of so many partitions stay in the journals, for a quick stop: the next start of millrace finds them, but ' +
+          'Apache Kafka would not. With millrace.stop.drains.max=-1 a stop leaves none',
+      )
+      await this.#directories.endRunWithJournals(brokerEpoch)
+      return
+    }
+    await this.#directories.endRun(
+      brokerEpoch,
+      closed.map((logs) => logs.ends),
+    )
+  }
+}

@@ -1,0 +1,21 @@
+// A file by which `millrace cluster rescue` tells the controller's next term that the other controllers are lost for good. For what
+// follows from it, see controller/bootstrap.ts.
+import type { Disk } from '../../lib/env.ts'
+import { replaceSmallFile } from '../../lib/files.ts'
+import { join } from '../../lib/paths.ts'
+
+const FILE = 'millrace.rescued'
+
+export function writeRescueNote(disk: Disk, logDirectory: string): Promise<void> {
+  return replaceSmallFile(disk, join(logDirectory, FILE), '')
+}
+
+export function hasRescueNote(disk: Disk, logDirectory: string): Promise<boolean> {
+  return disk.exists(join(logDirectory, FILE))
+}
+
+/** The first records of the next term are committed. */
+export async function removeRescueNote(disk: Disk, logDirectory: string): Promise<void> {
+  await disk.remove(join(logDirectory, FILE))
+  await disk.syncDirectory(logDirectory)
+}

@@ -1,0 +1,50 @@
+// The state of the cluster's partitions, counted in this node's metadata. Control thread.
+import type { MetadataImage } from '../../metadata/image.ts'
+import { type Family, gauge } from '../../observe/prometheus.ts'
+
+/** `isLeaderHeard`: an active controller keeps the image up to date. */
+export function partitionMetrics(
+  { topics, brokers }: MetadataImage,
+  inSyncMinOf: (topic: string) => number,
+  isLeaderHeard: boolean,
+): Family[] {
+  let partitions = 0
+  let underReplicated = 0
+  let underMinIsr = 0
+  let offline = 0
+  let moving = 0
+  for (const topic of topics.all()) {
+    for (const { leader, isr, replicas, directories, addingReplicas, removingReplicas } of topic.partitions) {
+      partitions++
+      if (addingReplicas.length + removingReplicas.length > 0) moving++
+      // Those that are on their way here are not missing.
+      const count = replicas.length - addingReplicas.length
+      if (!brokers.serves(leader, directories[replicas.indexOf(leader)])) offline++
+      if (isr.length >= count) continue
+      underReplicated++
+      // A partition with fewer replicas needs all of them.
+      if (isr.length < Math.min(inSyncMinOf(topic.name), count)) underMinIsr++
+    }
+  }
+
+  const one = (name: string, help: string, value: number) => gauge(name, help, [{ value }])
+  const faults = (name: string, help: string, count: number) => faultGauge(name, help, count, isLeaderHeard)
+  return [
+    one('topics', 'Topics of the cluster.', topics.count),
+    one('partitions', 'Partitions of the cluster.', partitions),
+    one('moving_partitions', 'Partitions whose replicas are on their way to other brokers.', moving),
+    faults('under_replicated_partitions', 'Partitions that lack an in-sync replica.', underReplicated),
+    faults(
+      'under_min_isr_partitions',
+      'Of these, those that refuse acks=all: fewer replicas are in sync than min.insync.replicas says.',
+      underMinIsr,
+    ),
+    faults('offline_partitions', 'Partitions without a leader that serves them.', offline),
+  ]
+}
+
+/** Without an active controller no new fault reaches the metadata. Known faults stay, but a count of 0 would claim that all is well. */
+export function faultGauge(name: string, help: string, count: number, isLeaderHeard: boolean): Family {
+  const value = count > 0 || isLeaderHeard ? count : Number.NaN
+  return gauge(name, `${help} NaN: none is known, but this node hears no active controller.`, [{ value }])
+}

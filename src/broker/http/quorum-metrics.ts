@@ -1,0 +1,78 @@
+// What a node of a cluster shows of the metadata quorum and of the brokers. Control thread.
+import { counter, type Family, gauge, type Sample } from '../../observe/prometheus.ts'
+import type { QuorumDescription } from '../../raft/machine/quorum-description.ts'
+import type { ControlPlane } from '../control/control-plane.ts'
+import { faultGauge } from './partition-metrics.ts'
+
+/** A live node fetches metadata every half second at least. */
+const SILENT_MS_MAX = 2000
+
+export interface QuorumMetrics {
+  /** This node leads the quorum, or fetches from its leader. */
+  readonly isLeaderHeard: boolean
+  readonly families: readonly Family[]
+}
+
+/** `isController`: this node has that role. */
+export function quorumMetrics(plane: ControlPlane, isController: boolean): QuorumMetrics {
+  const { quorum, image, isActive, electionCount, uncleanElections } = plane
+  const description = quorum.describe()
+  const { leaderId, isLeaderHeard, isVoter, epoch, highWatermark, voters, observers } = description
+  const brokers = [...image.brokers.all()]
+  const one = (name: string, help: string, value: number) => gauge(name, help, [{ value }])
+  // Only the leader knows how far the others are.
+  const replicas = isActive ? [...voters, ...observers] : []
+  const families = [
+    one(
+      'quorum_leader',
+      'Node that leads the metadata quorum; -1 while this node hears none.',
+      isLeaderHeard ? leaderId : -1,
+    ),
+    gauge('quorum_voter', 'Whether this controller has a vote.', isController ? [{ value: isVoter ? 1 : 0 }] : []),
+    gauge(
+      'node_up',
+      `Whether a voter or a registered broker has fetched metadata from this active controller within ${SILENT_MS_MAX} ms.`,
+      isActive ? nodesUp(description, brokers) : [],
+    ),
+    one('quorum_epoch', 'Epoch of the metadata quorum.', epoch),
+    one('quorum_high_watermark', 'Metadata before this offset is committed, as far as this node knows.', highWatermark),
+    one(
+      'quorum_uncommitted_records',
+      'Metadata records that this node has and no majority yet, as far as it knows.',
+      Math.max(0, quorum.endOffset - highWatermark),
+    ),
+    gauge(
+      'quorum_replica_lag_records',
+      "Metadata records that a node lacks, by the leader's log.",
+      replicas.map(({ id, endOffset }) => ({
+        labels: { node: id },
+        value: Math.max(0, quorum.endOffset - Math.max(0, endOffset)),
+      })),
+    ),
+    counter('quorum_elections_total', 'Elections of a leader that this node has heard of since its start.', [
+      { value: electionCount },
+    ]),
+    counter('unclean_elections_total', 'Partitions that got a leader that may lack acknowledged records.', [
+      { value: uncleanElections.count },
+    ]),
+    one('controller_active', 'Whether this node is the active controller.', isActive ? 1 : 0),
+    one('brokers_registered', 'Brokers of the cluster.', brokers.length),
+    faultGauge(
+      'brokers_fenced',
+      'Brokers that lead nothing: they have stopped, or start.',
+      brokers.filter((each) => each.fenced).length,
+      isLeaderHeard,
+    ),
+  ]
+  return { isLeaderHeard, families }
+}
+
+function nodesUp({ voters, observers }: QuorumDescription, brokers: readonly { readonly id: number }[]): Sample[] {
+  // The leader's own last fetch is now. A voter's entry counts before that of an observer with its id and another disk.
+  const nowMs = Math.max(...voters.map(({ fetchedAtMs }) => fetchedAtMs))
+  const fetchedAtMs = new Map([...observers, ...voters].map(({ id, fetchedAtMs }) => [id, fetchedAtMs]))
+  return Array.from(new Set([...voters, ...brokers].map(({ id }) => id)), (node) => ({
+    labels: { node },
+    value: nowMs - (fetchedAtMs.get(node) ?? -1) <= SILENT_MS_MAX ? 1 : 0,
+  }))
+}

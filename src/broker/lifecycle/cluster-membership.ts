@@ -1,0 +1,201 @@
+// A broker among others, and all that it says to the active controller.
+//
+// Owner: the control thread.
+import { formatEndpoint, isLoopback } from '../../config/listeners.ts'
+import type { Settings } from '../../config/settings.ts'
+import type { Env } from '../../lib/env.ts'
+import { canonicalHostName, isNameOf } from '../../lib/host-name.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import { NO_EPOCH } from '../../model/ids.ts'
+import type { Uuid } from '../../model/uuid.ts'
+import type { Log } from '../../observe/log.ts'
+import type { QuorumLeader } from '../../raft/quorum-driver.ts'
+import { requireNoPartitions } from '../../raft/store/metadata-location.ts'
+import type { IsrChange } from '../../replication/in-sync.ts'
+import { ActiveController } from '../active-controller.ts'
+import type { ControlPlane } from '../control/control-plane.ts'
+import { ControllerChannel } from '../control/controller-channel.ts'
+import { Forwarding } from '../control/forwarding.ts'
+import type { DataDirectories } from '../directories/data-directories.ts'
+import { groupFeaturesAdvice, inheritedFeatures } from '../group-features.ts'
+import { shareInSyncMin } from '../in-sync-min.ts'
+import { internalTopics } from '../internal-topics.ts'
+import type { NodeConnector } from '../node-connector.ts'
+import { areOthersInSync } from '../others-in-sync.ts'
+import type { Registration } from '../registration.ts'
+import { type IsrAsker, PartitionChanges } from './alter-partition-manager.ts'
+import { SessionDriver } from './lifecycle-driver.ts'
+import type { Membership } from './membership.ts'
+import { ReplicaPlacement } from './replica-placement.ts'
+
+/** How long a client's request for the active controller waits. Clients wait as long by default. */
+const FORWARD_MS_MAX = 30_000
+
+export interface ClusterMembershipOptions {
+  readonly env: Env
+  readonly settings: Settings
+  readonly connect: NodeConnector['connect']
+  /** As it is when the listeners are bound. */
+  readonly registration: () => Registration
+  readonly log: Log
+  /** The cluster does not take this broker. */
+  readonly onFatal: (error: Error) => void
+}
+
+export class ClusterMembership implements Membership {
+  readonly forwarding: Forwarding
+  readonly #options: ClusterMembershipOptions
+  readonly #controller: ActiveController
+  readonly #channel: ControllerChannel
+  #session: SessionDriver | null = null
+  #placement: ReplicaPlacement | null = null
+  #changes: PartitionChanges | null = null
+  #image: MetadataImage | null = null
+  /** This process's first registration, once the image has it. */
+  #first: { readonly epoch: number; readonly incarnationId: Uuid } | null = null
+  #isReplaced = false
+  #appliedOffset = -1
+
+  constructor(options: ClusterMembershipOptions) {
+    const { settings, env } = options
+    this.#options = options
+    this.#controller = new ActiveController(settings['controller.listener.names'][0]!)
+    this.#channel = new ControllerChannel({
+      clock: env.clock,
+      controller: this.#controller,
+      connect: options.connect,
+      nodeId: settings['node.id'],
+      answerMs: FORWARD_MS_MAX,
+      triesMs: FORWARD_MS_MAX,
+    })
+    this.forwarding = new Forwarding({
+      clock: env.clock,
+      channel: this.#channel,
+      settings,
+      internalTopics: internalTopics(settings, () => this.#image?.brokers.count ?? 1),
+      brokerEpoch: () => this.#brokerEpoch(),
+    })
+  }
+
+  async join(plane: Pick<ControlPlane, 'image' | 'current' | 'quorum'>, directories: DataDirectories): Promise<void> {
+    const { image } = plane
+    const { env, settings, connect, log, onFatal } = this.#options
+    this.#image = image
+    const registration = this.#options.registration()
+    // A node that refuses the metadata leaves no registration in it.
+    const ready = plane.current.then(() => this.#readyRegistration(registration, image, directories))
+    const controller = this.#controller
+    const session = new SessionDriver({
+      clock: env.clock,
+      controller,
+      connect,
+      settings,
+      registration: ready,
+      featuresRefusal: ({ features }) => groupFeaturesAdvice(image, features),
+      areOthersInSync: () => areOthersInSync(image, registration.brokerId),
+      log,
+      onFatal: ({ message }) => onFatal(new Error(plane.quorum.explain(message))),
+    })
+    this.#session = session
+    session.onApplied(Math.max(this.#appliedOffset, image.offset))
+    await Promise.all([ready, session.register()])
+    this.#first = { epoch: session.brokerEpoch, incarnationId: registration.incarnationId }
+    if (this.endIfReplaced()) return
+    requireReachable(registration, settings['inter.broker.listener.name'], image)
+    const asked = { clock: env.clock, image, channel: this.#channel, brokerEpoch: () => this.#brokerEpoch(), log }
+    this.#placement = new ReplicaPlacement({ ...asked, disk: env.disk, directories, given: settings.given })
+    this.#changes = new PartitionChanges({ ...asked, nodeId: settings['node.id'] })
+    shareInSyncMin(settings['min.insync.replicas'], asked)
+  }
+
+  /** Leaderships come only when the broker serves. */
+  async prepare(): Promise<void> {}
+
+  async serve(): Promise<void> {
+    await this.#session?.unfence()
+  }
+
+  async leave(): Promise<void> {
+    await this.#session?.stop()
+  }
+
+  close(): void {
+    this.#placement?.close()
+    this.#changes?.close()
+    this.#session?.close()
+    this.#channel.close()
+  }
+
+  endIfReplaced(): boolean {
+    const { settings, onFatal } = this.#options
+    const registered = this.#image?.brokers.get(settings['node.id'])
+    const first = this.#first
+    if (this.#isReplaced || first === null || registered === undefined) return this.#isReplaced
+    if (registered.incarnationId === first.incarnationId || registered.epoch < first.epoch) return false
+    this.#isReplaced = true
+    this.close()
+    const where = registered.endPoints.map(formatEndpoint).join(', ')
+    onFatal(new Error(`another process has registered as broker ${registered.id}, at ${where}: this one is replaced`))
+    return true
+  }
+
+  onLeader(leader: QuorumLeader): void {
+    this.#controller.set(leader)
+  }
+
+  onApplied(offset: number): void {
+    this.#appliedOffset = offset
+    this.#session?.onApplied(offset)
+  }
+
+  alterIsr(changes: readonly IsrChange[], shard: IsrAsker): void {
+    this.#changes?.ask(changes, shard)
+  }
+
+  onDirectoryLost(lost: Uuid): void {
+    this.#session?.onDirectoryLost(lost)
+  }
+
+  onDisk(isFull: boolean): void {
+    this.#session?.onDisk(isFull)
+  }
+
+  /** The metadata is current. Rejects if it is not the metadata of this broker's partitions. */
+  async #readyRegistration(
+    registration: Registration,
+    image: MetadataImage,
+    directories: DataDirectories,
+  ): Promise<Registration> {
+    const { env, settings, log } = this.#options
+    const { brokerId, features } = registration
+    if (image.topics.count === 0 && image.brokers.get(brokerId) === undefined) {
+      await requireNoPartitions(env.disk, settings['log.dirs'], directories.metadata.path)
+    }
+    const inherited = inheritedFeatures(image, brokerId)
+    if (inherited.length > 0) log.warn(groupFeaturesAdvice(image, features)!)
+    return { ...registration, features: [...features, ...inherited] }
+  }
+
+  #brokerEpoch(): number {
+    return this.#session?.brokerEpoch ?? NO_EPOCH
+  }
+}
+
+/** Throws if the others would take this broker's address for their own. */
+export function requireReachable(
+  { brokerId, listeners }: Pick<Registration, 'brokerId' | 'listeners'>,
+  listenerName: string,
+  { brokers }: MetadataImage,
+): void {
+  const own = listeners.find(({ name }) => name === listenerName)
+  if (own === undefined || !isLoopback(own.host)) return
+  for (const { id } of brokers.all()) {
+    const other = brokers.isAlive(id) ? brokers.endPoint(id, listenerName) : undefined
+    if (id === brokerId || other === undefined || isLoopback(other.host) || isNameOf(other.host, canonicalHostName()))
+      continue
+    throw new Error(
+      `broker ${id} is on ${other.host}, and could not reach this one at ${own.host}: set advertised.listeners to an address ` +
+        'that the other nodes can reach',
+    )
+  }
+}

@@ -1,0 +1,193 @@
+// Carries out what a broker's session (broker-lifecycle.ts) asks for.
+//
+// Owner: the control thread. Heartbeats have a connection of their own, since a long admin request would hold them up.
+
+import { brokerHeartbeat, brokerRegistration } from '../../client/controller-apis.ts'
+import type { Settings } from '../../config/settings.ts'
+import type { Clock } from '../../lib/env.ts'
+import { clearTimeout, setTimeout } from '../../lib/timers.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import type { Uuid } from '../../model/uuid.ts'
+import type { Log } from '../../observe/log.ts'
+import type { ActiveController } from '../active-controller.ts'
+import { ControllerChannel } from '../control/controller-channel.ts'
+import type { NodeConnector } from '../node-connector.ts'
+import type { Registration } from '../registration.ts'
+import {
+  BrokerSession,
+  type Heartbeat,
+  refusalWords,
+  type SessionEffect,
+  type SessionEvent,
+} from './broker-lifecycle.ts'
+
+/** The longest time that a timer takes. */
+const TIMER_MS_MAX = 2 ** 31 - 1
+
+export interface SessionDriverOptions {
+  readonly clock: Clock
+  readonly controller: ActiveController
+  readonly connect: NodeConnector['connect']
+  readonly settings: Settings
+  /** Resolves when the broker may register. The time for the registration runs meanwhile. */
+  readonly registration: Promise<Registration>
+  /** Says why the controller has refused the features of the registration for good. Null if that is not known. */
+  readonly featuresRefusal: (registration: Registration) => string | null
+  /** Whether every partition would still have a leader without this broker. */
+  readonly areOthersInSync: () => boolean
+  readonly log: Log
+  /** The cluster does not take this broker. */
+  readonly onFatal: (error: Error) => void
+}
+
+export class SessionDriver {
+  readonly #options: SessionDriverOptions
+  readonly #channel: ControllerChannel
+  readonly #session: BrokerSession
+  readonly #caughtUp = signal()
+  readonly #unfenced = signal()
+  readonly #mayStop = signal()
+  #timer: NodeJS.Timeout | undefined
+  #isClosed = false
+
+  constructor(options: SessionDriverOptions) {
+    const { clock, controller, connect, settings } = options
+    this.#options = options
+    const sessionMs = settings['broker.session.timeout.ms']
+    this.#channel = new ControllerChannel({
+      clock,
+      controller,
+      connect,
+      nodeId: settings['node.id'],
+      // A controller that died without a word must not cost the session.
+      answerMs: Math.floor(sessionMs / 2),
+      triesMs: 0,
+    })
+    const times = {
+      sessionMs,
+      intervalMs: settings['broker.heartbeat.interval.ms'],
+      registrationMs: settings['initial.broker.registration.timeout.ms'],
+      directoryFailureMs: settings['log.dir.failure.timeout.ms'],
+    }
+    this.#session = new BrokerSession(times, clock.nowMs(), options.areOthersInSync)
+  }
+
+  /** Of the latest registration; -1 while there is none. */
+  get brokerEpoch(): number {
+    return this.#session.brokerEpoch
+  }
+
+  /** Resolves when the controllers know this broker, and its metadata has all that was committed before. */
+  register(): Promise<void> {
+    this.#step({ type: 'time' })
+    return this.#caughtUp.given
+  }
+
+  /** Resolves when clients are sent to this broker, or would be if its disk had room. */
+  unfence(): Promise<void> {
+    this.#step({ type: 'ready' })
+    return this.#unfenced.given
+  }
+
+  /** Resolves when nothing depends on this broker any more. */
+  stop(): Promise<void> {
+    this.#step({ type: 'stop' })
+    return this.#mayStop.given
+  }
+
+  close(): void {
+    this.#isClosed = true
+    clearTimeout(this.#timer)
+    this.#channel.close()
+  }
+
+  /** All threads have the metadata up to and including `offset`. */
+  onApplied(offset: number): void {
+    this.#step({ type: 'applied', offset })
+  }
+
+  onDirectoryLost(lost: Uuid): void {
+    this.#step({ type: 'directory-lost', directoryId: lost })
+  }
+
+  onDisk(isFull: boolean): void {
+    this.#step({ type: 'disk', isFull })
+  }
+
+  #step(event: SessionEvent): void {
+    if (this.#isClosed) return
+    const effects: SessionEffect[] = []
+    this.#session.step(event, this.#options.clock.nowMs(), effects)
+    for (const effect of effects) this.#carryOut(effect)
+    clearTimeout(this.#timer)
+    const waitMs = this.#session.nextDeadlineMs() - this.#options.clock.nowMs()
+    if (waitMs > TIMER_MS_MAX) return
+    this.#timer = setTimeout(() => this.#step({ type: 'time' }), Math.max(0, Math.ceil(waitMs))).unref()
+  }
+
+  #carryOut(effect: SessionEffect): void {
+    const { log, onFatal } = this.#options
+    switch (effect.type) {
+      case 'register':
+        this.#ask(this.#register())
+        break
+      case 'heartbeat':
+        this.#ask(this.#say(effect.heartbeat))
+        break
+      case 'caught-up':
+        this.#caughtUp.give()
+        break
+      case 'unfenced':
+      case 'stood-back':
+        this.#unfenced.give()
+        break
+      case 'may-stop':
+        this.#mayStop.give()
+        break
+      case 'refused':
+        log.warn(
+          `the controller refuses this broker's ${effect.request}, which is tried again: ${refusalWords(effect.error)}`,
+        )
+        break
+      case 'fail':
+        onFatal(new Error(effect.reason))
+    }
+  }
+
+  #ask(answer: Promise<SessionEvent>): void {
+    answer
+      .catch((error): SessionEvent => {
+        this.#options.log.debug({ err: error }, 'the active controller did not answer')
+        return { type: 'unanswered' }
+      })
+      .then((event) => this.#step(event))
+  }
+
+  async #register(): Promise<SessionEvent> {
+    const request = { ...(await this.#options.registration), isMigratingZkBroker: false }
+    const { errorCode, brokerEpoch } = await this.#channel.request(brokerRegistration, request)
+    const refusal = errorCode === ErrorCode.UnsupportedVersion ? this.#options.featuresRefusal(request) : null
+    if (refusal !== null) this.#options.onFatal(new Error(refusal))
+    return { type: 'registered', error: errorCode as ErrorCode, brokerEpoch }
+  }
+
+  async #say(heartbeat: Heartbeat): Promise<SessionEvent> {
+    const brokerId = this.#options.settings['node.id']
+    const { offlineLogDirs, cordonedLogDirs } = heartbeat
+    const { errorCode, isFenced, shouldShutDown } = await this.#channel.request(brokerHeartbeat, {
+      ...heartbeat,
+      brokerId,
+      offlineLogDirs: [...offlineLogDirs],
+      cordonedLogDirs: cordonedLogDirs === null ? null : [...cordonedLogDirs],
+    })
+    return { type: 'heard', error: errorCode as ErrorCode, isFenced, shouldShutDown }
+  }
+}
+
+function signal(): { readonly given: Promise<void>; give(): void } {
+  let give = (): void => undefined
+  const given = new Promise<void>((resolve) => {
+    give = resolve
+  })
+  return { given, give }
+}

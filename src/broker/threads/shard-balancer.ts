@@ -1,0 +1,121 @@
+// Measures how much the shards work, and has partitions moved as `ShardBalance` says.
+//
+// Thread: control. A node begins with its first partitions and all connections on one shard, unless its last run had spread them.
+import { LIMITS } from '../../config/limits.ts'
+import type { Clock } from '../../lib/env.ts'
+import type { ThreadTime } from '../../lib/thread-time.ts'
+import type { Log } from '../../observe/log.ts'
+import type { PartitionLoad } from '../../shard/reports/partition-loads.ts'
+import { partitionsToMove, ShardBalance, type Shift } from './shard-balance.ts'
+
+/** The shards are measured so often, and less often while they have nothing to do: an idle broker shall sleep. */
+const MEASURE_MS = 1000
+const IDLE_MEASURE_MS = 2000
+const IDLE_SHARE = 0.01
+/** Partitions move only while a checkpoint takes no longer. Clients shall not notice a gathering; a full shard has them wait anyway. */
+const CHECKPOINT_MS_MAX = { gather: 30, spread: 500 }
+
+export interface BalancedShard {
+  threadTime(): ThreadTime
+  /** Has its connections served by all shards, though their partitions stay. */
+  shareConnections(): void
+  /** Measures for a moment how much the shard appends to each partition. Tells the partitions with most. */
+  partitionLoads(): Promise<readonly PartitionLoad[]>
+}
+
+export interface ShardBalancerOptions {
+  readonly clock: Clock
+  readonly shards: readonly BalancedShard[]
+  /** How long the load must have been light. */
+  readonly lightMsMin: number
+  readonly beginsTogether: boolean
+  /** Resolves to false if the partition has stayed. */
+  readonly move: (load: PartitionLoad, from: number, to: number, checkpointMsMax: number) => Promise<boolean>
+  /** Tells the next start whether the load is spread. */
+  readonly storeSpread: (isSpread: boolean) => Promise<void>
+  /** New connections go to this shard from now on. Null: each goes to the shard with the fewest connections. */
+  readonly welcomeAt: (shard: number | null) => void
+  readonly log: Log
+}
+
+export class ShardBalancer {
+  readonly #options: ShardBalancerOptions
+  readonly #balance: ShardBalance
+  #timer: NodeJS.Timeout | null = null
+  #measuredMs: number
+  #times: ThreadTime[]
+  /** All new connections go to one shard. */
+  #isTogether: boolean
+  #isClosed = false
+
+  constructor(options: ShardBalancerOptions) {
+    this.#options = options
+    this.#balance = new ShardBalance(options.lightMsMin)
+    this.#isTogether = options.beginsTogether
+    if (this.#isTogether) options.welcomeAt(0)
+    this.#measuredMs = options.clock.nowMs()
+    this.#times = options.shards.map((shard) => shard.threadTime())
+    this.#measureIn(Math.min(MEASURE_MS, options.lightMsMin))
+  }
+
+  /** No partition is begun to be moved any more. */
+  close(): void {
+    this.#isClosed = true
+    if (this.#timer !== null) clearTimeout(this.#timer)
+  }
+
+  #measureIn(ms: number): void {
+    if (!this.#isClosed) this.#timer = setTimeout(() => this.#measure(), ms).unref()
+  }
+
+  async #measure(): Promise<void> {
+    const { clock, shards, lightMsMin, log } = this.#options
+    const nowMs = clock.nowMs()
+    const times = shards.map((shard) => shard.threadTime())
+    const passedMs = Math.max(1, nowMs - this.#measuredMs)
+    const shares = times.map(({ ranMs, waitedMs }, shard) => {
+      const before = this.#times[shard]!
+      return { ran: (ranMs - before.ranMs) / passedMs, waited: (waitedMs - before.waitedMs) / passedMs }
+    })
+    this.#measuredMs = nowMs
+    this.#times = times
+    try {
+      for (const shift of this.#balance.measured(nowMs, shares)) {
+        if ((await this.#carryOut(shift)) === 0) this.#balance.stayed(clock.nowMs(), shift)
+      }
+    } catch (error) {
+      // The broker is about to end, and says why.
+      log.debug({ err: error }, 'no partition moves any more')
+      return
+    }
+    const isIdle = shares.every(({ ran }) => ran < IDLE_SHARE)
+    this.#measureIn(Math.min(isIdle ? IDLE_MEASURE_MS : MEASURE_MS, Math.max(1, lightMsMin)))
+  }
+
+  /** Resolves to how many partitions have moved. If a full shard can give none, other shards help it with its connections. */
+  async #carryOut(shift: Shift): Promise<number> {
+    const { clock, shards, move, welcomeAt, storeSpread, log } = this.#options
+    const { kind, from } = shift
+    welcomeAt(kind === 'gather' ? shift.to : null)
+    if (this.#isTogether !== (kind === 'gather')) {
+      this.#isTogether = kind === 'gather'
+      storeSpread(!this.#isTogether).catch((error) =>
+        log.warn({ err: error }, 'the next start will not know how the load is spread'),
+      )
+      // A connection that serves many partitions follows none of them.
+      if (kind === 'spread') shards[from]!.shareConnections()
+    }
+    const moves = partitionsToMove(shift, await shards[from]!.partitionLoads())
+    const startedMs = clock.nowMs()
+    let moved = 0
+    for (const { load, to } of moves.slice(0, LIMITS.partitionsMovedMax)) {
+      if (this.#isClosed) break
+      if (await move(load, from, to, CHECKPOINT_MS_MAX[kind])) moved++
+    }
+    const tookMs = Math.round(clock.nowMs() - startedMs)
+    if (moved > 0)
+      log.info({ from, partitions: moved, tookMs }, `the load is ${kind === 'gather' ? 'gathered' : 'spread'}`)
+    if (moved === 0 && kind === 'spread') shards[from]!.shareConnections()
+    return moved
+  }
+}

@@ -1,0 +1,127 @@
+// TxnOffsetCommit: positions that count when their transaction is committed. They are in the log at once, and pending until the
+// transaction's marker is there, too.
+//
+// Who asks has been to the transaction's coordinator before: the transaction is open, and this partition belongs to it.
+import { ErrorCode } from '../../model/error-codes.ts'
+import { ZERO_UUID } from '../../model/uuid.ts'
+import type { TxnOffsetCommitRequest } from '../../wire/generated/28-txn-offset-commit.ts'
+import { type GroupMemory, textBytes, VALUE_BYTES } from '../group-memory.ts'
+import type { Turn } from '../turn.ts'
+import type { Group } from './classic/group.ts'
+import { appendRefusal, refuseMember } from './errors.ts'
+import type { EndedTransaction, GroupRequestEvent } from './group-border.ts'
+import { offsetRecord } from './group-records.ts'
+import type { Groups } from './groups.ts'
+import type { OffsetCommits } from './offset-commits.ts'
+import type { OffsetWrite } from './offsets.ts'
+
+/** Topics are judged as by this version of OffsetCommit, which names them. */
+const BY_NAME_VERSION = 9
+
+export class TransactionalCommits {
+  readonly #turn: Turn
+  readonly #groups: Groups
+  readonly #commits: OffsetCommits
+  readonly #memory: GroupMemory
+  /** The ids of groups for which an open transaction has committed offsets, by producer id. Some may be gone. */
+  readonly #open = new Map<number, Set<string>>()
+
+  constructor(turn: Turn, groups: Groups, commits: OffsetCommits, memory: GroupMemory) {
+    this.#turn = turn
+    this.#groups = groups
+    this.#commits = commits
+    this.#memory = memory
+  }
+
+  onCommit(event: GroupRequestEvent): void {
+    const request = event.request as TxnOffsetCommitRequest
+    const group = request.generationId < 0 ? this.#groups.admit(request.groupId) : this.#groups.find(request.groupId)
+    const refusal = refuseCommit(group, request)
+    const topics = request.topics.map(({ name, partitions }) => ({ name, topicId: ZERO_UUID, partitions }))
+    const asked = { topics, retentionTimeMs: -1 }
+    const growthOf = (write: OffsetWrite) => group!.offsets.pendingGrowthOf(write)
+    const { errors, writes } = this.#commits.judge(group, refusal, asked, BY_NAME_VERSION, growthOf)
+    const answer = (appendError: number): void => {
+      const answered = request.topics.map(({ name, partitions }, i) => ({
+        name,
+        partitions: partitions.map(({ partitionIndex }, j) => ({
+          partitionIndex,
+          errorCode: errors[i]![j]! === ErrorCode.None ? appendError : errors[i]![j]!,
+        })),
+      }))
+      this.#turn.answer(event.token, { throttleTimeMs: 0, topics: answered })
+    }
+    if (writes.length === 0) answer(ErrorCode.None)
+    else this.#write(group!, writes, request, (error) => answer(appendRefusal(error)))
+    if (group) this.#groups.forgetIfBlank(group)
+  }
+
+  /** The transaction has ended when its marker is in the log. Then whoever sent the marker is told. */
+  onMarker({ token, request }: GroupRequestEvent): void {
+    const marker = request as EndedTransaction
+    const settled = (error: number): void => {
+      if (error === ErrorCode.None) this.end(marker.producerId, marker.isCommit)
+      this.#turn.answer(token, { errorCode: error })
+    }
+    this.#turn.append([], settled, marker)
+  }
+
+  /** Out of the log, at start. */
+  load(groupId: string, write: OffsetWrite, producerId: number): void {
+    this.#groups.ensure(groupId).offsets.loadPending(write, producerId)
+    this.#note(producerId, groupId)
+  }
+
+  end(producerId: number, isCommit: boolean): void {
+    for (const groupId of this.#open.get(producerId) ?? []) {
+      this.#memory.add(-notedBytes(groupId))
+      const group = this.#groups.find(groupId)
+      if (group === undefined) continue
+      group.offsets.endTransaction(producerId, isCommit)
+      this.#groups.forgetIfBlank(group)
+    }
+    this.#open.delete(producerId)
+  }
+
+  /** As one batch. */
+  #write(
+    group: Group,
+    writes: readonly OffsetWrite[],
+    { producerId, producerEpoch }: TxnOffsetCommitRequest,
+    settled: (error: number) => void,
+  ): void {
+    for (const write of writes) group.offsets.beginPending(write)
+    const records = writes.map((write) => offsetRecord(group.id, write))
+    const onSettled = (error: number): void => {
+      for (const write of writes) group.offsets.settlePending(write, producerId, error)
+      if (error === ErrorCode.None) this.#note(producerId, group.id)
+      settled(error)
+      this.#groups.forgetIfBlank(group)
+    }
+    this.#turn.append(records, onSettled, { producerId, producerEpoch })
+  }
+
+  #note(producerId: number, groupId: string): void {
+    const groupIds = this.#open.get(producerId) ?? new Set()
+    if (groupIds.has(groupId)) return
+    this.#open.set(producerId, groupIds.add(groupId))
+    this.#memory.add(notedBytes(groupId))
+  }
+}
+
+function notedBytes(groupId: string): number {
+  return VALUE_BYTES + textBytes(groupId)
+}
+
+/** A rebalance is no reason: clients would take it for the end of their producer. */
+function refuseCommit(group: Group | undefined, request: TxnOffsetCommitRequest): ErrorCode {
+  const { groupId, memberId, groupInstanceId, generationId } = request
+  if (groupId === '') return ErrorCode.InvalidGroupId
+  if (!group) return generationId < 0 ? ErrorCode.CoordinatorNotAvailable : ErrorCode.IllegalGeneration
+  if (group.state === 'Dead') return ErrorCode.CoordinatorNotAvailable
+  const isOfNobody = generationId < 0 && memberId === '' && groupInstanceId === null
+  if (isOfNobody || (generationId < 0 && group.state === 'Empty')) return ErrorCode.None
+  const refusal = refuseMember(group, memberId, groupInstanceId)
+  if (refusal !== ErrorCode.None) return refusal
+  return generationId === group.generation ? ErrorCode.None : ErrorCode.IllegalGeneration
+}

@@ -1,0 +1,197 @@
+// Remembers the epoch and the last batches of each idempotent producer of a partition. So a retry is recognised, and a gap refused
+// (KIP-98, KIP-360).
+//
+// Pure. Owner: the shard of the partition. It follows the log: `check` before an append, `record` after it, and the same
+// `record` on replay. State as of an earlier offset is what is left when the later batches are taken away.
+import { ErrorCode } from '../../model/error-codes.ts'
+import type { Transactions } from './transactions.ts'
+
+/** A producer has at most this many batches under way. Apache Kafka recognises a retry of any of them, and so does `check`. */
+const BATCHES_RECOGNISED = 5
+/** A cut may take all batches that were under way. The one before them then says which sequence comes next. */
+const BATCHES_REMEMBERED = BATCHES_RECOGNISED + 1
+const SEQUENCE_LIMIT = 2 ** 31
+
+export interface ProducerBatch {
+  baseSequence: number
+  lastSequence: number
+  baseOffset: number
+  maxTimestamp: number
+}
+
+interface Producer {
+  epoch: number
+  lastTimestamp: number
+  /** Oldest first. */
+  batches: ProducerBatch[]
+  /** Its epoch began with a marker, so that its first sequence is 0. Without that, and without batches, any may come. */
+  beganWithMarker: boolean
+}
+
+/** `check` returns a Kafka error code or one of these. */
+export const SEQUENCE_OK = 0
+export const SEQUENCE_DUPLICATE = -100
+
+export class ProducerState {
+  readonly #producers = new Map<number, Producer>()
+  /** Where the duplicate that `check` found was appended, and when. */
+  duplicateOffset = -1
+  duplicateTimestamp = -1
+
+  get size(): number {
+    return this.#producers.size
+  }
+
+  /** -1 if the producer is unknown. */
+  epochOf(producerId: number): number {
+    return this.#producers.get(producerId)?.epoch ?? -1
+  }
+
+  /** SEQUENCE_OK, SEQUENCE_DUPLICATE (then see `duplicateOffset`), or the code that refuses the batch. */
+  check(producerId: number, epoch: number, baseSequence: number, recordCount: number): number {
+    const producer = this.#producers.get(producerId)
+    // KIP-360: a producer that this partition has no state of (expired, or new here) may start anywhere.
+    if (producer === undefined) return SEQUENCE_OK
+    if (epoch < producer.epoch) return ErrorCode.InvalidProducerEpoch
+    if (epoch > producer.epoch) return baseSequence === 0 ? SEQUENCE_OK : ErrorCode.OutOfOrderSequenceNumber
+    const lastSequence = sequenceAfter(baseSequence, recordCount - 1)
+    const oldest = Math.max(0, producer.batches.length - BATCHES_RECOGNISED)
+    for (let i = producer.batches.length - 1; i >= oldest; i--) {
+      const batch = producer.batches[i]!
+      if (batch.baseSequence !== baseSequence || batch.lastSequence !== lastSequence) continue
+      this.duplicateOffset = batch.baseOffset
+      this.duplicateTimestamp = batch.maxTimestamp
+      return SEQUENCE_DUPLICATE
+    }
+    const newest = producer.batches.at(-1)
+    if (newest === undefined && !producer.beganWithMarker) return SEQUENCE_OK
+    const expected = newest === undefined ? 0 : sequenceAfter(newest.lastSequence, 1)
+    return baseSequence === expected ? SEQUENCE_OK : ErrorCode.OutOfOrderSequenceNumber
+  }
+
+  record(
+    producerId: number,
+    epoch: number,
+    baseSequence: number,
+    recordCount: number,
+    baseOffset: number,
+    maxTimestamp: number,
+    nowMs: number,
+  ): void {
+    let producer = this.#producers.get(producerId)
+    if (producer === undefined) {
+      producer = { epoch, lastTimestamp: nowMs, batches: [], beganWithMarker: false }
+      this.#producers.set(producerId, producer)
+    }
+    if (producer.epoch !== epoch) {
+      producer.epoch = epoch
+      producer.batches.length = 0
+    }
+    producer.lastTimestamp = nowMs
+    const lastSequence = sequenceAfter(baseSequence, recordCount - 1)
+    // The oldest entry is used again: a steady producer costs no object a batch.
+    const full = producer.batches.length === BATCHES_REMEMBERED
+    const entry = full ? producer.batches[0]! : { baseSequence: 0, lastSequence: 0, baseOffset: 0, maxTimestamp: 0 }
+    if (full) producer.batches.copyWithin(0, 1)
+    else producer.batches.push(entry)
+    producer.batches[producer.batches.length - 1] = entry
+    entry.baseSequence = baseSequence
+    entry.lastSequence = lastSequence
+    entry.baseOffset = baseOffset
+    entry.maxTimestamp = maxTimestamp
+  }
+
+  /** The epoch of a producer is known, and no batch yet: it may have written some. */
+  resume(producerId: number, epoch: number, lastTimestamp: number): void {
+    this.#producers.set(producerId, { epoch, lastTimestamp, batches: [], beganWithMarker: false })
+  }
+
+  /**
+   * A transaction's marker: with a new epoch sequences begin anew. The producer may have no record here. A replay may bring markers of
+   * epochs that are known to be over: see `asOf`.
+   */
+  recordMarker(producerId: number, epoch: number, nowMs: number): void {
+    const producer = this.#producers.get(producerId)
+    if (producer !== undefined && producer.epoch >= epoch) producer.lastTimestamp = nowMs
+    else this.#producers.set(producerId, { epoch, lastTimestamp: nowMs, batches: [], beganWithMarker: true })
+  }
+
+  /** The offset of each producer's last record; -1 if its last batch was a marker. */
+  *lastOffsets(): Generator<{ producerId: number; epoch: number; lastOffset: number }> {
+    for (const [producerId, { epoch, batches }] of this.#producers) {
+      const last = batches.at(-1)
+      const lastOffset =
+        last === undefined ? -1 : last.baseOffset + sequenceAfter(last.lastSequence, SEQUENCE_LIMIT - last.baseSequence)
+      yield { producerId, epoch, lastOffset }
+    }
+  }
+
+  /** Whether there are producers that have not written since `beforeMs`, nor have a transaction open. */
+  hasExpired(beforeMs: number, transactions: Transactions | null = null): boolean {
+    for (const [id, { lastTimestamp }] of this.#producers) {
+      if (lastTimestamp < beforeMs && transactions?.isOpen(id) !== true) return true
+    }
+    return false
+  }
+
+  /** Forgets them (producer.id.expiration.ms). */
+  expire(beforeMs: number, transactions: Transactions | null = null): void {
+    for (const [id, { lastTimestamp }] of this.#producers) {
+      if (lastTimestamp < beforeMs && transactions?.isOpen(id) !== true) this.#producers.delete(id)
+    }
+  }
+
+  /**
+   * Takes over the batches before `offset` that `other`, a state of the same log, remembers: more than a snapshot has, which is
+   * the newest one of each producer.
+   */
+  recall(other: ProducerState, offset: number): void {
+    for (const { producerId, epoch, batches } of other.asOf(offset)) {
+      const producer = this.#producers.get(producerId)
+      if (producer?.epoch === epoch && batches.length > producer.batches.length) producer.batches = batches
+    }
+  }
+
+  /** Says whether this state has each producer's last batch before `offset`. A producer's very first batch has none before it. */
+  reachesBefore(offset: number): boolean {
+    for (const { epoch, batches } of this.#producers.values()) {
+      const oldest = batches[0]
+      if (oldest === undefined || oldest.baseOffset < offset) continue
+      if (epoch > 0 || oldest.baseSequence > 0) return false
+    }
+    return true
+  }
+
+  /** Forgets the batches from `offset` on, which were cut away. The caller has asked `reachesBefore`. */
+  truncateFrom(offset: number): void {
+    for (const { batches } of this.#producers.values()) {
+      while (batches.length > 0 && batches.at(-1)!.baseOffset >= offset) batches.pop()
+    }
+  }
+
+  /** Each producer with its newest batch; undefined if it has written none in its epoch. */
+  *newest(): Generator<{ producerId: number; epoch: number; lastTimestamp: number; batch: ProducerBatch | undefined }> {
+    for (const [producerId, { epoch, lastTimestamp, batches }] of this.#producers) {
+      yield { producerId, epoch, lastTimestamp, batch: batches.at(-1) }
+    }
+  }
+
+  /**
+   * The state as of `endOffset`, to keep: batches at or beyond it are left out. Who has none then keeps the epoch, for older ones stay
+   * fenced whatever is lost.
+   */
+  *asOf(
+    endOffset: number,
+  ): Generator<{ producerId: number; epoch: number; lastTimestamp: number; batches: ProducerBatch[] }> {
+    for (const [producerId, { epoch, lastTimestamp, batches }] of this.#producers) {
+      const before = batches.filter((batch) => batch.baseOffset < endOffset).slice(-BATCHES_RECOGNISED)
+      // Copied: `record` uses an entry again.
+      yield { producerId, epoch, lastTimestamp, batches: before.map((batch) => ({ ...batch })) }
+    }
+  }
+}
+
+/** Sequences run 0 … 2^31-1 and wrap to 0. */
+export function sequenceAfter(sequence: number, step: number): number {
+  return (sequence + step) % SEQUENCE_LIMIT
+}

@@ -1,0 +1,78 @@
+// Reads the records of a log from runs of batches, and says which of them belong to transactions, and where those end.
+//
+// Owner: the shard that reads.
+
+import { decompressedBatch } from '../../compression/record-batches.ts'
+import type { Crc32c } from '../../lib/crc32c.ts'
+import {
+  batchBaseOffset,
+  batchBytes,
+  batchCompression,
+  batchIsControl,
+  batchIsTransactional,
+  batchProducerId,
+  isBatchIntactAt,
+} from '../../wire/record-batch.ts'
+import { RecordCursor } from '../../wire/record-cursor.ts'
+import { readMarker } from '../producers/transaction-marker.ts'
+
+/** Compressed records may be as long, uncompressed, as the longest request. */
+const DECOMPRESSED_BYTES_MAX = 100 << 20
+
+/** Key and value are lent for the call. */
+export interface RecordReader {
+  replay(key: Uint8Array, value: Uint8Array | null): void
+  /** One that counts when the producer's transaction is committed. */
+  replayPending(key: Uint8Array, value: Uint8Array | null, producerId: number): void
+  /** The producer's transaction ends, if it has one. */
+  replayEnd(producerId: number, isCommit: boolean): void
+}
+
+export class LogRecords {
+  readonly #crc32c: Crc32c
+  readonly #reader: RecordReader
+  readonly #firstOffset: number
+  readonly #cursor = new RecordCursor()
+
+  /** Records before `firstOffset` are left out, and those without a key. */
+  constructor(crc32c: Crc32c, firstOffset: number, reader: RecordReader) {
+    this.#crc32c = crc32c
+    this.#firstOffset = firstOffset
+    this.#reader = reader
+  }
+
+  /** A run of whole batches. Throws when one is not intact, or can't be opened. */
+  add(run: Uint8Array<ArrayBuffer>): void {
+    const view = new DataView(run.buffer, run.byteOffset, run.byteLength)
+    for (let at = 0; at < run.length; at += batchBytes(view, at)) this.#addBatch(run, view, at)
+  }
+
+  #addBatch(run: Uint8Array<ArrayBuffer>, view: DataView, at: number): void {
+    const length = batchBytes(view, at)
+    if (!isBatchIntactAt(run, view, at, length, this.#crc32c))
+      throw new Error(`the batch at offset ${batchBaseOffset(view, at)} is damaged`)
+    if (batchIsControl(view, at)) {
+      const marker = readMarker(run, view, at)
+      if (marker !== null) this.#reader.replayEnd(batchProducerId(view, at), marker.isCommit)
+    } else if (batchCompression(view, at) === 0) this.#addRecords(run, view, at)
+    else {
+      const opened = decompressedBatch(run.subarray(at, at + length), DECOMPRESSED_BYTES_MAX)
+      this.#addRecords(opened, new DataView(opened.buffer, opened.byteOffset, opened.byteLength), 0)
+    }
+  }
+
+  #addRecords(bytes: Uint8Array<ArrayBuffer>, view: DataView, at: number): void {
+    const baseOffset = batchBaseOffset(view, at)
+    const isTransactional = batchIsTransactional(view, at)
+    const cursor = this.#cursor
+    cursor.reset(bytes, view, at, at + batchBytes(view, at))
+    while (cursor.next()) {
+      if (baseOffset + cursor.offsetDelta < this.#firstOffset || cursor.keyLength < 0) continue
+      const key = bytes.subarray(cursor.keyOffset, cursor.keyOffset + cursor.keyLength)
+      const { valueOffset, valueLength } = cursor
+      const value = valueLength < 0 ? null : bytes.subarray(valueOffset, valueOffset + valueLength)
+      if (isTransactional) this.#reader.replayPending(key, value, batchProducerId(view, at))
+      else this.#reader.replay(key, value)
+    }
+  }
+}

@@ -1,0 +1,79 @@
+// Finds out what a log knew of its producers when it ended at an offset, as Apache Kafka does: from the newest snapshot at or below
+// that, and from the batches in its files since. Needed when a log is cut: memory has the last batches of each producer only, and
+// those may be gone.
+import type { Crc32c } from '../../lib/crc32c.ts'
+import { type Disk, DiskError } from '../../lib/env.ts'
+import { batchBaseOffset } from '../../wire/record-batch.ts'
+import { ProducerState } from '../producers/producer-state.ts'
+import { decodeProducerSnapshot, snapshotOffsets, stateOf } from '../segment/producer-snapshot.ts'
+import { segmentPath } from '../segment/segment.ts'
+import { countProducer, forEachBatch } from './segment-walk.ts'
+
+const SNAPSHOT_BYTES_MAX = 2 ** 29
+
+export interface ProducersAtOptions {
+  disk: Disk
+  /** The log's. All of the log up to the offset is in its segments, which nobody changes meanwhile. */
+  directory: string
+  crc32c: Crc32c
+  /** Time of day, as of which producers count as active. */
+  nowMs: number
+}
+
+/** `known`: a state of the same log at a later or the same offset, of which what still holds is kept. */
+export async function producersAt(
+  options: ProducersAtOptions,
+  offset: number,
+  known: ProducerState | null,
+): Promise<ProducerState | null> {
+  const { disk, directory, nowMs } = options
+  const names = await disk.list(directory)
+  const { producers, endOffset } = await newestSnapshot(options, names, offset)
+  const bases = names.filter((name) => /^\d{20}\.log$/.test(name)).map((name) => Number(name.slice(0, 20)))
+  bases.sort((a, b) => a - b)
+  const first = Math.max(
+    0,
+    bases.findLastIndex((base) => base <= endOffset),
+  )
+  for (const base of bases.slice(first)) {
+    if (base >= offset) break
+    const file = await disk.open(segmentPath(directory, base, 'log'), 'read')
+    try {
+      await forEachBatch(file, 0, await file.size(), {
+        mayFollow: (view, at) => batchBaseOffset(view, at) < offset,
+        onBatch: (_bytes, view, at) => {
+          if (batchBaseOffset(view, at) >= endOffset) countProducer(producers, view, at, nowMs)
+          return true
+        },
+      })
+    } finally {
+      await file.close()
+    }
+  }
+  if (known !== null) producers.recall(known, offset)
+  return producers.size > 0 ? producers : null
+}
+
+/** The newest one that is whole; nothing at offset 0 if there is none. */
+async function newestSnapshot(
+  { disk, directory, crc32c, nowMs }: ProducersAtOptions,
+  names: readonly string[],
+  offset: number,
+): Promise<{ producers: ProducerState; endOffset: number }> {
+  const offsets = snapshotOffsets(names).filter((each) => each <= offset)
+  for (const endOffset of offsets.sort((a, b) => b - a)) {
+    const path = segmentPath(directory, endOffset, 'snapshot')
+    const file = await disk.open(path, 'read')
+    try {
+      const bytes = new Uint8Array(Math.min(await file.size(), SNAPSHOT_BYTES_MAX))
+      await file.read(bytes, 0)
+      return { producers: stateOf(decodeProducerSnapshot(bytes, path, crc32c), nowMs), endOffset }
+    } catch (error) {
+      if (error instanceof DiskError) throw error
+      // A power cut may have torn it: an older one takes more reading, and says the same.
+    } finally {
+      await file.close()
+    }
+  }
+  return { producers: new ProducerState(), endOffset: 0 }
+}

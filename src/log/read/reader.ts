@@ -1,0 +1,224 @@
+// Finds the bytes that answer a fetch: in memory near the log's end, else in a segment file. It reads no records. In a file it looks at
+// batch headers only, to find the batch that holds the offset.
+//
+// Owner: the shard of the partition. Results are slice tables (memory/slices.ts), held for whoever asked.
+import type { Disk, DiskFile } from '../../lib/env.ts'
+import type { DescriptorHolds } from '../../memory/descriptor-holds.ts'
+import type { SliceTables } from '../../memory/slices.ts'
+import type { PartitionLog } from '../partition-log.ts'
+import { batchHeaders, loadIndexes } from '../segment/index-files.ts'
+import type { LoadedIndexes } from '../segment/loaded-indexes.ts'
+import type { OffsetIndex } from '../segment/offset-index.ts'
+import type { Segment } from '../segment/segment.ts'
+import type { SegmentFiles } from '../segment/segment-files.ts'
+import { fileLimitOf, limitOf, positionOf, type ReaderKind, type StableRead } from './commit-limit.ts'
+
+const ROWS_MAX = 1024
+/** About what lies between two index entries. */
+const LOCATE_BYTES = 4096
+
+/** The disk has changed the bytes that the reader asked for. */
+export class DamagedSegmentError extends Error {
+  override name = 'DamagedSegmentError'
+}
+
+export class LogReader {
+  readonly #disk: Disk
+  readonly #files: SegmentFiles
+  readonly #tables: SliceTables
+  readonly #holds: DescriptorHolds
+  readonly #indexes: LoadedIndexes
+
+  constructor(disk: Disk, files: SegmentFiles, tables: SliceTables, holds: DescriptorHolds, indexes: LoadedIndexes) {
+    this.#disk = disk
+    this.#files = files
+    this.#tables = tables
+    this.#holds = holds
+    this.#indexes = indexes
+  }
+
+  /** Whether `offset`, which is before the reader's limit, is in memory. */
+  isInMemory(log: PartitionLog, offset: number): boolean {
+    return log.tail !== null && log.tail.indexOf(offset) >= 0
+  }
+
+  /**
+   * Fills a table with whole batches from the one that holds `offset` on, up to the reader's limit and `bytesMax`, the
+   * first one whatever its size. False when the arena has no block for the table.
+   */
+  readMemory(log: PartitionLog, offset: number, bytesMax: number, kind: ReaderKind | StableRead): boolean {
+    const tail = log.tail!
+    const limit = limitOf(log, kind)
+    const tables = this.#tables
+    if (!tables.begin(Math.min(ROWS_MAX, tail.count), abortedMax(kind))) return false
+    let i = tail.indexOf(offset)
+    for (; i < tail.count && tables.count < ROWS_MAX; i++) {
+      const batch = tail.at(i)
+      if (batch.nextOffset > limit) break
+      if (tables.byteLength > 0 && tables.byteLength + batch.length > bytesMax) break
+      tables.addMemory(batch.arena, batch.offset, batch.length, batch.block)
+    }
+    tables.hasMore = i < tail.count && tail.at(i).nextOffset <= limit
+    if (tables.count > 0) addAborted(tables, kind, tail.at(i - 1).nextOffset)
+    tables.end()
+    return true
+  }
+
+  /**
+   * As `readMemory`, from the segment file that holds `offset`, when nothing has to be waited for: the file is open and
+   * the index, or a write of late, knows where the batch that begins at `offset` lies. So it is for a consumer that goes on
+   * where its last answer ended. False when it takes `readFile`.
+   */
+  readOpenFile(log: PartitionLog, offset: number, bytesMax: number, kind: ReaderKind | StableRead): boolean {
+    const segment = log.segmentOf(offset)
+    const offsets = segment.offsetIndex
+    // A file may be open while its index is only on disk.
+    if (offsets === null || segment.damages !== null) return false
+    const file = this.#files.fileOf(segment)
+    const position = positionOf(log, segment, offset)
+    const limit = limitOf(log, kind)
+    const readableBytes = fileLimitOf(log, segment, limit)
+    if (file === null || position < 0 || position >= readableBytes || !this.#files.mayHold(segment)) return false
+    const end = endOfAnswer(offsets, readableBytes, position, 0, bytesMax)
+    // The first batch is longer than `bytesMax`: its header says how long.
+    if (end === position || !this.#tables.begin(1, abortedMax(kind))) return false
+    this.#tables.addFile(file.descriptor, this.#files.holderOf(segment), position, end - position)
+    this.#tables.hasMore = end < readableBytes || hasMoreBehind(log, segment, limit)
+    if (abortedMax(kind) > 0) addAborted(this.#tables, kind, offsetBehind(log, segment, offsets, end))
+    this.#tables.end()
+    return true
+  }
+
+  /**
+   * As `readMemory`, from the segment file that holds `offset`; the answer ends on a batch boundary that the index knows.
+   * `onTable` is called with the table while it is the open one. False also when the log was closed meanwhile, or when
+   * slow readers hold too many files. Rejects with a DamagedSegmentError where the batch at `offset` is damaged.
+   */
+  async readFile(
+    log: PartitionLog,
+    offset: number,
+    bytesMax: number,
+    kind: ReaderKind | StableRead,
+    onTable: (tables: SliceTables) => void,
+  ): Promise<boolean> {
+    // Compaction may have left nothing of the rest of a segment, or put another in its place meanwhile.
+    for (let from = offset; !log.isClosed && offset >= log.logStartOffset; ) {
+      const segment = log.segmentOf(from)
+      const file = await this.#files.openToRead(segment)
+      if (file === null) {
+        if (segment.isGone) continue
+        return false
+      }
+      // From here on the descriptor can't be closed under us.
+      const holder = this.#files.holderOf(segment)
+      this.#holds.hold(holder)
+      try {
+        const offsets = segment.offsetIndex ?? (await this.#load(log, segment, file))
+        const first = await this.#locate(segment, offsets, file, from)
+        const limit = limitOf(log, kind)
+        let readableBytes = fileLimitOf(log, segment, limit)
+        if (readableBytes < 0) {
+          readableBytes = (await this.#locate(segment, offsets, file, limit))?.position ?? segment.drainedBytes
+        }
+        if (log.isClosed) return false
+        if (first !== null) {
+          if (first.position >= readableBytes) return false
+          const answerEnd = endOfAnswer(offsets, readableBytes, first.position, first.length, bytesMax)
+          const end = endBeforeDamage(segment, offsets, first, answerEnd)
+          if (!this.#tables.begin(1, abortedMax(kind))) return false
+          this.#tables.addFile(file.descriptor, holder, first.position, end - first.position)
+          this.#tables.hasMore = end < readableBytes || hasMoreBehind(log, segment, limit)
+          if (abortedMax(kind) > 0) addAborted(this.#tables, kind, offsetBehind(log, segment, offsets, end))
+          this.#tables.end()
+          onTable(this.#tables)
+          return true
+        }
+      } finally {
+        this.#holds.release(holder)
+      }
+      const next = log.segments.find(({ baseOffset }) => baseOffset > segment.baseOffset)
+      if (next === undefined || next.baseOffset >= limitOf(log, kind)) return false
+      if (!log.hasGaps) throw new Error(`${segment.path}: no batch holds offset ${from}`)
+      from = Math.max(from, next.baseOffset)
+      if (!this.isInMemory(log, from)) continue
+      if (!this.readMemory(log, from, bytesMax, kind)) return false
+      onTable(this.#tables)
+      return true
+    }
+    return false
+  }
+
+  async #load(log: PartitionLog, segment: Segment, file: DiskFile): Promise<OffsetIndex> {
+    const { offsets } = await loadIndexes(this.#disk, segment, file, log.config.indexIntervalBytes)
+    this.#indexes.add(segment)
+    return offsets
+  }
+
+  /** The first batch of the segment whose last offset is not below `offset`; null if there is none. */
+  async #locate(
+    segment: Segment,
+    offsets: OffsetIndex,
+    file: DiskFile,
+    offset: number,
+  ): Promise<{ position: number; length: number } | null> {
+    const start = offsets.floorPosition(offset - segment.baseOffset)
+    for await (const header of batchHeaders(file, start, segment.drainedBytes, LOCATE_BYTES)) {
+      if (header.lastOffset >= offset) return header
+    }
+    if (segment.damages !== null) throw new DamagedSegmentError(segment.path)
+    return null
+  }
+}
+
+function abortedMax(kind: ReaderKind | StableRead): number {
+  return typeof kind === 'object' ? kind.found.length : 0
+}
+
+/** Names the aborted transactions that begin before `endOffset`, where the records of the open table end at the latest. */
+function addAborted(tables: SliceTables, kind: ReaderKind | StableRead, endOffset: number): void {
+  if (typeof kind !== 'object') return
+  for (const { producerId, firstOffset } of kind.found) {
+    if (firstOffset < endOffset) tables.addAborted(producerId, firstOffset)
+  }
+}
+
+/** An offset that no batch before a position of the segment's file has, as near as the index tells. */
+function offsetBehind({ segments }: PartitionLog, segment: Segment, offsets: OffsetIndex, position: number): number {
+  const indexed = segment.baseOffset + offsets.offsetBehind(position)
+  if (Number.isFinite(indexed)) return indexed
+  return segments.find(({ baseOffset }) => baseOffset > segment.baseOffset)?.baseOffset ?? Number.POSITIVE_INFINITY
+}
+
+/** Whether there is something before `limit` that is not in the file of this segment. */
+function hasMoreBehind(log: PartitionLog, segment: Segment, limit: number): boolean {
+  const { active, tail } = log
+  if (segment !== active) return log.segmentOf(limit - 1).baseOffset > segment.baseOffset
+  return tail !== null && tail.count > 0 && tail.at(0).nextOffset <= limit
+}
+
+/** Where an answer ends so that it has nothing of what is known to be damaged. */
+function endBeforeDamage(
+  segment: Segment,
+  offsets: OffsetIndex,
+  first: { position: number; length: number },
+  end: number,
+): number {
+  const firstEnd = first.position + first.length
+  for (const { from, to } of segment.damages ?? []) {
+    if (to <= first.position || from >= end) continue
+    if (from < firstEnd) throw new DamagedSegmentError(segment.path)
+    return Math.max(firstEnd, offsets.floorBoundary(from))
+  }
+  return end
+}
+
+function endOfAnswer(
+  offsets: OffsetIndex,
+  readableBytes: number,
+  position: number,
+  firstLength: number,
+  bytesMax: number,
+): number {
+  if (position + bytesMax >= readableBytes) return readableBytes
+  return Math.max(position + firstLength, offsets.floorBoundary(position + bytesMax))
+}

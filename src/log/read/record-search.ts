@@ -1,0 +1,55 @@
+// Finds the first record of a batch that has a timestamp or a later one. Pure.
+import { decompressedBatch } from '../../compression/record-batches.ts'
+import { Codec } from '../../model/codec.ts'
+import {
+  batchAttributes,
+  batchBaseOffset,
+  batchBaseTimestamp,
+  batchCompression,
+  batchMaxTimestamp,
+  LOG_APPEND_TIME,
+} from '../../wire/record-batch.ts'
+import { RecordCursor } from '../../wire/record-cursor.ts'
+
+export interface TimedOffset {
+  offset: number
+  timestamp: number
+}
+
+/** For the first record of `batch` whose timestamp is not below `timestamp`, and whose offset not below `from`. */
+export interface RecordSearch {
+  readonly batch: Uint8Array
+  readonly timestamp: number
+  readonly from: number
+  /** The batch's records may not be longer than that, uncompressed. */
+  readonly openedBytesMax: number
+}
+
+/** Whether it takes opening the batch. Under LogAppendTime the batch's timestamp is every record's. */
+export function isSearchLong({ batch }: RecordSearch): boolean {
+  const view = viewOf(batch)
+  return batchCompression(view, 0) !== Codec.None && (batchAttributes(view, 0) & LOG_APPEND_TIME) === 0
+}
+
+/** Null if there is none. Throws when the batch can't be opened. */
+export function findRecord({ batch, timestamp, from, openedBytesMax }: RecordSearch): TimedOffset | null {
+  const header = viewOf(batch)
+  const baseOffset = batchBaseOffset(header, 0)
+  if ((batchAttributes(header, 0) & LOG_APPEND_TIME) !== 0) {
+    return { offset: Math.max(baseOffset, from), timestamp: batchMaxTimestamp(header, 0) }
+  }
+  const bytes = batchCompression(header, 0) === Codec.None ? batch : decompressedBatch(batch, openedBytesMax)
+  const baseTimestamp = batchBaseTimestamp(header, 0)
+  const cursor = new RecordCursor()
+  cursor.reset(bytes, viewOf(bytes), 0, bytes.length)
+  while (cursor.next()) {
+    const recordTimestamp = baseTimestamp + cursor.timestampDelta
+    const offset = baseOffset + cursor.offsetDelta
+    if (recordTimestamp >= timestamp && offset >= from) return { offset, timestamp: recordTimestamp }
+  }
+  return null
+}
+
+function viewOf(bytes: Uint8Array): DataView {
+  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+}

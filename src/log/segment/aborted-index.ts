@@ -1,0 +1,106 @@
+// Stores and loads the `.txnindex` of a segment.
+//
+// Readers of committed records rely on it, and it is not checked against the log each time. So it is synced before a checkpoint
+// says that its markers are in the segment, and a start makes it again where it is missing or damaged.
+import type { Disk } from '../../lib/env.ts'
+import {
+  ABORTED_TRANSACTION_BYTES,
+  type AbortedTransaction,
+  encodeAbortedTransactions,
+  NONE_ABORTED,
+  readAbortedTransactions,
+} from '../producers/aborted-transactions.ts'
+import { indexTurns } from './index-turns.ts'
+import type { Segment } from './segment.ts'
+
+/** Adds the entries that are not in the file yet, durably. */
+export function storeAborted(disk: Disk, segment: Segment): Promise<void> {
+  return inTurn(segment, () => appendAborted(disk, segment))
+}
+
+/** The segment has just these, as its batches say. Its file is made anew, durably. */
+export function replaceAborted(disk: Disk, segment: Segment, aborted: readonly AbortedTransaction[]): Promise<void> {
+  return inTurn(segment, async () => {
+    segment.aborted = aborted.length > 0 ? aborted : NONE_ABORTED
+    segment.storedAbortedEntries = 0
+    await disk.remove(segment.indexPath('txnindex'))
+    await appendAborted(disk, segment)
+  })
+}
+
+function inTurn(segment: Segment, write: () => Promise<void>): Promise<void> {
+  return indexTurns.run(segment, async () => {
+    if (!segment.isGone) await write()
+  })
+}
+
+async function appendAborted(disk: Disk, segment: Segment): Promise<void> {
+  const { aborted, storedAbortedEntries: first } = segment
+  if (aborted === null || aborted.length === first) return
+  segment.storedAbortedEntries = aborted.length
+  const file = await disk.open(segment.indexPath('txnindex'), 'write')
+  try {
+    await file.write(encodeAbortedTransactions(aborted.slice(first)), first * ABORTED_TRANSACTION_BYTES)
+    await file.sync()
+  } finally {
+    await file.close()
+  }
+  if (first === 0) await disk.syncDirectory(segment.identity.directory)
+}
+
+/** The aborted transactions of a segment whose file has them; null if the file is not there, or damaged. */
+export function loadAborted(disk: Disk, segment: Segment): Promise<readonly AbortedTransaction[] | null> {
+  return indexTurns.run(segment, () => readAborted(disk, segment))
+}
+
+async function readAborted(disk: Disk, segment: Segment): Promise<readonly AbortedTransaction[] | null> {
+  const path = segment.indexPath('txnindex')
+  const size = await disk.sizeOf(path)
+  if (size < 0) return null
+  const file = await disk.open(path, 'read')
+  try {
+    const bytes = new Uint8Array(size)
+    const read = await file.read(bytes, 0)
+    return readAbortedTransactions(bytes.subarray(0, read), segment.baseOffset)
+  } finally {
+    await file.close()
+  }
+}
+
+/**
+ * Loads them for a segment that more will be added to. The log ends at `endOffset`, and entries of later markers go from the
+ * file too, durably. False if the file is damaged.
+ */
+export function reopenAborted(disk: Disk, segment: Segment, endOffset: number): Promise<boolean> {
+  return indexTurns.run(segment, async () => {
+    if (segment.isGone) return true
+    const stored = await readAborted(disk, segment)
+    if (stored === null) return false
+    const aborted = stored.filter(({ lastOffset }) => lastOffset < endOffset)
+    segment.aborted = aborted.length === 0 ? NONE_ABORTED : aborted
+    segment.storedAbortedEntries = aborted.length
+    if (aborted.length < stored.length || aborted.length === 0) await cutAborted(disk, segment)
+    return true
+  })
+}
+
+/** The segment has none before its end: what its file has is from later, or from before the log was cut. */
+export function dropAborted(disk: Disk, segment: Segment): Promise<void> {
+  return inTurn(segment, () => {
+    segment.aborted = NONE_ABORTED
+    segment.storedAbortedEntries = 0
+    return cutAborted(disk, segment)
+  })
+}
+
+async function cutAborted(disk: Disk, segment: Segment): Promise<void> {
+  const path = segment.indexPath('txnindex')
+  const file = await disk.open(path, 'write')
+  try {
+    await file.truncate(segment.storedAbortedEntries * ABORTED_TRANSACTION_BYTES)
+    await file.sync()
+  } finally {
+    await file.close()
+  }
+  if (segment.storedAbortedEntries === 0) await disk.remove(path)
+}

@@ -1,0 +1,157 @@
+// A leader answers fetches, commits what a majority has, and makes sure that the voters know it. Pure.
+import { ErrorCode } from '../../model/error-codes.ts'
+import type { ChangeVotersRequest, FetchRequest, FetchSnapshotRequest } from './quorum-messages.ts'
+import type { QuorumNode } from './quorum-node.ts'
+import { isSameEndpoints, isSameReplica, type Voter } from './replicas.ts'
+import type { Leader } from './roles.ts'
+import { Term } from './term.ts'
+import { FIRST_VOTERS_RECORDS, VoterChanges } from './voter-changes.ts'
+
+export class Leading {
+  readonly #node: QuorumNode
+  readonly #changes: VoterChanges
+
+  constructor(node: QuorumNode) {
+    this.#node = node
+    this.#changes = new VoterChanges(node)
+  }
+
+  /** The first record of a term says that it began. */
+  begin(granting: ReadonlySet<number>): Leader {
+    const node = this.#node
+    const { self, log, options, nowMs } = node
+    const { endOffset: baseOffset, voters } = log
+    node.persist({ ...node.election, leaderId: self.id })
+    node.leaderEndpoints = options.endpoints
+    node.requests.forget()
+    const { epoch } = node
+    const named = this.#votersToName()
+    const endOffset = baseOffset + (named === null ? 1 : 1 + FIRST_VOTERS_RECORDS)
+    const granted = voters.filter(({ id }) => granting.has(id))
+    node.effects.push({
+      ...{ type: 'append-leader-change', epoch, baseOffset, endOffset, voters, granting: granted, named },
+    })
+    log.append({ epoch, baseOffset, endOffset, voters: named, content: null })
+    const { fetchTimeoutMs } = options.times
+    return { type: 'leader', term: new Term({ self, epochStart: baseOffset, fetchTimeoutMs, nowMs }) }
+  }
+
+  /** Returns false if the term ends: a majority is silent, or this node is no voter any more. */
+  run({ term }: Leader): boolean {
+    const node = this.#node
+    const { self, options, epoch, nowMs, log, otherVoters } = node
+    const isRemoved = !node.isVoter && log.votersOffset < node.committedTo
+    if (isRemoved || term.hasLostQuorum(log.voters, nowMs)) return false
+    for (const voter of term.takeVoiceless(otherVoters, nowMs)) {
+      const { endpoints: leaderEndpoints } = options
+      node.send(voter, { type: 'begin-epoch', epoch, leaderId: self.id, leaderEndpoints, voter })
+    }
+    this.answerWaiting(term)
+    return true
+  }
+
+  propose({ term }: Leader, recordCount: number, content: unknown): void {
+    const { log, epoch, effects } = this.#node
+    const baseOffset = log.endOffset
+    const batch = { epoch, baseOffset, endOffset: baseOffset + recordCount, voters: null, content }
+    log.append(batch)
+    effects.push({ type: 'append', batch })
+    this.answerWaiting(term)
+  }
+
+  onFetch({ term }: Leader, ticket: number, request: FetchRequest): void {
+    const node = this.#node
+    const { log, nowMs, options } = node
+    const { offset, lastEpoch, epoch, replica } = request
+    if (offset < 0 || lastEpoch < 0 || lastEpoch > epoch) {
+      this.refuse(ticket, ErrorCode.InvalidRequest)
+      return
+    }
+    if (log.continuationOf(offset, lastEpoch).type !== 'records') {
+      term.heard(replica, nowMs)
+      this.#answer(term, ticket, request)
+      return
+    }
+    term.fetched(replica, offset, log.endOffset, nowMs)
+    this.advance(term)
+    const isNews = offset < log.endOffset || request.highWatermark < this.#highWatermark(term)
+    if (isNews || request.waitMs <= 0) this.#answer(term, ticket, request)
+    else term.wait(ticket, request, node.committedTo, options.times.fetchWaitMsMax, nowMs)
+  }
+
+  onFetchSnapshot({ term }: Leader, ticket: number, request: FetchSnapshotRequest): void {
+    const { nowMs, effects } = this.#node
+    term.heard(request.replica, nowMs)
+    effects.push({ type: 'answer-snapshot', ticket, request, standing: this.#node.standing() })
+  }
+
+  onChangeVoters({ term }: Leader, ticket: number, request: ChangeVotersRequest): void {
+    this.#changes.onRequest(term, ticket, request)
+    this.answerWaiting(term)
+  }
+
+  onNameVoters({ term }: Leader, ticket: number, isTrial: boolean): void {
+    this.#changes.onNameVoters(term, ticket, isTrial)
+    this.answerWaiting(term)
+  }
+
+  /** A replica has more on its disk, this one included. */
+  advance(term: Term): void {
+    const { log, syncedEnd } = this.#node
+    const end = term.committedEnd(log.voters, syncedEnd)
+    if (!term.proves(end)) return
+    this.#node.commit(end)
+    this.#changes.onCommitted()
+    this.answerWaiting(term)
+  }
+
+  answerWaiting(term: Term): void {
+    const { log, committedTo, nowMs } = this.#node
+    for (const { ticket, request } of term.takeAnswerable(log.endOffset, committedTo, nowMs)) {
+      this.#answer(term, ticket, request)
+    }
+  }
+
+  /** The term is over: who waits must ask somebody else. */
+  end({ term }: Leader): void {
+    for (const { ticket } of term.takeAll()) this.refuse(ticket, ErrorCode.NotLeaderOrFollower)
+    this.#changes.onTermEnded()
+  }
+
+  refuse(ticket: number, error: ErrorCode): void {
+    const nothing = { highWatermark: -1, diverging: null, snapshot: null, batches: [], recordsFrom: -1 }
+    this.#node.reply(ticket, { type: 'fetch', ...this.#node.standing(error), ...nothing })
+  }
+
+  /** Null if a record names them already, and this node where it listens, or if they are those of the settings. */
+  #votersToName(): readonly Voter[] | null {
+    const { log, self, options } = this.#node
+    const { endpoints } = options
+    if (!log.hasDynamicVoters) return null
+    const own = log.voters.find((voter) => isSameReplica(voter, self))
+    const isMoved = own !== undefined && !isSameEndpoints(own.endpoints, endpoints)
+    if (log.namesVoters && !isMoved) return null
+    return log.voters.map((voter) => (voter === own ? { ...self, endpoints } : voter))
+  }
+
+  #answer(term: Term, ticket: number, { offset, lastEpoch }: FetchRequest): void {
+    const node = this.#node
+    const { log } = node
+    const next = log.continuationOf(offset, lastEpoch)
+    node.reply(ticket, {
+      type: 'fetch',
+      ...node.standing(),
+      highWatermark: this.#highWatermark(term),
+      diverging: next.type === 'diverging' ? next.end : null,
+      snapshot: next.type === 'snapshot' ? next.id : null,
+      batches: [],
+      recordsFrom: next.type === 'records' && offset < log.endOffset ? offset : -1,
+    })
+  }
+
+  /** A new leader does not know it until a record of its own epoch is committed. */
+  #highWatermark({ epochStart }: Term): number {
+    const { committedTo } = this.#node
+    return committedTo > epochStart ? committedTo : -1
+  }
+}

@@ -1,0 +1,456 @@
+// The quorum of the metadata log: who leads, in which epoch, and up to where the log is committed. Pure.
+//
+//   unattached ──► prospective ──► candidate ──► leader ──► resigned ──► unattached
+//        └─────────── any of them, told of a leader ──► follower ──► prospective
+//
+//   elections.ts   votes
+//   leading.ts     fetches answered, records committed
+//   following.ts   records fetched
+//
+// Invariants: the epoch never goes back, and at most one candidate gets this node's vote in it, also after a restart.
+//             The high watermark never goes back. A majority moves it that holds a record of the leader's own epoch: an older
+//             record may be replaced though a majority has it (Raft §5.4.2).
+//             A node that led in an epoch and was started anew never leads in that epoch again: it may have lost records.
+import { ErrorCode } from '../../model/error-codes.ts'
+import { NO_BROKER } from '../../model/ids.ts'
+import { Elections } from './elections.ts'
+import { Following } from './following.ts'
+import { Leading } from './leading.ts'
+import type { QuorumEffect, QuorumEvent } from './quorum-border.ts'
+import type {
+  BeginEpochRequest,
+  ChangeVotersRequest,
+  EndEpochRequest,
+  FetchSnapshotAnswer,
+  QuorumAnswer,
+  QuorumRequest,
+  VoteRequest,
+} from './quorum-messages.ts'
+import { QuorumNode, type QuorumOptions } from './quorum-node.ts'
+import { type Endpoint, isSameReplica, type ReplicaKey, type Voter } from './replicas.ts'
+import type { Role } from './roles.ts'
+import type { ReplicaProgress } from './term.ts'
+
+/** The first voter that stands for a dead leader waits for this part of a turn at most, so that the others have noticed, too. */
+const FIRST_TURN = 0.3
+
+export class QuorumMachine {
+  readonly #node: QuorumNode
+  readonly #elections: Elections
+  readonly #leading: Leading
+  readonly #following: Following
+  #role: Role = { type: 'unattached', deadlineMs: 0 }
+
+  constructor(options: QuorumOptions) {
+    const node = new QuorumNode(options)
+    this.#node = node
+    this.#elections = new Elections(node)
+    this.#leading = new Leading(node)
+    this.#following = new Following(node)
+  }
+
+  get role(): Role['type'] {
+    return this.#role.type
+  }
+
+  get epoch(): number {
+    return this.#node.epoch
+  }
+
+  get leaderId(): number {
+    return this.#node.leaderId
+  }
+
+  /** This node leads, or its leader answers. `leaderId` stays for the whole epoch, also when that node is long dead. */
+  get isLeaderHeard(): boolean {
+    return this.#role.type === 'leader' || (this.#role.type === 'follower' && this.#role.hasFetched)
+  }
+
+  get highWatermark(): number {
+    return this.#node.committedTo
+  }
+
+  /** The high watermark that the leader has told this follower; 0 or less if it has told none. */
+  get leaderHighWatermark(): number {
+    return this.#role.type === 'follower' ? this.#role.highWatermark : 0
+  }
+
+  get endOffset(): number {
+    return this.#node.log.endOffset
+  }
+
+  /** Records name the voters: the feature kraft.version is 1. */
+  get hasDynamicVoters(): boolean {
+    return this.#node.log.hasDynamicVoters
+  }
+
+  /** By the newest set in the log, be it committed or not. */
+  get voters(): readonly Voter[] {
+    return this.#node.log.voters
+  }
+
+  /** Once, before the first event. */
+  start(nowMs: number, effects: QuorumEffect[]): void {
+    this.#begin(nowMs, effects)
+    const { leaderId, self, isOnlyVoter } = this.#node
+    if (leaderId === self.id && !isOnlyVoter) this.#role = this.#resigned([])
+    else this.#role = this.#unattached()
+    this.#proceed()
+  }
+
+  step(event: QuorumEvent, nowMs: number, effects: QuorumEffect[]): void {
+    this.#begin(nowMs, effects)
+    switch (event.type) {
+      case 'time':
+        break
+      case 'request':
+        this.#onRequest(event.ticket, event.request)
+        break
+      case 'answer':
+        // A node that refuses will refuse again: it is not asked again at once.
+        if (!this.#node.requests.end(event.from, event.ticket, event.answer?.error === ErrorCode.None, nowMs)) break
+        if (event.answer !== null) this.#onAnswer(event.from, event.answer)
+        else if (event.isDead) this.#onDead(event.from)
+        break
+      case 'name-voters':
+        if (this.#role.type === 'leader') this.#leading.onNameVoters(this.#role, event.ticket, event.isTrial)
+        else this.#refuseVoters(event.ticket, ErrorCode.NotLeaderOrFollower)
+        break
+      case 'propose':
+        if (this.#role.type === 'leader' && event.epoch === this.epoch) {
+          this.#leading.propose(this.#role, event.recordCount, event.content)
+        }
+        break
+      case 'synced':
+        this.#node.syncedEnd = Math.min(event.endOffset, this.#node.log.endOffset)
+        this.#advance()
+        break
+      case 'snapshot-made':
+        this.#node.log.noteSnapshot(event.id, event.startOffset)
+        break
+      case 'snapshot-taken':
+        this.#following.onSnapshotTaken(event.id, event.voters)
+        break
+      case 'snapshot-refused':
+        this.#following.onSnapshotRefused()
+        break
+      case 'resign':
+        this.#node.isStopping = true
+        if (this.#role.type === 'leader') this.#resign()
+        break
+    }
+    this.#proceed()
+  }
+
+  /** How far the replicas are that have asked this node for records; none if it does not lead. */
+  replicas(): readonly ReplicaProgress[] {
+    return this.#role.type === 'leader' ? [...this.#role.term.replicas()] : []
+  }
+
+  /** When a `time` event is due. It may come to nothing. */
+  nextDeadlineMs(): number {
+    const { isStopping, requests, log, nowMs } = this.#node
+    const role = this.#role
+    const deadlineMs = role.type === 'leader' ? role.term.nextDeadlineMs(log.voters) : role.deadlineMs
+    return Math.min(isStopping ? Number.POSITIVE_INFINITY : deadlineMs, requests.nextDeadlineMs(nowMs))
+  }
+
+  #begin(nowMs: number, effects: QuorumEffect[]): void {
+    this.#node.nowMs = nowMs
+    this.#node.effects = effects
+    this.#node.requests.expire(nowMs)
+  }
+
+  /** Does what is due, in each role that comes of it. */
+  #proceed(): void {
+    let before: Role
+    do {
+      before = this.#role
+      this.#run(before)
+    } while (this.#role !== before)
+  }
+
+  #run(role: Role): void {
+    const { isVoter, isOnlyVoter, isStopping, nowMs } = this.#node
+    switch (role.type) {
+      case 'unattached':
+        if (isOnlyVoter) this.#role = this.#elections.candidate()
+        else if (nowMs < role.deadlineMs || isStopping) this.#following.askAnybody()
+        else this.#role = isVoter ? this.#elections.prospect() : this.#unattached()
+        break
+      case 'prospective':
+      case 'candidate': {
+        const outcome = this.#elections.run(role)
+        if (outcome === 'open') break
+        if (outcome === 'lost') this.#onLost(role.type)
+        else if (role.type === 'prospective') this.#role = this.#elections.candidate()
+        else {
+          this.#role = this.#leading.begin(role.granting)
+          this.#node.announce()
+        }
+        break
+      }
+      case 'follower':
+        if (nowMs < role.deadlineMs || isStopping) this.#following.run(role)
+        else this.#role = isVoter ? this.#elections.prospect() : this.#unattached()
+        break
+      case 'leader':
+        if (!this.#leading.run(role)) this.#resign()
+        break
+      case 'resigned':
+        // In a new epoch nobody is told any more that this node leads.
+        if (nowMs >= role.deadlineMs) this.#detach(this.epoch + 1)
+        else this.#tellOfResignation(role.preferred, role.told)
+        break
+    }
+  }
+
+  #onLost(type: 'prospective' | 'candidate'): void {
+    const { leaderId, leaderEndpoints } = this.#node
+    if (type === 'candidate') this.#role = this.#elections.prospect()
+    else if (leaderId === NO_BROKER || leaderEndpoints.length === 0) this.#role = this.#unattached()
+    else this.#role = this.#following.begin()
+  }
+
+  #unattached(): Role {
+    return { type: 'unattached', deadlineMs: this.#node.electionDeadlineMs() }
+  }
+
+  #resigned(preferred: readonly ReplicaKey[]): Role {
+    return { type: 'resigned', deadlineMs: this.#node.electionDeadlineMs(), preferred, told: new Set() }
+  }
+
+  #resign(): void {
+    const role = this.#role
+    if (role.type !== 'leader') return
+    this.#leading.end(role)
+    this.#node.requests.forget()
+    this.#role = this.#resigned(role.term.byProgress(this.#node.otherVoters))
+    this.#node.announce()
+  }
+
+  #tellOfResignation(preferred: readonly ReplicaKey[], told: ReadonlySet<number>): void {
+    const { self, epoch, options, otherVoters } = this.#node
+    const { endpoints: leaderEndpoints } = options
+    for (const voter of otherVoters) {
+      if (told.has(voter.id)) continue
+      this.#node.send(voter, { type: 'end-epoch', epoch, leaderId: self.id, leaderEndpoints, preferred })
+    }
+  }
+
+  /** Somebody knows a higher epoch, but not who leads in it. */
+  #detach(epoch: number): void {
+    this.#leave()
+    this.#node.enterEpoch(epoch)
+    this.#role = this.#unattached()
+    this.#node.announce()
+  }
+
+  #follow(epoch: number, leaderId: number, endpoints: readonly Endpoint[]): void {
+    const node = this.#node
+    this.#leave()
+    if (epoch > this.epoch) node.enterEpoch(epoch)
+    node.persist({ ...node.election, leaderId })
+    node.leaderEndpoints = endpoints
+    this.#role = this.#following.begin()
+    node.announce()
+  }
+
+  #leave(): void {
+    if (this.#role.type === 'leader') this.#leading.end(this.#role)
+    this.#node.requests.forget()
+  }
+
+  #advance(): void {
+    const role = this.#role
+    if (role.type === 'follower') this.#following.advance(role)
+    if (role.type === 'leader') this.#leading.advance(role.term)
+  }
+
+  // ---- What others ask
+
+  #onRequest(ticket: number, request: QuorumRequest): void {
+    const role = this.#role
+    switch (request.type) {
+      case 'vote':
+        this.#onVote(ticket, request)
+        return
+      case 'begin-epoch':
+      case 'end-epoch':
+        this.#onEpoch(ticket, request)
+        return
+      case 'fetch': {
+        const error = this.#leaderError(request.epoch)
+        if (role.type === 'leader' && error === ErrorCode.None) this.#leading.onFetch(role, ticket, request)
+        else this.#leading.refuse(ticket, error)
+        return
+      }
+      case 'fetch-snapshot': {
+        const error = this.#leaderError(request.epoch)
+        if (role.type === 'leader' && error === ErrorCode.None) this.#leading.onFetchSnapshot(role, ticket, request)
+        else this.#refuseSnapshot(ticket, error, request.id)
+        return
+      }
+      case 'change-voters':
+        this.#onChangeVoters(ticket, request)
+        return
+    }
+  }
+
+  #onChangeVoters(ticket: number, request: ChangeVotersRequest): void {
+    const error = this.#leaderError(request.epoch ?? this.epoch)
+    if (this.#role.type === 'leader' && error === ErrorCode.None) {
+      this.#leading.onChangeVoters(this.#role, ticket, request)
+      return
+    }
+    this.#refuseVoters(ticket, error)
+  }
+
+  #refuseVoters(ticket: number, error: ErrorCode): void {
+    const message = 'This node does not lead the quorum.'
+    this.#node.reply(ticket, { type: 'change-voters', ...this.#node.standing(error), message })
+  }
+
+  #onVote(ticket: number, request: VoteRequest): void {
+    const node = this.#node
+    const { epoch, lastEpoch, endOffset, isPreVote, candidate, voter } = request
+    const answer = (error: ErrorCode, isGranted = false) =>
+      node.reply(ticket, { type: 'vote', ...node.standing(error), isGranted })
+    const isPossible = endOffset >= 0 && lastEpoch >= 0 && (isPreVote ? lastEpoch <= epoch : lastEpoch < epoch)
+    if (!isPossible || candidate.id < 0) {
+      answer(ErrorCode.InvalidRequest)
+      return
+    }
+    if (epoch < node.epoch) {
+      answer(ErrorCode.FencedLeaderEpoch)
+      return
+    }
+    if (epoch > node.epoch) this.#detach(epoch)
+    if (voter !== null && !isSameReplica(voter, node.self)) {
+      answer(ErrorCode.InvalidVoterKey)
+      return
+    }
+    const isGranted = this.#elections.grants(this.#role, request)
+    if (isGranted && !isPreVote && node.election.votedId === NO_BROKER) {
+      node.persist({ ...node.election, votedId: candidate.id, votedDirectoryId: candidate.directoryId })
+      // The candidate gets the time to win.
+      this.#role = this.#unattached()
+    }
+    answer(ErrorCode.None, isGranted)
+  }
+
+  /** Somebody leads, or does not any more. */
+  #onEpoch(ticket: number, request: BeginEpochRequest | EndEpochRequest): void {
+    const node = this.#node
+    const { type, epoch, leaderId, leaderEndpoints } = request
+    const answer = (error: ErrorCode) => node.reply(ticket, { type, ...node.standing(error) })
+    if (leaderId < 0) {
+      answer(ErrorCode.InvalidRequest)
+      return
+    }
+    if (epoch < node.epoch) {
+      answer(ErrorCode.FencedLeaderEpoch)
+      return
+    }
+    this.#learn(epoch, leaderId, leaderEndpoints)
+    if (request.type === 'begin-epoch') {
+      const isMeant = request.voter === null || isSameReplica(request.voter, node.self)
+      answer(isMeant ? ErrorCode.None : ErrorCode.InvalidVoterKey)
+      return
+    }
+    const role = this.#role
+    if (role.type === 'follower' && leaderId === this.leaderId) {
+      const rank = request.preferred.findIndex((each) => isSameReplica(each, node.self))
+      const { electionTimeoutMs } = node.options.times
+      // The one that has most of the log stands at once, the others only if it fails.
+      const ranks = Math.max(1, request.preferred.length)
+      role.deadlineMs = node.nowMs + (electionTimeoutMs * (rank < 0 ? ranks : rank)) / ranks
+      role.hasFetched = false
+    }
+    answer(ErrorCode.None)
+  }
+
+  /** Why this node does not answer as the leader of `epoch`. */
+  #leaderError(epoch: number): ErrorCode {
+    if (epoch < this.epoch) return ErrorCode.FencedLeaderEpoch
+    if (epoch > this.epoch) return ErrorCode.UnknownLeaderEpoch
+    return this.#role.type === 'leader' ? ErrorCode.None : ErrorCode.NotLeaderOrFollower
+  }
+
+  #refuseSnapshot(ticket: number, error: ErrorCode, id: FetchSnapshotAnswer['id']): void {
+    const nothing = { size: 0, position: 0, bytes: new Uint8Array() }
+    this.#node.reply(ticket, { type: 'fetch-snapshot', ...this.#node.standing(error), id, ...nothing })
+  }
+
+  // ---- What others answer
+
+  #onAnswer(from: number, answer: QuorumAnswer): void {
+    const { error, epoch, leaderId, leaderEndpoints } = answer
+    // The answer to a question of an earlier epoch.
+    if (epoch < this.epoch || error === ErrorCode.UnknownLeaderEpoch) return
+    this.#learn(epoch, leaderId, leaderEndpoints)
+    const role = this.#role
+    switch (answer.type) {
+      case 'vote':
+        this.#elections.onAnswer(role, from, answer)
+        return
+      case 'begin-epoch':
+        return
+      case 'change-voters':
+        if (role.type === 'follower' && from === this.leaderId) this.#following.onIntroduced(role, error)
+        return
+      case 'end-epoch':
+        if (role.type === 'resigned' && error === ErrorCode.None) role.told.add(from)
+        return
+      case 'fetch':
+        if (role.type === 'follower' && from === this.leaderId && error === ErrorCode.None) {
+          this.#following.onFetched(role, answer)
+        }
+        return
+      case 'fetch-snapshot':
+        if (role.type === 'follower' && from === this.leaderId) this.#following.onSnapshotFetched(role, answer)
+        return
+    }
+  }
+
+  /** Takes over what somebody knows of the leader, if it is news. */
+  #learn(epoch: number, leaderId: number, endpoints: readonly Endpoint[]): void {
+    const node = this.#node
+    if (epoch < this.epoch) return
+    const isOther = leaderId !== NO_BROKER && leaderId !== node.self.id
+    if (epoch > this.epoch) {
+      if (isOther) this.#follow(epoch, leaderId, this.#endpointsOf(leaderId, endpoints))
+      else this.#detach(epoch)
+    } else if (isOther && this.leaderId === NO_BROKER) {
+      this.#follow(epoch, leaderId, this.#endpointsOf(leaderId, endpoints))
+    } else if (isOther && this.leaderId !== leaderId) {
+      node.fail(`epoch ${epoch} has two leaders, ${this.leaderId} and ${leaderId}`)
+    } else if (isOther && this.#role.type === 'unattached') {
+      this.#follow(epoch, leaderId, this.#endpointsOf(leaderId, endpoints))
+    }
+  }
+
+  /**
+   * Old versions do not say where the leader listens. Where the settings name the voters, they are reached there: a node may know itself by a
+   * name that the others do not.
+   */
+  #endpointsOf(leaderId: number, endpoints: readonly Endpoint[]): readonly Endpoint[] {
+    const { log } = this.#node
+    const known = log.voters.find(({ id }) => id === leaderId)?.endpoints ?? []
+    return endpoints.length === 0 || (!log.hasDynamicVoters && known.length > 0) ? known : endpoints
+  }
+
+  /** No process listens where the node was: it will not lead again in this epoch, so nobody needs to wait for it. */
+  #onDead(id: number): void {
+    const role = this.#role
+    if (role.type !== 'follower' || id !== this.leaderId) return
+    const { nowMs, options, self, otherVoters } = this.#node
+    role.hasFetched = false
+    // Two that stand at once would refuse each other, and wait for a second or two.
+    const before = otherVoters.filter((voter) => voter.id !== id && voter.id < self.id).length
+    role.deadlineMs = Math.min(
+      role.deadlineMs,
+      nowMs + options.times.deadLeaderMs * (before + FIRST_TURN * options.chance()),
+    )
+  }
+}

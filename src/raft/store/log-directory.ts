@@ -1,0 +1,98 @@
+// Reads and writes what a log directory says of itself: Kafka's `meta.properties`. A new directory gets one, so that `millrace start` needs
+// no format step; one that holds data but no meta.properties, or another node's, is refused.
+//
+// Control thread, at start.
+
+import type { Disk, Env } from '../../lib/env.ts'
+import { readSmallFile, replaceSmallFile } from '../../lib/files.ts'
+import { dirname, join } from '../../lib/paths.ts'
+import { isUuid, randomUuid, type Uuid } from '../../model/uuid.ts'
+
+const META_PROPERTIES = 'meta.properties'
+const VERSION = '1'
+/** A new file system leaves this in its root, and so does a start that came no further. */
+const HARMLESS = new Set(['lost+found', '.lock', `${META_PROPERTIES}.tmp`])
+
+export interface LogDirectory {
+  readonly path: string
+  readonly clusterId: string
+  readonly nodeId: number
+  readonly directoryId: Uuid
+}
+
+/** The directory can't be this node's; the message says what is wrong and where. */
+export class LogDirectoryError extends Error {
+  override name = 'LogDirectoryError'
+}
+
+/** Before it is locked, and before it is opened. */
+export async function makeLogDirectory(disk: Disk, path: string): Promise<void> {
+  if (await disk.exists(path)) return
+  await disk.makeDirectory(path)
+  await disk.syncDirectory(dirname(path))
+}
+
+/** `clusterId`: of the node's other directories; null if this is the first. */
+export async function openLogDirectory(
+  env: Env,
+  path: string,
+  nodeId: number,
+  clusterId: string | null = null,
+): Promise<LogDirectory> {
+  const { disk, random } = env
+  const file = join(path, META_PROPERTIES)
+  const directory = await readLogDirectory(disk, path)
+  if (directory !== null) {
+    if (directory.nodeId !== nodeId) {
+      throw new LogDirectoryError(`${file} belongs to node ${directory.nodeId}, but this is node ${nodeId}`)
+    }
+    if (clusterId === null || directory.clusterId === clusterId) return directory
+    throw new LogDirectoryError(`${file} belongs to cluster ${directory.clusterId}, not to ${clusterId}`)
+  }
+
+  await requireEmpty(disk, path)
+  const drawn = (count: number): Uint8Array => random.bytes(count)
+  const created = { path, clusterId: clusterId ?? randomUuid(drawn), nodeId, directoryId: randomUuid(drawn) }
+  await writeLogDirectory(disk, created)
+  return created
+}
+
+/** A directory without meta.properties must have nothing but what is `harmless`: else whose data would that be? */
+export async function requireEmpty(disk: Disk, path: string, harmless: readonly string[] = []): Promise<void> {
+  const found = (await disk.list(path)).find((name) => !HARMLESS.has(name) && !harmless.includes(name))
+  if (found === undefined) return
+  throw new LogDirectoryError(`${path} has no ${META_PROPERTIES}, but is not empty: it holds ${found}`)
+}
+
+/** Durable when it resolves. */
+export async function writeLogDirectory(disk: Disk, directory: LogDirectory): Promise<void> {
+  const { path, clusterId, nodeId, directoryId } = directory
+  const lines = [`version=${VERSION}`, `cluster.id=${clusterId}`, `node.id=${nodeId}`, `directory.id=${directoryId}`]
+  await replaceSmallFile(disk, join(path, META_PROPERTIES), `${lines.join('\n')}\n`)
+}
+
+/** Whoever's it is; null if it does not say. */
+export async function readLogDirectory(disk: Disk, path: string): Promise<LogDirectory | null> {
+  const file = join(path, META_PROPERTIES)
+  const text = await readSmallFile(disk, file)
+  if (text === null) return null
+  const properties = new Map(
+    text
+      .split('\n')
+      .filter((line) => line.includes('=') && !line.startsWith('#'))
+      .map((line) => [line.slice(0, line.indexOf('=')).trim(), line.slice(line.indexOf('=') + 1).trim()]),
+  )
+  const required = (name: string): string => {
+    const value = properties.get(name)
+    if (value === undefined || value === '') throw new LogDirectoryError(`${file} lacks ${name}`)
+    return value
+  }
+  if (required('version') !== VERSION) {
+    throw new LogDirectoryError(`${file} has version ${required('version')}, but only ${VERSION} is known`)
+  }
+  const nodeId = Number(required('node.id'))
+  if (!Number.isSafeInteger(nodeId)) throw new LogDirectoryError(`${file}: node.id ${required('node.id')} is no number`)
+  const directoryId = required('directory.id')
+  if (!isUuid(directoryId)) throw new LogDirectoryError(`${file}: directory.id ${directoryId} is no id`)
+  return { path, clusterId: required('cluster.id'), nodeId, directoryId }
+}

@@ -1,0 +1,174 @@
+// Carries out the machine's effects on this node's disk, which has the vote, the log and the snapshots. Hands over what is committed.
+// Control thread; one call at a time.
+import type { Crc32c } from '../../lib/crc32c.ts'
+import type { Env } from '../../lib/env.ts'
+import { join } from '../../lib/paths.ts'
+import type { MetadataBatch } from '../../metadata/image.ts'
+import type { MetadataSnapshot } from '../../metadata/snapshot-difference.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import { DecodeError } from '../../wire/errors.ts'
+import { Handover } from '../handover.ts'
+import type { ElectionState, QuorumEffect } from '../machine/quorum-border.ts'
+import type { FetchSnapshotAnswer, LogBatch } from '../machine/quorum-messages.ts'
+import type { Voter } from '../machine/replicas.ts'
+import type { SnapshotId } from '../machine/snapshot-id.ts'
+import { FETCH_BYTES_MAX } from '../messages/fetch.ts'
+import { ControlEncoder } from './control-batches.ts'
+import { FetchedSnapshot } from './fetched-snapshot.ts'
+import { DamagedLogError } from './log-scan.ts'
+import { LogWriter, type LogWriterEvents } from './log-writer.ts'
+import type { MetadataLog } from './metadata-log.ts'
+import { writeQuorumState } from './quorum-state.ts'
+import type { BatchContent } from './record-batches.ts'
+import { MetadataDecoder } from './record-codec.ts'
+import type { RecoveredMetadata } from './recovery.ts'
+import { ServedSnapshots } from './served-snapshots.ts'
+
+type Effect<Type extends QuorumEffect['type']> = Extract<QuorumEffect, { type: Type }>
+
+export interface QuorumStoreOptions extends LogWriterEvents {
+  readonly env: Env
+  readonly crc32c: Crc32c
+  readonly nodeId: number
+  onCommitted(batch: MetadataBatch): void
+  onSnapshot(snapshot: MetadataSnapshot): unknown
+}
+
+export interface TakenSnapshot {
+  /** Why it was not taken. */
+  readonly refusal: string | null
+  /** The voters that it names; null if they are those of the settings. */
+  readonly voters: readonly Voter[] | null
+}
+
+export class QuorumStore {
+  readonly log: MetadataLog
+  readonly writer: LogWriter
+  readonly #options: QuorumStoreOptions
+  readonly #control: ControlEncoder
+  readonly #decoder = new MetadataDecoder()
+  readonly #handover: Handover
+  readonly #fetched: FetchedSnapshot
+  readonly #served: ServedSnapshots
+  /** Followers ask for the same records one after the other. */
+  #lastRead: { readonly offset: number; readonly logEnd: number; readonly bytes: Uint8Array } | null = null
+
+  constructor(options: QuorumStoreOptions, { log, snapshot, batches }: RecoveredMetadata) {
+    const { disk } = options.env
+    this.#options = options
+    this.log = log
+    this.writer = new LogWriter(log, options)
+    this.#control = new ControlEncoder(options.crc32c)
+    this.#handover = new Handover(log, this.#decoder, snapshot === null ? 0 : snapshot.offset + 1, options.onCommitted)
+    for (const { baseOffset, batch } of batches) this.#handover.keep(baseOffset, batch)
+    this.#fetched = new FetchedSnapshot(disk, log.directory)
+    this.#served = new ServedSnapshots(disk, log.directory)
+    if (snapshot !== null) options.onSnapshot(snapshot)
+  }
+
+  /** Everything before this was handed over. */
+  get handedEnd(): number {
+    return this.#handover.endOffset
+  }
+
+  persist(state: ElectionState): Promise<void> {
+    return writeQuorumState(this.#options.env.disk, join(this.log.directory, 'quorum-state'), state)
+  }
+
+  append({ epoch, baseOffset, endOffset, content }: LogBatch): void {
+    const { bytes, records } = content as BatchContent
+    if (records !== null) {
+      this.#handover.keep(baseOffset, { offset: endOffset - 1, epoch, records, ...(records.length > 0 && { bytes }) })
+    }
+    this.writer.append(bytes)
+  }
+
+  appendLeaderChange({ epoch, baseOffset, endOffset, voters, granting, named }: Effect<'append-leader-change'>): void {
+    const change = { leaderId: this.#options.nodeId, voters, granting }
+    const bytes = this.#control.leaderChange(this.#start(baseOffset, epoch), change, named)
+    this.append({ epoch, baseOffset, endOffset, voters: null, content: { bytes, records: [] } })
+  }
+
+  appendVoters({ epoch, baseOffset, endOffset, voters, isFirst }: Effect<'append-voters'>): void {
+    const bytes = this.#control.voters(this.#start(baseOffset, epoch), voters, isFirst)
+    this.append({ epoch, baseOffset, endOffset, voters, content: { bytes, records: [] } })
+  }
+
+  async truncateTo(offset: number): Promise<void> {
+    await this.writer.idle()
+    await this.log.truncateTo(offset)
+    this.writer.syncedEnd = offset
+    this.#handover.truncateTo(offset)
+  }
+
+  /** Hands over everything before `to`. */
+  async commit(to: number): Promise<void> {
+    // The others may have it while it is still on its way to this disk.
+    await this.writer.written()
+    await this.#handover.commit(to)
+  }
+
+  /** Whole batches from the one that holds `offset` on. */
+  async read(offset: number): Promise<Uint8Array> {
+    await this.writer.written()
+    const logEnd = this.log.endOffset
+    if (this.#lastRead?.offset !== offset || this.#lastRead.logEnd !== logEnd) {
+      this.#lastRead = { offset, logEnd, bytes: await this.log.read(offset, FETCH_BYTES_MAX) }
+    }
+    return this.#lastRead.bytes
+  }
+
+  /** The last reading is of use only while several followers ask for the same. */
+  forgetRead(): void {
+    this.#lastRead = null
+  }
+
+  // ---- Snapshots
+
+  async readSnapshot({ request, standing }: Effect<'answer-snapshot'>): Promise<FetchSnapshotAnswer> {
+    const { id, position, bytesMax } = request
+    const piece = await this.#served.read(id, position, bytesMax)
+    const answer = { type: 'fetch-snapshot', ...standing, id, position } as const
+    if (typeof piece === 'number') return { ...answer, error: piece, size: 0, bytes: new Uint8Array() }
+    return { ...answer, error: ErrorCode.None, ...piece }
+  }
+
+  beginSnapshot(id: SnapshotId): Promise<void> {
+    return this.#fetched.begin(id)
+  }
+
+  writeSnapshot(position: number, bytes: Uint8Array): Promise<void> {
+    return this.#fetched.write(position, bytes)
+  }
+
+  /** Puts the leader's snapshot in place of everything here, unless it is not whole. */
+  async takeSnapshot(id: SnapshotId): Promise<TakenSnapshot> {
+    await this.writer.idle()
+    this.#decoder.voterSets = []
+    let snapshot: MetadataSnapshot
+    try {
+      snapshot = await this.#fetched.load(id, this.#options.crc32c, this.#decoder)
+    } catch (error) {
+      if (error instanceof DamagedLogError || error instanceof DecodeError) {
+        return { refusal: error.message, voters: null }
+      }
+      throw error
+    }
+    await this.#fetched.take(id, this.log)
+    this.writer.syncedEnd = id.endOffset
+    this.#handover.restartAt(id.endOffset)
+    await this.#options.onSnapshot(snapshot)
+    return { refusal: null, voters: this.#decoder.voterSets.at(-1)?.voters ?? null }
+  }
+
+  async close(): Promise<void> {
+    await this.writer.idle()
+    await this.#fetched.close()
+    await this.#served.close()
+    await this.log.close()
+  }
+
+  #start(baseOffset: number, epoch: number) {
+    return { baseOffset, epoch, wallMs: this.#options.env.clock.wallMs() }
+  }
+}

@@ -1,0 +1,98 @@
+// Reads what the disk has of the metadata: the last vote, the latest snapshot, and the log behind it.
+//
+// Control thread, at start; and whoever looks at a data directory that no node uses.
+import type { Crc32c } from '../../lib/crc32c.ts'
+import type { Disk } from '../../lib/env.ts'
+import { join } from '../../lib/paths.ts'
+import type { MetadataBatch } from '../../metadata/image.ts'
+import type { MetadataSnapshot } from '../../metadata/snapshot-difference.ts'
+import { batchBaseOffset } from '../../wire/record-batch.ts'
+import type { VoterSet } from '../machine/log-outline.ts'
+import type { Voter } from '../machine/replicas.ts'
+import { BOOTSTRAP_CHECKPOINT } from './bootstrap-checkpoint.ts'
+import { finishTaking } from './fetched-snapshot.ts'
+import { MetadataLog, metadataDirectory } from './metadata-log.ts'
+import { readQuorumState, type StoredElection } from './quorum-state.ts'
+import { MetadataDecoder } from './record-codec.ts'
+import { listSnapshots, readLatestSnapshot } from './snapshot.ts'
+
+/** This empty file beside the log says that the node has run without other controllers by its settings. */
+export const SINGLE_NODE = 'single-node'
+
+export interface MetadataRecoveryOptions {
+  readonly disk: Disk
+  readonly logDirectory: string
+  readonly crc32c: Crc32c
+  readonly segmentBytesMax?: number
+  /** The batches may have `repeats`. */
+  readonly isFolded?: boolean
+}
+
+export interface FoundBatch {
+  readonly baseOffset: number
+  readonly batch: MetadataBatch
+}
+
+export interface RecoveredMetadata {
+  /** Null on a new node. */
+  readonly persisted: StoredElection | null
+  readonly log: MetadataLog
+  /** The latest. Null if there is none with records. */
+  readonly snapshot: MetadataSnapshot | null
+  /** Behind the snapshot, in offset order; not known to be committed. */
+  readonly batches: readonly FoundBatch[]
+  /** The ids of the quorum's voters; null if nothing names them. */
+  readonly voterIds: readonly number[] | null
+  /** The voters as the snapshot names them, or Kafka's formatting; null if they are those of the settings. */
+  readonly firstVoters: readonly Voter[] | null
+  /** The directory was formatted with voters: they were never those of the settings. */
+  readonly isFormattedWithVoters: boolean
+  /** Those that the log behind it names. */
+  readonly voterSets: readonly VoterSet[]
+  /** An operator gave the directory its cluster id. Otherwise a start made one up. */
+  readonly isFormatted: boolean
+  /** A formatted directory has the file `SINGLE_NODE`. */
+  readonly isMarkedSingle: boolean
+}
+
+/** The log, or a snapshot, says who votes. The settings have no say then. */
+export function namesVoters({ firstVoters, voterSets }: RecoveredMetadata): boolean {
+  return firstVoters !== null || voterSets.length > 0
+}
+
+export async function recoverMetadata(options: MetadataRecoveryOptions): Promise<RecoveredMetadata> {
+  const { disk, logDirectory, crc32c } = options
+  const directory = metadataDirectory(logDirectory)
+  await finishTaking(disk, directory)
+  const persisted = await readQuorumState(disk, join(directory, 'quorum-state'))
+  const decoder = new MetadataDecoder()
+  const snapshot = await readLatestSnapshot(disk, directory, crc32c, decoder)
+  const firstVoters = decoder.voterSets.splice(0).at(-1)?.voters ?? null
+  const isFormattedWithVoters = (await listSnapshots(disk, directory))[0]?.endOffset === 0
+  const isFormatted = await disk.exists(join(logDirectory, BOOTSTRAP_CHECKPOINT))
+  const isMarkedSingle = isFormatted && (await disk.exists(join(directory, SINGLE_NODE)))
+  const batches: FoundBatch[] = []
+  const log = await MetadataLog.open(
+    {
+      ...options,
+      epochMax: persisted?.leaderEpoch ?? Number.POSITIVE_INFINITY,
+      replayFrom: snapshot === null ? 0 : snapshot.offset + 1,
+    },
+    (bytes, view, at) =>
+      batches.push({ baseOffset: batchBaseOffset(view, at), batch: decoder.decode(bytes, view, at, options.isFolded) }),
+  )
+  const voterIds = persisted?.voterIds ?? decoder.voterIds
+  const { voterSets } = decoder
+  return {
+    persisted,
+    log,
+    snapshot,
+    batches,
+    voterIds,
+    firstVoters,
+    isFormattedWithVoters,
+    voterSets,
+    isFormatted,
+    isMarkedSingle,
+  }
+}

@@ -1,0 +1,273 @@
+// Requests about groups and transactions on their way to the coordinator, on this shard or another, and its answers on their
+// way back.
+//
+// Owner: the shard. Between shards a request is a message that lends its bytes: the caller, then the request in the
+// client's version. The answer lends bytes likewise. They hold no credits, since some wait for minutes: each is told, and
+// answered once, also when it was cancelled.
+import type { ColdCall } from '../../api/cold-call.ts'
+import {
+  type AnyCoordinatorCodec,
+  type CoordinatorAnswer,
+  type CoordinatorCalls,
+  type CoordinatorCodec,
+  coordinatorPartition,
+} from '../../api/coordinator-calls.ts'
+import { groupCodecs, waitsForOthers } from '../../api/group-codecs.ts'
+import { transactionCodecs } from '../../api/transaction-codecs.ts'
+import type { ArenaView } from '../../memory/arena.ts'
+import type { Pieces } from '../../memory/pieces.ts'
+import { ANONYMOUS, type Caller } from '../../model/caller.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import type { PartitionRoute, Routes } from '../../storage/routes.ts'
+import { Reader } from '../../wire/reader.ts'
+import { Writer } from '../../wire/writer.ts'
+import { GroupGone, GroupMessage, GroupAnswer as GroupReply } from '../cross-shard/messages/group.ts'
+import { ticketOf } from '../cross-shard/messages/message.ts'
+import type { Asker, Peers } from '../cross-shard/shard-channels.ts'
+import type { AnyCoordinator, CoordinatorAsker } from './coordinator.ts'
+import type { Coordinators } from './coordinators.ts'
+
+/** The bytes are our own: how much they may become is bounded by what they were made from. */
+const DECODED_BYTES_MAX = 2 ** 40
+
+/** By API key. */
+const codecs: ReadonlyMap<number, AnyCoordinatorCodec> = new Map([...groupCodecs, ...transactionCodecs])
+
+/** The shard itself. */
+export const OWN_CALLER: Caller = { principal: ANONYMOUS, clientId: 'millrace', clientHost: '', listenerName: '' }
+
+export interface CoordinatorRequestsOptions {
+  shardIndex: number
+  routes: Routes
+  coordinators: Coordinators
+  arenas: readonly ArenaView[]
+  /** For messages, which are read soon. */
+  pieces: Pieces
+  peers: Peers
+  metadataVersion: () => number
+  /** Has a tick run soon. */
+  wake: () => void
+}
+
+export class CoordinatorRequests {
+  readonly #options: CoordinatorRequestsOptions
+  readonly #message = new GroupMessage()
+  readonly #writer = new Writer()
+  readonly #reader = new Reader()
+  /** Requests of other shards that are not answered yet, by (thread, ticket). */
+  readonly #guests = new Map<number, { coordinator: AnyCoordinator; token: number }>()
+
+  constructor(options: CoordinatorRequestsOptions) {
+    this.#options = options
+  }
+
+  /** What a handler asks the coordinators of that topic with: on behalf of `caller`, whose request is `call`. */
+  callsOf(topic: string, caller: Caller, apiVersion: number, call: Pick<ColdCall, 'onGone'>): CoordinatorCalls {
+    const routes = () => this.#options.routes.topicByName(topic)?.partitions ?? []
+    const askAt = <Request, Response>(
+      route: PartitionRoute | undefined,
+      codec: CoordinatorCodec<Request, Response>,
+      request: Request,
+    ) =>
+      new Promise<CoordinatorAnswer<Response>>((resolve) => {
+        const onCoordinatorAnswer = (response: unknown, error: ErrorCode) => {
+          call.onGone = null
+          resolve(response === null ? { response, error } : { response: response as Response, error: null })
+        }
+        const cancel = this.#ask({ onCoordinatorAnswer }, route, codec, apiVersion, caller, request)
+        if (cancel !== null && waitsForOthers(codec)) call.onGone = cancel
+      })
+    return {
+      ask: (codec, id, request) => {
+        const partitions = routes()
+        const route = partitions[coordinatorPartition(id, partitions.length)]
+        return askAt(route, codec, request)
+      },
+      askAll: (codec, request) => Promise.all(routes().map((route) => askAt(route, codec, request))),
+    }
+  }
+
+  /** What the shard asks with on its own behalf. */
+  ownCalls(topic: string, apiVersion: number): CoordinatorCalls {
+    return this.callsOf(topic, OWN_CALLER, apiVersion, { onGone: null })
+  }
+
+  /** Returns what cancels it: then it is not answered any more. Null if it is answered already. */
+  #ask(
+    asker: CoordinatorAsker,
+    route: PartitionRoute | undefined,
+    codec: AnyCoordinatorCodec,
+    apiVersion: number,
+    caller: Caller,
+    request: unknown,
+  ): (() => void) | null {
+    const { shardIndex, coordinators } = this.#options
+    if (route !== undefined && route.shard !== shardIndex)
+      return this.#askPeer(asker, route, codec, apiVersion, caller, request)
+    const coordinator = route === undefined ? undefined : coordinators.byHandle(route.handle)
+    if (coordinator === undefined) {
+      asker.onCoordinatorAnswer(null, ErrorCode.NotCoordinator)
+      return null
+    }
+    let isAnswered = false
+    const once: CoordinatorAsker = {
+      onCoordinatorAnswer(response, error) {
+        isAnswered = true
+        asker.onCoordinatorAnswer(response, error)
+      },
+    }
+    const token = coordinator.request(once, codec.key, apiVersion, caller, request)
+    return isAnswered ? null : () => coordinator.gone(token)
+  }
+
+  #askPeer(
+    asker: CoordinatorAsker,
+    route: PartitionRoute,
+    codec: AnyCoordinatorCodec,
+    apiVersion: number,
+    caller: Caller,
+    request: unknown,
+  ): (() => void) | null {
+    const { peers, metadataVersion, wake } = this.#options
+    const offset = this.#lend((writer) => {
+      writeCaller(writer, caller)
+      codec.writeRequest(writer, apiVersion, request)
+    })
+    if (offset < 0) {
+      asker.onCoordinatorAnswer(null, ErrorCode.CoordinatorNotAvailable)
+      return null
+    }
+    const asked = new AskedCoordinator(this, asker, route.shard, codec, apiVersion)
+    const ticket = peers.issueTicket(asked)
+    const message = this.#message
+    message.ticket = ticket
+    message.handle = route.handle
+    message.metadataVersion = metadataVersion()
+    message.offset = offset
+    message.length = this.#writer.mark
+    message.apiKey = codec.key
+    message.apiVersion = apiVersion
+    peers.tell(route.shard, message)
+    wake()
+    return () => {
+      asked.cancel()
+      peers.tell(route.shard, Object.assign(new GroupGone(), { ticket, metadataVersion: metadataVersion() }))
+      wake()
+    }
+  }
+
+  /** The response that another shard lends, as an object; the loan ends. */
+  readAnswer(thread: number, { offset, length }: GroupReply, { codec, apiVersion }: AskedCoordinator): unknown {
+    return this.#read(thread, offset, length, (reader) => codec.readResponse(reader, apiVersion))
+  }
+
+  onPeerRequest(thread: number, words: Int32Array, at: number): void {
+    const { ticket, handle, offset, length, apiKey, apiVersion } = this.#message.read(words, at)
+    const codec = codecs.get(apiKey)!
+    const { caller, request } = this.#read(thread, offset, length, (reader) => ({
+      caller: readCaller(reader),
+      request: codec.readRequest(reader, apiVersion),
+    }))
+    const coordinator = this.#options.coordinators.byHandle(handle)
+    if (coordinator === undefined) {
+      this.#answerPeer(thread, ticket, ErrorCode.NotCoordinator, -1, 0)
+      return
+    }
+    const key = guestKey(thread, ticket)
+    let isAnswered = false
+    const onCoordinatorAnswer = (response: unknown, error: ErrorCode) => {
+      isAnswered = true
+      this.#guests.delete(key)
+      const lent = response === null ? -1 : this.#lend((writer) => codec.writeResponse(writer, apiVersion, response))
+      const isShort = response !== null && lent < 0
+      this.#answerPeer(thread, ticket, isShort ? ErrorCode.CoordinatorNotAvailable : error, lent, this.#writer.mark)
+    }
+    const token = coordinator.request({ onCoordinatorAnswer }, codec.key, apiVersion, caller, request)
+    if (!isAnswered) this.#guests.set(key, { coordinator, token })
+  }
+
+  onPeerGone(thread: number, words: Int32Array, at: number): void {
+    const ticket = ticketOf(words, at)
+    const key = guestKey(thread, ticket)
+    const guest = this.#guests.get(key)
+    if (guest === undefined) return
+    this.#guests.delete(key)
+    guest.coordinator.gone(guest.token)
+    this.#answerPeer(thread, ticket, ErrorCode.None, -1, 0)
+  }
+
+  #answerPeer(thread: number, ticket: number, error: ErrorCode, offset: number, length: number): void {
+    const { peers, wake } = this.#options
+    peers.tell(thread, Object.assign(new GroupReply(), { ticket, error, offset, length }))
+    wake()
+  }
+
+  /** Writes into the own arena, for another shard to read; `writer.mark` is the length. -1: no memory. */
+  #lend(write: (writer: Writer) => void): number {
+    const writer = this.#writer
+    writer.rewind()
+    write(writer)
+    return this.#options.pieces.put(writer.written())
+  }
+
+  /** Reads what another shard lends; the loan ends. */
+  #read<T>(thread: number, offset: number, length: number, read: (reader: Reader) => T): T {
+    const arena = this.#options.arenas[thread]!
+    const reader = this.#reader
+    reader.reset(arena.bytes, arena.view, offset, offset + length, DECODED_BYTES_MAX)
+    const value = read(reader)
+    arena.release(arena.blockOf(offset))
+    return value
+  }
+}
+
+/** A request asked of another shard. */
+class AskedCoordinator implements Asker {
+  readonly #owner: CoordinatorRequests
+  /** Null once cancelled. */
+  #asker: CoordinatorAsker | null
+  readonly #thread: number
+  readonly codec: AnyCoordinatorCodec
+  readonly apiVersion: number
+
+  constructor(
+    owner: CoordinatorRequests,
+    asker: CoordinatorAsker,
+    thread: number,
+    codec: AnyCoordinatorCodec,
+    apiVersion: number,
+  ) {
+    this.#owner = owner
+    this.#asker = asker
+    this.#thread = thread
+    this.codec = codec
+    this.apiVersion = apiVersion
+  }
+
+  cancel(): void {
+    this.#asker = null
+  }
+
+  onAnswer(words: Int32Array, at: number): void {
+    const answer = new GroupReply().read(words, at)
+    const response = answer.offset < 0 ? null : this.#owner.readAnswer(this.#thread, answer, this)
+    this.#asker?.onCoordinatorAnswer(response, answer.error as ErrorCode)
+  }
+}
+
+function writeCaller(writer: Writer, { principal, clientId, clientHost, listenerName }: Caller): void {
+  for (const text of [principal, clientId, clientHost, listenerName]) writer.writeString(text, true)
+}
+
+function readCaller(reader: Reader): Caller {
+  return {
+    principal: reader.readString(true),
+    clientId: reader.readString(true),
+    clientHost: reader.readString(true),
+    listenerName: reader.readString(true),
+  }
+}
+
+function guestKey(thread: number, ticket: number): number {
+  return thread * 2 ** 32 + ticket
+}

@@ -1,0 +1,117 @@
+// Makes the coordinators of groups, and tells them of topics that go.
+//
+// Owner: the shard.
+import { shortened } from '../../api/errors.ts'
+import type { Settings } from '../../config/settings.ts'
+import { GroupMachine, GroupMemory, type VisitCommitted } from '../../coordinator/groups/group-machine.ts'
+import type { Clock, Random } from '../../lib/env.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import type { ImageListener } from '../../metadata/listener.ts'
+import type { TopicImage } from '../../metadata/topics.ts'
+import { OFFSETS_TOPIC } from '../../model/ids.ts'
+import type { Uuid } from '../../model/uuid.ts'
+import { LimitedLog } from '../../observe/limited-log.ts'
+import type { Log } from '../../observe/log.ts'
+import type { PartitionRoute } from '../../storage/routes.ts'
+import type { Produces } from '../produce/produces.ts'
+import type { CoordinatorHost } from './coordinator.ts'
+import type { CoordinatorKind } from './coordinators.ts'
+import { GroupCoordinator } from './group-coordinator.ts'
+
+/** In characters. A longer one is left out: a member id is a text that must fit a message itself. */
+const MEMBER_PREFIX_MAX = 1024
+
+export interface GroupCoordinatorsOptions {
+  image: MetadataImage
+  settings: Settings
+  clock: Clock
+  random: Random
+  /** The time of day, if the clock has jumped as far as it is trusted. */
+  trustedMs: () => number
+  checkTransaction: Produces['checkTransaction']
+  log: Log
+}
+
+export class GroupCoordinators implements CoordinatorKind, ImageListener {
+  readonly topic = OFFSETS_TOPIC
+  readonly served = 'groups'
+  readonly hasEpoch = false
+  readonly loadBytesMax: number
+  readonly #options: GroupCoordinatorsOptions
+  /** What groups do is what strangers make them do. */
+  readonly #log: LimitedLog
+  readonly #memory: GroupMemory
+  readonly #coordinators = new Set<GroupCoordinator>()
+  /** Of the batch of metadata that is being applied. */
+  #deletedTopicIds: Uuid[] = []
+
+  constructor(options: GroupCoordinatorsOptions) {
+    const { settings, clock, log } = options
+    this.#options = options
+    this.loadBytesMax = settings['offsets.load.buffer.size']
+    this.#memory = new GroupMemory(settings['millrace.shard.group.bytes.max'])
+    this.#log = new LimitedLog(log, settings['millrace.log.client.lines.max'], () => clock.nowMs())
+  }
+
+  /** What members, ids given out and committed offsets take. */
+  get heldBytes(): number {
+    return this.#memory.heldBytes
+  }
+
+  forEachCommitted(visit: VisitCommitted): void {
+    for (const coordinator of this.#coordinators) coordinator.forEachCommitted(visit)
+  }
+
+  create(route: PartitionRoute, host: CoordinatorHost): GroupCoordinator {
+    const { image, settings, random, trustedMs } = this.#options
+    const machine = new GroupMachine({
+      settings: {
+        groupMinSessionTimeoutMs: settings['group.min.session.timeout.ms'],
+        groupMaxSessionTimeoutMs: settings['group.max.session.timeout.ms'],
+        groupInitialRebalanceDelayMs: settings['group.initial.rebalance.delay.ms'],
+        groupMaxSize: settings['group.max.size'],
+        batchBytesMax: settings['message.max.bytes'],
+        offsetMetadataMaxBytes: settings['offset.metadata.max.bytes'],
+        offsetsRetentionMs: settings['offsets.retention.minutes'] * 60_000,
+        offsetsRetentionCheckIntervalMs: settings['offsets.retention.check.interval.ms'],
+      },
+      topics: {
+        idOf: (name) => image.topics.byName(name)?.topicId,
+        nameOf: (id) => image.topics.byId(id)?.name,
+      },
+      memory: this.#memory.part(),
+      trustedMs,
+      newMemberId: (prefix) => `${prefix.length <= MEMBER_PREFIX_MAX ? prefix : ''}-${randomHex(random)}`,
+      log: (message) => this.#log.write('info', () => ({ coordinator: route.partition }), shortened(message)),
+    })
+    const coordinator = new GroupCoordinator(route, host, machine, this.#options.checkTransaction)
+    this.#coordinators.add(coordinator)
+    return coordinator
+  }
+
+  onRemoved(coordinator: GroupCoordinator): void {
+    this.#coordinators.delete(coordinator)
+  }
+
+  run(nowMs: number): void {
+    if (this.#log.hasLeftOut) this.#log.tellLeftOut(nowMs)
+  }
+
+  topicDeleted({ name, topicId }: TopicImage): void {
+    if (name !== OFFSETS_TOPIC) this.#deletedTopicIds.push(topicId)
+  }
+
+  /** Topics that go together are looked for once in all that is committed. */
+  batchApplied(): void {
+    if (this.#deletedTopicIds.length === 0) return
+    const topicIds = this.#deletedTopicIds
+    this.#deletedTopicIds = []
+    for (const coordinator of this.#coordinators) coordinator.onTopicsDeleted(topicIds)
+  }
+}
+
+/** 128 bits, as a UUID is written. */
+function randomHex(random: Random): string {
+  const digits = Array.from(random.bytes(16), (byte) => byte.toString(16).padStart(2, '0')).join('')
+  return digits.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
+}

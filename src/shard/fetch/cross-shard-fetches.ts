@@ -1,0 +1,135 @@
+// Other shards' fetches of the partitions that live here, and their watches on them.
+//
+// Owner: the shard.
+import { Pool } from '../../lib/pool.ts'
+import { GrowthWatcher } from '../../log/growth-watchers.ts'
+import type { PartitionLog } from '../../log/partition-log.ts'
+import { watchersOf } from '../../log/read/commit-limit.ts'
+import type { SliceTables } from '../../memory/slices.ts'
+import type { Routes } from '../../storage/routes.ts'
+import { FetchAnswer, FetchMessage } from '../cross-shard/messages/fetch.ts'
+import { ticketOf } from '../cross-shard/messages/message.ts'
+import { WatchAnswer, WatchMessage } from '../cross-shard/messages/watch.ts'
+import type { Peers } from '../cross-shard/shard-channels.ts'
+import { hasMoved, type PartitionReads, takeOffsets, takeTable } from './partition-reads.ts'
+
+export interface PeerFetchesOptions {
+  routes: Routes
+  reads: PartitionReads
+  peers: Peers
+  /** Has a tick run soon: a file read is done outside of one. */
+  wake: () => void
+}
+
+export class PeerFetches {
+  readonly #options: PeerFetchesOptions
+  readonly #fetch = new FetchMessage()
+  readonly #fetchAnswer = new FetchAnswer()
+  readonly #watch = new WatchMessage()
+  readonly #watchAnswer = new WatchAnswer()
+  /** Watches by (thread, ticket). */
+  readonly #guests = new Map<number, GuestWatch>()
+  readonly #guestPool: Pool<GuestWatch> = new Pool(() => new GuestWatch(this))
+
+  constructor(options: PeerFetchesOptions) {
+    this.#options = options
+  }
+
+  onFetch(thread: number, words: Int32Array, at: number): void {
+    const { peers, reads, routes } = this.#options
+    const request = this.#fetch.read(words, at)
+    const answer = this.#fetchAnswer
+    const log = routes.logOf(routes.byHandle(request.handle))
+    answer.clear()
+    if (reads.read(log, request, request.bytesMax, answer)) {
+      answer.ticket = request.ticket
+      peers.answer(thread, answer)
+    } else this.#readFile(thread, log!, { ...request })
+  }
+
+  onWatch(thread: number, words: Int32Array, at: number): void {
+    const { routes } = this.#options
+    const watch = this.#watch.read(words, at)
+    const { ticket, handle, readerKind } = watch
+    const log = routes.logOf(routes.byHandle(handle))
+    if (log === null || hasMoved(log, watch)) {
+      this.#answerWatch(thread, ticket)
+      return
+    }
+    const guest = this.#guestPool.take()
+    guest.thread = thread
+    guest.ticket = ticket
+    this.#guests.set(guestKey(thread, ticket), guest)
+    watchersOf(log, readerKind).add(guest)
+  }
+
+  onCancel(thread: number, words: Int32Array, at: number): void {
+    const guest = this.#guests.get(guestKey(thread, ticketOf(words, at)))
+    if (guest !== undefined) this.endWatch(guest)
+  }
+
+  endWatch(guest: GuestWatch): void {
+    guest.leave()
+    this.#guests.delete(guestKey(guest.thread, guest.ticket))
+    this.#answerWatch(guest.thread, guest.ticket)
+    this.#guestPool.give(guest)
+  }
+
+  /** Others are answered meanwhile, so the answer is filled in anew when the bytes are found. */
+  #readFile(
+    thread: number,
+    log: PartitionLog,
+    { ticket, fetchOffset, bytesMax, readerKind, replicaId }: Omit<FetchMessage, 'read' | 'write'>,
+  ): void {
+    const { peers, reads, wake } = this.#options
+    const answer = this.#fetchAnswer
+    const answerWith = (fill: () => void) => {
+      answer.clear()
+      fill()
+      answer.ticket = ticket
+      peers.answer(thread, answer)
+    }
+    const onTable = (tables: SliceTables) =>
+      answerWith(() => {
+        takeOffsets(answer, log)
+        takeTable(answer, tables)
+      })
+    reads
+      .readFile(log, fetchOffset, bytesMax, readerKind, replicaId, onTable)
+      .then(
+        (isRead) => {
+          if (!isRead) answerWith(() => takeOffsets(answer, log))
+        },
+        (failure: Error) =>
+          answerWith(() => {
+            answer.error = reads.errorOf(failure)
+          }),
+      )
+      .then(wake)
+  }
+
+  #answerWatch(thread: number, ticket: number): void {
+    this.#watchAnswer.ticket = ticket
+    this.#options.peers.tell(thread, this.#watchAnswer)
+  }
+}
+
+/** Another shard's watch on a partition here. */
+class GuestWatch extends GrowthWatcher {
+  readonly #owner: PeerFetches
+  thread = 0
+  ticket = 0
+
+  constructor(owner: PeerFetches) {
+    super()
+    this.#owner = owner
+  }
+
+  override onGrown(): void {
+    this.#owner.endWatch(this)
+  }
+}
+
+function guestKey(thread: number, ticket: number): number {
+  return thread * 2 ** 32 + ticket
+}

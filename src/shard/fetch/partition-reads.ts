@@ -1,0 +1,206 @@
+// Reads a partition of this shard for a fetch, whichever shard has the connection: refuses it, says where logs differ, or finds the
+// bytes.
+//
+// Owner: the shard.
+
+import { OFFSETS_ONLY } from '../../api/01-fetch.ts'
+import type { PartitionLog } from '../../log/partition-log.ts'
+import type { AbortedSearch } from '../../log/read/aborted-search.ts'
+import {
+  awaitsSync,
+  isFollowers,
+  isHighWatermarkStale,
+  limitOf,
+  READS_ALL,
+  READS_STABLE,
+  type ReaderKind,
+  type StableRead,
+} from '../../log/read/commit-limit.ts'
+import { DamagedSegmentError, type LogReader } from '../../log/read/reader.ts'
+import type { SliceTables } from '../../memory/slices.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import { Codec } from '../../model/codec.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import { COUNTER, type Counters } from '../../observe/counters.ts'
+import type { EpochEnd } from '../../replication/leader-epochs.ts'
+import type { PartitionData, PartitionFetch } from '../cross-shard/partition-fetch.ts'
+import { countReplica, type ReplicaListeners, replicaRefusal } from '../replica/replica-fetches.ts'
+import type { ReplicationThrottles } from '../replica/replication-throttles.ts'
+
+export interface PartitionReadsOptions {
+  image: MetadataImage
+  replicas: ReplicaListeners
+  reader: LogReader
+  aborted: AbortedSearch
+  tables: SliceTables
+  counters: Counters
+  /** A consumer reads from a log that another broker leads. */
+  onFollowerRead: (log: PartitionLog) => void
+  throttles: ReplicationThrottles
+  onReadFailure: (error: Error) => void
+}
+
+export class PartitionReads {
+  readonly #options: PartitionReadsOptions
+
+  constructor(options: PartitionReadsOptions) {
+    this.#options = options
+  }
+
+  /** Fills in `answer`, which is clear. False: it has everything but the bytes, which take a `readFile`. */
+  read(log: PartitionLog | null, asked: PartitionFetch, bytesMax: number, answer: PartitionData): boolean {
+    if (log === null) {
+      answer.error = ErrorCode.NotLeaderOrFollower
+      return true
+    }
+    const { fetchOffset, readerKind } = asked
+    const diverging = divergence(log, asked.lastFetchedEpoch, fetchOffset)
+    answer.error = this.#refusalOf(log, asked, diverging)
+    if (answer.error !== ErrorCode.None) return true
+    if (!log.leads) this.#options.onFollowerRead(log)
+    takeOffsets(answer, log)
+    // After an election the partition would look shorter than it is, to a consumer that stops at the end.
+    const awaitsIsr = log.leads && !isFollowers(readerKind) && isHighWatermarkStale(log)
+    answer.hasUncommitted = fetchOffset < log.endOffset && (awaitsIsr || awaitsSync(log))
+    if (diverging !== null) {
+      answer.divergingEpoch = diverging.epoch
+      answer.divergingEndOffset = diverging.endOffset
+      return true
+    }
+    answer.mayRest = !answer.hasUncommitted && hasAll(log, asked)
+    if (fetchOffset >= limitOf(log, readerKind) || bytesMax === OFFSETS_ONLY) return true
+    answer.isHeldBack = asked.replicaId >= 0 && this.#options.throttles.isHeldBack(log.identity, asked.replicaId)
+    if (answer.isHeldBack) return true
+    if (!this.#readHere(log, asked, bytesMax, answer)) return false
+    if (asked.replicaId >= 0) this.#options.throttles.onSent(log.identity, asked.replicaId, answer.byteLength)
+    return true
+  }
+
+  /**
+   * Reads what `read` did not. `onTable` is called while the table is the open one; not if nothing could be read. A stable read ends
+   * where the search for aborted transactions did, however long the disk takes.
+   */
+  async readFile(
+    log: PartitionLog,
+    offset: number,
+    bytesMax: number,
+    kind: ReaderKind,
+    replicaId: number,
+    onTable: (tables: SliceTables) => void,
+  ): Promise<boolean> {
+    const { aborted, counters, reader, throttles } = this.#options
+    const isSearched = kind === READS_STABLE && log.transactions !== null
+    const limit = isSearched ? await aborted.load(log, offset) : kind
+    return reader.readFile(log, offset, bytesMax, limit, (tables) => {
+      counters.add(COUNTER.fetchedFileBytes, tables.byteLength)
+      if (replicaId >= 0) throttles.onSent(log.identity, replicaId, tables.byteLength)
+      onTable(tables)
+    })
+  }
+
+  /** A client that is told of a damaged record can go on behind it; with an error of the storage it would try for ever. */
+  errorOf(failure: Error): ErrorCode {
+    if (failure instanceof DamagedSegmentError) return ErrorCode.CorruptMessage
+    this.#options.onReadFailure(failure)
+    return ErrorCode.KafkaStorageError
+  }
+
+  /** Finds bytes that are in memory, or in a file at a known place. */
+  #readHere(log: PartitionLog, { fetchOffset, readerKind }: PartitionFetch, bytesMax: number, answer: PartitionData) {
+    const { reader, tables, counters } = this.#options
+    const read = this.#readOf(log, fetchOffset, readerKind)
+    if (read === null) return false
+    const isInMemory = reader.isInMemory(log, fetchOffset)
+    log.writes.onRead(!isInMemory)
+    if (isInMemory) {
+      if (reader.readMemory(log, fetchOffset, bytesMax, read)) takeTable(answer, tables)
+      counters.add(COUNTER.fetchedMemoryBytes, answer.byteLength)
+      return true
+    }
+    if (!reader.readOpenFile(log, fetchOffset, bytesMax, read)) return false
+    takeTable(answer, tables)
+    counters.add(COUNTER.fetchedFileBytes, answer.byteLength)
+    return true
+  }
+
+  /** Describes a reader at `offset` for `LogReader`; null if aborted transactions have to be loaded first. */
+  #readOf(log: PartitionLog, offset: number, kind: ReaderKind): ReaderKind | StableRead | null {
+    if (kind !== READS_STABLE || log.transactions === null) return kind
+    const { aborted } = this.#options
+    return aborted.run(log, offset) ? aborted : null
+  }
+
+  /** In Apache Kafka's order. As there the topic's own codec counts, not that of a producer whose batches are kept as they came. */
+  #refusalOf(log: PartitionLog, asked: PartitionFetch, diverging: EpochEnd | null): number {
+    const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, takesZstd, replicaId, mustLead } = asked
+    if (!takesZstd && log.config.codec === Codec.Zstd) return ErrorCode.UnsupportedCompressionType
+    const epochError = log.checkLeaderEpoch(currentLeaderEpoch, mustLead)
+    if (epochError !== ErrorCode.None) return epochError
+    // A follower may lack what its leader has. Only the leader says that an offset does not exist: the client would go on elsewhere.
+    if (!log.leads && log.checkReadable(fetchOffset) !== ErrorCode.None) return ErrorCode.NotLeaderOrFollower
+    const { replicas, image } = this.#options
+    const replicaError = replicaId < 0 ? ErrorCode.None : replicaRefusal(image, log, asked)
+    if (replicaError !== ErrorCode.None) return replicaError
+    // No record can be of an epoch that has not begun: it was of another log.
+    if (lastFetchedEpoch > log.leaderEpoch) return ErrorCode.OffsetOutOfRange
+    // Beyond the end: who says what it has read is told where that ended.
+    if (diverging !== null && fetchOffset >= log.logStartOffset) return ErrorCode.None
+    const rangeError = log.checkReadable(fetchOffset)
+    return replicaId < 0 || rangeError !== ErrorCode.None ? rangeError : countReplica(image, replicas, log, asked)
+  }
+}
+
+/** Who waits for a log to grow, and what it has seen of it. */
+interface Waiting {
+  readonly readerKind: ReaderKind
+  readonly mustLead: boolean
+  readonly highWatermark: number
+  readonly changeCount: number
+  readonly fetchOffset: number
+}
+
+/** The reader has nothing to wait for: its limit has moved since it looked, or its offset is gone, or the leader. */
+export function hasMoved(log: PartitionLog, seen: Waiting): boolean {
+  const { readerKind, mustLead, highWatermark, changeCount, fetchOffset } = seen
+  if (changeCount >= 0 && changeCount !== log.waits.changeCount) return true
+  if (log.isClosed || (mustLead && !log.leads) || log.logStartOffset > fetchOffset) return true
+  if (isFollowers(readerKind) && log.endOffset > fetchOffset) return true
+  return readerKind !== READS_ALL && log.highWatermark !== highWatermark
+}
+
+/**
+ * The reader has all that there is, and would be woken by anything new. New high watermarks do not wake followers, and one that is outside
+ * the ISR gets in by what it asks for: so neither is left alone.
+ */
+function hasAll(log: PartitionLog, { readerKind, fetchOffset, isFirstRead, replicaId }: PartitionFetch): boolean {
+  if (!isFollowers(readerKind)) return fetchOffset >= limitOf(log, readerKind)
+  const { highWatermark, endOffset, inSync } = log
+  const isCommitted = fetchOffset === endOffset && highWatermark === endOffset
+  return isCommitted && isFirstRead && inSync?.others.inSync.includes(replicaId) === true
+}
+
+export function takeOffsets(answer: PartitionData, log: PartitionLog): void {
+  answer.highWatermark = log.highWatermark
+  answer.lastStableOffset = log.lastStableOffset
+  answer.logStartOffset = log.logStartOffset
+  answer.changeCount = log.waits.changeCount
+}
+
+export function takeTable(answer: PartitionData, tables: SliceTables): void {
+  answer.tableOffset = tables.offset
+  answer.rows = tables.count
+  answer.hasAborted = tables.hasAborted
+  answer.byteLength = tables.byteLength
+  answer.hasMore = tables.hasMore
+}
+
+/** Where the log differs from what ends with a record of `epoch` before `offset`; null if it does not. */
+function divergence(
+  { leaderEpoch, leaderEpochs, endOffset }: PartitionLog,
+  epoch: number,
+  offset: number,
+): EpochEnd | null {
+  // The epoch of now has begun, even if nothing was written in it.
+  if (epoch === leaderEpoch) return offset > endOffset ? { epoch, endOffset } : null
+  return leaderEpochs.divergence(epoch, offset, endOffset)
+}

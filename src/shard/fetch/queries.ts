@@ -1,0 +1,256 @@
+// Questions about a partition that are asked now and then, not per request: offsets by time, ends of leader epochs.
+// Asked of the shard that owns the partition, by promise.
+//
+// Owner: the shard.
+import type { EpochEndAnswer, OffsetAnswer, PartitionQueries } from '../../api/define-api.ts'
+import type { Clock } from '../../lib/env.ts'
+import type { PartitionLog } from '../../log/partition-log.ts'
+import {
+  isAnyReplicas,
+  isHighWatermarkStale,
+  limitOf,
+  READS_ALL,
+  READS_COMMITTED,
+  type ReaderKind,
+} from '../../log/read/commit-limit.ts'
+import type { TimedOffset } from '../../log/read/record-search.ts'
+import type { TimeLookup } from '../../log/read/time-lookup.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import {
+  DURABLE,
+  EARLIEST,
+  EARLIEST_LOCAL,
+  EARLIEST_PENDING_UPLOAD,
+  LATEST,
+  LATEST_TIERED,
+  LOG_END,
+  MAX_TIMESTAMP,
+  REPLICA_SYNCED,
+  SYNCED,
+  timestampOfLoss,
+  timestampOfLossAge,
+} from '../../model/offset-marks.ts'
+import type { PartitionRoute, Routes } from '../../storage/routes.ts'
+import { EpochEndMessage, EpochEndAnswer as EpochEndReply } from '../cross-shard/messages/epoch-end.ts'
+import { ListOffsetsAnswer, ListOffsetsMessage } from '../cross-shard/messages/list-offsets.ts'
+import type { Peers } from '../cross-shard/shard-channels.ts'
+import type { CommitWaits } from './commit-waits.ts'
+
+export interface QueriesOptions {
+  shardIndex: number
+  routes: Routes
+  lookup: TimeLookup
+  commits: CommitWaits
+  /** Resolves when all that was written of the log survives a power cut. */
+  sync: (log: PartitionLog) => Promise<void>
+  /** See `LastRun`. */
+  lossMs: number
+  clock: Clock
+  peers: Peers
+  metadataVersion: () => number
+  onReadFailure: (error: Error) => void
+  /** Has a tick run soon, if none is under way: a handler may ask between two. */
+  wake: () => void
+}
+
+export class Queries implements PartitionQueries {
+  readonly #options: QueriesOptions
+  /** `lossMs` on the monotonic clock, which stays right when the wall clock is set. */
+  readonly #lostAtMs: number
+
+  constructor(options: QueriesOptions) {
+    const { lossMs, clock } = options
+    this.#options = options
+    this.#lostAtMs = lossMs < 0 ? Number.NEGATIVE_INFINITY : clock.nowMs() - Math.max(0, clock.wallMs() - lossMs)
+  }
+
+  /** `timestamp`: or one of the marks below zero. */
+  offsetFor(
+    route: PartitionRoute,
+    timestamp: number,
+    currentLeaderEpoch: number,
+    readerKind: ReaderKind = READS_COMMITTED,
+  ): Promise<OffsetAnswer> {
+    if (route.moved !== null) {
+      return route.moved.then(() => this.offsetFor(route, timestamp, currentLeaderEpoch, readerKind))
+    }
+    const { shardIndex, routes, peers, metadataVersion, wake } = this.#options
+    if (route.shard === shardIndex) {
+      return this.#offsetHere(routes.logOf(route), timestamp, currentLeaderEpoch, readerKind)
+    }
+    return new Promise((resolve) => {
+      const request = new ListOffsetsMessage()
+      request.ticket = peers.issueTicket({
+        onAnswer: (words, at) => {
+          const { error, offset, timestamp, leaderEpoch } = new ListOffsetsAnswer().read(words, at)
+          resolve({ error: error as ErrorCode, offset, timestamp, leaderEpoch })
+        },
+      })
+      request.handle = route.handle
+      request.metadataVersion = metadataVersion()
+      request.timestamp = timestamp
+      request.currentLeaderEpoch = currentLeaderEpoch
+      request.readerKind = readerKind
+      peers.ask(route.shard, request)
+      wake()
+    })
+  }
+
+  epochEnd(route: PartitionRoute, leaderEpoch: number, currentLeaderEpoch: number): Promise<EpochEndAnswer> {
+    if (route.moved !== null) return route.moved.then(() => this.epochEnd(route, leaderEpoch, currentLeaderEpoch))
+    const { shardIndex, routes, peers, metadataVersion, wake } = this.#options
+    if (route.shard === shardIndex) {
+      return Promise.resolve(epochEndOf(routes.logOf(route), leaderEpoch, currentLeaderEpoch))
+    }
+    return new Promise((resolve) => {
+      const request = new EpochEndMessage()
+      request.ticket = peers.issueTicket({
+        onAnswer: (words, at) => {
+          const { error, leaderEpoch, endOffset } = new EpochEndReply().read(words, at)
+          resolve({ error: error as ErrorCode, leaderEpoch, endOffset })
+        },
+      })
+      request.handle = route.handle
+      request.metadataVersion = metadataVersion()
+      request.leaderEpoch = leaderEpoch
+      request.currentLeaderEpoch = currentLeaderEpoch
+      peers.ask(route.shard, request)
+      wake()
+    })
+  }
+
+  onPeerListOffsets(thread: number, words: Int32Array, at: number): void {
+    const { routes, peers, wake } = this.#options
+    const { ticket, handle, ...asked } = new ListOffsetsMessage().read(words, at)
+    const { timestamp, currentLeaderEpoch, readerKind } = asked
+    const log = routes.logOf(routes.byHandle(handle))
+    this.#offsetHere(log, timestamp, currentLeaderEpoch, readerKind).then((answer) => {
+      peers.answer(thread, Object.assign(new ListOffsetsAnswer(), answer, { ticket }))
+      wake()
+    })
+  }
+
+  onPeerEpochEnd(thread: number, words: Int32Array, at: number): void {
+    const { routes, peers } = this.#options
+    const { ticket, handle, leaderEpoch, currentLeaderEpoch } = new EpochEndMessage().read(words, at)
+    const answer = epochEndOf(routes.logOf(routes.byHandle(handle)), leaderEpoch, currentLeaderEpoch)
+    peers.answer(thread, Object.assign(new EpochEndReply(), answer, { ticket }))
+  }
+
+  async #offsetHere(
+    log: PartitionLog | null,
+    timestamp: number,
+    currentLeaderEpoch: number,
+    readerKind: ReaderKind,
+  ): Promise<OffsetAnswer> {
+    const error = checkEpoch(log, currentLeaderEpoch)
+    const isAnswered = error === ErrorCode.NotLeaderOrFollower && isAnyReplicas(timestamp, readerKind)
+    if (log === null || (error !== ErrorCode.None && !isAnswered)) {
+      return { error, offset: -1, timestamp: -1, leaderEpoch: -1 }
+    }
+    if (timestamp === REPLICA_SYNCED) return this.#syncReplica(log)
+    if (isAnswered) return { error: ErrorCode.None, offset: log.endOffset, timestamp, leaderEpoch: log.leaderEpoch }
+    try {
+      const found = await this.#lookUp(log, timestamp, readerKind)
+      const isUnknown = hasNoEndYet(log, timestamp, readerKind, found)
+      // Another replica may lead by now.
+      const error = checkEpoch(log, currentLeaderEpoch) || (isUnknown ? ErrorCode.OffsetNotAvailable : ErrorCode.None)
+      if (error !== ErrorCode.None) return { error, offset: -1, timestamp: -1, leaderEpoch: -1 }
+      const { offset, timestamp: foundTimestamp } = found ?? { offset: -1, timestamp: -1 }
+      // The next record at the end will be of the current epoch.
+      const isEnd = timestamp === LATEST || offset >= log.endOffset
+      const leaderEpoch = isEnd ? log.leaderEpoch : log.leaderEpochs.at(offset)
+      return { error: ErrorCode.None, offset, timestamp: foundTimestamp, leaderEpoch }
+    } catch (failure) {
+      this.#options.onReadFailure(failure as Error)
+      return { error: ErrorCode.KafkaStorageError, offset: -1, timestamp: -1, leaderEpoch: -1 }
+    }
+  }
+
+  async #syncReplica(log: PartitionLog): Promise<OffsetAnswer> {
+    // Storage reports a disk that fails. Otherwise the log is being truncated or closed, and the coordinator tries again.
+    const isSynced = await this.#options.sync(log).then(
+      () => !log.isClosed,
+      () => false,
+    )
+    if (!isSynced) return { error: ErrorCode.NotLeaderOrFollower, offset: -1, timestamp: -1, leaderEpoch: -1 }
+    const timestamp = timestampOfLossAge(this.#lossAgeMs)
+    return { error: ErrorCode.None, offset: log.durableOffset, timestamp, leaderEpoch: log.leaderEpoch }
+  }
+
+  get #lossAgeMs(): number {
+    return this.#options.clock.nowMs() - this.#lostAtMs
+  }
+
+  async #lookUp(log: PartitionLog, timestamp: number, readerKind: ReaderKind): Promise<TimedOffset | null> {
+    switch (timestamp) {
+      case LATEST: {
+        const committed = readerKind === READS_ALL ? null : this.#options.commits.committed(log)
+        // An await would let the tick go on. It may append a record and commit it, and the caller asked for the end before that record.
+        if (committed !== null) await committed
+        return { offset: limitOf(log, readerKind), timestamp: -1 }
+      }
+      case EARLIEST:
+      case EARLIEST_LOCAL:
+        return { offset: log.logStartOffset, timestamp: -1 }
+      case MAX_TIMESTAMP:
+        return this.#findLargest(log, readerKind)
+      case DURABLE:
+        return { offset: log.durableOffset, timestamp: DURABLE }
+      case SYNCED: {
+        await this.#options.sync(log)
+        const lossMs = Math.ceil(this.#options.clock.wallMs() - this.#lossAgeMs)
+        return { offset: log.durableOffset, timestamp: timestampOfLoss(lossMs) }
+      }
+      case LOG_END:
+        return { offset: log.endOffset, timestamp: LOG_END }
+      case LATEST_TIERED:
+      case EARLIEST_PENDING_UPLOAD:
+        // Nothing is tiered.
+        return null
+      default:
+        return this.#find(log, timestamp, readerKind)
+    }
+  }
+
+  async #find(log: PartitionLog, timestamp: number, readerKind: ReaderKind): Promise<TimedOffset | null> {
+    const found = await this.#options.lookup.find(log, timestamp)
+    return found === null || (await this.#isReadable(log, found, readerKind)) ? found : null
+  }
+
+  async #findLargest(log: PartitionLog, readerKind: ReaderKind): Promise<TimedOffset | null> {
+    const { lookup } = this.#options
+    const found = await lookup.findLargest(log, log.endOffset)
+    if (found === null || (await this.#isReadable(log, found, readerKind))) return found
+    return lookup.findLargest(log, limitOf(log, readerKind))
+  }
+
+  /** Waits for it. */
+  async #isReadable(log: PartitionLog, { offset }: TimedOffset, readerKind: ReaderKind): Promise<boolean> {
+    if (readerKind !== READS_ALL) await this.#options.commits.committed(log, offset + 1)
+    return offset < limitOf(log, readerKind)
+  }
+}
+
+/**
+ * The current epoch ends where the log does, for consumers too: the high watermark of a new leader may be behind what they have read,
+ * and they would take that for a loss.
+ */
+function epochEndOf(log: PartitionLog | null, leaderEpoch: number, currentLeaderEpoch: number): EpochEndAnswer {
+  const error = checkEpoch(log, currentLeaderEpoch)
+  if (log === null || error !== ErrorCode.None) return { error, leaderEpoch: -1, endOffset: -1 }
+  // The epoch of now has begun, even if nothing was written in it.
+  if (leaderEpoch === log.leaderEpoch) return { error, leaderEpoch, endOffset: log.endOffset }
+  const end = log.leaderEpochs.endOf(leaderEpoch, log.endOffset)
+  return { error, leaderEpoch: end?.epoch ?? -1, endOffset: end?.endOffset ?? -1 }
+}
+
+/** While the high watermark is stale, nobody is told where the partition ends, or it would seem to go backwards. */
+function hasNoEndYet(log: PartitionLog, timestamp: number, readerKind: ReaderKind, found: TimedOffset | null): boolean {
+  if (readerKind === READS_ALL || !isHighWatermarkStale(log)) return false
+  return found === null || timestamp === LATEST
+}
+
+function checkEpoch(log: PartitionLog | null, currentLeaderEpoch: number): ErrorCode {
+  return log === null ? ErrorCode.UnknownTopicOrPartition : log.checkLeaderEpoch(currentLeaderEpoch)
+}

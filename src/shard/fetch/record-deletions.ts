@@ -1,0 +1,95 @@
+// DeleteRecords: a partition's log begins later from now on. Asked of the shard that owns the partition, by promise.
+//
+// Owner: the shard. How a log comes to begin later is in log-starts.ts. Between shards a question holds no credit: it waits
+// for a disk.
+import type { DeletionAnswer } from '../../api/define-api.ts'
+import type { PartitionLog } from '../../log/partition-log.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import type { PartitionRoute, Routes } from '../../storage/routes.ts'
+import type { LogStarts } from '../../upkeep/log-starts.ts'
+import { DeleteRecordsAnswer, DeleteRecordsMessage } from '../cross-shard/messages/delete-records.ts'
+import type { Peers } from '../cross-shard/shard-channels.ts'
+import type { ReplicaDeletions } from '../replica/low-watermark-waits.ts'
+import type { CommitWaits } from './commit-waits.ts'
+
+/** Stands for an offset in a request. */
+const HIGH_WATERMARK = -1
+
+export interface RecordDeletionsOptions {
+  shardIndex: number
+  routes: Routes
+  starts: LogStarts
+  commits: CommitWaits
+  replicas: ReplicaDeletions
+  peers: Peers
+  metadataVersion: () => number
+  onFailure: (error: Error) => void
+  wake: () => void
+}
+
+export class RecordDeletions {
+  readonly #options: RecordDeletionsOptions
+
+  constructor(options: RecordDeletionsOptions) {
+    this.#options = options
+  }
+
+  /** `offset`: -1 for the high watermark. `timeoutMs`: how long other replicas are waited for. Never rejects. */
+  deleteBefore(route: PartitionRoute, offset: number, timeoutMs: number): Promise<DeletionAnswer> {
+    const { shardIndex, routes, peers, metadataVersion, wake } = this.#options
+    // Beyond it no message can carry it, and no log goes.
+    if (!Number.isSafeInteger(offset)) return Promise.resolve(refused(ErrorCode.OffsetOutOfRange))
+    if (route.moved !== null) return route.moved.then(() => this.deleteBefore(route, offset, timeoutMs))
+    if (route.shard === shardIndex) return this.#deleteHere(routes.logOf(route), offset, timeoutMs)
+    return new Promise((resolve) => {
+      const request = new DeleteRecordsMessage()
+      request.ticket = peers.issueTicket({
+        onAnswer: (words, at) => {
+          const { error, logStartOffset } = new DeleteRecordsAnswer().read(words, at)
+          resolve({ error: error as ErrorCode, logStartOffset })
+        },
+      })
+      request.handle = route.handle
+      request.metadataVersion = metadataVersion()
+      request.offset = offset
+      request.timeoutMs = timeoutMs
+      peers.tell(route.shard, request)
+      wake()
+    })
+  }
+
+  onPeerRequest(thread: number, words: Int32Array, at: number): void {
+    const { routes, peers, wake } = this.#options
+    const { ticket, handle, offset, timeoutMs } = new DeleteRecordsMessage().read(words, at)
+    this.#deleteHere(routes.logOf(routes.byHandle(handle)), offset, timeoutMs).then((answer) => {
+      peers.tell(thread, Object.assign(new DeleteRecordsAnswer(), answer, { ticket }))
+      wake()
+    })
+  }
+
+  async #deleteHere(log: PartitionLog | null, offset: number, timeoutMs: number): Promise<DeletionAnswer> {
+    if (log === null) return refused(ErrorCode.UnknownTopicOrPartition)
+    if (log.isClosed) return refused(log.closedError)
+    if (!log.config.cleanupPolicy.delete) return refused(ErrorCode.PolicyViolation)
+    if (offset === HIGH_WATERMARK || offset > log.highWatermark) await this.#options.commits.committed(log)
+    if (log.isClosed) return refused(log.closedError)
+    const target = offset === HIGH_WATERMARK ? log.highWatermark : offset
+    if (target < 0 || target > log.highWatermark) return refused(ErrorCode.OffsetOutOfRange)
+    try {
+      while (target > log.logStartOffset && !log.isClosed) {
+        // It may be on its way to another shard.
+        await log.whole()
+        await this.#options.starts.advance([{ log, offset: target }])
+      }
+    } catch (error) {
+      this.#options.onFailure(error as Error)
+      return refused(ErrorCode.KafkaStorageError)
+    }
+    if (log.isClosed) return refused(log.closedError)
+    return this.#options.replicas.deleted(log, target, timeoutMs)
+  }
+}
+
+function refused(error: ErrorCode): DeletionAnswer {
+  return { error, logStartOffset: -1 }
+}

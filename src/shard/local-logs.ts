@@ -1,0 +1,284 @@
+// The partitions of one shard with all that keeps them on its disk. Opens them at a start, and closes them at a stop.
+//
+// Owner: the shard. The order of a start, which all shards go through together: `recover`, `recoverStrays`, `checkpoint`, `open`.
+import type { CoordinatorCalls } from '../api/coordinator-calls.ts'
+import type { Env } from '../lib/env.ts'
+import type { PatientDisk } from '../lib/patient-disk.ts'
+import type { PartitionLog } from '../log/partition-log.ts'
+import type { RollSource } from '../log/segment/segment-list.ts'
+import type { DescriptorHolds } from '../memory/descriptor-holds.ts'
+import type { MetadataImage } from '../metadata/image.ts'
+import type { Counters } from '../observe/counters.ts'
+import type { Histograms, TickClock } from '../observe/histograms.ts'
+import { OwnDirectory } from '../storage/disk/shard-directory.ts'
+import { LogManager } from '../storage/log-manager.ts'
+import { LogMoves } from '../storage/log-moves.ts'
+import {
+  NOTHING_RECOVERED,
+  type RecoveryReport,
+  recoverShard,
+  type ShardRecoveryOptions,
+} from '../storage/recovery/shard-recovery.ts'
+import { recoverStrays } from '../storage/recovery/stray-recovery.ts'
+import { Truncations } from '../storage/removal/truncations.ts'
+import type { Routes } from '../storage/routes.ts'
+import { type LastCheckpoint, Storage } from '../storage/storage.ts'
+import type { UnknownPartition } from '../storage/unknown-partition.ts'
+import { LogStarts } from '../upkeep/log-starts.ts'
+import type { OtherReplicasRecords } from '../upkeep/segment-repairs.ts'
+import { Upkeep } from '../upkeep/upkeep.ts'
+import type { InternTable } from '../wire/intern.ts'
+import { TrustedRuns } from './replica/follower-appends.ts'
+import type { ShardOptions } from './shard-options.ts'
+
+export interface OwnLogsOptions {
+  shard: ShardOptions
+  env: Env & { readonly disk: PatientDisk }
+  image: MetadataImage
+  routes: Routes
+  names: InternTable
+  topicIds: InternTable
+  counters: Counters
+  histograms: Histograms
+  tick: TickClock
+  holds: DescriptorHolds
+  groups: Pick<CoordinatorCalls, 'ask'>
+  replicas: OtherReplicasRecords
+  /** It is known who else is in sync with a log that this node leads. */
+  onLed: (log: PartitionLog) => void
+  /** The log directory has failed: whatever uses these logs ends. */
+  onLost: () => void
+  wake: () => void
+}
+
+export class OwnLogs {
+  readonly directory: OwnDirectory
+  readonly storage: Storage
+  readonly manager: LogManager
+  readonly trustedRuns: TrustedRuns
+  readonly truncations: Truncations
+  readonly moves: LogMoves
+  readonly starts: LogStarts
+  readonly upkeep: Upkeep
+  readonly rolls: RollSource
+  readonly #options: OwnLogsOptions
+  /** That recovery read. */
+  #lastCheckpoint: LastCheckpoint | null = null
+
+  constructor(options: OwnLogsOptions) {
+    this.#options = options
+    const { shard, env, image, routes, names, topicIds, counters, histograms, tick, holds, wake } = options
+    const { shardIndex, nodeId, shared, native, settings, log, directories: all, arena, arenas } = shard
+    const onFailure = (error: Error) => this.storage.onFailure(error)
+    this.directory = new OwnDirectory({
+      directories: all,
+      letGo: () => this.#letGoOfDirectory(),
+      onLost: (error) => shard.onDirectoryLost?.(error),
+      onFatal: shard.onFatal,
+    })
+    this.storage = new Storage({
+      shardIndex,
+      shards: all?.shards ?? shared.shards,
+      runEpoch: shard.runEpoch,
+      directory: shard.directory,
+      isOnlyMemory: shard.isOnlyMemory,
+      journalBytes: settings['millrace.journal.bytes'],
+      journalBytesMax: settings['millrace.journal.bytes.max'],
+      segmentFilesMax: shared.segmentFilesMax,
+      indexBytesMax: settings['millrace.shard.index.bytes.max'],
+      isRingWanted: settings['millrace.io.uring.enable'],
+      env,
+      native,
+      arena,
+      arenas,
+      holds,
+      doorbell: shard.doorbell,
+      counters,
+      histograms,
+      tick,
+      logs: () => this.manager.logs,
+      storeLogStarts: shard.storeLogStarts,
+      onGroupDurable: () => this.manager.removeLeaving(),
+      onFull: (isFull) => shard.onDisk?.(isFull),
+      onFailure: (error) => this.directory.onFailure(error),
+      log,
+      wake,
+    })
+    const { files, drainer, directWrites, directories, records, rows, fileChanges, batches, sleeping } = this.storage
+    this.rolls = { wallMs: env.clock.wallMs(), chance: () => env.random.uint32() / 2 ** 32 }
+    this.manager = new LogManager({
+      shardIndex,
+      nodeId,
+      hasFollowers: shard.hasFollowers ?? false,
+      disk: env.disk,
+      image,
+      routes,
+      names,
+      topicIds,
+      settings,
+      directories,
+      files,
+      drainer,
+      directWrites,
+      fileChanges,
+      rolls: this.rolls,
+      rows,
+      sleeping,
+      storeLogStarts: shard.storeLogStarts,
+      storeCleanOffsets: shard.storeCleanOffsets,
+      onLeaving: (log) => this.upkeep.leave(log),
+      isOpen: () => this.storage.isOpen,
+      forget: (log) => this.storage.forget(log),
+      checkpoint: () => this.storage.checkpointAgain(),
+      onRouteChanged: () => this.storage.onRouteChanged(),
+      beginEpoch: (log) => this.storage.beginEpoch(log),
+      onLed: options.onLed,
+      onFailure,
+    })
+    const wallMs = () => this.rolls.wallMs
+    const journal = () => this.storage.journal
+    this.trustedRuns = new TrustedRuns({
+      shardIndex,
+      native,
+      arena,
+      journal,
+      drainer,
+      directWrites,
+      batches,
+      tick,
+      wallMs,
+    })
+    this.truncations = new Truncations({
+      disk: env.disk,
+      crc32c: native.crc32c,
+      wallMs,
+      files,
+      holds,
+      drainer,
+      fileChanges,
+      records,
+      journaled: (log) => this.storage.journaled(log),
+      onRouteChanged: () => this.storage.onRouteChanged(),
+      onFailure,
+    })
+    this.moves = new LogMoves({
+      hasFollowers: shard.hasFollowers ?? false,
+      passJournal: () => this.storage.passJournal(),
+      endCleaning: (log) => this.upkeep.leave(log),
+      disk: env.disk,
+      native,
+      arenas,
+      manager: this.manager,
+      drainer,
+      files,
+      directWrites,
+      fileChanges,
+      records,
+      checkpoint: () => this.storage.checkpointAgain(),
+      nowMs: () => env.clock.nowMs(),
+      wallMs: () => env.clock.wallMs(),
+    })
+    this.starts = new LogStarts({
+      manager: this.manager,
+      drainer,
+      records,
+      restart: (log, offset) => this.truncations.restart(log, offset),
+    })
+    this.upkeep = new Upkeep({
+      shard,
+      disk: env.disk,
+      holds,
+      storage: this.storage,
+      manager: this.manager,
+      starts: this.starts,
+      counters,
+      groups: options.groups,
+      areAllInSync: ({ identity }) => {
+        const partition = image.topics.byId(identity.topicId)?.partitions[identity.partition]
+        return partition === undefined || partition.isr.length === partition.replicas.length
+      },
+      replicas: options.replicas,
+      onFailure,
+      wake,
+    })
+  }
+
+  /** Opens the logs, complete up to the last durable record. The metadata is applied before. */
+  async recover(): Promise<RecoveryReport> {
+    if (this.#options.shard.directories?.isLost) this.directory.lose()
+    return (await this.directory.use(() => this.#recover())) ?? NOTHING_RECOVERED
+  }
+
+  async #recover(): Promise<RecoveryReport> {
+    const report = await recoverShard(this.#recoveryOptions)
+    this.#lastCheckpoint = report
+    // Segments that were walked have their indexes in memory.
+    const { indexes } = this.storage
+    for (const { segments } of this.manager.logs) for (const each of segments) if (each.isComplete) indexes.add(each)
+    return report
+  }
+
+  /** Keeps the journaled records of partitions that metadata lacks. After every shard of the log directory has recovered. */
+  async recoverStrays(partitions: readonly UnknownPartition[]): Promise<void> {
+    const { log } = this.#options.shard
+    const onIncomplete = (error: Error) => log.warn({ err: error }, 'something of a partition without metadata is lost')
+    const { files } = this.storage
+    await this.directory.use(() => recoverStrays({ ...this.#recoveryOptions, files, onIncomplete }, partitions))
+  }
+
+  get #recoveryOptions(): ShardRecoveryOptions {
+    const { shardIndex, shared, env, native, directory, logStarts, cleanOffsets, recoveryPoints, arena } =
+      this.#options.shard
+    const { drainer, batches, sleeping } = this.storage
+    return {
+      shardIndex,
+      shards: shared.shards,
+      disk: env.disk,
+      directory,
+      arena,
+      native,
+      manager: this.manager,
+      sleeping,
+      drainer,
+      keep: (log) => this.storage.keep(log),
+      batches,
+      logStarts,
+      cleanOffsets,
+      recoveryPoints,
+      nowMs: env.clock.wallMs(),
+    }
+  }
+
+  /** Writes the first checkpoint of this run. Not before every shard has recovered: they read those of the last run. */
+  async checkpoint(): Promise<void> {
+    await this.directory.use(async () => {
+      await this.storage.checkpoint(this.#lastCheckpoint!)
+      for (const log of this.manager.logs) await this.manager.removeObsolete(log)
+    })
+  }
+
+  /** Everything acknowledged goes into segments: see `Storage.close`. */
+  async close(): Promise<number> {
+    await this.upkeep.close()
+    const { settings, shared } = this.#options.shard
+    const nodeDrainsMax = settings['millrace.stop.drains.max']
+    const drainsMax = nodeDrainsMax < 0 ? Number.POSITIVE_INFINITY : nodeDrainsMax / shared.shards
+    const { sleeping, drainer } = this.storage
+    if (sleeping.count + drainer.dirtyCount <= drainsMax) this.manager.wakeAll()
+    return this.storage.close(drainsMax)
+  }
+
+  /** Nothing more is done: after a failure, when the process lives on. */
+  async abandon(): Promise<void> {
+    // Not awaited: work under way may wait for answers that do not come any more.
+    this.upkeep.close()
+    await this.storage.abandon()
+  }
+
+  #letGoOfDirectory(): void {
+    this.#options.onLost()
+    this.upkeep.close()
+    this.manager.loseDirectory()
+    this.storage.lose()
+  }
+}

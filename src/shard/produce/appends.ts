@@ -1,0 +1,384 @@
+// Appends the batches of produce requests: validates them, gives them offsets, and hands them to the journal, or to the segment of a
+// direct log.
+//
+// Owner: the shard. Once a tick, one native call validates all batches that came by socket or ring. Then they are appended in the order
+// in which they came. Batches that take long to open go through `Openings` first, and batches that their topic keeps in another codec
+// through `Recodings`. Later batches of the same log wait behind them.
+
+import { isOfRecords, RECORDS_UNTIMELY, RECORDS_WITHOUT_KEY } from '../../api/record-errors.ts'
+import { LIMITS } from '../../config/limits.ts'
+import type { TopicSettings } from '../../config/topic-configs.ts'
+import type { Journal } from '../../journal/journal.ts'
+import { fromWords, highWord, lowWord } from '../../lib/int64.ts'
+import { Pool } from '../../lib/pool.ts'
+import type { Batch } from '../../log/batch.ts'
+import type { PartitionLog } from '../../log/partition-log.ts'
+import { SEQUENCE_DUPLICATE, SEQUENCE_OK } from '../../log/producers/producer-state.ts'
+import { lastEpochOf, markerRefusal } from '../../log/producers/transaction-marker.ts'
+import type { ArenaView } from '../../memory/arena.ts'
+import { Codec } from '../../model/codec.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import {
+  BATCH_ATTRIBUTES,
+  BATCH_BASE_SEQUENCE,
+  BATCH_CRC,
+  BATCH_FLAGS,
+  BATCH_HAS_LATER_RECORD,
+  BATCH_HAS_NULL_KEY,
+  BATCH_IS_UNOPENED,
+  BATCH_LENGTH,
+  BATCH_MAX_TIMESTAMP,
+  BATCH_MIN_TIMESTAMP,
+  BATCH_OFFSET,
+  BATCH_PRODUCER_EPOCH,
+  BATCH_PRODUCER_ID,
+  BATCH_RECORD_COUNT,
+  BATCH_WORDS,
+  type BatchValidator,
+  type Native,
+  RUN_BAD_CRC,
+  RUN_BAD_MAGIC,
+  RUN_CORRUPT,
+  RUN_INVALID_RECORD,
+  RUN_OK,
+  RUN_OPENS,
+  RUN_RESULT_WORDS,
+  RUN_TOO_LONG,
+  RUN_TOO_MANY,
+  RUN_TRUSTED,
+  RUN_WORDS,
+} from '../../native/contract.ts'
+import { COUNTER, type Counters } from '../../observe/counters.ts'
+import type { TickClock } from '../../observe/histograms.ts'
+import type { DirectWrites } from '../../storage/write/direct-writes.ts'
+import type { Drainer } from '../../storage/write/drainer.ts'
+import {
+  batchMaxTimestamp,
+  COMPRESSION_MASK,
+  LOG_APPEND_TIME,
+  NO_TIMESTAMP,
+  TRANSACTIONAL,
+} from '../../wire/record-batch.ts'
+import { Append } from './append.ts'
+import { stampOffset, stampTimestamp } from './batch-stamps.ts'
+import { CommitTimeouts } from './commit-timeouts.ts'
+import type { Openings } from './decompressions.ts'
+import type { OpenedBatch } from './recompress.ts'
+import type { Recodings } from './recompressions.ts'
+import { CHECKING, type TransactionChecks } from './transaction-verification.ts'
+
+const RUNS_A_CALL = 4096
+/** Produce before this version may not carry zstd. */
+const ZSTD_FROM = 7
+
+const RUN_ERRORS: Record<number, number> = {
+  [RUN_CORRUPT]: ErrorCode.CorruptMessage,
+  [RUN_BAD_CRC]: ErrorCode.CorruptMessage,
+  [RUN_BAD_MAGIC]: ErrorCode.InvalidRecord,
+  [RUN_INVALID_RECORD]: ErrorCode.InvalidRecord,
+  [RUN_TOO_MANY]: ErrorCode.InvalidRecord,
+  [RUN_TOO_LONG]: ErrorCode.MessageTooLarge,
+}
+
+export interface AppendsOptions {
+  native: Native
+  arenas: readonly ArenaView[]
+  journal: () => Journal
+  drainer: Drainer
+  directWrites: DirectWrites
+  batches: Pool<Batch>
+  counters: Counters
+  tick: TickClock
+  openings: Openings
+  recodings: Recodings
+  checks: TransactionChecks
+  /** Answers another shard's append. */
+  answerPeer: (append: Append, error: number) => void
+}
+
+export class Appends {
+  readonly #options: AppendsOptions
+  readonly #validator: BatchValidator
+  readonly #pool: Pool<Append> = new Pool(() => new Append(this))
+  readonly #runs = new Int32Array(RUNS_A_CALL * RUN_WORDS)
+  readonly #results = new Int32Array(RUNS_A_CALL * RUN_RESULT_WORDS)
+  readonly #rows = new Int32Array(RUNS_A_CALL * BATCH_WORDS)
+  readonly #queued: Append[] = []
+  #queuedCount = 0
+  readonly timeouts = new CommitTimeouts()
+  /** Time of day of this tick. */
+  wallMs = 0
+
+  constructor(options: AppendsOptions) {
+    this.#options = options
+    this.#validator = options.native.createBatchValidator(
+      options.arenas.map(({ bytes }) => bytes),
+      LIMITS.openedHereBytesMax,
+    )
+  }
+
+  take(): Append {
+    return this.#pool.take()
+  }
+
+  /** Queues an append for this tick. The caller holds `block` for it; the hold goes with it. */
+  queue(append: Append): void {
+    this.#queued[this.#queuedCount++] = append
+    if (this.#queuedCount === RUNS_A_CALL) this.run()
+  }
+
+  get hasQueued(): boolean {
+    return this.#queuedCount > 0
+  }
+
+  /** Appends the batches that other threads have finished, then validates and appends what is queued. */
+  run(): void {
+    const { openings, recodings, checks } = this.#options
+    if (!recodings.isIdle) {
+      const recoded = recodings.takeRecoded()
+      this.#appendAll(recoded, recoded.length)
+    }
+    openings.run()
+    if (!checks.isIdle) this.#appendChecked(checks.run())
+    const count = this.#queuedCount
+    this.#queuedCount = 0
+    this.#appendAll(this.#queued, count)
+    if (!recodings.isIdle) recodings.begin()
+  }
+
+  #appendChecked(checked: readonly Append[]): void {
+    for (let i = 0; i < checked.length; i += RUNS_A_CALL) {
+      const next = checked.slice(i, i + RUNS_A_CALL)
+      this.#appendAll(next, next.length)
+    }
+  }
+
+  #appendAll(appends: readonly Append[], count: number): void {
+    if (count === 0) return
+    for (let i = 0; i < count; i++) {
+      const append = appends[i]!
+      const run = i * RUN_WORDS
+      this.#runs[run] = append.arena
+      this.#runs[run + 1] = append.offset
+      this.#runs[run + 2] = append.length
+      if (append.isOwn) this.#runs[run + 3] = 1 | RUN_TRUSTED
+      else this.#runs[run + 3] = append.log!.config.checksRecords && !append.isRecoded ? 1 | RUN_OPENS : 1
+    }
+    this.#validator.validate(this.#runs, count, this.#results, this.#rows)
+    for (let i = 0; i < count; i++) {
+      const batchRow = this.#results[i * RUN_RESULT_WORDS + 2]!
+      this.#appendOrRefuse(appends[i]!, this.#results[i * RUN_RESULT_WORDS]!, this.#rows, batchRow * BATCH_WORDS)
+    }
+  }
+
+  /** The batch was with the opener thread, which has validated it. */
+  onOpened(append: Append, slot: number): void {
+    const { results, rows } = this.#options.openings
+    this.#appendOrRefuse(append, results[slot * RUN_RESULT_WORDS]!, rows, slot * BATCH_WORDS)
+  }
+
+  #appendOrRefuse(append: Append, status: number, rows: Int32Array, at: number): void {
+    const error = status === RUN_OK ? this.#append(append, rows, at) : (RUN_ERRORS[status] ?? ErrorCode.CorruptMessage)
+    if (error !== ErrorCode.None) this.refuse(append, error)
+  }
+
+  answer(append: Append, error: number): void {
+    const { call } = append
+    if (call === null) this.#options.answerPeer(append, error)
+    else
+      call.onAppended(
+        append.answerIndex,
+        error,
+        append.baseOffset,
+        append.appendTimeMs,
+        append.log?.logStartOffset ?? -1,
+      )
+    append.clear()
+    this.#pool.give(append)
+  }
+
+  /** Gives the batch's block back. But a peer that has to look into the records once more keeps it. */
+  refuse(append: Append, error: number): void {
+    const { arena, block } = append
+    const goesBack = append.call === null && isOfRecords(error)
+    if (error === RECORDS_UNTIMELY) append.appendTimeMs = this.wallMs
+    this.answer(append, error)
+    if (!goesBack) this.#options.arenas[arena]!.release(block)
+  }
+
+  /** Appends one validated batch, whose row is in `rows` from `at` on; returns the error that refuses it. */
+  #append(append: Append, rows: Int32Array, at: number): number {
+    const log = append.log!
+    if (log.isClosed) return log.closedError
+    // A partition moves to another shard while nobody appends, but a marker may be late.
+    if (!log.leads || log.isMoving) return ErrorCode.NotLeaderOrFollower
+    if (append.acks === -1 && !log.leader.hasEnoughInSync) return ErrorCode.NotEnoughReplicas
+    const length = rows[at + BATCH_LENGTH]!
+    const { checks } = this.#options
+    const journal = this.#options.journal()
+    if (length > log.config.maxMessageBytes) return ErrorCode.MessageTooLarge
+    if (length > log.config.segmentBytes) return ErrorCode.RecordListTooLarge
+    if (length > journal.batchBytesMax && !log.isDirect) {
+      this.#options.directWrites.onTooLong(log)
+      // Clients try again after this error.
+      return ErrorCode.NotLeaderOrFollower
+    }
+    const attributes = rows[at + BATCH_ATTRIBUTES]!
+    if ((attributes & COMPRESSION_MASK) === Codec.Zstd && append.apiVersion < ZSTD_FROM)
+      return ErrorCode.UnsupportedCompressionType
+    const { marker } = append
+    const isTransactional = marker === null && (attributes & TRANSACTIONAL) !== 0
+    const producerId = fromWords(rows[at + BATCH_PRODUCER_ID]!, rows[at + BATCH_PRODUCER_ID + 1]!)
+    const producerEpoch = rows[at + BATCH_PRODUCER_EPOCH]!
+    const baseSequence = rows[at + BATCH_BASE_SEQUENCE]!
+    if (isTransactional) {
+      const standing = checks.admit(append, producerId, producerEpoch, baseSequence)
+      if (standing !== ErrorCode.None) return standing === CHECKING ? ErrorCode.None : standing
+    }
+    if (append.opened !== null) this.#tellOpened(append, append.opened, rows, at)
+    else if (this.#goesRound(append, log, rows, at)) return ErrorCode.None
+    const refusal = this.#refusalOfRecords(log, rows, at)
+    if (refusal !== ErrorCode.None) return refusal
+    const recordCount = rows[at + BATCH_RECORD_COUNT]!
+    let verdict = SEQUENCE_OK
+    if (marker !== null) verdict = markerRefusal(log, marker)
+    else if (append.isOwn)
+      verdict = producerEpoch < lastEpochOf(log, producerId) ? ErrorCode.InvalidProducerEpoch : SEQUENCE_OK
+    else verdict = log.checkSequence(producerId, producerEpoch, baseSequence, recordCount, isTransactional)
+    if (verdict === SEQUENCE_DUPLICATE) return this.#answerDuplicate(append)
+    // Producers go on after the error of an old epoch, and not after that of a transaction that has ended.
+    if (isTransactional && verdict !== ErrorCode.InvalidProducerEpoch) {
+      const refusal = checks.refusal(append, producerId, producerEpoch, baseSequence)
+      if (refusal !== ErrorCode.None) return refusal
+    }
+    if (verdict !== SEQUENCE_OK) return verdict
+    const { logAppendTime } = log.config
+    const batch = this.#options.batches.take()
+    batch.acceptedAt = this.#options.tick.micros
+    batch.arena = append.arena
+    batch.block = append.block
+    batch.offset = rows[at + BATCH_OFFSET]!
+    batch.length = length
+    // Straight into the field: a timestamp that is passed on in a variable would be a new object for each batch.
+    if (logAppendTime) batch.maxTimestamp = this.wallMs
+    else batch.maxTimestamp = fromWords(rows[at + BATCH_MAX_TIMESTAMP]!, rows[at + BATCH_MAX_TIMESTAMP + 1]!)
+    batch.crc = rows[at + BATCH_CRC]!
+    log.append(batch, recordCount, log.leaderEpoch)
+    if (marker !== null) log.trackProducers().recordMarker(producerId, producerEpoch, this.wallMs)
+    else if (baseSequence >= 0) {
+      log
+        .trackProducers()
+        .record(producerId, producerEpoch, baseSequence, recordCount, batch.baseOffset, batch.maxTimestamp, this.wallMs)
+    }
+    const arena = this.#options.arenas[batch.arena]!
+    if (logAppendTime) {
+      stampTimestamp(arena, batch, attributes | LOG_APPEND_TIME, this.#options.native.crc32c)
+      append.appendTimeMs = this.wallMs
+    } else if ((attributes & LOG_APPEND_TIME) !== 0 || (rows[at + BATCH_FLAGS]! & BATCH_HAS_LATER_RECORD) !== 0) {
+      stampTimestamp(arena, batch, attributes & ~LOG_APPEND_TIME, this.#options.native.crc32c)
+    }
+    stampOffset(arena, batch)
+    if ((attributes & TRANSACTIONAL) !== 0) {
+      log.followTransaction(arena.bytes, arena.view, batch.offset)
+      if (marker === null) checks.onAppended(log, producerId, producerEpoch)
+      else checks.onMarker(log, producerId, producerEpoch)
+    }
+    append.baseOffset = batch.baseOffset
+    this.#count(append, batch, recordCount)
+    this.#wait(append, batch)
+    this.#options.drainer.onAppended(batch)
+    if (log.isDirect) this.#options.directWrites.onAppended(log)
+    else journal.enqueue(batch)
+    return ErrorCode.None
+  }
+
+  /** Hands the batch to another thread if it needs that, or if an earlier batch of its log is there. False if neither. */
+  #goesRound(append: Append, log: PartitionLog, rows: Int32Array, at: number): boolean {
+    if (append.isRecoded || append.marker !== null) return false
+    const { openings, recodings } = this.#options
+    const { codec, checksRecords } = log.config
+    const isUnchecked = checksRecords && (rows[at + BATCH_FLAGS]! & BATCH_IS_UNOPENED) !== 0
+    const isOtherwise = codec !== null && codec !== (rows[at + BATCH_ATTRIBUTES]! & COMPRESSION_MASK)
+    if (!append.isChecked && (openings.has(log) || (isUnchecked && !isOtherwise)) && openings.add(append)) return true
+    if (!isUnchecked && !isOtherwise && !recodings.has(log)) return false
+    recodings.add(append)
+    return true
+  }
+
+  /** Replaces what the header says of the records by what a background thread has found in them. */
+  #tellOpened(append: Append, opened: OpenedBatch, rows: Int32Array, at: number): void {
+    const { timestampMin, timestampMax, hasNullKey } = opened
+    const told = batchMaxTimestamp(this.#options.arenas[append.arena]!.view, append.offset)
+    rows[at + BATCH_MAX_TIMESTAMP] = lowWord(timestampMax)
+    rows[at + BATCH_MAX_TIMESTAMP + 1] = highWord(timestampMax)
+    rows[at + BATCH_MIN_TIMESTAMP] = lowWord(timestampMin)
+    rows[at + BATCH_MIN_TIMESTAMP + 1] = highWord(timestampMin)
+    rows[at + BATCH_FLAGS] =
+      (hasNullKey ? BATCH_HAS_NULL_KEY : 0) | (timestampMax === told ? 0 : BATCH_HAS_LATER_RECORD)
+  }
+
+  #refusalOfRecords({ config }: PartitionLog, rows: Int32Array, at: number): number {
+    if ((rows[at + BATCH_FLAGS]! & BATCH_HAS_NULL_KEY) !== 0 && config.cleanupPolicy.compact) return RECORDS_WITHOUT_KEY
+    return this.#isTimely(config, rows, at) ? ErrorCode.None : RECORDS_UNTIMELY
+  }
+
+  /** Says when the producer is answered: at once (acks=0), after the write (acks=1), or at the high watermark (acks=all). */
+  #wait(append: Append, batch: Batch): void {
+    const { log, nextOffset } = batch
+    append.requiredOffset = nextOffset
+    if (append.acks === 0) this.answer(append, ErrorCode.None)
+    else if (append.acks === -1) this.#awaitCommit(append, log)
+    else if (log.isDirect) log.waits.awaitWritten(append)
+    else batch.waiter = append
+  }
+
+  /** A producer sends a batch again. It gets the same answer as before, once that batch is as durable as it asks for. */
+  #answerDuplicate(append: Append): number {
+    const log = append.log!
+    this.#options.arenas[append.arena]!.release(append.block)
+    append.baseOffset = log.producers!.duplicateOffset
+    if (log.config.logAppendTime) append.appendTimeMs = log.producers!.duplicateTimestamp
+    if (append.acks === 0 || append.baseOffset < log.highWatermark) this.answer(append, ErrorCode.None)
+    else {
+      // Offsets in the queue must not fall, so it waits for the log's present end.
+      append.requiredOffset = log.endOffset
+      this.#awaitCommit(append, log)
+    }
+    return ErrorCode.None
+  }
+
+  /** Answers an append that has no batch when all that the log has is committed. */
+  awaitCommitted(append: Append, log: PartitionLog): void {
+    append.requiredOffset = log.endOffset
+    this.#awaitCommit(append, log)
+  }
+
+  #awaitCommit(append: Append, log: PartitionLog): void {
+    append.deadlineMs = this.timeouts.nowMs + append.timeoutMs
+    log.waits.commits.add(append)
+    this.timeouts.add(log)
+  }
+
+  #count({ call, fromShard }: Append, { arena, length }: Batch, records: number): void {
+    const { counters } = this.#options
+    counters.add(COUNTER.appendedBatches, 1)
+    counters.add(COUNTER.appendedRecords, records)
+    counters.add(COUNTER.appendedBytes, length)
+    if (call !== null) return
+    counters.add(COUNTER.peerAppendedBytes, length)
+    if (arena === fromShard) counters.add(COUNTER.peerBorrowedBytes, length)
+  }
+
+  /**
+   * Whether the batch's timestamps are within the topic's limits. Producers may not say themselves that records have the time of their
+   * append. It is given the batch's place in the table, because a timestamp as an argument would be a new object.
+   */
+  #isTimely(config: TopicSettings, rows: Int32Array, at: number): boolean {
+    const latest = fromWords(rows[at + BATCH_MAX_TIMESTAMP]!, rows[at + BATCH_MAX_TIMESTAMP + 1]!)
+    const isStamped = (rows[at + BATCH_ATTRIBUTES]! & LOG_APPEND_TIME) !== 0
+    if (config.logAppendTime || latest === NO_TIMESTAMP) return !isStamped
+    if (latest - this.wallMs > config.messageTimestampAfterMaxMs) return false
+    const earliest = fromWords(rows[at + BATCH_MIN_TIMESTAMP]!, rows[at + BATCH_MIN_TIMESTAMP + 1]!)
+    return earliest === NO_TIMESTAMP || this.wallMs - earliest <= config.messageTimestampBeforeMaxMs
+  }
+}

@@ -1,0 +1,27 @@
+// Writes into a batch's bytes what its log decides: offset, leader epoch, and the time of its records.
+import type { Crc32c } from '../../lib/crc32c.ts'
+import type { Batch } from '../../log/batch.ts'
+import type { ArenaView } from '../../memory/arena.ts'
+import {
+  BATCH_CRC_FROM,
+  setBatchAttributes,
+  setBatchBaseOffset,
+  setBatchCrc,
+  setBatchLeaderEpoch,
+  setBatchMaxTimestamp,
+} from '../../wire/record-batch.ts'
+
+/** Base offset and leader epoch lie outside the batch's CRC. */
+export function stampOffset({ view }: ArenaView, batch: Batch): void {
+  setBatchBaseOffset(view, batch.offset, batch.baseOffset)
+  setBatchLeaderEpoch(view, batch.offset, batch.leaderEpoch)
+}
+
+/** The largest timestamp, and the attribute that says whose it is, are under the CRC, which is computed anew. */
+export function stampTimestamp({ view, bytes }: ArenaView, batch: Batch, attributes: number, crc32c: Crc32c): void {
+  setBatchAttributes(view, batch.offset, attributes)
+  setBatchMaxTimestamp(view, batch.offset, batch.maxTimestamp)
+  const crc = crc32c(bytes, batch.offset + BATCH_CRC_FROM, batch.length - BATCH_CRC_FROM, 0)
+  setBatchCrc(view, batch.offset, crc)
+  batch.crc = crc | 0
+}

@@ -1,0 +1,131 @@
+// Asks the coordinators of transactions about partitions, for the leaders of these partitions. What is asked at once of one
+// broker is one AddPartitionsToTxn.
+//
+// Owner: the shard of the partition.
+import { type CoordinatorCalls, coordinatorPartition } from '../../api/coordinator-calls.ts'
+import { addPartitionsToTxnCodec } from '../../api/transaction-codecs.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import { NO_BROKER, TRANSACTIONS_TOPIC } from '../../model/ids.ts'
+import type {
+  AddPartitionsToTxnResponse,
+  AddPartitionsToTxnTransaction,
+} from '../../wire/generated/24-add-partitions-to-txn.ts'
+import type { BrokerQuestions } from '../inter-broker/broker-requests.ts'
+
+/** Brokers speak it to each other: its errors are for clients of transactions of version 2. */
+export const QUESTION_VERSION = 5
+
+/** A partition of a producer's transaction. */
+export interface PartitionQuestion {
+  readonly transactionalId: string
+  readonly producerId: number
+  readonly producerEpoch: number
+  readonly topic: string
+  readonly partition: number
+  /** Adds nothing, and only asks whether the partition was added. */
+  readonly isVerifyOnly: boolean
+}
+
+export interface TransactionQuestionsOptions {
+  readonly nodeId: number
+  readonly image: MetadataImage
+  /** For the ids that this broker coordinates. */
+  readonly own: () => CoordinatorCalls
+  readonly others: BrokerQuestions
+}
+
+/** The questions about one transaction that are asked together. */
+interface Asked extends AddPartitionsToTxnTransaction {
+  readonly answers: { readonly question: PartitionQuestion; readonly resolve: (error: ErrorCode) => void }[]
+}
+
+export class TransactionQuestions {
+  readonly #options: TransactionQuestionsOptions
+  /** By transaction, until all that comes at once is there. */
+  #gathered = new Map<string, Asked>()
+
+  constructor(options: TransactionQuestionsOptions) {
+    this.#options = options
+  }
+
+  /** Has the partition added to the open transaction, or verified. Resolves to the coordinator's error. Never rejects. */
+  addPartition(question: PartitionQuestion): Promise<ErrorCode> {
+    return new Promise((resolve) => {
+      if (this.#gathered.size === 0) queueMicrotask(() => this.#ask())
+      const asked = this.#gather(question)
+      const topic = asked.topics.find(({ name }) => name === question.topic)
+      if (topic === undefined) asked.topics.push({ name: question.topic, partitions: [question.partition] })
+      else if (!topic.partitions.includes(question.partition)) topic.partitions.push(question.partition)
+      asked.answers.push({ question, resolve })
+    })
+  }
+
+  #gather({ transactionalId, producerId, producerEpoch, isVerifyOnly }: PartitionQuestion): Asked {
+    const key = `${producerId} ${producerEpoch} ${isVerifyOnly} ${transactionalId}`
+    let asked = this.#gathered.get(key)
+    if (asked === undefined) {
+      asked = { transactionalId, producerId, producerEpoch, verifyOnly: isVerifyOnly, topics: [], answers: [] }
+      this.#gathered.set(key, asked)
+    }
+    return asked
+  }
+
+  #ask(): void {
+    const { nodeId, image } = this.#options
+    const partitions = image.topics.byName(TRANSACTIONS_TOPIC)?.partitions ?? []
+    /** A request to another broker names each id once, since the answer names only the id. */
+    const requests: { leader: number; byId: Map<string, Asked> }[] = []
+    for (const asked of this.#gathered.values()) {
+      const { transactionalId: id } = asked
+      const leader = partitions[coordinatorPartition(id, partitions.length)]?.leader ?? NO_BROKER
+      if (leader === nodeId) this.#askOwn(asked)
+      else if (leader === NO_BROKER) settle(asked, null, ErrorCode.CoordinatorNotAvailable)
+      else {
+        const request = requests.find((each) => each.leader === leader && !each.byId.has(id))
+        if (request === undefined) requests.push({ leader, byId: new Map([[id, asked]]) })
+        else request.byId.set(id, asked)
+      }
+    }
+    this.#gathered = new Map()
+    for (const { leader, byId } of requests) this.#askOther(leader, byId)
+  }
+
+  async #askOwn(asked: Asked): Promise<void> {
+    const { response, error } = await this.#options
+      .own()
+      .ask(addPartitionsToTxnCodec, asked.transactionalId, requestOf([asked]))
+    settle(asked, response, error ?? ErrorCode.CoordinatorNotAvailable)
+  }
+
+  async #askOther(leader: number, byId: ReadonlyMap<string, Asked>): Promise<void> {
+    const request = requestOf([...byId.values()])
+    const response = await this.#options.others.ask(leader, {
+      apiKey: addPartitionsToTxnCodec.key,
+      apiVersion: QUESTION_VERSION,
+      write: (writer) => addPartitionsToTxnCodec.writeRequest(writer, QUESTION_VERSION, request),
+      read: (reader) => addPartitionsToTxnCodec.readResponse(reader, QUESTION_VERSION),
+    })
+    for (const asked of byId.values()) settle(asked, response, ErrorCode.CoordinatorNotAvailable)
+  }
+}
+
+function requestOf(transactions: AddPartitionsToTxnTransaction[]) {
+  return {
+    transactions,
+    v3AndBelowTransactionalId: '',
+    v3AndBelowProducerId: -1,
+    v3AndBelowProducerEpoch: -1,
+    v3AndBelowTopics: [],
+  }
+}
+
+/** `missing`: the error where there is no answer, or none for a partition. */
+function settle(asked: Asked, response: AddPartitionsToTxnResponse | null, missing: ErrorCode): void {
+  const topics = response?.resultsByTransaction.find((each) => each.transactionalId === asked.transactionalId)
+  for (const { question, resolve } of asked.answers) {
+    const results = topics?.topicResults.find(({ name }) => name === question.topic)?.resultsByPartition
+    const result = results?.find(({ partitionIndex }) => partitionIndex === question.partition)
+    resolve((result?.partitionErrorCode ?? (response?.errorCode || missing)) as ErrorCode)
+  }
+}

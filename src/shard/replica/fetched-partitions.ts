@@ -1,0 +1,222 @@
+// The partitions that are fetched from one leader, and what the next request says of them.
+//
+// Owner: the leader's fetcher. A partition that pauses, or whose log is being changed, is away: it leaves the fetch session, so it holds up
+// nobody. A request within a session names only partitions of which something has changed. Those are noted for it.
+import { Deadlines } from '../../lib/deadlines.ts'
+import { List } from '../../lib/list.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import { pauseMs } from '../../replication/follower.ts'
+import type { PartitionRoute } from '../../storage/routes.ts'
+import type { FetchRequest } from '../../wire/generated/01-fetch.ts'
+import type { FollowedPartition } from './followed-partition.ts'
+
+/** How long a fetch waits at the leader while a log is being changed, which is to be fetched again soon. */
+const CHANGE_WAIT_MS = 20
+/** A consumer that reads comes back soon, or waits for more. */
+const READ_MS = 1000
+/** To look again whether replication is still held back. */
+const HELD_MS_MAX = 500
+/** A leader may send one batch all the same. */
+const WITHOUT_ROOM_BYTES = 1
+
+export interface FetchedPartitionsOptions {
+  /** The most bytes of one partition in an answer. */
+  readonly bytesMax: number
+  readonly pauseMsMax: number
+  /** How long replication is held back for the partition; 0 if it is not. */
+  readonly heldMs: (partition: FollowedPartition) => number
+  /** Whether the disk takes the partition's records. */
+  readonly hasRoom: (partition: FollowedPartition) => boolean
+  /** Of this tick. */
+  readonly nowMs: () => number
+  /** Has a tick run soon. */
+  readonly wake: () => void
+}
+
+export class FetchedPartitions {
+  readonly #options: FetchedPartitionsOptions
+  readonly #all = new Map<PartitionRoute, FollowedPartition>()
+  #awayCount = 0
+  readonly #noted = new List<FollowedPartition>()
+  /** Those that may have records which are not safe yet. */
+  readonly #unsafe = new List<FollowedPartition>()
+  readonly #pauses = new Deadlines<FollowedPartition>()
+
+  constructor(options: FetchedPartitionsOptions) {
+    this.#options = options
+  }
+
+  get isEmpty(): boolean {
+    return this.#all.size === 0
+  }
+
+  /** Whether the next request may leave: it acknowledges what came, so that has to be safe. */
+  get areReady(): boolean {
+    return this.#awayCount < this.#all.size && this.#areSafe()
+  }
+
+  /** How long those that are away stay so. The first that returns is not to wait for others. */
+  get awayMs(): number {
+    if (this.#awayCount > this.#pauses.size) return CHANGE_WAIT_MS
+    return Math.max(0, Math.ceil(this.#pauses.nextMs() - this.#options.nowMs()))
+  }
+
+  add(partition: FollowedPartition): void {
+    this.#all.set(partition.route, partition)
+    this.note(partition)
+    this.#unsafe.push(partition)
+  }
+
+  remove(partition: FollowedPartition): void {
+    this.return(partition)
+    partition.isGone = true
+    this.#all.delete(partition.route)
+    this.note(partition)
+  }
+
+  /** The next request has to name the partition, or to take it out of the session. */
+  note(partition: FollowedPartition): void {
+    if (partition.isNoted) return
+    partition.isNoted = true
+    this.#noted.push(partition)
+  }
+
+  /** Records came. */
+  onAppended(partition: FollowedPartition): void {
+    partition.failures = 0
+    this.note(partition)
+    this.#unsafe.push(partition)
+  }
+
+  // --- away ---------------------------------------------------------------------------------------------------------
+
+  leave(partition: FollowedPartition): void {
+    if (partition.isAway) return
+    partition.isAway = true
+    this.#awayCount++
+    this.note(partition)
+  }
+
+  return(partition: FollowedPartition): void {
+    this.#pauses.remove(partition)
+    if (!partition.isAway) return
+    partition.isAway = false
+    this.#awayCount--
+    this.note(partition)
+    this.#unsafe.push(partition)
+  }
+
+  /** It is away while its log changes. */
+  leaveFor(partition: FollowedPartition, change: Promise<void>): void {
+    this.leave(partition)
+    change.then(() => {
+      if (!partition.isGone) this.return(partition)
+      this.#options.wake()
+    })
+  }
+
+  /** It is away after an error, for a time that grows with each. */
+  pause(partition: FollowedPartition, error: number): void {
+    const { nowMs, pauseMsMax } = this.#options
+    partition.deadlineMs = nowMs() + pauseMs(error, partition.failures++, pauseMsMax)
+    this.leave(partition)
+    this.#pauses.add(partition)
+  }
+
+  /** It is away because operators hold its replication back. They may change that at any time. */
+  #holdBack(partition: FollowedPartition, heldMs: number): void {
+    partition.deadlineMs = this.#options.nowMs() + Math.min(heldMs, HELD_MS_MAX)
+    this.leave(partition)
+    this.#pauses.add(partition)
+  }
+
+  /** Ends the pauses that are over. Once a tick. */
+  run(nowMs: number): void {
+    for (let due = this.#pauses.popDue(nowMs); due !== undefined; due = this.#pauses.popDue(nowMs)) this.return(due)
+  }
+
+  nextDeadlineMs(): number {
+    return this.#pauses.nextMs()
+  }
+
+  // --- the next request ---------------------------------------------------------------------------------------------
+
+  /** Fills in the partitions. `isNew`: the request begins a session, so it names all that may be fetched. */
+  fill(request: FetchRequest, isNew: boolean): void {
+    if (isNew) {
+      for (const partition of this.#all.values()) this.#name(partition, request)
+      return
+    }
+    for (let i = 0; i < this.#noted.count; i++) {
+      const partition = this.#noted.at(i)
+      this.#name(partition, request)
+      if (partition.isInSession && !partition.mayBeFetched && !this.#isBack(partition)) forget(partition, request)
+    }
+  }
+
+  /** The leadership went away and came back between two requests. A leader forgets what a request both names and takes out. */
+  #isBack({ isGone, route }: FollowedPartition): boolean {
+    return isGone && this.#all.get(route)?.mayBeFetched === true
+  }
+
+  /** The request that was filled in is on its way. */
+  onSent(isNew: boolean): void {
+    if (isNew) for (const partition of this.#all.values()) partition.isInSession = partition.mayBeFetched
+    for (let i = 0; i < this.#noted.count; i++) {
+      const partition = this.#noted.at(i)
+      partition.isNoted = false
+      partition.isInSession = partition.mayBeFetched
+    }
+    this.#noted.clear()
+  }
+
+  #name(partition: FollowedPartition, request: FetchRequest): void {
+    if (!partition.mayBeFetched) {
+      // Its log is still being cut for a leader of before.
+      if (!partition.isGone && !partition.isAway) this.pause(partition, ErrorCode.NotLeaderOrFollower)
+      return
+    }
+    const heldMs = this.#options.heldMs(partition)
+    if (heldMs > 0) {
+      this.#holdBack(partition, heldMs)
+      return
+    }
+    const { route, log } = partition
+    const { name, topicId } = route.topic.image
+    const { topics } = request
+    let topic = topics.count > 0 ? topics.at(topics.count - 1) : null
+    if (topic === null || topic.topicId !== topicId) {
+      topic = topics.add()
+      topic.topic = name
+      topic.topicId = topicId
+    }
+    const asked = topic.partitions.add()
+    asked.partition = route.partition
+    asked.currentLeaderEpoch = log.leaderEpoch
+    asked.fetchOffset = log.endOffset
+    asked.lastFetchedEpoch = log.lastRecordEpoch
+    asked.logStartOffset = log.logStartOffset
+    partition.isAskedWithoutRoom = !this.#options.hasRoom(partition)
+    asked.partitionMaxBytes = partition.isAskedWithoutRoom ? WITHOUT_ROOM_BYTES : this.#options.bytesMax
+    partition.isRead = !log.waits.consumers.isEmpty || this.#options.nowMs() - partition.readAtMs < READ_MS
+    if (partition.isRead) asked.highWatermark = log.highWatermark
+    partition.askedEpoch = log.leaderEpoch
+    partition.askedOffset = log.endOffset
+  }
+
+  #areSafe(): boolean {
+    const unsafe = this.#unsafe
+    for (; unsafe.count > 0; unsafe.count--) {
+      const { isGone, isAway, isSafe, log } = unsafe.at(unsafe.count - 1)
+      if (!isSafe && !isGone && !isAway && !log.isClosed && !log.isTruncating) return false
+    }
+    return true
+  }
+}
+
+function forget({ route }: FollowedPartition, request: FetchRequest): void {
+  const topic = request.forgottenTopicsData.add()
+  topic.topic = route.topic.image.name
+  topic.topicId = route.topic.image.topicId
+  topic.partitions.push(route.partition)
+}

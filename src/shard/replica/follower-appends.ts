@@ -1,0 +1,156 @@
+// Appends batches as the log's leader has them: with their own offsets, epochs and times, and every byte kept.
+//
+// Owner: the shard of the log. A leader may send what producers may not: control batches, gaps, thinned batches. All the same each batch
+// is validated, and refused unless it begins at the log's end or behind it.
+import type { Journal } from '../../journal/journal.ts'
+import { fromWords } from '../../lib/int64.ts'
+import type { Pool } from '../../lib/pool.ts'
+import type { Batch } from '../../log/batch.ts'
+import type { PartitionLog } from '../../log/partition-log.ts'
+import { countProducer } from '../../log/read/segment-walk.ts'
+import { SEGMENT_GAP_MAX } from '../../log/segment/segment.ts'
+import type { Arena } from '../../memory/arena.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import {
+  BATCH_BASE_OFFSET,
+  BATCH_CRC,
+  BATCH_LAST_OFFSET_DELTA,
+  BATCH_LEADER_EPOCH,
+  BATCH_LENGTH,
+  BATCH_MAX_TIMESTAMP,
+  BATCH_OFFSET,
+  BATCH_RECORD_COUNT,
+  BATCH_WORDS,
+  type BatchValidator,
+  type Native,
+  RUN_BAD_MAGIC,
+  RUN_OK,
+  RUN_RESULT_WORDS,
+  RUN_TABLE_FULL,
+  RUN_TOO_MANY,
+  RUN_TRUSTED,
+  RUN_WORDS,
+} from '../../native/contract.ts'
+import type { TickClock } from '../../observe/histograms.ts'
+import type { DirectWrites } from '../../storage/write/direct-writes.ts'
+import type { Drainer } from '../../storage/write/drainer.ts'
+import { BATCH_OVERHEAD_BYTES, batchBytes, batchIsTransactional, batchProducerId } from '../../wire/record-batch.ts'
+
+/** So many are validated in one call. */
+const BATCHES_A_CALL = 256
+
+export interface TrustedRunsOptions {
+  shardIndex: number
+  native: Native
+  arena: Arena
+  journal: () => Journal
+  drainer: Pick<Drainer, 'onAppended'>
+  directWrites: Pick<DirectWrites, 'onAppended' | 'onSparse' | 'onTooLong'>
+  batches: Pool<Batch>
+  tick: TickClock
+  /** Time of day of this tick. */
+  wallMs: () => number
+}
+
+export class TrustedRuns {
+  readonly #options: TrustedRunsOptions
+  readonly #validator: BatchValidator
+  readonly #run = new Int32Array(RUN_WORDS)
+  readonly #result = new Int32Array(RUN_RESULT_WORDS)
+  readonly #rows = new Int32Array(BATCHES_A_CALL * BATCH_WORDS)
+
+  constructor(options: TrustedRunsOptions) {
+    this.#options = options
+    this.#validator = options.native.createBatchValidator([options.arena.bytes], 0)
+  }
+
+  /**
+   * Appends the batches that lie in the shard's own arena from `offset` on. The caller holds `block`, in which they lie; each
+   * batch takes a hold of its own. A batch that is cut off at the end is left out, for a leader ends its answers anywhere.
+   *
+   * Returns the error that stopped it, or None; what came before is appended, and `log.endOffset` says how far that is.
+   * NotLeaderOrFollower: the log cannot take the next batch yet, but soon will.
+   */
+  append(log: PartitionLog, offset: number, length: number, block: number): ErrorCode {
+    const end = offset + length
+    const before = log.endOffset
+    for (let from = offset; from < end; ) {
+      this.#run[0] = 0
+      this.#run[1] = from
+      this.#run[2] = end - from
+      this.#run[3] = BATCHES_A_CALL | RUN_TRUSTED
+      this.#validator.validate(this.#run, 1, this.#result, this.#rows)
+      const [status, count, , stoppedAt] = this.#result
+      for (let i = 0; i < count!; i++) {
+        const error = this.#append(log, i * BATCH_WORDS, block)
+        if (error !== ErrorCode.None) return error
+      }
+      from = stoppedAt!
+      if (status === RUN_OK || status === RUN_TOO_MANY || status === RUN_TABLE_FULL) continue
+      if (log.endOffset > before && this.#isCutOff(from, end)) break
+      return status === RUN_BAD_MAGIC ? ErrorCode.UnsupportedForMessageFormat : ErrorCode.CorruptMessage
+    }
+    return ErrorCode.None
+  }
+
+  #isCutOff(from: number, end: number): boolean {
+    return end - from < BATCH_OVERHEAD_BYTES || batchBytes(this.#options.arena.view, from) > end - from
+  }
+
+  /** Appends the batch whose row begins at `at`; returns the error that refuses it. */
+  #append(log: PartitionLog, at: number, block: number): ErrorCode {
+    const { shardIndex, arena, batches, tick, wallMs, drainer, directWrites } = this.#options
+    const journal = this.#options.journal()
+    const rows = this.#rows
+    const baseOffset = fromWords(rows[at + BATCH_BASE_OFFSET]!, rows[at + BATCH_BASE_OFFSET + 1]!)
+    const offsets = rows[at + BATCH_LAST_OFFSET_DELTA]! + 1
+    const leaderEpoch = rows[at + BATCH_LEADER_EPOCH]!
+    const refusal = refusalOf(log, baseOffset, offsets, leaderEpoch)
+    if (refusal !== ErrorCode.None) return refusal
+    const length = rows[at + BATCH_LENGTH]!
+    const recordCount = rows[at + BATCH_RECORD_COUNT]!
+    if (log.isDirect) {
+      const isSparse = baseOffset > log.endOffset || recordCount < offsets
+      // A segment that begins behind a large gap does not tell what is lost before it: so nothing may be.
+      const isFar = baseOffset - log.endOffset > SEGMENT_GAP_MAX
+      if ((isSparse && !log.checkpoint.hasSparseRow) || (isFar && log.durableOffset < log.endOffset)) {
+        directWrites.onSparse(log)
+        return ErrorCode.NotLeaderOrFollower
+      }
+    } else if (length > journal.batchBytesMax) {
+      log.writes.takeLongBatches(true)
+      directWrites.onTooLong(log)
+      return ErrorCode.NotLeaderOrFollower
+    }
+    const batch = batches.take()
+    arena.hold(block)
+    batch.acceptedAt = tick.micros
+    batch.arena = shardIndex
+    batch.block = block
+    batch.offset = rows[at + BATCH_OFFSET]!
+    batch.length = length
+    batch.crc = rows[at + BATCH_CRC]!
+    batch.maxTimestamp = fromWords(rows[at + BATCH_MAX_TIMESTAMP]!, rows[at + BATCH_MAX_TIMESTAMP + 1]!)
+    batch.baseOffset = baseOffset
+    batch.nextOffset = baseOffset + offsets
+    log.appendAsIs(batch, recordCount, leaderEpoch)
+    if (batchIsTransactional(arena.view, batch.offset)) log.followTransaction(arena.bytes, arena.view, batch.offset)
+    if (batchProducerId(arena.view, batch.offset) >= 0) {
+      countProducer(log.trackProducers(), arena.view, batch.offset, wallMs())
+    }
+    drainer.onAppended(batch)
+    if (log.isDirect) directWrites.onAppended(log)
+    else journal.enqueue(batch)
+    return ErrorCode.None
+  }
+}
+
+function refusalOf(log: PartitionLog, baseOffset: number, offsets: number, leaderEpoch: number): ErrorCode {
+  if (log.isClosed) return log.closedError
+  if (log.isTruncating) return ErrorCode.NotLeaderOrFollower
+  if (baseOffset < log.endOffset || !Number.isSafeInteger(baseOffset + offsets)) return ErrorCode.OffsetOutOfRange
+  // No records fill so many offsets: a segment could not hold them.
+  if (offsets > SEGMENT_GAP_MAX) return ErrorCode.CorruptMessage
+  if (leaderEpoch > log.leaderEpoch) return ErrorCode.UnknownLeaderEpoch
+  return leaderEpoch < log.lastRecordEpoch ? ErrorCode.FencedLeaderEpoch : ErrorCode.None
+}

@@ -1,0 +1,120 @@
+// Changes that a leader's answers ask of a follower's log, and that take a while: a cut, a new beginning, a later start, an fsync.
+//
+// Owner: the shard. No method rejects: a failure of the disk is told elsewhere, and ends the log.
+import type { PartitionLog } from '../../log/partition-log.ts'
+import type { Arena } from '../../memory/arena.ts'
+import type { Truncations } from '../../storage/removal/truncations.ts'
+import type { DirectWrites } from '../../storage/write/direct-writes.ts'
+import type { LogStarts } from '../../upkeep/log-starts.ts'
+import {
+  BATCH_HEADER_BYTES,
+  batchBaseOffset,
+  batchBytes,
+  batchIsControl,
+  batchLastOffset,
+} from '../../wire/record-batch.ts'
+import type { TrustedRuns } from './follower-appends.ts'
+
+export interface FollowerChangesOptions {
+  arena: Arena
+  truncations: Pick<Truncations, 'truncate' | 'restart'>
+  starts: Pick<LogStarts, 'advance'>
+  trustedRuns: Pick<TrustedRuns, 'append'>
+  directWrites: Pick<DirectWrites, 'rested' | 'sync'>
+  isDiskFull: () => boolean
+  onFailure: (error: Error) => void
+}
+
+export class FollowerChanges {
+  readonly #options: FollowerChangesOptions
+  readonly #underWay = new Set<Promise<void>>()
+
+  constructor(options: FollowerChangesOptions) {
+    this.#options = options
+  }
+
+  /** Removes the records from `offset` on. */
+  truncate(log: PartitionLog, offset: number): Promise<void> {
+    return this.#run(() => this.#options.truncations.truncate(log, offset))
+  }
+
+  /** Empties the log, which begins at `offset` then, behind its end. */
+  restart(log: PartitionLog, offset: number): Promise<void> {
+    return this.#deleteBefore(log, offset, () => this.#options.truncations.restart(log, offset))
+  }
+
+  /** Whether the batch at `offset` in the arena is refused only because the log, which has no record yet, begins within it. */
+  canRestartWith(log: PartitionLog, offset: number): boolean {
+    const { view } = this.#options.arena
+    const { logStartOffset, endOffset } = log
+    const isWithin = batchBaseOffset(view, offset) < endOffset && batchLastOffset(view, offset) >= endOffset
+    return logStartOffset === endOffset && isWithin
+  }
+
+  /**
+   * The leader's log begins within a batch, and so did this one. Here it has to begin with the whole batch. The leader would not send it
+   * again: its bytes are held meanwhile. See `TrustedRuns.append` for the parameters.
+   */
+  restartWith(log: PartitionLog, offset: number, length: number, block: number, highWatermark: number): Promise<void> {
+    const { arena, truncations, trustedRuns } = this.#options
+    const baseOffset = batchBaseOffset(arena.view, offset)
+    const { leaderEpoch } = log
+    arena.hold(block)
+    return this.#run(async () => {
+      await truncations.restart(log, baseOffset)
+      if (!log.isClosed && !log.leads && log.leaderEpoch === leaderEpoch) {
+        trustedRuns.append(log, offset, length, block)
+        // The new beginning has forgotten it, and a leader does not tell it twice.
+        log.leaderCommitted(highWatermark)
+      }
+    }).finally(() => arena.release(block))
+  }
+
+  /** Deletes the records before `offset`. */
+  advanceStart(log: PartitionLog, offset: number): Promise<void> {
+    return this.#deleteBefore(log, offset, () => this.#options.starts.advance([{ log, offset }]))
+  }
+
+  /** Whether a transaction marker is among the valid batches that lie in the arena from `offset` on. */
+  hasMarker(offset: number, length: number): boolean {
+    const { view } = this.#options.arena
+    for (let at = offset; at + BATCH_HEADER_BYTES <= offset + length; ) {
+      if (batchIsControl(view, at)) return true
+      at += Math.max(BATCH_HEADER_BYTES, batchBytes(view, at))
+    }
+    return false
+  }
+
+  /** Fsyncs all that was appended. A log that is closed, truncated or journaled meanwhile needs that no more. */
+  sync(log: PartitionLog): Promise<void> {
+    const { directWrites } = this.#options
+    return this.#run(async () => {
+      await directWrites.rested(log)
+      await directWrites.sync(log).catch(() => undefined)
+    })
+  }
+
+  get isIdle(): boolean {
+    return this.#underWay.size === 0
+  }
+
+  /** Resolves when nothing is under way. */
+  async idle(): Promise<void> {
+    while (this.#underWay.size > 0) await Promise.all(this.#underWay)
+  }
+
+  /** `change` drains the records before `offset` first, which takes room. On a full disk the segments go before that, and give it. */
+  #deleteBefore(log: PartitionLog, offset: number, change: () => Promise<unknown>): Promise<void> {
+    const { isDiskFull, starts } = this.#options
+    if (!isDiskFull() || offset <= log.drainedOffset) return this.#run(change)
+    return this.#run(() => starts.advance([{ log, offset: log.drainedOffset }]).then(change))
+  }
+
+  #run(change: () => Promise<unknown>): Promise<void> {
+    const underWay: Promise<void> = change()
+      .then(() => undefined, this.#options.onFailure)
+      .finally(() => this.#underWay.delete(underWay))
+    this.#underWay.add(underWay)
+    return underWay
+  }
+}

@@ -1,0 +1,110 @@
+// Lets DeleteRecords wait until the other replicas have deleted the records too: one that still had them could bring them back as the
+// next leader. Replicas whose brokers are down are not waited for.
+//
+// Owner: the shard. A follower says with each fetch where its log begins. That is of interest only while somebody waits.
+import type { DeletionAnswer } from '../../api/define-api.ts'
+import { Deadlines, type Timed } from '../../lib/deadlines.ts'
+import type { Clock } from '../../lib/env.ts'
+import type { PartitionLog } from '../../log/partition-log.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+
+export interface ReplicaDeletionsOptions {
+  clock: Clock
+  image: MetadataImage
+  nodeId: number
+  /** See `ShardOptions`. */
+  hasFollowers: boolean
+  /** Has a tick run soon. */
+  wake: () => void
+}
+
+export class ReplicaDeletions {
+  readonly #options: ReplicaDeletionsOptions
+  readonly #waits = new Set<DeletionWait>()
+  readonly #deadlines = new Deadlines<DeletionWait>()
+
+  constructor(options: ReplicaDeletionsOptions) {
+    this.#options = options
+  }
+
+  /** Resolves when no live replica has a record before `offset`, to the first offset that one of them has; or to an error. */
+  deleted(log: PartitionLog, offset: number, timeoutMs: number): Promise<DeletionAnswer> {
+    const { clock, wake } = this.#options
+    const replicas = this.#othersAlive(log)
+    if (replicas.length === 0) return Promise.resolve({ error: ErrorCode.None, logStartOffset: log.logStartOffset })
+    return new Promise((resolve) => {
+      const wait = new DeletionWait(log, offset, new Set(replicas), resolve)
+      wait.deadlineMs = clock.nowMs() + timeoutMs
+      this.#waits.add(wait)
+      this.#deadlines.add(wait)
+      log.waits.wakeFollowers()
+      wake()
+    })
+  }
+
+  /** The replica's log begins at `logStartOffset`. */
+  onFetch(log: PartitionLog, replica: number, logStartOffset: number): void {
+    if (this.#waits.size === 0) return
+    for (const wait of this.#waits) {
+      if (wait.log !== log || logStartOffset < wait.offset || !wait.missing.delete(replica)) continue
+      wait.lowWatermark = Math.min(wait.lowWatermark, logStartOffset)
+      if (wait.missing.size === 0) this.#end(wait, ErrorCode.None)
+    }
+  }
+
+  /** Another replica may lead, or a broker may be down. */
+  onMetadataApplied(): void {
+    for (const wait of this.#waits) {
+      const { log, missing } = wait
+      const alive = this.#othersAlive(log)
+      for (const replica of missing) if (!alive.includes(replica)) missing.delete(replica)
+      const error = log.checkLeaderEpoch(-1)
+      if (error !== ErrorCode.None || missing.size === 0) this.#end(wait, error)
+    }
+  }
+
+  /** Ends the waits whose time is up. Once a tick. */
+  run(nowMs: number): void {
+    for (let due = this.#deadlines.popDue(nowMs); due !== undefined; due = this.#deadlines.popDue(nowMs)) {
+      this.#end(due, ErrorCode.RequestTimedOut)
+    }
+  }
+
+  /** When `run` must be called at the latest: Infinity for never. */
+  nextDeadlineMs(): number {
+    return this.#deadlines.nextMs()
+  }
+
+  #end(wait: DeletionWait, error: ErrorCode): void {
+    this.#waits.delete(wait)
+    this.#deadlines.remove(wait)
+    const logStartOffset = error === ErrorCode.None ? Math.min(wait.lowWatermark, wait.log.logStartOffset) : -1
+    wait.resolve({ error, logStartOffset })
+  }
+
+  #othersAlive({ identity }: PartitionLog): readonly number[] {
+    const { hasFollowers, image, nodeId } = this.#options
+    const replicas = image.topics.byId(identity.topicId)?.partitions[identity.partition]?.replicas
+    if (!hasFollowers || replicas === undefined) return []
+    return replicas.filter((id) => id !== nodeId && image.brokers.isAlive(id))
+  }
+}
+
+class DeletionWait implements Timed {
+  readonly log: PartitionLog
+  readonly offset: number
+  /** Replicas that may still have records before the offset. */
+  readonly missing: Set<number>
+  readonly resolve: (answer: DeletionAnswer) => void
+  lowWatermark = Number.POSITIVE_INFINITY
+  deadlineMs = 0
+  heapIndex = -1
+
+  constructor(log: PartitionLog, offset: number, missing: Set<number>, resolve: (answer: DeletionAnswer) => void) {
+    this.log = log
+    this.offset = offset
+    this.missing = missing
+    this.resolve = resolve
+  }
+}

@@ -1,0 +1,259 @@
+// Follows the partitions of this shard that other brokers lead: one fetcher for each of these brokers.
+//
+// Owner: the shard. Metadata says which broker leads a partition. Its notices come after the logs have changed with it.
+import { replicationBytes } from '../../config/limits.ts'
+import type { Settings } from '../../config/settings.ts'
+import { isInternalTopic } from '../../controller/topic-names.ts'
+import type { PartitionLog } from '../../log/partition-log.ts'
+import type { Arena } from '../../memory/arena.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import type { ImageListener } from '../../metadata/listener.ts'
+import type { TopicImage } from '../../metadata/topics.ts'
+import type { Log } from '../../observe/log.ts'
+import type { Truncations } from '../../storage/removal/truncations.ts'
+import type { PartitionRoute, Routes } from '../../storage/routes.ts'
+import type { LogStarts } from '../../upkeep/log-starts.ts'
+import type { InternTable } from '../../wire/intern.ts'
+import { Reader } from '../../wire/reader.ts'
+import type { BrokerLinks } from '../inter-broker/broker-links.ts'
+import { FollowedPartition } from './followed-partition.ts'
+import type { TrustedRuns } from './follower-appends.ts'
+import { FollowerChanges, type FollowerChangesOptions } from './follower-changes.ts'
+import { type FetchSettings, LeaderFetcher } from './replica-fetcher.ts'
+import type { ReplicationThrottles } from './replication-throttles.ts'
+
+/** To look again whether a log can be opened, whose files of before are being removed. */
+const REOPEN_MS = 50
+
+export interface FollowerFetchesOptions {
+  shardIndex: number
+  nodeId: number
+  settings: Settings
+  image: MetadataImage
+  routes: Routes
+  names: InternTable
+  topicIds: InternTable
+  arena: Arena
+  links: BrokerLinks
+  trustedRuns: TrustedRuns
+  directWrites: FollowerChangesOptions['directWrites']
+  truncations: Truncations
+  starts: LogStarts
+  throttles: ReplicationThrottles
+  isDiskFull: () => boolean
+  log: Log
+  onFailure: (error: Error) => void
+  /** Of this tick. */
+  nowMs: () => number
+  /** Has a tick run soon. */
+  wake: () => void
+}
+
+export class FollowerFetches implements ImageListener {
+  readonly #options: FollowerFetchesOptions
+  readonly #reader: Reader
+  readonly #settings: FetchSettings
+  readonly #changes: FollowerChanges
+  /** By the id of the leader. */
+  readonly #fetchers = new Map<number, LeaderFetcher>()
+  /** By topic id and number. */
+  readonly #followed = new Map<string, (FollowedPartition | undefined)[]>()
+  /** Partitions whose logs could not be opened yet. */
+  #unopened: PartitionRoute[] = []
+  #reopenAtMs = Number.POSITIVE_INFINITY
+  #isOpen = false
+
+  constructor(options: FollowerFetchesOptions) {
+    this.#options = options
+    const { settings, names, topicIds, arena } = options
+    this.#reader = new Reader(names, topicIds)
+    // With half of the memory that is kept for answers there is room for the next one.
+    const bytesMax = Math.min(settings['replica.fetch.response.max.bytes'], replicationBytes(arena.bytes.length) / 2)
+    this.#settings = {
+      waitMs: settings['replica.fetch.wait.max.ms'],
+      bytesMax,
+      partitionBytesMax: Math.min(settings['replica.fetch.max.bytes'], bytesMax),
+      pauseMsMax: settings['replica.fetch.backoff.ms'],
+    }
+    this.#changes = new FollowerChanges(options)
+  }
+
+  /** The logs are complete, and have a journal. */
+  open(routes: Iterable<PartitionRoute>): void {
+    this.#isOpen = true
+    for (const { topic, partition } of routes) this.#look(topic.image, partition)
+    this.#connect()
+  }
+
+  /** Nothing more is fetched. Resolves when no log is being changed. */
+  close(): Promise<void> {
+    this.#isOpen = false
+    for (const fetcher of this.#fetchers.values()) fetcher.close()
+    this.#fetchers.clear()
+    this.#followed.clear()
+    this.#unopened = []
+    return this.#changes.idle()
+  }
+
+  /** Once a tick, after the disk's work. */
+  run(nowMs: number): void {
+    if (this.#unopened.length > 0) this.#reopen(nowMs)
+    for (const fetcher of this.#fetchers.values()) fetcher.run(nowMs)
+  }
+
+  /** When `run` must be called at the latest: Infinity for never. */
+  nextDeadlineMs(): number {
+    let nextMs = this.#reopenAtMs
+    for (const fetcher of this.#fetchers.values()) nextMs = Math.min(nextMs, fetcher.nextDeadlineMs())
+    return nextMs
+  }
+
+  /** A consumer reads from a log that is followed here. */
+  onRead({ identity }: PartitionLog): void {
+    const partition = this.#find(identity.topicId, identity.partition)
+    if (partition !== undefined) this.#fetchers.get(partition.leaderId)?.onRead(partition)
+  }
+
+  // --- a partition moves to another shard: see moving-partition.ts ---------------------------------------------------
+
+  /** Some log is being truncated, begun anew or synced for its leader. */
+  get isChanging(): boolean {
+    return !this.#changes.isIdle
+  }
+
+  /** The partition is not fetched until `onMoved`. */
+  onMoving({ topic, partition }: PartitionRoute): void {
+    if (this.#isOpen) this.#look(topic.image, partition)
+  }
+
+  /** If the partition is here now, its fetcher connects anew: the fetch in flight may wait long at the leader, and does not name it. */
+  onMoved({ topic, partition }: PartitionRoute): void {
+    if (!this.#isOpen) return
+    this.#look(topic.image, partition)
+    const followed = this.#find(topic.image.topicId, partition)
+    if (followed !== undefined) this.#fetchers.get(followed.leaderId)!.close()
+    this.#connect()
+  }
+
+  // --- metadata -----------------------------------------------------------------------------------------------------
+
+  partitionAdded(topic: TopicImage, partition: number): void {
+    if (this.#isOpen) this.#look(topic, partition)
+  }
+
+  partitionChanged(topic: TopicImage, partition: number): void {
+    if (this.#isOpen) this.#look(topic, partition)
+  }
+
+  topicDeleted({ topicId }: TopicImage): void {
+    for (const partition of this.#followed.get(topicId) ?? []) if (partition !== undefined) this.#leave(partition)
+    this.#followed.delete(topicId)
+  }
+
+  batchApplied(): void {
+    if (this.#isOpen) this.#connect()
+  }
+
+  /** Brokers may have moved. A fetcher that has no partition left ends. */
+  #connect(): void {
+    const { image, settings } = this.#options
+    for (const [leaderId, fetcher] of this.#fetchers) {
+      const endPoint = image.brokers.endPoint(leaderId, settings['inter.broker.listener.name'])
+      if (fetcher.isEmpty) {
+        fetcher.close()
+        this.#fetchers.delete(leaderId)
+      } else if (endPoint !== undefined) fetcher.connect(endPoint.host, endPoint.port)
+    }
+  }
+
+  // --- which partitions are followed --------------------------------------------------------------------------------
+
+  /** Follows the partition, or follows it no more, as metadata has it now. */
+  #look(topic: TopicImage, partition: number): void {
+    const { nodeId, shardIndex, routes } = this.#options
+    const route = routes.topicById(topic.topicId)?.partitions[partition]
+    const { leader } = topic.partitions[partition]!
+    const isHere =
+      route !== undefined && route.shard === shardIndex && route.placement === 'here' && route.moved === null
+    const isFollower = isHere && leader >= 0 && leader !== nodeId
+    const known = this.#find(topic.topicId, partition)
+    if (known !== undefined) {
+      if (isFollower && known.leaderId === leader && known.log === route.log) {
+        this.#fetchers.get(leader)!.onChanged(known)
+        return
+      }
+      this.#leave(known)
+      this.#followed.get(topic.topicId)![partition] = undefined
+    }
+    if (isFollower) this.#follow(route, leader)
+  }
+
+  #follow(route: PartitionRoute, leaderId: number): void {
+    const log = this.#options.routes.logOf(route)
+    if (log === null) {
+      this.#unopened.push(route)
+      this.#reopenAtMs = 0
+      this.#options.wake()
+      return
+    }
+    const followed = new FollowedPartition(route, log, leaderId)
+    const { topicId } = route.topic.image
+    let ofTopic = this.#followed.get(topicId)
+    if (ofTopic === undefined) {
+      ofTopic = []
+      this.#followed.set(topicId, ofTopic)
+    }
+    ofTopic[route.partition] = followed
+    this.#fetcherOf(leaderId).add(followed)
+  }
+
+  #leave(partition: FollowedPartition): void {
+    this.#fetchers.get(partition.leaderId)?.remove(partition)
+  }
+
+  #reopen(nowMs: number): void {
+    if (nowMs < this.#reopenAtMs) return
+    const routes = this.#unopened
+    this.#unopened = []
+    for (const { topic, partition } of routes) this.#look(topic.image, partition)
+    this.#reopenAtMs = this.#unopened.length > 0 ? nowMs + REOPEN_MS : Number.POSITIVE_INFINITY
+    this.#connect()
+  }
+
+  #find(topicId: string, partition: number): FollowedPartition | undefined {
+    return this.#followed.get(topicId)?.[partition]
+  }
+
+  /** Offset commits and transactions go on while disks are full. They wait for the ISR of the internal topics, so it copies on. */
+  #hasRoom({ route }: FollowedPartition): boolean {
+    const { isDiskFull, nodeId } = this.#options
+    if (!isDiskFull()) return true
+    const { name, partitions } = route.topic.image
+    return isInternalTopic(name) && partitions[route.partition]!.isr.includes(nodeId)
+  }
+
+  #fetcherOf(leaderId: number): LeaderFetcher {
+    const known = this.#fetchers.get(leaderId)
+    if (known !== undefined) return known
+    const { nodeId, image, routes, links, trustedRuns, throttles, log, nowMs, wake } = this.#options
+    const fetcher = new LeaderFetcher({
+      nodeId,
+      leaderId,
+      settings: this.#settings,
+      links,
+      reader: this.#reader,
+      brokerEpoch: () => image.brokers.get(nodeId)?.epoch ?? -1,
+      find: (topicId, partition) => this.#find(topicId, partition),
+      topicIdOf: (name) => routes.topicByName(name)?.image.topicId,
+      hasRoom: (partition) => this.#hasRoom(partition),
+      trustedRuns,
+      changes: this.#changes,
+      throttles,
+      log,
+      nowMs,
+      wake,
+    })
+    this.#fetchers.set(leaderId, fetcher)
+    return fetcher
+  }
+}

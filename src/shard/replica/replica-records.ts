@@ -1,0 +1,58 @@
+// Reads committed records of a partition from another replica, to mend what the disk has changed in this one. It asks as a consumer does,
+// which any replica serves.
+//
+// Owner: the shard.
+import { fetchRequest } from '../../client/record-requests.ts'
+import type { PartitionLog } from '../../log/partition-log.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import { FetchResponse, fetchApi, readFetchResponse, writeFetchRequest } from '../../wire/generated/01-fetch.ts'
+import type { Reader } from '../../wire/reader.ts'
+import type { BrokerQuestions } from '../inter-broker/broker-requests.ts'
+
+/** The first version that names a topic by its id. */
+const VERSION = 13
+const BYTES_MAX = 1 << 20
+
+export class ReplicaRecords {
+  readonly #nodeId: number
+  readonly #image: MetadataImage
+  readonly #others: BrokerQuestions
+
+  constructor(nodeId: number, image: MetadataImage, others: BrokerQuestions) {
+    this.#nodeId = nodeId
+    this.#image = image
+    this.#others = others
+  }
+
+  /** The other replicas in sync, the leader first. */
+  holdersOf({ identity }: PartitionLog): number[] {
+    const partition = this.#image.topics.byId(identity.topicId)?.partitions[identity.partition]
+    if (partition === undefined) return []
+    const others = partition.isr.filter((id) => id !== this.#nodeId)
+    return others.sort((a, b) => Number(b === partition.leader) - Number(a === partition.leader))
+  }
+
+  /** Whole batches from the one that holds `offset` on. Null if the broker has none for us. */
+  async read(brokerId: number, { identity }: PartitionLog, offset: number): Promise<Uint8Array | null> {
+    const request = fetchRequest(identity.topic, [[identity.partition, offset]], { maxBytes: BYTES_MAX })
+    request.topics.at(0).topicId = identity.topicId
+    const records = await this.#others.ask(brokerId, {
+      apiKey: fetchApi.key,
+      apiVersion: VERSION,
+      write: (writer) => writeFetchRequest(writer, VERSION, request),
+      read: recordsIn,
+    })
+    return records === null || records.length === 0 ? null : records
+  }
+}
+
+/** A copy, because the answer's memory is another's soon. */
+function recordsIn(reader: Reader): Uint8Array {
+  const { errorCode, responses } = readFetchResponse(reader, VERSION, new FetchResponse())
+  const none = new Uint8Array()
+  if (errorCode !== ErrorCode.None || responses.count === 0 || responses.at(0).partitions.count === 0) return none
+  const data = responses.at(0).partitions.at(0)
+  if (data.errorCode !== ErrorCode.None || data.recordsLength <= 0) return none
+  return reader.bytes.slice(data.recordsOffset, data.recordsOffset + data.recordsLength)
+}

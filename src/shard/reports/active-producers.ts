@@ -1,0 +1,26 @@
+// Lists the producers that the partitions of a shard remember, and their open transactions, for DescribeProducers.
+//
+// Owner: the shard.
+import type { ActiveProducer, PartitionName } from '../../api/define-api.ts'
+import type { PartitionLog } from '../../log/partition-log.ts'
+import { snapshotOf } from '../../log/segment/producer-snapshot.ts'
+import type { Routes } from '../../storage/routes.ts'
+
+/** The producers of each partition, in order; none for partitions that live elsewhere. */
+export function activeProducers(routes: Routes, partitions: readonly PartitionName[]): ActiveProducer[][] {
+  return partitions.map(({ topic, partition }) => {
+    const log = routes.logOf(routes.topicByName(topic)?.partitions[partition])
+    return log ? producersOf(log) : []
+  })
+}
+
+function producersOf({ producers, transactions }: PartitionLog): ActiveProducer[] {
+  return snapshotOf(producers, transactions).map((row) => ({
+    producerId: row.producerId,
+    producerEpoch: row.epoch,
+    lastSequence: row.lastSequence,
+    lastTimestamp: row.timestamp,
+    coordinatorEpoch: row.coordinatorEpoch,
+    currentTxnStartOffset: row.transactionFirstOffset,
+  }))
+}

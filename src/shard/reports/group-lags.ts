@@ -1,0 +1,137 @@
+// How far the groups of a shard's coordinators are behind the ends of the partitions they read, for metrics.
+//
+// Owner: the shard. Nothing is kept: committed offsets are read where they are, and the end of each partition is asked once of its
+// leader: another shard, or another broker.
+
+import type { Clock } from '../../lib/env.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import { ErrorCode, errorName } from '../../model/error-codes.ts'
+import { LATEST } from '../../model/offset-marks.ts'
+import type { Routes } from '../../storage/routes.ts'
+import {
+  type ListOffsetsRequest,
+  type ListOffsetsResponse,
+  listOffsetsApi,
+  readListOffsetsResponse,
+  writeListOffsetsRequest,
+} from '../../wire/generated/02-list-offsets.ts'
+import type { GroupCoordinators } from '../coordinators/group-coordinators.ts'
+import type { Queries } from '../fetch/queries.ts'
+import type { BrokerQuestions } from '../inter-broker/broker-requests.ts'
+
+const ANY_EPOCH = -1
+const CONSUMER = -1
+/** A longer id is no label: clients make them up. */
+const GROUP_ID_LENGTH_MAX = 255
+/** A scrape waits two seconds for a shard, and must get the other lags when one leader is silent. */
+const LEADER_MS_MAX = 1500
+
+export interface GroupLag {
+  readonly group: string
+  readonly topic: string
+  readonly partition: number
+  readonly committedOffset: number
+  readonly endOffset: End
+}
+
+/** The end of a partition, or why it is unknown. */
+type End = number | { readonly unknown: string }
+
+export interface GroupLags {
+  readonly lags: readonly GroupLag[]
+  /** How many there are beside these. */
+  readonly leftOut: number
+}
+
+export interface GroupLagsOptions {
+  readonly nodeId: number
+  readonly image: MetadataImage
+  readonly clock: Pick<Clock, 'sleep'>
+  readonly coordinators: Pick<GroupCoordinators, 'forEachCommitted'>
+  readonly routes: Pick<Routes, 'topicByName'>
+  readonly queries: Pick<Queries, 'offsetFor'>
+  readonly others: Pick<BrokerQuestions, 'ask'>
+}
+
+/** Partitions by topic. */
+type Partitions = Map<string, Set<number>>
+type SetEnd = (topic: string, partition: number, end: End) => void
+
+/** Not more than `countMax`. A partition that does not exist any more has none. */
+export async function groupLags(options: GroupLagsOptions, countMax: number): Promise<GroupLags> {
+  const { nodeId, image, coordinators } = options
+  const committed: Omit<GroupLag, 'endOffset'>[] = []
+  const byLeader = new Map<number, Partitions>()
+  let leftOut = 0
+  coordinators.forEachCommitted((group, topic, partition, committedOffset) => {
+    const leader = image.topics.byName(topic)?.partitions[partition]?.leader
+    if (leader === undefined) return
+    if (committed.length === countMax || group.length > GROUP_ID_LENGTH_MAX) return void leftOut++
+    committed.push({ group, topic, partition, committedOffset })
+    const led: Partitions = byLeader.get(leader) ?? new Map()
+    byLeader.set(leader, led.set(topic, (led.get(topic) ?? new Set<number>()).add(partition)))
+  })
+  const ends = new Map<string, End>()
+  const setEnd: SetEnd = (topic, partition, end) => ends.set(`${topic}-${partition}`, end)
+  await Promise.all(
+    Array.from(byLeader, ([leader, led]) =>
+      leader === nodeId ? findLocalEnds(options, led, setEnd) : findRemoteEnds(options, leader, led, setEnd),
+    ),
+  )
+  return {
+    lags: committed.map((each) => ({ ...each, endOffset: ends.get(`${each.topic}-${each.partition}`)! })),
+    leftOut,
+  }
+}
+
+async function findLocalEnds({ routes, queries }: GroupLagsOptions, led: Partitions, setEnd: SetEnd): Promise<void> {
+  const asked = [...led].flatMap(([topic, partitions]) =>
+    Array.from(partitions, async (partition) => {
+      const route = routes.topicByName(topic)!.partitions[partition]!
+      const { error, offset } = await queries.offsetFor(route, LATEST, ANY_EPOCH)
+      setEnd(topic, partition, endOf(error, offset))
+    }),
+  )
+  await Promise.all(asked)
+}
+
+async function findRemoteEnds(
+  options: GroupLagsOptions,
+  leader: number,
+  led: Partitions,
+  setEnd: SetEnd,
+): Promise<void> {
+  const { image, clock, others } = options
+  const isAlive = image.brokers.isAlive(leader)
+  const unknown = isAlive ? `broker ${leader} does not answer` : 'offline'
+  for (const [topic, partitions] of led) for (const partition of partitions) setEnd(topic, partition, { unknown })
+  if (!isAlive) return
+  const asked = others.ask<ListOffsetsResponse>(leader, {
+    apiKey: listOffsetsApi.key,
+    apiVersion: listOffsetsApi.maxVersion,
+    apiVersionMin: listOffsetsApi.minVersion,
+    write: (writer, version) => writeListOffsetsRequest(writer, version, requestFor(led)),
+    read: readListOffsetsResponse,
+  })
+  const response = await Promise.race([asked, clock.sleep(LEADER_MS_MAX)])
+  for (const { name, partitions } of response?.topics ?? []) {
+    for (const { partitionIndex, errorCode, offset } of partitions)
+      setEnd(name, partitionIndex, endOf(errorCode, offset))
+  }
+}
+
+function requestFor(led: Partitions): ListOffsetsRequest {
+  const topics = Array.from(led, ([name, partitions]) => ({
+    name,
+    partitions: Array.from(partitions, (partitionIndex) => ({
+      partitionIndex,
+      currentLeaderEpoch: ANY_EPOCH,
+      timestamp: LATEST,
+    })),
+  }))
+  return { replicaId: CONSUMER, isolationLevel: 0, topics, timeoutMs: LEADER_MS_MAX }
+}
+
+function endOf(error: number, offset: number): End {
+  return error === ErrorCode.None ? offset : { unknown: errorName(error) }
+}

@@ -1,0 +1,14 @@
+// Says how many bytes each log of a shard has, for DescribeLogDirs. Owner: the shard.
+import type { LogSize } from '../../api/define-api.ts'
+import type { LogSummary } from '../../log/log-summary.ts'
+
+/** The logs that can be read. */
+export function logSizes(logs: Iterable<LogSummary>): LogSize[] {
+  const sizes: LogSize[] = []
+  for (const { identity, segments, isClosed } of logs) {
+    const { topic, partition } = identity
+    const bytes = segments.reduce((sum, { appendedBytes }) => sum + appendedBytes, 0)
+    if (!isClosed) sizes.push({ topic, partition, bytes })
+  }
+  return sizes
+}

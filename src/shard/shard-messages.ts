@@ -1,0 +1,93 @@
+// Messages from other shards, by kind: each goes to whoever answers its request, or asked for its answer.
+//
+// Owner: the shard. A request from a peer that knows newer metadata waits until this shard has applied it, so that a
+// handle always means the same partition to both.
+import { MESSAGE_WORDS } from '../ring/descriptor.ts'
+import { AcceptedConnection } from './cross-shard/messages/accepted.ts'
+import * as kind from './cross-shard/messages/kinds.ts'
+import { metadataVersionOf } from './cross-shard/messages/message.ts'
+import type { ShardOptions } from './shard-options.ts'
+import type { ShardParts } from './shard-parts.ts'
+
+export class PeerMessages {
+  readonly #shard: ShardParts
+  readonly #onAccepted: ShardOptions['onAccepted']
+  readonly #accepted = new AcceptedConnection()
+  /** Requests about metadata that is not applied here yet, oldest first. */
+  #parked: { thread: number; words: Int32Array }[] = []
+
+  constructor(shard: ShardParts, onAccepted: ShardOptions['onAccepted']) {
+    this.#shard = shard
+    this.#onAccepted = onAccepted
+  }
+
+  onMessage(thread: number, words: Int32Array, at: number): void {
+    const { coordinatorRequests, deletions, markers, peerFetches, peers, produces, queries } = this.#shard
+    switch (words[at]) {
+      case kind.PRODUCE_ANSWER:
+      case kind.FETCH_ANSWER:
+      case kind.LIST_OFFSETS_ANSWER:
+      case kind.EPOCH_END_ANSWER:
+        peers.deliver(thread, words, at)
+        return
+      case kind.WATCH_ANSWER:
+      case kind.GROUP_ANSWER:
+      case kind.DELETE_RECORDS_ANSWER:
+      case kind.WRITE_MARKER_ANSWER:
+        peers.deliverTold(words, at)
+        return
+      case kind.RELIEVE:
+        this.#shard.relieve()
+        return
+    }
+    if (metadataVersionOf(words, at) > this.#shard.metadataVersion) {
+      this.#parked.push({ thread, words: words.slice(at, at + MESSAGE_WORDS) })
+      return
+    }
+    switch (words[at]) {
+      case kind.ACCEPTED:
+        this.#accept(this.#accepted.read(words, at))
+        return
+      case kind.PRODUCE:
+        produces.onPeerProduce(thread, words, at)
+        return
+      case kind.FETCH:
+        peerFetches.onFetch(thread, words, at)
+        return
+      case kind.WATCH:
+        peerFetches.onWatch(thread, words, at)
+        return
+      case kind.CANCEL:
+        peerFetches.onCancel(thread, words, at)
+        return
+      case kind.LIST_OFFSETS:
+        queries.onPeerListOffsets(thread, words, at)
+        return
+      case kind.EPOCH_END:
+        queries.onPeerEpochEnd(thread, words, at)
+        return
+      case kind.DELETE_RECORDS:
+        deletions.onPeerRequest(thread, words, at)
+        return
+      case kind.WRITE_MARKER:
+        markers.onPeerRequest(thread, words, at)
+        return
+      case kind.GROUP_REQUEST:
+        coordinatorRequests.onPeerRequest(thread, words, at)
+        return
+      case kind.GROUP_GONE:
+        coordinatorRequests.onPeerGone(thread, words, at)
+    }
+  }
+
+  #accept({ descriptor, listener, addressSlot, isKnown }: AcceptedConnection): void {
+    this.#onAccepted(descriptor, listener, addressSlot, isKnown)
+  }
+
+  onMetadataApplied(): void {
+    if (this.#parked.length === 0) return
+    const parked = this.#parked
+    this.#parked = []
+    for (const { thread, words } of parked) this.onMessage(thread, words, 0)
+  }
+}

@@ -1,0 +1,144 @@
+// Has partitions synced before a transaction that wrote to them is committed: those of topics whose records are acknowledged
+// before a sync (`millrace.durability=os`). Else a power cut could take a part of what the log says is committed.
+//
+// Owner: the shard of the coordinators. Every replica in the ISR is asked, because any of them may lead after a power cut. The request is
+// ListOffsets with a mark of ours. Apache Kafka's brokers do not know it: they sync when they see fit, and their replicas count as they are.
+// Replicas that join the ISR later sync by themselves: see `LeaderFetcher`.
+import type { TopicPartition } from '../../coordinator/transactions/border.ts'
+import type { Clock } from '../../lib/env.ts'
+import { READS_ALL } from '../../log/read/commit-limit.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import { lossAgeOfTimestamp, lossOfTimestamp, REPLICA_SYNCED, SYNCED } from '../../model/offset-marks.ts'
+import type { Routes } from '../../storage/routes.ts'
+import {
+  listOffsetsApi,
+  readListOffsetsResponse,
+  writeListOffsetsRequest,
+} from '../../wire/generated/02-list-offsets.ts'
+import type { Queries } from '../fetch/queries.ts'
+import type { BrokerQuestions } from '../inter-broker/broker-requests.ts'
+
+const SYNC_MS_MAX = 15_000
+const PAUSE_MS = 50
+const ANY_EPOCH = -1
+const VERSION = 6
+
+export interface PartitionSyncsOptions {
+  nodeId: number
+  image: MetadataImage
+  routes: Routes
+  clock: Clock
+  /** Whether each record of the topic is synced before it is acknowledged. */
+  isDurable: (topic: string) => boolean
+  queries: Queries
+  others: BrokerQuestions
+}
+
+interface Replica extends TopicPartition {
+  readonly broker: number
+  readonly leads: boolean
+}
+
+/** By replica that has synced: until when it may have lost records, by this node's wall clock. Below zero if it lost none. */
+type Synced = Map<string, number>
+
+export class PartitionSyncs {
+  readonly #options: PartitionSyncsOptions
+
+  constructor(options: PartitionSyncsOptions) {
+    this.#options = options
+  }
+
+  /**
+   * The partitions were written to since `sinceMs`. Resolves to TransactionAbortable if a power cut after that may have taken some of it,
+   * and to another error if some replica could not be asked for a while. Never rejects.
+   */
+  async sync(partitions: readonly TopicPartition[], sinceMs: number): Promise<ErrorCode> {
+    const { clock, isDurable } = this.#options
+    const endMs = clock.nowMs() + SYNC_MS_MAX
+    const unsynced = partitions.filter(({ topic }) => !isDurable(topic))
+    const synced: Synced = new Map()
+    for (let round = 0; ; round++) {
+      // The ISR may have changed since the last round.
+      const replicas = unsynced.flatMap((at) => this.#replicasOf(at))
+      // A follower that lost records has copied them again before it joined the ISR.
+      const isLost = (replica: Replica) => replica.leads && (synced.get(keyOf(replica)) ?? -1) >= sinceMs
+      if (replicas.some(isLost)) return ErrorCode.TransactionAbortable
+      const left = replicas.filter((replica) => !synced.has(keyOf(replica)))
+      if (left.length === 0) return ErrorCode.None
+      if (clock.nowMs() >= endMs) return ErrorCode.CoordinatorNotAvailable
+      if (round > 0) await clock.sleep(PAUSE_MS)
+      await this.#ask(left, synced)
+    }
+  }
+
+  /** A partition that is gone has none. One without a leader has one that never responds. */
+  #replicasOf(at: TopicPartition): Replica[] {
+    const found = this.#options.image.topics.byName(at.topic)?.partitions[at.partition]
+    if (found === undefined) return []
+    const { leader, isr } = found
+    return Array.from(new Set([leader, ...isr]), (broker) => ({ ...at, broker, leads: broker === leader }))
+  }
+
+  async #ask(replicas: readonly Replica[], synced: Synced): Promise<void> {
+    const asked = Array.from(new Set(replicas.map(({ broker }) => broker)), (broker) => {
+      const there = replicas.filter((replica) => replica.broker === broker)
+      return broker === this.#options.nodeId ? this.#askHere(there, synced) : this.#askThere(there, synced)
+    })
+    await Promise.all(asked)
+  }
+
+  async #askHere(replicas: readonly Replica[], synced: Synced): Promise<void> {
+    const { routes, queries } = this.#options
+    const asked = replicas.map(async (replica) => {
+      const route = routes.topicByName(replica.topic)?.partitions[replica.partition]
+      if (route === undefined) return
+      const { error, timestamp } = await queries.offsetFor(route, REPLICA_SYNCED, ANY_EPOCH, READS_ALL)
+      if (error === ErrorCode.None) synced.set(keyOf(replica), this.#lossOf(REPLICA_SYNCED, timestamp))
+    })
+    await Promise.all(asked)
+  }
+
+  /** The replicas are on one broker. If that is of an earlier version, it is asked again for those that it leads. */
+  async #askThere(replicas: readonly Replica[], synced: Synced, mark = REPLICA_SYNCED): Promise<void> {
+    const { nodeId, others } = this.#options
+    const { broker } = replicas[0]!
+    const topics = Array.from(new Set(replicas.map(({ topic }) => topic)), (name) => ({
+      name,
+      partitions: replicas
+        .filter(({ topic }) => topic === name)
+        .map(({ partition }) => ({ partitionIndex: partition, currentLeaderEpoch: ANY_EPOCH, timestamp: mark })),
+    }))
+    const request = { replicaId: nodeId, isolationLevel: 0, topics, timeoutMs: 0 }
+    const response = await others.ask(broker, {
+      apiKey: listOffsetsApi.key,
+      apiVersion: VERSION,
+      write: (writer) => writeListOffsetsRequest(writer, VERSION, request),
+      read: (reader) => readListOffsetsResponse(reader, VERSION),
+    })
+    const results = new Map(
+      response?.topics.flatMap(({ name: topic, partitions }) =>
+        partitions.map((each) => [keyOf({ broker, topic, partition: each.partitionIndex }), each] as const),
+      ),
+    )
+    const again: Replica[] = []
+    for (const replica of replicas) {
+      const key = keyOf(replica)
+      const result = results.get(key)
+      if (result?.errorCode === ErrorCode.None) synced.set(key, this.#lossOf(mark, result.timestamp))
+      if (result?.errorCode !== ErrorCode.UnsupportedVersion) continue
+      if (replica.leads && mark === REPLICA_SYNCED) again.push(replica)
+      else synced.set(key, -1)
+    }
+    if (again.length > 0) await this.#askThere(again, synced, SYNCED)
+  }
+
+  #lossOf(mark: number, timestamp: number): number {
+    return mark === SYNCED ? lossOfTimestamp(timestamp) : this.#options.clock.wallMs() - lossAgeOfTimestamp(timestamp)
+  }
+}
+
+function keyOf({ broker, topic, partition }: Omit<Replica, 'leads'>): string {
+  return `${broker} ${partition} ${topic}`
+}

@@ -1,0 +1,198 @@
+// Carries logs with few batches forward. When a journal file is to be freed, their batches are written once more at the journal's
+// head, which is cheaper than a segment write for each log.
+//
+// Owner: the shard. The journal asks when it begins a group; every group before that one is synced. A log's whole tail is carried, in
+// order. Batches that no group has yet are left out: they follow in this group or a later one.
+//
+// Why replay finds everything, however often a batch was carried. The copy of a batch in the latest group is its last copy.
+//   - The last copies of a log's batches are in order, because a carry takes all batches that are in groups, behind those groups.
+//   - The last copy of a batch that is not drained is always there, because a file is freed only when its batches lie durably in a
+//     later group too.
+// Replay appends a batch that begins where its log ends. When it comes to a last copy, it has all batches before that one (by
+// induction), so it appends the batch unless an older copy did. Batches that it skips are older copies, or follow a batch whose last
+// copy is still to come.
+//
+// A carried batch moves to memory that only carried batches share. Otherwise each would keep the whole block it was received into.
+import { GROUP_ENTRY_BYTES } from '../../journal/group.ts'
+import type { CarriedBatches, Journal } from '../../journal/journal.ts'
+import { List, removeFirst } from '../../lib/list.ts'
+import { type Batch, KEPT } from '../../log/batch.ts'
+import type { PartitionLog } from '../../log/partition-log.ts'
+import type { Arena, ArenaView } from '../../memory/arena.ts'
+import { Pieces } from '../../memory/pieces.ts'
+import type { Drainer } from '../write/drainer.ts'
+
+export interface CarrierOptions {
+  /** The own arena's number. */
+  shardIndex: number
+  arena: Arena
+  arenas: readonly ArenaView[]
+  drainer: Drainer
+  /** The most that one group carries, so no log with more is carried. */
+  groupBytesMax: number
+  onCarried: (batches: number, bytes: number) => void
+  /** Has the journal look soon. */
+  wake: () => void
+}
+
+export class Carrier implements CarriedBatches {
+  readonly #options: CarrierOptions
+  readonly #pieces: Pieces
+  readonly #waiting: PartitionLog[] = []
+  /** The group in flight: the logs in it, where the carried batches of each end, and the blocks that are held for its write. */
+  readonly #logs = new List<PartitionLog>()
+  readonly #ends: number[] = []
+  readonly #blocks: number[] = []
+  #bytes = 0
+  /** Callbacks that resolve the promises of `carry`. */
+  #awaiting: (() => void)[] = []
+
+  constructor(options: CarrierOptions) {
+    this.#options = options
+    this.#pieces = new Pieces(options.arena)
+  }
+
+  get isEmpty(): boolean {
+    return this.#waiting.length === 0
+  }
+
+  /** Resolves when each of the logs is carried, or is being drained because it could not be. */
+  carry(logs: readonly PartitionLog[]): Promise<void> {
+    if (logs.length === 0) return Promise.resolve()
+    this.#waiting.push(...logs)
+    this.#options.wake()
+    return new Promise((resolve) => this.#awaiting.push(resolve))
+  }
+
+  /** Recovery only. Keeps the log's batches in memory, without the block they were read into. False if there is no room. */
+  keep(log: PartitionLog): boolean {
+    const tail = log.tail!
+    for (let i = 0; i < tail.count; i++) {
+      const batch = tail.at(i)
+      if (batch.sequence === KEPT) continue
+      if (!this.#moveBatch(batch)) return false
+      batch.sequence = KEPT
+    }
+    tail.timesCarried = 1
+    return true
+  }
+
+  onGroupStarting(journal: Journal, sequence: number, bytesMax: number): void {
+    const { drainer, groupBytesMax } = this.#options
+    const limit = Math.min(groupBytesMax, bytesMax)
+    let bytes = 0
+    let count = 0
+    for (; count < this.#waiting.length; count++) {
+      const log = this.#waiting[count]!
+      if (log.isClosed || drainer.isDraining(log)) continue
+      // Behind the record of the cut its batches would come back.
+      if (log.isTruncating) {
+        drainer.start(log)
+        continue
+      }
+      const logBytes = carriedBytesOf(log, sequence)
+      if (logBytes === 0) continue
+      if (bytes + logBytes > limit && logBytes <= groupBytesMax) break
+      if (logBytes > groupBytesMax || !this.#move(log, sequence)) drainer.start(log)
+      else {
+        this.#carry(journal, log, sequence)
+        bytes += logBytes
+      }
+    }
+    removeFirst(this.#waiting, count)
+    if (this.#waiting.length === 0 && this.#logs.count === 0) this.#tellCarried()
+  }
+
+  /** The journal has no file for the group. A file becomes free only when these logs are drained instead. */
+  onNoRoom(): void {
+    for (let i = 0; i < this.#logs.count; i++) this.#options.drainer.start(this.#logs.at(i))
+    for (const log of this.#waiting.splice(0)) this.#options.drainer.start(log)
+    this.#letGo()
+    this.#tellCarried()
+  }
+
+  onGroupDurable(sequence: number): void {
+    if (this.#logs.count === 0 && this.#awaiting.length === 0) return
+    const { drainer, onCarried } = this.#options
+    let batches = 0
+    for (let i = 0; i < this.#logs.count; i++) {
+      const log = this.#logs.at(i)
+      const { tail } = log
+      let count = 0
+      while (tail !== null && count < tail.count && tail.at(count).nextOffset <= this.#ends[i]!) {
+        tail.at(count++).sequence = sequence
+      }
+      // The log may be drained by now.
+      if (tail === null || count === 0 || log.isClosed) continue
+      batches += count
+      tail.timesCarried++
+      drainer.onCarried(log, sequence)
+    }
+    if (this.#logs.count > 0) onCarried(batches, this.#bytes)
+    this.#letGo()
+    if (this.#waiting.length === 0) this.#tellCarried()
+  }
+
+  #carry(journal: Journal, log: PartitionLog, sequence: number): void {
+    const tail = log.tail!
+    let end = 0
+    for (let i = 0; i < tail.count && isGrouped(tail.at(i), sequence); i++) {
+      const batch = tail.at(i)
+      journal.addCarried(batch)
+      // The batch may be drained, and its memory given back, before the disk has read it.
+      this.#options.arena.hold(batch.block)
+      this.#blocks.push(batch.block)
+      this.#bytes += batch.length
+      end = batch.nextOffset
+    }
+    this.#logs.push(log)
+    this.#ends.push(end)
+  }
+
+  /** Moves the carried batches to their own memory. False if there is no room. No write reads the old place by now. */
+  #move(log: PartitionLog, sequence: number): boolean {
+    const tail = log.tail!
+    for (let i = 0; i < tail.count && isGrouped(tail.at(i), sequence); i++) {
+      if (!this.#moveBatch(tail.at(i))) return false
+    }
+    return true
+  }
+
+  #moveBatch(batch: Batch): boolean {
+    const { shardIndex, arena, arenas } = this.#options
+    const from = arenas[batch.arena]!
+    const offset = this.#pieces.put(from.bytes.subarray(batch.offset, batch.offset + batch.length))
+    if (offset < 0) return false
+    from.release(batch.block)
+    batch.arena = shardIndex
+    batch.block = arena.blockOf(offset)
+    batch.offset = offset
+    return true
+  }
+
+  #letGo(): void {
+    for (const block of this.#blocks) this.#options.arena.release(block)
+    this.#blocks.length = 0
+    this.#ends.length = 0
+    this.#logs.clear()
+    this.#bytes = 0
+  }
+
+  #tellCarried(): void {
+    for (const resolve of this.#awaiting.splice(0)) resolve()
+  }
+}
+
+/** The bytes that the log takes in a group when it is carried. */
+function carriedBytesOf({ tail }: PartitionLog, sequence: number): number {
+  let bytes = 0
+  for (let i = 0; tail !== null && i < tail.count && isGrouped(tail.at(i), sequence); i++) {
+    bytes += GROUP_ENTRY_BYTES + tail.at(i).length
+  }
+  return bytes
+}
+
+/** Whether the batch lies in a group before `sequence`, or was kept by recovery. */
+function isGrouped(batch: Batch, sequence: number): boolean {
+  return batch.sequence !== 0 && batch.sequence < sequence
+}

@@ -1,0 +1,182 @@
+// Frees journal files, so that they can be written again: syncs the segments, and writes a checkpoint that says so. It does that when the
+// journal is short of files and the oldest is cleared (journal-clearer.ts), when many segments wait to be synced, and at a clean stop.
+//
+// Owner: the shard. There is one checkpoint at a time.
+//
+// Invariant: a journal file is free when each of its batches is in a synced segment that a checkpoint knows, or lies durably in a
+//            later group too.
+import { type CarryBounds, LIMITS } from '../../config/limits.ts'
+import type { PartitionCheckpoint } from '../../journal/checkpoint.ts'
+import type { CheckpointWriter } from '../../journal/checkpoint-writer.ts'
+import { forEachLimited } from '../../lib/limited.ts'
+import type { PartitionLog } from '../../log/partition-log.ts'
+import type { OffsetChange } from '../disk/offset-checkpoint.ts'
+import type { Drainer } from '../write/drainer.ts'
+import type { RowChanges } from './row-changes.ts'
+
+const FILES_AT_ONCE = 16
+
+export interface CheckpointerOptions {
+  drainer: Drainer
+  bounds: CarryBounds
+  rows: RowChanges
+  writer: CheckpointWriter
+  logs: () => Iterable<PartitionLog>
+  sleepingRows: () => Iterable<PartitionCheckpoint>
+  /** The journal needs the files of the groups before this one; 0 if it has free files. */
+  sequenceToFree: () => number
+  /** Every journal group before it is synced. */
+  unsyncedSequence: () => number
+  storeLeaderEpochs: (log: PartitionLog) => Promise<void>
+  /** Writes Kafka's own checkpoint, which is for its tools. Our checkpoint and the journal have the starts before. */
+  storeLogStarts: (changes: readonly OffsetChange[]) => Promise<void>
+  /** The log's row is durable: `isWalked` if it says that recovery believes its segments. */
+  onRow: (log: PartitionLog, isWalked: boolean) => void
+  /** A checkpoint is durable: journal groups before `replayFromSequence` are not needed any more. It has synced so many segments. */
+  onCheckpoint: (replayFromSequence: number, segments: number) => void
+  onFailure: (error: Error) => void
+}
+
+export class Checkpointer {
+  readonly #options: CheckpointerOptions
+  #running: Promise<void> | null = null
+  #isDue = false
+  #failure: Error | null = null
+  /** Callbacks that wait for the next checkpoint to be durable. */
+  #awaiting: (() => void)[] = []
+
+  constructor(options: CheckpointerOptions) {
+    this.#options = options
+  }
+
+  /** Begins a checkpoint in the background if one is needed. It looks again after each. */
+  start(): void {
+    if (this.#failure !== null || this.#running !== null || !this.#isNeeded()) return
+    this.#isDue = false
+    this.#begin(this.#write()).catch((error: Error) => this.#options.onFailure(error))
+  }
+
+  /**
+   * The disk has failed somewhere in this shard, so no checkpoint follows. A sync after a failed one succeeds, and does not tell that
+   * bytes were lost.
+   */
+  fail(error: Error): void {
+    this.#failure ??= error
+  }
+
+  /** As `start`, but with one checkpoint at least. */
+  startDue(): void {
+    this.#isDue = true
+    this.start()
+  }
+
+  /** Resolves when a checkpoint is durable that was begun later. */
+  checkpoint(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#awaiting.push(resolve)
+      this.startDue()
+    })
+  }
+
+  /** Resolves when the checkpoint in flight, if there is one, is durable. Rejects after a failure. */
+  async whenWritten(): Promise<void> {
+    await this.#running
+    if (this.#failure !== null) throw this.#failure
+  }
+
+  /** Rejects after a failure. */
+  async whenIdle(): Promise<void> {
+    while (this.#running !== null) await this.#running
+    if (this.#failure !== null) throw this.#failure
+  }
+
+  /** Writes the first checkpoint after a start, which has what recovery found. */
+  begin(): Promise<void> {
+    return this.#begin(this.#write())
+  }
+
+  /**
+   * Clean stop: drains everything that is durable, and writes a checkpoint. Each log needs a directory for that. So if there are more
+   * than `logsMax`, the logs with little stay in the journal. Resolves to how many stay.
+   */
+  async finish(logsMax: number): Promise<number> {
+    // A checkpoint may begin between the end of the wait and this task's next step. Two would write one file.
+    do await this.whenIdle()
+    while (this.#running !== null)
+    const { drainer, bounds } = this.#options
+    const logs = [...drainer.dirty].filter(({ isClosed }) => !isClosed)
+    const drained = logs.length <= logsMax ? logs : logs.filter(({ tail }) => tail!.byteLength > bounds.logBytesMax)
+    await this.#begin(this.#drain(drained))
+    return logs.length - drained.length
+  }
+
+  #begin(work: Promise<void>): Promise<void> {
+    const failed = (error: Error) => {
+      this.fail(error)
+      throw error
+    }
+    this.#running = work.catch(failed).finally(() => {
+      this.#running = null
+      this.start()
+    })
+    return this.#running
+  }
+
+  async #drain(logs: readonly PartitionLog[]): Promise<void> {
+    await this.#options.drainer.drainAndSync(logs)
+    await this.#write()
+  }
+
+  #isNeeded(): boolean {
+    const { sequenceToFree, drainer } = this.#options
+    if (this.#isDue || drainer.unsyncedSegments >= LIMITS.checkpointSegmentsMax) return true
+    const sequence = sequenceToFree()
+    return sequence > 0 && drainer.oldestSequence >= sequence
+  }
+
+  async #write(): Promise<void> {
+    const { drainer, rows, writer, logs, storeLeaderEpochs, storeLogStarts, onRow, onCheckpoint } = this.#options
+    const awaiting = this.#awaiting
+    this.#awaiting = []
+    const unsyncedSequence = this.#options.unsyncedSequence()
+    // The rows have what is drained at this moment, which is synced below. They also have the batches that recovery kept in memory,
+    // since no journal group has those.
+    const replayFromSequence = Math.max(1, drainer.oldestSequence)
+    const isBase = writer.isBaseDue
+    const snapshot = isBase ? rows.begin(logs(), this.#options.sleepingRows()) : rows.begin(null)
+    const written = [...snapshot.changed]
+      // A durable topic's logs have syncs of their own: see stream-syncs.ts.
+      .filter(({ isDirect, config }) => isDirect && !config.durable)
+      .map((log) => [log, log.drainedOffset] as const)
+    const segments = drainer.unsyncedSegments
+    await drainer.syncAll()
+    for (const [log, offset] of written) {
+      // A log that is journaled by now is synced, and may have been cut.
+      if (log.isDirect && !log.config.durable && offset > log.durableOffset) log.advanceDurable(offset)
+    }
+    await forEachLimited(snapshot.changed, FILES_AT_ONCE, storeLeaderEpochs)
+    // A base has all logs, since Kafka's file may have lost starts that recovery found.
+    const logStarts = logStartChanges(isBase ? logs() : snapshot.changed)
+    if (logStarts.length > 0) await storeLogStarts(logStarts)
+    if (this.#failure !== null) throw this.#failure
+    await writer.write(replayFromSequence, unsyncedSequence, snapshot)
+    rows.end()
+    for (const log of snapshot.taken) {
+      log.checkpoint.onRowDurable(log.isSparse)
+      onRow(log, snapshot.walked.has(log))
+    }
+    onCheckpoint(replayFromSequence, segments)
+    for (const tell of awaiting) tell()
+  }
+}
+
+/** The caller stores them at once: the start of a log that is deleted later must not come back into the file. */
+function logStartChanges(logs: Iterable<PartitionLog>): OffsetChange[] {
+  const changes: OffsetChange[] = []
+  for (const log of logs) {
+    if (log.isClosed || log.logStartOffset === log.checkpoint.logStart) continue
+    log.checkpoint.storeLogStart(log.logStartOffset)
+    changes.push({ topic: log.identity.topic, partition: log.identity.partition, offset: log.logStartOffset })
+  }
+  return changes
+}

@@ -1,0 +1,173 @@
+// Finds the logs that changed since the last checkpoint, and copies their rows as of one moment while appends continue
+// (copy-on-write).
+//
+// Owner: the shard. `changing` is called before anything changes that a log's row contains (`PartitionLog.beforeRowChange`). If the
+// checkpoint under way has no row of the log yet, it takes the row then. Appends change no row, because a row ends where the log is
+// drained.
+import type { PartitionCheckpoint } from '../../journal/checkpoint.ts'
+import type { CheckpointRows } from '../../journal/checkpoint-writer.ts'
+import { KEPT } from '../../log/batch.ts'
+import type { PartitionLog } from '../../log/partition-log.ts'
+import type { Transactions } from '../../log/producers/transactions.ts'
+import type { Segment } from '../../log/segment/segment.ts'
+import type { ArenaView } from '../../memory/arena.ts'
+
+export class RowChanges {
+  readonly #arenas: readonly ArenaView[]
+  /** Logs that changed since the last checkpoint was begun. */
+  #changed = new Set<PartitionLog>()
+  #snapshot: RowSnapshot | null = null
+  #snapshots = 0
+
+  constructor(arenas: readonly ArenaView[]) {
+    this.#arenas = arenas
+  }
+
+  changing(log: PartitionLog): void {
+    this.#snapshot?.keep(log)
+    this.#changed.add(log)
+  }
+
+  /**
+   * Begins a snapshot of the logs that have changed since the last one, or of `all` and the rows of `sleeping` logs. There is one at a
+   * time.
+   */
+  begin(all: Iterable<PartitionLog> | null, sleeping: Iterable<PartitionCheckpoint> = []): RowSnapshot {
+    const changed = this.#changed
+    this.#changed = new Set()
+    this.#snapshot = new RowSnapshot(this.#arenas, ++this.#snapshots, changed, all, sleeping)
+    return this.#snapshot
+  }
+
+  /** The checkpoint is written. */
+  end(): void {
+    this.#snapshot = null
+  }
+}
+
+export class RowSnapshot implements CheckpointRows {
+  /** Logs that have changed, closed ones too. */
+  readonly changed: ReadonlySet<PartitionLog>
+  readonly removed: PartitionLog['identity'][] = []
+  /** The logs whose rows are in the snapshot. */
+  readonly taken: PartitionLog[] = []
+  /** The logs whose rows say that recovery believes their segments. */
+  readonly walked = new Set<PartitionLog>()
+  readonly #arenas: readonly ArenaView[]
+  readonly #number: number
+  readonly #isWhole: boolean
+  readonly #sleeping: Iterator<PartitionCheckpoint>
+  readonly #logs: Iterator<PartitionLog>
+  /** Rows that were taken early, because their logs were about to change. */
+  readonly #kept: PartitionCheckpoint[] = []
+
+  constructor(
+    arenas: readonly ArenaView[],
+    number: number,
+    changed: ReadonlySet<PartitionLog>,
+    all: Iterable<PartitionLog> | null,
+    sleeping: Iterable<PartitionCheckpoint>,
+  ) {
+    this.#arenas = arenas
+    this.#number = number
+    this.changed = changed
+    this.#isWhole = all !== null
+    this.#sleeping = sleeping[Symbol.iterator]()
+    this.#logs = (all ?? changed)[Symbol.iterator]()
+    for (const log of changed) if (log.isClosed && all === null) this.removed.push(log.identity)
+  }
+
+  next(): PartitionCheckpoint | null {
+    // Sleeping logs come first. One that wakes meanwhile joins the open logs: it may get two rows with the same batches, but never none.
+    const sleeping = this.#sleeping.next()
+    if (sleeping.done !== true) return sleeping.value
+    for (let next = this.#logs.next(); next.done !== true; next = this.#logs.next()) {
+      if (this.#mark(next.value)) return rowOf(next.value, this.#arenas)
+    }
+    return this.#kept.pop() ?? null
+  }
+
+  /** Takes the log's row now if it was not taken yet. */
+  keep(log: PartitionLog): void {
+    if ((this.#isWhole || this.changed.has(log)) && this.#mark(log)) this.#kept.push(rowOf(log, this.#arenas))
+  }
+
+  /** False if the snapshot has the log's row, or needs none because the log is closed. */
+  #mark(log: PartitionLog): boolean {
+    if (log.isClosed || log.checkpoint.isIn(this.#number)) return false
+    log.checkpoint.onRowTaken(this.#number, firstUndrained(log).baseOffset)
+    this.taken.push(log)
+    if (isWalked(log)) this.walked.add(log)
+    return true
+  }
+}
+
+/**
+ * Whether recovery shall believe the log's segments. It shall if the log is direct, or about to be (storage/write/direct-writes.ts); not
+ * while the log is being cut, because the files may still have records that are gone.
+ */
+function isWalked(log: PartitionLog): boolean {
+  return log.isDirect || log.wantsDirect
+}
+
+/** The segment that the next drained batch goes to. */
+function firstUndrained({ tail, active }: PartitionLog): Segment {
+  return tail !== null && tail.count > 0 ? tail.at(0).segment : active
+}
+
+/** The row of a log as far as it is drained now. It is true once that is synced. */
+export function rowOf(log: PartitionLog, arenas: readonly ArenaView[]): PartitionCheckpoint {
+  const { drainedOffset, logStartOffset } = log
+  const oldest = log.tail !== null && log.tail.count > 0 ? log.tail.at(0) : null
+  const segment = firstUndrained(log)
+  const isKept = oldest?.sequence === KEPT
+  const knownOffset = isKept ? keptEndOf(log) : drainedOffset
+  const checkpointRow: PartitionCheckpoint = {
+    topicId: log.identity.topicId,
+    partition: log.identity.partition,
+    logStartOffset,
+    drainedOffset,
+    highWatermark: log.highWatermark,
+    // The segment may begin behind a gap, with a batch that a crash takes.
+    segmentBaseOffset: Math.min(segment.baseOffset, drainedOffset),
+    segmentBytes: oldest?.position ?? segment.appendedBytes,
+    segmentFirstTimestamp: segment.firstTimestamp,
+    segmentLargestTimestamp: segment.largestTimestamp,
+    segmentLargestTimestampOffset: segment.largestTimestampOffset,
+    // The last epoch may have no record yet. In a log without records it begins where the log does.
+    leaderEpochs: log.leaderEpochs
+      .pairs()
+      .filter(([, startOffset]) => startOffset <= knownOffset || startOffset <= logStartOffset),
+    producers: log.producers === null ? [] : [...log.producers.asOf(drainedOffset)],
+    followsTransactions: true,
+  }
+  if (isWalked(log)) checkpointRow.isWalked = true
+  if (log.isSparse) checkpointRow.isSparse = true
+  if (log.transactions !== null) checkpointRow.transactions = transactionsOf(log, log.transactions)
+  if (isKept) checkpointRow.kept = keptOf(log, arenas)
+  return checkpointRow
+}
+
+function keptEndOf({ tail, drainedOffset }: PartitionLog): number {
+  let end = drainedOffset
+  for (let i = 0; i < tail!.count && tail!.at(i).sequence === KEPT; i++) end = tail!.at(i).nextOffset
+  return end
+}
+
+function transactionsOf({ drainedOffset, segments }: PartitionLog, transactions: Transactions) {
+  // Drained batches are stored before the row counts.
+  const isStored = ({ aborted }: Segment) =>
+    aborted === null || (aborted[0]?.lastOffset ?? drainedOffset) < drainedOffset
+  const abortedSegments = segments.filter(isStored).map(({ baseOffset }) => baseOffset)
+  return { producers: transactions.asOf(drainedOffset), abortedSegments }
+}
+
+/** The batches that recovery kept in memory, and that no journal group has taken since. */
+function keptOf({ tail }: PartitionLog, arenas: readonly ArenaView[]): Uint8Array {
+  const batches: Uint8Array[] = []
+  for (let i = 0; i < tail!.count && tail!.at(i).sequence === KEPT; i++) {
+    const { arena, offset, length } = tail!.at(i)
+    batches.push(arenas[arena]!.bytes.subarray(offset, offset + length))
+  }
+  return Buffer.concat(batches)
+}

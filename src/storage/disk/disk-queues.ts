@@ -1,0 +1,80 @@
+// The threads that write and sync for one shard: one for the journal, one for segments, and a few that only sync, since a sync may
+// take long and no write may wait behind it.
+//
+// Owner: the shard. `poll` runs once a tick.
+import { LIMITS } from '../../config/limits.ts'
+import type { ArenaView } from '../../memory/arena.ts'
+import { type ArenaBytes, type DiskQueue, type DiskRing, type Native, PROGRESS_WORDS } from '../../native/contract.ts'
+import type { Log } from '../../observe/log.ts'
+import { DiskWriter } from './disk-writer.ts'
+
+export interface DiskQueuesOptions {
+  shardIndex: number
+  native: Native
+  arenas: readonly ArenaView[]
+  doorbell: number
+  directory: string
+  /** Whether the journal may use io_uring. */
+  isRingWanted: boolean
+  log: Log
+}
+
+export class DiskQueues {
+  readonly #options: DiskQueuesOptions
+  readonly #arenaBytes: readonly ArenaBytes[]
+  /** The progress words of each queue, the journal's first: see PROGRESS_WAITING. */
+  readonly progress: Int32Array[] = [progressWords()]
+  readonly writer: DiskWriter
+  readonly syncers: readonly DiskWriter[]
+
+  constructor(options: DiskQueuesOptions) {
+    this.#options = options
+    this.#arenaBytes = options.arenas.map(({ bytes }) => bytes)
+    this.writer = this.#newWriter('write')
+    this.syncers = Array.from({ length: LIMITS.segmentSyncThreads }, () => this.#newWriter('sync'))
+  }
+
+  /** Tells what is written and synced. */
+  poll(): void {
+    this.writer.poll()
+    for (let i = 0; i < this.syncers.length; i++) this.syncers[i]!.poll()
+  }
+
+  close(): void {
+    this.writer.close()
+    for (const writer of this.syncers) writer.close()
+  }
+
+  /** The journal's own queue, whose progress is the first. The journal closes it, and the ring. */
+  openJournalQueue(groupBytesMax: number): DiskQueue {
+    const { native, doorbell } = this.#options
+    return native.createDiskQueue(this.#arenaBytes, this.progress[0]!, doorbell, groupBytesMax)
+  }
+
+  /** Null where io_uring is not to be had: then a thread writes every group. */
+  openRing(): DiskRing | null {
+    const { shardIndex, isRingWanted, native, doorbell, log } = this.#options
+    if (!isRingWanted) return null
+    try {
+      const ring = native.createDiskRing(this.#arenaBytes, doorbell)
+      if (shardIndex === 0) log.info('io_uring syncs small appends')
+      return ring
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException
+      if (shardIndex === 0) log.info({ code }, 'no io_uring here: threads sync small appends too, which takes longer')
+      return null
+    }
+  }
+
+  #newWriter(operation: 'write' | 'sync'): DiskWriter {
+    const { native, doorbell, directory } = this.#options
+    const progress = progressWords()
+    this.progress.push(progress)
+    const queue = native.createDiskQueue(this.#arenaBytes, progress, doorbell, LIMITS.uncachedPieceBytes)
+    return new DiskWriter(queue, progress, directory, operation)
+  }
+}
+
+function progressWords(): Int32Array {
+  return new Int32Array(new SharedArrayBuffer(PROGRESS_WORDS * 4))
+}

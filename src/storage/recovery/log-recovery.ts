@@ -1,0 +1,312 @@
+// Opens a partition's log at a start: from its checkpoint row if there is one, else by walking its segments.
+//
+// With a row, the files are believed up to `drainedOffset`, because everything before it was synced. Bytes beyond are
+//
+//   - cut, for a journaled log: the journal has these batches;
+//   - walked, for a direct log: the batches are kept as far as they are whole;
+//   - cut where the log was cut, if the journal says that this was after the row was taken: it has the later batches too.
+//
+// Without a row (a partition newer than the last checkpoint, or files of another broker) all segments are walked. The journal is
+// replayed on top later. Its batches begin where the synced part of the segments ends, or before.
+
+import { settleSwaps } from '../../cleaner/segment-swap.ts'
+import type { TopicSettings } from '../../config/topic-configs.ts'
+import type { PartitionCheckpoint } from '../../journal/checkpoint.ts'
+import type { Crc32c } from '../../lib/crc32c.ts'
+import type { Disk } from '../../lib/env.ts'
+import { dirname } from '../../lib/paths.ts'
+import { emptyLogAt } from '../../log/empty-log.ts'
+import type { LogIdentity } from '../../log/identity.ts'
+import type { RecoveredLog } from '../../log/partition-log.ts'
+import { ProducerState } from '../../log/producers/producer-state.ts'
+import { producersAt } from '../../log/read/producers-at.ts'
+import { checkEnd, type Walked, type WalkOptions, walkSegments } from '../../log/read/segment-walk.ts'
+import { loadIndexes } from '../../log/segment/index-files.ts'
+import { removeLaterSnapshots } from '../../log/segment/producer-snapshot.ts'
+import { Segment, segmentPath } from '../../log/segment/segment.ts'
+import { removeAllSegments, removeSegmentFiles } from '../../log/segment/segment-files.ts'
+import { LeaderEpochs } from '../../replication/leader-epochs.ts'
+import { endBefore } from '../removal/truncations.ts'
+import { recoverTransactions } from '../transaction-recovery.ts'
+
+export interface RecoveryOptions extends WalkOptions {
+  crc32c: Crc32c
+  leaderEpoch: number
+  checkpointRow: PartitionCheckpoint | undefined
+  /** Records before it are deleted, and segments without others may be gone. */
+  logStartOffset: number
+  /** See `JournalControls`. */
+  restartOffset: number | null
+  /** The caller has seen that the log has no directory, so none is looked for. */
+  hasNoDirectory?: boolean
+}
+
+export async function recoverLog(options: RecoveryOptions): Promise<RecoveredLog> {
+  const { disk, checkpointRow, restartOffset } = options
+  const { directory } = options.identity
+  const isThere = !options.hasNoDirectory && (await disk.exists(directory))
+  const names = isThere ? await settleSwaps(disk, directory, await disk.list(directory)) : []
+  if (restartOffset !== null) return recoverRestarted(options, names, restartOffset)
+  const recovered = await recoverFiles(checkpointRow?.isSparse ? { ...options, isSparse: true } : options, names)
+  await removeLaterSnapshots(disk, directory, names, recovered.endOffset)
+  return checkpointRow?.isSparse ? { ...recovered, isSparse: true } : recovered
+}
+
+/** The log began anew after its row was taken. Its files do not count, since the journal has all later batches. */
+async function recoverRestarted(
+  { disk, identity, leaderEpoch }: RecoveryOptions,
+  names: readonly string[],
+  offset: number,
+): Promise<RecoveredLog> {
+  await removeAllSegments(disk, identity.directory, names)
+  return emptyLogAt(identity, offset, leaderEpoch)
+}
+
+async function recoverFiles(options: RecoveryOptions, names: readonly string[]): Promise<RecoveredLog> {
+  const { disk, checkpointRow } = options
+  const bases = names
+    .filter((name) => /^\d{20}\.log$/.test(name))
+    .map((name) => Number(name.slice(0, 20)))
+    .sort((a, b) => a - b)
+  if (checkpointRow === undefined) return recoverByWalking(options, bases)
+  if (checkpointRow.isWalked && options.cutOffset >= checkpointRow.drainedOffset)
+    return recoverOnward(options, names, bases, checkpointRow)
+  const isCut = options.cutOffset < checkpointRow.drainedOffset
+  const found = isCut
+    ? await recoverCut(options, bases, checkpointRow)
+    : await recoverFromRow(options, bases, checkpointRow)
+  found.transactions = await recoverTransactions({ disk, names, checkpointRow, isCut, ...found })
+  return found
+}
+
+/** The log was cut after its row was taken. Recovers it from the row, without the state of the records that went. */
+async function recoverCut(
+  options: RecoveryOptions,
+  bases: number[],
+  checkpointRow: PartitionCheckpoint,
+): Promise<RecoveredLog> {
+  const { cutOffset, logStartOffset } = options
+  const base = bases.findLast((each) => each <= cutOffset)
+  if (base === undefined && cutOffset > Math.max(logStartOffset, checkpointRow.logStartOffset)) {
+    throw new Error(`${options.identity.directory}: no segment holds offset ${cutOffset}, where the log was cut`)
+  }
+  const position = base === undefined ? 0 : await positionOf(options, base, cutOffset)
+  // The row's timestamps are those of the segment that was active then.
+  const times =
+    base === checkpointRow.segmentBaseOffset ? {} : { segmentFirstTimestamp: -1, segmentLargestTimestamp: -1 }
+  return recoverFromRow(options, bases, {
+    ...checkpointRow,
+    ...times,
+    drainedOffset: cutOffset,
+    segmentBaseOffset: base ?? cutOffset,
+    segmentBytes: position,
+    leaderEpochs: checkpointRow.leaderEpochs.filter(([, startOffset]) => startOffset < cutOffset),
+  })
+}
+
+/** The position at which the batch at `offset` begins in the segment's file, or at which the file ends before it. */
+async function positionOf({ disk, identity }: RecoveryOptions, base: number, offset: number): Promise<number> {
+  const path = segmentPath(identity.directory, base, 'log')
+  const file = await disk.open(path, 'read')
+  try {
+    const end = await endBefore(file, base, await file.size(), offset)
+    if (end.offset === offset) return end.position
+    throw new Error(`${path}: the log was cut at offset ${offset}, but its batches end at ${end.offset}`)
+  } finally {
+    await file.close()
+  }
+}
+
+async function recoverFromRow(
+  options: RecoveryOptions,
+  bases: number[],
+  checkpointRow: PartitionCheckpoint,
+): Promise<RecoveredLog> {
+  const { disk, identity, leaderEpoch } = options
+  const { directory } = identity
+  const segments: Segment[] = []
+  const beyond = bases.filter((base) => base > checkpointRow.segmentBaseOffset)
+  for (const base of beyond) await removeSegmentFiles(disk, directory, base)
+  // The removed files must not come back between later segments.
+  if (beyond.length > 0) await disk.syncDirectory(directory)
+  for (const base of bases.filter((each) => each < checkpointRow.segmentBaseOffset)) {
+    segments.push(new Segment(identity, base, await disk.sizeOf(segmentPath(directory, base, 'log'))))
+  }
+  segments.push(await recoverActive(options, bases, checkpointRow))
+  return {
+    leaderEpoch,
+    logStartOffset: checkpointRow.logStartOffset,
+    endOffset: checkpointRow.drainedOffset,
+    segments,
+    leaderEpochs: LeaderEpochs.of(checkpointRow.leaderEpochs),
+    producers: await producersOf(options, bases, checkpointRow),
+    transactions: null,
+  }
+}
+
+/** Recovers the segment that has `checkpointRow.drainedOffset`, as it was then. */
+async function recoverActive(
+  options: RecoveryOptions,
+  bases: number[],
+  checkpointRow: PartitionCheckpoint,
+): Promise<Segment> {
+  const { disk, identity, config, logStartOffset } = options
+  const isThere = bases.includes(checkpointRow.segmentBaseOffset)
+  // The segment was deleted later, with all its records.
+  if (!isThere && logStartOffset >= checkpointRow.drainedOffset)
+    return new Segment(identity, checkpointRow.drainedOffset, 0)
+  const active = segmentOf(identity, checkpointRow)
+  if (checkpointRow.segmentBytes > 0 || isThere)
+    await openActive(disk, active, checkpointRow.drainedOffset, config, true)
+  return active
+}
+
+function segmentOf(identity: LogIdentity, checkpointRow: PartitionCheckpoint): Segment {
+  const segment = new Segment(identity, checkpointRow.segmentBaseOffset, checkpointRow.segmentBytes)
+  segment.firstTimestamp = checkpointRow.segmentFirstTimestamp
+  // The largest timestamp may be of a batch that was appended and not drained, and which may be lost.
+  if (checkpointRow.segmentBaseOffset + checkpointRow.segmentLargestTimestampOffset < checkpointRow.drainedOffset) {
+    segment.largestTimestamp = checkpointRow.segmentLargestTimestamp
+    segment.largestTimestampOffset = checkpointRow.segmentLargestTimestampOffset
+  }
+  return segment
+}
+
+async function openActive(
+  disk: Disk,
+  segment: Segment,
+  endOffset: number,
+  config: TopicSettings,
+  isCut: boolean,
+): Promise<void> {
+  const file = await disk.open(segment.path, 'write')
+  try {
+    const size = await file.size()
+    if (size < segment.drainedBytes) {
+      throw new Error(`${segment.path}: ${size} bytes, but ${segment.drainedBytes} were synced`)
+    }
+    if (isCut) {
+      if (size > segment.drainedBytes) await file.truncate(segment.drainedBytes)
+      // The size of a sealed segment says where it ends. An earlier start may have cut the file, and been killed before the sync.
+      await file.sync()
+    }
+    await loadIndexes(disk, segment, file, config.indexIntervalBytes, endOffset)
+  } finally {
+    await file.close()
+  }
+}
+
+/** Recovers a direct log: the part that the row says is synced, and the batches that can be walked from there. */
+async function recoverOnward(
+  options: RecoveryOptions,
+  names: readonly string[],
+  bases: number[],
+  checkpointRow: PartitionCheckpoint,
+): Promise<RecoveredLog> {
+  const { disk, identity, config, leaderEpoch, logStartOffset } = options
+  const { segmentBaseOffset, segmentBytes, drainedOffset } = checkpointRow
+  const isThere = bases.includes(segmentBaseOffset)
+  const producers = (await producersOf(options, bases, checkpointRow)) ?? new ProducerState()
+  const leaderEpochs = LeaderEpochs.of(checkpointRow.leaderEpochs)
+  const walked: Walked = { endOffset: drainedOffset, segments: [], leaderEpochs, producers, transactions: null }
+  let from = segmentBaseOffset
+  if (logStartOffset >= drainedOffset) {
+    // The segment was deleted later, with all its records, and perhaps later segments too. A power cut may have brought back one of
+    // them and not the next.
+    const later = bases.findLast((base) => base > segmentBaseOffset && base <= logStartOffset)
+    if (later !== undefined) from = later
+    else if (!isThere) from = logStartOffset
+    if (from !== segmentBaseOffset) walked.endOffset = from
+  }
+  for (const base of bases.filter((each) => each < from)) {
+    const size = await disk.sizeOf(segmentPath(identity.directory, base, 'log'))
+    walked.segments.push(new Segment(identity, base, size))
+  }
+  const sealedCount = walked.segments.length
+  if (segmentBytes > 0 && from === segmentBaseOffset) {
+    const active = segmentOf(identity, checkpointRow)
+    await openActive(disk, active, drainedOffset, config, false)
+    walked.segments.push(active)
+  }
+  walked.transactions = await recoverTransactions({ disk, names, checkpointRow, isCut: false, ...walked })
+  const onward = bases.filter((base) => base >= from)
+  await walkSegments(options, walked, onward)
+  await leaveLostSegment(options, walked)
+  checkEnd(options, walked, identity.directory)
+  if (walked.segments.length === sealedCount) walked.segments.push(new Segment(identity, walked.endOffset, 0))
+  return recovered(leaderEpoch, checkpointRow.logStartOffset, walked)
+}
+
+/** Removes the last segment if it began behind a large gap, and a power cut took its batches: the log continues where it ends. */
+async function leaveLostSegment({ disk, identity }: RecoveryOptions, { segments, endOffset }: Walked): Promise<void> {
+  const last = segments.at(-1)
+  if (last === undefined || last.baseOffset <= endOffset) return
+  await removeSegmentFiles(disk, identity.directory, last.baseOffset)
+  await disk.syncDirectory(identity.directory)
+  segments.pop()
+  if (segments.at(-1)?.baseOffset === endOffset) segments.pop()
+  segments.push(new Segment(identity, endOffset, 0))
+}
+
+async function recoverByWalking(options: RecoveryOptions, bases: number[]): Promise<RecoveredLog> {
+  const { identity, leaderEpoch, cutOffset } = options
+  // A start before this one may have removed only some of the segments that were cut.
+  const logStartOffset = Math.min(bases[0] ?? 0, cutOffset)
+  const leaderEpochs = new LeaderEpochs()
+  const producers = new ProducerState()
+  const walked: Walked = { endOffset: logStartOffset, segments: [], leaderEpochs, producers, transactions: null }
+  await walkSegments(options, walked, bases)
+  if (walked.segments.length === 0) walked.segments.push(new Segment(identity, walked.endOffset, 0))
+  // Only the name of a segment says where the log goes on.
+  const isNamedOnly = walked.endOffset === logStartOffset && logStartOffset > options.logStartOffset
+  if (isNamedOnly) await keepName(options.disk, identity.directory, logStartOffset)
+  return recovered(leaderEpoch, logStartOffset, walked)
+}
+
+/** Has an empty segment there, durably: what the journal takes for the log must not outlive the name that says where that goes. */
+async function keepName(disk: Disk, directory: string, baseOffset: number): Promise<void> {
+  const file = await disk.open(segmentPath(directory, baseOffset, 'log'), 'write')
+  await file.close()
+  await disk.syncDirectory(directory)
+  await disk.syncDirectory(dirname(directory))
+}
+
+function recovered(leaderEpoch: number, logStartOffset: number, walked: Walked): RecoveredLog {
+  const { endOffset, segments, leaderEpochs, producers, transactions } = walked
+  return {
+    leaderEpoch,
+    logStartOffset,
+    endOffset,
+    segments,
+    leaderEpochs,
+    producers: producers.size > 0 ? producers : null,
+    transactions,
+  }
+}
+
+/**
+ * The producers as of `checkpointRow.drainedOffset`. The row lacks producers of whom only later batches were remembered. The journal, or a
+ * walk, brings those batches again; but not all of them if the log was cut, so then the log's files are read.
+ */
+async function producersOf(
+  { disk, identity, cutOffset, crc32c, nowMs }: RecoveryOptions,
+  bases: readonly number[],
+  checkpointRow: PartitionCheckpoint,
+): Promise<ProducerState | null> {
+  const known = restoreProducers(checkpointRow)
+  if (cutOffset === Number.POSITIVE_INFINITY || bases.length === 0) return known
+  return producersAt({ disk, directory: identity.directory, crc32c, nowMs }, checkpointRow.drainedOffset, known)
+}
+
+function restoreProducers(checkpointRow: PartitionCheckpoint): ProducerState | null {
+  if (checkpointRow.producers.length === 0) return null
+  const producers = new ProducerState()
+  for (const { producerId, epoch, lastTimestamp, batches } of checkpointRow.producers) {
+    producers.resume(producerId, epoch, lastTimestamp)
+    for (const { baseSequence, lastSequence, baseOffset, maxTimestamp } of batches) {
+      const recordCount = ((lastSequence - baseSequence + 2 ** 31) % 2 ** 31) + 1
+      producers.record(producerId, epoch, baseSequence, recordCount, baseOffset, maxTimestamp, lastTimestamp)
+    }
+  }
+  return producers
+}

@@ -1,0 +1,260 @@
+// Reads the journals at a start: appends the batches that the segments do not have, and finds the control records.
+//
+// Owner: the shard, at its start. There are two passes. The first finds the control records (journal-entries.ts), and logs are
+// opened with what they say. The second appends batches.
+//
+// The journal may hold a batch twice and out of order, because the carrier copies old batches forward. A batch is appended only if it
+// starts where its log ends, and skipped otherwise. A batch that was truncated later is skipped too.
+//
+// Damage is found at the end: a log that still ends before a batch that was skipped, or a journal that ends before a group that the
+// checkpoint knew as synced.
+import { BatchCheck } from '../../journal/batch-check.ts'
+import type { Checkpoint } from '../../journal/checkpoint.ts'
+import type { GroupEntry } from '../../journal/group.ts'
+import {
+  checkHeadlessFiles,
+  DamagedJournalError,
+  type ReplayOptions as JournalReplayOptions,
+  replayJournal,
+} from '../../journal/replay.ts'
+import type { Disk } from '../../lib/env.ts'
+import {
+  ENTRY_APPEND,
+  ENTRY_APPEND_SPARSE,
+  ENTRY_RESTART,
+  ENTRY_TRUNCATE,
+  isBatchEntry,
+} from '../../log/entry-kinds.ts'
+import type { PartitionLog } from '../../log/partition-log.ts'
+import { SEGMENT_GAP_MAX } from '../../log/segment/segment.ts'
+import { Pieces } from '../../memory/pieces.ts'
+import { PartitionMap, type ReadonlyPartitionMap } from '../../model/partition-map.ts'
+import { type Uuid, uuidFromWords, uuidToWords, ZERO_UUID } from '../../model/uuid.ts'
+import type { Native } from '../../native/contract.ts'
+import {
+  batchBaseOffset,
+  batchBytes,
+  batchCrc,
+  batchIsTransactional,
+  batchLastOffset,
+  batchLeaderEpoch,
+  batchRecordCount,
+} from '../../wire/record-batch.ts'
+import type { PartitionRoute } from '../routes.ts'
+import { type ControlsByPartition, ControlsFound } from '../write/journal-entries.ts'
+import { appendReplayed, type ReplayTarget } from './replayed-batch.ts'
+import type { SleepingLogs } from './sleeping-logs.ts'
+
+export interface ReplayOptions extends ReplayTarget {
+  /** Shards in all, now. */
+  shards: number
+  disk: Disk
+  directory: string
+  native: Native
+  /** Frees the arena blocks of replayed batches: the batches go to segments, or elsewhere in memory. */
+  makeRoom: () => Promise<void>
+}
+
+/** Takes the batches of logs that are not opened. */
+export interface Sleepers {
+  readonly logs: SleepingLogs
+  /** The partition's route if its log sleeps or may begin to, else null. */
+  routeOf(topicId: Uuid, partition: number): PartitionRoute | null
+}
+
+export class Replay {
+  readonly #options: ReplayOptions
+  readonly #check: BatchCheck
+  readonly #controls = new ControlsFound()
+  /** Logs that ended before a batch which was skipped, and where they must end at least. */
+  readonly #seen = new PartitionMap<number>()
+  batches = 0
+  bytes = 0
+  /** Skipped, because the batches before them were still to come. */
+  batchesAhead = 0
+
+  constructor(options: ReplayOptions) {
+    this.#options = options
+    this.#check = new BatchCheck(options.native, options.arena)
+  }
+
+  /** The first pass. Batches are only looked at where there is a control record to be believed. */
+  async controls(checkpoints: readonly Checkpoint[]): Promise<ControlsByPartition> {
+    for (const checkpoint of checkpoints) {
+      let hasControls = false
+      const look = (entry: GroupEntry) => {
+        if (!isBatchEntry(entry.kind)) hasControls = true
+      }
+      await replayJournal({ ...this.#journalOf(checkpoint), isBatchIntact: () => true, onEntry: look })
+      if (!hasControls) continue
+      const note = (entry: GroupEntry, _offset: number, _block: number, sequence: number) => {
+        // The rows have the records that were durable when they were taken.
+        this.#controls.note(entry, sequence < checkpoint.unsyncedSequence)
+      }
+      await replayJournal({ ...this.#journalOf(checkpoint), onEntry: note })
+    }
+    return this.#controls.byPartition
+  }
+
+  /** The lowest offset that journals and rows have of each partition. */
+  async firstOffsets(checkpoints: readonly Checkpoint[]): Promise<ReadonlyPartitionMap<number>> {
+    const first = new PartitionMap<number>()
+    const note = ({ kind, topicIdWords, partition, baseOffset }: GroupEntry): void => {
+      if (!isBatchEntry(kind)) return
+      const topicId = uuidFromWords(topicIdWords)
+      first.set(topicId, partition, Math.min(baseOffset, first.get(topicId, partition) ?? baseOffset))
+    }
+    this.#takeKept(checkpoints, note)
+    for (const checkpoint of checkpoints) {
+      await replayJournal({ ...this.#journalOf(checkpoint), isBatchIntact: () => true, onEntry: note })
+    }
+    return first
+  }
+
+  /**
+   * The second pass, for all of the checkpoints. `logOf` gives logs of this shard, opened with what `controls` said; null for
+   * another shard's, or a deleted topic's.
+   */
+  async run(
+    checkpoints: readonly Checkpoint[],
+    logOf: (topicId: Uuid, partition: number) => PartitionLog | null,
+    sleepers: Sleepers | null = null,
+  ): Promise<void> {
+    const { shardIndex, shards, makeRoom } = this.#options
+    const cuts = this.#controls.cuts()
+    const take = (entry: GroupEntry, offset: number, block: number): void => {
+      const { topicIdWords, partition, kind, baseOffset } = entry
+      const topicId = uuidFromWords(topicIdWords)
+      const cut = cuts.get(topicId, partition)
+      if (kind === ENTRY_TRUNCATE || kind === ENTRY_RESTART) cut!.pass()
+      if (!isBatchEntry(kind) || cut?.isCut(baseOffset)) return
+      const route = sleepers?.routeOf(topicId, partition)
+      if (route && this.#takeAsleep(sleepers!.logs, route, entry, offset)) return
+      const log = logOf(topicId, partition)
+      if (log !== null) this.#take(log, entry, offset, block)
+    }
+    this.#takeKept(checkpoints, take)
+    await makeRoom()
+    for (const checkpoint of checkpoints) {
+      const journal = this.#journalOf(checkpoint)
+      const next = await replayJournal({ ...journal, onEntry: take, onFileEnd: makeRoom })
+      const { shard, unsyncedSequence } = checkpoint
+      // One shard is enough to look at what is most often empty.
+      if (shard % shards === shardIndex) await checkHeadlessFiles(journal, next)
+      if (next < unsyncedSequence) {
+        throw new DamagedJournalError(`journal of shard ${shard}: group ${next} was synced, and is not there`)
+      }
+    }
+    this.#seen.forEach((end, topicId, partition) => {
+      const route = sleepers?.routeOf(topicId, partition)
+      if (route && sleepers!.logs.endOffsetOf(route) >= end) return
+      const { identity, endOffset } = logOf(topicId, partition)!
+      if (endOffset >= end) return
+      throw new DamagedJournalError(
+        `${identity.topic}-${partition}: ends at offset ${endOffset}, but the journal has batches up to ${end}`,
+      )
+    })
+  }
+
+  #journalOf({ shard, runEpoch, generation, replayFromSequence }: Checkpoint): JournalReplayOptions {
+    const { disk, directory, arena, native } = this.#options
+    return {
+      disk,
+      directory,
+      shard,
+      runEpoch,
+      generation,
+      fromSequence: replayFromSequence,
+      arena,
+      checksum: native.crc32c,
+      onGroup: (end) => this.#check.beginGroup(end),
+      isBatchIntact: (offset, entry) => this.#check.isIntact(offset, entry),
+      onEntry: () => undefined,
+      onFileEnd: async () => undefined,
+    }
+  }
+
+  /** Takes the batches that are in the checkpoint's rows, as if a journal had them. */
+  #takeKept(
+    checkpoints: readonly Checkpoint[],
+    take: (entry: GroupEntry, offset: number, block: number) => void,
+  ): void {
+    const { arena } = this.#options
+    const pieces = new Pieces(arena)
+    let topicIdWords = uuidToWords(ZERO_UUID)
+    let lastTopicId = ZERO_UUID
+    for (const { topicId, partition, drainedOffset, kept } of checkpoints.flatMap(({ partitions }) => partitions)) {
+      if (kept === undefined) continue
+      if (topicId !== lastTopicId) topicIdWords = uuidToWords(topicId)
+      lastTopicId = topicId
+      const start = pieces.put(kept)
+      if (start < 0) throw new Error(`no ${kept.length} bytes free in the arena to recover from the checkpoint`)
+      const block = arena.blockOf(start)
+      // A row leaves none out: what is missing between two of them is a gap.
+      let end = drainedOffset
+      for (let offset = start; offset < start + kept.length; offset += batchBytes(arena.view, offset)) {
+        const baseOffset = batchBaseOffset(arena.view, offset)
+        const gap = Math.max(0, baseOffset - end)
+        end = batchLastOffset(arena.view, offset) + 1
+        take(
+          {
+            topicIdWords,
+            partition,
+            kind: gap > 0 ? ENTRY_APPEND_SPARSE : ENTRY_APPEND,
+            baseOffset,
+            length: batchBytes(arena.view, offset),
+            offsetCount: end - baseOffset,
+            gap,
+            leaderEpoch: batchLeaderEpoch(arena.view, offset),
+            crc: batchCrc(arena.view, offset),
+          },
+          offset,
+          block,
+        )
+      }
+      arena.release(block)
+    }
+    pieces.close()
+  }
+
+  #take(log: PartitionLog, entry: GroupEntry, offset: number, block: number): void {
+    const end = batchLastOffset(this.#options.arena.view, offset) + 1
+    // Without a row the log seems to begin with its first segment, and that may begin behind a large gap.
+    if (entry.gap > SEGMENT_GAP_MAX && log.logStartOffset === entry.baseOffset) log.beginBefore(entry.gap)
+    if (entry.baseOffset < log.endOffset) {
+      // In the segments, or taken before.
+      if (end <= log.endOffset) return
+      log.stepBackTo(entry.baseOffset)
+    }
+    if (entry.baseOffset - entry.gap > log.endOffset) this.#skipAhead(log.identity.topicId, entry.partition, end)
+    else {
+      appendReplayed(this.#options, log, offset, block)
+      this.#count(entry)
+    }
+  }
+
+  /** As `#take`. False if the batch needs an open log. */
+  #takeAsleep(logs: SleepingLogs, route: PartitionRoute, entry: GroupEntry, offset: number): boolean {
+    const { view, bytes } = this.#options.arena
+    const { kind, baseOffset, offsetCount, length } = entry
+    const end = baseOffset + offsetCount
+    const isWhole = kind === ENTRY_APPEND && batchRecordCount(view, offset) === offsetCount
+    if (!isWhole || batchIsTransactional(view, offset)) return false
+    const endOffset = logs.endOffsetOf(route)
+    if (baseOffset < endOffset) return end <= endOffset
+    if (baseOffset > endOffset) this.#skipAhead(route.topic.image.topicId, route.partition, end)
+    else if (logs.add(route, bytes.subarray(offset, offset + length))) this.#count(entry)
+    else return false
+    return true
+  }
+
+  #skipAhead(topicId: Uuid, partition: number, end: number): void {
+    this.#seen.set(topicId, partition, Math.max(this.#seen.get(topicId, partition) ?? 0, end))
+    this.batchesAhead++
+  }
+
+  #count({ length }: GroupEntry): void {
+    this.batches++
+    this.bytes += length
+  }
+}

@@ -1,0 +1,52 @@
+// Appends a batch that a start has found in a journal or a checkpoint. Such a batch is durable already.
+//
+// Owner: the shard.
+import type { Pool } from '../../lib/pool.ts'
+import type { Batch } from '../../log/batch.ts'
+import type { PartitionLog } from '../../log/partition-log.ts'
+import { countProducer } from '../../log/read/segment-walk.ts'
+import type { Arena } from '../../memory/arena.ts'
+import {
+  batchBaseOffset,
+  batchBytes,
+  batchCrc,
+  batchIsTransactional,
+  batchLastOffset,
+  batchLeaderEpoch,
+  batchMaxTimestamp,
+  batchProducerId,
+  batchRecordCount,
+} from '../../wire/record-batch.ts'
+import type { Drainer } from '../write/drainer.ts'
+
+export interface ReplayTarget {
+  shardIndex: number
+  arena: Arena
+  batches: Pool<Batch>
+  drainer: Pick<Drainer, 'onAppended'>
+  /** The time of day of the start. Producers of replayed batches count as last seen then. */
+  nowMs: number
+}
+
+/** The batch lies at `offset` of the arena, and takes a hold of its own on `block`. */
+export function appendReplayed(target: ReplayTarget, log: PartitionLog, offset: number, block: number): Batch {
+  const { shardIndex, arena, batches, drainer, nowMs } = target
+  const { view } = arena
+  const batch = batches.take()
+  arena.hold(block)
+  batch.arena = shardIndex
+  batch.block = block
+  batch.offset = offset
+  batch.length = batchBytes(view, offset)
+  batch.crc = batchCrc(view, offset) | 0
+  batch.maxTimestamp = batchMaxTimestamp(view, offset)
+  batch.baseOffset = batchBaseOffset(view, offset)
+  batch.nextOffset = batchLastOffset(view, offset) + 1
+  log.appendAsIs(batch, batchRecordCount(view, offset), batchLeaderEpoch(view, offset))
+  log.advanceDurable(batch.nextOffset)
+  log.commit()
+  if (batchIsTransactional(view, offset)) log.followTransaction(arena.bytes, view, offset)
+  if (batchProducerId(view, offset) >= 0) countProducer(log.trackProducers(), view, offset, nowMs)
+  drainer.onAppended(batch)
+  return batch
+}

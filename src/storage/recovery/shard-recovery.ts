@@ -1,0 +1,309 @@
+// Recovers a shard's logs at a start: opens them as checkpoints and segments say, then replays the journals on top.
+//
+// Each shard reads all checkpoints and journals of the last run, because the number of shards may have changed, and keeps the records of
+// its own partitions. Nothing of the last run is overwritten before all shards have recovered. The control thread holds them at two
+// barriers: before their first checkpoints, which hide those of the last run, and before their journals.
+
+import { LIMITS } from '../../config/limits.ts'
+import { type Checkpoint, type PartitionCheckpoint, readCheckpoints, shardsOnDisk } from '../../journal/checkpoint.ts'
+import type { IsWanted, TakeBare } from '../../journal/checkpoint-part.ts'
+import { lastJournalRun } from '../../journal/replay.ts'
+import type { Disk } from '../../lib/env.ts'
+import { forEachLimited } from '../../lib/limited.ts'
+import type { Pool } from '../../lib/pool.ts'
+import type { Batch } from '../../log/batch.ts'
+import type { PartitionLog } from '../../log/partition-log.ts'
+import type { Arena } from '../../memory/arena.ts'
+import { PartitionMap, type ReadonlyPartitionMap } from '../../model/partition-map.ts'
+import type { Native } from '../../native/contract.ts'
+import { isBatchIntact } from '../../wire/record-batch.ts'
+import { clearOtherTopic } from '../disk/log-directories.ts'
+import type { PartitionOffset } from '../disk/offset-checkpoint.ts'
+import type { LogManager } from '../log-manager.ts'
+import type { PartitionRoute } from '../routes.ts'
+import type { UnknownPartition } from '../unknown-partition.ts'
+import type { Drainer } from '../write/drainer.ts'
+import {
+  type ControlsByPartition,
+  concernsFiles,
+  type JournalControls,
+  logStartOf,
+  NO_CONTROLS,
+} from '../write/journal-entries.ts'
+import { recoverLog } from './log-recovery.ts'
+import { Replay } from './replay.ts'
+import type { SleepingLogs } from './sleeping-logs.ts'
+
+const LOGS_AT_ONCE = 64
+
+/** The rows of the last run's checkpoints. */
+export type Rows = ReadonlyPartitionMap<PartitionCheckpoint>
+
+export interface ShardRecoveryOptions {
+  shardIndex: number
+  /** Shards in all, now. */
+  shards: number
+  disk: Disk
+  directory: string
+  arena: Arena
+  native: Native
+  manager: LogManager
+  sleeping: SleepingLogs
+  drainer: Drainer
+  /** Keeps the replayed batches of a log in memory, for the first checkpoint to have them. False if there is no room. */
+  keep: (log: PartitionLog) => boolean
+  batches: Pool<Batch>
+  /** Where partitions begin. Those of other shards are there, too. */
+  logStarts: readonly PartitionOffset[]
+  /** Up to where compaction has been. */
+  cleanOffsets: readonly PartitionOffset[]
+  /** How far another broker had synced them. */
+  recoveryPoints: readonly PartitionOffset[]
+  nowMs: number
+}
+
+export interface RecoveryReport {
+  partitions: number
+  /** Partitions that have something on disk. */
+  logs: number
+  replayedBatches: number
+  replayedBytes: number
+  /** Batches that the journal has before older ones of their log, which were carried forward. */
+  batchesAhead: number
+  /** The generation of this shard's own last checkpoint; 0 if there was none. */
+  lastGeneration: number
+  /** The slot it lies in; -1 if there was none. */
+  lastSlot: number
+  /** Files of checkpoints that are damaged, though they were synced. Other files had the same rows. */
+  damagedPaths: readonly string[]
+  /** Partitions that journals and checkpoints know, and metadata does not. */
+  unknownPartitions: readonly UnknownPartition[]
+}
+
+export const NOTHING_RECOVERED: RecoveryReport = {
+  partitions: 0,
+  logs: 0,
+  replayedBatches: 0,
+  replayedBytes: 0,
+  batchesAhead: 0,
+  lastGeneration: 0,
+  lastSlot: -1,
+  damagedPaths: [],
+  unknownPartitions: [],
+}
+
+export async function recoverShard(options: ShardRecoveryOptions): Promise<RecoveryReport> {
+  const { disk, directory, native, manager, sleeping } = options
+  const isOwn: IsWanted = (topicId, partition) => manager.isOwn(topicId, partition)
+  const sleepOn: TakeBare = (topicId, partition, batches) => {
+    const route = manager.sleeperOf(topicId, partition)
+    return route !== null && sleeping.add(route, batches)
+  }
+  const checkpoints = await trustedCheckpoints(disk, directory, native, isOwn, sleepOn)
+  const starts = byPartition(options.logStarts)
+  const makeRoom = () => drainReplayed(options)
+  const replay = new Replay({ ...options, makeRoom })
+  const controls = await replay.controls(checkpoints)
+  const rows = rowsOf(checkpoints)
+  const ownRoutes = manager.ownRoutes()
+  const onDisk = await routesOnDisk(options, ownRoutes, rows, starts, controls)
+  for (const route of onDisk.keys()) if (sleeping.has(route)) addRow(checkpoints[0]!, rows, sleeping.giveUp(route))
+  await openLogs(options, onDisk, checkpoints.length === 0, rows, starts, controls)
+  await replay.run(
+    checkpoints,
+    (topicId, partition) => manager.openForReplay(topicId, partition, rows.get(topicId, partition)?.highWatermark ?? 0),
+    {
+      logs: sleeping,
+      routeOf: (topicId, partition) => (areFew(options) ? null : manager.sleeperOf(topicId, partition)),
+    },
+  )
+  sleeping.endReplay()
+  await makeRoom()
+  await options.drainer.syncAll()
+  for (const log of manager.logs) {
+    const { topicId, partition } = log.identity
+    const control = controls.get(topicId, partition) ?? NO_CONTROLS
+    if (starts.size > 0 || control.logStartOffset > 0) await beginAgain(options, log, starts, control, rows)
+    takeLastEpoch(log, rows.get(topicId, partition), control)
+  }
+  manager.beginEpochs()
+  const own = checkpoints.find(({ shard }) => shard === options.shardIndex)
+  return {
+    partitions: ownRoutes.length,
+    logs: manager.logs.size + sleeping.count,
+    replayedBatches: replay.batches,
+    replayedBytes: replay.bytes,
+    batchesAhead: replay.batchesAhead,
+    lastGeneration: own?.generation ?? 0,
+    lastSlot: own?.slot ?? -1,
+    damagedPaths: checkpoints.flatMap(({ damagedPath }) => damagedPath ?? []),
+    unknownPartitions: manager.takeUnknown(),
+  }
+}
+
+/**
+ * Reads the checkpoints of the last run, with the partitions that are wanted. Throws if a later run has left a journal: then these
+ * checkpoints are too old for it.
+ */
+export async function trustedCheckpoints(
+  disk: Disk,
+  directory: string,
+  native: Pick<Native, 'crc32c'>,
+  isWanted?: IsWanted,
+  takeBare?: TakeBare,
+): Promise<Checkpoint[]> {
+  const checkpoints = await readCheckpoints(disk, directory, native.crc32c, isWanted, takeBare)
+  const runEpoch = checkpoints[0]?.runEpoch ?? 0
+  for (const shard of await shardsOnDisk(disk, directory)) {
+    const last = await lastJournalRun(disk, directory, shard, native.crc32c)
+    if (last > runEpoch) {
+      throw new Error(`${directory}: shard ${shard} has a journal of run ${last}, whose checkpoints cannot all be read`)
+    }
+  }
+  return checkpoints
+}
+
+/**
+ * Drains the replayed batches to segments. For very many logs that would take minutes. Then logs with little stay in
+ * memory, and the first checkpoint has their batches.
+ */
+async function drainReplayed(options: ShardRecoveryOptions): Promise<void> {
+  const { drainer, keep } = options
+  const logs = [...drainer.dirty]
+  await drainer.drainInTurns(areFew(options) ? logs : logs.filter((log) => !keep(log)))
+}
+
+/** Whether so few logs have replayed batches that all can be drained. Until there are more, no log sleeps. */
+function areFew({ drainer, sleeping }: ShardRecoveryOptions): boolean {
+  return sleeping.count === 0 && drainer.dirtyCount <= LIMITS.checkpointDrainsMax
+}
+
+/**
+ * Deletes records again that the journal brought back, or whose files were about to go. The files go after the first checkpoint,
+ * because until then they may be all that says where the log ends.
+ */
+export async function beginAgain(
+  { drainer }: { drainer: Pick<Drainer, 'drainTo'> },
+  log: PartitionLog,
+  starts: ReadonlyMap<string, number>,
+  control: JournalControls,
+  rows: Rows,
+): Promise<void> {
+  const { topic, topicId, partition } = log.identity
+  const storedStart = starts.get(`${topic} ${partition}`) ?? 0
+  const start = logStartOf(control, storedStart)
+  if (start > log.logStartOffset) await drainer.drainTo(log, log.endOffset)
+  if (start > log.endOffset) {
+    const checkpointRow = rows.get(topicId, partition)
+    if (checkpointRow !== undefined && !checkpointRow.isWalked) {
+      throw new Error(`${topic}-${partition}: it was told to begin at offset ${start}, but ends at ${log.endOffset}`)
+    }
+    log.skipTo(start)
+  }
+  log.checkpoint.storeLogStart(storedStart)
+  // Nothing is deleted that was not committed.
+  log.leader.learnCommitted(start)
+  log.advanceLogStart(start)
+}
+
+/** Takes the last leader epoch from the log's row or the journal, since an epoch without records is in no batch. */
+function takeLastEpoch(
+  log: PartitionLog,
+  checkpointRow: PartitionCheckpoint | undefined,
+  controls: JournalControls,
+): void {
+  const { endOffset, leaderEpochs } = log
+  const isInRow = checkpointRow !== undefined && controls.restartOffset === null && endOffset <= controls.cutOffset
+  for (const last of [isInRow ? checkpointRow.leaderEpochs.at(-1) : undefined, controls.leaderEpoch]) {
+    if (last?.[1] === endOffset && last[0] > leaderEpochs.latest()) leaderEpochs.assign(last[0], endOffset)
+  }
+}
+
+/** By `topic partition`. */
+function byPartition(offsets: readonly PartitionOffset[]): Map<string, number> {
+  return new Map(offsets.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]))
+}
+
+export function rowsOf(checkpoints: Checkpoint[]): PartitionMap<PartitionCheckpoint> {
+  const rows = new PartitionMap<PartitionCheckpoint>()
+  for (const { partitions } of checkpoints) {
+    for (const checkpointRow of partitions) rows.set(checkpointRow.topicId, checkpointRow.partition, checkpointRow)
+  }
+  return rows
+}
+
+/** The log may have a later row already: if it woke while the base was written, or went to another shard. That row has all of this one. */
+function addRow(checkpoint: Checkpoint, rows: PartitionMap<PartitionCheckpoint>, row: PartitionCheckpoint): void {
+  if (rows.get(row.topicId, row.partition) !== undefined) return
+  rows.set(row.topicId, row.partition, row)
+  checkpoint.partitions.push(row)
+}
+
+/** The partitions that have something on disk beside the journals, each with whether it has a directory. */
+async function routesOnDisk(
+  { disk, directory }: ShardRecoveryOptions,
+  routes: readonly PartitionRoute[],
+  rows: Rows,
+  starts: ReadonlyMap<string, number>,
+  controls: ControlsByPartition,
+): Promise<Map<PartitionRoute, boolean>> {
+  const present = new Set(await disk.list(directory))
+  const topicsPresent = new Set(Array.from(present, (name) => name.slice(0, name.lastIndexOf('-'))))
+  const found = new Map<PartitionRoute, boolean>()
+  for (const route of routes) {
+    const { topic, partition } = route
+    const { name, topicId } = topic.image
+    const hasDirectory = topicsPresent.has(name) && present.has(`${name}-${partition}`)
+    const hasStart = starts.size > 0 && starts.has(`${name} ${partition}`)
+    const wasDrained = (rows.get(topicId, partition)?.drainedOffset ?? 0) > 0
+    if (hasDirectory || hasStart || wasDrained || concernsFiles(controls.get(topicId, partition) ?? NO_CONTROLS)) {
+      found.set(route, hasDirectory)
+    }
+  }
+  return found
+}
+
+/** `isForeign`: there is no checkpoint of ours, so files, if there are any, are another broker's. */
+async function openLogs(
+  options: ShardRecoveryOptions,
+  onDisk: ReadonlyMap<PartitionRoute, boolean>,
+  isForeign: boolean,
+  rows: Rows,
+  starts: ReadonlyMap<string, number>,
+  controls: ControlsByPartition,
+): Promise<void> {
+  const { disk, manager, native, nowMs } = options
+  const cleanOffsets = byPartition(options.cleanOffsets)
+  const recoveryPoints = byPartition(options.recoveryPoints)
+  await forEachLimited(onDisk, LOGS_AT_ONCE, async ([route, hasDirectory]) => {
+    const identity = manager.identityOf(route)
+    const checkpointRow = rows.get(identity.topicId, identity.partition)
+    const control = controls.get(identity.topicId, identity.partition) ?? NO_CONTROLS
+    const { syncedOffset, cutOffset, restartOffset } = control
+    // If a row says that something was drained, the directory is this topic's for sure.
+    const mayBeOther = hasDirectory && (checkpointRow?.drainedOffset ?? 0) === 0
+    const isNew = mayBeOther && (await clearOtherTopic(disk, identity))
+    const recoveryPoint = isNew ? 0 : (recoveryPoints.get(`${identity.topic} ${identity.partition}`) ?? 0)
+    const config = manager.configOf(identity.topic)
+    const cleanOffset = cleanOffsets.get(`${identity.topic} ${identity.partition}`) ?? 0
+    const state = await recoverLog({
+      disk,
+      identity,
+      config,
+      mayHaveGaps: isForeign && (config.cleanupPolicy.compact || cleanOffset > 0),
+      leaderEpoch: 0,
+      checkpointRow,
+      logStartOffset: logStartOf(control, starts.get(`${identity.topic} ${identity.partition}`) ?? 0),
+      cutOffset,
+      restartOffset,
+      hasNoDirectory: !hasDirectory,
+      syncedOffset: Math.max(syncedOffset, recoveryPoint),
+      crc32c: native.crc32c,
+      isBatchIntact: (bytes) => isBatchIntact(bytes, native.crc32c),
+      nowMs,
+    })
+    const highWatermark = restartOffset ?? Math.min(checkpointRow?.highWatermark ?? 0, cutOffset)
+    const log = manager.open(route, state, highWatermark)
+    log.markClean(cleanOffset)
+  })
+}

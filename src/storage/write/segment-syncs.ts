@@ -1,0 +1,103 @@
+// Syncs segment files on threads of their own. A sync takes long when the kernel has much to write back, so no write may wait behind
+// it. Several syncs at once share the disk's flushes.
+//
+// Owner: the shard.
+import type { Disk } from '../../lib/env.ts'
+import type { PartitionLog } from '../../log/partition-log.ts'
+import type { Segment } from '../../log/segment/segment.ts'
+import type { SegmentFiles } from '../../log/segment/segment-files.ts'
+import type { DescriptorHolds } from '../../memory/descriptor-holds.ts'
+import { DISK_SYNC } from '../../native/contract.ts'
+import type { DiskWriter } from '../disk/disk-writer.ts'
+
+const NOTHING = new Int32Array(0)
+
+/** One file's syncs that are under way, or wait for their turn. */
+interface Syncing {
+  readonly writer: DiskWriter
+  count: number
+}
+
+export class SegmentSyncs {
+  readonly #disk: Disk
+  readonly #writers: readonly DiskWriter[]
+  readonly #files: SegmentFiles
+  readonly #holds: DescriptorHolds
+  /** By the file's holder. */
+  readonly #syncing = new Map<number, Syncing>()
+  #begun = 0
+
+  /** The queues of `writers` have syncs only. */
+  constructor(disk: Disk, writers: readonly DiskWriter[], files: SegmentFiles, holds: DescriptorHolds) {
+    this.#disk = disk
+    this.#writers = writers
+    this.#files = files
+    this.#holds = holds
+  }
+
+  /** Resolves when everything before `offset`, all of it written, survives a power cut. */
+  async syncTo(log: PartitionLog, offset: number): Promise<void> {
+    for (const segment of unsynced(log, offset)) await this.sync(segment)
+  }
+
+  /**
+   * Resolves when everything written to the file by now survives a power cut, and so does its name. At once if the segment is gone.
+   * `flags` are the disk queue's.
+   */
+  async sync(segment: Segment, flags = 0): Promise<void> {
+    const file = this.#files.fileOf(segment) ?? (await this.#files.open(segment))
+    if (file === null) return
+    const holder = this.#files.holderOf(segment)
+    this.#holds.hold(holder)
+    const syncing = this.#begin(holder)
+    try {
+      const drained = segment.drainedBytes
+      await syncing.writer.write(file.descriptor, 0, NOTHING, 0, flags | DISK_SYNC)
+      if (!segment.isNameDurable) await this.#disk.syncDirectory(segment.identity.directory)
+      segment.isNameDurable = true
+      segment.syncedBytes = Math.max(segment.syncedBytes, drained)
+    } finally {
+      this.#end(holder, syncing)
+    }
+  }
+
+  /**
+   * The queue that syncs the holder's file. A write that is to be synced at once may go there: one thread does both, and tells the shard
+   * once. `endWrite` follows.
+   */
+  beginWrite(holder: number): DiskWriter {
+    this.#holds.hold(holder)
+    return this.#begin(holder).writer
+  }
+
+  endWrite(holder: number): void {
+    this.#end(holder, this.#syncing.get(holder)!)
+  }
+
+  /** One file's syncs come one after the other: if two ran at once, only one would be told that the disk has lost bytes. */
+  #begin(holder: number): Syncing {
+    let syncing = this.#syncing.get(holder)
+    if (syncing === undefined) {
+      syncing = { writer: this.#writers[this.#begun++ % this.#writers.length]!, count: 0 }
+      this.#syncing.set(holder, syncing)
+    }
+    syncing.count++
+    return syncing
+  }
+
+  #end(holder: number, syncing: Syncing): void {
+    if (--syncing.count === 0) this.#syncing.delete(holder)
+    this.#holds.release(holder)
+  }
+}
+
+/** The segments with bytes before `offset` that may not be synced, oldest first. Batches that only the journal has synced count too. */
+function unsynced(log: PartitionLog, offset: number): Segment[] {
+  const segments: Segment[] = []
+  for (let i = log.segments.length - 1; i >= 0; i--) {
+    const segment = log.segments[i]!
+    if (segment.baseOffset < offset && segment.syncedBytes < segment.appendedBytes) segments.push(segment)
+    if (segment.baseOffset <= log.checkpoint.durableOffset) break
+  }
+  return segments.reverse()
+}

@@ -1,0 +1,92 @@
+// Partitions with open transactions, of which coordinators know or not.
+import { expect, test } from 'vitest'
+import type { PartitionLog } from '../../src/log/partition-log.ts'
+import type { TransactionalProducer } from '../../src/log/producers/transactions.ts'
+import type { MetadataImage } from '../../src/metadata/image.ts'
+import type { Log } from '../../src/observe/log.ts'
+import { HeldReaders } from '../../src/shard/transactions/hanging-transactions.ts'
+import type { TransactionState } from '../../src/wire/generated/65-describe-transactions.ts'
+
+const SECOND_MS = 1000
+
+function stage({ leader = 1 } = {}) {
+  const open: Partial<TransactionalProducer>[] = []
+  const logs = [{ identity: { topic: 'orders', partition: 0, topicId: 'id' }, transactions: { open } }]
+  const world = { owners: [] as Partial<TransactionState>[] | null, lines: [] as string[], nowMs: 0 }
+  const held = new HeldReaders({
+    nodeId: 1,
+    image: { topics: { byId: () => ({ partitions: [{ leader }] }) } } as unknown as MetadataImage,
+    logs: () => logs as unknown as PartitionLog[],
+    owners: { of: async () => world.owners as TransactionState[] | null },
+    log: { warn: (_: object, line: string) => world.lines.push(line) } as unknown as Log,
+  })
+  /** What metrics show then. */
+  const after = async (seconds: number) => {
+    for (const endMs = world.nowMs + seconds * SECOND_MS; world.nowMs < endMs; ) {
+      world.nowMs += SECOND_MS
+      held.run(world.nowMs)
+      await new Promise(setImmediate)
+    }
+    return held.partitions(world.nowMs, 10).map(({ startOffset, state, ms }) => `${startOffset} ${state} ${ms / 1000}`)
+  }
+  return { world, open, after, held }
+}
+
+const ofProducer = (producerId: number, firstOffset: number) => ({ producerId, epoch: 0, firstOffset })
+const ownerOf = (producerId: number, partitions = [0]) => ({
+  ...{ producerId, transactionalId: 'till', transactionState: 'Ongoing' },
+  topics: [{ topic: 'orders', partitions }],
+})
+
+test('a transaction that its coordinator will end is shown after half a minute, and no line is written', async () => {
+  const { world, open, after } = stage()
+  world.owners = [ownerOf(7), ownerOf(8)]
+  open.push(ofProducer(7, 3), ofProducer(8, 5))
+  expect(await after(20)).toEqual([])
+  expect(await after(21)).toEqual(['3 Ongoing 40'])
+  // Others are the oldest one by and by: readers have got on.
+  open.shift()
+  expect(await after(20)).toEqual([])
+  expect(world.lines).toEqual([])
+})
+
+test('a transaction that nobody will end is named once, with the command that aborts it', async () => {
+  const { world, open, after } = stage()
+  // The producer goes on elsewhere.
+  world.owners = [ownerOf(7, [1])]
+  open.push(ofProducer(7, 3))
+  expect(await after(2)).toEqual(['3 Hanging 1'])
+  expect(await after(59)).toEqual(['3 Hanging 60'])
+  expect(world.lines).toEqual([
+    'read_committed consumers wait for a transaction that no coordinator will end. This aborts it: ' +
+      'millrace transaction abort --topic orders:0 --start-offset 3',
+  ])
+  open.shift()
+  expect(await after(10)).toEqual([])
+})
+
+test('while a broker does not answer nobody knows, and nothing is claimed', async () => {
+  const { world, open, after } = stage()
+  world.owners = null
+  open.push(ofProducer(7, 3))
+  expect(await after(41)).toEqual(['3 Unknown 40'])
+  expect(world.lines).toEqual([])
+})
+
+test('the leader tells, and no follower', async () => {
+  const { open, after } = stage({ leader: 2 })
+  open.push(ofProducer(7, 3))
+  expect(await after(60)).toEqual([])
+})
+
+test('a shard wakes by itself only while somebody is held back', async () => {
+  const { open, after, held } = stage()
+  await after(10)
+  expect(held.nextDeadlineMs()).toBe(Number.POSITIVE_INFINITY)
+  open.push(ofProducer(7, 3))
+  await after(10)
+  expect(held.nextDeadlineMs()).toBeLessThan(Number.POSITIVE_INFINITY)
+  open.shift()
+  await after(10)
+  expect(held.nextDeadlineMs()).toBe(Number.POSITIVE_INFINITY)
+})
