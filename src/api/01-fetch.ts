@@ -10,7 +10,7 @@
 //   v11  followers answer (KIP-392)    v12  flexible, diverging epoch   v13  topic ids   v16  leader endpoint
 import { LIMITS } from '../config/limits.ts'
 import type { Timed } from '../lib/deadlines.ts'
-import { READS_ALL, READS_COMMITTED, READS_STABLE, type ReaderKind } from '../log/read/commit-limit.ts'
+import { type FetchIsolation, HIGH_WATERMARK, LOG_END, TXN_COMMITTED } from '../log/read/commit-limit.ts'
 import type { BrokersImage } from '../metadata/brokers.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { type Authorizer, CLUSTER_NAME, Operation, ResourceType } from '../security/authorizer.ts'
@@ -25,7 +25,7 @@ import { fillResponse } from './fetch-response.ts'
 import type { SessionUser } from './fetch-session.ts'
 import { type FetchSessions, INITIAL_EPOCH } from './fetch-sessions.ts'
 import { READ_COMMITTED } from './isolation-level.ts'
-import { epochRefusal } from './leader-error.ts'
+import { leaderEpochError } from './leader-error.ts'
 import type { PartitionWatcher } from './partition-watcher.ts'
 import { LEADER, nearestReplica } from './replica-selector.ts'
 
@@ -124,9 +124,9 @@ export class FetchCall extends Call implements Timed, SessionUser {
     return this.apiVersion >= TOPIC_IDS_FROM
   }
 
-  get readerKind(): ReaderKind {
-    if (this.replicaId >= 0) return READS_ALL
-    return this.request.isolationLevel === READ_COMMITTED ? READS_STABLE : READS_COMMITTED
+  get readerKind(): FetchIsolation {
+    if (this.replicaId >= 0) return LOG_END
+    return this.request.isolationLevel === READ_COMMITTED ? TXN_COMMITTED : HIGH_WATERMARK
   }
 
   /** Brokers that follow, and older consumers, ask leaders only. */
@@ -280,7 +280,7 @@ export class FetchCall extends Call implements Timed, SessionUser {
     if (topic === undefined || image === undefined) return ErrorCode.UnknownTopicOrPartition
     // A topic that is made anew has leader epochs of its own, so its id is compared first. A node without a replica says who leads.
     if (asked === undefined && image.replicas.includes(nodeId)) return ErrorCode.InconsistentTopicId
-    const refusal = epochRefusal(image, nodeId, part.currentLeaderEpoch, this.mustLead)
+    const refusal = leaderEpochError(image, nodeId, part.currentLeaderEpoch, this.mustLead)
     if (refusal === ErrorCode.UnknownLeaderEpoch) this.#isAhead = true
     if (refusal !== ErrorCode.None) return refusal
     const isSelected = this.#context.selectsByRack && !this.mustLead && image.leader === nodeId

@@ -3,7 +3,7 @@
 //
 //   v2  isolation level   v4  leader epochs   v5  no end yet   v6  flexible   v7  -3 the largest timestamp   v8  -4 earliest local
 //   v9  -5 latest tiered (nothing is tiered: -1)            v10  timeout                  v11  -6 earliest not uploaded
-import { isAnyReplicas, READS_ALL, READS_COMMITTED, READS_STABLE, type ReaderKind } from '../log/read/commit-limit.ts'
+import { type FetchIsolation, HIGH_WATERMARK, isAnyReplicas, LOG_END, TXN_COMMITTED } from '../log/read/commit-limit.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import {
   DURABLE,
@@ -12,7 +12,7 @@ import {
   EARLIEST_PENDING_UPLOAD,
   LATEST,
   LATEST_TIERED,
-  LOG_END,
+  LOG_END_TIMESTAMP,
   MAX_TIMESTAMP,
   REPLICA_SYNCED,
   SYNCED,
@@ -49,7 +49,7 @@ const MARKED_FROM = new Map([
   [LATEST_TIERED, 9],
   [EARLIEST_PENDING_UPLOAD, 11],
   [DURABLE, 1],
-  [LOG_END, 1],
+  [LOG_END_TIMESTAMP, 1],
   [SYNCED, 1],
   [REPLICA_SYNCED, 1],
 ])
@@ -69,9 +69,9 @@ export const listOffsets = defineShardApi(
 )
 
 /** Brokers that follow, and Apache Kafka's debugging tools, ask for the log's own end. */
-function readerKindOf({ replicaId, isolationLevel }: ListOffsetsRequest): ReaderKind {
-  if (replicaId !== CONSUMER) return READS_ALL
-  return isolationLevel === READ_COMMITTED ? READS_STABLE : READS_COMMITTED
+function readerKindOf({ replicaId, isolationLevel }: ListOffsetsRequest): FetchIsolation {
+  if (replicaId !== CONSUMER) return LOG_END
+  return isolationLevel === READ_COMMITTED ? TXN_COMMITTED : HIGH_WATERMARK
 }
 
 /** A partition that is named more than once has one answer, a refusal. */
@@ -93,7 +93,7 @@ function byPartition(topics: readonly ListOffsetsTopic[]): Map<string, Map<numbe
 async function answerTo(
   topic: string,
   asked: Asked,
-  readerKind: ReaderKind,
+  readerKind: FetchIsolation,
   context: ShardContext,
 ): Promise<ListOffsetsPartitionResponse> {
   const { partitionIndex, timestamp, currentLeaderEpoch } = asked

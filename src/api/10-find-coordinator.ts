@@ -4,7 +4,7 @@
 // Share groups are not served, which Kafka answers with INVALID_REQUEST.
 //
 //   v1  key types   v4  several keys   v6  share groups
-import type { Refusal } from '../controller/commands.ts'
+import type { ApiError } from '../controller/commands.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { NO_BROKER, OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../model/ids.ts'
 import { Operation } from '../security/authorizer.ts'
@@ -55,7 +55,7 @@ export const findCoordinator = defineShardApi(
   },
 )
 
-function denialOf(keyType: number, key: string, context: ShardContext): Refusal | null {
+function denialOf(keyType: number, key: string, context: ShardContext): ApiError | null {
   if (keyType === GROUP) return isGroupAllowed(context, Operation.Describe, key) ? null : groupDenied
   if (keyType !== TRANSACTION) return null
   return isTransactionalIdAllowed(context, Operation.Describe, key) ? null : transactionalIdDenied

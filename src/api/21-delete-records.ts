@@ -15,7 +15,7 @@ import {
   writeDeleteRecordsResponse,
 } from '../wire/generated/21-delete-records.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
-import { leaderRefusal } from './leader-error.ts'
+import { leaderError } from './leader-error.ts'
 import { isTopicAllowed } from './permissions.ts'
 
 const DELETIONS_AT_ONCE = 64
@@ -68,7 +68,7 @@ async function answerTo(
 
 function refusalOf(topic: string, partition: number, context: ShardContext): ErrorCode {
   if (!isTopicAllowed(context, Operation.Delete, topic)) return ErrorCode.TopicAuthorizationFailed
-  const refusal = leaderRefusal(topic, partition, context)
+  const refusal = leaderError(topic, partition, context)
   if (refusal !== ErrorCode.None) return refusal
   return isInternalTopic(topic) ? ErrorCode.InvalidTopicException : ErrorCode.None
 }

@@ -15,7 +15,7 @@ import {
   writeWriteTxnMarkersResponse,
 } from '../wire/generated/27-write-txn-markers.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
-import { leaderRefusal } from './leader-error.ts'
+import { leaderError } from './leader-error.ts'
 import { isClusterAllowed } from './permissions.ts'
 
 const MARKERS_AT_ONCE = 64
@@ -71,7 +71,7 @@ async function write(
 ): Promise<ErrorCode> {
   const isAllowed = isClusterAllowed(context, Operation.Alter) || isClusterAllowed(context, Operation.ClusterAction)
   if (!isAllowed) return ErrorCode.ClusterAuthorizationFailed
-  const refusal = leaderRefusal(topic, partition, context)
+  const refusal = leaderError(topic, partition, context)
   if (refusal !== ErrorCode.None) return refusal
   const { producerId, producerEpoch, transactionResult: isCommit, coordinatorEpoch, transactionVersion } = marker
   if (producerId < 0 || producerEpoch < 0 || coordinatorEpoch < 0) return ErrorCode.InvalidRequest

@@ -8,7 +8,7 @@
 import { KAFKA_KEYS } from '../config/kafka-keys.ts'
 import { replicationRates } from '../config/replication-rates.ts'
 import { canonicalText, type KeyFacts, type ValueType } from '../config/values.ts'
-import type { Refusal } from '../controller/commands.ts'
+import type { ApiError } from '../controller/commands.ts'
 import { topicNameRefusal } from '../controller/topic-names.ts'
 import { RESOURCE_BROKER, RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, RESOURCE_TOPIC } from '../metadata/configs.ts'
 import { ErrorCode } from '../model/error-codes.ts'
@@ -78,7 +78,7 @@ function describe(
   { resourceType, resourceName }: DescribeConfigsResource,
   context: ControlContext,
   brokerConfigs: BrokerConfigs,
-): DescribeConfigsResourceResult[] | Refusal {
+): DescribeConfigsResourceResult[] | ApiError {
   const denial = configDenial(context, Operation.DescribeConfigs, resourceType, resourceName)
   if (denial !== null) return denial
   switch (resourceType) {
@@ -99,7 +99,7 @@ function describeTopic(
   name: string,
   { image }: ControlContext,
   brokerConfigs: BrokerConfigs,
-): DescribeConfigsResourceResult[] | Refusal {
+): DescribeConfigsResourceResult[] | ApiError {
   const invalid = topicNameRefusal(name)
   if (invalid !== null) return { error: ErrorCode.InvalidTopicException, message: invalid }
   if (image.topics.byName(name) === undefined) {
@@ -119,7 +119,7 @@ function describeTopic(
   }))
 }
 
-function nothingOf(kind: string, name: string): DescribeConfigsResourceResult[] | Refusal {
+function nothingOf(kind: string, name: string): DescribeConfigsResourceResult[] | ApiError {
   return name === '' ? { error: ErrorCode.InvalidRequest, message: `${kind} name must not be empty` } : []
 }
 
@@ -128,10 +128,10 @@ function describeBroker(
   name: string,
   context: ControlContext,
   brokerConfigs: BrokerConfigs,
-): DescribeConfigsResourceResult[] | Refusal {
+): DescribeConfigsResourceResult[] | ApiError {
   const stored = [...(context.image.configs.of(RESOURCE_BROKER, name) ?? [])]
   if (name === '') return stored.map((each) => storedConfig(each, ConfigSource.brokersDefault))
-  const refused = (message: string): Refusal => ({ error: ErrorCode.InvalidRequest, message })
+  const refused = (message: string): ApiError => ({ error: ErrorCode.InvalidRequest, message })
   if (!/^-?\d{1,10}$/.test(name)) return refused(`Broker id must be an integer, but it is: ${name}`)
   if (Number(name) !== context.nodeId) {
     return refused(`Unexpected broker id, expected ${context.nodeId} or empty string, but received ${name}`)

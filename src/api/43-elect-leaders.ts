@@ -1,7 +1,7 @@
 // ElectLeaders (key 43), versions 0-2. Runs on the control thread; answered when the new leaders are committed.
 //
 //   v1  the kind of election, and an error of the whole request
-import type { Refusal } from '../controller/commands.ts'
+import type { ApiError } from '../controller/commands.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
 import {
@@ -42,7 +42,7 @@ export const electLeaders = defineControlApi(
   },
 )
 
-function refused({ topicPartitions }: ElectLeadersRequest, refusal: Refusal): ElectLeadersResponse {
+function refused({ topicPartitions }: ElectLeadersRequest, refusal: ApiError): ElectLeadersResponse {
   const replicaElectionResults = (topicPartitions ?? []).map(({ topic, partitions }) => ({
     topic,
     partitionResult: partitions.map((partitionId) => ({ partitionId, ...errorFields(refusal) })),

@@ -1,6 +1,6 @@
 // DescribeUserScramCredentials (key 50), version 0: the users that the cluster was formatted with, or that Apache Kafka has stored in
 // it. Nobody logs in yet: they are kept for later. Runs on the control thread, from its image.
-import type { Refusal } from '../controller/commands.ts'
+import type { ApiError } from '../controller/commands.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
 import { scramUsers } from '../security/scram-records.ts'
@@ -35,7 +35,7 @@ export const describeUserScramCredentials = defineControlApi(
   },
 )
 
-function unknownUser(user: string): Refusal {
+function unknownUser(user: string): ApiError {
   const message = `Attempt to describe a user credential that does not exist: ${user}`
   return { error: ErrorCode.ResourceNotFound, message }
 }

@@ -1,7 +1,7 @@
 // UpdateFeatures (key 57), versions 0-2: what the cluster agrees on from now on. Runs on the control thread.
 //
 //   v1  safe and unsafe downgrades, validation alone     v2  no results for single features
-import type { AnswerOf, CommandOf, FeatureUpdate } from '../controller/commands.ts'
+import type { CommandOf, FeatureUpdate, ResultOf } from '../controller/commands.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
 import {
@@ -49,7 +49,7 @@ export const updateFeatures = defineControlApi(
 async function update(
   command: CommandOf<'update-features'>,
   { submit, nameVoters }: Pick<ControlContext, 'submit' | 'nameVoters'>,
-): Promise<AnswerOf<'update-features'>> {
+): Promise<ResultOf<'update-features'>> {
   const { updates, validateOnly } = command
   if (updates.some(({ name, level }) => name === 'kraft.version' && level === 1)) {
     const trial = await submit('update-features', { ...command, validateOnly: true })

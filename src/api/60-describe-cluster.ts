@@ -3,7 +3,7 @@
 //
 //   v1  brokers or controllers may be asked for       v2  fenced brokers may be included
 
-import type { Refusal } from '../controller/commands.ts'
+import type { ApiError } from '../controller/commands.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { NO_BROKER } from '../model/ids.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../security/authorizer.ts'
@@ -82,7 +82,7 @@ function clusterOperations(context: RequestContext): number {
   return authorizedOperations(context, ResourceType.Cluster, CLUSTER_NAME)
 }
 
-function endpointTypeRefusal(asked: number, served: number): Refusal | null {
+function endpointTypeRefusal(asked: number, served: number): ApiError | null {
   if (asked === served) return null
   const nameOf = (type: number) => (type === BROKERS ? 'BROKER' : 'CONTROLLER')
   if (asked === BROKERS || asked === CONTROLLERS) {

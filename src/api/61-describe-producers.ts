@@ -2,7 +2,7 @@
 // transaction. Runs on the
 // control thread, which asks the shards. A partition that is named again is answered once, or a small request could ask for an
 // endless answer.
-import type { Refusal } from '../controller/commands.ts'
+import type { ApiError } from '../controller/commands.ts'
 import { topicNameRefusal } from '../controller/topic-names.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
@@ -51,7 +51,7 @@ function partitionsOf({ topics }: DescribeProducersRequest): Map<string, Set<num
   return asked
 }
 
-function partitionRefusal(name: string, partition: number, context: ControlContext): Refusal | null {
+function partitionRefusal(name: string, partition: number, context: ControlContext): ApiError | null {
   const invalid = topicNameRefusal(name)
   if (invalid !== null) return { error: ErrorCode.InvalidTopicException, message: invalid }
   if (!isTopicAllowed(context, Operation.Read, name)) return topicDenied

@@ -3,7 +3,7 @@
 //
 // ACLs that Apache Kafka has stored in this directory stay there for it, and count for nobody here.
 
-import type { Refusal } from '../controller/commands.ts'
+import type { ApiError } from '../controller/commands.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
 import {
@@ -29,7 +29,7 @@ import { errorFields } from './errors.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
 
 function refusal(operation: Operation, context: ShardContext, message = 'No Authorizer is configured.') {
-  const disabled: Refusal = { error: ErrorCode.SecurityDisabled, message }
+  const disabled: ApiError = { error: ErrorCode.SecurityDisabled, message }
   return errorFields(isClusterAllowed(context, operation) ? disabled : clusterDenied)
 }
 

@@ -6,7 +6,7 @@
 // 32-describe-configs.ts): none can be set, and there is none to delete.
 import { changeableDefaults } from '../config/changeable-defaults.ts'
 import { storedSettingRefusal } from '../config/protective-settings.ts'
-import type { ConfigChange, Refusal } from '../controller/commands.ts'
+import type { ApiError, ConfigChange } from '../controller/commands.ts'
 import { RESOURCE_BROKER, RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, RESOURCE_TOPIC } from '../metadata/configs.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
@@ -49,7 +49,7 @@ export async function alterConfigs(
   validateOnly: boolean,
   context: ControlContext,
 ): Promise<AlteredResourceResult[]> {
-  const refusals = new Map<string, Refusal | null>()
+  const refusals = new Map<string, ApiError | null>()
   const byKey = new Map<string, AlteredResource>()
   for (const resource of resources) {
     const key = keyOf(resource)
@@ -112,7 +112,7 @@ function changeOf({ name, configOperation, value }: AlteredConfig): ConfigChange
 }
 
 /** What can be said without the controller. */
-function refusalOf({ resourceType, resourceName, configs }: AlteredResource, context: ControlContext): Refusal | null {
+function refusalOf({ resourceType, resourceName, configs }: AlteredResource, context: ControlContext): ApiError | null {
   const unknown = configs.find(({ configOperation }) => OPERATIONS[configOperation] === undefined)
   if (unknown !== undefined) return invalid(`Unknown operations type ${unknown.configOperation}`)
   if (new Set(configs.map(({ name }) => name)).size < configs.length) {
@@ -141,14 +141,14 @@ function refusalOf({ resourceType, resourceName, configs }: AlteredResource, con
 }
 
 /** The empty name stands for all brokers. A controller is asked by any broker of its cluster. */
-function brokerRefusal(name: string, { nodeId, image }: ControlContext): Refusal | null {
+function brokerRefusal(name: string, { nodeId, image }: ControlContext): ApiError | null {
   if (name === '') return null
   if (!/^-?\d{1,10}$/.test(name)) return invalid(`Node id must be an integer, but it is: ${name}`)
   if (Number(name) === nodeId || image.brokers.get(Number(name)) !== undefined) return null
   return invalid(`Unexpected broker id, expected ${nodeId}, but received ${name}`)
 }
 
-function notWhileRunning(given: readonly AlteredConfig[]): Refusal | null {
+function notWhileRunning(given: readonly AlteredConfig[]): ApiError | null {
   const fixed = given.filter(({ name }) => !changeableDefaults.has(name))
   if (fixed.length === 0) return null
   return invalid(`Cannot update these configs dynamically, they are read when the broker starts: ${namesOf(fixed)}`)
@@ -158,6 +158,6 @@ function namesOf(configs: readonly AlteredConfig[]): string {
   return configs.map(({ name }) => name).join(', ')
 }
 
-function invalid(message: string): Refusal {
+function invalid(message: string): ApiError {
   return { error: ErrorCode.InvalidRequest, message }
 }

@@ -4,10 +4,10 @@
 // A handler answers for each item of a request on its own: a refusal is part of the answer. It throws only when the
 // process can't go on. After an await it looks into the image anew.
 
-import type { AnswerOf, CommandOf, CommandType, Refusal } from '../controller/commands.ts'
+import type { ApiError, CommandOf, CommandType, ResultOf } from '../controller/commands.ts'
 import type { SupportedFeature } from '../controller/features.ts'
 import type { ProducerIdPool } from '../controller/producer-id-pool.ts'
-import type { ReaderKind } from '../log/read/commit-limit.ts'
+import type { FetchIsolation } from '../log/read/commit-limit.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import type { Caller } from '../model/caller.ts'
 import type { ErrorCode } from '../model/error-codes.ts'
@@ -91,7 +91,7 @@ export interface PartitionQueries {
     route: PartitionRoute,
     timestamp: number,
     currentLeaderEpoch: number,
-    readerKind?: ReaderKind,
+    readerKind?: FetchIsolation,
   ): Promise<OffsetAnswer>
   epochEnd(route: PartitionRoute, leaderEpoch: number, currentLeaderEpoch: number): Promise<EpochEndAnswer>
 }
@@ -129,7 +129,7 @@ export interface EpochEndAnswer {
 
 export interface ControlContext extends RequestContext {
   readonly clusterId: string
-  submit<Type extends CommandType>(type: Type, command: CommandOf<Type>): Promise<AnswerOf<Type>>
+  submit<Type extends CommandType>(type: Type, command: CommandOf<Type>): Promise<ResultOf<Type>>
   newUuid(): Uuid
   readonly producerIds: ProducerIdPool
   readonly brokerConfigs: readonly BrokerConfig[]
@@ -139,9 +139,9 @@ export interface ControlContext extends RequestContext {
   quorum(): QuorumDescription
   /** Names the quorum: requests that change its voters must be meant for it. */
   readonly quorumName: Cluster
-  changeVoters(request: ChangeVotersRequest): Promise<Refusal | null>
+  changeVoters(request: ChangeVotersRequest): Promise<ApiError | null>
   /** Has the metadata log name its voters, which is kraft.version 1. `isTrial`: only says whether it could. */
-  nameVoters(isTrial: boolean): Promise<Refusal | null>
+  nameVoters(isTrial: boolean): Promise<ApiError | null>
   /** The producers of each partition, in order; none for a partition that this node does not have. */
   activeProducers(partitions: readonly PartitionName[]): Promise<readonly (readonly ActiveProducer[])[]>
   describeLogDirs(): Promise<readonly LogDirDescription[]>

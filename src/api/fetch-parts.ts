@@ -1,7 +1,7 @@
 // The partitions that a fetch looks at: those that its request names or, in a session that goes on, those that have news.
 //
 // Owner: its call. What it has made is used again by the next request.
-import { READS_ALL, READS_ALL_PROMPTLY, type ReaderKind } from '../log/read/commit-limit.ts'
+import { type FetchIsolation, LOG_END, LOG_END_PROMPT } from '../log/read/commit-limit.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { FetchPartition } from '../wire/generated/01-fetch.ts'
 import { ROWS_KEPT_MAX } from '../wire/rows.ts'
@@ -82,7 +82,7 @@ export class FetchParts {
     if (!this.isIncremental) return false
     for (let i = 0; i < this.#count; i++) {
       const { readerKind, member, highWatermark } = this.#parts[i]!
-      if (readerKind === READS_ALL_PROMPTLY && member!.sentHighWatermark !== highWatermark) return true
+      if (readerKind === LOG_END_PROMPT && member!.sentHighWatermark !== highWatermark) return true
     }
     return false
   }
@@ -256,9 +256,9 @@ export class FetchParts {
   }
 
   /** A follower that consumers read from says which high watermark it knows. */
-  #readerKindOf({ highWatermark }: FetchPartition): ReaderKind {
+  #readerKindOf({ highWatermark }: FetchPartition): FetchIsolation {
     const { readerKind } = this.#call
-    return readerKind === READS_ALL && highWatermark < NOT_TOLD ? READS_ALL_PROMPTLY : readerKind
+    return readerKind === LOG_END && highWatermark < NOT_TOLD ? LOG_END_PROMPT : readerKind
   }
 
   #addPart(topic: string, topicId: string, partition: number, isFirstRead: boolean): FetchPart {

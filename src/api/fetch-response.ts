@@ -1,5 +1,5 @@
 // Puts together what a fetch is answered: the partitions that were read or, in a session that goes on, those of which there is news.
-import { READS_STABLE } from '../log/read/commit-limit.ts'
+import { TXN_COMMITTED } from '../log/read/commit-limit.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { FetchableTopicResponse, FetchResponse } from '../wire/generated/01-fetch.ts'
 import type { FetchContext } from './01-fetch.ts'
@@ -40,7 +40,7 @@ function addPartition(topic: FetchableTopicResponse, part: FetchPart, context: F
   answer.preferredReadReplica = part.preferredReplica
   answer.records = part
   const { abortedTransactions } = answer
-  if (part.readerKind !== READS_STABLE) abortedTransactions.setNull()
+  if (part.readerKind !== TXN_COMMITTED) abortedTransactions.setNull()
   else if (part.hasAborted) {
     context.forEachAborted(part, (producerId, firstOffset) => {
       const aborted = abortedTransactions.add()

@@ -5,18 +5,18 @@ import { ErrorCode } from '../model/error-codes.ts'
 import type { ShardContext } from './define-api.ts'
 
 /** ErrorCode.None when this node leads it. `currentLeaderEpoch`: the epoch that the client knows; below zero if it does not say. */
-export function leaderRefusal(
+export function leaderError(
   topic: string,
   partition: number,
   { image, nodeId }: ShardContext,
   currentLeaderEpoch = -1,
 ): ErrorCode {
   const found = image.topics.byName(topic)?.partitions[partition]
-  return found === undefined ? ErrorCode.UnknownTopicOrPartition : epochRefusal(found, nodeId, currentLeaderEpoch)
+  return found === undefined ? ErrorCode.UnknownTopicOrPartition : leaderEpochError(found, nodeId, currentLeaderEpoch)
 }
 
 /**
- * As `leaderRefusal`. A client that knows a newer epoch than this node waits until the metadata comes: brokers hear of a new leader at
+ * As `leaderError`. A client that knows a newer epoch than this node waits until the metadata comes: brokers hear of a new leader at
  * different times, and clients would try again after a pause only.
  */
 export async function patientLeaderRefusal(
@@ -25,14 +25,14 @@ export async function patientLeaderRefusal(
   context: ShardContext,
   currentLeaderEpoch: number,
 ): Promise<ErrorCode> {
-  const refusal = () => leaderRefusal(topic, partition, context, currentLeaderEpoch)
+  const refusal = () => leaderError(topic, partition, context, currentLeaderEpoch)
   const isKnown = () => refusal() !== ErrorCode.UnknownLeaderEpoch
   if (!isKnown()) await context.awaitMetadata(isKnown)
   return refusal()
 }
 
 /** As Apache Kafka: the epoch is checked before the leader, but only by a replica. `mustLead`: no other replica will do. */
-export function epochRefusal(
+export function leaderEpochError(
   { leader, leaderEpoch, replicas }: PartitionImage,
   nodeId: number,
   currentLeaderEpoch: number,

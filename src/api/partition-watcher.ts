@@ -1,7 +1,7 @@
 // Waits until there is more of a partition for one reader, whichever shard has the partition.
 
 import { GrowthWatcher } from '../log/growth-watchers.ts'
-import { READS_COMMITTED, type ReaderKind } from '../log/read/commit-limit.ts'
+import { type FetchIsolation, HIGH_WATERMARK } from '../log/read/commit-limit.ts'
 import type { PartitionRoute } from '../storage/routes.ts'
 
 /** A watch on a partition of another shard. */
@@ -13,7 +13,7 @@ export abstract class PartitionWatcher extends GrowthWatcher {
   /** Null if there is no such partition here. */
   route: PartitionRoute | null = null
   /** It decides where reading stops: see log/read/commit-limit.ts. */
-  readerKind: ReaderKind = READS_COMMITTED
+  readerKind: FetchIsolation = HIGH_WATERMARK
   /** Only the leader will do: the watcher is told when another replica comes to lead. */
   mustLead = true
   fetchOffset = 0

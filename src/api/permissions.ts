@@ -1,5 +1,5 @@
 // Asks the authorizer for a handler, on behalf of the request's caller. Pure.
-import type { Refusal } from '../controller/commands.ts'
+import type { ApiError } from '../controller/commands.ts'
 import { RESOURCE_BROKER, RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, RESOURCE_TOPIC } from '../metadata/configs.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { CLUSTER_NAME, type Operation, ResourceType } from '../security/authorizer.ts'
@@ -7,19 +7,19 @@ import type { RequestContext } from './define-api.ts'
 
 export type Asking = Pick<RequestContext, 'authorizer' | 'caller'>
 
-export const topicDenied: Refusal = {
+export const topicDenied: ApiError = {
   error: ErrorCode.TopicAuthorizationFailed,
   message: 'Topic authorization failed.',
 }
-export const groupDenied: Refusal = {
+export const groupDenied: ApiError = {
   error: ErrorCode.GroupAuthorizationFailed,
   message: 'Group authorization failed.',
 }
-export const clusterDenied: Refusal = {
+export const clusterDenied: ApiError = {
   error: ErrorCode.ClusterAuthorizationFailed,
   message: 'Cluster authorization failed.',
 }
-export const transactionalIdDenied: Refusal = {
+export const transactionalIdDenied: ApiError = {
   error: ErrorCode.TransactionalIdAuthorizationFailed,
   message: 'Transactional Id authorization failed.',
 }
@@ -57,7 +57,7 @@ export function configDenial(
   operation: Operation,
   resourceType: number,
   resourceName: string,
-): Refusal | null {
+): ApiError | null {
   switch (resourceType) {
     case RESOURCE_TOPIC:
       return isTopicAllowed(context, operation, resourceName) ? null : topicDenied

@@ -2,10 +2,10 @@
 // command was pointed at.
 import { InvalidArgumentError } from 'commander'
 import { deleteRecords, findCoordinator, listOffsets, metadata } from '../client/apis.ts'
-import { type Client, RefusedError, throwIfRefused } from '../client/client.ts'
+import { type Client, RefusedError, throwIfError } from '../client/client.ts'
 import { describeProducers, writeTxnMarkers } from '../client/transaction-apis.ts'
 import { ErrorCode, errorName } from '../model/error-codes.ts'
-import { DURABLE, LOG_END } from '../model/offset-marks.ts'
+import { DURABLE, LOG_END_TIMESTAMP } from '../model/offset-marks.ts'
 import type { WritableTxnMarker } from '../wire/generated/27-write-txn-markers.ts'
 import type { ProducerState } from '../wire/generated/61-describe-producers.ts'
 import { Brokers, ENDLESS, metadataRequest, unknownOf, type ViewOptions } from './brokers.ts'
@@ -119,7 +119,7 @@ export class Cluster extends Brokers {
   ): Promise<Response> {
     const { coordinators } = await this.client.request(findCoordinator, { key, keyType, coordinatorKeys: [key] })
     const { nodeId, host, port, errorCode, errorMessage } = coordinators[0]!
-    throwIfRefused(errorCode, errorMessage)
+    throwIfError(errorCode, errorMessage)
     return this.ask(nodeId, ask, { address: { host, port } }).catch((error) => {
       throw new RefusedError(ErrorCode.CoordinatorNotAvailable, this.silenceOf(nodeId, error))
     })
@@ -157,7 +157,7 @@ export class Cluster extends Brokers {
       })
       return topics.flatMap(({ name: topic, partitions }) =>
         partitions.map(({ partitionIndex: partition, errorCode, offset, timestamp: said }) => {
-          const isUnknown = (timestamp === DURABLE || timestamp === LOG_END) && said !== timestamp
+          const isUnknown = (timestamp === DURABLE || timestamp === LOG_END_TIMESTAMP) && said !== timestamp
           return { topic, partition, errorCode, offset: isUnknown ? -1 : offset }
         }),
       )
@@ -175,12 +175,12 @@ export class Cluster extends Brokers {
     const answering = new Set<number>()
     const asked = this.brokerIds.map(async (id) => {
       for (const part of partsOf(wanted.filter(({ replicas }) => replicas.includes(id)))) {
-        const request = { replicaId: ANY_REPLICA, ...offsetsRequest(part, LOG_END) }
+        const request = { replicaId: ANY_REPLICA, ...offsetsRequest(part, LOG_END_TIMESTAMP) }
         const { topics } = await this.ask(id, (broker) => broker.request(listOffsets, request))
         answering.add(id)
         for (const { name: topic, partitions } of topics) {
           for (const { partitionIndex: partition, offset, timestamp } of partitions) {
-            if (timestamp === LOG_END) ends.set(keyOf({ topic, partition }, id), offset)
+            if (timestamp === LOG_END_TIMESTAMP) ends.set(keyOf({ topic, partition }, id), offset)
           }
         }
       }

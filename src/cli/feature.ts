@@ -1,7 +1,7 @@
 // `millrace feature`: the levels that a cluster has agreed on, as Apache Kafka's `kafka-features` shows and sets them.
 import { type Command, InvalidArgumentError } from 'commander'
 import { apiVersions, updateFeatures } from '../client/admin-apis.ts'
-import { type Client, SOFTWARE, throwIfRefused } from '../client/client.ts'
+import { type Client, SOFTWARE, throwIfError } from '../client/client.ts'
 import { type RemoteOptions, type Result, refusalOf, remote, runRemote, type Terminal } from './remote.ts'
 import { table } from './table.ts'
 
@@ -43,7 +43,7 @@ function collectLevel(text: string, earlier: readonly Level[] = []): Level[] {
 
 async function listFeatures(client: Client): Promise<Result> {
   const { errorCode, supportedFeatures, finalizedFeatures } = await client.request(apiVersions, SOFTWARE)
-  throwIfRefused(errorCode, null)
+  throwIfError(errorCode, null)
   const features = supportedFeatures
     .map(({ name, minVersion: min, maxVersion: max }) => {
       const level = finalizedFeatures.find((each) => each.name === name)?.maxVersionLevel ?? 0
@@ -67,7 +67,7 @@ async function setFeatures(
   }))
   const request = { timeoutMs: TIMEOUT_MS, featureUpdates, validateOnly: false }
   const { errorCode, errorMessage, results } = await client.request(updateFeatures, request)
-  throwIfRefused(errorCode, errorMessage)
+  throwIfError(errorCode, errorMessage)
   const refusals = results.flatMap((each) => refusalOf(each.feature, each.errorCode, each.errorMessage))
   if (refusals.length > 0) return { json: null, text: '', refusals }
   return { json: { set: levels }, text: `set ${levels.map(({ name, level }) => `${name}=${level}`).join(', ')}` }

@@ -1,5 +1,5 @@
 // What groups are refused, in words.
-import { throwIfRefused } from '../client/client.ts'
+import { throwIfError } from '../client/client.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { refusalOf } from './remote.ts'
 
@@ -19,5 +19,5 @@ export function groupRefusalOf(subject: string, code: number): string[] {
 
 /** Throws a `RefusedError` in words. */
 export function throwIfGroupRefused(code: number): void {
-  throwIfRefused(code, WORDS[code])
+  throwIfError(code, WORDS[code])
 }

@@ -1,7 +1,7 @@
 // `millrace group`: what groups there are, who is in them and how far they have read, and moving or deleting that.
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { deleteGroups, listGroups } from '../client/apis.ts'
-import { throwIfRefused } from '../client/client.ts'
+import { throwIfError } from '../client/client.ts'
 import { OFFSETS_TOPIC } from '../model/ids.ts'
 import { EARLIEST, LATEST } from '../model/offset-marks.ts'
 import type { ListedGroup } from '../wire/generated/16-list-groups.ts'
@@ -103,7 +103,7 @@ async function listAll(cluster: Cluster, { state = [], type = [] }: ListOptions)
   const found: ListedGroup[] = []
   const gaps = await cluster.eachCoordinator(OFFSETS_TOPIC, async (broker) => {
     const { errorCode, groups } = await broker.request(listGroups, asked)
-    throwIfRefused(errorCode)
+    throwIfError(errorCode)
     found.push(...groups)
   })
   found.sort((a, b) => (a.groupId < b.groupId ? -1 : 1))

@@ -1,7 +1,7 @@
 // `millrace topic describe`: for each partition its leader, its replicas, its offsets, and what each replica lacks.
 import { metadata } from '../client/apis.ts'
 import type { Client } from '../client/client.ts'
-import { DURABLE, LATEST, LOG_END } from '../model/offset-marks.ts'
+import { DURABLE, LATEST, LOG_END_TIMESTAMP } from '../model/offset-marks.ts'
 import { ZERO_UUID } from '../model/uuid.ts'
 import type { MetadataResponsePartition, MetadataResponseTopic } from '../wire/generated/03-metadata.ts'
 import { type Cluster, causeOf, type FoundOffset, nameOf, usingCluster } from './cluster.ts'
@@ -102,7 +102,7 @@ async function offsetsIn(
   const [durable, latest, logEnd, lagOf] = await Promise.all([
     at(DURABLE),
     at(LATEST),
-    at(LOG_END),
+    at(LOG_END_TIMESTAMP),
     cluster.replicaLags(wanted.filter(({ replicas }) => replicas.length > 1)),
   ])
   const lagsOf = (topic: string, { partitionIndex: partition, replicaNodes }: MetadataResponsePartition) =>

@@ -31,7 +31,7 @@ export class RefusedError extends Error {
   }
 }
 
-export function throwIfRefused(code: number, words?: string | null): void {
+export function throwIfError(code: number, words?: string | null): void {
   if (code !== ErrorCode.None) throw new RefusedError(code, words)
 }
 
@@ -153,7 +153,7 @@ async function negotiate(connection: Connection): Promise<ApiVersionsResponse> {
       return { isUnknown, response: readApiVersionsResponse(answer, isUnknown ? 0 : asked) }
     })
     if (!isUnknown) {
-      throwIfRefused(response.errorCode)
+      throwIfError(response.errorCode)
       return response
     }
     version = response.apiKeys.find(({ apiKey }) => apiKey === apiVersionsApi.key)?.maxVersion ?? 0

@@ -21,7 +21,7 @@ import { type BatchOptions, RecordBatchBuilder } from '../wire/record-batch-buil
 import { RecordCursor } from '../wire/record-cursor.ts'
 import { encodeText } from '../wire/text.ts'
 import { fetch, produce } from './apis.ts'
-import { type Client, throwIfRefused } from './client.ts'
+import { type Client, throwIfError } from './client.ts'
 import { FETCH_BYTES_MAX, type FetchBounds, fetchRequest, produceRequest } from './record-requests.ts'
 
 const RECORD_FIELDS = ['key', 'value', 'timestampMs', 'headers']
@@ -97,7 +97,7 @@ export async function produceBatch(
 ): Promise<number> {
   const { responses } = await client.request(produce, produceRequest(topic, [[partition, batch]]))
   const answer = responses.at(0).partitionResponses.at(0)
-  throwIfRefused(answer.errorCode, answer.errorMessage)
+  throwIfError(answer.errorCode, answer.errorMessage)
   return answer.baseOffset
 }
 
@@ -128,9 +128,9 @@ export async function fetchRecords(
 
 async function fetchOnce(client: Client, topic: string, partition: number, offset: number, bounds: FetchBounds) {
   const { bytes, response } = await client.request(fetch, fetchRequest(topic, [[partition, offset]], bounds))
-  throwIfRefused(response.errorCode)
+  throwIfError(response.errorCode)
   const { errorCode, recordsOffset, recordsLength, highWatermark } = response.responses.at(0).partitions.at(0)
-  throwIfRefused(errorCode)
+  throwIfError(errorCode)
   const byteLength = Math.max(0, recordsLength)
   const { records, nextOffset } = recordsIn(bytes, recordsOffset, recordsOffset + byteLength)
   return { records: records.filter((record) => record.offset >= offset), nextOffset, byteLength, highWatermark }

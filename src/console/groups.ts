@@ -5,7 +5,7 @@ import { type Cluster, nameOf, type TopicPartition } from '../cli/cluster.ts'
 import { describeGroup } from '../cli/group-describe.ts'
 import { unknownLines } from '../cli/unknown-offsets.ts'
 import { describeGroups, listGroups, offsetFetch } from '../client/apis.ts'
-import { type Client, throwIfRefused } from '../client/client.ts'
+import { type Client, throwIfError } from '../client/client.ts'
 import { ErrorCode, errorName } from '../model/error-codes.ts'
 import { OFFSETS_TOPIC } from '../model/ids.ts'
 import { LATEST } from '../model/offset-marks.ts'
@@ -33,7 +33,7 @@ export async function groupsOf({ cluster }: Link, query: Query): Promise<Page<Gr
   const listed: Listed[] = []
   const gaps = await cluster.eachCoordinator(OFFSETS_TOPIC, async (broker, coordinator) => {
     const { errorCode, groups } = await broker.request(listGroups, { statesFilter: [], typesFilter: [] })
-    throwIfRefused(errorCode)
+    throwIfError(errorCode)
     listed.push(...groups.map(({ groupId: group, groupState: state }) => ({ group, state, coordinator })))
   })
   const sort = query.choice('sort', ['group', 'state'])

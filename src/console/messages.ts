@@ -5,7 +5,7 @@
 import type { FoundOffset } from '../cli/cluster.ts'
 import { unknownLines } from '../cli/unknown-offsets.ts'
 import { fetch } from '../client/apis.ts'
-import { type Client, RefusedError, throwIfRefused } from '../client/client.ts'
+import { type Client, RefusedError, throwIfError } from '../client/client.ts'
 import { fetchRequest } from '../client/record-requests.ts'
 import { type FetchedRecord, recordsIn } from '../client/records.ts'
 import { ErrorCode } from '../model/error-codes.ts'
@@ -184,9 +184,9 @@ async function readOnce(range: Range, search: Search): Promise<number> {
   const { partition, leader, from, to, found } = range
   const bounds = { maxBytes: FETCHED_BYTES_MAX, partitionMaxBytes: FETCHED_BYTES_MAX }
   const { bytes, response } = await leader.request(fetch, fetchRequest(topic, [[partition, from]], bounds))
-  throwIfRefused(response.errorCode)
+  throwIfError(response.errorCode)
   const { errorCode, recordsOffset, recordsLength } = response.responses.at(0).partitions.at(0)
-  throwIfRefused(errorCode)
+  throwIfError(errorCode)
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   const end = recordsOffset + Math.max(0, recordsLength)
   let at = recordsOffset

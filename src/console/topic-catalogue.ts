@@ -1,7 +1,7 @@
 // All topics of the cluster, as the last look saw them: several views need them, and a page that is searched needs them often.
 import { listConfigResources } from '../client/admin-apis.ts'
 import { metadata } from '../client/apis.ts'
-import { type Client, throwIfRefused } from '../client/client.ts'
+import { type Client, throwIfError } from '../client/client.ts'
 import { RESOURCE_TOPIC } from '../metadata/configs.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { ZERO_UUID } from '../model/uuid.ts'
@@ -34,7 +34,7 @@ export class TopicCatalogue {
 
 async function readAll(client: Client): Promise<MetadataResponseTopic[]> {
   const { errorCode, configResources } = await client.request(listConfigResources, { resourceTypes: [RESOURCE_TOPIC] })
-  throwIfRefused(errorCode)
+  throwIfError(errorCode)
   const names = configResources.map(({ resourceName }) => resourceName)
   const all: MetadataResponseTopic[] = []
   for (let at = 0; at < names.length; at += TOPICS_MAX) {

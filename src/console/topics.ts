@@ -4,7 +4,7 @@ import { SOURCES } from '../cli/config.ts'
 import { unknownLines } from '../cli/unknown-offsets.ts'
 import { describeLogDirs } from '../client/admin-apis.ts'
 import { describeConfigs } from '../client/apis.ts'
-import { throwIfRefused } from '../client/client.ts'
+import { throwIfError } from '../client/client.ts'
 import { EARLIEST, LATEST } from '../model/offset-marks.ts'
 import type { MetadataResponsePartition, MetadataResponseTopic } from '../wire/generated/03-metadata.ts'
 import type { ConfigRow, Page, PartitionRow, TopicRow } from './answers.ts'
@@ -85,7 +85,7 @@ function isLacking({ leaderId, replicaNodes, isrNodes }: MetadataResponsePartiti
 export async function partitionsOf(link: Link, query: Query): Promise<Page<PartitionRow>> {
   const topic = query.required('topic')
   const [described] = await describedTopics(link.client, [topic])
-  throwIfRefused(described!.errorCode, `there is no topic ${topic}`)
+  throwIfError(described!.errorCode, `there is no topic ${topic}`)
   const { offset, limit } = query.part()
   const all = described!.partitions.sort((a, b) => a.partitionIndex - b.partitionIndex)
   const partitions = all.slice(offset, offset + limit)
@@ -120,7 +120,7 @@ export async function configsOf({ client }: Link, query: Query): Promise<ConfigR
     includeDocumentation: false,
   })
   const { errorCode, errorMessage, configs } = results[0]!
-  throwIfRefused(errorCode, errorMessage)
+  throwIfError(errorCode, errorMessage)
   return configs
     .map(({ name, value, configSource, readOnly, isSensitive }) => ({
       ...{ name, isReadOnly: readOnly, source: SOURCES[configSource] ?? 'unknown' },

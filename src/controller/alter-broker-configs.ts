@@ -5,7 +5,7 @@ import { parseValue } from '../config/values.ts'
 import { RESOURCE_BROKER, type ResourceConfigs } from '../metadata/configs.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
-import type { AnswerOf, CommandOf, ConfigChanges, Refusal } from './commands.ts'
+import type { ApiError, CommandOf, ConfigChanges, ResultOf } from './commands.ts'
 import { applyChange, configRecords } from './config-changes.ts'
 import { clearedBy, IN_SYNC_MIN, isElrEnabled } from './eligible-replicas.ts'
 import type { ControllerState, Outcome } from './state.ts'
@@ -13,7 +13,7 @@ import type { ControllerState, Outcome } from './state.ts'
 export function alterBrokerConfigs(
   state: ControllerState,
   { brokers, isWhole, validateOnly }: CommandOf<'alter-broker-configs'>,
-): Outcome<AnswerOf<'alter-broker-configs'>> {
+): Outcome<ResultOf<'alter-broker-configs'>> {
   const records: MetadataRecord[] = []
   const answer = brokers.map((broker) => ({ name: broker.name, refusal: alter(state, broker, isWhole, records) }))
   return { records: validateOnly ? [] : [...records, ...clearedBy(state, records)], answer }
@@ -25,7 +25,7 @@ function alter(
   { name: resourceName, changes }: ConfigChanges,
   isWhole: boolean,
   records: MetadataRecord[],
-): Refusal | null {
+): ApiError | null {
   const before: ResourceConfigs = state.image.configs.of(RESOURCE_BROKER, resourceName) ?? new Map()
   const after = new Map(isWhole ? [] : before)
   for (const change of changes) {
@@ -42,7 +42,7 @@ function alter(
 }
 
 /** Whoever asks has made sure that no other settings are given a value. */
-function valueRefusal(name: string, value: string | null): Refusal | null {
+function valueRefusal(name: string, value: string | null): ApiError | null {
   const facts = changeableDefaults.get(name)
   if (value === null || facts === undefined) return null
   const parsed = parseValue(value, facts)
@@ -57,9 +57,9 @@ function inSyncMinRefusal(
   resourceName: string,
   name: string,
   value: string | null,
-): Refusal | null {
+): ApiError | null {
   if (name !== IN_SYNC_MIN || !isElrEnabled(state) || (state.settings.cluster ?? null) === null) return null
-  const refused = (message: string): Refusal => ({ error: ErrorCode.InvalidConfig, message })
+  const refused = (message: string): ApiError => ({ error: ErrorCode.InvalidConfig, message })
   if (resourceName !== '') return refused(`Broker-level ${IN_SYNC_MIN} cannot be altered while ELR is enabled.`)
   return value === null ? refused(`Cluster-level ${IN_SYNC_MIN} cannot be removed while ELR is enabled.`) : null
 }

@@ -7,7 +7,7 @@ import { ErrorCode } from '../model/error-codes.ts'
 import type { AnsweredPartition, AnsweredTopic, AskedPartition } from '../wire/generated/56-alter-partition.ts'
 import type { PartitionChangeRecord } from '../wire/generated/metadata-records.ts'
 import { brokerEpochRefusal } from './broker-epoch.ts'
-import type { AnswerOf, CommandOf } from './commands.ts'
+import type { CommandOf, ResultOf } from './commands.ts'
 import { changePartition, RECOVERED, RECOVERING } from './partition-change.ts'
 import { circumstancesOf, onlineElection } from './partition-updates.ts'
 import type { ControllerState, Outcome } from './state.ts'
@@ -18,7 +18,7 @@ const ANY_EPOCH = -1
 export function alterPartition(
   state: ControllerState,
   { brokerId, brokerEpoch, topics }: CommandOf<'alter-partition'>,
-): Outcome<AnswerOf<'alter-partition'>> {
+): Outcome<ResultOf<'alter-partition'>> {
   const refusal = brokerEpochRefusal(state, brokerId, brokerEpoch)
   if (refusal !== null) return { records: [], answer: { refusal } }
   const answered: AnsweredTopic[] = []

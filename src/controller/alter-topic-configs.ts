@@ -4,7 +4,7 @@ import { topicConfigs, topicConfigsRefusal } from '../config/topic-configs.ts'
 import { RESOURCE_TOPIC, type ResourceConfigs } from '../metadata/configs.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
-import type { AnswerOf, CommandOf, ConfigChanges, Refusal } from './commands.ts'
+import type { ApiError, CommandOf, ConfigChanges, ResultOf } from './commands.ts'
 import { applyChange, configRecords } from './config-changes.ts'
 import { clearedBy } from './eligible-replicas.ts'
 import type { ControllerState, Outcome } from './state.ts'
@@ -13,7 +13,7 @@ import { isInternalTopic, topicNameRefusal } from './topic-names.ts'
 export function alterTopicConfigs(
   state: ControllerState,
   { topics, isWhole, validateOnly }: CommandOf<'alter-topic-configs'>,
-): Outcome<AnswerOf<'alter-topic-configs'>> {
+): Outcome<ResultOf<'alter-topic-configs'>> {
   const records: MetadataRecord[] = []
   const answer = topics.map((topic) => ({ name: topic.name, refusal: alter(state, topic, isWhole, records) }))
   return { records: validateOnly ? [] : [...records, ...clearedBy(state, records)], answer }
@@ -25,7 +25,7 @@ function alter(
   { name, changes }: ConfigChanges,
   isWhole: boolean,
   records: MetadataRecord[],
-): Refusal | null {
+): ApiError | null {
   const before: ResourceConfigs = state.image.configs.ofTopic(name) ?? new Map()
   const after = new Map(isWhole ? [] : before)
   for (const change of changes) {
@@ -39,21 +39,21 @@ function alter(
   return null
 }
 
-function nameRefusal(name: string): Refusal | null {
+function nameRefusal(name: string): ApiError | null {
   if (name === '') return { error: ErrorCode.InvalidRequest, message: 'Default topic resources are not allowed.' }
   const message = topicNameRefusal(name)
   return message === null ? null : { error: ErrorCode.InvalidTopicException, message }
 }
 
-function configsRefusal(configs: ResourceConfigs): Refusal | null {
+function configsRefusal(configs: ResourceConfigs): ApiError | null {
   const message = topicConfigsRefusal(configs)
   return message === null ? null : { error: ErrorCode.InvalidConfig, message }
 }
 
 /** What the cluster answers for by its own topics survives a power cut, and it reads them itself. */
-function internalRefusal(name: string, configs: ResourceConfigs): Refusal | null {
+function internalRefusal(name: string, configs: ResourceConfigs): ApiError | null {
   if (!isInternalTopic(name)) return null
-  const refused = (why: string): Refusal => ({
+  const refused = (why: string): ApiError => ({
     error: ErrorCode.InvalidConfig,
     message: `The internal topic '${name}' ${why}.`,
   })
@@ -61,7 +61,7 @@ function internalRefusal(name: string, configs: ResourceConfigs): Refusal | null
   return configs.get('millrace.retention.hold.groups')?.trim() ? refused('waits for no group') : null
 }
 
-function existenceRefusal(state: ControllerState, name: string): Refusal | null {
+function existenceRefusal(state: ControllerState, name: string): ApiError | null {
   if (state.image.topics.byName(name) !== undefined) return null
   return { error: ErrorCode.UnknownTopicOrPartition, message: `The topic '${name}' does not exist.` }
 }

@@ -5,16 +5,16 @@ import { ErrorCode } from '../model/error-codes.ts'
 import { NO_BROKER } from '../model/ids.ts'
 import type { Uuid } from '../model/uuid.ts'
 import type { PartitionRecord } from '../wire/generated/metadata-records.ts'
-import type { Refusal } from './commands.ts'
+import type { ApiError } from './commands.ts'
 import type { DirectoryChoice } from './directory-choice.ts'
 import { isActiveBroker } from './partition-updates.ts'
 import { placePartitions } from './placement.ts'
 import type { ControllerState } from './state.ts'
 
 /** The replicas of each new partition, or why there can't be any. */
-export type Assignment = readonly (readonly number[])[] | Refusal
+export type Assignment = readonly (readonly number[])[] | ApiError
 
-export function isRefusal(value: Assignment | Refusal | object): value is Refusal {
+export function isRefusal(value: Assignment | ApiError | object): value is ApiError {
   return 'error' in value
 }
 
@@ -50,7 +50,7 @@ export function manualAssignmentRefusal(
   partition: number,
   replicas: readonly number[],
   replicationFactor: number | undefined,
-): Refusal | null {
+): ApiError | null {
   const refusal = replicasRefusal(state, replicas, replicationFactor)
   if (refusal !== null || replicas.some((id) => isActiveBroker(state, id))) return refusal
   return {
@@ -66,8 +66,8 @@ export function replicasRefusal(
   state: ControllerState,
   replicas: readonly number[],
   replicationFactor?: number,
-): Refusal | null {
-  const refused = (message: string): Refusal => ({ error: ErrorCode.InvalidReplicaAssignment, message })
+): ApiError | null {
+  const refused = (message: string): ApiError => ({ error: ErrorCode.InvalidReplicaAssignment, message })
   const given = 'The manual partition assignment includes'
   if (replicas.length === 0) return refused(`${given} an empty replica list.`)
   const seen = new Set<number>()

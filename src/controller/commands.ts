@@ -9,7 +9,7 @@ import type { BrokerEndpoint, BrokerFeature } from '../wire/generated/metadata-r
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 
 /** A refusal is an answer: Kafka's code and the sentence for it. `null` means it was done. */
-export interface Refusal {
+export interface ApiError {
   readonly error: ErrorCode
   readonly message: string
 }
@@ -36,7 +36,7 @@ export type CreatedTopic =
       /** The topic's own configs as they are set now. */
       readonly configs: ReadonlyMap<string, string>
     }
-  | { readonly name: string; readonly refusal: Refusal }
+  | { readonly name: string; readonly refusal: ApiError }
 
 /** By name or by id, the other is null. */
 export interface TopicReference {
@@ -45,7 +45,7 @@ export interface TopicReference {
 }
 
 export interface DeletedTopic extends TopicReference {
-  readonly refusal: Refusal | null
+  readonly refusal: ApiError | null
 }
 
 export interface MorePartitions {
@@ -88,7 +88,7 @@ export interface Registration {
   readonly idleRuns?: readonly Uuid[]
 }
 
-type Refusable<Done> = (Done & { readonly refusal: null }) | { readonly refusal: Refusal }
+type Refusable<Done> = (Done & { readonly refusal: null }) | { readonly refusal: ApiError }
 
 export interface Commands {
   /** The first in each term. */
@@ -111,12 +111,12 @@ export interface Commands {
   /** Its machine says that no process listens any more. Another incarnation may register at once. */
   'broker-died': {
     command: { readonly brokerId: number; readonly brokerEpoch: number }
-    answer: { readonly refusal: Refusal | null }
+    answer: { readonly refusal: ApiError | null }
   }
-  'unregister-broker': { command: { readonly brokerId: number }; answer: { readonly refusal: Refusal | null } }
+  'unregister-broker': { command: { readonly brokerId: number }; answer: { readonly refusal: ApiError | null } }
   'register-controller': {
     command: ControllerRegistrationRequest
-    answer: { readonly refusal: Refusal | null }
+    answer: { readonly refusal: ApiError | null }
   }
   'alter-partition': { command: AlterPartitionRequest; answer: Refusable<{ readonly topics: AnsweredTopic[] }> }
   /** A lone broker leads from now on what it can. Each partition that it leads gets a new leader epoch. */
@@ -124,12 +124,12 @@ export interface Commands {
   /** Clients are sent to a lone broker from now on. */
   'unfence-broker': {
     command: { readonly brokerId: number; readonly brokerEpoch: number }
-    answer: { readonly refusal: Refusal | null }
+    answer: { readonly refusal: ApiError | null }
   }
   /** Of the broker's log directories only these are left: new partitions go there. */
   'change-log-dirs': {
     command: { readonly brokerId: number; readonly brokerEpoch: number; readonly logDirs: readonly Uuid[] }
-    answer: { readonly refusal: Refusal | null }
+    answer: { readonly refusal: ApiError | null }
   }
   'create-topics': {
     command: { readonly topics: readonly NewTopic[]; readonly validateOnly: boolean }
@@ -138,7 +138,7 @@ export interface Commands {
   'delete-topics': { command: { readonly topics: readonly TopicReference[] }; answer: readonly DeletedTopic[] }
   'create-partitions': {
     command: { readonly topics: readonly MorePartitions[]; readonly validateOnly: boolean }
-    answer: readonly { readonly name: string; readonly refusal: Refusal | null }[]
+    answer: readonly { readonly name: string; readonly refusal: ApiError | null }[]
   }
   'alter-topic-configs': {
     command: {
@@ -147,7 +147,7 @@ export interface Commands {
       readonly isWhole: boolean
       readonly validateOnly: boolean
     }
-    answer: readonly { readonly name: string; readonly refusal: Refusal | null }[]
+    answer: readonly { readonly name: string; readonly refusal: ApiError | null }[]
   }
   'alter-broker-configs': {
     command: {
@@ -157,7 +157,7 @@ export interface Commands {
       readonly isWhole: boolean
       readonly validateOnly: boolean
     }
-    answer: readonly { readonly name: string; readonly refusal: Refusal | null }[]
+    answer: readonly { readonly name: string; readonly refusal: ApiError | null }[]
   }
   'allocate-producer-ids': {
     command: { readonly brokerId: number; readonly brokerEpoch: number }
@@ -171,7 +171,7 @@ export interface Commands {
     }
     answer: readonly {
       readonly topic: string
-      readonly partitions: readonly { readonly partition: number; readonly refusal: Refusal | null }[]
+      readonly partitions: readonly { readonly partition: number; readonly refusal: ApiError | null }[]
     }[]
   }
   'alter-reassignments': {
@@ -185,7 +185,7 @@ export interface Commands {
     }
     answer: readonly {
       readonly name: string
-      readonly partitions: readonly { readonly partition: number; readonly refusal: Refusal | null }[]
+      readonly partitions: readonly { readonly partition: number; readonly refusal: ApiError | null }[]
     }[]
   }
   'assign-directories': {
@@ -199,7 +199,7 @@ export interface Commands {
       /** The controllers that must support the new levels, too. */
       readonly voterIds: readonly number[]
     }
-    answer: { readonly refusal: Refusal | null }
+    answer: { readonly refusal: ApiError | null }
   }
 }
 
@@ -212,4 +212,4 @@ export interface FeatureUpdate {
 
 export type CommandType = keyof Commands
 export type CommandOf<Type extends CommandType> = Commands[Type]['command']
-export type AnswerOf<Type extends CommandType> = Commands[Type]['answer']
+export type ResultOf<Type extends CommandType> = Commands[Type]['answer']

@@ -3,7 +3,7 @@ import { listOf } from '../config/config-value.ts'
 import type { ResourceConfigs } from '../metadata/configs.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { ConfigRecord } from '../wire/generated/metadata-records.ts'
-import type { ConfigChange, Refusal } from './commands.ts'
+import type { ApiError, ConfigChange } from './commands.ts'
 
 interface Definition {
   readonly type: string
@@ -15,7 +15,7 @@ export function applyChange(
   { name, operation, value }: ConfigChange,
   configs: Map<string, string>,
   definition: Definition | undefined,
-): Refusal | null {
+): ApiError | null {
   switch (operation) {
     case 'set':
       configs.set(name, value)

@@ -15,7 +15,7 @@ import { alterPartition } from './alter-partition.ts'
 import { alterTopicConfigs } from './alter-topic-configs.ts'
 import { bootstrap } from './bootstrap.ts'
 import { BrokerSessions } from './broker-sessions.ts'
-import type { AnswerOf, CommandOf, CommandType } from './commands.ts'
+import type { CommandOf, CommandType, ResultOf } from './commands.ts'
 import { createPartitions } from './create-partitions.ts'
 import { createTopics } from './create-topics.ts'
 import { deleteTopics } from './delete-topics.ts'
@@ -44,7 +44,7 @@ const handlers: {
     state: ControllerState,
     command: CommandOf<Type>,
     nowMs: number,
-  ) => Outcome<AnswerOf<Type>>
+  ) => Outcome<ResultOf<Type>>
 } = {
   bootstrap,
   'register-broker': registerBroker,
@@ -112,7 +112,7 @@ export class Controller implements ControllerState {
   }
 
   /** Returns the records of the first part, if the command is done in parts. */
-  execute<Type extends CommandType>(type: Type, command: CommandOf<Type>, nowMs: number): Decision<AnswerOf<Type>> {
+  execute<Type extends CommandType>(type: Type, command: CommandOf<Type>, nowMs: number): Decision<ResultOf<Type>> {
     const outcome = handlers[type](this, command, nowMs)
     return { records: this.#begin(outcome), answer: outcome.answer }
   }

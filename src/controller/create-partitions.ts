@@ -4,7 +4,7 @@ import type { TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
 import { type Assignment, automaticAssignment, isRefusal, manualAssignmentRefusal, newPartition } from './assignment.ts'
-import type { AnswerOf, CommandOf, MorePartitions, Refusal } from './commands.ts'
+import type { ApiError, CommandOf, MorePartitions, ResultOf } from './commands.ts'
 import { DirectoryChoice } from './directory-choice.ts'
 import type { ControllerState, Outcome } from './state.ts'
 import { isInternalTopic } from './topic-names.ts'
@@ -12,11 +12,11 @@ import { isInternalTopic } from './topic-names.ts'
 export function createPartitions(
   state: ControllerState,
   { topics, validateOnly }: CommandOf<'create-partitions'>,
-): Outcome<AnswerOf<'create-partitions'>> {
+): Outcome<ResultOf<'create-partitions'>> {
   const byName = new Map<string, MorePartitions | 'repeated'>()
   for (const topic of topics) byName.set(topic.name, byName.has(topic.name) ? 'repeated' : topic)
   const directories = new DirectoryChoice(state)
-  const answer: { name: string; refusal: Refusal | null }[] = []
+  const answer: { name: string; refusal: ApiError | null }[] = []
   /** A topic gets all of its new partitions at once. */
   function* changes(): Generator<readonly MetadataRecord[], void> {
     let countBefore = 0
@@ -31,7 +31,7 @@ export function createPartitions(
   return { records: changes(), answer }
 }
 
-const repeated: Refusal = { error: ErrorCode.InvalidRequest, message: 'Duplicate topic name.' }
+const repeated: ApiError = { error: ErrorCode.InvalidRequest, message: 'Duplicate topic name.' }
 
 /** Adds the new partitions' records, or says why not. `countBefore`: of the topics before this one. */
 function grow(
@@ -40,7 +40,7 @@ function grow(
   countBefore: number,
   records: MetadataRecord[],
   directories: DirectoryChoice,
-): Refusal | null {
+): ApiError | null {
   const topic = state.image.topics.byName(request.name)
   if (topic === undefined) {
     return {
@@ -53,7 +53,7 @@ function grow(
     return { error: ErrorCode.InvalidTopicException, message: `The partitions of ${request.name} stay as they are.` }
   }
   const existing = topic.partitions.length
-  const refused = (message: string): Refusal => ({ error: ErrorCode.InvalidPartitions, message })
+  const refused = (message: string): ApiError => ({ error: ErrorCode.InvalidPartitions, message })
   if (request.count === existing) return refused(`Topic already has ${existing} partition(s).`)
   if (request.count < existing) {
     return refused(

@@ -5,7 +5,7 @@ import { ErrorCode } from '../model/error-codes.ts'
 import { METADATA_TOPIC } from '../model/ids.ts'
 import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
 import { type Assignment, automaticAssignment, isRefusal, manualAssignmentRefusal, newPartition } from './assignment.ts'
-import type { AnswerOf, CommandOf, CreatedTopic, NewTopic, Refusal } from './commands.ts'
+import type { ApiError, CommandOf, CreatedTopic, NewTopic, ResultOf } from './commands.ts'
 import { DirectoryChoice } from './directory-choice.ts'
 import { clearedBy } from './eligible-replicas.ts'
 import type { ControllerState, Outcome } from './state.ts'
@@ -17,7 +17,7 @@ const DEFAULT = -1
 export function createTopics(
   state: ControllerState,
   { topics, validateOnly }: CommandOf<'create-topics'>,
-): Outcome<AnswerOf<'create-topics'>> {
+): Outcome<ResultOf<'create-topics'>> {
   const occurrences = new Map<string, number>()
   for (const { name } of topics) occurrences.set(name, (occurrences.get(name) ?? 0) + 1)
   const firstPosition = state.image.topics.partitionCount
@@ -79,7 +79,7 @@ function createTopic(state: ControllerState, topic: NewTopic, plan: Plan): Creat
   }
 }
 
-function nameRefusal(state: ControllerState, name: string, plan: Plan): Refusal | null {
+function nameRefusal(state: ControllerState, name: string, plan: Plan): ApiError | null {
   const message = topicNameRefusal(name)
   if (message !== null) return { error: ErrorCode.InvalidTopicException, message }
   if (name === METADATA_TOPIC) {
@@ -94,7 +94,7 @@ function nameRefusal(state: ControllerState, name: string, plan: Plan): Refusal 
   return { error: ErrorCode.InvalidTopicException, message: collision }
 }
 
-function configsRefusal(configs: ReadonlyMap<string, string | null>): Refusal | null {
+function configsRefusal(configs: ReadonlyMap<string, string | null>): ApiError | null {
   const message = topicConfigsRefusal(configs)
   return message === null ? null : { error: ErrorCode.InvalidConfig, message }
 }

@@ -3,14 +3,14 @@
 import type { TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
-import type { AnswerOf, CommandOf, DeletedTopic, Refusal, TopicReference } from './commands.ts'
+import type { ApiError, CommandOf, DeletedTopic, ResultOf, TopicReference } from './commands.ts'
 import type { ControllerState, Outcome } from './state.ts'
 
 /** A topic that one request means more than once, by name or by id, stays: whoever wrote that list may have meant another. */
 export function deleteTopics(
   state: ControllerState,
   { topics }: CommandOf<'delete-topics'>,
-): Outcome<AnswerOf<'delete-topics'>> {
+): Outcome<ResultOf<'delete-topics'>> {
   const distinct = new Map<string, { reference: TopicReference; isRepeated: boolean }>()
   for (const reference of topics) {
     const key = JSON.stringify([reference.name, reference.topicId])
@@ -38,7 +38,7 @@ export function deleteTopics(
 }
 
 /** Refuses a request that is wrong whatever topics there are. */
-function formRefusal(state: ControllerState, { name, topicId }: TopicReference, isRepeated: boolean): Refusal | null {
+function formRefusal(state: ControllerState, { name, topicId }: TopicReference, isRepeated: boolean): ApiError | null {
   if (!state.settings.deleteTopicEnable) {
     return { error: ErrorCode.TopicDeletionDisabled, message: 'Topic deletion is disabled.' }
   }
@@ -52,12 +52,12 @@ function topicOf({ image: { topics } }: ControllerState, { name, topicId }: Topi
   return topicId === null ? undefined : topics.byId(topicId)
 }
 
-function unknownTopic({ name }: TopicReference): Refusal {
+function unknownTopic({ name }: TopicReference): ApiError {
   return name === null
     ? { error: ErrorCode.UnknownTopicId, message: 'This server does not host this topic ID.' }
     : { error: ErrorCode.UnknownTopicOrPartition, message: 'This server does not host this topic-partition.' }
 }
 
-function invalid(message: string): Refusal {
+function invalid(message: string): ApiError {
   return { error: ErrorCode.InvalidRequest, message }
 }

@@ -4,7 +4,7 @@ import { ErrorCode } from '../model/error-codes.ts'
 import type { Uuid } from '../model/uuid.ts'
 import type { PartitionChangeRecord } from '../wire/generated/metadata-records.ts'
 import { brokerEpochRefusal } from './broker-epoch.ts'
-import type { AnswerOf, CommandOf } from './commands.ts'
+import type { CommandOf, ResultOf } from './commands.ts'
 import { changePartition } from './partition-change.ts'
 import { circumstancesOf, updatePartitions } from './partition-updates.ts'
 import type { ControllerState, Outcome } from './state.ts'
@@ -12,7 +12,7 @@ import type { ControllerState, Outcome } from './state.ts'
 export function assignDirectories(
   state: ControllerState,
   { brokerId, brokerEpoch, directories }: CommandOf<'assign-directories'>,
-): Outcome<AnswerOf<'assign-directories'>> {
+): Outcome<ResultOf<'assign-directories'>> {
   const refusal = brokerEpochRefusal(state, brokerId, brokerEpoch)
   if (refusal !== null) return { records: [], answer: { refusal } }
   const { brokers, topics } = state.image

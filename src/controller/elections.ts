@@ -4,7 +4,7 @@ import type { PartitionImage, TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { NO_BROKER } from '../model/ids.ts'
 import type { PartitionChangeRecord } from '../wire/generated/metadata-records.ts'
-import type { AnswerOf, CommandOf, Refusal } from './commands.ts'
+import type { ApiError, CommandOf, ResultOf } from './commands.ts'
 import { changePartition, type Election } from './partition-change.ts'
 import { alike, circumstancesOf, isLeaderless, onlineElection } from './partition-updates.ts'
 import type { ControllerState, Outcome } from './state.ts'
@@ -15,8 +15,8 @@ const ELECTIONS_MAX = 1000
 export function electLeaders(
   state: ControllerState,
   { election, partitions }: CommandOf<'elect-leaders'>,
-): Outcome<AnswerOf<'elect-leaders'>> {
-  const answer: AnswerOf<'elect-leaders'>[number][] = []
+): Outcome<ResultOf<'elect-leaders'>> {
+  const answer: ResultOf<'elect-leaders'>[number][] = []
   const all = () =>
     Array.from(state.image.topics.all(), ({ name, partitions }) => ({
       topic: name,
@@ -34,12 +34,12 @@ export function electLeaders(
   return { records: changes(), answer }
 }
 
-const notNeeded: Refusal = {
+const notNeeded: ApiError = {
   error: ErrorCode.ElectionNotNeeded,
   message: 'Leader election not needed for topic partition.',
 }
 
-function isNeeded({ refusal }: { readonly refusal: Refusal | null }): boolean {
+function isNeeded({ refusal }: { readonly refusal: ApiError | null }): boolean {
   return refusal !== notNeeded
 }
 
@@ -49,8 +49,8 @@ function electIn(
   ids: readonly number[],
   election: Election,
   records: PartitionChangeRecord[],
-): { readonly partition: number; readonly refusal: Refusal | null }[] {
-  const missing = (message: string): Refusal => ({ error: ErrorCode.UnknownTopicOrPartition, message })
+): { readonly partition: number; readonly refusal: ApiError | null }[] {
+  const missing = (message: string): ApiError => ({ error: ErrorCode.UnknownTopicOrPartition, message })
   const topic = state.image.topics.byName(name)
   if (topic === undefined) {
     return ids.map((partition) => ({ partition, refusal: missing(`No such topic as ${name}`) }))
@@ -70,7 +70,7 @@ function electOne(
   partition: PartitionImage,
   election: Election,
   elect: () => PartitionChangeRecord | null,
-): PartitionChangeRecord | Refusal {
+): PartitionChangeRecord | ApiError {
   const { leader, replicas, directories } = partition
   const isLed = state.image.brokers.serves(leader, directories[replicas.indexOf(leader)])
   if (isLed && (election === 'unclean' || leader === replicas[0])) return notNeeded

@@ -1,7 +1,7 @@
 // UpdateFeatures: raises and lowers the levels that the cluster has agreed on. Pure. All updates of a request are made, or none.
 import { ErrorCode } from '../model/error-codes.ts'
 import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
-import type { AnswerOf, CommandOf, FeatureUpdate, Refusal } from './commands.ts'
+import type { ApiError, CommandOf, FeatureUpdate, ResultOf } from './commands.ts'
 import { commonInSyncMin, ELR_FEATURE } from './eligible-replicas.ts'
 import { registeredFeatures } from './features.ts'
 import type { ControllerState, Outcome } from './state.ts'
@@ -12,7 +12,7 @@ const VERSIONS_WITH_NEW_RECORDS = [30]
 export function updateFeatures(
   state: ControllerState,
   { updates, validateOnly, voterIds }: CommandOf<'update-features'>,
-): Outcome<AnswerOf<'update-features'>> {
+): Outcome<ResultOf<'update-features'>> {
   const records: MetadataRecord[] = []
   for (const update of updates) {
     const refusal = updateRefusal(state, update, voterIds)
@@ -30,8 +30,8 @@ function updateRefusal(
   state: ControllerState,
   { name, level, direction }: FeatureUpdate,
   voterIds: readonly number[],
-): Refusal | null {
-  const refused = (why: string): Refusal => ({
+): ApiError | null {
+  const refused = (why: string): ApiError => ({
     error: ErrorCode.InvalidUpdateVersion,
     message: `Invalid update version ${level} for feature ${name}. ${why}`,
   })

@@ -1,7 +1,7 @@
 // BrokerHeartbeat, and what follows from silence: brokers are unfenced, fenced, and shut down in order. Pure.
 import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
 import { brokerEpochRefusal } from './broker-epoch.ts'
-import type { AnswerOf, CommandOf } from './commands.ts'
+import type { CommandOf, ResultOf } from './commands.ts'
 import { isLeaderless, updatePartitions } from './partition-updates.ts'
 import type { ControllerState, Outcome } from './state.ts'
 
@@ -17,7 +17,7 @@ const SHUTS_DOWN = 1
 /** The first metadata.version that can say which log directories are cordoned. */
 const CORDONED_DIRECTORIES_VERSION = 30
 
-export function heartbeat(state: ControllerState, request: Heartbeat, nowMs: number): Outcome<AnswerOf<'heartbeat'>> {
+export function heartbeat(state: ControllerState, request: Heartbeat, nowMs: number): Outcome<ResultOf<'heartbeat'>> {
   const { brokerId, brokerEpoch, currentMetadataOffset } = request
   const refusal = brokerEpochRefusal(state, brokerId, brokerEpoch)
   if (refusal !== null) return { records: [], answer: { refusal } }
@@ -109,7 +109,7 @@ function* moveTo(state: ControllerState, brokerId: number, phase: Phase): Change
 export function brokerDied(
   state: ControllerState,
   { brokerId, brokerEpoch }: CommandOf<'broker-died'>,
-): Outcome<AnswerOf<'broker-died'>> {
+): Outcome<ResultOf<'broker-died'>> {
   const refusal = brokerEpochRefusal(state, brokerId, brokerEpoch)
   if (refusal !== null) return { records: [], answer: { refusal } }
   state.sessions.end(brokerId)

@@ -5,7 +5,7 @@ import type { TopicImage } from '../metadata/topics.ts'
 import { NO_BROKER } from '../model/ids.ts'
 import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
 import { brokerEpochRefusal } from './broker-epoch.ts'
-import type { AnswerOf, CommandOf } from './commands.ts'
+import type { CommandOf, ResultOf } from './commands.ts'
 import { noChange } from './partition-change.ts'
 import type { ControllerState, Outcome, Parts } from './state.ts'
 
@@ -15,7 +15,7 @@ const UNFENCED = -1
 export function registerLoneBroker(
   state: ControllerState,
   registration: CommandOf<'register-broker'>,
-): Outcome<AnswerOf<'register-broker'>> {
+): Outcome<ResultOf<'register-broker'>> {
   const before = state.image.brokers.get(registration.brokerId)
   if (before?.incarnationId === registration.incarnationId) {
     return { records: [], answer: { refusal: null, brokerEpoch: before.epoch } }
@@ -46,7 +46,7 @@ export function registerLoneBroker(
 export function unfenceBroker(
   state: ControllerState,
   { brokerId, brokerEpoch }: CommandOf<'unfence-broker'>,
-): Outcome<AnswerOf<'unfence-broker'>> {
+): Outcome<ResultOf<'unfence-broker'>> {
   const refusal = brokerEpochRefusal(state, brokerId, brokerEpoch)
   if (refusal !== null) return { records: [], answer: { refusal } }
   if (state.image.brokers.isAlive(brokerId)) return { records: [], answer: { refusal: null } }
@@ -58,7 +58,7 @@ export function unfenceBroker(
 export function changeLogDirs(
   state: ControllerState,
   { brokerId, brokerEpoch, logDirs }: CommandOf<'change-log-dirs'>,
-): Outcome<AnswerOf<'change-log-dirs'>> {
+): Outcome<ResultOf<'change-log-dirs'>> {
   const refusal = brokerEpochRefusal(state, brokerId, brokerEpoch)
   if (refusal !== null) return { records: [], answer: { refusal } }
   const change = { type: 'BrokerRegistrationChangeRecord', brokerId, brokerEpoch } as const
@@ -74,7 +74,7 @@ export function changeLogDirs(
 export function renewLeaderships(
   { image }: ControllerState,
   { brokerId }: CommandOf<'renew-leaderships'>,
-): Outcome<AnswerOf<'renew-leaderships'>> {
+): Outcome<ResultOf<'renew-leaderships'>> {
   function* parts(): Parts {
     for (const topic of image.topics.all()) yield electLeader(topic, brokerId)
   }

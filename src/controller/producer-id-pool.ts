@@ -2,21 +2,21 @@
 //
 // Invariants: no id is handed out twice; at most one allocation is under way, and whoever comes meanwhile shares it. The
 //             rest of a block is lost with the process: ids are many.
-import type { AnswerOf, Refusal } from './commands.ts'
+import type { ApiError, ResultOf } from './commands.ts'
 
-export type Allocate = () => Promise<AnswerOf<'allocate-producer-ids'>>
+export type Allocate = () => Promise<ResultOf<'allocate-producer-ids'>>
 
 export class ProducerIdPool {
   private readonly allocate: Allocate
   private next = 0
   private end = 0
-  private allocating: Promise<Refusal | null> | null = null
+  private allocating: Promise<ApiError | null> | null = null
 
   constructor(allocate: Allocate) {
     this.allocate = allocate
   }
 
-  async take(): Promise<number | Refusal> {
+  async take(): Promise<number | ApiError> {
     while (this.next === this.end) {
       this.allocating ??= this.refill()
       const refusal = await this.allocating
@@ -25,7 +25,7 @@ export class ProducerIdPool {
     return this.next++
   }
 
-  private async refill(): Promise<Refusal | null> {
+  private async refill(): Promise<ApiError | null> {
     try {
       const answer = await this.allocate()
       if (answer.refusal !== null) return answer.refusal

@@ -2,7 +2,7 @@
 import { assert } from '../lib/assert.ts'
 import type { ProducerIdsRecord } from '../wire/generated/metadata-records.ts'
 import { brokerEpochRefusal } from './broker-epoch.ts'
-import type { AnswerOf, CommandOf } from './commands.ts'
+import type { CommandOf, ResultOf } from './commands.ts'
 import type { ControllerState, Outcome } from './state.ts'
 
 export const PRODUCER_ID_BLOCK_SIZE = 1000
@@ -22,7 +22,7 @@ export function skipLostProducerIds(
 export function allocateProducerIds(
   state: ControllerState,
   { brokerId, brokerEpoch }: CommandOf<'allocate-producer-ids'>,
-): Outcome<AnswerOf<'allocate-producer-ids'>> {
+): Outcome<ResultOf<'allocate-producer-ids'>> {
   const refusal = brokerEpochRefusal(state, brokerId, brokerEpoch)
   if (refusal !== null) return { records: [], answer: { refusal } }
   const first = state.image.nextProducerId

@@ -7,7 +7,7 @@ import type { PartitionImage, TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { PartitionChangeRecord } from '../wire/generated/metadata-records.ts'
 import { replicasRefusal } from './assignment.ts'
-import type { AnswerOf, CommandOf, Refusal } from './commands.ts'
+import type { ApiError, CommandOf, ResultOf } from './commands.ts'
 import { DirectoryChoice } from './directory-choice.ts'
 import { changePartition, type Wish } from './partition-change.ts'
 import { circumstancesOf, onlineElection } from './partition-updates.ts'
@@ -16,16 +16,16 @@ import type { ControllerState, Outcome } from './state.ts'
 export function alterReassignments(
   state: ControllerState,
   { topics, allowReplicationFactorChange }: CommandOf<'alter-reassignments'>,
-): Outcome<AnswerOf<'alter-reassignments'>> {
+): Outcome<ResultOf<'alter-reassignments'>> {
   const directories = new DirectoryChoice(state)
   const reassign = (
     name: string,
     partitionId: number,
     replicas: readonly number[] | null,
     records: PartitionChangeRecord[],
-  ): Refusal | null => {
+  ): ApiError | null => {
     const topic = state.image.topics.byName(name)
-    const missing = (message: string): Refusal => ({ error: ErrorCode.UnknownTopicOrPartition, message })
+    const missing = (message: string): ApiError => ({ error: ErrorCode.UnknownTopicOrPartition, message })
     if (topic === undefined) return missing(`Unable to find a topic named ${name}.`)
     const partition = topic.partitions[partitionId]
     if (partition === undefined) return missing(`Unable to find partition ${name}:${partitionId}.`)
@@ -41,7 +41,7 @@ export function alterReassignments(
     if (record !== null) records.push(record)
     return null
   }
-  const answer: AnswerOf<'alter-reassignments'>[number][] = []
+  const answer: ResultOf<'alter-reassignments'>[number][] = []
   function* changes(): Generator<readonly PartitionChangeRecord[], void> {
     for (const { name, partitions } of topics) {
       const records: PartitionChangeRecord[] = []
@@ -75,7 +75,7 @@ function wishToCancel(
   topic: TopicImage,
   partitionId: number,
   partition: PartitionImage,
-): Wish | Refusal {
+): Wish | ApiError {
   if (!isReassigned(partition)) {
     return { error: ErrorCode.NoReassignmentInProgress, message: 'No partition reassignment is in progress.' }
   }
@@ -85,7 +85,7 @@ function wishToCancel(
   const election = onlineElection(state, topic)
   const back = { replicas, adding: [], removing: [], election }
   if (isr.length > 0) return { ...back, isr }
-  const refused = (message: string): Refusal => ({ error: ErrorCode.InvalidReplicaAssignment, message })
+  const refused = (message: string): ApiError => ({ error: ErrorCode.InvalidReplicaAssignment, message })
   const [first] = replicas
   if (first === undefined) return refused('Invalid replica assignment: addingReplicas contains all replicas.')
   if (election === 'unclean') return { ...back, isr: [first] }
@@ -95,7 +95,7 @@ function wishToCancel(
 }
 
 /** Without the replicas that leave in a move under way. */
-function factorRefusal({ replicas, removingReplicas }: PartitionImage, target: readonly number[]): Refusal | null {
+function factorRefusal({ replicas, removingReplicas }: PartitionImage, target: readonly number[]): ApiError | null {
   const factor = replicas.filter((id) => !removingReplicas.includes(id)).length
   if (factor === target.length) return null
   const message = `The replication factor is changed from ${factor} to ${target.length}`

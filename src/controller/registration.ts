@@ -6,7 +6,7 @@ import type { PartitionImage, TopicImage } from '../metadata/topics.ts'
 import { isReserved } from '../model/directory-ids.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { MetadataRecord, RegisterBrokerRecord } from '../wire/generated/metadata-records.ts'
-import type { AnswerOf, CommandOf, Refusal, Registration } from './commands.ts'
+import type { ApiError, CommandOf, Registration, ResultOf } from './commands.ts'
 import { isElrEnabled } from './eligible-replicas.ts'
 import { GROUP_FEATURES, isKafkaRegistration, namesFeature } from './features.ts'
 import { registerLoneBroker } from './lone-broker.ts'
@@ -17,7 +17,7 @@ export function registerBroker(
   state: ControllerState,
   registration: CommandOf<'register-broker'>,
   nowMs: number,
-): Outcome<AnswerOf<'register-broker'>> {
+): Outcome<ResultOf<'register-broker'>> {
   const cluster = state.settings.cluster ?? null
   if (cluster === null) return registerLoneBroker(state, registration)
   const refusal = registrationRefusal(state, registration, cluster, nowMs)
@@ -94,7 +94,7 @@ function registrationRefusal(
   registration: Registration,
   cluster: ClusterSettings,
   nowMs: number,
-): Refusal | null {
+): ApiError | null {
   const { brokerId, clusterId, incarnationId } = registration
   if (clusterId !== cluster.clusterId) {
     const message = `Expected cluster ID ${cluster.clusterId}, but got cluster ID ${clusterId}`
@@ -117,8 +117,8 @@ function registrationRefusal(
   )
 }
 
-function directoriesRefusal({ image }: ControllerState, { brokerId, logDirs }: Registration): Refusal | null {
-  const refused = (message: string): Refusal => ({ error: ErrorCode.InvalidRegistration, message })
+function directoriesRefusal({ image }: ControllerState, { brokerId, logDirs }: Registration): ApiError | null {
+  const refused = (message: string): ApiError => ({ error: ErrorCode.InvalidRegistration, message })
   if (logDirs.length === 0) return refused('No directories specified in request')
   if (logDirs.some(isReserved)) return refused('Reserved directory ID in request')
   if (new Set(logDirs).size !== logDirs.length) return refused('Duplicate directory ID in request')
@@ -130,7 +130,7 @@ function directoriesRefusal({ image }: ControllerState, { brokerId, logDirs }: R
 }
 
 /** A broker must understand everything that the cluster has agreed on. A feature that it does not name it has at level 0. */
-function featuresRefusal({ image, settings }: ControllerState, { features }: Registration): Refusal | null {
+function featuresRefusal({ image, settings }: ControllerState, { features }: Registration): ApiError | null {
   if (!features.some(({ name }) => name === 'metadata.version')) {
     const message = "Request features do not contain 'metadata.version'"
     return { error: ErrorCode.InvalidRegistration, message }
@@ -155,7 +155,7 @@ function featuresRefusal({ image, settings }: ControllerState, { features }: Reg
  * Any broker may coordinate any group. So while a kind of groups is switched on, either all brokers serve it, or none does and the level is
  * only kept.
  */
-function groupsRefusal({ image }: ControllerState, registration: Registration): Refusal | null {
+function groupsRefusal({ image }: ControllerState, registration: Registration): ApiError | null {
   const others = [...image.brokers.all()].filter(({ id }) => id !== registration.brokerId)
   for (const name of GROUP_FEATURES) {
     if (!image.features.has(name)) continue
@@ -176,7 +176,7 @@ function groupsRefusal({ image }: ControllerState, registration: Registration): 
 export function unregisterBroker(
   state: ControllerState,
   { brokerId }: CommandOf<'unregister-broker'>,
-): Outcome<AnswerOf<'unregister-broker'>> {
+): Outcome<ResultOf<'unregister-broker'>> {
   const broker = state.image.brokers.get(brokerId)
   if (broker === undefined) {
     const message = `Broker ID ${brokerId} is not currently registered`
@@ -200,7 +200,7 @@ export function unregisterBroker(
 export function registerController(
   _state: ControllerState,
   { controllerId, incarnationId, listeners, features }: CommandOf<'register-controller'>,
-): Outcome<AnswerOf<'register-controller'>> {
+): Outcome<ResultOf<'register-controller'>> {
   const record: MetadataRecord = {
     type: 'RegisterControllerRecord',
     controllerId,

@@ -22,7 +22,7 @@ import { WATCH_ANSWER } from '../shard/cross-shard/messages/kinds.ts'
 import type { Message, Request } from '../shard/cross-shard/messages/message.ts'
 import { relieve } from '../shard/cross-shard/messages/relieve.ts'
 import { WatchCancel, WatchMessage } from '../shard/cross-shard/messages/watch.ts'
-import { Peers } from '../shard/cross-shard/shard-channels.ts'
+import { ShardChannels } from '../shard/cross-shard/shard-channels.ts'
 import type { SharedMemory } from '../shard/shared-memory.ts'
 
 /** Waking a thread costs as much as filling a batch: messages that lend so many bytes between them share it. */
@@ -51,7 +51,7 @@ export class CallingPeer {
   readonly arena: Arena
   readonly arenas: readonly ArenaView[]
   readonly holds: DescriptorHolds
-  readonly peers: Peers
+  readonly peers: ShardChannels
   readonly #pieces: Pieces
   readonly #options: CallingPeerOptions
   readonly #doorbells: Int32Array
@@ -74,7 +74,7 @@ export class CallingPeer {
     this.#doorbells = new Int32Array(shared.doorbells)
     this.#sleep = new SleepFlags(shared.sleep)
     this.#reactor = native.createReactor(tablesWithoutSockets(this.arenas, this.own, this.arena), () => this.#tick())
-    this.peers = new Peers({
+    this.peers = new ShardChannels({
       own: this.own,
       writers: shared.rings[this.own]!,
       readers: shared.rings.map((ringsFrom) => ringsFrom[this.own]!),

@@ -14,7 +14,7 @@ export const SYNCED = -1003
 /** Any replica fsyncs all that it has acknowledged. The response also tells of a loss: see `timestampOfLossAge`. */
 export const REPLICA_SYNCED = -1004
 /** Where the next record goes, whether or not consumers may read up to there. */
-export const LOG_END = -1002
+export const LOG_END_TIMESTAMP = -1002
 
 /**
  * The timestamp of an answer to `SYNCED`. `lossMs`: when the leader started after the last power cut that may have taken records which it had

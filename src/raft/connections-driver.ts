@@ -9,7 +9,7 @@ import { formatAddress } from '../config/listeners.ts'
 import type { Crc32c } from '../lib/crc32c.ts'
 import { ErrorCode, errorName } from '../model/error-codes.ts'
 import { NO_BROKER } from '../model/ids.ts'
-import type { QuorumAnswer, QuorumRequest } from './machine/quorum-messages.ts'
+import type { QuorumRequest, QuorumResponse } from './machine/quorum-messages.ts'
 import { type Endpoint, type KraftVersions, type Peer, STATIC_VOTERS, type Voter } from './machine/replicas.ts'
 import type { FetchedRecords } from './messages/fetch.ts'
 import type { Cluster } from './messages/quorum-api.ts'
@@ -33,7 +33,7 @@ export type PeerClient = Pick<Client, 'request' | 'versionOf' | 'levelsOf' | 'cl
 
 export type ConnectToPeer = (address: Address, clientId: string, timeoutMs: number) => Promise<PeerClient>
 
-export interface PeersOptions {
+export interface QuorumConnectionsOptions {
   readonly cluster: Cluster
   readonly nodeId: number
   /** For a connection, and for each answer. */
@@ -51,13 +51,13 @@ interface Link {
 
 export interface PeerAnswer {
   /** Null if none came, or if no leader may send what it has. */
-  readonly answer: QuorumAnswer | null
+  readonly answer: QuorumResponse | null
   /** No process listens any more at the node's address. */
   readonly isDead: boolean
 }
 
-export class Peers {
-  readonly #options: PeersOptions
+export class QuorumConnections {
+  readonly #options: QuorumConnectionsOptions
   /** By node. */
   readonly #links = new Map<number, Link>()
   readonly #decoder = new MetadataDecoder()
@@ -67,7 +67,7 @@ export class Peers {
   #isClosed = false
   #onIdle: (() => void)[] = []
 
-  constructor(options: PeersOptions) {
+  constructor(options: QuorumConnectionsOptions) {
     this.#options = options
   }
 
@@ -139,17 +139,17 @@ export class Peers {
     this.#options.onProblem(what, isMissing)
   }
 
-  #whyRefused(answer: QuorumAnswer): string {
+  #whyRefused(answer: QuorumResponse): string {
     const name = errorName(answer.error)
     if (answer.error !== ErrorCode.InconsistentClusterId)
       return (answer.type === 'change-voters' ? answer.message : null) ?? name
     return `it belongs to another cluster, and this node is formatted with the cluster id ${this.#options.cluster.clusterId} (${name})`
   }
 
-  #request(client: PeerClient, request: QuorumRequest): Promise<QuorumAnswer> {
+  #request(client: PeerClient, request: QuorumRequest): Promise<QuorumResponse> {
     const { cluster } = this.#options
     const { api, writeRequest, readAnswer } = sentApiOf(request)
-    const spoken: ClientApi<QuorumRequest, QuorumAnswer> = {
+    const spoken: ClientApi<QuorumRequest, QuorumResponse> = {
       ...api,
       write: (writer, version, body) => writeRequest(writer, version, body, cluster),
       read: (reader, version) => readAnswer(reader, version, cluster),
@@ -161,7 +161,7 @@ export class Peers {
   }
 
   /** Throws if a batch is not as it should be. */
-  #withBatches(answer: FetchedRecords): QuorumAnswer {
+  #withBatches(answer: FetchedRecords): QuorumResponse {
     return { ...answer, batches: batchesIn(answer.records, this.#options.crc32c, this.#decoder) }
   }
 
@@ -195,7 +195,7 @@ function nameOf({ id }: Peer, link: Link | null): string {
 }
 
 /** An old node is taken to promise its vote: it will be asked for it. */
-function cannotPromise(epoch: number): QuorumAnswer {
+function cannotPromise(epoch: number): QuorumResponse {
   const standing = { error: ErrorCode.UnsupportedVersion, epoch, leaderId: NO_BROKER, leaderEndpoints: [] }
   return { type: 'vote', ...standing, isGranted: false }
 }

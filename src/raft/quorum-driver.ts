@@ -20,12 +20,17 @@ import { ErrorCode } from '../model/error-codes.ts'
 import { NO_BROKER } from '../model/ids.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 import { Alarm } from './alarm-driver.ts'
-import { type ConnectToPeer, Peers } from './connections-driver.ts'
+import { type ConnectToPeer, QuorumConnections } from './connections-driver.ts'
 import { markSingleNode } from './first-controller.ts'
 import type { QuorumEffect, QuorumEvent } from './machine/quorum-border.ts'
 import { describeQuorum, type QuorumDescription } from './machine/quorum-description.ts'
 import type { QuorumMachine } from './machine/quorum-machine.ts'
-import type { ChangeVotersAnswer, ChangeVotersRequest, QuorumAnswer, QuorumRequest } from './machine/quorum-messages.ts'
+import type {
+  ChangeVotersAnswer,
+  ChangeVotersRequest,
+  QuorumRequest,
+  QuorumResponse,
+} from './machine/quorum-messages.ts'
 import type { QuorumTimes } from './machine/quorum-node.ts'
 import {
   DYNAMIC_VOTERS,
@@ -41,7 +46,7 @@ import { VoterSearch } from './machine/voter-search.ts'
 import type { FetchedRecords } from './messages/fetch.ts'
 import { BATCH_RECORDS_MAX, NotLeaderError, Proposals } from './proposals.ts'
 import { bootstrapPeers, type ClusterPlace, controllerListener, machineAt, QUORUM_TIMES } from './quorum-start.ts'
-import { OwnSnapshots } from './store/local-snapshots.ts'
+import { LocalSnapshots } from './store/local-snapshots.ts'
 import { makeSnapshot, type SnapshotTask } from './store/make-snapshot.ts'
 import { QuorumStore } from './store/quorum-store.ts'
 import type { BatchContent } from './store/record-batches.ts'
@@ -99,7 +104,7 @@ export interface QuorumDriverOptions {
 }
 
 interface Asked {
-  resolve(answer: QuorumAnswer): void
+  resolve(answer: QuorumResponse): void
   reject(error: Error): void
 }
 
@@ -112,8 +117,8 @@ export class QuorumDriver {
   readonly #options: QuorumDriverOptions
   readonly #machine: QuorumMachine
   readonly #store: QuorumStore
-  readonly #snapshots: OwnSnapshots
-  readonly #peers: Peers
+  readonly #snapshots: LocalSnapshots
+  readonly #peers: QuorumConnections
   readonly #search: VoterSearch
   readonly #encoder: MetadataEncoder
   readonly #proposals = new Proposals()
@@ -160,7 +165,7 @@ export class QuorumDriver {
       },
       recovered,
     )
-    this.#snapshots = new OwnSnapshots({
+    this.#snapshots = new LocalSnapshots({
       env,
       log: recovered.log,
       lastEnd: this.#store.handedEnd,
@@ -171,7 +176,7 @@ export class QuorumDriver {
     const patientUntilMs = env.clock.nowMs() + START_MS
     this.#alarm = new Alarm(env.clock, () => this.#push({ type: 'time' }))
     this.#search = new VoterSearch(self, cluster?.endpoints ?? [], bootstrapPeers(cluster?.bootstrap ?? []))
-    this.#peers = new Peers({
+    this.#peers = new QuorumConnections({
       cluster: { clusterId, listenerName: controllerListener(cluster) },
       nodeId: self.id,
       timeoutMs: times.requestTimeoutMs,
@@ -243,7 +248,7 @@ export class QuorumDriver {
   }
 
   /** Answers another node's request. Rejects if this node stops before there is an answer. */
-  ask(request: QuorumRequest): Promise<QuorumAnswer> {
+  ask(request: QuorumRequest): Promise<QuorumResponse> {
     const { role, hasDynamicVoters } = this.#machine
     const isNewVoter = request.type === 'change-voters' && request.change === 'add' && role === 'leader'
     // A quorum that takes no new voters connects to nobody for them.
@@ -290,7 +295,7 @@ export class QuorumDriver {
     await this.#store.close()
   }
 
-  #ask(eventOf: (ticket: number) => QuorumEvent): Promise<QuorumAnswer> {
+  #ask(eventOf: (ticket: number) => QuorumEvent): Promise<QuorumResponse> {
     if (this.#isStopped) return Promise.reject(new Error('the node stops'))
     const ticket = ++this.#lastTicket
     return new Promise((resolve, reject) => {
@@ -300,7 +305,7 @@ export class QuorumDriver {
   }
 
   /** The others must reach a voter, and it must know how voters change. */
-  async #askForVoter(request: ChangeVotersRequest): Promise<QuorumAnswer> {
+  async #askForVoter(request: ChangeVotersRequest): Promise<QuorumResponse> {
     const { voter } = request
     const isKnown = this.#machine.voters.some(({ id }) => id === voter.id)
     const versions = isKnown ? OWN_KRAFT_VERSIONS : await this.#peers.kraftVersionsOf(voter)
@@ -473,7 +478,7 @@ export class QuorumDriver {
     if (!this.#isStopped) this.#push({ type: 'answer', from: peer.id, ticket, answer, isDead })
   }
 
-  #answer(ticket: number, answer: QuorumAnswer): Promise<void> | undefined {
+  #answer(ticket: number, answer: QuorumResponse): Promise<void> | undefined {
     if (answer.type !== 'fetch' || answer.recordsFrom < 0) {
       const records = new Uint8Array()
       this.#resolve(ticket, answer.type === 'fetch' ? { ...answer, records } : answer)
@@ -482,7 +487,7 @@ export class QuorumDriver {
     return this.#store.read(answer.recordsFrom).then((records) => this.#resolve(ticket, { ...answer, records }))
   }
 
-  #resolve(ticket: number, answer: QuorumAnswer | FetchedRecords): void {
+  #resolve(ticket: number, answer: QuorumResponse | FetchedRecords): void {
     this.#asked.get(ticket)?.resolve(answer)
     this.#asked.delete(ticket)
   }

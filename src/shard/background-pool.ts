@@ -3,7 +3,7 @@ import { WorkerPool } from '../lib/worker-pool.ts'
 import type { RecordSearch, TimedOffset } from '../log/read/record-search.ts'
 import type { Log } from '../observe/log.ts'
 import type { Background } from './background.ts'
-import type { Recoded, RecodingJob } from './produce/recompress.ts'
+import type { Recompressed, RecompressionJob } from './produce/recompress.ts'
 
 export class BackgroundPool implements Background {
   readonly #threads: WorkerPool
@@ -16,7 +16,7 @@ export class BackgroundPool implements Background {
     })
   }
 
-  recode(job: RecodingJob): Promise<Recoded[]> {
+  recode(job: RecompressionJob): Promise<Recompressed[]> {
     return this.#threads.run(job, { name: 'recode' })
   }
 

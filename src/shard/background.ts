@@ -1,10 +1,10 @@
 // Work that takes long, and that a shard has other threads do. It needs bytes only, and none of the shard's state.
 import type { RecordSearch, TimedOffset } from '../log/read/record-search.ts'
-import type { Recoded, RecodingJob } from './produce/recompress.ts'
+import type { Recompressed, RecompressionJob } from './produce/recompress.ts'
 
 export interface Background {
-  /** See `recodeAll`. */
-  recode(job: RecodingJob): Promise<Recoded[]>
+  /** See `recompressAll`. */
+  recode(job: RecompressionJob): Promise<Recompressed[]>
   /** See log/read/record-search.ts:findRecord. */
   findRecord(search: RecordSearch): Promise<TimedOffset | null>
 }

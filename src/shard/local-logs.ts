@@ -10,7 +10,7 @@ import type { DescriptorHolds } from '../memory/descriptor-holds.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import type { Counters } from '../observe/counters.ts'
 import type { Histograms, TickClock } from '../observe/histograms.ts'
-import { OwnDirectory } from '../storage/disk/shard-directory.ts'
+import { ShardDirectory } from '../storage/disk/shard-directory.ts'
 import { LogManager } from '../storage/log-manager.ts'
 import { LogMoves } from '../storage/log-moves.ts'
 import {
@@ -28,10 +28,10 @@ import { LogStarts } from '../upkeep/log-starts.ts'
 import type { OtherReplicasRecords } from '../upkeep/segment-repairs.ts'
 import { Upkeep } from '../upkeep/upkeep.ts'
 import type { InternTable } from '../wire/intern.ts'
-import { TrustedRuns } from './replica/follower-appends.ts'
+import { FollowerAppends } from './replica/follower-appends.ts'
 import type { ShardOptions } from './shard-options.ts'
 
-export interface OwnLogsOptions {
+export interface LocalLogsOptions {
   shard: ShardOptions
   env: Env & { readonly disk: PatientDisk }
   image: MetadataImage
@@ -51,26 +51,26 @@ export interface OwnLogsOptions {
   wake: () => void
 }
 
-export class OwnLogs {
-  readonly directory: OwnDirectory
+export class LocalLogs {
+  readonly directory: ShardDirectory
   readonly storage: Storage
   readonly manager: LogManager
-  readonly trustedRuns: TrustedRuns
+  readonly trustedRuns: FollowerAppends
   readonly truncations: Truncations
   readonly moves: LogMoves
   readonly starts: LogStarts
   readonly upkeep: Upkeep
   readonly rolls: RollSource
-  readonly #options: OwnLogsOptions
+  readonly #options: LocalLogsOptions
   /** That recovery read. */
   #lastCheckpoint: LastCheckpoint | null = null
 
-  constructor(options: OwnLogsOptions) {
+  constructor(options: LocalLogsOptions) {
     this.#options = options
     const { shard, env, image, routes, names, topicIds, counters, histograms, tick, holds, wake } = options
     const { shardIndex, nodeId, shared, native, settings, log, directories: all, arena, arenas } = shard
     const onFailure = (error: Error) => this.storage.onFailure(error)
-    this.directory = new OwnDirectory({
+    this.directory = new ShardDirectory({
       directories: all,
       letGo: () => this.#letGoOfDirectory(),
       onLost: (error) => shard.onDirectoryLost?.(error),
@@ -137,7 +137,7 @@ export class OwnLogs {
     })
     const wallMs = () => this.rolls.wallMs
     const journal = () => this.storage.journal
-    this.trustedRuns = new TrustedRuns({
+    this.trustedRuns = new FollowerAppends({
       shardIndex,
       native,
       arena,

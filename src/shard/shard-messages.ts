@@ -9,7 +9,7 @@ import { metadataVersionOf } from './cross-shard/messages/message.ts'
 import type { ShardOptions } from './shard-options.ts'
 import type { ShardParts } from './shard-parts.ts'
 
-export class PeerMessages {
+export class ShardMessages {
   readonly #shard: ShardParts
   readonly #onAccepted: ShardOptions['onAccepted']
   readonly #accepted = new AcceptedConnection()

@@ -29,25 +29,25 @@ import { CoordinatorRequests } from './coordinators/coordinator-requests.ts'
 import { Coordinators } from './coordinators/coordinators.ts'
 import type { GroupCoordinator } from './coordinators/group-coordinator.ts'
 import { GroupCoordinators } from './coordinators/group-coordinators.ts'
-import { Peers } from './cross-shard/shard-channels.ts'
+import { ShardChannels } from './cross-shard/shard-channels.ts'
 import { CommitWaits } from './fetch/commit-waits.ts'
-import { PeerFetches } from './fetch/cross-shard-fetches.ts'
+import { CrossShardFetches } from './fetch/cross-shard-fetches.ts'
 import { Fetches } from './fetch/fetches.ts'
 import { PartitionReads } from './fetch/partition-reads.ts'
 import { Queries } from './fetch/queries.ts'
 import { RecordDeletions } from './fetch/record-deletions.ts'
-import { BrokerQuestions } from './inter-broker/broker-requests.ts'
-import { OwnLogs } from './local-logs.ts'
+import { BrokerRequests } from './inter-broker/broker-requests.ts'
+import { LocalLogs } from './local-logs.ts'
 import { MetadataWaits } from './metadata-waits.ts'
 import { MovingPartition } from './moving-partition.ts'
 import { Produces } from './produce/produces.ts'
-import type { TrustedRuns } from './replica/follower-appends.ts'
+import type { FollowerAppends } from './replica/follower-appends.ts'
 import { IsrChanges } from './replica/isr-changes.ts'
-import { ReplicaDeletions } from './replica/low-watermark-waits.ts'
-import { FollowerFetches } from './replica/replica-fetcher-manager.ts'
+import { LowWatermarkWaits } from './replica/low-watermark-waits.ts'
+import { ReplicaFetcherManager } from './replica/replica-fetcher-manager.ts'
 import { ReplicaRecords } from './replica/replica-records.ts'
 import { ReplicationThrottles } from './replica/replication-throttles.ts'
-import { PeerMessages } from './shard-messages.ts'
+import { ShardMessages } from './shard-messages.ts'
 import type { ShardOptions } from './shard-options.ts'
 import { ShardReports } from './shard-reports.ts'
 import { ShownBrokers } from './shown-brokers.ts'
@@ -71,8 +71,8 @@ export abstract class ShardParts {
   readonly names = nameTable(LIMITS.internedNamesMax)
   readonly topicIds = uuidTable(LIMITS.internedNamesMax)
   readonly routes: Routes
-  protected readonly logs: OwnLogs
-  readonly trustedRuns: TrustedRuns
+  protected readonly logs: LocalLogs
+  readonly trustedRuns: FollowerAppends
   readonly truncations: Truncations
 
   protected readonly moving: MovingPartition
@@ -92,16 +92,16 @@ export abstract class ShardParts {
 
   /** Other shards. */
   readonly sleep: SleepFlags
-  readonly peers: Peers
-  readonly peerFetches: PeerFetches
-  protected readonly messages: PeerMessages
+  readonly peers: ShardChannels
+  readonly peerFetches: CrossShardFetches
+  protected readonly messages: ShardMessages
 
   /** Other brokers. */
   readonly isrChanges: IsrChanges
-  protected readonly replicaDeletions: ReplicaDeletions
-  protected readonly questions: BrokerQuestions
+  protected readonly replicaDeletions: LowWatermarkWaits
+  protected readonly questions: BrokerRequests
   /** Null where no other broker is followed. */
-  protected readonly followers: FollowerFetches | null
+  protected readonly followers: ReplicaFetcherManager | null
 
   constructor(options: ShardOptions) {
     this.options = options
@@ -117,7 +117,7 @@ export abstract class ShardParts {
     this.counters = new Counters(shared.counters, shardIndex)
     this.histograms = new Histograms(shared.histograms, shardIndex)
     this.sleep = new SleepFlags(shared.sleep)
-    this.peers = new Peers({
+    this.peers = new ShardChannels({
       own: shardIndex,
       writers: shared.rings[shardIndex]!,
       readers: shared.rings.map((ringsFrom) => ringsFrom[shardIndex]!),
@@ -143,8 +143,8 @@ export abstract class ShardParts {
       },
     }
 
-    this.questions = new BrokerQuestions({ ...common, listenerName: settings['inter.broker.listener.name'], links })
-    this.logs = new OwnLogs({
+    this.questions = new BrokerRequests({ ...common, listenerName: settings['inter.broker.listener.name'], links })
+    this.logs = new LocalLogs({
       ...common,
       shard: options,
       env,
@@ -180,7 +180,7 @@ export abstract class ShardParts {
 
     const totals = new TotalCounters(shared.counters)
     const throttles = new ReplicationThrottles({ ...common, totals })
-    this.replicaDeletions = new ReplicaDeletions({ ...common, wake })
+    this.replicaDeletions = new LowWatermarkWaits({ ...common, wake })
     this.isrChanges = new IsrChanges({
       ...common,
       lagMsMax: settings['replica.lag.time.max.ms'],
@@ -190,7 +190,7 @@ export abstract class ShardParts {
     this.followers =
       !hasFollowers || links === undefined
         ? null
-        : new FollowerFetches({
+        : new ReplicaFetcherManager({
             ...common,
             links,
             trustedRuns,
@@ -224,7 +224,7 @@ export abstract class ShardParts {
       allCounters: totals,
       wake,
     })
-    this.peerFetches = new PeerFetches({ ...common, reads, wake })
+    this.peerFetches = new CrossShardFetches({ ...common, reads, wake })
     const findRecord: SearchInBackground = (search) => background.findRecord(search)
     const lookup = new TimeLookup(disk, files, arenas, holds, indexes, findRecord)
     this.queries = new Queries({
@@ -287,7 +287,7 @@ export abstract class ShardParts {
       groupsOf: ({ handle }) => this.coordinators.byHandle(handle) as GroupCoordinator | undefined,
       wake,
     })
-    this.messages = new PeerMessages(this, options.onAccepted)
+    this.messages = new ShardMessages(this, options.onAccepted)
     const { logs, queries, transactions } = this
     this.reports = new ShardReports({
       ...common,

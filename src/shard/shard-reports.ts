@@ -11,8 +11,8 @@ import type { CleaningState } from '../upkeep/cleaning.ts'
 import type { HeldState } from '../upkeep/retention-holds.ts'
 import type { GroupCoordinators } from './coordinators/group-coordinators.ts'
 import type { Queries } from './fetch/queries.ts'
-import type { BrokerQuestions } from './inter-broker/broker-requests.ts'
-import type { OwnLogs } from './local-logs.ts'
+import type { BrokerRequests } from './inter-broker/broker-requests.ts'
+import type { LocalLogs } from './local-logs.ts'
 import { type GroupLags, groupLags } from './reports/group-lags.ts'
 import { logSizes } from './reports/log-sizes.ts'
 import { type PartitionLoad, partitionLoads } from './reports/partition-loads.ts'
@@ -30,11 +30,11 @@ export interface ShardReportsOptions {
   image: MetadataImage
   clock: Clock
   routes: Routes
-  logs: OwnLogs
+  logs: LocalLogs
   coordinators: GroupCoordinators
   transactions: Transactions
   queries: Queries
-  others: BrokerQuestions
+  others: BrokerRequests
   /** Of this tick. */
   nowMs: () => number
   /** Has a tick run soon, if none is under way. */

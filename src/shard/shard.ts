@@ -202,7 +202,7 @@ export class Shard extends ShardParts {
   async abandon(): Promise<void> {
     this.produces.close()
     this.coordinators.close()
-    // Not awaited, as in `OwnLogs.abandon`.
+    // Not awaited, as in `LocalLogs.abandon`.
     this.followers?.close()
     this.transactions.close()
     this.questions.close()

@@ -28,7 +28,7 @@ import { recoverLog } from './recovery/log-recovery.ts'
 import type { PartitionRoute } from './routes.ts'
 import type { DirectWrites } from './write/direct-writes.ts'
 import type { Drainer } from './write/drainer.ts'
-import type { ControlRecords } from './write/journal-entry-writer.ts'
+import type { JournalEntryWriter } from './write/journal-entry-writer.ts'
 
 /** The first checkpoint that is tried may have much to sync. */
 const CHECKPOINTS_TRIED = 3
@@ -50,7 +50,7 @@ export interface LogMovesOptions {
   files: SegmentFiles
   directWrites: DirectWrites
   fileChanges: FileChanges
-  records: ControlRecords
+  records: JournalEntryWriter
   /** Resolves when a checkpoint is durable that began after this call. */
   checkpoint: () => Promise<void>
   /** Resolves when a start needs no journal group that is synced now. */

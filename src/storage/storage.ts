@@ -42,7 +42,7 @@ import type { StorageOptions } from './storage-options.ts'
 import { DirectWrites } from './write/direct-writes.ts'
 import { Drainer } from './write/drainer.ts'
 import { JournalBypass } from './write/journal-bypass.ts'
-import { ControlRecords } from './write/journal-entry-writer.ts'
+import { JournalEntryWriter } from './write/journal-entry-writer.ts'
 import { JournalProgress } from './write/journal-progress.ts'
 import { PageCacheUse } from './write/page-cache-use.ts'
 import { SegmentSyncs } from './write/segment-syncs.ts'
@@ -64,7 +64,7 @@ export class Storage {
   readonly drainer: Drainer
   readonly directWrites: DirectWrites
   readonly batches = new Pool(() => new Batch())
-  readonly records: ControlRecords
+  readonly records: JournalEntryWriter
   readonly rows: RowChanges
   readonly sleeping: SleepingLogs
   readonly spareTime: SpareTime
@@ -150,7 +150,7 @@ export class Storage {
       logBytesMax: carryBounds(options.journalBytes).logBytesMax,
       bytesMax: journalFileBytes(options.journalBytes),
     })
-    this.records = new ControlRecords({ journal: () => this.journal, batches: this.batches, wake })
+    this.records = new JournalEntryWriter({ journal: () => this.journal, batches: this.batches, wake })
     this.#bypass = new JournalBypass(() => this.onRouteChanged())
     const streamSyncs = new StreamSyncs({
       syncs,

@@ -9,7 +9,7 @@ import { ENTRY_LOG_START } from '../log/entry-kinds.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { LogManager } from '../storage/log-manager.ts'
 import type { Drainer } from '../storage/write/drainer.ts'
-import type { ControlRecords } from '../storage/write/journal-entry-writer.ts'
+import type { JournalEntryWriter } from '../storage/write/journal-entry-writer.ts'
 
 /** Logs that are drained, or whose files are removed, at a time. */
 const AT_ONCE = 8
@@ -23,7 +23,7 @@ export interface NewLogStart {
 export interface LogStartsOptions {
   manager: LogManager
   drainer: Drainer
-  records: ControlRecords
+  records: JournalEntryWriter
   /** Empties a log, which begins at the offset then. */
   restart: (log: PartitionLog, offset: number) => Promise<unknown>
 }

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { listOffsets } from '../../src/api/02-list-offsets.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import { DURABLE, LOG_END } from '../../src/model/offset-marks.ts'
+import { DURABLE, LOG_END_TIMESTAMP } from '../../src/model/offset-marks.ts'
 import {
   listOffsetsApi,
   readListOffsetsResponse,
@@ -31,7 +31,7 @@ const request = (...topics: [name: string, partitions: ReturnType<typeof asked>[
 
 test.each(versionsOf(listOffsetsApi))('v%i knows the marks of its time, and a time', async (version) => {
   const known: number[] = []
-  for (const mark of [-1, -2, -3, -4, -5, -6, -7, -1000, DURABLE, LOG_END, -(2 ** 52), 0, 5]) {
+  for (const mark of [-1, -2, -3, -4, -5, -6, -7, -1000, DURABLE, LOG_END_TIMESTAMP, -(2 ** 52), 0, 5]) {
     const { topics } = await ask(version, request(['a', [asked(0, mark)]]), context)
     const { errorCode } = topics[0]!.partitions[0]!
     if (errorCode === ErrorCode.None) known.push(mark)
@@ -40,7 +40,7 @@ test.each(versionsOf(listOffsetsApi))('v%i knows the marks of its time, and a ti
   const marks = [-1, -2, ...(version >= 7 ? [-3] : []), ...(version >= 8 ? [-4] : [])]
   if (version >= 9) marks.push(-5)
   if (version >= 11) marks.push(-6)
-  expect(known).toEqual([...marks, DURABLE, LOG_END, 0, 5])
+  expect(known).toEqual([...marks, DURABLE, LOG_END_TIMESTAMP, 0, 5])
 })
 
 test('a partition that is named twice has one answer: that it is', async () => {
@@ -64,8 +64,8 @@ test('a follower says where its own log ends to who asks as a replica, and nothi
     const { topics } = await ask(11, { ...request(['a', [asked(0, mark)]]), replicaId }, follower)
     return topics[0]!.partitions[0]!.errorCode
   }
-  expect(await errorOf(-2, LOG_END)).toBe(ErrorCode.None)
-  expect([await errorOf(-1, LOG_END), await errorOf(-2, -1)]).toEqual(
+  expect(await errorOf(-2, LOG_END_TIMESTAMP)).toBe(ErrorCode.None)
+  expect([await errorOf(-1, LOG_END_TIMESTAMP), await errorOf(-2, -1)]).toEqual(
     Array.from({ length: 2 }, () => ErrorCode.NotLeaderOrFollower),
   )
 })

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { writeTxnMarkers } from '../../src/api/27-write-txn-markers.ts'
 import type { ShardContext } from '../../src/api/define-api.ts'
-import { refusingSubmit } from '../../src/broker/control/not-controller-submit.ts'
+import { notControllerSubmit } from '../../src/broker/control/not-controller-submit.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { NotLeaderError } from '../../src/raft/proposals.ts'
 import {
@@ -21,7 +21,7 @@ test.each(REACTIONS)('$request: each grave error that we can send has been judge
 })
 
 test.each(CONTROLLER_COMMANDS)('%s: a controller that is not active says NOT_CONTROLLER', async (type) => {
-  const submit = refusingSubmit(() => Promise.reject(new NotLeaderError('another one leads')))
+  const submit = notControllerSubmit(() => Promise.reject(new NotLeaderError('another one leads')))
   expect(await submit(type, {} as never)).toMatchObject({ refusal: { error: ErrorCode.NotController } })
 })
 

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import type { ColdApi } from '../../src/api/define-api.ts'
 import { brokerApis } from '../../src/api/table.ts'
-import type { Refusal } from '../../src/controller/commands.ts'
+import type { ApiError } from '../../src/controller/commands.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { ZERO_UUID } from '../../src/model/uuid.ts'
 import type { Authorizer } from '../../src/security/authorizer.ts'
@@ -329,7 +329,7 @@ describe('topics', () => {
       { name: 'missing', topicId: ZERO_UUID },
     ]
     const authorizer = new Strict('Describe Topic orders', 'Describe Topic missing')
-    const { responses } = (await ask(20, { topics, timeoutMs: 1000 }, authorizer)) as { responses: Refusal[] }
+    const { responses } = (await ask(20, { topics, timeoutMs: 1000 }, authorizer)) as { responses: ApiError[] }
     expect(responses).toMatchObject([
       { name: 'missing', ...refused(ErrorCode.UnknownTopicOrPartition) },
       { name: 'orders', topicId: uuid(7), ...refused(TOPIC) },

@@ -1,6 +1,10 @@
 // What a broker says to the active controller, and when. Each test is a history in milliseconds.
 import { expect, test } from 'vitest'
-import { BrokerSession, type SessionEffect, type SessionEvent } from '../../src/broker/lifecycle/broker-lifecycle.ts'
+import {
+  BrokerLifecycle,
+  type LifecycleEffect,
+  type LifecycleEvent,
+} from '../../src/broker/lifecycle/broker-lifecycle.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 
 const TIMES = { intervalMs: 2000, sessionMs: 9000, registrationMs: 60_000, directoryFailureMs: 30_000 }
@@ -8,17 +12,17 @@ const ALIVE = { type: 'heard', error: ErrorCode.None, isFenced: false, shouldShu
 
 class History {
   areOthersInSync = true
-  readonly session = new BrokerSession(TIMES, 0, () => this.areOthersInSync)
+  readonly session = new BrokerLifecycle(TIMES, 0, () => this.areOthersInSync)
   nowMs = 0
 
-  step(event: SessionEvent): SessionEffect[] {
-    const effects: SessionEffect[] = []
+  step(event: LifecycleEvent): LifecycleEffect[] {
+    const effects: LifecycleEffect[] = []
     this.session.step(event, this.nowMs, effects)
     return effects
   }
 
   /** Goes on to the session's next deadline. */
-  wait(): SessionEffect[] {
+  wait(): LifecycleEffect[] {
     this.nowMs = this.session.nextDeadlineMs()
     return this.step({ type: 'time' })
   }
@@ -35,7 +39,7 @@ class History {
   }
 }
 
-function heartbeatIn(effects: readonly SessionEffect[]) {
+function heartbeatIn(effects: readonly LifecycleEffect[]) {
   const effect = effects.find(({ type }) => type === 'heartbeat')
   return effect?.type === 'heartbeat' ? effect.heartbeat : undefined
 }

@@ -5,7 +5,7 @@ import { ControllerPort, type ControllerPortOptions } from '../../src/broker/con
 import { Client, RefusedError } from '../../src/client/client.ts'
 import { Connection } from '../../src/client/connection.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import type { QuorumAnswer, QuorumRequest, VoteRequest } from '../../src/raft/machine/quorum-messages.ts'
+import type { QuorumRequest, QuorumResponse, VoteRequest } from '../../src/raft/machine/quorum-messages.ts'
 import { vote } from '../../src/raft/messages/vote.ts'
 import { readApiVersionsResponse, writeApiVersionsRequest } from '../../src/wire/generated/18-api-versions.ts'
 import { uuid } from '../metadata/records.ts'
@@ -35,7 +35,7 @@ async function listen(options: Partial<ControllerPortOptions> = {}): Promise<{ h
       cluster,
       quorum: {
         ask: (request) =>
-          new Promise<QuorumAnswer>((resolve) => {
+          new Promise<QuorumResponse>((resolve) => {
             const standing = { error: ErrorCode.None, epoch: 4, leaderId: -1, leaderEndpoints: [] }
             asked.push({ request, answer: (isGranted) => resolve({ type: 'vote', ...standing, isGranted }) })
           }),

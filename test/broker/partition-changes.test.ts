@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import type { ControllerChannel } from '../../src/broker/control/controller-channel.ts'
 import { NoControllerError } from '../../src/broker/control/controller-channel.ts'
-import { type IsrAsker, PartitionChanges } from '../../src/broker/lifecycle/alter-partition-manager.ts'
+import { AlterPartitionManager, type IsrAsker } from '../../src/broker/lifecycle/alter-partition-manager.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { createLog } from '../../src/observe/log.ts'
@@ -21,7 +21,7 @@ interface Sent {
 class Play {
   readonly image = new MetadataImage()
   readonly sent: Sent[] = []
-  readonly changes: PartitionChanges
+  readonly changes: AlterPartitionManager
   readonly pausesMs: number[] = []
 
   constructor(partitionCount = 3) {
@@ -29,7 +29,7 @@ class Play {
     this.image.apply({ offset: 10, epoch: 1, records: [topicRecord('t', 1), ...partitions] })
     const request = (_api: unknown, request: AlterPartitionRequest) =>
       new Promise<AlterPartitionResponse>((resolve, reject) => this.sent.push(sentOf(request, resolve, reject)))
-    this.changes = new PartitionChanges({
+    this.changes = new AlterPartitionManager({
       clock: {
         nowMs: () => 0,
         wallMs: () => 0,

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { ControllerPort } from '../../src/broker/control/controller-port.ts'
 import { realDisk } from '../../src/lib/real-env.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import type { FetchRequest, QuorumAnswer, QuorumRequest } from '../../src/raft/machine/quorum-messages.ts'
+import type { FetchRequest, QuorumRequest, QuorumResponse } from '../../src/raft/machine/quorum-messages.ts'
 import { MetadataEncoder } from '../../src/raft/store/record-codec.ts'
 import { snapshotName, writeSnapshot } from '../../src/raft/store/snapshot.ts'
 import { crc32c } from '../raft/crc32c.ts'
@@ -30,13 +30,13 @@ async function startLeader(quorum: TestQuorum, replies: Reply[]) {
       quorum: {
         async ask(request) {
           if (request.epoch === 0) {
-            return { type: 'fetch', ...standing, ...nothing, error: ErrorCode.FencedLeaderEpoch } as QuorumAnswer
+            return { type: 'fetch', ...standing, ...nothing, error: ErrorCode.FencedLeaderEpoch } as QuorumResponse
           }
           const reply = replies.shift()
           quorum.look()
           // Nobody answers any more.
           if (reply === undefined) return new Promise(() => undefined)
-          return { type: request.type, ...standing, ...nothing, ...reply(request) } as QuorumAnswer
+          return { type: request.type, ...standing, ...nothing, ...reply(request) } as QuorumResponse
         },
       },
       apis: [],

@@ -1,5 +1,5 @@
 // A controller of a cluster at work, for histories: brokers register, beat and fall silent; partitions show who leads them.
-import type { AnswerOf, CommandOf, CommandType, Registration } from '../../src/controller/commands.ts'
+import type { CommandOf, CommandType, Registration, ResultOf } from '../../src/controller/commands.ts'
 import { Controller } from '../../src/controller/controller.ts'
 import type { ClusterSettings, Decision } from '../../src/controller/state.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
@@ -66,7 +66,7 @@ export class ClusterPlay {
     return new Controller(settings, 1, this.committed.copy(), this.committed.offset + 1, this.nowMs)
   }
 
-  do<Type extends CommandType>(type: Type, command: CommandOf<Type>): Decision<AnswerOf<Type>> {
+  do<Type extends CommandType>(type: Type, command: CommandOf<Type>): Decision<ResultOf<Type>> {
     const outcome = this.controller.execute(type, command, this.nowMs)
     this.commit(outcome.records)
     while (this.controller.isUnfinished) this.commit(this.controller.goOn())
@@ -87,7 +87,7 @@ export class ClusterPlay {
     }
   }
 
-  register(brokerId: number, change: Partial<Registration> = {}): AnswerOf<'register-broker'> {
+  register(brokerId: number, change: Partial<Registration> = {}): ResultOf<'register-broker'> {
     return this.do('register-broker', {
       clusterId: 'the-cluster',
       brokerId,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { AnswerOf, CommandOf, CommandType, NewTopic } from '../../src/controller/commands.ts'
+import type { CommandOf, CommandType, NewTopic, ResultOf } from '../../src/controller/commands.ts'
 import { Controller } from '../../src/controller/controller.ts'
 import { featuresRefusal, METADATA_VERSION, servedFeatures } from '../../src/controller/features.ts'
 import type { ControllerSettings, Decision } from '../../src/controller/state.ts'
@@ -28,7 +28,7 @@ class Play {
     this.log.push(...earlier)
   }
 
-  do<Type extends CommandType>(type: Type, command: CommandOf<Type>): Decision<AnswerOf<Type>> {
+  do<Type extends CommandType>(type: Type, command: CommandOf<Type>): Decision<ResultOf<Type>> {
     const { records: first, answer } = this.controller.execute(type, command, 0)
     const records = [...first]
     while (this.controller.isUnfinished) records.push(...this.controller.goOn())

@@ -4,7 +4,7 @@ import { Batch } from '../../src/log/batch.ts'
 import type { AwaitsOffset } from '../../src/log/commit-queue.ts'
 import { GrowthWatcher } from '../../src/log/growth-watchers.ts'
 import { PartitionLog } from '../../src/log/partition-log.ts'
-import { READS_ALL, READS_COMMITTED, watchersOf } from '../../src/log/read/commit-limit.ts'
+import { HIGH_WATERMARK, LOG_END, watchersOf } from '../../src/log/read/commit-limit.ts'
 import { Segment } from '../../src/log/segment/segment.ts'
 import type { RollSource } from '../../src/log/segment/segment-list.ts'
 import { Tail } from '../../src/log/tail.ts'
@@ -430,8 +430,8 @@ describe('waiters', () => {
   test('a follower waits for the end to move, a consumer for the high watermark', () => {
     const log = logWith()
     const [follower, consumer] = [new Told(), new Told()]
-    watchersOf(log, READS_ALL).add(follower)
-    watchersOf(log, READS_COMMITTED).add(consumer)
+    watchersOf(log, LOG_END).add(follower)
+    watchersOf(log, HIGH_WATERMARK).add(consumer)
     append(log)
     expect([follower.count, consumer.count]).toEqual([1, 0])
     log.advanceDurable(2)

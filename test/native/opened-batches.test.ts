@@ -6,7 +6,7 @@ import { Codec } from '../../src/model/codec.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import * as contract from '../../src/native/contract.ts'
 import { loadAddon } from '../../src/native/load.ts'
-import { recode } from '../../src/shard/produce/recompress.ts'
+import { recompress } from '../../src/shard/produce/recompress.ts'
 import { BATCH_HEADER_BYTES } from '../../src/wire/record-batch.ts'
 import { crc32c } from '../raft/crc32c.ts'
 import { type BatchFields, type BatchRecord, encodeBatch, recordBatch, sealBatch } from './batches.ts'
@@ -80,7 +80,7 @@ describe.each(Object.entries(CODECS))('%s', (name, codec) => {
       const plain = recordBatch(randomRecords(random, 1 + random(20)), { baseTimestamp: 1_700_000_000_000n })
       const batch = packed(plain, codec, (bytes) => damaged(bytes, random))
       const { status, row } = validate(batch)
-      const expected = recode(batch, rules, crc32c)
+      const expected = recompress(batch, rules, crc32c)
       const what = `${name}, seed ${seed}, round ${round}`
       if (codec === Codec.Zstd && typeof expected === 'number' && status === RUN_OK) tally.unnoticed++
       else if (typeof expected === 'number') {

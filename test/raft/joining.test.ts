@@ -4,7 +4,7 @@ import { ErrorCode } from '../../src/model/error-codes.ts'
 import { LogOutline } from '../../src/raft/machine/log-outline.ts'
 import type { QuorumEffect, QuorumEvent } from '../../src/raft/machine/quorum-border.ts'
 import { QuorumMachine } from '../../src/raft/machine/quorum-machine.ts'
-import type { LogBatch, QuorumAnswer } from '../../src/raft/machine/quorum-messages.ts'
+import type { LogBatch, QuorumResponse } from '../../src/raft/machine/quorum-messages.ts'
 import type { Voter } from '../../src/raft/machine/replicas.ts'
 import { QUORUM_TIMES } from '../../src/raft/quorum-start.ts'
 import { uuid } from '../metadata/records.ts'
@@ -50,7 +50,7 @@ function follower(voters: readonly Voter[], joinsByItself = true) {
       if (effect.type !== 'send') continue
       const { ticket, to, request } = effect
       const nothing = { diverging: null, snapshot: null, recordsFrom: -1 }
-      const answer: QuorumAnswer =
+      const answer: QuorumResponse =
         request.type === 'fetch'
           ? {
               type: 'fetch',

@@ -3,7 +3,7 @@ import { afterEach, expect, test } from 'vitest'
 import type { FetchCall } from '../../src/api/01-fetch.ts'
 import { FetchPart } from '../../src/api/fetch-part.ts'
 import type { PartitionLog } from '../../src/log/partition-log.ts'
-import { READS_ALL } from '../../src/log/read/commit-limit.ts'
+import { LOG_END } from '../../src/log/read/commit-limit.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import type { IsrChange } from '../../src/replication/in-sync.ts'
 import type { MetadataRecord, PartitionRecord } from '../../src/wire/generated/metadata-records.ts'
@@ -66,7 +66,7 @@ class Play {
     const part = new FetchPart(call as unknown as FetchCall)
     part.route = routes.topicByName('t')!.partitions[0]!
     part.fetchOffset = offset
-    part.readerKind = READS_ALL
+    part.readerKind = LOG_END
     fetches.read(part, 1 << 20)
     fetches.release(part)
     return this.asked()

@@ -2,7 +2,7 @@
 import { afterEach, expect, test } from 'vitest'
 import type { FetchCall } from '../../src/api/01-fetch.ts'
 import { FetchPart } from '../../src/api/fetch-part.ts'
-import { READS_ALL } from '../../src/log/read/commit-limit.ts'
+import { LOG_END } from '../../src/log/read/commit-limit.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { COUNTER } from '../../src/observe/counters.ts'
 import { brokerRecord, partitionRecord, topicRecord } from '../metadata/records.ts'
@@ -40,7 +40,7 @@ async function fetch(offset: number, bytesMax: number): Promise<number> {
       const asked = new FetchPart(call as unknown as FetchCall)
       asked.route = routes.topicByName('t')!.partitions[0]!
       asked.fetchOffset = offset
-      asked.readerKind = READS_ALL
+      asked.readerKind = LOG_END
       fetches.read(asked, bytesMax)
     }),
   )

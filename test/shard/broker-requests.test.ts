@@ -2,9 +2,9 @@
 import { expect, test } from 'vitest'
 import type { MetadataImage } from '../../src/metadata/image.ts'
 import type { LinkUser } from '../../src/shard/inter-broker/broker-links.ts'
-import { BrokerQuestions, type Question } from '../../src/shard/inter-broker/broker-requests.ts'
+import { type BrokerRequest, BrokerRequests } from '../../src/shard/inter-broker/broker-requests.ts'
 
-const question: Question<string> = { apiKey: 18, apiVersion: 0, write: () => undefined, read: () => 'an answer' }
+const question: BrokerRequest<string> = { apiKey: 18, apiVersion: 0, write: () => undefined, read: () => 'an answer' }
 
 /** Broker 2 of a cluster, which takes questions and answers when `answer` is called. */
 function stage() {
@@ -16,7 +16,7 @@ function stage() {
   }
   let user!: LinkUser
   const link = { isReady: true, versionOf: () => 0, send: () => true, close: () => undefined }
-  const questions = new BrokerQuestions({
+  const questions = new BrokerRequests({
     image: { brokers } as unknown as MetadataImage,
     listenerName: 'PLAINTEXT',
     links: {

@@ -4,7 +4,7 @@ import type { PartitionLog } from '../../src/log/partition-log.ts'
 import type { TransactionalProducer } from '../../src/log/producers/transactions.ts'
 import type { MetadataImage } from '../../src/metadata/image.ts'
 import type { Log } from '../../src/observe/log.ts'
-import { HeldReaders } from '../../src/shard/transactions/hanging-transactions.ts'
+import { HangingTransactions } from '../../src/shard/transactions/hanging-transactions.ts'
 import type { TransactionState } from '../../src/wire/generated/65-describe-transactions.ts'
 
 const SECOND_MS = 1000
@@ -13,7 +13,7 @@ function stage({ leader = 1 } = {}) {
   const open: Partial<TransactionalProducer>[] = []
   const logs = [{ identity: { topic: 'orders', partition: 0, topicId: 'id' }, transactions: { open } }]
   const world = { owners: [] as Partial<TransactionState>[] | null, lines: [] as string[], nowMs: 0 }
-  const held = new HeldReaders({
+  const held = new HangingTransactions({
     nodeId: 1,
     image: { topics: { byId: () => ({ partitions: [{ leader }] }) } } as unknown as MetadataImage,
     logs: () => logs as unknown as PartitionLog[],

@@ -4,7 +4,7 @@ import type { TopicPartition } from '../../src/coordinator/transactions/border.t
 import type { MetadataImage } from '../../src/metadata/image.ts'
 import { ErrorCode, errorName } from '../../src/model/error-codes.ts'
 import { NO_BROKER } from '../../src/model/ids.ts'
-import type { BrokerQuestions, Question } from '../../src/shard/inter-broker/broker-requests.ts'
+import type { BrokerRequest, BrokerRequests } from '../../src/shard/inter-broker/broker-requests.ts'
 import type { MarkerErrors } from '../../src/shard/transactions/marker-requests.ts'
 import { MarkerSender } from '../../src/shard/transactions/marker-sender.ts'
 import type { Routes } from '../../src/storage/routes.ts'
@@ -27,14 +27,14 @@ function stage(leaders: number[]) {
   }
   const partitions = leaders.map((leader) => ({ leader }))
   const topics = { byName: (name: string) => (name === 'orders' ? { partitions } : undefined) }
-  const ask = async ({ apiKey }: Question<MarkerErrors | boolean | null>) =>
+  const ask = async ({ apiKey }: BrokerRequest<MarkerErrors | boolean | null>) =>
     apiKey === writeTxnMarkersApi.key ? () => world.error : world.isOpen
   const sender = new MarkerSender({
     nodeId: 1,
     image: { topics, brokers: { isAlive: () => true } } as unknown as MetadataImage,
     routes: { topicByName: () => ({ partitions }) } as unknown as Routes,
     write: async () => world,
-    others: { ask: (_: number, question: never) => ask(question) } as unknown as BrokerQuestions,
+    others: { ask: (_: number, question: never) => ask(question) } as unknown as BrokerRequests,
     wake: () => undefined,
   })
   const asker = {

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { REPLICA_SYNCED, SYNCED, timestampOfLoss, timestampOfLossAge } from '../../src/model/offset-marks.ts'
-import type { Question } from '../../src/shard/inter-broker/broker-requests.ts'
+import type { BrokerRequest } from '../../src/shard/inter-broker/broker-requests.ts'
 import { PartitionSyncs, type PartitionSyncsOptions } from '../../src/shard/transactions/partition-syncs.ts'
 import { readListOffsetsRequest } from '../../src/wire/generated/02-list-offsets.ts'
 import { Reader } from '../../src/wire/reader.ts'
@@ -29,7 +29,7 @@ async function commit(isr: number[], respond: Respond): Promise<[ErrorCode, numb
   const setIsr = (isr: number[]) =>
     image.apply({ offset: image.offset + 1, epoch: 1, records: [partitionChange(1, 0, { isr })] })
   const asked: number[] = []
-  const ask = async (broker: number, { write, apiVersion }: Question<unknown>) => {
+  const ask = async (broker: number, { write, apiVersion }: BrokerRequest<unknown>) => {
     asked.push(broker)
     const writer = new Writer()
     write(writer, apiVersion)

@@ -6,7 +6,7 @@ import { compressedBatch, decompressedBatch } from '../../src/compression/record
 import { Codec } from '../../src/model/codec.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import type { Background } from '../../src/shard/background.ts'
-import { recodeAll } from '../../src/shard/produce/recompress.ts'
+import { recompressAll } from '../../src/shard/produce/recompress.ts'
 import {
   BATCH_CRC_FROM,
   BATCH_HEADER_BYTES,
@@ -37,7 +37,7 @@ class Jobs implements Background {
   async recode(job: Parameters<Background['recode']>[0]) {
     this.count++
     if (this.isHeld) await new Promise<void>((resolve) => this.#waiting.push(resolve))
-    return recodeAll(job, crc32c)
+    return recompressAll(job, crc32c)
   }
 
   findRecord(): never {

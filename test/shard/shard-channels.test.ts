@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { createRingMemory } from '../../src/ring/descriptor.ts'
 import { createSleepMemory, SleepFlags } from '../../src/ring/sleep.ts'
-import { type Asker, Peers } from '../../src/shard/cross-shard/shard-channels.ts'
+import { type Asker, ShardChannels } from '../../src/shard/cross-shard/shard-channels.ts'
 import { seededRandom } from '../raft/fake-disk.ts'
 
 const CREDITS = 4
@@ -20,7 +20,7 @@ function pair() {
     const other = 1 - own
     const writers = own === 0 ? [null, rings[0]!] : [rings[1]!, null]
     const readers = own === 0 ? [null, rings[1]!] : [rings[0]!, null]
-    const made: Peers = new Peers({
+    const made: ShardChannels = new ShardChannels({
       own,
       writers,
       readers,
@@ -35,22 +35,22 @@ function pair() {
     })
     return made
   })
-  return { peers: peers as [Peers, Peers], sleep, woken, inbox: inbox as [number[][], number[][]] }
+  return { peers: peers as [ShardChannels, ShardChannels], sleep, woken, inbox: inbox as [number[][], number[][]] }
 }
 
 const message = (kind: number, ticket: number, value: number) => ({
   write: (words: Int32Array, at: number) => words.set([kind, ticket, value], at),
 })
 
-function ask(peers: Peers, to: number, value: number, onAnswer: Asker['onAnswer'] = () => undefined): void {
+function ask(peers: ShardChannels, to: number, value: number, onAnswer: Asker['onAnswer'] = () => undefined): void {
   peers.ask(to, message(ASK, peers.issueTicket({ onAnswer }), value))
 }
 
-function tell(peers: Peers, to: number, value: number): void {
+function tell(peers: ShardChannels, to: number, value: number): void {
   peers.tell(to, message(TELL, 0, value))
 }
 
-function answer(peers: Peers, to: number, ticket: number, value: number): void {
+function answer(peers: ShardChannels, to: number, ticket: number, value: number): void {
   peers.answer(to, message(ANSWER, ticket, value))
 }
 

@@ -3,7 +3,7 @@ import { afterEach, describe, expect, test } from 'vitest'
 import type { FetchCall } from '../../src/api/01-fetch.ts'
 import { FetchPart } from '../../src/api/fetch-part.ts'
 import { offsetRecord } from '../../src/coordinator/groups/group-records.ts'
-import { READS_ALL, READS_COMMITTED } from '../../src/log/read/commit-limit.ts'
+import { HIGH_WATERMARK, LOG_END } from '../../src/log/read/commit-limit.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { OFFSETS_TOPIC } from '../../src/model/ids.ts'
 import { LATEST } from '../../src/model/offset-marks.ts'
@@ -57,7 +57,7 @@ function appendOwn(topic: string, onAppended: (error: number) => void): void {
 }
 
 /** How many batches a reader gets from `offset` on. */
-async function fetch(topic: string, offset: number, readerKind = READS_COMMITTED): Promise<number> {
+async function fetch(topic: string, offset: number, readerKind = HIGH_WATERMARK): Promise<number> {
   const { fetches, routes } = node.shards[0]!
   const part = await node.settle(
     new Promise<FetchPart>((resolve) => {
@@ -86,7 +86,7 @@ test.each([
   expect(log.drainedOffset).toBe(topic === 'direct' ? 10 : 0)
   expect([log.highWatermark, await fetch(topic, 0)]).toEqual([0, 0])
   // A follower has to get it all, or it would never be committed.
-  expect([await fetch(topic, 0, READS_ALL), await fetch(topic, 7, READS_ALL)]).toEqual([10, 3])
+  expect([await fetch(topic, 0, LOG_END), await fetch(topic, 7, LOG_END)]).toEqual([10, 3])
   log.replicaFetched(2, 5)
   expect([await fetch(topic, 0), await fetch(topic, 3), await fetch(topic, 5)]).toEqual([5, 2, 0])
   log.replicaFetched(2, 9)
@@ -126,7 +126,7 @@ test('a follower that has all is told of the next batch before it is committed, 
   }
   node.logOf('replicated', 0)
   const log = node.logOf('replicated', 0)
-  const parts = [watch('follower', READS_ALL), watch('consumer', READS_COMMITTED)]
+  const parts = [watch('follower', LOG_END), watch('consumer', HIGH_WATERMARK)]
   await append('replicated', 1)
   for (let i = 0; i < 5; i++) await node.tick()
   expect(told).toEqual(['follower'])
@@ -134,7 +134,7 @@ test('a follower that has all is told of the next batch before it is committed, 
   expect(told).toEqual(['follower', 'consumer'])
   for (const part of parts) part.unwatch()
   // The leader has settled anew who is in sync, since this one read.
-  const late = watch('changed', READS_ALL)
+  const late = watch('changed', LOG_END)
   late.unwatch()
   Object.assign(late, { fetchOffset: 1, changeCount: log.waits.changeCount })
   log.isrCommitted({ all: [2], inSync: [], partitionEpoch: 7 })
@@ -143,7 +143,7 @@ test('a follower that has all is told of the next batch before it is committed, 
   expect(told).toEqual(['changed'])
   late.unwatch()
   // Who comes later finds it at once.
-  watch('late', READS_ALL).unwatch()
+  watch('late', LOG_END).unwatch()
   expect(told.at(-1)).toBe('late')
 })
 

@@ -32,7 +32,7 @@ import type { IsrChange } from '../../src/replication/in-sync.ts'
 import { SLOTS_WORD } from '../../src/ring/descriptor.ts'
 import { allowAll } from '../../src/security/authorizer.ts'
 import type { Background } from '../../src/shard/background.ts'
-import { recodeAll } from '../../src/shard/produce/recompress.ts'
+import { recompressAll } from '../../src/shard/produce/recompress.ts'
 import { Shard } from '../../src/shard/shard.ts'
 import { createSharedMemory, type SharedMemory } from '../../src/shard/shared-memory.ts'
 import type { LogStartCheckpoint } from '../../src/storage/disk/log-start-checkpoint.ts'
@@ -54,7 +54,7 @@ const RETENTION_NEVER = ['log.initial.task.delay.ms=9000000000000']
 
 /** In the same thread, and at once. */
 const background: Background = {
-  recode: async (job) => recodeAll(job, standIn.crc32c),
+  recode: async (job) => recompressAll(job, standIn.crc32c),
   findRecord: async (search) => findRecord(search),
 }
 

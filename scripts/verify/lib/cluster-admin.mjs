@@ -54,12 +54,12 @@ export async function createTopic(cluster, id, name, assignments, configs = {}) 
     configs: Object.entries(configs).map(([name, value]) => ({ name, value: `${value}` })),
   }
   const request = { topics: [topic], timeoutMs: TIMEOUT_MS, validateOnly: false }
-  throwIfRefused((await ask(cluster, id, apis.createTopics, request)).topics[0])
+  throwIfError((await ask(cluster, id, apis.createTopics, request)).topics[0])
 }
 
 export async function deleteTopic(cluster, id, name) {
   const request = { topics: [{ name, topicId: NO_ID }], topicNames: [], timeoutMs: TIMEOUT_MS }
-  throwIfRefused((await ask(cluster, id, apis.deleteTopics, request)).responses[0])
+  throwIfError((await ask(cluster, id, apis.deleteTopics, request)).responses[0])
 }
 
 /** Leader, replicas and replicas in sync of each partition, as a node knows them; none if it does not know the topic. */
@@ -97,7 +97,7 @@ export async function haveLead(cluster, id, leader, name, partition) {
   if (order.join() !== replicas.join()) {
     const partitions = [{ partitionIndex: partition, replicas: order }]
     const request = { timeoutMs: TIMEOUT_MS, allowReplicationFactorChange: true, topics: [{ name, partitions }] }
-    throwIfRefused((await ask(cluster, id, reassign, request)).responses[0].partitions[0])
+    throwIfError((await ask(cluster, id, reassign, request)).responses[0].partitions[0])
   }
   await until(`node ${leader} leads ${name}-${partition}`, async () => {
     const topicPartitions = [{ topic: name, partitions: [partition] }]
@@ -137,6 +137,6 @@ export async function activeController(cluster) {
   }
 }
 
-function throwIfRefused({ errorCode, errorMessage }) {
+function throwIfError({ errorCode, errorMessage }) {
   if (errorCode !== 0) throw new Error(`error ${errorCode}: ${errorMessage}`)
 }

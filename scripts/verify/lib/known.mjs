@@ -29,7 +29,7 @@ export class Known {
     const entries = Object.entries(configs).map(([key, value]) => ({ name: key, value: `${value}` }))
     const asked = { name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: entries }
     const answer = await ask(this.client, createTopics, { topics: [asked], timeoutMs: TIMEOUT_MS, validateOnly: false })
-    throwIfRefused(answer.topics[0])
+    throwIfError(answer.topics[0])
     topic.state = 'there'
   }
 
@@ -37,7 +37,7 @@ export class Known {
     const topic = this.#topics.get(name)
     topic.state = 'open'
     const request = { topicNames: [name], topics: [], timeoutMs: TIMEOUT_MS }
-    throwIfRefused((await ask(this.client, deleteTopics, request, 5)).responses[0])
+    throwIfError((await ask(this.client, deleteTopics, request, 5)).responses[0])
     topic.state = 'gone'
   }
 
@@ -57,7 +57,7 @@ export class Known {
         await sleep(PAUSE_MS)
         continue
       }
-      throwIfRefused(answer)
+      throwIfError(answer)
       topic.open.delete(value)
       topic.records.set(answer.baseOffset, value)
       return
@@ -69,7 +69,7 @@ export class Known {
     topic.openStart = offset
     const topics = [{ name, partitions: [{ partitionIndex: 0, offset }] }]
     const answer = await ask(this.client, deleteRecords, { topics, timeoutMs: TIMEOUT_MS })
-    throwIfRefused(answer.topics[0].partitions[0])
+    throwIfError(answer.topics[0].partitions[0])
     topic.start = offset
   }
 
@@ -136,7 +136,7 @@ async function ask(client, api, request, version = api.maxVersion) {
   return api.read(reader, version)
 }
 
-function throwIfRefused({ errorCode, errorMessage = '' }) {
+function throwIfError({ errorCode, errorMessage = '' }) {
   if (errorCode === KAFKA_STORAGE_ERROR) throw new ConnectionEnded('the broker is about to end')
   if (errorCode !== 0) throw new Error(`error ${errorCode} ${errorMessage ?? ''}`)
 }

@@ -4,7 +4,7 @@
 import type { ControlContext, PartitionName } from '../../api/define-api.ts'
 import { describeSettings } from '../../config/describe.ts'
 import type { Settings } from '../../config/settings.ts'
-import type { Refusal } from '../../controller/commands.ts'
+import type { ApiError } from '../../controller/commands.ts'
 import { type Allocate, ProducerIdPool } from '../../controller/producer-id-pool.ts'
 import type { Env } from '../../lib/env.ts'
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
@@ -65,7 +65,7 @@ export function controlContext(options: ControlContextOptions): SharedContext {
 }
 
 /** Throws if another controller is active. */
-function refusalIn({ error, message }: ChangeVotersAnswer): Refusal | null {
+function refusalIn({ error, message }: ChangeVotersAnswer): ApiError | null {
   if (error === ErrorCode.NotLeaderOrFollower) throw new NotLeaderError('this node is not the active controller')
   return error === ErrorCode.None ? null : { error, message: message ?? errorName(error) }
 }

@@ -11,7 +11,7 @@
 //             another node leads, what it had decided beyond what is committed goes with it. After `failed` no command is answered,
 //             only rejected.
 
-import type { AnswerOf, CommandOf, CommandType } from '../../controller/commands.ts'
+import type { CommandOf, CommandType, ResultOf } from '../../controller/commands.ts'
 import { Controller } from '../../controller/controller.ts'
 import type { ControllerSettings } from '../../controller/state.ts'
 import type { Crc32c } from '../../lib/crc32c.ts'
@@ -169,7 +169,7 @@ export class ControlPlane {
   }
 
   /** Rejects if the log failed, or with a NotLeaderError; a refusal is an answer. */
-  async submit<Type extends CommandType>(type: Type, command: CommandOf<Type>): Promise<AnswerOf<Type>> {
+  async submit<Type extends CommandType>(type: Type, command: CommandOf<Type>): Promise<ResultOf<Type>> {
     let term = this.#term
     for (; term !== null && term.deciding !== null; term = this.#term) await term.deciding.catch(() => undefined)
     if (term === null) throw new NotLeaderError('this node is not the active controller')
@@ -298,7 +298,7 @@ export class ControlPlane {
     }
   }
 
-  async #execute<Type extends CommandType>(term: Term, type: Type, command: CommandOf<Type>): Promise<AnswerOf<Type>> {
+  async #execute<Type extends CommandType>(term: Term, type: Type, command: CommandOf<Type>): Promise<ResultOf<Type>> {
     const { controller, epoch } = term
     const { records, answer } = controller.execute(type, command, this.#options.env.clock.nowMs())
     // Without records too: what the answer rests on may be on its way to the disk.

@@ -22,7 +22,7 @@ import { describeQuorumApi } from '../../wire/generated/55-describe-quorum.ts'
 import { Reader } from '../../wire/reader.ts'
 import type { SharedContext } from './control-context.ts'
 import type { Forwarding } from './forwarding.ts'
-import { refusingSubmit } from './not-controller-submit.ts'
+import { notControllerSubmit } from './not-controller-submit.ts'
 
 /** How long the active controller's answer waits for this node to have the same metadata. */
 const ARRIVAL_MS_MAX = 5000
@@ -118,7 +118,7 @@ export class ControlRequests {
       return answer
     }
     const answerForwarded = (inner: BareRequest) => this.#answerForwarded(apis, inner)
-    const submit = apis.kind === 'controller' ? refusingSubmit(shared.submit) : shared.submit
+    const submit = apis.kind === 'controller' ? notControllerSubmit(shared.submit) : shared.submit
     const response = refusal ?? (await api.handle(decoded, { ...shared, submit, apiVersion, caller, answerForwarded }))
     const writer = new AnswerWriter(errors, apiKey)
     api.write(writer, apiVersion, response)

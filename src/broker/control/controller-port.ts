@@ -4,7 +4,7 @@
 // Requests of the quorum go to its driver; ApiVersions is answered here; all others go to `handle`. Owner: the control thread.
 import { createServer, type Server, type Socket } from 'node:net'
 import type { Caller } from '../../model/caller.ts'
-import type { QuorumAnswer, QuorumRequest } from '../../raft/machine/quorum-messages.ts'
+import type { QuorumRequest, QuorumResponse } from '../../raft/machine/quorum-messages.ts'
 import type { Cluster } from '../../raft/messages/quorum-api.ts'
 import { servedQuorumApis } from '../../raft/messages/quorum-apis.ts'
 import { type ApiVersionsResponse, apiVersionsApi } from '../../wire/generated/18-api-versions.ts'
@@ -39,7 +39,7 @@ export interface ClientWatch {
 export interface ControllerPortOptions {
   readonly cluster: Cluster
   /** The quorum's driver. */
-  readonly quorum: { ask(request: QuorumRequest): Promise<QuorumAnswer> }
+  readonly quorum: { ask(request: QuorumRequest): Promise<QuorumResponse> }
   /** `handle` serves these. */
   readonly apis: readonly ServedVersions[]
   features(): ServedFeatures

@@ -1,6 +1,6 @@
 // How a controller answers another node's own request while it is not the active one: with NOT_CONTROLLER, so that the node asks again
 // elsewhere.
-import type { AnswerOf, CommandType } from '../../controller/commands.ts'
+import type { CommandType, ResultOf } from '../../controller/commands.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { NotLeaderError } from '../../raft/proposals.ts'
 import type { ControlPlane } from './control-plane.ts'
@@ -17,13 +17,13 @@ const OF_NODES: ReadonlySet<CommandType> = new Set<CommandType>([
   'assign-directories',
 ])
 
-export function refusingSubmit(submit: Submit): Submit {
+export function notControllerSubmit(submit: Submit): Submit {
   return async (type, command) => {
     try {
       return await submit(type, command)
     } catch (error) {
       if (!(error instanceof NotLeaderError) || !OF_NODES.has(type)) throw error
-      return { refusal: { error: ErrorCode.NotController, message: error.message } } as AnswerOf<typeof type>
+      return { refusal: { error: ErrorCode.NotController, message: error.message } } as ResultOf<typeof type>
     }
   }
 }

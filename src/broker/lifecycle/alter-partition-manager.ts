@@ -29,7 +29,7 @@ interface Asked {
   readonly asker: IsrAsker
 }
 
-export interface PartitionChangesOptions {
+export interface AlterPartitionManagerOptions {
   readonly clock: Clock
   readonly image: MetadataImage
   readonly channel: Pick<ControllerChannel, 'request'>
@@ -38,14 +38,14 @@ export interface PartitionChangesOptions {
   readonly log: Log
 }
 
-export class PartitionChanges {
-  readonly #options: PartitionChangesOptions
+export class AlterPartitionManager {
+  readonly #options: AlterPartitionManagerOptions
   /** The latest change of each partition that is not judged yet, by topic id and partition. */
   readonly #asked = new Map<string, Asked>()
   #isAsking = false
   #isClosed = false
 
-  constructor(options: PartitionChangesOptions) {
+  constructor(options: AlterPartitionManagerOptions) {
     this.#options = options
   }
 

@@ -11,7 +11,7 @@ import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import { NO_EPOCH } from '../../model/ids.ts'
 import type { Uuid } from '../../model/uuid.ts'
 
-export interface SessionTimes {
+export interface LifecycleTimes {
   /** broker.heartbeat.interval.ms */
   readonly intervalMs: number
   /** broker.session.timeout.ms */
@@ -22,7 +22,7 @@ export interface SessionTimes {
   readonly directoryFailureMs: number
 }
 
-export type SessionEvent =
+export type LifecycleEvent =
   | { readonly type: 'time' }
   /** All threads of the broker have the metadata up to and including `offset`. */
   | { readonly type: 'applied'; readonly offset: number }
@@ -56,7 +56,7 @@ export interface Heartbeat {
   readonly cordonedLogDirs: readonly Uuid[] | null
 }
 
-export type SessionEffect =
+export type LifecycleEffect =
   | { readonly type: 'register' }
   | { readonly type: 'heartbeat'; readonly heartbeat: Heartbeat }
   /** The broker has all metadata that was committed before it registered. Once. */
@@ -91,8 +91,8 @@ export function refusalWords(error: ErrorCode): string {
   return error in REFUSALS ? `${REFUSALS[error]} (${errorName(error)})` : errorName(error)
 }
 
-export class BrokerSession {
-  readonly #times: SessionTimes
+export class BrokerLifecycle {
+  readonly #times: LifecycleTimes
   /** When a start that is not registered yet fails. */
   readonly #registrationDeadlineMs: number
   readonly #offlineLogDirs = new Set<Uuid>()
@@ -125,7 +125,7 @@ export class BrokerSession {
   #stopAskedAtMs = Number.NEGATIVE_INFINITY
 
   /** `areOthersInSync`: whether every partition would still have a leader without this broker. */
-  constructor(times: SessionTimes, nowMs: number, areOthersInSync: () => boolean = () => false) {
+  constructor(times: LifecycleTimes, nowMs: number, areOthersInSync: () => boolean = () => false) {
     this.#times = times
     this.#areOthersInSync = areOthersInSync
     this.#registrationDeadlineMs = nowMs + times.registrationMs
@@ -152,7 +152,7 @@ export class BrokerSession {
     return this.#isStopping ? Math.min(nextMs, this.#stopDeadlineMs) : nextMs
   }
 
-  step(event: SessionEvent, nowMs: number, effects: SessionEffect[]): void {
+  step(event: LifecycleEvent, nowMs: number, effects: LifecycleEffect[]): void {
     if (this.#hasEnded) return
     switch (event.type) {
       case 'time':
@@ -198,7 +198,7 @@ export class BrokerSession {
     this.#ask(nowMs, effects)
   }
 
-  #onRegistered(error: ErrorCode, brokerEpoch: number, nowMs: number, effects: SessionEffect[]): void {
+  #onRegistered(error: ErrorCode, brokerEpoch: number, nowMs: number, effects: LifecycleEffect[]): void {
     this.#isAsking = false
     this.#answeredAtMs = nowMs
     if (error === ErrorCode.InconsistentClusterId && !this.#hasRegistered) {
@@ -213,7 +213,7 @@ export class BrokerSession {
     }
   }
 
-  #onHeard(answer: Extract<SessionEvent, { type: 'heard' }>, nowMs: number, effects: SessionEffect[]): void {
+  #onHeard(answer: Extract<LifecycleEvent, { type: 'heard' }>, nowMs: number, effects: LifecycleEffect[]): void {
     this.#isAsking = false
     this.#answeredAtMs = nowMs
     const { error, isFenced, shouldShutDown } = answer
@@ -239,7 +239,7 @@ export class BrokerSession {
   }
 
   /** A start on a full disk does not wait for room: the node has to serve its metrics, and to wait for room in its writes. */
-  #endStart(isFenced: boolean, effects: SessionEffect[]): void {
+  #endStart(isFenced: boolean, effects: LifecycleEffect[]): void {
     if (!isFenced) {
       this.#isUnfenced = true
       effects.push({ type: 'unfenced' })
@@ -250,14 +250,14 @@ export class BrokerSession {
   }
 
   /** The registration's record is the last that was committed before this broker counts: its offset is the epoch. */
-  #catchUp(effects: SessionEffect[]): void {
+  #catchUp(effects: LifecycleEffect[]): void {
     if (this.#brokerEpoch === NO_EPOCH || this.#appliedOffset < this.#brokerEpoch) return
     if (this.#isCaughtUp) return
     this.#isCaughtUp = true
     effects.push({ type: 'caught-up' })
   }
 
-  #giveUp(nowMs: number, effects: SessionEffect[]): void {
+  #giveUp(nowMs: number, effects: LifecycleEffect[]): void {
     if (this.#hasEnded) return
     if (!this.#hasRegistered && nowMs >= this.#registrationDeadlineMs) {
       const why = this.#lastError === ErrorCode.None ? 'no controller answered' : refusalWords(this.#lastError)
@@ -275,7 +275,7 @@ export class BrokerSession {
     }
   }
 
-  #ask(nowMs: number, effects: SessionEffect[]): void {
+  #ask(nowMs: number, effects: LifecycleEffect[]): void {
     if (this.#hasEnded || this.#isAsking) return
     if (nowMs < this.#askAtMs && !(this.#hasNews && !this.#isFailing)) return
     this.#isAsking = true
@@ -297,7 +297,7 @@ export class BrokerSession {
     }
   }
 
-  #refused(request: 'registration' | 'heartbeat', error: ErrorCode, nowMs: number, effects: SessionEffect[]): void {
+  #refused(request: 'registration' | 'heartbeat', error: ErrorCode, nowMs: number, effects: LifecycleEffect[]): void {
     if (error !== this.#lastError) effects.push({ type: 'refused', request, error })
     this.#lastError = error
     this.#isFailing = true
@@ -316,12 +316,12 @@ export class BrokerSession {
     this.#tries++
   }
 
-  #fail(reason: string, effects: SessionEffect[]): void {
+  #fail(reason: string, effects: LifecycleEffect[]): void {
     this.#hasEnded = true
     effects.push({ type: 'fail', reason })
   }
 
-  #end(effects: SessionEffect[]): void {
+  #end(effects: LifecycleEffect[]): void {
     this.#hasEnded = true
     effects.push({ type: 'may-stop' })
   }

@@ -23,8 +23,8 @@ import { internalTopics } from '../internal-topics.ts'
 import type { NodeConnector } from '../node-connector.ts'
 import { areOthersInSync } from '../others-in-sync.ts'
 import type { Registration } from '../registration.ts'
-import { type IsrAsker, PartitionChanges } from './alter-partition-manager.ts'
-import { SessionDriver } from './lifecycle-driver.ts'
+import { AlterPartitionManager, type IsrAsker } from './alter-partition-manager.ts'
+import { LifecycleDriver } from './lifecycle-driver.ts'
 import type { Membership } from './membership.ts'
 import { ReplicaPlacement } from './replica-placement.ts'
 
@@ -47,9 +47,9 @@ export class ClusterMembership implements Membership {
   readonly #options: ClusterMembershipOptions
   readonly #controller: ActiveController
   readonly #channel: ControllerChannel
-  #session: SessionDriver | null = null
+  #session: LifecycleDriver | null = null
   #placement: ReplicaPlacement | null = null
-  #changes: PartitionChanges | null = null
+  #changes: AlterPartitionManager | null = null
   #image: MetadataImage | null = null
   /** This process's first registration, once the image has it. */
   #first: { readonly epoch: number; readonly incarnationId: Uuid } | null = null
@@ -85,7 +85,7 @@ export class ClusterMembership implements Membership {
     // A node that refuses the metadata leaves no registration in it.
     const ready = plane.current.then(() => this.#readyRegistration(registration, image, directories))
     const controller = this.#controller
-    const session = new SessionDriver({
+    const session = new LifecycleDriver({
       clock: env.clock,
       controller,
       connect,
@@ -104,7 +104,7 @@ export class ClusterMembership implements Membership {
     requireReachable(registration, settings['inter.broker.listener.name'], image)
     const asked = { clock: env.clock, image, channel: this.#channel, brokerEpoch: () => this.#brokerEpoch(), log }
     this.#placement = new ReplicaPlacement({ ...asked, disk: env.disk, directories, given: settings.given })
-    this.#changes = new PartitionChanges({ ...asked, nodeId: settings['node.id'] })
+    this.#changes = new AlterPartitionManager({ ...asked, nodeId: settings['node.id'] })
     shareInSyncMin(settings['min.insync.replicas'], asked)
   }
 

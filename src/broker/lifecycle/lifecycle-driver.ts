@@ -14,17 +14,17 @@ import { ControllerChannel } from '../control/controller-channel.ts'
 import type { NodeConnector } from '../node-connector.ts'
 import type { Registration } from '../registration.ts'
 import {
-  BrokerSession,
+  BrokerLifecycle,
   type Heartbeat,
+  type LifecycleEffect,
+  type LifecycleEvent,
   refusalWords,
-  type SessionEffect,
-  type SessionEvent,
 } from './broker-lifecycle.ts'
 
 /** The longest time that a timer takes. */
 const TIMER_MS_MAX = 2 ** 31 - 1
 
-export interface SessionDriverOptions {
+export interface LifecycleDriverOptions {
   readonly clock: Clock
   readonly controller: ActiveController
   readonly connect: NodeConnector['connect']
@@ -40,17 +40,17 @@ export interface SessionDriverOptions {
   readonly onFatal: (error: Error) => void
 }
 
-export class SessionDriver {
-  readonly #options: SessionDriverOptions
+export class LifecycleDriver {
+  readonly #options: LifecycleDriverOptions
   readonly #channel: ControllerChannel
-  readonly #session: BrokerSession
+  readonly #session: BrokerLifecycle
   readonly #caughtUp = signal()
   readonly #unfenced = signal()
   readonly #mayStop = signal()
   #timer: NodeJS.Timeout | undefined
   #isClosed = false
 
-  constructor(options: SessionDriverOptions) {
+  constructor(options: LifecycleDriverOptions) {
     const { clock, controller, connect, settings } = options
     this.#options = options
     const sessionMs = settings['broker.session.timeout.ms']
@@ -69,7 +69,7 @@ export class SessionDriver {
       registrationMs: settings['initial.broker.registration.timeout.ms'],
       directoryFailureMs: settings['log.dir.failure.timeout.ms'],
     }
-    this.#session = new BrokerSession(times, clock.nowMs(), options.areOthersInSync)
+    this.#session = new BrokerLifecycle(times, clock.nowMs(), options.areOthersInSync)
   }
 
   /** Of the latest registration; -1 while there is none. */
@@ -114,9 +114,9 @@ export class SessionDriver {
     this.#step({ type: 'disk', isFull })
   }
 
-  #step(event: SessionEvent): void {
+  #step(event: LifecycleEvent): void {
     if (this.#isClosed) return
-    const effects: SessionEffect[] = []
+    const effects: LifecycleEffect[] = []
     this.#session.step(event, this.#options.clock.nowMs(), effects)
     for (const effect of effects) this.#carryOut(effect)
     clearTimeout(this.#timer)
@@ -125,7 +125,7 @@ export class SessionDriver {
     this.#timer = setTimeout(() => this.#step({ type: 'time' }), Math.max(0, Math.ceil(waitMs))).unref()
   }
 
-  #carryOut(effect: SessionEffect): void {
+  #carryOut(effect: LifecycleEffect): void {
     const { log, onFatal } = this.#options
     switch (effect.type) {
       case 'register':
@@ -154,16 +154,16 @@ export class SessionDriver {
     }
   }
 
-  #ask(answer: Promise<SessionEvent>): void {
+  #ask(answer: Promise<LifecycleEvent>): void {
     answer
-      .catch((error): SessionEvent => {
+      .catch((error): LifecycleEvent => {
         this.#options.log.debug({ err: error }, 'the active controller did not answer')
         return { type: 'unanswered' }
       })
       .then((event) => this.#step(event))
   }
 
-  async #register(): Promise<SessionEvent> {
+  async #register(): Promise<LifecycleEvent> {
     const request = { ...(await this.#options.registration), isMigratingZkBroker: false }
     const { errorCode, brokerEpoch } = await this.#channel.request(brokerRegistration, request)
     const refusal = errorCode === ErrorCode.UnsupportedVersion ? this.#options.featuresRefusal(request) : null
@@ -171,7 +171,7 @@ export class SessionDriver {
     return { type: 'registered', error: errorCode as ErrorCode, brokerEpoch }
   }
 
-  async #say(heartbeat: Heartbeat): Promise<SessionEvent> {
+  async #say(heartbeat: Heartbeat): Promise<LifecycleEvent> {
     const brokerId = this.#options.settings['node.id']
     const { offlineLogDirs, cordonedLogDirs } = heartbeat
     const { errorCode, isFenced, shouldShutDown } = await this.#channel.request(brokerHeartbeat, {

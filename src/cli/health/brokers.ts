@@ -1,7 +1,7 @@
 // Asks a broker about itself. DescribeLogDirs goes through all of its threads, so a response also proves that none of them hangs.
 import { describeLogDirs } from '../../client/admin-apis.ts'
 import { describeConfigs } from '../../client/apis.ts'
-import { type Client, throwIfRefused } from '../../client/client.ts'
+import { type Client, throwIfError } from '../../client/client.ts'
 import { listOf } from '../../config/config-value.ts'
 import { formatAddress } from '../../config/listeners.ts'
 import { RESOURCE_BROKER } from '../../metadata/configs.ts'
@@ -48,10 +48,10 @@ async function factsOf(broker: Client, node: number): Promise<BrokerFacts> {
     }),
     isElrOn(broker),
   ])
-  throwIfRefused(directories.errorCode)
+  throwIfError(directories.errorCode)
   // Another node that has taken this one's address refuses the id.
   const { errorCode, errorMessage, configs } = results[0]!
-  throwIfRefused(errorCode, errorMessage)
+  throwIfError(errorCode, errorMessage)
   const pathsOf = (found: typeof directories.results) => found.map(({ logDir }) => logDir)
   return {
     isController: listOf(configs[0]?.value ?? '').includes('controller'),

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { listPartitionReassignments } from '../../client/admin-apis.ts'
 import { describeQuorum } from '../../client/apis.ts'
-import { type Client, throwIfRefused } from '../../client/client.ts'
+import { type Client, throwIfError } from '../../client/client.ts'
 import { METADATA_PARTITION, METADATA_TOPIC } from '../../model/ids.ts'
 import type { ListPartitionReassignmentsResponse } from '../../wire/generated/46-list-partition-reassignments.ts'
 import type { PartitionData, ReplicaState } from '../../wire/generated/55-describe-quorum.ts'
@@ -34,7 +34,7 @@ export function surveyControllers(cluster: Cluster, brokerIds: readonly number[]
   const survey = async (broker: Client): Promise<Controllers> => {
     let first = await quorumFrom(broker)
     const moves = await broker.request(listPartitionReassignments, { timeoutMs: patienceMs, topics: null })
-    throwIfRefused(moves.errorCode, moves.errorMessage)
+    throwIfError(moves.errorCode, moves.errorMessage)
     let quorum = quorumOf(first, first)
     while (!isSettled(quorum) && performance.now() < endMs) {
       await sleep(POLL_MS)
@@ -52,9 +52,9 @@ async function quorumFrom(broker: Client): Promise<PartitionData> {
   const { errorCode, errorMessage, topics } = await broker.request(describeQuorum, {
     topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: METADATA_PARTITION }] }],
   })
-  throwIfRefused(errorCode, errorMessage)
+  throwIfError(errorCode, errorMessage)
   const partition = topics[0]!.partitions[0]!
-  throwIfRefused(partition.errorCode, partition.errorMessage)
+  throwIfError(partition.errorCode, partition.errorMessage)
   return partition
 }
 

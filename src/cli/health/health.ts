@@ -3,7 +3,7 @@
 // Controllers, brokers and transactions are surveyed at the same time, and a silent node is waited for once. So an outage costs the
 // cluster's patience once, however many nodes are silent.
 import { describeCluster } from '../../client/apis.ts'
-import { type Client, throwIfRefused } from '../../client/client.ts'
+import { type Client, throwIfError } from '../../client/client.ts'
 import type { MetadataResponseTopic } from '../../wire/generated/03-metadata.ts'
 import type { Cluster } from '../cluster.ts'
 import { surveyBrokers } from './brokers.ts'
@@ -26,7 +26,7 @@ export async function statusOf(
     endpointType: BROKERS,
     includeFencedBrokers: true,
   })
-  throwIfRefused(described.errorCode, described.errorMessage)
+  throwIfError(described.errorCode, described.errorMessage)
   const topics = await readTopics()
   const unfenced = described.brokers.filter(({ isFenced }) => !isFenced).map(({ brokerId }) => brokerId)
   const [controllers, brokers, transactions] = await Promise.all([

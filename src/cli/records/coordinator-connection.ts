@@ -1,6 +1,6 @@
 // The connection to a group's coordinator. After a failed request, the next one looks the coordinator up again.
 import { findCoordinator } from '../../client/apis.ts'
-import { type Client, throwIfRefused } from '../../client/client.ts'
+import { type Client, throwIfError } from '../../client/client.ts'
 import type { Address } from '../../client/connection.ts'
 import type { TopicLeaders } from './topic-leaders.ts'
 
@@ -40,7 +40,7 @@ export class CoordinatorConnection {
     return this.#leaders.anyBroker.request(async (broker) => {
       const { coordinators } = await broker.request(findCoordinator, request)
       const { nodeId, host, port, errorCode, errorMessage } = coordinators[0]!
-      throwIfRefused(errorCode, errorMessage)
+      throwIfError(errorCode, errorMessage)
       return this.#leaders.addressOf(nodeId) ?? { host, port }
     })
   }

@@ -2,7 +2,7 @@
 //
 // It speaks the classic protocol with the assignor `range`, which consumers of all kinds know. Heartbeats tell it when others come or go.
 import { heartbeat, joinGroup, leaveGroup, metadata, offsetCommit, offsetFetch, syncGroup } from '../../client/apis.ts'
-import { type Client, throwIfRefused } from '../../client/client.ts'
+import { type Client, throwIfError } from '../../client/client.ts'
 import { assignedTopicsOf } from '../../client/consumer-assignment.ts'
 import { subscribedTopicsOf } from '../../coordinator/groups/classic/consumer-protocol.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
@@ -75,7 +75,7 @@ export class GroupMember {
         requireStable: true,
       })
       const found = groups[0]!.topics.flatMap((topic) => topic.partitions)
-      for (const { errorCode } of [groups[0]!, ...found]) throwIfRefused(errorCode)
+      for (const { errorCode } of [groups[0]!, ...found]) throwIfError(errorCode)
       return new Map(
         found.filter((each) => each.committedOffset >= 0).map((each) => [each.partitionIndex, each.committedOffset]),
       )
@@ -170,7 +170,7 @@ function countOf(partitions: ReadonlyMap<string, readonly number[]>): number {
 /** Returns false if there is a newer generation, or the group has forgotten the member. Throws any other error. */
 function isCurrent(code: number): boolean {
   if (rejoining.has(code)) return false
-  throwIfRefused(code)
+  throwIfError(code)
   return true
 }
 

@@ -1,6 +1,6 @@
 // Reads partitions of a topic from their leaders. Each leader has one request in flight, and none waits for another.
 import { fetch } from '../../client/apis.ts'
-import { RefusedError, throwIfRefused } from '../../client/client.ts'
+import { RefusedError, throwIfError } from '../../client/client.ts'
 import { fetchRequest } from '../../client/record-requests.ts'
 import type { FetchedRecord } from '../../client/records.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
@@ -165,7 +165,7 @@ export class RecordReader {
       wanted.lastFetchedEpoch = position.lastEpoch
     }
     const { bytes, response } = await this.#leaders.atLeader(leaderId, (leader) => leader.request(fetch, request))
-    throwIfRefused(response.errorCode)
+    throwIfError(response.errorCode)
     const byIndex = new Map(partitions.map((partition) => [partition.index, partition]))
     for (const data of rowsOf(response.responses).flatMap((topic) => rowsOf(topic.partitions))) {
       const partition = byIndex.get(data.partitionIndex)

@@ -2,7 +2,7 @@
 // holds up the others only when the memory for unwritten records is full.
 import { randomInt } from 'node:crypto'
 import { initProducerId } from '../../client/apis.ts'
-import { RefusedError, throwIfRefused } from '../../client/client.ts'
+import { RefusedError, throwIfError } from '../../client/client.ts'
 import { partitionOfKey } from '../../client/partitioner.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { PartitionWriter, type Producer } from './partition-writer.ts'
@@ -37,7 +37,7 @@ export class RecordSender {
           enable2Pc: false,
           keepPreparedTxn: false,
         })
-        throwIfRefused(response.errorCode)
+        throwIfError(response.errorCode)
         return { producerId: response.producerId, producerEpoch: response.producerEpoch }
       }),
     )

@@ -3,7 +3,7 @@
 // Metadata is refreshed every few seconds, and soon after a failed request. That finds added partitions, and the successor of a
 // leader that hangs: the requests that wait for the old leader are then given up. Invariant: a leader epoch never moves back.
 import { metadata } from '../../client/apis.ts'
-import { type Client, RefusedError, throwIfRefused } from '../../client/client.ts'
+import { type Client, RefusedError, throwIfError } from '../../client/client.ts'
 import type { Address } from '../../client/connection.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { ZERO_UUID } from '../../model/uuid.ts'
@@ -160,7 +160,7 @@ export class TopicLeaders {
       throw new RefusedError(ErrorCode.InconsistentClusterId, 'a broker of another cluster responds')
     }
     const { errorCode = ErrorCode.UnknownTopicOrPartition, partitions = [] } = topics[0] ?? {}
-    throwIfRefused(errorCode, this.#wordsOf(errorCode))
+    throwIfError(errorCode, this.#wordsOf(errorCode))
     if (partitions.length === 0) throw new RefusedError(ErrorCode.LeaderNotAvailable, null)
   }
 

@@ -1,7 +1,7 @@
 // Where the replicas of a running cluster are, and which of them are on their way: what the moving commands go by.
 import { describeLogDirs, listPartitionReassignments } from '../../client/admin-apis.ts'
 import { describeCluster, metadata } from '../../client/apis.ts'
-import { type Client, throwIfRefused } from '../../client/client.ts'
+import { type Client, throwIfError } from '../../client/client.ts'
 import type { Address } from '../../client/connection.ts'
 import { byTopic, type Cluster, inOrder, nameOf, type TopicPartition } from '../cluster.ts'
 import type { PlacedPartition, PlannedBroker } from './plan.ts'
@@ -34,7 +34,7 @@ export async function findPlacement(client: Pick<Client, 'request'>): Promise<Pl
     endpointType: BROKERS,
     includeFencedBrokers: true,
   })
-  throwIfRefused(cluster.errorCode, cluster.errorMessage)
+  throwIfError(cluster.errorCode, cluster.errorMessage)
   const { topics, moving } = await findTopics(client)
   const own = new Set(topics.flatMap(({ name, isInternal }) => (isInternal ? [name ?? ''] : [])))
   const partitions = topics.flatMap(({ name, partitions }) =>
@@ -77,7 +77,7 @@ async function findTopics(client: Pick<Client, 'request'>) {
 /** By the partition's name. */
 async function findMoves(client: Pick<Client, 'request'>) {
   const moves = await client.request(listPartitionReassignments, { timeoutMs: TIMEOUT_MS, topics: null })
-  throwIfRefused(moves.errorCode, moves.errorMessage)
+  throwIfError(moves.errorCode, moves.errorMessage)
   return new Map(
     moves.topics.flatMap(({ name: topic, partitions }) =>
       partitions.map((move) => [nameOf({ topic, partition: move.partitionIndex }), move] as const),

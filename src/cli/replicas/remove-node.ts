@@ -2,7 +2,7 @@
 // last step, because it would register again; the command waits for that.
 import { removeRaftVoter, unregisterBroker } from '../../client/admin-apis.ts'
 import { describeQuorum } from '../../client/apis.ts'
-import { type Client, throwIfRefused } from '../../client/client.ts'
+import { type Client, throwIfError } from '../../client/client.ts'
 import { METADATA_PARTITION, METADATA_TOPIC } from '../../model/ids.ts'
 import type { Result } from '../remote.ts'
 import { addressesBeside, type MoveRunOptions, moveReplicas, withFirst } from './move-run.ts'
@@ -32,7 +32,7 @@ export async function removeNode(node: number, options: MoveRunOptions): Promise
       if (broker?.isServing) return true
       if (broker !== undefined) {
         const { errorCode, errorMessage } = await client.request(unregisterBroker, { brokerId: node })
-        throwIfRefused(errorCode, errorMessage)
+        throwIfError(errorCode, errorMessage)
       }
       return false
     })
@@ -51,7 +51,7 @@ async function takeVote(client: Client, node: number, { say }: MoveRunOptions): 
     voterId: node,
     voterDirectoryId: voter.replicaDirectoryId,
   })
-  throwIfRefused(errorCode, errorMessage)
+  throwIfError(errorCode, errorMessage)
   say(`node ${node} has no vote any more`)
 }
 
@@ -60,7 +60,7 @@ async function voterOf(client: Client, node: number) {
     topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: METADATA_PARTITION }] }],
   })
   const partition = topics[0]!.partitions[0]!
-  throwIfRefused(partition.errorCode, partition.errorMessage)
+  throwIfError(partition.errorCode, partition.errorMessage)
   return partition.currentVoters.find(({ replicaId }) => replicaId === node) ?? null
 }
 

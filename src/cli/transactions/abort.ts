@@ -3,7 +3,7 @@
 // An open one is aborted by its coordinator, as if a new producer had started. Where no coordinator ends it, the partition gets a marker from
 // here. If the end of the transaction is certain, that marker says what was decided.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { RefusedError, throwIfRefused } from '../../client/client.ts'
+import { RefusedError, throwIfError } from '../../client/client.ts'
 import { initProducerId } from '../../client/transaction-apis.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { TransactionState } from '../../wire/generated/65-describe-transactions.ts'
@@ -68,7 +68,7 @@ async function fence(cluster: Cluster, { transactionalId, transactionTimeoutMs }
       ...{ enable2Pc: transactionTimeoutMs === NO_TIMEOUT_MS, keepPreparedTxn: false },
     })
     if (errorCode === ErrorCode.None) return
-    if (errorCode !== ErrorCode.ConcurrentTransactions || performance.now() > endMs) throwIfRefused(errorCode, null)
+    if (errorCode !== ErrorCode.ConcurrentTransactions || performance.now() > endMs) throwIfError(errorCode, null)
     await sleep(PAUSE_MS)
   }
 }
@@ -83,6 +83,6 @@ async function end(cluster: Cluster, { producer, owner, topic, partition }: Open
       ...{ coordinatorEpoch: Math.max(0, producer.coordinatorEpoch), transactionVersion: 0 },
     },
   )
-  throwIfRefused(errorCode, null)
+  throwIfError(errorCode, null)
   return isCommit ? 'committed' : 'aborted'
 }

@@ -1,7 +1,7 @@
 // `millrace transaction describe`: a transaction, and each partition where it has not ended. A partition that refuses its end says why.
 
 import { coordinatorPartition } from '../../api/coordinator-calls.ts'
-import { throwIfRefused } from '../../client/client.ts'
+import { throwIfError } from '../../client/client.ts'
 import { describeTransactions } from '../../client/transaction-apis.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { TRANSACTIONS_TOPIC } from '../../model/ids.ts'
@@ -34,10 +34,7 @@ export async function transactionOf(cluster: Cluster, transactionalId: string): 
   const coordinator = await cluster.transactionCoordinatorOf(transactionalId)
   const { transactionStates } = await coordinator.request(describeTransactions, { transactionalIds: [transactionalId] })
   const { errorCode } = transactionStates[0]!
-  throwIfRefused(
-    errorCode,
-    errorCode === ErrorCode.TransactionalIdNotFound ? 'there is no such transactional id' : null,
-  )
+  throwIfError(errorCode, errorCode === ErrorCode.TransactionalIdNotFound ? 'there is no such transactional id' : null)
   return transactionStates[0]!
 }
 

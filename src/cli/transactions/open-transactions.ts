@@ -1,5 +1,5 @@
 // Open transactions as partitions see them, and whose they are, which only coordinators know.
-import { RefusedError, throwIfRefused } from '../../client/client.ts'
+import { RefusedError, throwIfError } from '../../client/client.ts'
 import { describeTransactions, listTransactions } from '../../client/transaction-apis.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { TRANSACTIONS_TOPIC } from '../../model/ids.ts'
@@ -77,7 +77,7 @@ async function ownersOf(cluster: Cluster, producerIds: ReadonlySet<number>): Pro
     const { transactionStates } = await cluster.ask(coordinatorId, (coordinator) =>
       coordinator.request(describeTransactions, { transactionalIds: [transactionalId] }),
     )
-    for (const { errorCode } of transactionStates) throwIfRefused(errorCode)
+    for (const { errorCode } of transactionStates) throwIfError(errorCode)
     return transactionStates
   })
   return (await Promise.all(described)).flat()
@@ -97,7 +97,7 @@ export async function listedTransactions(
       ...{ stateFilters: [...states], producerIdFilters: [...producerIds] },
       ...{ durationFilter: -1, transactionalIdPattern: null },
     })
-    throwIfRefused(errorCode)
+    throwIfError(errorCode)
     lists.push(transactionStates.map((state) => ({ ...state, coordinatorId })))
   })
   return { listed: lists.flat(), gaps }

@@ -4,7 +4,7 @@ import { ErrorCode } from '../../model/error-codes.ts'
 import type { Group } from './classic/group.ts'
 
 /** `None`, or why this is not a member of the group. A static member is also known by its instance. */
-export function refuseMember(group: Group, memberId: string, instanceId: string | null): ErrorCode {
+export function validateMember(group: Group, memberId: string, instanceId: string | null): ErrorCode {
   if (instanceId !== null) {
     const current = group.memberIdOfInstance.get(instanceId)
     if (current === undefined) return ErrorCode.UnknownMemberId
@@ -14,7 +14,7 @@ export function refuseMember(group: Group, memberId: string, instanceId: string 
 }
 
 /** Clients of a coordinator don't know what befell its log; they know whether to ask again, and whom. */
-export function appendRefusal(error: number): number {
+export function appendError(error: number): number {
   switch (error) {
     case ErrorCode.UnknownTopicOrPartition:
     case ErrorCode.NotEnoughReplicas:

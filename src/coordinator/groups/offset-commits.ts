@@ -8,7 +8,7 @@ import type { OffsetDeleteRequest } from '../../wire/generated/47-offset-delete.
 import type { Turn } from '../turn.ts'
 import type { Group } from './classic/group.ts'
 import type { Rebalances } from './classic/rebalance.ts'
-import { appendRefusal, refuseMember } from './errors.ts'
+import { appendError, validateMember } from './errors.ts'
 import type { GroupMachineOptions, GroupRequestEvent } from './group-border.ts'
 import { offsetRecord } from './group-records.ts'
 import type { Groups } from './groups.ts'
@@ -56,7 +56,7 @@ export class OffsetCommits {
     }
     this.#noteLife(group, request.memberId)
     if (writes.length === 0) answer(ErrorCode.None)
-    else this.write(group, writes, (error) => answer(appendRefusal(error)))
+    else this.write(group, writes, (error) => answer(appendError(error)))
     this.#groups.forgetIfBlank(group)
   }
 
@@ -112,7 +112,7 @@ export class OffsetCommits {
     const answer = (errorCode: number): void =>
       this.#turn.answer(event.token, { errorCode, throttleTimeMs: 0, topics: errorCode === 0 ? topics : [] })
     if (writes.length === 0) answer(ErrorCode.None)
-    else this.write(group, writes, (error) => answer(appendRefusal(error)))
+    else this.write(group, writes, (error) => answer(appendError(error)))
   }
 
   /** As one batch. */
@@ -167,7 +167,7 @@ function refuseCommit(group: Group | undefined, request: OffsetCommitRequest, ap
   if (group.state === 'Dead') return ErrorCode.CoordinatorNotAvailable
   if (generation < 0 && group.state === 'Empty') return ErrorCode.None
   if (generation < 0 && memberId === '' && groupInstanceId === null) return ErrorCode.UnknownMemberId
-  const refusal = refuseMember(group, memberId, groupInstanceId)
+  const refusal = validateMember(group, memberId, groupInstanceId)
   if (refusal !== ErrorCode.None) return refusal
   if (generation !== group.generation) return ErrorCode.IllegalGeneration
   return group.state === 'CompletingRebalance' ? ErrorCode.RebalanceInProgress : ErrorCode.None

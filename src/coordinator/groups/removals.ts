@@ -11,7 +11,7 @@ import type { DeleteGroupsRequest } from '../../wire/generated/42-delete-groups.
 import { GroupTimer, type Turn } from '../turn.ts'
 import type { Group } from './classic/group.ts'
 import type { Rebalances } from './classic/rebalance.ts'
-import { appendRefusal } from './errors.ts'
+import { appendError } from './errors.ts'
 import type { GroupMachineOptions, GroupRequestEvent, GroupSettings } from './group-border.ts'
 import { groupTombstone } from './group-records.ts'
 import type { Groups } from './groups.ts'
@@ -60,7 +60,7 @@ export class Removals {
     else if (!group) answer(ErrorCode.GroupIdNotFound)
     else if (group.state === 'Dead') answer(ErrorCode.CoordinatorNotAvailable)
     else if (group.state !== 'Empty') answer(ErrorCode.NonEmptyGroup)
-    else this.#deleteGroup(group, (error) => answer(appendRefusal(error)))
+    else this.#deleteGroup(group, (error) => answer(appendError(error)))
   }
 
   onTopicsDeleted(topicIds: readonly Uuid[]): void {

@@ -8,7 +8,7 @@ import type { TxnOffsetCommitRequest } from '../../wire/generated/28-txn-offset-
 import { type GroupMemory, textBytes, VALUE_BYTES } from '../group-memory.ts'
 import type { Turn } from '../turn.ts'
 import type { Group } from './classic/group.ts'
-import { appendRefusal, refuseMember } from './errors.ts'
+import { appendError, validateMember } from './errors.ts'
 import type { EndedTransaction, GroupRequestEvent } from './group-border.ts'
 import { offsetRecord } from './group-records.ts'
 import type { Groups } from './groups.ts'
@@ -52,7 +52,7 @@ export class TransactionalCommits {
       this.#turn.answer(event.token, { throttleTimeMs: 0, topics: answered })
     }
     if (writes.length === 0) answer(ErrorCode.None)
-    else this.#write(group!, writes, request, (error) => answer(appendRefusal(error)))
+    else this.#write(group!, writes, request, (error) => answer(appendError(error)))
     if (group) this.#groups.forgetIfBlank(group)
   }
 
@@ -121,7 +121,7 @@ function refuseCommit(group: Group | undefined, request: TxnOffsetCommitRequest)
   if (group.state === 'Dead') return ErrorCode.CoordinatorNotAvailable
   const isOfNobody = generationId < 0 && memberId === '' && groupInstanceId === null
   if (isOfNobody || (generationId < 0 && group.state === 'Empty')) return ErrorCode.None
-  const refusal = refuseMember(group, memberId, groupInstanceId)
+  const refusal = validateMember(group, memberId, groupInstanceId)
   if (refusal !== ErrorCode.None) return refusal
   return generationId === group.generation ? ErrorCode.None : ErrorCode.IllegalGeneration
 }

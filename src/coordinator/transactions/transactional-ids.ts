@@ -4,7 +4,7 @@
 //             another change is sent away. `memory` counts what is there.
 import { ErrorCode } from '../../model/error-codes.ts'
 import { type GroupMemory, textBytes } from '../group-memory.ts'
-import { appendRefusal } from '../groups/errors.ts'
+import { appendError } from '../groups/errors.ts'
 import type { TransactionSettings } from './border.ts'
 import { partitionsBytes } from './partitions.ts'
 import { stateRecord } from './transaction-records.ts'
@@ -101,7 +101,7 @@ export class TransactionalIds {
     this.#turn.append([record], (error) => {
       this.free(id)
       if (error === ErrorCode.None) this.set(id, next)
-      settled(appendRefusal(error) as ErrorCode)
+      settled(appendError(error) as ErrorCode)
       if (!this.isBusy(id)) this.onFree(id)
     })
   }

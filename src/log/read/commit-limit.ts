@@ -1,24 +1,24 @@
 // Says where a reader must stop, by what kind of reader it is: as an offset, and as a place in a segment's file. `LogReader` gives
 // nothing beyond.
 
-import { LOG_END, REPLICA_SYNCED } from '../../model/offset-marks.ts'
+import { LOG_END_TIMESTAMP, REPLICA_SYNCED } from '../../model/offset-marks.ts'
 import type { GrowthWatchers } from '../growth-watchers.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import type { AbortedTransaction } from '../producers/aborted-transactions.ts'
 import type { Segment } from '../segment/segment.ts'
 
 /** Followers read up to the log's end: that is how records get committed. */
-export const READS_ALL = 0
+export const LOG_END = 0
 /** Consumers read what is committed. */
-export const READS_COMMITTED = 1
+export const HIGH_WATERMARK = 1
 
 /** Consumers that get nothing of open and aborted transactions read up to the last stable offset. */
-export const READS_STABLE = 2
+export const TXN_COMMITTED = 2
 
-/** As READS_ALL, for a follower that consumers read from: it wants to know soon what is committed. */
-export const READS_ALL_PROMPTLY = 3
+/** As LOG_END, for a follower that consumers read from: it wants to know soon what is committed. */
+export const LOG_END_PROMPT = 3
 
-export type ReaderKind = number
+export type FetchIsolation = number
 
 /** A read up to the last stable offset, or to where one answer can name the aborted transactions. */
 export interface StableRead {
@@ -27,13 +27,13 @@ export interface StableRead {
   readonly found: readonly AbortedTransaction[]
 }
 
-export const isFollowers = (kind: ReaderKind) => kind === READS_ALL || kind === READS_ALL_PROMPTLY
+export const isFollowers = (kind: FetchIsolation) => kind === LOG_END || kind === LOG_END_PROMPT
 
 /** Before this offset the reader may have everything. */
-export function limitOf(log: PartitionLog, kind: ReaderKind | StableRead): number {
+export function limitOf(log: PartitionLog, kind: FetchIsolation | StableRead): number {
   if (typeof kind === 'object') return kind.limit
   if (isFollowers(kind)) return log.endOffset
-  return kind === READS_STABLE ? log.lastStableOffset : log.highWatermark
+  return kind === TXN_COMMITTED ? log.lastStableOffset : log.highWatermark
 }
 
 /** The log has records that the sync under way commits: no other replica has to have them. */
@@ -47,9 +47,9 @@ export function isHighWatermarkStale({ highWatermark, leaderEpochs }: PartitionL
 }
 
 /** Told when the reader's limit has moved. A follower that waited for the high watermark would wait for itself. */
-export function watchersOf(log: PartitionLog, kind: ReaderKind): GrowthWatchers {
-  if (kind === READS_ALL_PROMPTLY) return log.waits.promptFollowers
-  return kind === READS_ALL ? log.waits.followers : log.waits.consumers
+export function watchersOf(log: PartitionLog, kind: FetchIsolation): GrowthWatchers {
+  if (kind === LOG_END_PROMPT) return log.waits.promptFollowers
+  return kind === LOG_END ? log.waits.followers : log.waits.consumers
 }
 
 /** Where the batches that end before `limit` end in the segment's file; -1 if that takes a look at the file. */
@@ -73,6 +73,6 @@ export function positionOf({ writes }: PartitionLog, segment: Segment, offset: n
 }
 
 /** Followers respond to these, too, if the request is a replica's: an operator sees how far each is behind, a coordinator has each fsync. */
-export function isAnyReplicas(timestamp: number, readerKind: ReaderKind): boolean {
-  return (timestamp === LOG_END || timestamp === REPLICA_SYNCED) && readerKind === READS_ALL
+export function isAnyReplicas(timestamp: number, readerKind: FetchIsolation): boolean {
+  return (timestamp === LOG_END_TIMESTAMP || timestamp === REPLICA_SYNCED) && readerKind === LOG_END
 }

@@ -11,7 +11,7 @@ import type { LoadedIndexes } from '../segment/loaded-indexes.ts'
 import type { OffsetIndex } from '../segment/offset-index.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { SegmentFiles } from '../segment/segment-files.ts'
-import { fileLimitOf, limitOf, positionOf, type ReaderKind, type StableRead } from './commit-limit.ts'
+import { type FetchIsolation, fileLimitOf, limitOf, positionOf, type StableRead } from './commit-limit.ts'
 
 const ROWS_MAX = 1024
 /** About what lies between two index entries. */
@@ -46,7 +46,7 @@ export class LogReader {
    * Fills a table with whole batches from the one that holds `offset` on, up to the reader's limit and `bytesMax`, the
    * first one whatever its size. False when the arena has no block for the table.
    */
-  readMemory(log: PartitionLog, offset: number, bytesMax: number, kind: ReaderKind | StableRead): boolean {
+  readMemory(log: PartitionLog, offset: number, bytesMax: number, kind: FetchIsolation | StableRead): boolean {
     const tail = log.tail!
     const limit = limitOf(log, kind)
     const tables = this.#tables
@@ -69,7 +69,7 @@ export class LogReader {
    * the index, or a write of late, knows where the batch that begins at `offset` lies. So it is for a consumer that goes on
    * where its last answer ended. False when it takes `readFile`.
    */
-  readOpenFile(log: PartitionLog, offset: number, bytesMax: number, kind: ReaderKind | StableRead): boolean {
+  readOpenFile(log: PartitionLog, offset: number, bytesMax: number, kind: FetchIsolation | StableRead): boolean {
     const segment = log.segmentOf(offset)
     const offsets = segment.offsetIndex
     // A file may be open while its index is only on disk.
@@ -98,7 +98,7 @@ export class LogReader {
     log: PartitionLog,
     offset: number,
     bytesMax: number,
-    kind: ReaderKind | StableRead,
+    kind: FetchIsolation | StableRead,
     onTable: (tables: SliceTables) => void,
   ): Promise<boolean> {
     // Compaction may have left nothing of the rest of a segment, or put another in its place meanwhile.
@@ -170,12 +170,12 @@ export class LogReader {
   }
 }
 
-function abortedMax(kind: ReaderKind | StableRead): number {
+function abortedMax(kind: FetchIsolation | StableRead): number {
   return typeof kind === 'object' ? kind.found.length : 0
 }
 
 /** Names the aborted transactions that begin before `endOffset`, where the records of the open table end at the latest. */
-function addAborted(tables: SliceTables, kind: ReaderKind | StableRead, endOffset: number): void {
+function addAborted(tables: SliceTables, kind: FetchIsolation | StableRead, endOffset: number): void {
   if (typeof kind !== 'object') return
   for (const { producerId, firstOffset } of kind.found) {
     if (firstOffset < endOffset) tables.addAborted(producerId, firstOffset)

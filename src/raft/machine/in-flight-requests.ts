@@ -12,7 +12,7 @@ interface Row {
   retryAtMs: number
 }
 
-export class RequestsUnderWay {
+export class InFlightRequests {
   readonly #times: RequestTimes
   readonly #rows = new Map<number, Row>()
   #lastTicket = 0

@@ -4,7 +4,7 @@
 // `append` goes on behind: the driver writes what it gets in order, syncs it, and then says `synced`.
 
 import type { Uuid } from '../../model/uuid.ts'
-import type { FetchSnapshotRequest, LogBatch, QuorumAnswer, QuorumRequest, Standing } from './quorum-messages.ts'
+import type { FetchSnapshotRequest, LogBatch, QuorumRequest, QuorumResponse, Standing } from './quorum-messages.ts'
 import type { Endpoint, Peer, ReplicaKey, Voter } from './replicas.ts'
 import type { SnapshotId } from './snapshot-id.ts'
 
@@ -27,7 +27,7 @@ export type QuorumEvent =
       readonly type: 'answer'
       readonly from: number
       readonly ticket: number
-      readonly answer: QuorumAnswer | null
+      readonly answer: QuorumResponse | null
       readonly isDead: boolean
     }
   /** An operator wants the log to name the voters from now on. `isTrial`: only whether it could. The answer is as of a voter's change. */
@@ -48,7 +48,7 @@ export type QuorumEvent =
 export type QuorumEffect =
   | { readonly type: 'persist'; readonly state: ElectionState }
   | { readonly type: 'send'; readonly to: Peer; readonly ticket: number; readonly request: QuorumRequest }
-  | { readonly type: 'answer'; readonly ticket: number; readonly answer: QuorumAnswer }
+  | { readonly type: 'answer'; readonly ticket: number; readonly answer: QuorumResponse }
   /** A piece of a snapshot: the driver has the file, if it is still there. */
   | {
       readonly type: 'answer-snapshot'

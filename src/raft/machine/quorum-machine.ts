@@ -22,8 +22,8 @@ import type {
   ChangeVotersRequest,
   EndEpochRequest,
   FetchSnapshotAnswer,
-  QuorumAnswer,
   QuorumRequest,
+  QuorumResponse,
   VoteRequest,
 } from './quorum-messages.ts'
 import { QuorumNode, type QuorumOptions } from './quorum-node.ts'
@@ -384,7 +384,7 @@ export class QuorumMachine {
 
   // ---- What others answer
 
-  #onAnswer(from: number, answer: QuorumAnswer): void {
+  #onAnswer(from: number, answer: QuorumResponse): void {
     const { error, epoch, leaderId, leaderEndpoints } = answer
     // The answer to a question of an earlier epoch.
     if (epoch < this.epoch || error === ErrorCode.UnknownLeaderEpoch) return

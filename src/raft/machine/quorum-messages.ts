@@ -139,4 +139,4 @@ export interface ChangeVotersAnswer extends Standing {
   readonly message: string | null
 }
 
-export type QuorumAnswer = VoteAnswer | EpochAnswer | FetchAnswer | FetchSnapshotAnswer | ChangeVotersAnswer
+export type QuorumResponse = VoteAnswer | EpochAnswer | FetchAnswer | FetchSnapshotAnswer | ChangeVotersAnswer

@@ -5,10 +5,10 @@
 import { ErrorCode } from '../../model/error-codes.ts'
 import { NO_BROKER } from '../../model/ids.ts'
 import { ZERO_UUID } from '../../model/uuid.ts'
-import { RequestsUnderWay, type RequestTimes } from './in-flight-requests.ts'
+import { InFlightRequests, type RequestTimes } from './in-flight-requests.ts'
 import type { LogOutline } from './log-outline.ts'
 import type { ElectionState, QuorumEffect } from './quorum-border.ts'
-import type { QuorumAnswer, QuorumRequest, Standing } from './quorum-messages.ts'
+import type { QuorumRequest, QuorumResponse, Standing } from './quorum-messages.ts'
 import { type Endpoint, isSameReplica, type Peer, type ReplicaKey, type Voter } from './replicas.ts'
 
 /** The part of the fetch timeout by which followers differ. */
@@ -45,7 +45,7 @@ export class QuorumNode {
   readonly options: QuorumOptions
   readonly self: ReplicaKey
   readonly log: LogOutline
-  readonly requests: RequestsUnderWay
+  readonly requests: InFlightRequests
   election: ElectionState
   leaderEndpoints: readonly Endpoint[] = []
   /** Everything before this is on this node's disk. */
@@ -62,7 +62,7 @@ export class QuorumNode {
     this.options = options
     this.self = options.self
     this.log = log
-    this.requests = new RequestsUnderWay(options.times)
+    this.requests = new InFlightRequests(options.times)
     this.syncedEnd = log.endOffset
     this.committedTo = log.snapshot?.endOffset ?? 0
     // A lost quorum-state must not let an epoch come twice: the log knows it too.
@@ -129,7 +129,7 @@ export class QuorumNode {
     this.effects.push({ type: 'send', to, ticket: this.requests.begin(to.id, this.nowMs), request })
   }
 
-  reply(ticket: number, answer: QuorumAnswer): void {
+  reply(ticket: number, answer: QuorumResponse): void {
     this.effects.push({ type: 'answer', ticket, answer })
   }
 

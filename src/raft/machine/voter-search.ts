@@ -4,7 +4,7 @@
 // Invariant: only Vote and BeginQuorumEpoch go elsewhere. They name the voter by id and directory, and any other node refuses them.
 import { ErrorCode } from '../../model/error-codes.ts'
 import { ZERO_UUID } from '../../model/uuid.ts'
-import type { QuorumAnswer, QuorumRequest } from './quorum-messages.ts'
+import type { QuorumRequest, QuorumResponse } from './quorum-messages.ts'
 import { type Endpoint, isSameEndpoint, isSameReplica, type Peer, type ReplicaKey, type Voter } from './replicas.ts'
 
 export class VoterSearch {
@@ -31,7 +31,7 @@ export class VoterSearch {
     peer: Peer,
     target: Peer,
     request: QuorumRequest,
-    answer: QuorumAnswer | null,
+    answer: QuorumResponse | null,
     voters: readonly Voter[],
   ): void {
     const isFound = answer !== null && answer.error !== ErrorCode.InvalidVoterKey

@@ -4,7 +4,7 @@ import { METADATA_PARTITION, METADATA_TOPIC, NO_BROKER } from '../../model/ids.t
 import type { Api } from '../../wire/generated/apis.ts'
 import type { Reader } from '../../wire/reader.ts'
 import type { Writer } from '../../wire/writer.ts'
-import type { QuorumAnswer, QuorumRequest, Standing } from '../machine/quorum-messages.ts'
+import type { QuorumRequest, QuorumResponse, Standing } from '../machine/quorum-messages.ts'
 import type { Endpoint } from '../machine/replicas.ts'
 
 /** Messages say this beside what the machine needs. */
@@ -15,7 +15,7 @@ export interface Cluster {
 }
 
 /** The leader's side. */
-export interface ServedQuorumApi<Request extends QuorumRequest, Answer extends QuorumAnswer> {
+export interface ServedQuorumApi<Request extends QuorumRequest, Answer extends QuorumResponse> {
   readonly api: Api
   /** Returns an error code if the request is about another cluster or partition. */
   readRequest(reader: Reader, version: number, cluster: Cluster): Request | ErrorCode
@@ -24,7 +24,7 @@ export interface ServedQuorumApi<Request extends QuorumRequest, Answer extends Q
   writeRefusal(writer: Writer, version: number, error: ErrorCode): void
 }
 
-export interface QuorumApi<Request extends QuorumRequest, Answer extends QuorumAnswer>
+export interface QuorumApi<Request extends QuorumRequest, Answer extends QuorumResponse>
   extends ServedQuorumApi<Request, Answer> {
   writeRequest(writer: Writer, version: number, request: Request, cluster: Cluster): void
   readAnswer(reader: Reader, version: number, cluster: Cluster): Answer

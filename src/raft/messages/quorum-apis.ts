@@ -1,5 +1,5 @@
 // The quorum's requests by what carries them: for those that this node sends, and for those that it answers.
-import type { QuorumAnswer, QuorumRequest } from '../machine/quorum-messages.ts'
+import type { QuorumRequest, QuorumResponse } from '../machine/quorum-messages.ts'
 import { addVoter, removeVoter, updateVoter } from './change-voters.ts'
 import { beginEpoch, endEpoch } from './epochs.ts'
 import { fetch } from './fetch.ts'
@@ -8,8 +8,8 @@ import type { QuorumApi, ServedQuorumApi } from './quorum-api.ts'
 import { vote } from './vote.ts'
 
 /** A table's entry speaks of one kind of request only: the type of the request says which. */
-type AnyQuorumApi = QuorumApi<QuorumRequest, QuorumAnswer>
-type AnyServedApi = ServedQuorumApi<QuorumRequest, QuorumAnswer>
+type AnyQuorumApi = QuorumApi<QuorumRequest, QuorumResponse>
+type AnyServedApi = ServedQuorumApi<QuorumRequest, QuorumResponse>
 
 const sentApis = {
   vote,

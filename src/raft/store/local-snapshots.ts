@@ -13,7 +13,7 @@ const INTERVAL_MS = 60 * 60 * 1000
 /** After one that could not be made. */
 const PAUSE_MS = 10_000
 
-export interface OwnSnapshotsOptions {
+export interface LocalSnapshotsOptions {
   readonly env: Env
   readonly log: MetadataLog
   /** Where the newest snapshot ends; 0 if there is none. */
@@ -25,8 +25,8 @@ export interface OwnSnapshotsOptions {
   make(task: SnapshotTask): Promise<boolean>
 }
 
-export class OwnSnapshots {
-  readonly #options: OwnSnapshotsOptions
+export class LocalSnapshots {
+  readonly #options: LocalSnapshotsOptions
   /** Where the newest snapshot ends. */
   #lastEnd: number
   /** When the last one was begun. */
@@ -34,7 +34,7 @@ export class OwnSnapshots {
   #notBeforeMs = 0
   #isMaking = false
 
-  constructor(options: OwnSnapshotsOptions) {
+  constructor(options: LocalSnapshotsOptions) {
     this.#options = options
     this.#lastEnd = options.lastEnd
     this.#lastAtMs = options.env.clock.nowMs()

@@ -10,7 +10,7 @@ import {
 import type { MetadataImage } from '../../metadata/image.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { OFFSETS_TOPIC } from '../../model/ids.ts'
-import type { BrokerQuestions } from '../inter-broker/broker-requests.ts'
+import type { BrokerRequests } from '../inter-broker/broker-requests.ts'
 
 export interface ClusterGroupsOptions {
   nodeId: number
@@ -19,7 +19,7 @@ export interface ClusterGroupsOptions {
   apiVersion: number
   /** For the groups that this broker coordinates. */
   own: () => CoordinatorCalls
-  others: BrokerQuestions
+  others: BrokerRequests
 }
 
 export class ClusterGroups implements Pick<CoordinatorCalls, 'ask'> {

@@ -23,7 +23,7 @@ import { Reader } from '../../wire/reader.ts'
 import { Writer } from '../../wire/writer.ts'
 import { GroupGone, GroupMessage, GroupAnswer as GroupReply } from '../cross-shard/messages/group.ts'
 import { ticketOf } from '../cross-shard/messages/message.ts'
-import type { Asker, Peers } from '../cross-shard/shard-channels.ts'
+import type { Asker, ShardChannels } from '../cross-shard/shard-channels.ts'
 import type { AnyCoordinator, CoordinatorAsker } from './coordinator.ts'
 import type { Coordinators } from './coordinators.ts'
 
@@ -43,7 +43,7 @@ export interface CoordinatorRequestsOptions {
   arenas: readonly ArenaView[]
   /** For messages, which are read soon. */
   pieces: Pieces
-  peers: Peers
+  peers: ShardChannels
   metadataVersion: () => number
   /** Has a tick run soon. */
   wake: () => void

@@ -1,5 +1,5 @@
 // The request and the response for one partition of a fetch. They have the same shape on this shard and in a ring's message.
-import type { ReaderKind } from '../../log/read/commit-limit.ts'
+import type { FetchIsolation } from '../../log/read/commit-limit.ts'
 
 /** A fetch of one partition. */
 export interface PartitionFetch {
@@ -7,7 +7,7 @@ export interface PartitionFetch {
   readonly currentLeaderEpoch: number
   readonly lastFetchedEpoch: number
   readonly takesZstd: boolean
-  readonly readerKind: ReaderKind
+  readonly readerKind: FetchIsolation
   /** False: a consumer that a follower may serve. */
   readonly mustLead: boolean
   /** False: the fetch has waited, and looks again. */

@@ -16,7 +16,7 @@ export interface Asker {
   onAnswer(words: Int32Array, at: number): void
 }
 
-export interface PeersOptions {
+export interface ShardChannelsOptions {
   /** This thread's number. */
   own: number
   /** Rings from this thread to thread i, and from thread i to this; null for its own number. */
@@ -30,8 +30,8 @@ export interface PeersOptions {
   onMessage: (thread: number, words: Int32Array, at: number) => void
 }
 
-export class Peers {
-  readonly #options: PeersOptions
+export class ShardChannels {
+  readonly #options: ShardChannelsOptions
   readonly #writers: (RingWriter | null)[]
   readonly #readers: (RingReader | null)[]
   readonly #credits: number[]
@@ -47,7 +47,7 @@ export class Peers {
   readonly #askers: (Asker | null)[] = []
   readonly #freeTickets: number[] = []
 
-  constructor(options: PeersOptions) {
+  constructor(options: ShardChannelsOptions) {
     this.#options = options
     this.#writers = options.writers.map((memory) => (memory === null ? null : new RingWriter(memory)))
     this.#readers = options.readers.map((memory, thread) => {

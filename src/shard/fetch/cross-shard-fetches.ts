@@ -10,19 +10,19 @@ import type { Routes } from '../../storage/routes.ts'
 import { FetchAnswer, FetchMessage } from '../cross-shard/messages/fetch.ts'
 import { ticketOf } from '../cross-shard/messages/message.ts'
 import { WatchAnswer, WatchMessage } from '../cross-shard/messages/watch.ts'
-import type { Peers } from '../cross-shard/shard-channels.ts'
+import type { ShardChannels } from '../cross-shard/shard-channels.ts'
 import { hasMoved, type PartitionReads, takeOffsets, takeTable } from './partition-reads.ts'
 
-export interface PeerFetchesOptions {
+export interface CrossShardFetchesOptions {
   routes: Routes
   reads: PartitionReads
-  peers: Peers
+  peers: ShardChannels
   /** Has a tick run soon: a file read is done outside of one. */
   wake: () => void
 }
 
-export class PeerFetches {
-  readonly #options: PeerFetchesOptions
+export class CrossShardFetches {
+  readonly #options: CrossShardFetchesOptions
   readonly #fetch = new FetchMessage()
   readonly #fetchAnswer = new FetchAnswer()
   readonly #watch = new WatchMessage()
@@ -31,7 +31,7 @@ export class PeerFetches {
   readonly #guests = new Map<number, GuestWatch>()
   readonly #guestPool: Pool<GuestWatch> = new Pool(() => new GuestWatch(this))
 
-  constructor(options: PeerFetchesOptions) {
+  constructor(options: CrossShardFetchesOptions) {
     this.#options = options
   }
 
@@ -116,11 +116,11 @@ export class PeerFetches {
 
 /** Another shard's watch on a partition here. */
 class GuestWatch extends GrowthWatcher {
-  readonly #owner: PeerFetches
+  readonly #owner: CrossShardFetches
   thread = 0
   ticket = 0
 
-  constructor(owner: PeerFetches) {
+  constructor(owner: CrossShardFetches) {
     super()
     this.#owner = owner
   }

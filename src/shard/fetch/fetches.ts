@@ -22,7 +22,7 @@ import { COUNTER, type Counters, type TotalCounters } from '../../observe/counte
 import type { Routes } from '../../storage/routes.ts'
 import { FetchAnswer, FetchMessage } from '../cross-shard/messages/fetch.ts'
 import { WatchCancel, WatchMessage } from '../cross-shard/messages/watch.ts'
-import type { Asker, Peers } from '../cross-shard/shard-channels.ts'
+import type { Asker, ShardChannels } from '../cross-shard/shard-channels.ts'
 import { hasMoved, type PartitionReads, takeTable } from './partition-reads.ts'
 
 export interface FetchesOptions {
@@ -37,7 +37,7 @@ export interface FetchesOptions {
   reads: PartitionReads
   arenas: readonly ArenaView[]
   holds: DescriptorHolds
-  peers: Peers
+  peers: ShardChannels
   counters: Counters
   allCounters: TotalCounters
   metadataVersion: () => number

@@ -8,13 +8,13 @@ import type { PartitionLog } from '../../log/partition-log.ts'
 import type { AbortedSearch } from '../../log/read/aborted-search.ts'
 import {
   awaitsSync,
+  type FetchIsolation,
   isFollowers,
   isHighWatermarkStale,
+  LOG_END,
   limitOf,
-  READS_ALL,
-  READS_STABLE,
-  type ReaderKind,
   type StableRead,
+  TXN_COMMITTED,
 } from '../../log/read/commit-limit.ts'
 import { DamagedSegmentError, type LogReader } from '../../log/read/reader.ts'
 import type { SliceTables } from '../../memory/slices.ts'
@@ -84,12 +84,12 @@ export class PartitionReads {
     log: PartitionLog,
     offset: number,
     bytesMax: number,
-    kind: ReaderKind,
+    kind: FetchIsolation,
     replicaId: number,
     onTable: (tables: SliceTables) => void,
   ): Promise<boolean> {
     const { aborted, counters, reader, throttles } = this.#options
-    const isSearched = kind === READS_STABLE && log.transactions !== null
+    const isSearched = kind === TXN_COMMITTED && log.transactions !== null
     const limit = isSearched ? await aborted.load(log, offset) : kind
     return reader.readFile(log, offset, bytesMax, limit, (tables) => {
       counters.add(COUNTER.fetchedFileBytes, tables.byteLength)
@@ -124,8 +124,8 @@ export class PartitionReads {
   }
 
   /** Describes a reader at `offset` for `LogReader`; null if aborted transactions have to be loaded first. */
-  #readOf(log: PartitionLog, offset: number, kind: ReaderKind): ReaderKind | StableRead | null {
-    if (kind !== READS_STABLE || log.transactions === null) return kind
+  #readOf(log: PartitionLog, offset: number, kind: FetchIsolation): FetchIsolation | StableRead | null {
+    if (kind !== TXN_COMMITTED || log.transactions === null) return kind
     const { aborted } = this.#options
     return aborted.run(log, offset) ? aborted : null
   }
@@ -152,7 +152,7 @@ export class PartitionReads {
 
 /** Who waits for a log to grow, and what it has seen of it. */
 interface Waiting {
-  readonly readerKind: ReaderKind
+  readonly readerKind: FetchIsolation
   readonly mustLead: boolean
   readonly highWatermark: number
   readonly changeCount: number
@@ -165,7 +165,7 @@ export function hasMoved(log: PartitionLog, seen: Waiting): boolean {
   if (changeCount >= 0 && changeCount !== log.waits.changeCount) return true
   if (log.isClosed || (mustLead && !log.leads) || log.logStartOffset > fetchOffset) return true
   if (isFollowers(readerKind) && log.endOffset > fetchOffset) return true
-  return readerKind !== READS_ALL && log.highWatermark !== highWatermark
+  return readerKind !== LOG_END && log.highWatermark !== highWatermark
 }
 
 /**

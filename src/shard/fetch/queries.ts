@@ -6,12 +6,12 @@ import type { EpochEndAnswer, OffsetAnswer, PartitionQueries } from '../../api/d
 import type { Clock } from '../../lib/env.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import {
+  type FetchIsolation,
+  HIGH_WATERMARK,
   isAnyReplicas,
   isHighWatermarkStale,
+  LOG_END,
   limitOf,
-  READS_ALL,
-  READS_COMMITTED,
-  type ReaderKind,
 } from '../../log/read/commit-limit.ts'
 import type { TimedOffset } from '../../log/read/record-search.ts'
 import type { TimeLookup } from '../../log/read/time-lookup.ts'
@@ -23,7 +23,7 @@ import {
   EARLIEST_PENDING_UPLOAD,
   LATEST,
   LATEST_TIERED,
-  LOG_END,
+  LOG_END_TIMESTAMP,
   MAX_TIMESTAMP,
   REPLICA_SYNCED,
   SYNCED,
@@ -33,7 +33,7 @@ import {
 import type { PartitionRoute, Routes } from '../../storage/routes.ts'
 import { EpochEndMessage, EpochEndAnswer as EpochEndReply } from '../cross-shard/messages/epoch-end.ts'
 import { ListOffsetsAnswer, ListOffsetsMessage } from '../cross-shard/messages/list-offsets.ts'
-import type { Peers } from '../cross-shard/shard-channels.ts'
+import type { ShardChannels } from '../cross-shard/shard-channels.ts'
 import type { CommitWaits } from './commit-waits.ts'
 
 export interface QueriesOptions {
@@ -46,7 +46,7 @@ export interface QueriesOptions {
   /** See `LastRun`. */
   lossMs: number
   clock: Clock
-  peers: Peers
+  peers: ShardChannels
   metadataVersion: () => number
   onReadFailure: (error: Error) => void
   /** Has a tick run soon, if none is under way: a handler may ask between two. */
@@ -69,7 +69,7 @@ export class Queries implements PartitionQueries {
     route: PartitionRoute,
     timestamp: number,
     currentLeaderEpoch: number,
-    readerKind: ReaderKind = READS_COMMITTED,
+    readerKind: FetchIsolation = HIGH_WATERMARK,
   ): Promise<OffsetAnswer> {
     if (route.moved !== null) {
       return route.moved.then(() => this.offsetFor(route, timestamp, currentLeaderEpoch, readerKind))
@@ -141,7 +141,7 @@ export class Queries implements PartitionQueries {
     log: PartitionLog | null,
     timestamp: number,
     currentLeaderEpoch: number,
-    readerKind: ReaderKind,
+    readerKind: FetchIsolation,
   ): Promise<OffsetAnswer> {
     const error = checkEpoch(log, currentLeaderEpoch)
     const isAnswered = error === ErrorCode.NotLeaderOrFollower && isAnyReplicas(timestamp, readerKind)
@@ -182,10 +182,10 @@ export class Queries implements PartitionQueries {
     return this.#options.clock.nowMs() - this.#lostAtMs
   }
 
-  async #lookUp(log: PartitionLog, timestamp: number, readerKind: ReaderKind): Promise<TimedOffset | null> {
+  async #lookUp(log: PartitionLog, timestamp: number, readerKind: FetchIsolation): Promise<TimedOffset | null> {
     switch (timestamp) {
       case LATEST: {
-        const committed = readerKind === READS_ALL ? null : this.#options.commits.committed(log)
+        const committed = readerKind === LOG_END ? null : this.#options.commits.committed(log)
         // An await would let the tick go on. It may append a record and commit it, and the caller asked for the end before that record.
         if (committed !== null) await committed
         return { offset: limitOf(log, readerKind), timestamp: -1 }
@@ -202,8 +202,8 @@ export class Queries implements PartitionQueries {
         const lossMs = Math.ceil(this.#options.clock.wallMs() - this.#lossAgeMs)
         return { offset: log.durableOffset, timestamp: timestampOfLoss(lossMs) }
       }
-      case LOG_END:
-        return { offset: log.endOffset, timestamp: LOG_END }
+      case LOG_END_TIMESTAMP:
+        return { offset: log.endOffset, timestamp: LOG_END_TIMESTAMP }
       case LATEST_TIERED:
       case EARLIEST_PENDING_UPLOAD:
         // Nothing is tiered.
@@ -213,12 +213,12 @@ export class Queries implements PartitionQueries {
     }
   }
 
-  async #find(log: PartitionLog, timestamp: number, readerKind: ReaderKind): Promise<TimedOffset | null> {
+  async #find(log: PartitionLog, timestamp: number, readerKind: FetchIsolation): Promise<TimedOffset | null> {
     const found = await this.#options.lookup.find(log, timestamp)
     return found === null || (await this.#isReadable(log, found, readerKind)) ? found : null
   }
 
-  async #findLargest(log: PartitionLog, readerKind: ReaderKind): Promise<TimedOffset | null> {
+  async #findLargest(log: PartitionLog, readerKind: FetchIsolation): Promise<TimedOffset | null> {
     const { lookup } = this.#options
     const found = await lookup.findLargest(log, log.endOffset)
     if (found === null || (await this.#isReadable(log, found, readerKind))) return found
@@ -226,8 +226,8 @@ export class Queries implements PartitionQueries {
   }
 
   /** Waits for it. */
-  async #isReadable(log: PartitionLog, { offset }: TimedOffset, readerKind: ReaderKind): Promise<boolean> {
-    if (readerKind !== READS_ALL) await this.#options.commits.committed(log, offset + 1)
+  async #isReadable(log: PartitionLog, { offset }: TimedOffset, readerKind: FetchIsolation): Promise<boolean> {
+    if (readerKind !== LOG_END) await this.#options.commits.committed(log, offset + 1)
     return offset < limitOf(log, readerKind)
   }
 }
@@ -246,8 +246,13 @@ function epochEndOf(log: PartitionLog | null, leaderEpoch: number, currentLeader
 }
 
 /** While the high watermark is stale, nobody is told where the partition ends, or it would seem to go backwards. */
-function hasNoEndYet(log: PartitionLog, timestamp: number, readerKind: ReaderKind, found: TimedOffset | null): boolean {
-  if (readerKind === READS_ALL || !isHighWatermarkStale(log)) return false
+function hasNoEndYet(
+  log: PartitionLog,
+  timestamp: number,
+  readerKind: FetchIsolation,
+  found: TimedOffset | null,
+): boolean {
+  if (readerKind === LOG_END || !isHighWatermarkStale(log)) return false
   return found === null || timestamp === LATEST
 }
 

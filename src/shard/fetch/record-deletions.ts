@@ -8,8 +8,8 @@ import { ErrorCode } from '../../model/error-codes.ts'
 import type { PartitionRoute, Routes } from '../../storage/routes.ts'
 import type { LogStarts } from '../../upkeep/log-starts.ts'
 import { DeleteRecordsAnswer, DeleteRecordsMessage } from '../cross-shard/messages/delete-records.ts'
-import type { Peers } from '../cross-shard/shard-channels.ts'
-import type { ReplicaDeletions } from '../replica/low-watermark-waits.ts'
+import type { ShardChannels } from '../cross-shard/shard-channels.ts'
+import type { LowWatermarkWaits } from '../replica/low-watermark-waits.ts'
 import type { CommitWaits } from './commit-waits.ts'
 
 /** Stands for an offset in a request. */
@@ -20,8 +20,8 @@ export interface RecordDeletionsOptions {
   routes: Routes
   starts: LogStarts
   commits: CommitWaits
-  replicas: ReplicaDeletions
-  peers: Peers
+  replicas: LowWatermarkWaits
+  peers: ShardChannels
   metadataVersion: () => number
   onFailure: (error: Error) => void
   wake: () => void

@@ -9,7 +9,7 @@ import type { BrokerLink, BrokerLinks, LinkUser } from './broker-links.ts'
 
 const ANSWER_MS_MAX = 10_000
 
-export interface Question<Answer> {
+export interface BrokerRequest<Answer> {
   readonly apiKey: number
   /** The highest version in which it is asked. */
   readonly apiVersion: number
@@ -20,7 +20,7 @@ export interface Question<Answer> {
   read(reader: Reader, version: number): Answer
 }
 
-export interface BrokerQuestionsOptions {
+export interface BrokerRequestsOptions {
   image: MetadataImage
   /** `inter.broker.listener.name` */
   listenerName: string
@@ -36,7 +36,7 @@ export interface BrokerQuestionsOptions {
   wake: () => void
 }
 
-interface Asked extends Question<unknown> {
+interface Asked extends BrokerRequest<unknown> {
   readonly deadlineMs: number
   /** The version in which it was sent. */
   version: number
@@ -44,17 +44,17 @@ interface Asked extends Question<unknown> {
   readonly onAnswer: (answer: unknown) => void
 }
 
-export class BrokerQuestions {
-  readonly #options: BrokerQuestionsOptions
+export class BrokerRequests {
+  readonly #options: BrokerRequestsOptions
   readonly #brokers = new Map<number, AskedBroker>()
   #isClosed = false
 
-  constructor(options: BrokerQuestionsOptions) {
+  constructor(options: BrokerRequestsOptions) {
     this.#options = options
   }
 
   /** Resolves to null if there is no answer. */
-  ask<Answer>(brokerId: number, question: Question<Answer>): Promise<Answer | null> {
+  ask<Answer>(brokerId: number, question: BrokerRequest<Answer>): Promise<Answer | null> {
     const broker = this.#brokerOf(brokerId)
     if (broker === null) return Promise.resolve(null)
     const { nowMs, wake, answerMsMax = ANSWER_MS_MAX } = this.#options

@@ -11,7 +11,7 @@ import type { AskedMarker } from '../../log/producers/transaction-marker.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { Appends } from './appends.ts'
 import type { OpenedBatch } from './recompress.ts'
-import type { TransactionCheck } from './transaction-verification.ts'
+import type { TransactionVerification } from './transaction-verification.ts'
 
 /** Is told on this shard what became of an append. */
 export interface AppendCaller {
@@ -26,7 +26,7 @@ export interface AppendCaller {
 export interface OwnTransaction {
   readonly marker?: AskedMarker
   /** Null if the transaction was open. */
-  readonly check?: TransactionCheck | null
+  readonly check?: TransactionVerification | null
 }
 
 export class Append implements AppendWaiter, AwaitsOffset {
@@ -41,10 +41,10 @@ export class Append implements AppendWaiter, AwaitsOffset {
   /** Of its Produce request. */
   apiVersion = 0
   transactionalId: string | null = null
-  /** It may go on into its transaction: see `TransactionChecks`. */
+  /** It may go on into its transaction: see `TransactionVerifications`. */
   isAdmitted = false
   /** What the coordinator was asked for it; null if its transaction was open. */
-  check: TransactionCheck | null = null
+  check: TransactionVerification | null = null
   /** It has been with the opener thread: see `Openings`. */
   isChecked = false
   /** It has been with a background thread, and its batch is as its topic wants it: see `Recodings`. */

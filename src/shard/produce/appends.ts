@@ -62,10 +62,10 @@ import {
 import { Append } from './append.ts'
 import { stampOffset, stampTimestamp } from './batch-stamps.ts'
 import { CommitTimeouts } from './commit-timeouts.ts'
-import type { Openings } from './decompressions.ts'
+import type { Decompressions } from './decompressions.ts'
 import type { OpenedBatch } from './recompress.ts'
-import type { Recodings } from './recompressions.ts'
-import { CHECKING, type TransactionChecks } from './transaction-verification.ts'
+import type { Recompressions } from './recompressions.ts'
+import { CHECKING, type TransactionVerifications } from './transaction-verification.ts'
 
 const RUNS_A_CALL = 4096
 /** Produce before this version may not carry zstd. */
@@ -89,9 +89,9 @@ export interface AppendsOptions {
   batches: Pool<Batch>
   counters: Counters
   tick: TickClock
-  openings: Openings
-  recodings: Recodings
-  checks: TransactionChecks
+  openings: Decompressions
+  recodings: Recompressions
+  checks: TransactionVerifications
   /** Answers another shard's append. */
   answerPeer: (append: Append, error: number) => void
 }

@@ -19,7 +19,7 @@ import {
 } from '../../native/contract.ts'
 import type { Append } from './append.ts'
 
-export interface OpeningsOptions {
+export interface DecompressionsOptions {
   native: Native
   arenas: readonly ArenaView[]
   doorbell: number
@@ -27,11 +27,11 @@ export interface OpeningsOptions {
   onOpened: (append: Append, slot: number) => void
 }
 
-export class Openings {
+export class Decompressions {
   readonly results = sharedWords(OPENER_SLOTS * RUN_RESULT_WORDS)
   readonly rows = sharedWords(OPENER_SLOTS * BATCH_WORDS)
   readonly #progress = sharedWords(OPENER_WORDS)
-  readonly #options: OpeningsOptions
+  readonly #options: DecompressionsOptions
   /** Null if there is no such thread, undefined before the first batch. */
   #opener: BatchOpener | null | undefined
   /** Batches that are with the thread, oldest first. */
@@ -42,7 +42,7 @@ export class Openings {
   readonly #counts = new Map<PartitionLog, number>()
   #done = 0
 
-  constructor(options: OpeningsOptions) {
+  constructor(options: DecompressionsOptions) {
     this.#options = options
   }
 

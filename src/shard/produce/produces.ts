@@ -16,22 +16,22 @@ import type { Native } from '../../native/contract.ts'
 import { COUNTER, type Counters } from '../../observe/counters.ts'
 import type { TickClock } from '../../observe/histograms.ts'
 import type { Log } from '../../observe/log.ts'
-import type { OwnDirectory } from '../../storage/disk/shard-directory.ts'
+import type { ShardDirectory } from '../../storage/disk/shard-directory.ts'
 import type { PartitionRoute, Routes } from '../../storage/routes.ts'
 import type { Storage } from '../../storage/storage.ts'
 import { produceApi } from '../../wire/generated/00-produce.ts'
 import { Reader } from '../../wire/reader.ts'
 import type { Background } from '../background.ts'
 import { ProduceAnswer, ProduceMessage } from '../cross-shard/messages/produce.ts'
-import type { Asker, Peers } from '../cross-shard/shard-channels.ts'
+import type { Asker, ShardChannels } from '../cross-shard/shard-channels.ts'
 import type { MovingPartition } from '../moving-partition.ts'
 import type { Append, AppendCaller, OwnTransaction } from './append.ts'
 import { Appends } from './appends.ts'
-import { Openings } from './decompressions.ts'
+import { Decompressions } from './decompressions.ts'
 import { ElectionWaits } from './election-waits.ts'
-import { Recodings } from './recompressions.ts'
-import { type CheckAnswer, type CheckedProducer, TransactionChecks } from './transaction-verification.ts'
-import type { TransactionQuestions } from './verification-requests.ts'
+import { Recompressions } from './recompressions.ts'
+import { type CheckAnswer, type CheckedProducer, TransactionVerifications } from './transaction-verification.ts'
+import type { VerificationRequests } from './verification-requests.ts'
 
 export interface ProducesOptions {
   shardIndex: number
@@ -44,16 +44,16 @@ export interface ProducesOptions {
   routes: Routes
   brokers: BrokersImage
   settingsOf: (topic: string) => TopicSettings
-  directory: OwnDirectory
+  directory: ShardDirectory
   storage: Storage
   background: Background
   doorbell: number
-  peers: Peers
+  peers: ShardChannels
   moving: Pick<MovingPartition, 'keep'>
   counters: Counters
   tick: TickClock
   metadataVersion: () => number
-  transactionQuestions: Pick<TransactionQuestions, 'addPartition'>
+  transactionQuestions: Pick<VerificationRequests, 'addPartition'>
   /** Memory runs short. */
   relieve: () => void
   log: Log
@@ -68,10 +68,10 @@ export class Produces implements ProduceContext {
   readonly settingsOf: (topic: string) => TopicSettings
   readonly #options: ProducesOptions
   readonly #appends: Appends
-  readonly #openings: Openings
-  readonly #recodings: Recodings
+  readonly #openings: Decompressions
+  readonly #recodings: Recompressions
   readonly #elections = new ElectionWaits()
-  readonly #checks: TransactionChecks
+  readonly #checks: TransactionVerifications
   readonly #reader = new Reader()
   readonly #request = new ProduceMessage()
   readonly #answer = new ProduceAnswer()
@@ -86,13 +86,13 @@ export class Produces implements ProduceContext {
     this.settingsOf = options.settingsOf
     const { shardIndex, native, arena, arenas, storage, background, doorbell, counters, tick, relieve, log, wake } =
       options
-    this.#openings = new Openings({
+    this.#openings = new Decompressions({
       native,
       arenas,
       doorbell,
       onOpened: (append, slot) => this.#appends.onOpened(append, slot),
     })
-    this.#recodings = new Recodings({
+    this.#recodings = new Recompressions({
       shardIndex,
       arena,
       arenas,
@@ -104,7 +104,7 @@ export class Produces implements ProduceContext {
       relieve,
       wake,
     })
-    this.#checks = new TransactionChecks({
+    this.#checks = new TransactionVerifications({
       arenas,
       questions: options.transactionQuestions,
       refuse: (append, error) => this.#appends.refuse(append, error),

@@ -12,7 +12,7 @@ import { batchBaseTimestamp, batchCompression, NO_TIMESTAMP } from '../../wire/r
 import { RecordCursor } from '../../wire/record-cursor.ts'
 
 /** How a topic wants its batches. */
-export interface RecodingRules {
+export interface RecompressionRules {
   /** Null: each batch keeps its own. */
   readonly codec: number | null
   /** For `codec`; its default if not given. */
@@ -23,8 +23,8 @@ export interface RecodingRules {
   readonly openedBytesMax: number
 }
 
-export interface RecodingJob {
-  readonly rules: RecodingRules
+export interface RecompressionJob {
+  readonly rules: RecompressionRules
   /** They may lie in memory that threads share. */
   readonly batches: readonly Uint8Array[]
   /** After so many bytes of new batches the others are left for another job. */
@@ -45,22 +45,22 @@ export interface OpenedBatch extends SeenRecords {
 }
 
 /** ErrorCode.None for a batch that only waited for its turn; another error refuses it. */
-export type Recoded = OpenedBatch | number
+export type Recompressed = OpenedBatch | number
 
 /** Recodes one batch after the other, until the results are long enough; the first one always. */
-export function recodeAll({ rules, batches, resultBytesMax }: RecodingJob, crc32c: Crc32c): Recoded[] {
-  const results: Recoded[] = []
+export function recompressAll({ rules, batches, resultBytesMax }: RecompressionJob, crc32c: Crc32c): Recompressed[] {
+  const results: Recompressed[] = []
   let bytes = 0
   for (const batch of batches) {
     if (bytes >= resultBytesMax) break
-    const result = recode(batch, rules, crc32c)
+    const result = recompress(batch, rules, crc32c)
     if (typeof result !== 'number') bytes += result.batch?.length ?? 0
     results.push(result)
   }
   return results
 }
 
-export function recode(batch: Uint8Array, rules: RecodingRules, crc32c: Crc32c): Recoded {
+export function recompress(batch: Uint8Array, rules: RecompressionRules, crc32c: Crc32c): Recompressed {
   const shardIndex = batchCompression(new DataView(batch.buffer, batch.byteOffset, batch.length), 0)
   const codec = rules.codec ?? shardIndex
   if (codec === shardIndex && (shardIndex === Codec.None || !rules.checksRecords)) return ErrorCode.None

@@ -12,16 +12,16 @@ import { Pieces } from '../../memory/pieces.ts'
 import { Codec } from '../../model/codec.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { Append } from './append.ts'
-import type { Recoded, RecodingJob, RecodingRules } from './recompress.ts'
+import type { Recompressed, RecompressionJob, RecompressionRules } from './recompress.ts'
 
 /** How often a job looks for room again: other threads give memory back without telling. */
 const ROOM_RETRY_MS = 1
 
-export interface RecodingsOptions {
+export interface RecompressionsOptions {
   shardIndex: number
   arena: Arena
   arenas: readonly ArenaView[]
-  recode: (job: RecodingJob) => Promise<Recoded[]>
+  recode: (job: RecompressionJob) => Promise<Recompressed[]>
   refuse: (append: Append, error: number) => void
   /** A job has failed, not a batch of it: memory, or a library that is not there. */
   onFailure: (error: Error) => void
@@ -33,11 +33,11 @@ export interface RecodingsOptions {
 /** The results of a finished job that are not passed on yet. */
 interface Done {
   readonly log: PartitionLog
-  readonly results: Recoded[]
+  readonly results: Recompressed[]
 }
 
-export class Recodings {
-  readonly #options: RecodingsOptions
+export class Recompressions {
+  readonly #options: RecompressionsOptions
   readonly #pieces: Pieces
   /** The batches of each log that wait or are in its job, oldest first. */
   readonly #lines = new Map<PartitionLog, Append[]>()
@@ -51,7 +51,7 @@ export class Recodings {
   /** The time of this tick. */
   nowMs = 0
 
-  constructor(options: RecodingsOptions) {
+  constructor(options: RecompressionsOptions) {
     this.#options = options
     this.#pieces = new Pieces(options.arena)
   }
@@ -123,7 +123,7 @@ export class Recodings {
     return true
   }
 
-  #passOne(append: Append, result: Recoded): boolean {
+  #passOne(append: Append, result: Recompressed): boolean {
     const batch = typeof result === 'number' ? null : result.batch
     if (typeof result === 'number' && result !== ErrorCode.None) this.#options.refuse(append, result)
     else if (batch === null || this.#place(append, batch)) {
@@ -162,7 +162,7 @@ export class Recodings {
   }
 }
 
-function rulesOf({ config }: PartitionLog): RecodingRules {
+function rulesOf({ config }: PartitionLog): RecompressionRules {
   const { codec, compressionLevel, checksRecords, maxMessageBytes } = config
   // A batch that is kept uncompressed must not be longer than the topic allows.
   const openedBytesMax = Math.min(

@@ -13,7 +13,7 @@ import type { ArenaView } from '../../memory/arena.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { batchProducerEpoch, NO_SEQUENCE } from '../../wire/record-batch.ts'
 import type { Append } from './append.ts'
-import type { TransactionQuestions } from './verification-requests.ts'
+import type { VerificationRequests } from './verification-requests.ts'
 
 /** From this version of Produce on, a partition is added to the transaction by its first batch. Before, clients add it. */
 const ADDS_FROM = 12
@@ -26,9 +26,9 @@ const PAUSE_MS_MIN = 2
 const PAUSE_MS_MAX = 20
 const RETRIES_MS_MAX = 100
 
-export interface TransactionChecksOptions {
+export interface TransactionVerificationsOptions {
   arenas: readonly ArenaView[]
-  questions: Pick<TransactionQuestions, 'addPartition'>
+  questions: Pick<VerificationRequests, 'addPartition'>
   refuse: (append: Append, error: number) => void
   wake: () => void
 }
@@ -44,14 +44,14 @@ export interface CheckedProducer {
 
 export interface CheckAnswer {
   /** What the records are appended with; null if the transaction is open in the partition. */
-  readonly check: TransactionCheck | null
+  readonly check: TransactionVerification | null
   readonly error: ErrorCode
 }
 
 /** `admit` returns an error code or this: the batch waits here. */
 export const CHECKING = -200
 
-export class TransactionCheck implements Timed {
+export class TransactionVerification implements Timed {
   readonly log: PartitionLog
   readonly producerId: number
   readonly producerEpoch: number
@@ -89,19 +89,19 @@ export class TransactionCheck implements Timed {
   }
 }
 
-export class TransactionChecks {
-  readonly #options: TransactionChecksOptions
-  readonly #checks = new Map<PartitionLog, Map<number, TransactionCheck>>()
+export class TransactionVerifications {
+  readonly #options: TransactionVerificationsOptions
+  readonly #checks = new Map<PartitionLog, Map<number, TransactionVerification>>()
   /** Checks that no batch waits for, the one that rests longest first. */
-  readonly #resting = new Set<TransactionCheck>()
-  readonly #retries = new Deadlines<TransactionCheck>()
-  #answers: { check: TransactionCheck; error: ErrorCode }[] = []
+  readonly #resting = new Set<TransactionVerification>()
+  readonly #retries = new Deadlines<TransactionVerification>()
+  #answers: { check: TransactionVerification; error: ErrorCode }[] = []
   /** Checks that batches wait for. */
   #waiting = 0
   /** The time of this tick. */
   nowMs = 0
 
-  constructor(options: TransactionChecksOptions) {
+  constructor(options: TransactionVerificationsOptions) {
     this.#options = options
   }
 
@@ -132,7 +132,7 @@ export class TransactionChecks {
     const isSame = check?.isFor(producerEpoch, addsPartition) === true
     if (check === undefined || !(isWaiting || isSame)) {
       if (check?.isAllowed && producerEpoch < check.producerEpoch) return ErrorCode.InvalidProducerEpoch
-      check = new TransactionCheck(log, producerId, producerEpoch, addsPartition, baseSequence)
+      check = new TransactionVerification(log, producerId, producerEpoch, addsPartition, baseSequence)
       this.#put(check)
     } else if (isSame) check.lowestSequence = Math.min(check.lowestSequence, baseSequence)
     if (check.isAllowed) {
@@ -164,7 +164,7 @@ export class TransactionChecks {
     if (isOpen(log, producerId, producerEpoch)) return { check: null, error: ErrorCode.None }
     let check = this.#find(log, producerId)
     if (!check?.isFor(producerEpoch, addsPartition)) {
-      check = new TransactionCheck(log, producerId, producerEpoch, addsPartition, NO_SEQUENCE)
+      check = new TransactionVerification(log, producerId, producerEpoch, addsPartition, NO_SEQUENCE)
       this.#put(check)
     }
     const error = check.isAllowed ? ErrorCode.None : await this.#question(check, transactionalId)
@@ -207,11 +207,11 @@ export class TransactionChecks {
     return this.#retries.nextMs()
   }
 
-  #find(log: PartitionLog, producerId: number): TransactionCheck | undefined {
+  #find(log: PartitionLog, producerId: number): TransactionVerification | undefined {
     return this.#checks.size === 0 ? undefined : this.#checks.get(log)?.get(producerId)
   }
 
-  #put(check: TransactionCheck): void {
+  #put(check: TransactionVerification): void {
     const { log, producerId } = check
     const known = this.#find(log, producerId)
     if (known !== undefined) this.#drop(known)
@@ -220,7 +220,7 @@ export class TransactionChecks {
     else ofLog.set(producerId, check)
   }
 
-  #drop(check: TransactionCheck): void {
+  #drop(check: TransactionVerification): void {
     const ofLog = this.#checks.get(check.log)
     this.#resting.delete(check)
     if (ofLog?.get(check.producerId) !== check) return
@@ -228,7 +228,7 @@ export class TransactionChecks {
     if (ofLog.size === 0) this.#checks.delete(check.log)
   }
 
-  #begin(check: TransactionCheck): void {
+  #begin(check: TransactionVerification): void {
     this.#resting.delete(check)
     this.#waiting++
     check.retryUntilMs = this.nowMs + RETRIES_MS_MAX
@@ -236,21 +236,21 @@ export class TransactionChecks {
     this.#ask(check)
   }
 
-  #ask(check: TransactionCheck): void {
+  #ask(check: TransactionVerification): void {
     this.#question(check, check.line[0]!.transactionalId!).then((error) => {
       this.#answers.push({ check, error })
       this.#options.wake()
     })
   }
 
-  #question({ log, producerId, producerEpoch, addsPartition }: TransactionCheck, transactionalId: string) {
+  #question({ log, producerId, producerEpoch, addsPartition }: TransactionVerification, transactionalId: string) {
     const { topic, partition } = log.identity
     const isVerifyOnly = !addsPartition
     const question = { transactionalId, producerId, producerEpoch, topic, partition, isVerifyOnly }
     return this.#options.questions.addPartition(question)
   }
 
-  #settle(check: TransactionCheck, error: ErrorCode): Append[] {
+  #settle(check: TransactionVerification, error: ErrorCode): Append[] {
     if (error === ErrorCode.ConcurrentTransactions && check.addsPartition && this.nowMs < check.retryUntilMs) {
       check.deadlineMs = this.nowMs + check.pauseMs
       check.pauseMs = Math.min(2 * check.pauseMs, PAUSE_MS_MAX)
@@ -272,7 +272,7 @@ export class TransactionChecks {
     return admitted
   }
 
-  #rest(check: TransactionCheck): void {
+  #rest(check: TransactionVerification): void {
     this.#resting.add(check)
     const [oldest] = this.#resting
     if (this.#resting.size > LIMITS.transactionChecksRestingMax) this.#drop(oldest!)

@@ -11,7 +11,7 @@ import type {
   AddPartitionsToTxnResponse,
   AddPartitionsToTxnTransaction,
 } from '../../wire/generated/24-add-partitions-to-txn.ts'
-import type { BrokerQuestions } from '../inter-broker/broker-requests.ts'
+import type { BrokerRequests } from '../inter-broker/broker-requests.ts'
 
 /** Brokers speak it to each other: its errors are for clients of transactions of version 2. */
 export const QUESTION_VERSION = 5
@@ -27,12 +27,12 @@ export interface PartitionQuestion {
   readonly isVerifyOnly: boolean
 }
 
-export interface TransactionQuestionsOptions {
+export interface VerificationRequestsOptions {
   readonly nodeId: number
   readonly image: MetadataImage
   /** For the ids that this broker coordinates. */
   readonly own: () => CoordinatorCalls
-  readonly others: BrokerQuestions
+  readonly others: BrokerRequests
 }
 
 /** The questions about one transaction that are asked together. */
@@ -40,12 +40,12 @@ interface Asked extends AddPartitionsToTxnTransaction {
   readonly answers: { readonly question: PartitionQuestion; readonly resolve: (error: ErrorCode) => void }[]
 }
 
-export class TransactionQuestions {
-  readonly #options: TransactionQuestionsOptions
+export class VerificationRequests {
+  readonly #options: VerificationRequestsOptions
   /** By transaction, until all that comes at once is there. */
   #gathered = new Map<string, Asked>()
 
-  constructor(options: TransactionQuestionsOptions) {
+  constructor(options: VerificationRequestsOptions) {
     this.#options = options
   }
 

@@ -1,6 +1,6 @@
 // One partition that this broker follows, as the fetcher of its leader sees it. A partition that comes to another leader gets a new one.
 //
-// Owner: its LeaderFetcher.
+// Owner: its ReplicaFetcher.
 import type { Timed } from '../../lib/deadlines.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { PartitionRoute } from '../../storage/routes.ts'

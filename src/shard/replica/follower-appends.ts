@@ -39,7 +39,7 @@ import { BATCH_OVERHEAD_BYTES, batchBytes, batchIsTransactional, batchProducerId
 /** So many are validated in one call. */
 const BATCHES_A_CALL = 256
 
-export interface TrustedRunsOptions {
+export interface FollowerAppendsOptions {
   shardIndex: number
   native: Native
   arena: Arena
@@ -52,14 +52,14 @@ export interface TrustedRunsOptions {
   wallMs: () => number
 }
 
-export class TrustedRuns {
-  readonly #options: TrustedRunsOptions
+export class FollowerAppends {
+  readonly #options: FollowerAppendsOptions
   readonly #validator: BatchValidator
   readonly #run = new Int32Array(RUN_WORDS)
   readonly #result = new Int32Array(RUN_RESULT_WORDS)
   readonly #rows = new Int32Array(BATCHES_A_CALL * BATCH_WORDS)
 
-  constructor(options: TrustedRunsOptions) {
+  constructor(options: FollowerAppendsOptions) {
     this.#options = options
     this.#validator = options.native.createBatchValidator([options.arena.bytes], 0)
   }

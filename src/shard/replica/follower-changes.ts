@@ -13,13 +13,13 @@ import {
   batchIsControl,
   batchLastOffset,
 } from '../../wire/record-batch.ts'
-import type { TrustedRuns } from './follower-appends.ts'
+import type { FollowerAppends } from './follower-appends.ts'
 
 export interface FollowerChangesOptions {
   arena: Arena
   truncations: Pick<Truncations, 'truncate' | 'restart'>
   starts: Pick<LogStarts, 'advance'>
-  trustedRuns: Pick<TrustedRuns, 'append'>
+  trustedRuns: Pick<FollowerAppends, 'append'>
   directWrites: Pick<DirectWrites, 'rested' | 'sync'>
   isDiskFull: () => boolean
   onFailure: (error: Error) => void
@@ -53,7 +53,7 @@ export class FollowerChanges {
 
   /**
    * The leader's log begins within a batch, and so did this one. Here it has to begin with the whole batch. The leader would not send it
-   * again: its bytes are held meanwhile. See `TrustedRuns.append` for the parameters.
+   * again: its bytes are held meanwhile. See `FollowerAppends.append` for the parameters.
    */
   restartWith(log: PartitionLog, offset: number, length: number, block: number, highWatermark: number): Promise<void> {
     const { arena, truncations, trustedRuns } = this.#options

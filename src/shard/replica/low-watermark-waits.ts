@@ -9,7 +9,7 @@ import type { PartitionLog } from '../../log/partition-log.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 
-export interface ReplicaDeletionsOptions {
+export interface LowWatermarkWaitsOptions {
   clock: Clock
   image: MetadataImage
   nodeId: number
@@ -19,12 +19,12 @@ export interface ReplicaDeletionsOptions {
   wake: () => void
 }
 
-export class ReplicaDeletions {
-  readonly #options: ReplicaDeletionsOptions
+export class LowWatermarkWaits {
+  readonly #options: LowWatermarkWaitsOptions
   readonly #waits = new Set<DeletionWait>()
   readonly #deadlines = new Deadlines<DeletionWait>()
 
-  constructor(options: ReplicaDeletionsOptions) {
+  constructor(options: LowWatermarkWaitsOptions) {
     this.#options = options
   }
 

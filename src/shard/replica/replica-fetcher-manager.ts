@@ -17,15 +17,15 @@ import type { InternTable } from '../../wire/intern.ts'
 import { Reader } from '../../wire/reader.ts'
 import type { BrokerLinks } from '../inter-broker/broker-links.ts'
 import { FollowedPartition } from './followed-partition.ts'
-import type { TrustedRuns } from './follower-appends.ts'
+import type { FollowerAppends } from './follower-appends.ts'
 import { FollowerChanges, type FollowerChangesOptions } from './follower-changes.ts'
-import { type FetchSettings, LeaderFetcher } from './replica-fetcher.ts'
+import { type FetchSettings, ReplicaFetcher } from './replica-fetcher.ts'
 import type { ReplicationThrottles } from './replication-throttles.ts'
 
 /** To look again whether a log can be opened, whose files of before are being removed. */
 const REOPEN_MS = 50
 
-export interface FollowerFetchesOptions {
+export interface ReplicaFetcherManagerOptions {
   shardIndex: number
   nodeId: number
   settings: Settings
@@ -35,7 +35,7 @@ export interface FollowerFetchesOptions {
   topicIds: InternTable
   arena: Arena
   links: BrokerLinks
-  trustedRuns: TrustedRuns
+  trustedRuns: FollowerAppends
   directWrites: FollowerChangesOptions['directWrites']
   truncations: Truncations
   starts: LogStarts
@@ -49,13 +49,13 @@ export interface FollowerFetchesOptions {
   wake: () => void
 }
 
-export class FollowerFetches implements ImageListener {
-  readonly #options: FollowerFetchesOptions
+export class ReplicaFetcherManager implements ImageListener {
+  readonly #options: ReplicaFetcherManagerOptions
   readonly #reader: Reader
   readonly #settings: FetchSettings
   readonly #changes: FollowerChanges
   /** By the id of the leader. */
-  readonly #fetchers = new Map<number, LeaderFetcher>()
+  readonly #fetchers = new Map<number, ReplicaFetcher>()
   /** By topic id and number. */
   readonly #followed = new Map<string, (FollowedPartition | undefined)[]>()
   /** Partitions whose logs could not be opened yet. */
@@ -63,7 +63,7 @@ export class FollowerFetches implements ImageListener {
   #reopenAtMs = Number.POSITIVE_INFINITY
   #isOpen = false
 
-  constructor(options: FollowerFetchesOptions) {
+  constructor(options: ReplicaFetcherManagerOptions) {
     this.#options = options
     const { settings, names, topicIds, arena } = options
     this.#reader = new Reader(names, topicIds)
@@ -232,11 +232,11 @@ export class FollowerFetches implements ImageListener {
     return isInternalTopic(name) && partitions[route.partition]!.isr.includes(nodeId)
   }
 
-  #fetcherOf(leaderId: number): LeaderFetcher {
+  #fetcherOf(leaderId: number): ReplicaFetcher {
     const known = this.#fetchers.get(leaderId)
     if (known !== undefined) return known
     const { nodeId, image, routes, links, trustedRuns, throttles, log, nowMs, wake } = this.#options
-    const fetcher = new LeaderFetcher({
+    const fetcher = new ReplicaFetcher({
       nodeId,
       leaderId,
       settings: this.#settings,

@@ -31,7 +31,7 @@ import type { Writer } from '../../wire/writer.ts'
 import type { BrokerLink, BrokerLinks, LinkUser } from '../inter-broker/broker-links.ts'
 import { FetchedPartitions } from './fetched-partitions.ts'
 import type { FollowedPartition } from './followed-partition.ts'
-import type { TrustedRuns } from './follower-appends.ts'
+import type { FollowerAppends } from './follower-appends.ts'
 import type { FollowerChanges } from './follower-changes.ts'
 import type { ReplicationThrottles } from './replication-throttles.ts'
 
@@ -53,7 +53,7 @@ export interface FetchSettings {
   readonly pauseMsMax: number
 }
 
-export interface LeaderFetcherOptions {
+export interface ReplicaFetcherOptions {
   readonly nodeId: number
   readonly leaderId: number
   readonly settings: FetchSettings
@@ -66,7 +66,7 @@ export interface LeaderFetcherOptions {
   readonly topicIdOf: (name: string) => string | undefined
   /** Whether the disk takes the partition's records. */
   readonly hasRoom: (partition: FollowedPartition) => boolean
-  readonly trustedRuns: Pick<TrustedRuns, 'append'>
+  readonly trustedRuns: Pick<FollowerAppends, 'append'>
   readonly changes: FollowerChanges
   readonly throttles: ReplicationThrottles
   readonly log: Log
@@ -78,9 +78,9 @@ export interface LeaderFetcherOptions {
 
 type Question = 'none' | 'records' | 'ends' | 'starts'
 
-export class LeaderFetcher implements LinkUser {
+export class ReplicaFetcher implements LinkUser {
   readonly reader: Reader
-  readonly #options: LeaderFetcherOptions
+  readonly #options: ReplicaFetcherOptions
   readonly #partitions: FetchedPartitions
   readonly #session = new FollowerSession()
   readonly #request = new FetchRequest()
@@ -100,7 +100,7 @@ export class LeaderFetcher implements LinkUser {
   /** The log has a line of what hinders all fetches. */
   #isTold = false
 
-  constructor(options: LeaderFetcherOptions) {
+  constructor(options: ReplicaFetcherOptions) {
     this.#options = options
     this.reader = options.reader
     const { settings, throttles, hasRoom, nowMs, wake } = options

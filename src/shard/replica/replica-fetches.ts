@@ -7,11 +7,11 @@ import type { MetadataImage } from '../../metadata/image.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { PartitionFetch } from '../cross-shard/partition-fetch.ts'
 import type { IsrChanges } from './isr-changes.ts'
-import type { ReplicaDeletions } from './low-watermark-waits.ts'
+import type { LowWatermarkWaits } from './low-watermark-waits.ts'
 
 /** Those who want to know what other replicas have. */
 export interface ReplicaListeners {
-  readonly deletions: ReplicaDeletions
+  readonly deletions: LowWatermarkWaits
   readonly isr: IsrChanges
 }
 

@@ -8,7 +8,7 @@ import type { MetadataImage } from '../../metadata/image.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { FetchResponse, fetchApi, readFetchResponse, writeFetchRequest } from '../../wire/generated/01-fetch.ts'
 import type { Reader } from '../../wire/reader.ts'
-import type { BrokerQuestions } from '../inter-broker/broker-requests.ts'
+import type { BrokerRequests } from '../inter-broker/broker-requests.ts'
 
 /** The first version that names a topic by its id. */
 const VERSION = 13
@@ -17,9 +17,9 @@ const BYTES_MAX = 1 << 20
 export class ReplicaRecords {
   readonly #nodeId: number
   readonly #image: MetadataImage
-  readonly #others: BrokerQuestions
+  readonly #others: BrokerRequests
 
-  constructor(nodeId: number, image: MetadataImage, others: BrokerQuestions) {
+  constructor(nodeId: number, image: MetadataImage, others: BrokerRequests) {
     this.#nodeId = nodeId
     this.#image = image
     this.#others = others

@@ -17,7 +17,7 @@ import {
 } from '../../wire/generated/02-list-offsets.ts'
 import type { GroupCoordinators } from '../coordinators/group-coordinators.ts'
 import type { Queries } from '../fetch/queries.ts'
-import type { BrokerQuestions } from '../inter-broker/broker-requests.ts'
+import type { BrokerRequests } from '../inter-broker/broker-requests.ts'
 
 const ANY_EPOCH = -1
 const CONSUMER = -1
@@ -50,7 +50,7 @@ export interface GroupLagsOptions {
   readonly coordinators: Pick<GroupCoordinators, 'forEachCommitted'>
   readonly routes: Pick<Routes, 'topicByName'>
   readonly queries: Pick<Queries, 'offsetFor'>
-  readonly others: Pick<BrokerQuestions, 'ask'>
+  readonly others: Pick<BrokerRequests, 'ask'>
 }
 
 /** Partitions by topic. */

@@ -21,7 +21,7 @@ const LONG_MS = 30_000
 /** Partitions of which coordinators are asked at once. */
 const ASKED_MAX = 1000
 
-export interface HeldReadersOptions {
+export interface HangingTransactionsOptions {
   readonly nodeId: number
   readonly image: MetadataImage
   readonly logs: () => Iterable<PartitionLog>
@@ -54,12 +54,12 @@ interface Holder {
   owner: TransactionState | null | undefined
 }
 
-export class HeldReaders {
-  readonly #options: HeldReadersOptions
+export class HangingTransactions {
+  readonly #options: HangingTransactionsOptions
   #holders = new Map<PartitionLog, Holder>()
   #nextMs = 0
 
-  constructor(options: HeldReadersOptions) {
+  constructor(options: HangingTransactionsOptions) {
     this.#options = options
   }
 

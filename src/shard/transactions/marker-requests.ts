@@ -13,7 +13,7 @@ import {
   readDescribeProducersResponse,
   writeDescribeProducersRequest,
 } from '../../wire/generated/61-describe-producers.ts'
-import type { Question } from '../inter-broker/broker-requests.ts'
+import type { BrokerRequest } from '../inter-broker/broker-requests.ts'
 
 /** The end of one transaction, in some partitions. */
 export interface MarkerBatch {
@@ -25,7 +25,7 @@ export interface MarkerBatch {
 export type MarkerErrors = (batch: MarkerBatch, at: TopicPartition) => ErrorCode
 
 /** WriteTxnMarkers for all of them. Brokers that know only version 1 take any epoch that is not too low. */
-export function writeMarkersQuestion(batches: readonly MarkerBatch[]): Question<MarkerErrors> {
+export function writeMarkersQuestion(batches: readonly MarkerBatch[]): BrokerRequest<MarkerErrors> {
   const markers = batches.map(markerOf)
   return {
     apiKey: writeTxnMarkersApi.key,
@@ -60,7 +60,10 @@ function markerOf({ end, partitions }: MarkerBatch): WritableTxnMarker {
 }
 
 /** DescribeProducers: whether the partition has an open transaction of that producer. Null if its leader does not say. */
-export function openTransactionQuestion({ topic, partition }: TopicPartition, id: number): Question<boolean | null> {
+export function openTransactionQuestion(
+  { topic, partition }: TopicPartition,
+  id: number,
+): BrokerRequest<boolean | null> {
   return {
     apiKey: describeProducersApi.key,
     apiVersion: describeProducersApi.maxVersion,

@@ -12,7 +12,7 @@ import type { MetadataImage } from '../../metadata/image.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { NO_BROKER } from '../../model/ids.ts'
 import type { PartitionRoute, Routes } from '../../storage/routes.ts'
-import type { BrokerQuestions } from '../inter-broker/broker-requests.ts'
+import type { BrokerRequests } from '../inter-broker/broker-requests.ts'
 import { type MarkerBatch, openTransactionQuestion, writeMarkersQuestion } from './marker-requests.ts'
 import type { MarkerAnswer } from './marker-writes.ts'
 import type { MarkerAsker } from './transaction-coordinator.ts'
@@ -41,7 +41,7 @@ export interface MarkerSenderOptions {
   /** Has a shard of this broker write it. Never rejects. */
   write: (route: PartitionRoute, marker: MarkerRequest) => Promise<MarkerAnswer>
   /** Connections for markers alone: what is asked behind them waits for disks and replicas. */
-  others: BrokerQuestions
+  others: BrokerRequests
   /** Has a tick run soon. */
   wake: () => void
 }

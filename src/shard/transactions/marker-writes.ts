@@ -13,7 +13,7 @@ import type { RecordBatchBuilder } from '../../wire/record-batch-builder.ts'
 import type { CoordinatorHost } from '../coordinators/coordinator.ts'
 import type { GroupCoordinator } from '../coordinators/group-coordinator.ts'
 import { WriteMarkerAnswer, WriteMarkerMessage } from '../cross-shard/messages/write-marker.ts'
-import type { Peers } from '../cross-shard/shard-channels.ts'
+import type { ShardChannels } from '../cross-shard/shard-channels.ts'
 
 export interface MarkerWritesOptions {
   shardIndex: number
@@ -26,7 +26,7 @@ export interface MarkerWritesOptions {
   sync: (log: PartitionLog) => Promise<void>
   /** The coordinator of groups that has the partition; undefined if it is not here. */
   groupsOf: (route: PartitionRoute) => GroupCoordinator | undefined
-  peers: Peers
+  peers: ShardChannels
   metadataVersion: () => number
   wake: () => void
 }

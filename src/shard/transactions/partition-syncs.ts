@@ -3,10 +3,10 @@
 //
 // Owner: the shard of the coordinators. Every replica in the ISR is asked, because any of them may lead after a power cut. The request is
 // ListOffsets with a mark of ours. Apache Kafka's brokers do not know it: they sync when they see fit, and their replicas count as they are.
-// Replicas that join the ISR later sync by themselves: see `LeaderFetcher`.
+// Replicas that join the ISR later sync by themselves: see `ReplicaFetcher`.
 import type { TopicPartition } from '../../coordinator/transactions/border.ts'
 import type { Clock } from '../../lib/env.ts'
-import { READS_ALL } from '../../log/read/commit-limit.ts'
+import { LOG_END } from '../../log/read/commit-limit.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { lossAgeOfTimestamp, lossOfTimestamp, REPLICA_SYNCED, SYNCED } from '../../model/offset-marks.ts'
@@ -17,7 +17,7 @@ import {
   writeListOffsetsRequest,
 } from '../../wire/generated/02-list-offsets.ts'
 import type { Queries } from '../fetch/queries.ts'
-import type { BrokerQuestions } from '../inter-broker/broker-requests.ts'
+import type { BrokerRequests } from '../inter-broker/broker-requests.ts'
 
 const SYNC_MS_MAX = 15_000
 const PAUSE_MS = 50
@@ -32,7 +32,7 @@ export interface PartitionSyncsOptions {
   /** Whether each record of the topic is synced before it is acknowledged. */
   isDurable: (topic: string) => boolean
   queries: Queries
-  others: BrokerQuestions
+  others: BrokerRequests
 }
 
 interface Replica extends TopicPartition {
@@ -94,7 +94,7 @@ export class PartitionSyncs {
     const asked = replicas.map(async (replica) => {
       const route = routes.topicByName(replica.topic)?.partitions[replica.partition]
       if (route === undefined) return
-      const { error, timestamp } = await queries.offsetFor(route, REPLICA_SYNCED, ANY_EPOCH, READS_ALL)
+      const { error, timestamp } = await queries.offsetFor(route, REPLICA_SYNCED, ANY_EPOCH, LOG_END)
       if (error === ErrorCode.None) synced.set(keyOf(replica), this.#lossOf(REPLICA_SYNCED, timestamp))
     })
     await Promise.all(asked)

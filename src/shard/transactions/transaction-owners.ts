@@ -8,7 +8,7 @@ import { ErrorCode } from '../../model/error-codes.ts'
 import { TRANSACTIONS_TOPIC } from '../../model/ids.ts'
 import type { TransactionState } from '../../wire/generated/65-describe-transactions.ts'
 import type { ListTransactionsRequest } from '../../wire/generated/66-list-transactions.ts'
-import type { BrokerQuestions } from '../inter-broker/broker-requests.ts'
+import type { BrokerRequests } from '../inter-broker/broker-requests.ts'
 
 /** Of transactions that have not ended in every partition. */
 const OPEN_STATES = ['Ongoing', 'PrepareCommit', 'PrepareAbort']
@@ -18,7 +18,7 @@ export interface TransactionOwnersOptions {
   readonly image: MetadataImage
   /** For the ids that this broker coordinates. */
   readonly own: (apiVersion: number) => CoordinatorCalls
-  readonly others: BrokerQuestions
+  readonly others: BrokerRequests
 }
 
 export class TransactionOwners {

@@ -13,9 +13,9 @@ import type { PartitionRoute, Routes } from '../../storage/routes.ts'
 import type { CoordinatorRequests } from '../coordinators/coordinator-requests.ts'
 import type { Queries } from '../fetch/queries.ts'
 import type { BrokerLinks } from '../inter-broker/broker-links.ts'
-import { BrokerQuestions } from '../inter-broker/broker-requests.ts'
-import { QUESTION_VERSION, TransactionQuestions } from '../produce/verification-requests.ts'
-import { HeldReaders } from './hanging-transactions.ts'
+import { BrokerRequests } from '../inter-broker/broker-requests.ts'
+import { QUESTION_VERSION, VerificationRequests } from '../produce/verification-requests.ts'
+import { HangingTransactions } from './hanging-transactions.ts'
 import { MarkerSender } from './marker-sender.ts'
 import type { MarkerAnswer } from './marker-writes.ts'
 import { PartitionSyncs } from './partition-syncs.ts'
@@ -53,18 +53,18 @@ export interface TransactionsOptions {
 
 export class Transactions {
   readonly coordinators: TransactionCoordinators
-  readonly questions: TransactionQuestions
-  readonly heldReaders: HeldReaders
+  readonly questions: VerificationRequests
+  readonly heldReaders: HangingTransactions
   readonly #markers: MarkerSender
   /** Questions that are answered soon, and markers, which wait for disks and replicas. */
-  readonly #questioned: BrokerQuestions
-  readonly #marked: BrokerQuestions
+  readonly #questioned: BrokerRequests
+  readonly #marked: BrokerRequests
 
   constructor(options: TransactionsOptions) {
     const { nodeId, image, routes, settings, clock, links, nowMs, wake } = options
     const asked = { image, listenerName: settings['inter.broker.listener.name'], links, nowMs, wake }
-    this.#questioned = new BrokerQuestions({ ...asked, idleMsMax: IDLE_MS_MAX })
-    this.#marked = new BrokerQuestions({ ...asked, idleMsMax: IDLE_MS_MAX, answerMsMax: MARKER_MS_MAX })
+    this.#questioned = new BrokerRequests({ ...asked, idleMsMax: IDLE_MS_MAX })
+    this.#marked = new BrokerRequests({ ...asked, idleMsMax: IDLE_MS_MAX, answerMsMax: MARKER_MS_MAX })
     const { writeMarker: write, isDurable, queries, takeProducerId } = options
     this.#markers = new MarkerSender({ nodeId, image, routes, write, others: this.#marked, wake })
     const syncs = new PartitionSyncs({ nodeId, image, routes, clock, isDurable, queries, others: this.#marked })
@@ -81,8 +81,8 @@ export class Transactions {
     })
     const ownCalls = (apiVersion: number) => options.requests().ownCalls(TRANSACTIONS_TOPIC, apiVersion)
     const owners = new TransactionOwners({ nodeId, image, own: ownCalls, others: this.#questioned })
-    this.heldReaders = new HeldReaders({ nodeId, image, logs: options.logs, owners, log: options.log })
-    this.questions = new TransactionQuestions({
+    this.heldReaders = new HangingTransactions({ nodeId, image, logs: options.logs, owners, log: options.log })
+    this.questions = new VerificationRequests({
       nodeId,
       image,
       own: () => ownCalls(QUESTION_VERSION),

@@ -16,7 +16,7 @@ export interface ShardDirectories {
   readonly isLost: boolean
 }
 
-export interface OwnDirectoryOptions {
+export interface ShardDirectoryOptions {
   /** Undefined: there is one log directory. */
   directories: ShardDirectories | undefined
   /** Lets go of all that is there: once. */
@@ -27,11 +27,11 @@ export interface OwnDirectoryOptions {
   onFatal: (error: Error) => void
 }
 
-export class OwnDirectory {
-  readonly #options: OwnDirectoryOptions
+export class ShardDirectory {
+  readonly #options: ShardDirectoryOptions
   isLost = false
 
-  constructor(options: OwnDirectoryOptions) {
+  constructor(options: ShardDirectoryOptions) {
     this.#options = options
   }
 

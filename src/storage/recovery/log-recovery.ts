@@ -35,7 +35,7 @@ export interface RecoveryOptions extends WalkOptions {
   checkpointRow: PartitionCheckpoint | undefined
   /** Records before it are deleted, and segments without others may be gone. */
   logStartOffset: number
-  /** See `JournalControls`. */
+  /** See `JournalEntries`. */
   restartOffset: number | null
   /** The caller has seen that the log has no directory, so none is looked for. */
   hasNoDirectory?: boolean

@@ -26,7 +26,7 @@ import type { Drainer } from '../write/drainer.ts'
 import {
   type ControlsByPartition,
   concernsFiles,
-  type JournalControls,
+  type JournalEntries,
   logStartOf,
   NO_CONTROLS,
 } from '../write/journal-entries.ts'
@@ -186,7 +186,7 @@ export async function beginAgain(
   { drainer }: { drainer: Pick<Drainer, 'drainTo'> },
   log: PartitionLog,
   starts: ReadonlyMap<string, number>,
-  control: JournalControls,
+  control: JournalEntries,
   rows: Rows,
 ): Promise<void> {
   const { topic, topicId, partition } = log.identity
@@ -210,7 +210,7 @@ export async function beginAgain(
 function takeLastEpoch(
   log: PartitionLog,
   checkpointRow: PartitionCheckpoint | undefined,
-  controls: JournalControls,
+  controls: JournalEntries,
 ): void {
   const { endOffset, leaderEpochs } = log
   const isInRow = checkpointRow !== undefined && controls.restartOffset === null && endOffset <= controls.cutOffset

@@ -9,17 +9,17 @@ import { batchHeaders } from '../../log/segment/index-files.ts'
 import { Segment } from '../../log/segment/segment.ts'
 import type { Tail } from '../../log/tail.ts'
 import type { Drainer } from '../write/drainer.ts'
-import type { ControlRecords } from '../write/journal-entry-writer.ts'
+import type { JournalEntryWriter } from '../write/journal-entry-writer.ts'
 
-export interface TailCutsOptions {
+export interface TailTruncationsOptions {
   readonly drainer: Pick<Drainer, 'isWriting' | 'onCut'>
-  readonly records: Pick<ControlRecords, 'write'>
+  readonly records: Pick<JournalEntryWriter, 'write'>
   /** Null if the segment is gone. */
   readonly withFile: <Result>(segment: Segment, use: (file: DiskFile) => Promise<Result>) => Promise<Result | null>
 }
 
 /** Cuts the log before the batch that holds `offset`. Resolves to false if that takes more. */
-export async function cutTail(log: PartitionLog, offset: number, options: TailCutsOptions): Promise<boolean> {
+export async function cutTail(log: PartitionLog, offset: number, options: TailTruncationsOptions): Promise<boolean> {
   const { drainer, records } = options
   const { tail, active } = log
   const index = tail?.indexOf(offset) ?? -1
@@ -50,7 +50,7 @@ function isCuttable(active: Segment, tail: Tail, index: number): boolean {
 }
 
 /** A segment that has counted the timestamps of the active one before the batch at `index`. Null if the log is gone. */
-async function timesBefore(active: Segment, tail: Tail, index: number, { withFile }: TailCutsOptions) {
+async function timesBefore(active: Segment, tail: Tail, index: number, { withFile }: TailTruncationsOptions) {
   const { baseOffset, position } = tail.at(index)
   const counted = new Segment(active.identity, active.baseOffset, 0)
   const times = active.timeIndex!

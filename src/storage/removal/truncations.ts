@@ -36,8 +36,8 @@ import type { DescriptorHolds } from '../../memory/descriptor-holds.ts'
 import type { FileChanges } from '../disk/file-changes.ts'
 import { rebuildTransactions } from '../transaction-recovery.ts'
 import type { Drainer } from '../write/drainer.ts'
-import type { ControlRecords } from '../write/journal-entry-writer.ts'
-import { cutTail, type TailCutsOptions } from './tail-truncations.ts'
+import type { JournalEntryWriter } from '../write/journal-entry-writer.ts'
+import { cutTail, type TailTruncationsOptions } from './tail-truncations.ts'
 
 export interface TruncationsOptions {
   disk: Disk
@@ -48,7 +48,7 @@ export interface TruncationsOptions {
   holds: DescriptorHolds
   drainer: Drainer
   fileChanges: FileChanges
-  records: ControlRecords
+  records: JournalEntryWriter
   /** Resolves when the log is journaled. */
   journaled: (log: PartitionLog) => Promise<void>
   /** The log may be direct again. */
@@ -65,7 +65,7 @@ interface SegmentCut {
 
 export class Truncations {
   readonly #options: TruncationsOptions
-  readonly #tailCuts: TailCutsOptions
+  readonly #tailCuts: TailTruncationsOptions
 
   constructor(options: TruncationsOptions) {
     this.#options = options

@@ -13,7 +13,7 @@ import { PartitionMap, type ReadonlyPartitionMap } from '../../model/partition-m
 import { type Uuid, uuidFromWords } from '../../model/uuid.ts'
 
 /** The control records of one partition, summed up. */
-export interface JournalControls {
+export interface JournalEntries {
   /** Where the log begins; 0 if nothing was deleted. */
   logStartOffset: number
   /** How far the log's segments are synced, though no row says so; 0 if that is not known. */
@@ -28,7 +28,7 @@ export interface JournalControls {
   restartOffset: number | null
 }
 
-export const NO_CONTROLS: JournalControls = {
+export const NO_CONTROLS: JournalEntries = {
   logStartOffset: 0,
   syncedOffset: 0,
   truncations: [],
@@ -38,20 +38,20 @@ export const NO_CONTROLS: JournalControls = {
 }
 
 /** Where the log begins. `storedStart` is what Kafka's file says: it may be from before a restart that only the journal knows. */
-export function logStartOf({ logStartOffset, restartOffset }: JournalControls, storedStart: number): number {
+export function logStartOf({ logStartOffset, restartOffset }: JournalEntries, storedStart: number): number {
   return restartOffset === null ? Math.max(logStartOffset, storedStart) : logStartOffset
 }
 
 /** Whether the records say something of the log's files. A leader epoch does not. */
-export function concernsFiles({ logStartOffset, syncedOffset, truncations }: JournalControls): boolean {
+export function concernsFiles({ logStartOffset, syncedOffset, truncations }: JournalEntries): boolean {
   return logStartOffset > 0 || syncedOffset > 0 || truncations.length > 0
 }
 
-export type ControlsByPartition = ReadonlyPartitionMap<JournalControls>
+export type ControlsByPartition = ReadonlyPartitionMap<JournalEntries>
 
 /** Puts together what the records say, in the order of the journal. */
 export class ControlsFound {
-  readonly #byPartition = new PartitionMap<JournalControls>()
+  readonly #byPartition = new PartitionMap<JournalEntries>()
 
   get byPartition(): ControlsByPartition {
     return this.#byPartition
@@ -87,7 +87,7 @@ export class ControlsFound {
     }
   }
 
-  #of(topicId: Uuid, partition: number): JournalControls {
+  #of(topicId: Uuid, partition: number): JournalEntries {
     let controls = this.#byPartition.get(topicId, partition)
     if (controls === undefined) {
       controls = { ...NO_CONTROLS, truncations: [] }

@@ -8,17 +8,17 @@ import type { Pool } from '../../lib/pool.ts'
 import type { Batch } from '../../log/batch.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 
-export interface ControlRecordsOptions {
+export interface JournalEntryWriterOptions {
   journal: () => Journal
   batches: Pool<Batch>
   /** Has the journal look soon. */
   wake: () => void
 }
 
-export class ControlRecords {
-  readonly #options: ControlRecordsOptions
+export class JournalEntryWriter {
+  readonly #options: JournalEntryWriterOptions
 
-  constructor(options: ControlRecordsOptions) {
+  constructor(options: JournalEntryWriterOptions) {
     this.#options = options
   }
 

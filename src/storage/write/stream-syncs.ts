@@ -12,13 +12,13 @@ import type { PartitionLog } from '../../log/partition-log.ts'
 import type { Segment } from '../../log/segment/segment.ts'
 import type { SegmentEnd } from '../../log/write-state.ts'
 import type { JournalBypass } from './journal-bypass.ts'
-import type { ControlRecords } from './journal-entry-writer.ts'
+import type { JournalEntryWriter } from './journal-entry-writer.ts'
 import type { SegmentSyncs } from './segment-syncs.ts'
 
 export interface StreamSyncsOptions {
   syncs: SegmentSyncs
   bypass: JournalBypass
-  records: ControlRecords
+  records: JournalEntryWriter
   bounds: StreamBounds
   onSynced: () => void
   /** The log may be written again, after `isBehind`. */

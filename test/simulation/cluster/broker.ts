@@ -4,10 +4,14 @@
 
 import type { ControlPlane } from '../../../src/broker/control/control-plane.ts'
 import { RunRecordKeeper } from '../../../src/broker/directories/run-record.ts'
-import { PartitionChanges } from '../../../src/broker/lifecycle/alter-partition-manager.ts'
-import { BrokerSession, type SessionEffect, type SessionEvent } from '../../../src/broker/lifecycle/broker-lifecycle.ts'
+import { AlterPartitionManager } from '../../../src/broker/lifecycle/alter-partition-manager.ts'
+import {
+  BrokerLifecycle,
+  type LifecycleEffect,
+  type LifecycleEvent,
+} from '../../../src/broker/lifecycle/broker-lifecycle.ts'
 import { lastRunOf } from '../../../src/broker/registration.ts'
-import type { AnswerOf, CommandOf, CommandType, Registration } from '../../../src/controller/commands.ts'
+import type { CommandOf, CommandType, Registration, ResultOf } from '../../../src/controller/commands.ts'
 import { registeredFeatures } from '../../../src/controller/features.ts'
 import { syncLastRun } from '../../../src/journal/files.ts'
 import { isWithoutRoom, PatientDisk } from '../../../src/lib/patient-disk.ts'
@@ -155,8 +159,8 @@ class BrokerProcess {
   readonly #broker: SimulatedBroker
   readonly #run: number
   readonly #incarnationId: string
-  readonly #session: BrokerSession
-  #changes: PartitionChanges | null = null
+  readonly #session: BrokerLifecycle
+  #changes: AlterPartitionManager | null = null
   /** The control thread's. */
   readonly #patient: PatientDisk
   #keeper: RunRecordKeeper | null = null
@@ -178,7 +182,7 @@ class BrokerProcess {
     this.#patient = new PatientDisk(envOf(world, broker.disk))
     this.#incarnationId = uuid(broker.id * 100_000 + run)
     const times = { intervalMs: 200, sessionMs: world.sessionMs, registrationMs: 600_000, directoryFailureMs: 600_000 }
-    this.#session = new BrokerSession(times, world.agenda.nowMs)
+    this.#session = new BrokerLifecycle(times, world.agenda.nowMs)
   }
 
   start(): void {
@@ -287,7 +291,7 @@ class BrokerProcess {
       rack: null,
       logDirs: [directoryIdOf(id)],
     }
-    this.#changes = new PartitionChanges({
+    this.#changes = new AlterPartitionManager({
       clock: envOf(this.#world, disk).clock,
       image,
       channel: { request: (_api, request) => this.#alterPartition(request as never) as never },
@@ -395,14 +399,14 @@ class BrokerProcess {
 
   // ---- What it says to the controller
 
-  #step(event: SessionEvent): void {
+  #step(event: LifecycleEvent): void {
     if (this.#hasEnded || this.#registration === null) return
-    const effects: SessionEffect[] = []
+    const effects: LifecycleEffect[] = []
     this.#session.step(event, this.#world.agenda.nowMs, effects)
     for (const effect of effects) this.#carryOut(effect)
   }
 
-  #carryOut(effect: SessionEffect): void {
+  #carryOut(effect: LifecycleEffect): void {
     const brokerId = this.#broker.id
     switch (effect.type) {
       case 'register':
@@ -460,14 +464,14 @@ class BrokerProcess {
   }
 
   /** Null: there is no answer in time. The request may have been carried out all the same. */
-  #ask<Type extends CommandType>(type: Type, command: CommandOf<Type>): Promise<AnswerOf<Type> | null> {
+  #ask<Type extends CommandType>(type: Type, command: CommandOf<Type>): Promise<ResultOf<Type> | null> {
     const { network, agenda, brokers } = this.#world
     const { id } = this.#broker
     const controller = brokers.find((broker) => broker.id === this.#activeId)
     if (controller === undefined) return Promise.resolve(null)
     return new Promise((resolve) => {
       agenda.after(ANSWER_MS_MAX, () => resolve(null))
-      const answer = (answered: AnswerOf<Type> | null) =>
+      const answer = (answered: ResultOf<Type> | null) =>
         network.after(() => {
           if (!network.areDivided(id, controller.id)) resolve(answered)
         })

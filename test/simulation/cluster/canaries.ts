@@ -7,7 +7,7 @@ import { ENTRY_TRUNCATE } from '../../../src/log/entry-kinds.ts'
 import { PartitionLog } from '../../../src/log/partition-log.ts'
 import { Leader } from '../../../src/replication/leader.ts'
 import { LogManager } from '../../../src/storage/log-manager.ts'
-import { ControlRecords } from '../../../src/storage/write/journal-entry-writer.ts'
+import { JournalEntryWriter } from '../../../src/storage/write/journal-entry-writer.ts'
 import { FakeFile } from '../../raft/fake-disk.ts'
 import { replaceMethod } from '../replace-method.ts'
 
@@ -48,10 +48,10 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     firstSeed: 5,
     install: () =>
       replaceMethod(
-        ControlRecords.prototype,
+        JournalEntryWriter.prototype,
         'write',
-        (original: ControlRecords['write']) =>
-          async function (this: ControlRecords, ...args: Parameters<ControlRecords['write']>) {
+        (original: JournalEntryWriter['write']) =>
+          async function (this: JournalEntryWriter, ...args: Parameters<JournalEntryWriter['write']>) {
             const [, kind, , apply] = args
             if (kind !== ENTRY_TRUNCATE) return original.apply(this, args)
             apply()

@@ -1,7 +1,7 @@
 // The controllers of the simulated cluster: every broker's node has one. Here is what they have committed together, and the way to the one
 // that is active. Nothing of it is decided here.
 import type { ControlPlane } from '../../../src/broker/control/control-plane.ts'
-import type { AnswerOf, CommandOf, CommandType, NewTopic } from '../../../src/controller/commands.ts'
+import type { CommandOf, CommandType, NewTopic, ResultOf } from '../../../src/controller/commands.ts'
 import { type MetadataBatch, MetadataImage } from '../../../src/metadata/image.ts'
 import { imageRecords } from '../../../src/metadata/image-records.ts'
 import type { MetadataRecord } from '../../../src/wire/generated/metadata-records.ts'
@@ -50,7 +50,7 @@ export class Controllers {
   }
 
   /** By way of the active controller. Null: there is none, or it has lost its office meanwhile. */
-  async ask<Type extends CommandType>(type: Type, command: CommandOf<Type>): Promise<AnswerOf<Type> | null> {
+  async ask<Type extends CommandType>(type: Type, command: CommandOf<Type>): Promise<ResultOf<Type> | null> {
     return (await this.active?.submit(type, command).catch(() => null)) ?? null
   }
 

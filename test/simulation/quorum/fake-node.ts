@@ -2,7 +2,7 @@
 import { LogOutline, type LogState } from '../../../src/raft/machine/log-outline.ts'
 import type { ElectionState, QuorumEffect, QuorumEvent } from '../../../src/raft/machine/quorum-border.ts'
 import { QuorumMachine } from '../../../src/raft/machine/quorum-machine.ts'
-import type { FetchAnswer, LogBatch, QuorumAnswer, QuorumRequest } from '../../../src/raft/machine/quorum-messages.ts'
+import type { FetchAnswer, LogBatch, QuorumRequest, QuorumResponse } from '../../../src/raft/machine/quorum-messages.ts'
 import type { Voter } from '../../../src/raft/machine/replicas.ts'
 import type { SnapshotId } from '../../../src/raft/machine/snapshot-id.ts'
 import { type Surroundings, TIMES } from './surroundings.ts'
@@ -300,10 +300,10 @@ export class FakeNode {
       size: 3,
       position,
       bytes: new Uint8Array(1),
-    } as QuorumAnswer)
+    } as QuorumResponse)
   }
 
-  #withRecords(answer: QuorumAnswer): QuorumAnswer {
+  #withRecords(answer: QuorumResponse): QuorumResponse {
     if (answer.type !== 'fetch' || answer.recordsFrom < 0) return answer
     const all = this.disk.batches
     let first = all.length

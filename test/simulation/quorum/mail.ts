@@ -1,5 +1,5 @@
 // The network of the simulation: it loses, delays and repeats messages, and separates nodes.
-import type { QuorumAnswer, QuorumRequest } from '../../../src/raft/machine/quorum-messages.ts'
+import type { QuorumRequest, QuorumResponse } from '../../../src/raft/machine/quorum-messages.ts'
 import type { Agenda } from '../agenda.ts'
 import type { Climate } from './climate.ts'
 import type { FakeNode } from './fake-node.ts'
@@ -79,7 +79,7 @@ export class Mail {
     if (isRepeated) this.#agenda.after(this.#chance() * REPEATED_MS_MAX, deliver)
   }
 
-  answer(by: FakeNode, ticket: number, answer: QuorumAnswer): void {
+  answer(by: FakeNode, ticket: number, answer: QuorumResponse): void {
     const asked = this.#asked.get(ticket)
     if (asked === undefined) return
     this.#asked.delete(ticket)

@@ -17,7 +17,7 @@
 import { NO_BROKER } from '../../../src/model/ids.ts'
 import { ZERO_UUID } from '../../../src/model/uuid.ts'
 import type { QuorumEffect } from '../../../src/raft/machine/quorum-border.ts'
-import type { LogBatch, QuorumAnswer, QuorumRequest } from '../../../src/raft/machine/quorum-messages.ts'
+import type { LogBatch, QuorumRequest, QuorumResponse } from '../../../src/raft/machine/quorum-messages.ts'
 import type { Voter } from '../../../src/raft/machine/replicas.ts'
 import type { SnapshotId } from '../../../src/raft/machine/snapshot-id.ts'
 import { uuid } from '../../metadata/records.ts'
@@ -206,7 +206,7 @@ export class Stage implements Surroundings {
     })
   }
 
-  answer(by: FakeNode, ticket: number, answer: QuorumAnswer): void {
+  answer(by: FakeNode, ticket: number, answer: QuorumResponse): void {
     const asked = this.#asked.get(ticket)
     if (asked === undefined) return
     this.#asked.delete(ticket)

@@ -1,6 +1,6 @@
 // A node of the simulation has this around it, instead of a machine with disks, a clock and connections.
 import type { QuorumEffect } from '../../../src/raft/machine/quorum-border.ts'
-import type { QuorumAnswer, QuorumRequest } from '../../../src/raft/machine/quorum-messages.ts'
+import type { QuorumRequest, QuorumResponse } from '../../../src/raft/machine/quorum-messages.ts'
 import type { QuorumTimes } from '../../../src/raft/machine/quorum-node.ts'
 import type { Voter } from '../../../src/raft/machine/replicas.ts'
 import type { SnapshotId } from '../../../src/raft/machine/snapshot-id.ts'
@@ -29,7 +29,7 @@ export interface Surroundings {
   /** The node is stepped at `atMs`, unless it is before. */
   wakeAt(node: FakeNode, atMs: number): void
   send(from: FakeNode, toId: number, ticket: number, request: QuorumRequest): void
-  answer(by: FakeNode, ticket: number, answer: QuorumAnswer): void
+  answer(by: FakeNode, ticket: number, answer: QuorumResponse): void
   snapshotOf(id: SnapshotId): Snapshot
   onEffect(node: FakeNode, effect: QuorumEffect): void
   onCommitted(node: FakeNode): void

@@ -1,7 +1,7 @@
 // A quorum under faults: nodes that crash and lose what they had not synced, pauses, replaced disks, and a network that loses, delays,
 // repeats and separates. The same seed gives the same history.
 import type { QuorumEffect } from '../../../src/raft/machine/quorum-border.ts'
-import type { QuorumAnswer, QuorumRequest } from '../../../src/raft/machine/quorum-messages.ts'
+import type { QuorumRequest, QuorumResponse } from '../../../src/raft/machine/quorum-messages.ts'
 import { isSameReplica, type Voter } from '../../../src/raft/machine/replicas.ts'
 import type { SnapshotId } from '../../../src/raft/machine/snapshot-id.ts'
 import { uuid } from '../../metadata/records.ts'
@@ -134,7 +134,7 @@ export class World implements Surroundings {
     this.#mail.send(from, toId, ticket, request)
   }
 
-  answer(by: FakeNode, ticket: number, answer: QuorumAnswer): void {
+  answer(by: FakeNode, ticket: number, answer: QuorumResponse): void {
     this.#mail.answer(by, ticket, answer)
   }
 

@@ -3,8 +3,12 @@
 import { type ControllerChannel, NoControllerError } from '../../../src/broker/control/controller-channel.ts'
 import { BrokerRun } from '../../../src/broker/directories/broker-run.ts'
 import type { DataDirectories } from '../../../src/broker/directories/data-directories.ts'
-import { type IsrAsker, PartitionChanges } from '../../../src/broker/lifecycle/alter-partition-manager.ts'
-import { BrokerSession, type SessionEffect, type SessionEvent } from '../../../src/broker/lifecycle/broker-lifecycle.ts'
+import { AlterPartitionManager, type IsrAsker } from '../../../src/broker/lifecycle/alter-partition-manager.ts'
+import {
+  BrokerLifecycle,
+  type LifecycleEffect,
+  type LifecycleEvent,
+} from '../../../src/broker/lifecycle/broker-lifecycle.ts'
 import { lastRunOf } from '../../../src/broker/registration.ts'
 import { registeredFeatures } from '../../../src/controller/features.ts'
 import type { Env } from '../../../src/lib/env.ts'
@@ -82,7 +86,7 @@ export class Broker implements ShardHost {
   /** Since it registered last its machine has lost power; and its disk has lost records. */
   hasLostPower = false
   hasLost = false
-  #session = new BrokerSession(TIMES, 0)
+  #session = new BrokerLifecycle(TIMES, 0)
   /** What a process leaves on the disk for the next. */
   #record: RunRecord | null = null
   #cleanEpoch: number | null = null
@@ -91,7 +95,7 @@ export class Broker implements ShardHost {
   #isServing = false
   /** Before there is a shard, which has its own. */
   #image = new MetadataImage()
-  #changes: PartitionChanges | null = null
+  #changes: AlterPartitionManager | null = null
   #held: (() => void)[] = []
   #isTicking = false
   #wakeAtMs = Number.POSITIVE_INFINITY
@@ -138,7 +142,7 @@ export class Broker implements ShardHost {
     this.isUp = true
     this.run++
     this.#isStopping = false
-    this.#session = new BrokerSession(TIMES, this.nowMs)
+    this.#session = new BrokerLifecycle(TIMES, this.nowMs)
     this.#image = new MetadataImage()
     this.#image.begin(this.#world.controllers.image.copy())
     const process = this.#newProcess()
@@ -315,9 +319,9 @@ export class Broker implements ShardHost {
     this.#step({ type: 'applied', offset: batch.offset })
   }
 
-  #step(event: SessionEvent): void {
+  #step(event: LifecycleEvent): void {
     const { run } = this
-    const effects: SessionEffect[] = []
+    const effects: LifecycleEffect[] = []
     this.#session.step(event, this.nowMs, effects)
     for (const effect of effects) if (run === this.run) this.#carryOut(effect)
     if (run !== this.run) return
@@ -327,12 +331,12 @@ export class Broker implements ShardHost {
     this.later(this.#stepAtMs - this.nowMs, () => this.#step({ type: 'time' }))
   }
 
-  #carryOut(effect: SessionEffect): void {
+  #carryOut(effect: LifecycleEffect): void {
     const { controllers } = this.#world
     switch (effect.type) {
       case 'register': {
         const registration = this.#registration()
-        this.#ask<SessionEvent>(
+        this.#ask<LifecycleEvent>(
           (answer) =>
             controllers.submit('register-broker', registration, (result) => {
               const brokerEpoch = result.refusal === null ? result.brokerEpoch : NO_EPOCH
@@ -351,7 +355,7 @@ export class Broker implements ShardHost {
           offlineLogDirs: [...offlineLogDirs],
           cordonedLogDirs: cordonedLogDirs === null ? null : [...cordonedLogDirs],
         }
-        this.#ask<SessionEvent>(
+        this.#ask<LifecycleEvent>(
           (answer) =>
             controllers.submit('heartbeat', heartbeat, (result) => {
               if (result.refusal === null) answer({ type: 'heard', error: ErrorCode.None, ...result })
@@ -435,7 +439,7 @@ export class Broker implements ShardHost {
   #open(): void {
     const shard = new Shard(this, this.#image.copy())
     this.shard = shard
-    this.#changes = new PartitionChanges({
+    this.#changes = new AlterPartitionManager({
       clock: { nowMs: () => this.nowMs, wallMs: () => this.nowMs, sleep: (ms) => this.#sleep(ms) },
       image: shard.image,
       channel: {

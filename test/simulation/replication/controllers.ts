@@ -2,7 +2,7 @@
 // and nobody is answered. The next one begins with what is committed.
 //
 // The quorum that commits is simulated in ../quorum.
-import type { AnswerOf, CommandOf, CommandType } from '../../../src/controller/commands.ts'
+import type { CommandOf, CommandType, ResultOf } from '../../../src/controller/commands.ts'
 import { Controller } from '../../../src/controller/controller.ts'
 import type { ControllerSettings } from '../../../src/controller/state.ts'
 import { type MetadataBatch, MetadataImage } from '../../../src/metadata/image.ts'
@@ -54,7 +54,7 @@ export class Controllers {
   submit<Type extends CommandType>(
     type: Type,
     command: CommandOf<Type>,
-    onAnswer: (answer: AnswerOf<Type>) => void,
+    onAnswer: (answer: ResultOf<Type>) => void,
   ): void {
     const controller = this.#active
     if (controller === null) return

@@ -9,7 +9,7 @@ import { loadSettings, type Settings } from '../../../src/config/settings.ts'
 import { Pool } from '../../../src/lib/pool.ts'
 import { Batch } from '../../../src/log/batch.ts'
 import type { PartitionLog } from '../../../src/log/partition-log.ts'
-import { limitOf, type ReaderKind } from '../../../src/log/read/commit-limit.ts'
+import { type FetchIsolation, limitOf } from '../../../src/log/read/commit-limit.ts'
 import { Segment } from '../../../src/log/segment/segment.ts'
 import { type ImageCopy, type MetadataBatch, MetadataImage } from '../../../src/metadata/image.ts'
 import { ErrorCode } from '../../../src/model/error-codes.ts'
@@ -22,9 +22,12 @@ import { PartitionReads, type PartitionReadsOptions } from '../../../src/shard/f
 import type { BrokerLinks } from '../../../src/shard/inter-broker/broker-links.ts'
 import type { AppendCaller } from '../../../src/shard/produce/append.ts'
 import { Appends, type AppendsOptions } from '../../../src/shard/produce/appends.ts'
-import { TrustedRuns, type TrustedRunsOptions } from '../../../src/shard/replica/follower-appends.ts'
+import { FollowerAppends, type FollowerAppendsOptions } from '../../../src/shard/replica/follower-appends.ts'
 import { IsrChanges } from '../../../src/shard/replica/isr-changes.ts'
-import { FollowerFetches, type FollowerFetchesOptions } from '../../../src/shard/replica/replica-fetcher-manager.ts'
+import {
+  ReplicaFetcherManager,
+  type ReplicaFetcherManagerOptions,
+} from '../../../src/shard/replica/replica-fetcher-manager.ts'
 import { ReplicationThrottles } from '../../../src/shard/replica/replication-throttles.ts'
 import { LogManager, type LogManagerOptions } from '../../../src/storage/log-manager.ts'
 import { Routes } from '../../../src/storage/routes.ts'
@@ -93,7 +96,7 @@ export class Shard {
   readonly #routes: Routes
   readonly #isr: IsrChanges
   readonly #fetches: Fetches
-  readonly #followers: FollowerFetches
+  readonly #followers: ReplicaFetcherManager
   readonly #appends: SpareAppends
   readonly #reader: Reader
   readonly #calls: CallPool<FetchCall>
@@ -176,12 +179,12 @@ export class Shard {
       recodings: { isIdle: true, has: () => false },
       checks: { isIdle: true },
     } as unknown as AppendsOptions)
-    const trustedRuns = new TrustedRuns({
+    const trustedRuns = new FollowerAppends({
       ...common,
       shardIndex: 0,
       arena,
       wallMs: () => 0,
-    } as unknown as TrustedRunsOptions)
+    } as unknown as FollowerAppendsOptions)
     const throttles = new ReplicationThrottles({
       nodeId,
       image,
@@ -196,7 +199,7 @@ export class Shard {
       replicas: { isr: this.#isr, deletions: { onFetch: nothing } },
       reader: {
         isInMemory: () => true,
-        readMemory: (log: PartitionLog, offset: number, _bytesMax: number, kind: ReaderKind) => {
+        readMemory: (log: PartitionLog, offset: number, _bytesMax: number, kind: FetchIsolation) => {
           const batches = this.#batchesFrom(log, offset, limitOf(log, kind))
           this.#found.set(++this.#reads, batches)
           tables.offset = this.#reads
@@ -229,7 +232,7 @@ export class Shard {
       wake,
     } as unknown as FetchesOptions)
     this.#calls = new CallPool(() => new FetchCall(this.#calls, allowAll), { callsMax: 100, bytesMax: 1 << 30 })
-    this.#followers = new FollowerFetches({
+    this.#followers = new ReplicaFetcherManager({
       shardIndex: 0,
       nodeId,
       settings: settingsOf(),
@@ -251,7 +254,7 @@ export class Shard {
       onFailure: (error: Error) => host.onFailure(error),
       nowMs: () => host.nowMs,
       wake,
-    } as unknown as FollowerFetchesOptions)
+    } as unknown as ReplicaFetcherManagerOptions)
     image.listen(this.manager)
     image.listen(throttles)
     image.listen(this.#followers)

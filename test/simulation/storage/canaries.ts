@@ -19,7 +19,7 @@ import { Routes } from '../../../src/storage/routes.ts'
 import { Storage } from '../../../src/storage/storage.ts'
 import { DirectWrites } from '../../../src/storage/write/direct-writes.ts'
 import { Drainer } from '../../../src/storage/write/drainer.ts'
-import { ControlRecords } from '../../../src/storage/write/journal-entry-writer.ts'
+import { JournalEntryWriter } from '../../../src/storage/write/journal-entry-writer.ts'
 import { PageCacheUse } from '../../../src/storage/write/page-cache-use.ts'
 import { SegmentSyncs } from '../../../src/storage/write/segment-syncs.ts'
 import { FakeDisk, FakeFile } from '../../raft/fake-disk.ts'
@@ -189,10 +189,10 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     firstSeed: 2,
     install: () =>
       replaceMethod(
-        ControlRecords.prototype,
+        JournalEntryWriter.prototype,
         'write',
-        (original: ControlRecords['write']) =>
-          async function (this: ControlRecords, ...args: Parameters<ControlRecords['write']>) {
+        (original: JournalEntryWriter['write']) =>
+          async function (this: JournalEntryWriter, ...args: Parameters<JournalEntryWriter['write']>) {
             const [, kind, , apply] = args
             if (kind !== ENTRY_LOG_START) return original.apply(this, args)
             apply()

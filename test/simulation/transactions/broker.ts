@@ -1,5 +1,5 @@
 // One broker: a process that comes and goes, and stands still now and then.
-import type { Question } from '../../../src/shard/inter-broker/broker-requests.ts'
+import type { BrokerRequest } from '../../../src/shard/inter-broker/broker-requests.ts'
 import type { Random } from '../../wire/support/random.ts'
 import type { Message } from '../replication/memory.ts'
 import type { Network } from './network.ts'
@@ -158,7 +158,7 @@ export class Broker implements NodeHost {
   }
 
   readonly others = {
-    ask: <Answer>(to: number, question: Question<Answer>): Promise<Answer | null> => {
+    ask: <Answer>(to: number, question: BrokerRequest<Answer>): Promise<Answer | null> => {
       const { apiKey, apiVersion } = question
       return new Promise((resolve) => {
         const run = this.#run
@@ -167,7 +167,7 @@ export class Broker implements NodeHost {
           const { network } = this.#world
           this.enter(() => resolve(answer === null ? null : question.read(network.readerOf(answer), apiVersion)))
         }
-        const writeBody: Question<Answer>['write'] = (writer, version) => question.write(writer, version)
+        const writeBody: BrokerRequest<Answer>['write'] = (writer, version) => question.write(writer, version)
         const isThere = () => run === this.#run
         this.#world.network.ask(this.id, to, { apiKey, apiVersion, write: writeBody }, onAnswer, isThere)
       })

@@ -36,15 +36,15 @@ import { Coordinators, type CoordinatorsOptions } from '../../../src/shard/coord
 import type { GroupCoordinator } from '../../../src/shard/coordinators/group-coordinator.ts'
 import { GroupCoordinators } from '../../../src/shard/coordinators/group-coordinators.ts'
 import type { Queries } from '../../../src/shard/fetch/queries.ts'
-import type { BrokerQuestions } from '../../../src/shard/inter-broker/broker-requests.ts'
+import type { BrokerRequests } from '../../../src/shard/inter-broker/broker-requests.ts'
 import type { AppendCaller } from '../../../src/shard/produce/append.ts'
 import { Produces, type ProducesOptions } from '../../../src/shard/produce/produces.ts'
 import {
   QUESTION_VERSION,
-  TransactionQuestions,
-  type TransactionQuestionsOptions,
+  VerificationRequests,
+  type VerificationRequestsOptions,
 } from '../../../src/shard/produce/verification-requests.ts'
-import { TrustedRuns, type TrustedRunsOptions } from '../../../src/shard/replica/follower-appends.ts'
+import { FollowerAppends, type FollowerAppendsOptions } from '../../../src/shard/replica/follower-appends.ts'
 import { activeProducers } from '../../../src/shard/reports/active-producers.ts'
 import { MarkerSender } from '../../../src/shard/transactions/marker-sender.ts'
 import { MarkerWrites, type MarkerWritesOptions } from '../../../src/shard/transactions/marker-writes.ts'
@@ -111,7 +111,7 @@ export interface NodeHost {
   /** Its records are not on other replicas yet. */
   onWritten(partition: Partition): void
   takeProducerId(): number
-  readonly others: Pick<BrokerQuestions, 'ask'>
+  readonly others: Pick<BrokerRequests, 'ask'>
 }
 
 export interface Produced {
@@ -146,7 +146,7 @@ export class Node {
   readonly #requests: CoordinatorRequests
   readonly #markers: MarkerSender
   readonly #writes: MarkerWrites
-  readonly #trustedRuns: TrustedRuns
+  readonly #trustedRuns: FollowerAppends
   readonly #search = new AbortedSearch(null as unknown as Disk, null as unknown as LoadedIndexes)
   readonly #replicas = new Map<PartitionLog, Replica>()
   readonly #context: Omit<ShardContext, 'apiVersion' | 'groups' | 'transactions'>
@@ -193,10 +193,10 @@ export class Node {
       others,
       wake,
     }
-    const questions = new TransactionQuestions({
+    const questions = new VerificationRequests({
       ...common,
       own: () => this.#requests.ownCalls(TRANSACTIONS_TOPIC, QUESTION_VERSION),
-    } as unknown as TransactionQuestionsOptions)
+    } as unknown as VerificationRequestsOptions)
     this.#produces = new Produces({
       ...common,
       storage,
@@ -204,12 +204,12 @@ export class Node {
       directory: { isLost: false },
       transactionQuestions: questions,
     } as unknown as ProducesOptions)
-    this.#trustedRuns = new TrustedRuns({
+    this.#trustedRuns = new FollowerAppends({
       ...common,
       ...storage,
       journal: () => ({ ...storage.journal, enqueue: nothing }),
       wallMs: () => clock.wallMs(),
-    } as unknown as TrustedRunsOptions)
+    } as unknown as FollowerAppendsOptions)
     const appendOwn: CoordinatorsOptions['appendOwn'] = (caller, index, route, offset, length, transaction) =>
       this.#produces.appendOwn(caller, index, route, offset, length, COMMIT_MS_MAX, transaction)
     const awaitCommitted: CoordinatorsOptions['awaitCommitted'] = (caller, index, route) =>

@@ -4,7 +4,7 @@ import { ErrorCode } from '../../../model/error-codes.ts'
 import type { HeartbeatRequest } from '../../../wire/generated/12-heartbeat.ts'
 import type { LeaveGroupRequest, MemberIdentity } from '../../../wire/generated/13-leave-group.ts'
 import type { Turn } from '../../turn.ts'
-import { refuseMember } from '../errors.ts'
+import { validateMember } from '../errors.ts'
 import type { GroupRequestEvent } from '../group-border.ts'
 import type { Groups } from '../groups.ts'
 import type { Group } from './group.ts'
@@ -33,7 +33,7 @@ export class Heartbeats {
     const group = this.#groups.find(groupId)
     if (!group) return ErrorCode.UnknownMemberId
     if (group.state === 'Dead') return ErrorCode.CoordinatorNotAvailable
-    const refusal = refuseMember(group, memberId, groupInstanceId)
+    const refusal = validateMember(group, memberId, groupInstanceId)
     if (refusal !== ErrorCode.None) return refusal
     if (generationId !== group.generation) return ErrorCode.IllegalGeneration
     this.#rebalances.renewSession(group.members.get(memberId)!)
@@ -70,7 +70,7 @@ export class Heartbeats {
     // An operator removes a static member by its name alone.
     const byName = memberId === '' && groupInstanceId !== null
     const id = byName ? (group.memberIdOfInstance.get(groupInstanceId) ?? '') : memberId
-    const refusal = refuseMember(group, id, groupInstanceId)
+    const refusal = validateMember(group, id, groupInstanceId)
     if (refusal === ErrorCode.None) this.#rebalances.drop(group, group.members.get(id)!)
     return refusal
   }

@@ -3,7 +3,7 @@
 import { ErrorCode } from '../../../model/error-codes.ts'
 import type { JoinGroupRequest, JoinGroupRequestProtocol } from '../../../wire/generated/11-join-group.ts'
 import type { Turn } from '../../turn.ts'
-import { appendRefusal, refuseMember } from '../errors.ts'
+import { appendError, validateMember } from '../errors.ts'
 import type { GroupMachineOptions, GroupRequestEvent } from '../group-border.ts'
 import { groupRecord } from '../group-records.ts'
 import type { Groups } from '../groups.ts'
@@ -125,7 +125,7 @@ export class Joins {
       this.#rebalances.admit(group, member, request.protocolType, event)
       return
     }
-    const refusal = refuseMember(group, memberId, groupInstanceId)
+    const refusal = validateMember(group, memberId, groupInstanceId)
     if (refusal !== ErrorCode.None) {
       this.#answer(event, { errorCode: refusal, memberId })
       return
@@ -189,7 +189,7 @@ export class Joins {
       if (group.members.get(member.id) !== member || member.join?.token !== event.token) return
       if (error !== 0) {
         this.#takeBack(group, member, old)
-        this.#answer(event, { errorCode: appendRefusal(error) })
+        this.#answer(event, { errorCode: appendError(error) })
         return
       }
       const skips = event.apiVersion >= SKIP_ASSIGNMENT_FROM

@@ -3,7 +3,7 @@
 import { ErrorCode } from '../../../model/error-codes.ts'
 import type { SyncGroupRequest } from '../../../wire/generated/14-sync-group.ts'
 import type { Turn } from '../../turn.ts'
-import { appendRefusal, refuseMember } from '../errors.ts'
+import { appendError, validateMember } from '../errors.ts'
 import type { GroupRequestEvent } from '../group-border.ts'
 import { groupRecord } from '../group-records.ts'
 import type { Groups } from '../groups.ts'
@@ -56,7 +56,7 @@ export class Syncs {
       if (group.storingGeneration === generation) group.storingGeneration = -1
       if (group.state !== 'CompletingRebalance' || group.generation !== generation) return
       if (error !== 0) {
-        this.#giveUp(group, appendRefusal(error), `its assignment was not written (error ${error})`)
+        this.#giveUp(group, appendError(error), `its assignment was not written (error ${error})`)
         return
       }
       group.transitionTo('Stable', this.#turn.wallMs)
@@ -86,7 +86,7 @@ function refuseSync(group: Group | undefined, request: SyncGroupRequest, apiVers
     return ErrorCode.InconsistentGroupProtocol
   if (!group || group.state === 'Empty') return ErrorCode.UnknownMemberId
   if (group.state === 'Dead') return ErrorCode.CoordinatorNotAvailable
-  const refusal = refuseMember(group, request.memberId, request.groupInstanceId)
+  const refusal = validateMember(group, request.memberId, request.groupInstanceId)
   if (refusal !== ErrorCode.None) return refusal
   if (generationId !== group.generation) return ErrorCode.IllegalGeneration
   if (differs(protocolType, group.protocolType) || differs(protocolName, group.protocolName))

@@ -1,6 +1,6 @@
 // A read of a partition of another shard.
 import { fromWords, highWord, lowWord } from '../../../lib/int64.ts'
-import { READS_COMMITTED } from '../../../log/read/commit-limit.ts'
+import { HIGH_WATERMARK } from '../../../log/read/commit-limit.ts'
 import type { PartitionData, PartitionFetch } from '../partition-fetch.ts'
 import { FETCH, FETCH_ANSWER } from './kinds.ts'
 import type { Message, Request } from './message.ts'
@@ -21,7 +21,7 @@ export class FetchMessage implements Request, PartitionFetch {
   lastFetchedEpoch = 0
   takesZstd = false
   /** See log/read/commit-limit.ts. */
-  readerKind = READS_COMMITTED
+  readerKind = HIGH_WATERMARK
   mustLead = true
   isFirstRead = false
   replicaId = -1

@@ -1,6 +1,6 @@
 // The offset for a timestamp, or for one of the marks below zero (model/offset-marks.ts).
 import { fromWords, highWord, lowWord } from '../../../lib/int64.ts'
-import { READS_COMMITTED } from '../../../log/read/commit-limit.ts'
+import { HIGH_WATERMARK } from '../../../log/read/commit-limit.ts'
 import { LIST_OFFSETS, LIST_OFFSETS_ANSWER } from './kinds.ts'
 import type { Message, Request } from './message.ts'
 
@@ -12,7 +12,7 @@ export class ListOffsetsMessage implements Request {
   timestamp = 0
   currentLeaderEpoch = 0
   /** Nothing beyond the reader's limit is found: see log/read/commit-limit.ts. */
-  readerKind = READS_COMMITTED
+  readerKind = HIGH_WATERMARK
 
   write(words: Int32Array, at: number): void {
     words[at] = LIST_OFFSETS

@@ -1,6 +1,6 @@
 // A reader that has all of a partition of another shard is told when there is more. That may take long, so it holds no credit.
 import { fromWords, highWord, lowWord } from '../../../lib/int64.ts'
-import { READS_COMMITTED } from '../../../log/read/commit-limit.ts'
+import { HIGH_WATERMARK } from '../../../log/read/commit-limit.ts'
 import { CANCEL, WATCH, WATCH_ANSWER } from './kinds.ts'
 import type { Message, Request } from './message.ts'
 
@@ -16,7 +16,7 @@ export class WatchMessage implements Request {
   changeCount = -1
   fetchOffset = 0
   /** See log/read/commit-limit.ts. */
-  readerKind = READS_COMMITTED
+  readerKind = HIGH_WATERMARK
   mustLead = true
 
   write(words: Int32Array, at: number): void {
