@@ -15,7 +15,7 @@ const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
   ['Node', /^(process\.roles|node\.id|broker\.(id|rack))$/],
   ['Cluster', /^(broker|initial\.broker|log\.dir\.failure|controller\.quorum|(millrace\.)?metadata)\./],
   ['Replication', /^(replica|auto\.leader|leader|unclean)\./],
-  ['Listeners', /listener|^security\.inter/],
+  ['Listeners', /listener|^security\.inter|^millrace\.http\./],
   [
     'Topics',
     /^(num\.partitions|default\.|min\.insync|auto\.create|delete\.topic|compression\.|message\.max|producer\.)/,
@@ -25,10 +25,11 @@ const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
   ['Retention', /^log\.(retention|cleanup|initial)\.|^millrace\.retention\./],
   ['Compaction', /^log\.cleaner\./],
   ['Consumer groups', /^(group|offsets?)\.|\.group\./],
+  ['Transactions', /transaction/],
   ['Connections and requests', /connection|request|fetch|output/],
   ['Threads and memory', /^millrace\.(shard|pin|arena)/],
-  ['Log lines', /^millrace\.log\./],
-  ['Others', /./],
+  ['Logging', /^millrace\.log\./],
+  ['Other settings', /./],
 ]
 
 /** The page with its tables replaced. Each stands between two comments that name it. */
@@ -58,7 +59,9 @@ function settingsTables(): string {
   }
   return [...sections]
     .filter(([, rows]) => rows.length > 0)
-    .map(([title, rows]) => [`### ${title}`, '', row('setting', 'default', 'values', ''), RULE, ...rows].join('\n'))
+    .map(([title, rows]) =>
+      [`### ${title}`, '', row('Setting', 'Default', 'Values', 'Description'), RULE, ...rows].join('\n'),
+    )
     .join('\n\n')
 }
 
@@ -66,17 +69,17 @@ function topicConfigsTable(): string {
   const rows = [...topicConfigs.values()].map(({ name, default: value, synonyms, documentation }: TopicConfig) =>
     row(code(name), code(value), synonyms.map((synonym) => code(synonym.name)).join(', '), documentation),
   )
-  return [row('config', 'default', 'set for all topics by', ''), RULE, ...rows].join('\n')
+  return [row('Config', 'Default', 'Broker setting', 'Description'), RULE, ...rows].join('\n')
 }
 
 function refusedTable(): string {
   const rows = Array.from(PROTECTIVE_SETTINGS, ([name, words]) => row(code(name), `It ${words}.`))
-  return [row('setting', 'why it stops the start'), '|---|---|', ...rows].join('\n')
+  return [row('Setting', 'Why it prevents startup'), '|---|---|', ...rows].join('\n')
 }
 
 function ignoredTable(): string {
   const rows = HARMLESS_SETTINGS.map(({ names, reason }) => row(names.map(code).join(', '), reason))
-  return [row('settings', 'why they are harmless'), '|---|---|', ...rows].join('\n')
+  return [row('Settings', 'Why they can be ignored'), '|---|---|', ...rows].join('\n')
 }
 
 const RULE = '|---|---|---|---|'

@@ -7,244 +7,261 @@ import type { KeyFacts, ValueOf } from './values.ts'
 const KAFKA_DEFINITIONS = {
   'process.roles': {
     default: 'broker,controller',
-    documentation: 'The roles of this node. A broker serves clients, controllers keep the metadata of the cluster.',
+    documentation:
+      'The KRaft roles of this node. A broker serves clients, and a controller stores the cluster metadata.',
   },
-  'node.id': { default: '1', documentation: 'The number of this node.' },
+  'node.id': { default: '1', documentation: 'The id of this node, unique in its cluster.' },
   'broker.id': { documentation: 'The older name of `node.id`.' },
-  'broker.rack': { documentation: 'Where the node stands. Replicas of a partition are spread over racks.' },
-  'broker.heartbeat.interval.ms': { documentation: 'How often a broker tells the active controller that it lives.' },
+  'broker.rack': {
+    documentation:
+      'The rack or zone of this broker, for rack awareness. The replicas of a partition are spread over racks.',
+  },
+  'broker.heartbeat.interval.ms': { documentation: 'How often a broker sends a heartbeat to the active controller.' },
   'broker.session.timeout.ms': {
-    documentation: 'A broker that was not heard of for this time leads nothing any more. Controllers decide by it.',
+    documentation: 'The controller fences a broker that sends no heartbeat for this long. Set it on the controllers.',
   },
   'initial.broker.registration.timeout.ms': {
-    documentation: 'A start fails if no controller has taken the broker in after this time.',
+    documentation: 'Startup fails if the broker cannot register with the active controller within this time.',
   },
   'log.dir.failure.timeout.ms': {
-    documentation: 'A broker ends if it could tell no controller for this time that a log directory has failed.',
+    documentation: 'A broker exits if it cannot report a failed log directory to the controller within this time.',
   },
   'controller.quorum.voters': {
     documentation:
-      'The controllers, as `id@host:port`, if they never change. The same on every node. If neither this nor `controller.quorum.bootstrap.servers` is set, no other node can join this one.',
+      'The voters of a static quorum, as `id@host:port`, the same on every node. If neither this nor `controller.quorum.bootstrap.servers` is set, no other node can join this one.',
   },
   'controller.quorum.bootstrap.servers': {
     documentation:
-      'Addresses of controllers, as `host:port`, if the metadata log says which nodes are controllers. It replaces `controller.quorum.voters`.',
+      'Controller addresses, as `host:port`, for a dynamic quorum (KIP-853). It replaces `controller.quorum.voters`.',
   },
   'controller.quorum.auto.join.enable': {
-    documentation:
-      'Whether a new controller asks for its vote by itself, if the metadata log says which nodes are controllers.',
+    documentation: 'Whether a new controller adds itself to the voters of a dynamic quorum.',
   },
   'controller.quorum.election.timeout.ms': {
-    documentation: 'A controller that finds no leader stands for election after this time, or up to twice as long.',
+    documentation:
+      'A controller that finds no quorum leader starts an election after this time, plus a random delay of up to the same.',
   },
   'controller.quorum.fetch.timeout.ms': {
-    documentation: 'A controller that could not fetch metadata from the leader for this time looks for another leader.',
+    documentation: 'A controller that cannot fetch from the quorum leader for this long looks for a new leader.',
   },
   'controller.quorum.request.timeout.ms': {
-    documentation: 'How long a node waits for the answer of a controller before it asks again.',
+    documentation: 'How long a node waits for a response from a controller before it retries.',
   },
   'metadata.log.dir': {
     documentation:
-      'The directory of the metadata log. If not set, the first of `log.dirs`. It gets partitions only if `log.dirs` names it too.',
+      'The directory of the metadata log. Defaults to the first of `log.dirs`. It holds partitions only if `log.dirs` lists it too.',
   },
-  'metadata.log.segment.bytes': { documentation: 'The size at which a new segment of the metadata log is begun.' },
+  'metadata.log.segment.bytes': { documentation: 'The segment size of the metadata log.' },
   'metadata.log.max.record.bytes.between.snapshots': {
-    documentation: 'After so much metadata log a snapshot takes its place.',
+    documentation: 'A metadata snapshot is written after this many bytes of metadata records.',
   },
   listeners: { default: 'PLAINTEXT://127.0.0.1:9092', documentation: 'Addresses to listen on, as `NAME://host:port`.' },
   'advertised.listeners': {
-    documentation: 'Addresses that clients are told to connect to. If not set, these are the `listeners`.',
+    documentation: 'Addresses that clients and other nodes are told to connect to. Defaults to `listeners`.',
   },
   'listener.security.protocol.map': {
-    documentation: 'The protocol of each listener name. Only PLAINTEXT is there yet.',
+    documentation: 'The security protocol of each listener name. Only PLAINTEXT is supported.',
   },
   'inter.broker.listener.name': { documentation: 'The listener that brokers use to reach each other.' },
   'security.inter.broker.protocol': {
-    documentation: 'The protocol that names this listener if `inter.broker.listener.name` is not set.',
+    documentation: 'Selects the inter-broker listener by its protocol if `inter.broker.listener.name` is not set.',
   },
   'controller.listener.names': {
     default: '',
-    documentation: 'The listeners that only controllers have. A broker names that of its controllers.',
+    documentation: 'The names of the controller listeners. A broker-only node sets it too, to reach the controllers.',
   },
-  'log.dir': { default: 'millrace-data', documentation: 'The data directory, if `log.dirs` is not set.' },
+  'log.dir': { default: 'millrace-data', documentation: 'The log directory, if `log.dirs` is not set.' },
   'log.dirs': {
     documentation:
-      'The data directories. A new partition goes where the fewest are. The broker ends if the first fails.',
+      'The log directories. A new partition goes to the one with the fewest partitions. The broker exits if the first one fails.',
   },
-  'num.partitions': { documentation: 'Partitions of a new topic whose creator gives no number.' },
-  'default.replication.factor': { documentation: 'Replicas of a new partition whose creator gives no number.' },
+  'num.partitions': { documentation: 'The default number of partitions of a new topic.' },
+  'default.replication.factor': { documentation: 'The default replication factor of a new topic.' },
   'min.insync.replicas': {
     documentation:
-      'Replicas that must have a batch before acks=all is answered. A partition with fewer replicas needs all of them.',
+      'The minimum ISR size at which a partition accepts writes with acks=all. It is capped at the replication factor.',
   },
   'replica.lag.time.max.ms': {
-    documentation: 'A replica that has lacked records of its leader for this time is no longer in sync.',
+    documentation: 'A follower that has not caught up with its leader for this long is removed from the ISR.',
   },
   'auto.leader.rebalance.enable': {
     documentation:
-      'Whether the first replica of a partition gets the leadership back when it is in sync again. Controllers decide it.',
+      'Whether leadership returns to the preferred leader once it is back in the ISR. Set it on the controllers.',
   },
   'leader.imbalance.check.interval.seconds': {
-    documentation: 'The time between two looks at who leads instead of it.',
+    documentation: 'How often the controller checks for partitions that are not led by their preferred leader.',
   },
   'unclean.leader.election.interval.ms': {
     documentation:
-      'How long a partition without a leader waits for a replica that may lack records, if `unclean.leader.election.enable` allows that.',
+      'How often the controller tries an unclean election for offline partitions with `unclean.leader.election.enable`.',
   },
   'auto.create.topics.enable': {
-    documentation: 'Whether a topic is created when a client asks for it and it does not exist.',
+    documentation: 'Whether a topic is created automatically when a client requests its metadata.',
   },
   'delete.topic.enable': { documentation: 'Whether clients may delete topics.' },
   'message.max.bytes': { documentation: 'The largest record batch that is accepted.' },
-  'socket.request.max.bytes': { documentation: 'The largest request. A longer one closes its connection.' },
+  'socket.request.max.bytes': { documentation: 'The maximum size of a request. A larger one closes its connection.' },
   'max.connections': {
     default: '65536',
     documentation:
-      'Connections at a time, and no more than file descriptors allow. Further ones are closed at once. Kafka has no limit.',
+      'The maximum number of connections, further limited by file descriptors. Excess connections are closed at once. Kafka has no limit by default.',
   },
   'max.connections.per.ip': {
     default: '32768',
-    documentation: 'Connections at a time from one address. Further ones are closed at once. Kafka has no limit.',
+    documentation:
+      'The maximum number of connections from one address. Excess connections are closed at once. Kafka has no limit by default.',
   },
   'max.connections.per.ip.overrides': {
-    documentation: 'The same limit for single addresses, as a list of `host:count`.',
+    documentation: 'Overrides of `max.connections.per.ip`, as a list of `host:count`.',
   },
   'max.connection.creation.rate': {
     default: '10000',
-    documentation: 'Connections accepted per second. Further ones wait in the backlog. Kafka has no limit.',
-  },
-  'connections.max.idle.ms': { documentation: 'A connection without traffic is closed after this time.' },
-  'log.segment.bytes': { documentation: 'The size at which a new segment is begun.' },
-  'log.index.interval.bytes': { documentation: 'Bytes of log between two entries of the offset index.' },
-  'log.index.size.max.bytes': { documentation: 'The largest index of a segment.' },
-  'log.roll.ms': { documentation: 'The age at which a new segment is begun.' },
-  'log.roll.hours': { documentation: 'The same in hours, if `log.roll.ms` is not set.' },
-  'log.roll.jitter.ms': {
     documentation:
-      'The most time by which a new segment is begun earlier, at random, so that not all are begun at once.',
+      'Connections accepted per second. The rest wait in the listen backlog. Kafka has no limit by default.',
   },
-  'log.roll.jitter.hours': { documentation: 'The same in hours, if `log.roll.jitter.ms` is not set.' },
+  'connections.max.idle.ms': { documentation: 'An idle connection is closed after this time.' },
+  'log.segment.bytes': { documentation: 'The size at which a new segment is rolled.' },
+  'log.index.interval.bytes': { documentation: 'Bytes of log between two entries of the offset index.' },
+  'log.index.size.max.bytes': { documentation: 'The maximum size of the offset or time index of a segment.' },
+  'log.roll.ms': { documentation: 'The age at which a new segment is rolled.' },
+  'log.roll.hours': { documentation: 'The segment age in hours, if `log.roll.ms` is not set.' },
+  'log.roll.jitter.ms': {
+    documentation: 'The maximum random time subtracted from the segment age, so that segments do not all roll at once.',
+  },
+  'log.roll.jitter.hours': { documentation: 'The roll jitter in hours, if `log.roll.jitter.ms` is not set.' },
   'log.flush.interval.messages': {
-    documentation: 'A partition with `millrace.durability=os` is synced after this many records.',
+    documentation: 'A partition with `millrace.durability=os` is fsynced after this many records.',
   },
-  'log.flush.interval.ms': { documentation: 'A partition with `millrace.durability=os` is synced after this time.' },
-  'log.flush.scheduler.interval.ms': { documentation: 'The same, if `log.flush.interval.ms` is not set.' },
+  'log.flush.interval.ms': {
+    documentation: 'A partition with `millrace.durability=os` is fsynced at most this long after a write.',
+  },
+  'log.flush.scheduler.interval.ms': {
+    documentation: 'The fsync interval of such a partition, if `log.flush.interval.ms` is not set.',
+  },
   'log.message.timestamp.type': {
-    documentation: 'Whether records keep the time of their producer or get the time of their append.',
+    documentation:
+      'Whether records keep the timestamp of the producer (`CreateTime`) or get the time of the append (`LogAppendTime`).',
   },
   'log.message.timestamp.before.max.ms': { documentation: 'How far in the past the timestamp of a record may be.' },
   'log.message.timestamp.after.max.ms': { documentation: 'How far in the future the timestamp of a record may be.' },
   'log.initial.task.delay.ms': {
-    documentation: 'The time from the start of the broker to its first search for segments to delete.',
+    documentation: 'The delay between startup and the first retention check.',
   },
-  'log.retention.check.interval.ms': { documentation: 'The time between two searches for segments to delete.' },
-  'log.retention.ms': { documentation: 'Records are kept for at least this time; -1 keeps them for ever.' },
-  'log.retention.minutes': { documentation: 'The same in minutes, if `log.retention.ms` is not set.' },
-  'log.retention.hours': { documentation: 'The same in hours, if neither of the others is set.' },
+  'log.retention.check.interval.ms': { documentation: 'How often retention checks for segments to delete.' },
+  'log.retention.ms': { documentation: 'Records are retained for at least this long. -1 means no limit.' },
+  'log.retention.minutes': { documentation: 'The retention time in minutes, if `log.retention.ms` is not set.' },
+  'log.retention.hours': {
+    documentation: 'The retention time in hours, if neither `log.retention.ms` nor `log.retention.minutes` is set.',
+  },
   'log.retention.bytes': {
-    documentation: 'The size beyond which a partition loses its oldest segments; -1 is no limit.',
+    documentation: 'The partition size above which the oldest segments are deleted. -1 means no limit.',
   },
-  'log.cleanup.policy': { documentation: 'What happens to old segments: `delete`, `compact`, or both.' },
-  'log.cleaner.enable': { documentation: 'Whether topics whose policy is `compact` are compacted.' },
+  'log.cleanup.policy': { documentation: 'The default cleanup policy: `delete`, `compact`, or both.' },
+  'log.cleaner.enable': { documentation: 'Whether the log cleaner compacts topics with the `compact` policy.' },
   'log.cleaner.threads': {
-    documentation: 'The most threads that compact logs. They run only while there is a log to compact.',
+    documentation: 'The maximum number of cleaner threads. They run only while there is a log to compact.',
   },
   'log.cleaner.backoff.ms': {
-    documentation: 'The time to the next search for logs to compact when a search found none.',
+    documentation: 'How long the cleaner waits when there is no log to compact.',
   },
   'log.cleaner.dedupe.buffer.size': {
-    documentation: 'Memory for the keys of logs that are being compacted, all threads together: 24 bytes a key.',
+    documentation: 'Memory for the offset maps of all cleaner threads, at 24 bytes per key.',
   },
-  'log.cleaner.io.buffer.load.factor': { documentation: 'How full the memory for keys may get before a pass ends.' },
-  'log.cleaner.io.buffer.size': { documentation: 'Memory for reading and writing during compaction.' },
+  'log.cleaner.io.buffer.load.factor': {
+    documentation: 'How full an offset map may get before a compaction pass ends.',
+  },
+  'log.cleaner.io.buffer.size': { documentation: 'Memory for the read and write buffers of the cleaner.' },
   'log.cleaner.io.max.bytes.per.second': {
-    documentation: 'The most bytes that compaction reads and writes per second.',
+    documentation: 'Throttles the reads and writes of the cleaner to this many bytes per second.',
   },
-  'log.cleaner.min.cleanable.ratio': { documentation: 'The share of a log that must be dirty before it is compacted.' },
+  'log.cleaner.min.cleanable.ratio': { documentation: 'The dirty ratio that a log must reach before it is compacted.' },
   'log.cleaner.min.compaction.lag.ms': {
-    documentation: 'A record stays for at least this time before compaction may remove it.',
+    documentation: 'The minimum time that a record stays uncompacted.',
   },
   'log.cleaner.max.compaction.lag.ms': {
-    documentation: 'A log with dirty records is compacted after this time at the latest.',
+    documentation: 'The maximum time before a dirty record makes its log eligible for compaction.',
   },
   'log.cleaner.delete.retention.ms': { documentation: 'How long compaction keeps tombstones.' },
   'producer.id.expiration.ms': {
-    documentation: 'An idempotent producer is forgotten after this time without a write.',
+    documentation: 'The state of an idempotent producer expires after this long without a write.',
   },
   'compression.type': {
     documentation: 'The codec that batches are stored with; `producer` keeps the codec of their producer.',
   },
   'compression.gzip.level': { documentation: 'The gzip level when the broker itself compresses.' },
   'compression.zstd.level': { documentation: 'The zstd level when the broker itself compresses.' },
-  'fetch.max.bytes': { documentation: 'The most bytes of records in the answer to one fetch.' },
-  'replica.fetch.response.max.bytes': { documentation: 'The most bytes of records that a follower asks for at once.' },
-  'replica.fetch.max.bytes': { documentation: 'The same for each partition.' },
+  'fetch.max.bytes': { documentation: 'The maximum bytes of records in a fetch response.' },
+  'replica.fetch.response.max.bytes': {
+    documentation: 'The maximum bytes of records that a follower requests in one fetch.',
+  },
+  'replica.fetch.max.bytes': {
+    documentation: 'The maximum bytes of records that a follower requests for one partition in one fetch.',
+  },
   'replica.fetch.wait.max.ms': {
     default: '100',
     documentation:
-      'How long a leader lets a follower wait for new records. A partition whose leader changes may wait as long for its followers. Kafka has 500.',
+      'How long a follower fetch waits at the leader for new records. After a leader change, a partition may wait this long for its followers. The default in Kafka is 500.',
   },
   'replica.fetch.backoff.ms': {
-    documentation: 'How long a follower pauses after an error. If only metadata is late, it begins with 5 ms.',
+    documentation: 'The backoff of a follower after a fetch error. If the cause is stale metadata, it starts at 5 ms.',
   },
   'replica.selector.class': {
     documentation:
-      'Which replica serves consumers. With `org.apache.kafka.common.replica.RackAwareReplicaSelector`, one in the rack that the consumer names (`client.rack`), if it is in sync. If not set, the leader.',
+      'Enables follower fetching (KIP-392). With `org.apache.kafka.common.replica.RackAwareReplicaSelector`, a consumer fetches from an in-sync replica in its `client.rack`. If not set, consumers fetch from the leader.',
   },
-  'replica.socket.timeout.ms': { documentation: 'How long another broker may take for an answer.' },
-  'max.incremental.fetch.session.cache.slots': { documentation: 'Incremental fetch sessions at a time.' },
-  'group.min.session.timeout.ms': { documentation: 'The shortest session timeout that a member may ask for.' },
-  'group.max.session.timeout.ms': { documentation: 'The longest session timeout that a member may ask for.' },
+  'replica.socket.timeout.ms': { documentation: 'The timeout of requests to other brokers.' },
+  'max.incremental.fetch.session.cache.slots': { documentation: 'The maximum number of incremental fetch sessions.' },
+  'group.min.session.timeout.ms': { documentation: 'The minimum session timeout of a group member.' },
+  'group.max.session.timeout.ms': { documentation: 'The maximum session timeout of a group member.' },
   'group.initial.rebalance.delay.ms': {
-    documentation: 'How long the first members of an empty group wait for others.',
+    documentation: 'How long the first rebalance of an empty group waits for more members.',
   },
-  'group.max.size': { documentation: 'The most members of a group.' },
-  'offset.metadata.max.bytes': { documentation: 'The longest text that a client may commit with an offset.' },
-  'offsets.retention.minutes': { documentation: 'How long the offsets of a group without members are kept.' },
+  'group.max.size': { documentation: 'The maximum number of members in a group.' },
+  'offset.metadata.max.bytes': { documentation: 'The maximum size of the metadata of a committed offset.' },
+  'offsets.retention.minutes': { documentation: 'How long the committed offsets of an empty group are retained.' },
   'offsets.retention.check.interval.ms': {
-    documentation: 'The time between two searches for offsets that have expired.',
+    documentation: 'How often the group coordinator checks for expired offsets.',
   },
   'offsets.commit.timeout.ms': {
-    documentation: 'How long a coordinator waits for other replicas to have what a group commits.',
+    documentation: 'How long an offset commit waits to be replicated.',
   },
   'offsets.load.buffer.size': {
-    documentation: 'Bytes of committed offsets that a starting coordinator reads at once.',
+    documentation: 'The read size with which a group coordinator loads `__consumer_offsets`.',
   },
   'offsets.topic.num.partitions': {
-    documentation: 'Partitions of the topic of committed offsets. Do not change it once the topic exists.',
+    documentation: 'The number of partitions of `__consumer_offsets`. Do not change it once the topic exists.',
   },
   'offsets.topic.replication.factor': {
     documentation:
-      'Replicas of the topic of committed offsets. It is made when there are so many brokers. If not set, a single node makes one replica.',
+      'The replication factor of `__consumer_offsets`. The topic is not created until the cluster has this many brokers. If not set, a single node uses 1.',
   },
-  'offsets.topic.segment.bytes': { documentation: 'The segment size of the topic of committed offsets.' },
-  'transaction.max.timeout.ms': { documentation: 'The longest time that a producer may ask for its transactions.' },
+  'offsets.topic.segment.bytes': { documentation: 'The segment size of `__consumer_offsets`.' },
+  'transaction.max.timeout.ms': { documentation: 'The maximum `transaction.timeout.ms` that a producer may request.' },
   'transaction.abort.timed.out.transaction.cleanup.interval.ms': {
-    documentation: 'The time between two searches for transactions that take too long. They are aborted.',
+    documentation: 'How often the transaction coordinator aborts transactions that have timed out.',
   },
-  'transactional.id.expiration.ms': { documentation: 'How long a transactional id is kept that nobody uses.' },
+  'transactional.id.expiration.ms': { documentation: 'An unused transactional id expires after this time.' },
   'transaction.remove.expired.transaction.cleanup.interval.ms': {
-    documentation: 'The time between two searches for transactional ids that have expired.',
+    documentation: 'How often the transaction coordinator removes expired transactional ids.',
   },
   'transaction.two.phase.commit.enable': {
-    documentation: 'Whether a producer may ask for transactions that only it can end, and no timeout.',
+    documentation: 'Whether producers may request two-phase commit (KIP-939). Such transactions never time out.',
   },
   'transaction.state.log.load.buffer.size': {
-    documentation: 'Bytes of the state of transactions that a starting coordinator reads at once.',
+    documentation: 'The read size with which a transaction coordinator loads `__transaction_state`.',
   },
   'transaction.state.log.num.partitions': {
-    documentation: 'Partitions of the topic with the state of transactions. Do not change it once the topic exists.',
+    documentation: 'The number of partitions of `__transaction_state`. Do not change it once the topic exists.',
   },
   'transaction.state.log.replication.factor': {
     documentation:
-      'Replicas of the topic with the state of transactions. It is made when there are so many brokers. If not set, a single node makes one replica.',
+      'The replication factor of `__transaction_state`. The topic is not created until the cluster has this many brokers. If not set, a single node uses 1.',
   },
   'transaction.state.log.min.isr': {
-    documentation:
-      'How many replicas of the state of transactions must be in sync for a transaction to go on. If not set, one on a single node.',
+    documentation: 'The `min.insync.replicas` of `__transaction_state`. If not set, a single node uses 1.',
   },
   'transaction.state.log.segment.bytes': {
-    documentation: 'The segment size of the topic with the state of transactions.',
+    documentation: 'The segment size of `__transaction_state`.',
   },
 } as const satisfies Readonly<Partial<Record<keyof typeof KAFKA_KEYS, { default?: string; documentation: string }>>>
 
@@ -255,14 +272,14 @@ const MILLRACE_DEFINITIONS = {
     min: 1,
     max: 1024,
     documentation:
-      'Threads that serve connections and partitions. If not set, one per core but one, or fewer if memory or descriptors are short.',
+      'The number of shards, the threads that serve connections and partitions. Defaults to the number of cores minus one, or fewer if memory or file descriptors are short.',
   },
   'millrace.shards.gather.ms': {
     type: 'LONG',
     default: '60000',
     min: -1,
     documentation:
-      'The first partitions begin on one shard, where a light load costs least, and spread as the load grows. They gather again when the shards have had little to do for so many milliseconds. -1: partitions are spread from the start, and stay where they are.',
+      'The first partitions start on one shard, where a light load costs least, and spread as the load grows. They return to one shard after this many milliseconds of light load. With -1, partitions are spread from the start and never move.',
   },
   'millrace.pin.threads': {
     type: 'BOOLEAN',
@@ -276,183 +293,187 @@ const MILLRACE_DEFINITIONS = {
     // Offsets into an arena are signed 32-bit words.
     max: 2_146_435_072,
     documentation:
-      'Memory of a shard for requests, answers and recent batches, taken as it is used. If not set, it grows with `socket.request.max.bytes` and the journal, and shrinks to fit the memory of the process.',
+      'The memory of a shard for requests, responses and recent batches, allocated on first use. If not set, it grows with `socket.request.max.bytes` and the journal size, and shrinks to fit the memory limit of the process.',
   },
   'millrace.journal.bytes': {
     type: 'LONG',
     default: '67108864',
     min: 1_048_576,
     documentation:
-      'Size of the journal of a shard, until it grows. If not set, at least eight times `message.max.bytes`.',
+      'The initial size of the journal of a shard. If not set, it is at least eight times `message.max.bytes`.',
   },
   'millrace.journal.bytes.max': {
     type: 'LONG',
     default: null,
     min: 1_048_576,
     documentation:
-      'The journal of a shard grows up to this size while many partitions are busy, so that their segments are synced less often. If not set, eight times its size; but a journal whose `millrace.journal.bytes` is set does not grow.',
+      'The size to which a journal may grow while many partitions are busy, so that their segments are fsynced less often. Defaults to eight times the initial size, or to no growth if `millrace.journal.bytes` is set.',
   },
   'millrace.stop.drains.max': {
     type: 'INT',
     default: '1000',
     min: -1,
     documentation:
-      'With more partitions than this, a stop leaves small remainders in the journals, which Apache Kafka does not read; -1 never does.',
+      'With more partitions than this, a clean shutdown leaves small amounts of records in the journals, which Apache Kafka cannot read. With -1, it always writes everything to segments.',
   },
   'millrace.io.uring.enable': {
     type: 'BOOLEAN',
     default: 'true',
     documentation:
-      'Whether io_uring syncs small appends and sends to many connections at once, where the kernel allows it. Without it, threads and one system call for each connection do that.',
+      'Whether to use io_uring, where the kernel allows it, to fsync small appends and to batch sends. Without it, threads do the fsyncs and each send is a system call.',
   },
   'millrace.durability': {
     type: 'STRING',
     default: 'durable',
     values: ['durable', 'os'],
     documentation:
-      'What acks=all promises: `durable` that records survive a power cut, `os` that they survive the process, as in Kafka.',
+      'What acks=all guarantees. With `durable`, records are fsynced and survive a power cut. With `os`, they are in the page cache and survive a process crash, as in Kafka.',
   },
   'millrace.records.check': {
     type: 'STRING',
     default: 'full',
     values: ['full', 'header'],
     documentation:
-      'Whether compressed batches are opened and their records checked, as in Kafka (`full`), or only their headers (`header`).',
+      'Whether compressed batches are decompressed to validate their records, as in Kafka (`full`), or only batch headers are validated (`header`).',
   },
   'millrace.retention.hold.groups': {
     type: 'LIST',
     default: '',
-    documentation: 'Consumer groups that retention and compaction wait for. Records that they have not read are kept.',
+    documentation:
+      'Consumer groups that retention and compaction wait for. Records beyond their committed offsets are retained.',
   },
   'millrace.retention.hold.bytes': {
     type: 'LONG',
     default: '10737418240',
     min: 1,
     documentation:
-      'The most bytes of a partition that are kept only for these groups, in whole segments. Beyond it the oldest are deleted unread.',
+      'The maximum bytes per partition, in whole segments, that are retained only for `millrace.retention.hold.groups`. Above it, the oldest records are deleted unread.',
   },
   'millrace.retention.hold.ms': {
     type: 'LONG',
     default: '604800000',
     min: 1,
     documentation:
-      'The longest time that something is kept only for these groups. It begins anew when the broker starts.',
+      'The maximum time that records are retained only for `millrace.retention.hold.groups`. It restarts when the broker restarts.',
   },
   'millrace.retention.clock.jump.max.ms': {
     type: 'LONG',
     default: '3600000',
     min: 1,
     documentation:
-      'A clock that jumps by more than this makes no record old until it has run evenly for as long as it jumped, or for a day.',
+      'Time-based retention ignores a clock jump larger than this, until the clock has run steadily for the length of the jump or for a day.',
   },
   'millrace.scrub.interval.ms': {
     type: 'LONG',
     default: '604800000',
     min: -1,
-    documentation: 'Each sealed segment is read again once in this time, to find damage by the disk; -1 for never.',
+    documentation: 'How often each sealed segment is read again to detect corruption. -1 disables scrubbing.',
   },
   'millrace.scrub.bytes.per.second.max': {
     type: 'LONG',
     default: '16777216',
     min: 65536,
-    documentation: 'The most bytes per second that a shard reads to find such damage.',
+    documentation: 'Throttles the scrubbing of each shard to this many bytes per second.',
   },
   'millrace.http.listener': {
     type: 'STRING',
     default: null,
-    documentation: 'Address of `/metrics`, `/healthz` and the console, as `host:port`. If not set, there is none.',
+    documentation:
+      'The address of `/metrics`, `/healthz` and the console, as `host:port`. If not set, the node serves no HTTP.',
   },
   'millrace.http.token': {
     type: 'PASSWORD',
     default: null,
     documentation:
-      'Who has it may change things in the console, and see them where it is not open to all. 16 printable characters or more.',
+      'Bearer token for the console, 16 or more printable characters. Needed for all changes, and for reading when the listener is not on loopback or is behind a proxy.',
   },
   'millrace.first.request.timeout.ms': {
     type: 'INT',
     default: '30000',
     min: 1,
-    documentation: 'A new connection is closed if it sends no valid request in this time.',
+    documentation: 'A new connection is closed if it sends no valid request within this time.',
   },
   'millrace.request.progress.timeout.ms': {
     type: 'INT',
     default: '10000',
     min: 1,
     documentation:
-      'Once a request has begun, 4 KiB and a 64th of it, or its end, must arrive within each such time. Otherwise its connection is closed.',
+      'A connection is closed if a partly received request neither completes nor grows by 4 KiB plus 1/64 of its size within each such interval.',
   },
   'millrace.connection.requests.max': {
     type: 'INT',
     default: '64',
     min: 1,
     max: 4096,
-    documentation: 'Unanswered requests of a connection. With this many, the broker reads no more from it.',
+    documentation:
+      'The maximum number of in-flight requests per connection. At the limit, the broker stops reading from the connection.',
   },
   'millrace.connection.request.bytes.max': {
     type: 'LONG',
     default: '33554432',
     min: 65_536,
-    documentation: 'The same limit in bytes of memory. A single request may be longer.',
+    documentation:
+      'The maximum memory of in-flight requests per connection. At the limit, the broker stops reading from the connection. A single request may be larger.',
   },
   'millrace.connection.output.bytes.max': {
     type: 'INT',
     default: '67108864',
     min: 1_048_576,
-    documentation: 'Bytes of answers that a connection has not read yet. With more, it is closed.',
+    documentation: 'The maximum bytes of unsent responses per connection. Above it, the connection is closed.',
   },
   'millrace.shard.output.bytes.max': {
     type: 'LONG',
     default: '536870912',
     min: 1_048_576,
-    documentation:
-      'The same limit for all connections of a shard together. With more, the connection that has most is closed.',
+    documentation: 'The maximum bytes of unsent responses per shard. Above it, the connection with the most is closed.',
   },
   'millrace.shard.request.bytes.max': {
     type: 'LONG',
     default: '536870912',
     min: 1_048_576,
-    documentation: 'Memory of all unanswered requests of a shard. With more, their connections are closed.',
+    documentation:
+      'The maximum memory of in-flight requests per shard. A request that exceeds it closes its connection.',
   },
   'millrace.shard.group.bytes.max': {
     type: 'LONG',
     default: '268435456',
     min: 1_048_576,
     documentation:
-      'Memory of the groups of a shard, members and committed offsets. The last eighth is not given to new ones.',
+      'The maximum memory per shard for groups, members and committed offsets. New ones are rejected at seven eighths of it.',
   },
   'millrace.shard.transaction.bytes.max': {
     type: 'LONG',
     default: '536870912',
     min: 1_048_576,
     documentation:
-      'Memory of the transactional ids of a shard, 250 MB for a million. The last eighth is not given to new ones.',
+      'The maximum memory per shard for transactional ids, about 250 MB per million. New ids are rejected at seven eighths of it.',
   },
   'millrace.shard.index.bytes.max': {
     type: 'LONG',
     default: '134217728',
     min: 0,
     documentation:
-      'Memory of a shard for the indexes of sealed segments: 1.5 MB per GB of 16 KB batches. Other indexes are read from disk again.',
+      'The cache per shard for indexes of sealed segments, which take 1.5 MB per GB of 16 KB batches. Evicted indexes are read from disk again.',
   },
   'millrace.metadata.ignore': {
     type: 'LIST',
     default: '',
     values: ['acls', 'tiering'],
     documentation:
-      'Lets the node run though the metadata has these. With `acls` every client may do everything. With `tiering` the records in the remote tier are given up: Kafka deletes them later.',
+      'Lets the node run although the metadata has these unsupported features. With `acls`, every client may do everything. With `tiering`, the records in the remote tier are abandoned, and Kafka deletes them later.',
   },
   'millrace.log.level': {
     type: 'STRING',
     default: 'info',
     values: ['trace', 'debug', 'info', 'warn', 'error', 'fatal'],
-    documentation: 'The least important log lines that are written.',
+    documentation: 'The minimum level of log lines.',
   },
   'millrace.log.client.lines.max': {
     type: 'INT',
     default: '10',
     min: 1,
     documentation:
-      'Log lines per second and level that a thread writes about what clients do. Further ones are counted in one line.',
+      'The maximum log lines about clients per second, level and thread. The rest are counted in one line.',
   },
 } as const satisfies Readonly<Record<string, KeyFacts & { documentation: string }>>
 

@@ -19,11 +19,11 @@ export const HARMLESS_SETTINGS: readonly HarmlessSettings[] = [
       'connection.failed.authentication.delay.ms',
       'connections.max.reauth.ms',
     ],
-    reason: 'They apply to listeners with TLS or SASL, and such a listener stops the start.',
+    reason: 'They apply to listeners with TLS or SASL, and such a listener prevents startup.',
   },
   {
     names: ['principal.builder.class', 'early.start.listeners'],
-    reason: 'They matter to an authorizer, and an authorizer stops the start.',
+    reason: 'They apply to an authorizer, and an authorizer prevents startup.',
   },
   {
     names: [
@@ -37,11 +37,11 @@ export const HARMLESS_SETTINGS: readonly HarmlessSettings[] = [
       'log.local.retention.*',
       'follower.fetch.last.tiered.offset.enable',
     ],
-    reason: 'They apply to tiered storage, and tiered storage stops the start.',
+    reason: 'They apply to tiered storage, and tiered storage prevents startup.',
   },
   {
     names: ['group.consumer.*', 'group.share.*', 'group.streams.*', 'group.coordinator.rebalance.protocols', 'share.*'],
-    reason: 'They apply to kinds of groups that millrace does not serve. The state of such groups is kept.',
+    reason: 'They apply to group types that millrace does not support. The state of such groups is kept.',
   },
   {
     names: [
@@ -51,7 +51,7 @@ export const HARMLESS_SETTINGS: readonly HarmlessSettings[] = [
       'replication.quota.window.*',
       'alter.log.dirs.replication.quota.window.*',
     ],
-    reason: 'Quotas slow a client or a replica down. They keep nobody from any record.',
+    reason: 'Quotas throttle a client or a replica. They do not control access to records.',
   },
   {
     names: [
@@ -79,7 +79,7 @@ export const HARMLESS_SETTINGS: readonly HarmlessSettings[] = [
       'controller.quorum.fetch.snapshot.max.bytes',
       'max.request.partition.size.limit',
     ],
-    reason: "They size Kafka's threads, queues, buffers and batches. millrace has limits of its own.",
+    reason: "They size Kafka's threads, queues, buffers and batches. millrace has its own limits.",
   },
   {
     names: [
@@ -92,7 +92,7 @@ export const HARMLESS_SETTINGS: readonly HarmlessSettings[] = [
       'server.max.startup.time.ms',
       'socket.connection.setup.*',
     ],
-    reason: 'They say when a node gives up, retries or looks again. millrace has times of its own.',
+    reason: 'They set timeouts, backoffs and check intervals. millrace has its own values.',
   },
   {
     names: [
@@ -100,7 +100,7 @@ export const HARMLESS_SETTINGS: readonly HarmlessSettings[] = [
       'log.flush.start.offset.checkpoint.interval.ms',
       'replica.high.watermark.checkpoint.interval.ms',
     ],
-    reason: "They pace Kafka's checkpoint files. millrace recovers from its journals.",
+    reason: 'They set how often Kafka writes its checkpoint files. millrace recovers from its journals.',
   },
   {
     names: [
@@ -109,27 +109,28 @@ export const HARMLESS_SETTINGS: readonly HarmlessSettings[] = [
       'metadata.max.*',
       'internal.metadata.*',
     ],
-    reason: 'They pace the upkeep of the metadata log. No part of it is deleted before a snapshot covers it.',
+    reason:
+      'They schedule the snapshots and the retention of the metadata log. No part of it is deleted before a snapshot covers it.',
   },
   {
     names: ['compression.lz4.level', 'offsets.topic.compression.codec', 'log.preallocate'],
-    reason: 'They change how much room records take on disk, and not the records.',
+    reason: 'They change the disk space that records take, and not the records.',
   },
   {
     names: ['log.segment.delete.delay.ms'],
-    reason: 'It lets readers finish with a deleted segment. Here they hold its files open.',
+    reason: 'It lets reads of a deleted segment finish. In millrace, those reads keep its files open.',
   },
   {
     names: ['controlled.shutdown.enable', 'transaction.partition.verification.enable'],
-    reason: 'They can switch a protection off. Here it is always on.',
+    reason: 'They can disable a safeguard that is always enabled in millrace.',
   },
   {
     names: ['config.providers'],
-    reason: 'It resolves variables, and a variable in a setting that millrace acts on stops the start.',
+    reason: 'It resolves variables, and a variable in a setting that millrace acts on prevents startup.',
   },
   {
     names: ['unstable.api.versions.enable', 'unstable.feature.versions.enable'],
-    reason: 'They allow unreleased versions. A feature level that millrace does not know stops the start.',
+    reason: 'They allow unreleased versions. A feature level that millrace does not know prevents startup.',
   },
   {
     names: ['kafka.metrics.*', 'metric.reporters', 'metrics.*', 'controller.performance.*', 'telemetry.max.bytes'],

@@ -9,10 +9,16 @@ export const FOLLOWER_RATE = 'follower.replication.throttled.rate'
 export const replicationRates: ReadonlyMap<string, KeyFacts & { readonly documentation: string }> = new Map([
   [
     LEADER_RATE,
-    { ...facts, documentation: 'The most bytes a second that replicas which are not in sync get from here.' },
+    {
+      ...facts,
+      documentation: 'The replication throttle for sending to followers outside the ISR, in bytes per second.',
+    },
   ],
   [
     FOLLOWER_RATE,
-    { ...facts, documentation: 'The most bytes a second that replicas here get while they are not in sync.' },
+    {
+      ...facts,
+      documentation: 'The replication throttle for fetching as a follower outside the ISR, in bytes per second.',
+    },
   ],
 ])
