@@ -28,12 +28,17 @@ export async function processMetrics(): Promise<Family[]> {
     standard(
       gauge,
       'process_start_time_seconds',
-      'When the process started, in seconds since 1970.',
+      'Start time of the process, in seconds since the Unix epoch.',
       bootSeconds + startTicks / TICKS_PER_SECOND,
     ),
     // Without the one that the directory was read by.
     standard(gauge, 'process_open_fds', 'Open file descriptors.', descriptors === null ? NaN : descriptors.length - 1),
-    standard(gauge, 'process_max_fds', 'How many there may be.', openMax === 'unlimited' ? Infinity : Number(openMax)),
+    standard(
+      gauge,
+      'process_max_fds',
+      'Maximum number of open file descriptors.',
+      openMax === 'unlimited' ? Infinity : Number(openMax),
+    ),
   ]
 }
 
@@ -43,7 +48,7 @@ const { version } = JSON.parse(readFileSync(new URL('../../package.json', import
 
 export function buildInfo(): Family {
   const labels = { version, node: process.version }
-  return gauge('build_info', 'Always 1; the labels say which build runs, on which Node.js.', [{ labels, value: 1 }])
+  return gauge('build_info', 'Always 1. The labels give the versions of millrace and Node.js.', [{ labels, value: 1 }])
 }
 
 /** `NaN`: it is not known. */

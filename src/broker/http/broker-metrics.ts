@@ -53,31 +53,55 @@ export interface BrokerMetricsOptions {
 const COUNTED: readonly (readonly [CounterName, name: string, help: string])[] = [
   ['receivedBytes', 'received_bytes_total', 'Bytes received from clients.'],
   ['sentBytes', 'sent_bytes_total', 'Bytes sent to clients.'],
-  ['sendfileBytes', 'sendfile_bytes_total', 'Of the bytes sent, those that went from a file without a copy.'],
-  ['coldReads', 'cold_reads_total', 'Answers that waited until a disk had read what they send from a file.'],
-  ['coldReadBytes', 'cold_read_bytes_total', 'Bytes read from a disk for consumers that are behind.'],
-  ['appendedBatches', 'appended_batches_total', 'Record batches appended.'],
-  ['appendedRecords', 'appended_records_total', 'Records appended.'],
-  ['appendedBytes', 'appended_bytes_total', 'Bytes of record batches appended.'],
+  [
+    'sendfileBytes',
+    'sendfile_bytes_total',
+    'Bytes sent to clients straight from segment files, with sendfile (zero-copy).',
+  ],
+  [
+    'coldReads',
+    'cold_reads_total',
+    'Fetch responses that waited for a disk read, because their records were not in the page cache.',
+  ],
+  ['coldReadBytes', 'cold_read_bytes_total', 'Bytes read from disk for consumers that lag behind the page cache.'],
+  ['appendedBatches', 'appended_batches_total', 'Record batches appended to partition logs.'],
+  ['appendedRecords', 'appended_records_total', 'Records appended to partition logs.'],
+  ['appendedBytes', 'appended_bytes_total', 'Bytes of record batches appended to partition logs.'],
   ['fetchedMemoryBytes', 'fetched_memory_bytes_total', 'Bytes of record batches fetched from memory.'],
   ['fetchedFileBytes', 'fetched_file_bytes_total', 'Bytes of record batches fetched from segment files.'],
-  ['throttledSentBytes', 'throttled_sent_bytes_total', 'Bytes that throttled replicas on other brokers got from here.'],
+  [
+    'throttledSentBytes',
+    'throttled_sent_bytes_total',
+    'Bytes sent to followers under the leader replication throttle (leader.replication.throttled.rate).',
+  ],
   [
     'throttledReceivedBytes',
     'throttled_received_bytes_total',
-    'Bytes that throttled replicas here got from other brokers.',
+    'Bytes fetched from leaders under the follower replication throttle (follower.replication.throttled.rate).',
   ],
-  ['journalGroups', 'journal_groups_total', 'Journal groups written and synced.'],
+  [
+    'journalGroups',
+    'journal_groups_total',
+    'Journal writes. One write and its fsync cover the batches of all partitions of the shard.',
+  ],
   ['journalBytes', 'journal_bytes_total', 'Bytes written to the journal.'],
-  ['drainedBytes', 'drained_bytes_total', 'Bytes moved from memory to segment files.'],
+  ['drainedBytes', 'drained_bytes_total', 'Bytes drained from memory to segment files.'],
   [
     'directBytes',
     'direct_bytes_total',
-    'Bytes written to segment files past the journal: of os topics, and of what streams.',
+    'Bytes written straight to segment files, bypassing the journal: topics with millrace.durability=os, and streaming partitions.',
   ],
-  ['uncachedBytes', 'uncached_bytes_total', 'Bytes written to segment files past the page cache.'],
-  ['streamSyncs', 'stream_syncs_total', 'Syncs of segment files for durable partitions that stream past the journal.'],
-  ['carriedBytes', 'carried_bytes_total', 'Bytes written into the journal once more instead of to segment files.'],
+  ['uncachedBytes', 'uncached_bytes_total', 'Bytes written to segment files bypassing the page cache.'],
+  [
+    'streamSyncs',
+    'stream_syncs_total',
+    'Fsyncs of segment files for durable partitions that stream, bypassing the journal.',
+  ],
+  [
+    'carriedBytes',
+    'carried_bytes_total',
+    'Bytes rewritten into the journal instead of being drained to segment files.',
+  ],
   ['checkpoints', 'checkpoints_total', 'Checkpoints written.'],
   ['checkpointBytes', 'checkpoint_bytes_total', 'Bytes of checkpoints written.'],
   ['retentionSegments', 'retention_deleted_segments_total', 'Segments deleted by retention.'],
@@ -85,15 +109,19 @@ const COUNTED: readonly (readonly [CounterName, name: string, help: string])[] =
   [
     'unreadBytes',
     'unread_deleted_bytes_total',
-    'Bytes that retention or compaction deleted before groups had read them that it waits for: no more was kept.',
+    'Bytes that retention or compaction deleted before the groups of a retention hold had read them, because the hold reached its limit.',
   ],
-  ['scrubbedBytes', 'scrubbed_bytes_total', 'Bytes of sealed segments that were read again to be checked.'],
-  ['damagedSegments', 'damaged_segments_total', 'Segments that the disk has changed something in.'],
-  ['repairedSegments', 'repaired_segments_total', 'Of these, the ones that another replica has made whole again.'],
-  ['cleanedLogs', 'cleaner_passes_total', 'Logs compacted, each time counted.'],
-  ['cleanerReadBytes', 'cleaner_read_bytes_total', 'Bytes that compaction read.'],
-  ['cleanerWrittenBytes', 'cleaner_written_bytes_total', 'Bytes that compaction wrote.'],
-  ['ticks', 'event_loop_ticks_total', "Turns of the shard's event loop."],
+  [
+    'scrubbedBytes',
+    'scrubbed_bytes_total',
+    'Bytes of sealed segments that the scrubber read to verify their checksums.',
+  ],
+  ['damagedSegments', 'damaged_segments_total', 'Corrupt segments found.'],
+  ['repairedSegments', 'repaired_segments_total', 'Corrupt segments repaired from another replica.'],
+  ['cleanedLogs', 'cleaner_passes_total', 'Compaction passes of the log cleaner, each over one partition.'],
+  ['cleanerReadBytes', 'cleaner_read_bytes_total', 'Bytes read by the log cleaner.'],
+  ['cleanerWrittenBytes', 'cleaner_written_bytes_total', 'Bytes written by the log cleaner.'],
+  ['ticks', 'event_loop_ticks_total', "Iterations (ticks) of the shard's event loop."],
 ]
 
 const API_NAMES: ReadonlyMap<number, string> = new Map(apis.map(({ key, name }) => [key, name]))
@@ -182,15 +210,15 @@ export class BrokerMetrics {
     return [
       histogram(
         'request_seconds',
-        'From the arrival of a request to the departure of its answer, to the turn of the event loop.',
+        'Total time of a request, from its arrival until its response is sent, with a resolution of one tick of the event loop.',
         apis.map(({ key, name }) => ({ labels: { api: name }, ...of(HISTOGRAM.request + key) })),
       ),
       histogram(
         'request_stage_seconds',
-        'Of that: queue, behind others of its connection; append, until the batch goes to the disk; sync, until it is durable, or written if the topic is not; send, until the answer has left.',
+        'Request time by stage: queue (behind earlier requests of the connection), append (until the disk write begins), sync (until the fsync, or the write for a topic that is not durable), send (until the response is sent).',
         stagesOf().map(({ stage, api, histogram: place }) => ({ labels: { api, stage }, ...of(place) })),
       ),
-      histogram('journal_sync_seconds', 'Write and sync of a journal group.', [of(HISTOGRAM.journalSync)]),
+      histogram('journal_sync_seconds', 'Time of a journal write and its fsync.', [of(HISTOGRAM.journalSync)]),
     ]
   }
 
@@ -201,7 +229,7 @@ export class BrokerMetrics {
     }))
     return counter(
       'request_errors_total',
-      'Errors in answers; an answer has one for each partition that has one.',
+      'Error codes in responses, by API and error. Each partition of a response that has an error counts once.',
       counts,
     )
   }
@@ -212,12 +240,12 @@ export class BrokerMetrics {
     return [
       gauge(
         'shard_up',
-        `Whether the shard answered within ${stateTimeoutMs} ms.`,
+        `1 if the shard responded to this scrape within ${stateTimeoutMs} ms, else 0.`,
         states.map((state, shard) => ({ labels: { shard }, value: state === null ? 0 : 1 })),
       ),
       gauge(
         'connections',
-        'Open connections of clients.',
+        'Open client connections.',
         up.flatMap(({ shard, state }) =>
           listenerNames.map((listener, number) => ({
             labels: { listener, shard },
@@ -227,57 +255,57 @@ export class BrokerMetrics {
       ),
       gauge(
         'requests_in_flight',
-        'Requests begun and not answered, those that wait for records to fetch among them.',
+        'Requests in flight, including Fetch requests that wait for records.',
         up.map(({ shard, state }) => ({ labels: { shard }, value: state.requestsInFlight })),
       ),
       gauge(
         'groups_held_bytes',
-        'Memory of groups: members, ids that were given out, committed offsets.',
+        'Memory that the group coordinators use for members, pending member ids and committed offsets.',
         up.map(({ shard, state }) => ({ labels: { shard }, value: state.groupHeldBytes })),
       ),
       gauge(
         'retention_held',
-        'Whether the clock has jumped, so that retention by time goes by the time that has passed instead.',
+        '1 if the wall clock has jumped, so that time-based retention follows the elapsed time instead, else 0.',
         up.map(({ shard, state }) => ({ labels: { shard }, value: state.isRetentionHeld ? 1 : 0 })),
       ),
       gauge(
         'held_for_groups_bytes',
-        'Bytes that are due to be deleted, and kept for groups that have not read them.',
+        'Bytes that are due for deletion, but that a retention hold keeps for groups that have not read them.',
         up.map(({ shard, state }) => ({ labels: { shard }, value: state.heldForGroups.bytes })),
       ),
       gauge(
         'held_for_groups_used_ratio_max',
-        'Of the partition that is nearest to a limit of what is kept for groups: how much of it is used. Beyond 1 the oldest goes unread.',
+        'Highest share of its retention hold limit that any partition uses. Above 1, the oldest records are deleted unread.',
         up.map(({ shard, state }) => ({ labels: { shard }, value: state.heldForGroups.usedShareMax })),
       ),
       gauge(
         'disk_full',
-        'Whether producers are refused because the disk has no room but for what is acknowledged.',
+        '1 if produce requests are rejected because the disk has room only for records that are already acknowledged, else 0.',
         up.map(({ shard, state }) => ({ labels: { shard }, value: state.isDiskFull ? 1 : 0 })),
       ),
       gauge(
         'cleaner_dirty_bytes',
-        'Bytes of compacted logs that could be compacted and were not yet.',
+        'Cleanable bytes of compacted topics that the log cleaner has not compacted yet.',
         up.map(({ shard, state }) => ({ labels: { shard }, value: state.cleaning.dirtyBytes })),
       ),
       gauge(
         'cleaner_dirty_ratio_max',
-        'Of the compacted log that needs it most, the share of these.',
+        'Highest dirty ratio of any compacted partition.',
         up.map(({ shard, state }) => ({ labels: { shard }, value: state.cleaning.dirtyRatioMax })),
       ),
       gauge(
         'cleaner_idle_seconds',
-        'Since it was last looked which logs are to be compacted; while one is, it is not.',
+        'Time since the log cleaner last looked for partitions to compact. It grows during a compaction pass.',
         up.map(({ shard, state }) => ({ labels: { shard }, value: state.cleaning.idleMs / 1000 })),
       ),
       gauge(
         'cleaner_logs_set_aside',
-        'Logs that could not be compacted several times, and are left alone until the next start.',
+        'Uncleanable partitions: compaction failed several times, and the log cleaner skips them until the next restart.',
         up.map(({ shard, state }) => ({ labels: { shard }, value: state.cleaning.logsSetAside })),
       ),
       gauge(
         'open_transaction_seconds',
-        'How long the readers of committed records of a partition have waited for its oldest transaction, if it is half a minute or the transaction hangs.',
+        'How long the oldest open transaction of a partition has blocked read_committed consumers. Shown from 30 seconds on, or if the transaction is hanging.',
         up.flatMap(({ state }) =>
           state.heldPartitions.map(({ topic, partition, startOffset, producerId, transactionalId, state, ms }) => ({
             labels: {
@@ -290,7 +318,7 @@ export class BrokerMetrics {
       ),
       gauge(
         'transaction_marker_refused',
-        'A partition refuses the end of a transaction: its transactional id waits until an operator ends it there.',
+        '1 for each transaction marker that a partition rejects. The transactional id is blocked until an operator ends the transaction in that partition.',
         up.flatMap(({ state }) =>
           state.refusedMarkers.map(({ transactionalId, at, error }) => ({
             labels: { transactional_id: transactionalId, ...at, error: errorName(error) },
@@ -300,12 +328,12 @@ export class BrokerMetrics {
       ),
       gauge(
         'arena_held_bytes',
-        'Memory for requests, answers and recent batches that is in use.',
+        'Bytes in use of the shard arena, the memory for requests, responses and recent batches.',
         up.map(({ shard, state }) => ({ labels: { shard }, value: state.arenaHeldBytes })),
       ),
       gauge(
         'arena_bytes',
-        'Memory for requests, answers and recent batches.',
+        'Size of the shard arena, the memory for requests, responses and recent batches.',
         states.map((_, shard) => ({ labels: { shard }, value: arenaBytes })),
       ),
     ]
@@ -314,7 +342,7 @@ export class BrokerMetrics {
   #directories(): Family {
     return gauge(
       'log_directory_offline',
-      'Whether the log directory has failed, and its partitions with it.',
+      '1 if the log directory has failed and its partitions are offline, else 0.',
       this.#options.logDirectories.map(({ path, failure }) => ({
         labels: { directory: path },
         value: failure === null ? 0 : 1,
@@ -328,12 +356,12 @@ export class BrokerMetrics {
     return [
       gauge(
         'replica_lag',
-        'Records of its leader that a replica lacks. Those that lack none are not shown.',
+        'Records that a follower lags behind the log end offset of its leader. The leader reports it, and omits followers that are caught up.',
         lags.map((lag) => ({ labels: labelled(lag), value: lag.records })),
       ),
       gauge(
         'replica_lag_seconds',
-        'The time since it last had everything.',
+        'Time since a lagging follower was last caught up with its leader.',
         lags.flatMap((lag) => (lag.ms === null ? [] : { labels: labelled(lag), value: lag.ms / 1000 })),
       ),
     ]
@@ -351,21 +379,25 @@ export class BrokerMetrics {
     return [
       gauge(
         'partition_durable_offset',
-        'Records before it survive a power cut.',
+        'Offset up to which the log is fsynced on this broker. Records before it survive a power cut.',
         each(({ durableOffset }) => durableOffset),
       ),
       gauge(
         'partition_high_watermark',
-        'Consumers may read up to here.',
+        'High watermark of the partition: the offset up to which consumers may read.',
         each(({ highWatermark }) => highWatermark),
       ),
       gauge(
         'partition_log_end_offset',
-        'Where the next record goes.',
+        'Log end offset of the partition: the offset of the next record.',
         each(({ logEndOffset }) => logEndOffset),
       ),
       ...this.#replicaLags(answers.flatMap(({ lags }) => lags).slice(0, this.#options.partitionOffsetsMax)),
-      gauge('partition_offsets_left_out', 'Partitions beyond those whose offsets are shown.', [{ value: leftOut }]),
+      gauge(
+        'partition_offsets_left_out',
+        'Partitions whose offset metrics are omitted, to limit the number of series.',
+        [{ value: leftOut }],
+      ),
     ]
   }
 
@@ -384,18 +416,24 @@ export class BrokerMetrics {
       else unknown.push({ labels: { ...labelled(lag), cause: endOffset.unknown }, value: 1 })
     }
     return [
-      gauge('group_lag', 'Records between the committed offset and the end of the partition.', known),
+      gauge(
+        'group_lag',
+        'Consumer lag: records between the committed offset of the group and the end of the partition.',
+        known,
+      ),
       gauge(
         'group_lag_unknown',
-        'Stands in for the lag while the leader of the partition does not tell its end.',
+        '1 in place of the consumer lag while the leader of the partition does not return its end offset. The label cause says why.',
         unknown,
       ),
       gauge(
         'group_committed_offset',
-        'Where the group reads on.',
+        'Committed offset of the group for the partition.',
         shown.map((lag) => ({ labels: labelled(lag), value: lag.committedOffset })),
       ),
-      gauge('group_lags_left_out', 'Committed offsets beyond those whose lag is shown.', [{ value: leftOut }]),
+      gauge('group_lags_left_out', 'Committed offsets whose lag metrics are omitted, to limit the number of series.', [
+        { value: leftOut },
+      ]),
     ]
   }
 }
@@ -404,11 +442,13 @@ export class BrokerMetrics {
 function ofProcess(): Family[] {
   const { user, system } = process.cpuUsage()
   return [
-    gauge('process_resident_memory_bytes', 'Memory of the process, its arenas included.', [
+    gauge('process_resident_memory_bytes', 'Resident memory of the process, including the shard arenas.', [
       { value: process.memoryUsage.rss() },
     ]),
-    counter('process_cpu_seconds_total', 'CPU time of the process, all threads.', [{ value: (user + system) / 1e6 }]),
-    gauge('process_uptime_seconds', 'Since the start of the process.', [{ value: process.uptime() }]),
+    counter('process_cpu_seconds_total', 'User and system CPU time of all threads of the process.', [
+      { value: (user + system) / 1e6 },
+    ]),
+    gauge('process_uptime_seconds', 'Time since the process started.', [{ value: process.uptime() }]),
   ]
 }
 

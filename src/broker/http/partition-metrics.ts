@@ -30,21 +30,25 @@ export function partitionMetrics(
   const one = (name: string, help: string, value: number) => gauge(name, help, [{ value }])
   const faults = (name: string, help: string, count: number) => faultGauge(name, help, count, isLeaderHeard)
   return [
-    one('topics', 'Topics of the cluster.', topics.count),
-    one('partitions', 'Partitions of the cluster.', partitions),
-    one('moving_partitions', 'Partitions whose replicas are on their way to other brokers.', moving),
-    faults('under_replicated_partitions', 'Partitions that lack an in-sync replica.', underReplicated),
+    one('topics', 'Topics in the cluster.', topics.count),
+    one('partitions', 'Partitions in the cluster.', partitions),
+    one('moving_partitions', 'Partitions with a reassignment in progress.', moving),
+    faults(
+      'under_replicated_partitions',
+      'Partitions whose ISR is smaller than their replication factor.',
+      underReplicated,
+    ),
     faults(
       'under_min_isr_partitions',
-      'Of these, those that refuse acks=all: fewer replicas are in sync than min.insync.replicas says.',
+      'Under-replicated partitions whose ISR is smaller than min.insync.replicas, so that they reject acks=all.',
       underMinIsr,
     ),
-    faults('offline_partitions', 'Partitions without a leader that serves them.', offline),
+    faults('offline_partitions', 'Partitions without a live leader.', offline),
   ]
 }
 
 /** Without an active controller no new fault reaches the metadata. Known faults stay, but a count of 0 would claim that all is well. */
 export function faultGauge(name: string, help: string, count: number, isLeaderHeard: boolean): Family {
   const value = count > 0 || isLeaderHeard ? count : Number.NaN
-  return gauge(name, `${help} NaN: none is known, but this node hears no active controller.`, [{ value }])
+  return gauge(name, `${help} NaN in place of 0 while this node has no contact with an active controller.`, [{ value }])
 }

@@ -25,41 +25,49 @@ export function quorumMetrics(plane: ControlPlane, isController: boolean): Quoru
   const families = [
     one(
       'quorum_leader',
-      'Node that leads the metadata quorum; -1 while this node hears none.',
+      'Node id of the leader of the metadata quorum (the active controller), or -1 while this node has no contact with one.',
       isLeaderHeard ? leaderId : -1,
     ),
-    gauge('quorum_voter', 'Whether this controller has a vote.', isController ? [{ value: isVoter ? 1 : 0 }] : []),
+    gauge(
+      'quorum_voter',
+      '1 if this controller is a voter of the metadata quorum, 0 if it is an observer.',
+      isController ? [{ value: isVoter ? 1 : 0 }] : [],
+    ),
     gauge(
       'node_up',
-      `Whether a voter or a registered broker has fetched metadata from this active controller within ${SILENT_MS_MAX} ms.`,
+      `1 if a voter or registered broker has fetched metadata within the last ${SILENT_MS_MAX} ms, else 0. Only the active controller reports it.`,
       isActive ? nodesUp(description, brokers) : [],
     ),
-    one('quorum_epoch', 'Epoch of the metadata quorum.', epoch),
-    one('quorum_high_watermark', 'Metadata before this offset is committed, as far as this node knows.', highWatermark),
+    one('quorum_epoch', 'Current leader epoch of the metadata quorum.', epoch),
+    one('quorum_high_watermark', 'High watermark of the metadata log, as far as this node knows.', highWatermark),
     one(
       'quorum_uncommitted_records',
-      'Metadata records that this node has and no majority yet, as far as it knows.',
+      'Records in the metadata log of this node above its high watermark.',
       Math.max(0, quorum.endOffset - highWatermark),
     ),
     gauge(
       'quorum_replica_lag_records',
-      "Metadata records that a node lacks, by the leader's log.",
+      'Metadata records that a voter or observer lags behind the quorum leader. Only the active controller reports it.',
       replicas.map(({ id, endOffset }) => ({
         labels: { node: id },
         value: Math.max(0, quorum.endOffset - Math.max(0, endOffset)),
       })),
     ),
-    counter('quorum_elections_total', 'Elections of a leader that this node has heard of since its start.', [
-      { value: electionCount },
-    ]),
-    counter('unclean_elections_total', 'Partitions that got a leader that may lack acknowledged records.', [
-      { value: uncleanElections.count },
-    ]),
-    one('controller_active', 'Whether this node is the active controller.', isActive ? 1 : 0),
-    one('brokers_registered', 'Brokers of the cluster.', brokers.length),
+    counter(
+      'quorum_elections_total',
+      'Leader elections of the metadata quorum that this node has seen since it started.',
+      [{ value: electionCount }],
+    ),
+    counter(
+      'unclean_elections_total',
+      'Unclean leader elections: a partition got a leader that may lack acknowledged records.',
+      [{ value: uncleanElections.count }],
+    ),
+    one('controller_active', '1 if this node is the active controller, else 0.', isActive ? 1 : 0),
+    one('brokers_registered', 'Registered brokers, fenced or not.', brokers.length),
     faultGauge(
       'brokers_fenced',
-      'Brokers that lead nothing: they have stopped, or start.',
+      'Fenced brokers. They are stopped or still starting, and lead no partition.',
       brokers.filter((each) => each.fenced).length,
       isLeaderHeard,
     ),
