@@ -257,22 +257,14 @@ export class LocalLogs {
     })
   }
 
-  /** Everything acknowledged goes into segments: see `Storage.close`. */
+  /** Drains all acknowledged records into segments: see `Storage.close`. The upkeep must be closed first. */
   async close(): Promise<number> {
-    await this.upkeep.close()
     const { settings, shared } = this.#options.shard
     const nodeDrainsMax = settings['millrace.stop.drains.max']
     const drainsMax = nodeDrainsMax < 0 ? Number.POSITIVE_INFINITY : nodeDrainsMax / shared.shards
     const { sleeping, drainer } = this.storage
     if (sleeping.count + drainer.dirtyCount <= drainsMax) this.manager.wakeAll()
     return this.storage.close(drainsMax)
-  }
-
-  /** Nothing more is done: after a failure, when the process lives on. */
-  async abandon(): Promise<void> {
-    // Not awaited: work under way may wait for answers that do not come any more.
-    this.upkeep.close()
-    await this.storage.abandon()
   }
 
   #letGoOfDirectory(): void {

@@ -1,22 +1,41 @@
-// Messages from other shards, by kind: each goes to whoever answers its request, or asked for its answer.
+// Dispatches ring messages from other shards by kind: a request goes to its handler, a response to its caller.
 //
-// Owner: the shard. A request from a peer that knows newer metadata waits until this shard has applied it, so that a
-// handle always means the same partition to both.
+// Owner: the shard. A request from a shard with newer metadata waits until this shard has applied that metadata, so that a
+// partition handle always means the same partition to both.
 import { MESSAGE_WORDS } from '../ring/descriptor.ts'
+import type { CoordinatorRequests } from './coordinators/coordinator-requests.ts'
 import { AcceptedConnection } from './cross-shard/messages/accepted.ts'
 import * as kind from './cross-shard/messages/kinds.ts'
 import { metadataVersionOf } from './cross-shard/messages/message.ts'
+import type { ShardChannels } from './cross-shard/shard-channels.ts'
+import type { CrossShardFetches } from './fetch/cross-shard-fetches.ts'
+import type { Queries } from './fetch/queries.ts'
+import type { RecordDeletions } from './fetch/record-deletions.ts'
+import type { Produces } from './produce/produces.ts'
 import type { ShardOptions } from './shard-options.ts'
-import type { ShardParts } from './shard-parts.ts'
+import type { MarkerWrites } from './transactions/marker-writes.ts'
+
+/** The parts of a shard that receive messages. */
+interface Receivers {
+  readonly metadataVersion: number
+  readonly peers: ShardChannels
+  readonly produces: Produces
+  readonly peerFetches: CrossShardFetches
+  readonly queries: Queries
+  readonly deletions: RecordDeletions
+  readonly markers: MarkerWrites
+  readonly coordinatorRequests: CoordinatorRequests
+  relieve(): void
+}
 
 export class ShardMessages {
-  readonly #shard: ShardParts
+  readonly #shard: Receivers
   readonly #onAccepted: ShardOptions['onAccepted']
   readonly #accepted = new AcceptedConnection()
-  /** Requests about metadata that is not applied here yet, oldest first. */
+  /** The requests that wait for newer metadata, oldest first. */
   #parked: { thread: number; words: Int32Array }[] = []
 
-  constructor(shard: ShardParts, onAccepted: ShardOptions['onAccepted']) {
+  constructor(shard: Receivers, onAccepted: ShardOptions['onAccepted']) {
     this.#shard = shard
     this.#onAccepted = onAccepted
   }

@@ -1,6 +1,6 @@
-// Puts a shard together: makes its parts, and gives each what it needs of the others.
+// Assembles a shard: creates its parts, and connects them.
 //
-// Owner: the shard. What the parts do at a start, in a tick and at a stop is in shard.ts.
+// Owner: the shard. shard.ts drives the parts at a start, in each tick and at a shutdown.
 import { FetchSessions } from '../api/fetch-sessions.ts'
 import { LIMITS } from '../config/limits.ts'
 import { RACK_AWARE_SELECTOR } from '../config/replica-selector.ts'
@@ -49,12 +49,13 @@ import { ReplicaRecords } from './replica/replica-records.ts'
 import { ReplicationThrottles } from './replica/replication-throttles.ts'
 import { ShardMessages } from './shard-messages.ts'
 import type { ShardOptions } from './shard-options.ts'
+import type { ShardPart } from './shard-part.ts'
 import { ShardReports } from './shard-reports.ts'
 import { ShownBrokers } from './shown-brokers.ts'
 import { MarkerWrites } from './transactions/marker-writes.ts'
 import { Transactions } from './transactions/transactions.ts'
 
-/** How long a transaction's end waits for other replicas, as Apache Kafka's request.timeout.ms is. Its coordinator asks again. */
+/** How long a transaction marker waits for the ISR: the default of request.timeout.ms. The coordinator retries after that. */
 const MARKER_TIMEOUT_MS = 30_000
 
 export abstract class ShardParts {
@@ -64,8 +65,10 @@ export abstract class ShardParts {
   readonly counters: Counters
   readonly histograms: Histograms
   readonly tick = new TickClock()
-  /** Between `beginTick` and the end of `work`: what is begun now is carried out in this tick. */
+  /** True from `beginTick` to the end of `work`. Work that is queued meanwhile runs in this tick, and needs no wake-up. */
   protected isTicking = false
+  /** The parts that `Shard` drives through the hooks of `ShardPart`, in the order in which they run. */
+  protected readonly parts: readonly ShardPart[]
 
   readonly image = new MetadataImage()
   readonly names = nameTable(LIMITS.internedNamesMax)
@@ -85,22 +88,18 @@ export abstract class ShardParts {
   readonly coordinatorRequests: CoordinatorRequests
   readonly transactions: Transactions
   protected readonly coordinators: Coordinators
-  protected readonly commits: CommitWaits
   readonly metadataWaits: MetadataWaits
   readonly shownBrokers: ShownBrokers
   readonly reports: ShardReports
 
-  /** Other shards. */
+  // The next three talk to other shards.
   readonly sleep: SleepFlags
   readonly peers: ShardChannels
   readonly peerFetches: CrossShardFetches
-  protected readonly messages: ShardMessages
 
-  /** Other brokers. */
+  // The rest talk to other brokers.
   readonly isrChanges: IsrChanges
-  protected readonly replicaDeletions: LowWatermarkWaits
-  protected readonly questions: BrokerRequests
-  /** Null where no other broker is followed. */
+  /** Null on a single node, which follows no other broker. */
   protected readonly followers: ReplicaFetcherManager | null
 
   constructor(options: ShardOptions) {
@@ -124,13 +123,13 @@ export abstract class ShardParts {
       credits: shared.ringCredits,
       sleep: this.sleep,
       wake: options.wake,
-      onMessage: (thread, words, at) => this.messages.onMessage(thread, words, at),
+      onMessage: (thread, words, at) => messages.onMessage(thread, words, at),
     })
     const { image, routes, names, topicIds, counters, histograms, tick, peers } = this
     const { brokers } = image
     const holds = new DescriptorHolds(shared.descriptorHolds)
     const wake = () => options.wake(shardIndex)
-    /** Each part takes from it what its options name. */
+    // Each part takes the members that its options name.
     const common = {
       ...{ shardIndex, nodeId, hasFollowers, settings, native, clock, random, log, background, doorbell },
       ...{ image, brokers, routes, names, topicIds, arena, arenas, holds, counters, histograms, tick, peers },
@@ -143,7 +142,11 @@ export abstract class ShardParts {
       },
     }
 
-    this.questions = new BrokerRequests({ ...common, listenerName: settings['inter.broker.listener.name'], links })
+    const brokerRequests = new BrokerRequests({
+      ...common,
+      listenerName: settings['inter.broker.listener.name'],
+      links,
+    })
     this.logs = new LocalLogs({
       ...common,
       shard: options,
@@ -152,9 +155,9 @@ export abstract class ShardParts {
         ...common,
         apiVersion: BY_NAME_VERSION,
         own: () => this.coordinatorRequests.ownCalls(OFFSETS_TOPIC, BY_NAME_VERSION),
-        others: this.questions,
+        others: brokerRequests,
       }),
-      replicas: new ReplicaRecords(nodeId, image, this.questions),
+      replicas: new ReplicaRecords(nodeId, image, brokerRequests),
       onLed: (log) => this.isrChanges.onLed(log),
       onLost: () => {
         this.coordinators.close()
@@ -166,7 +169,7 @@ export abstract class ShardParts {
     const { files, indexes, drainer, directWrites, fileChanges } = storage
     this.trustedRuns = trustedRuns
     this.truncations = truncations
-    this.commits = new CommitWaits({ ...common, syncSoon: (log) => directWrites.syncSoon(log) })
+    const commits = new CommitWaits({ ...common, syncSoon: (log) => directWrites.syncSoon(log) })
     this.moving = new MovingPartition(() => clock.nowMs(), wake)
     this.produces = new Produces({
       ...common,
@@ -180,7 +183,7 @@ export abstract class ShardParts {
 
     const totals = new TotalCounters(shared.counters)
     const throttles = new ReplicationThrottles({ ...common, totals })
-    this.replicaDeletions = new LowWatermarkWaits({ ...common, wake })
+    const lowWatermarkWaits = new LowWatermarkWaits({ ...common, wake })
     this.isrChanges = new IsrChanges({
       ...common,
       lagMsMax: settings['replica.lag.time.max.ms'],
@@ -205,7 +208,7 @@ export abstract class ShardParts {
     const reads = new PartitionReads({
       ...common,
       throttles,
-      replicas: { deletions: this.replicaDeletions, isr: this.isrChanges },
+      replicas: { deletions: lowWatermarkWaits, isr: this.isrChanges },
       reader: new LogReader(disk, files, tables, holds, indexes),
       aborted: new AbortedSearch(disk, indexes),
       tables,
@@ -230,15 +233,15 @@ export abstract class ShardParts {
     this.queries = new Queries({
       ...common,
       lookup,
-      commits: this.commits,
+      commits,
       sync: (log) => directWrites.sync(log),
       lossMs: options.lossMs,
     })
     this.deletions = new RecordDeletions({
       ...common,
       starts,
-      commits: this.commits,
-      replicas: this.replicaDeletions,
+      commits,
+      replicas: lowWatermarkWaits,
       wake,
     })
 
@@ -287,7 +290,7 @@ export abstract class ShardParts {
       groupsOf: ({ handle }) => this.coordinators.byHandle(handle) as GroupCoordinator | undefined,
       wake,
     })
-    this.messages = new ShardMessages(this, options.onAccepted)
+    const messages: ShardMessages = new ShardMessages(this, options.onAccepted)
     const { logs, queries, transactions } = this
     this.reports = new ShardReports({
       ...common,
@@ -295,29 +298,42 @@ export abstract class ShardParts {
       coordinators: groups,
       transactions,
       queries,
-      others: this.questions,
+      others: brokerRequests,
     })
 
-    // A coordinator begins with its partition's log, and a follower too.
+    this.parts = [
+      this.coordinators,
+      upkeep,
+      commits,
+      this.moving,
+      this.metadataWaits,
+      ...(this.followers === null ? [] : [this.followers]),
+      transactions,
+      brokerRequests,
+      lowWatermarkWaits,
+      this.fetches,
+      this.isrChanges,
+      messages,
+    ]
+
+    // The log manager listens before the coordinators and the replica fetchers, because they need the partition's log.
     for (const each of [throttles, manager, groups, this.coordinators, this.fetches, this.shownBrokers])
       image.listen(each)
     if (this.followers !== null) image.listen(this.followers)
   }
 
-  /** Resolves to -1 if there is none now. Never rejects. */
+  /** Resolves to -1 if no producer id is available now. Never rejects. */
   takeProducerId(): Promise<number> {
     return this.options.takeProducerId?.() ?? Promise.resolve(-1)
   }
 
-  /** Messages between shards carry it, so that a shard whose metadata is older knows that. */
+  /** Messages between shards carry this version, so that a receiver can tell when its metadata is older than the sender's. */
   get metadataVersion(): number {
     return this.image.version
   }
 
-  /** Memory runs short: see `Shard`. */
   abstract relieveMemory(): void
 
-  /** Another shard is short of memory. */
   abstract relieve(): void
 }
 

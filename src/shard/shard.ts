@@ -1,42 +1,39 @@
-// Runs a shard: the start of its partitions, the work of a tick, and their end.
+// Runs a shard: the recovery of its partitions, the work of each tick, and the shutdown.
 //
-// Thread: its worker. `work` runs once a tick, between the reading of sockets and their writing.
+// Thread: the shard's. `work` runs once a tick, after the sockets are read and before they are written. The write path (rings,
+// produce requests, storage) is called by name. All other parts are driven through the list `ShardParts.parts`.
 
 import type { MetadataBatch } from '../metadata/image.ts'
 import type { Uuid } from '../model/uuid.ts'
 import type { MovedLog } from '../storage/log-moves.ts'
 import type { RecoveryReport } from '../storage/recovery/shard-recovery.ts'
-import type { PartitionRoute } from '../storage/routes.ts'
 import type { UnknownPartition } from '../storage/unknown-partition.ts'
 import { relieve } from './cross-shard/messages/relieve.ts'
+import type { ShardPart } from './shard-part.ts'
 import { ShardParts } from './shard-parts.ts'
 
 export class Shard extends ShardParts {
   applyMetadata(batch: MetadataBatch): void {
     this.image.apply(batch)
-    this.replicaDeletions.onMetadataApplied()
-    this.isrChanges.onMetadataApplied()
-    this.fetches.onMetadataApplied()
-    this.metadataWaits.onMetadataApplied()
-    this.messages.onMetadataApplied()
+    for (const part of this.parts) part.onMetadataApplied?.()
   }
 
-  /** Opens this shard's logs, complete up to the last durable record. The metadata is applied before. */
+  /** Opens this shard's logs and recovers them up to the last durable record. The metadata must be applied first. */
   recover(): Promise<RecoveryReport> {
     return this.logs.recover()
   }
 
-  /** Keeps the journaled records of partitions that metadata lacks. After every shard of the log directory has recovered. */
+  /** Saves the journaled records of partitions that the metadata lacks. Every shard of the log directory must have recovered. */
   recoverStrays(partitions: readonly UnknownPartition[]): Promise<void> {
     return this.logs.recoverStrays(partitions)
   }
 
-  /** Writes the first checkpoint of this run. Not before every shard has recovered: they read those of the last run. */
+  /** Writes the first checkpoint of this run. Every shard must have recovered, because recovery reads the last run's checkpoints. */
   checkpoint(): Promise<void> {
     return this.logs.checkpoint()
   }
 
-  /** Starts the journal of this run. Not before every shard has its checkpoint: until then the last run's may be needed. */
+  /** Opens the journal of this run. Every shard must have written its checkpoint: until then the last run's journal may be needed. */
   async open(): Promise<void> {
     await this.logs.directory.use(async () => {
       this.logs.storage.open()
@@ -47,38 +44,38 @@ export class Shard extends ShardParts {
     })
   }
 
-  /** The log directory has failed: its partitions say so, and all else goes on. */
+  /** Takes the partitions of the failed log directory offline. The shard goes on serving its connections. */
   loseDirectory(): void {
     this.logs.directory.lose()
   }
 
   // --- a partition moves to another shard: see moving-partition.ts ---------------------------------------------------
 
-  /** Whether this shard can give or take a partition now. */
+  /** Whether this shard can give or take a partition now: its disk has room, and a checkpoint takes no longer than this. */
   async mayMovePartitions(checkpointMsMax: number): Promise<boolean> {
     return !this.logs.storage.isFull && this.logs.moves.isDiskQuick(checkpointMsMax)
   }
 
-  /** Every shard does this first. Resolves to false if the partition has to stay where it is. `partitionMoved` follows. */
+  /** Step 1, on every shard. Resolves to false if the partition has to stay. `partitionMoved` follows in either case. */
   async holdPartition(topicId: Uuid, partition: number): Promise<boolean> {
-    const route = this.#routeOf(topicId, partition)
+    const route = this.routes.topicById(topicId)?.partitions[partition]
     if (route === undefined) return false
     const isHeld = this.moving.hold(route)
     this.followers?.onMoving(route)
     return isHeld
   }
 
-  /** Then the shard that has it. Resolves to false if the partition has to stay. */
+  /** Step 2, on the old owner. Resolves to false if the partition has to stay. */
   async givePartition(to: number, take: (log: MovedLog) => Promise<void>): Promise<boolean> {
     return this.followers?.isChanging !== true && this.logs.moves.give(this.moving.route!, to, take)
   }
 
-  /** The shard that is to have it takes it. */
+  /** Step 3, on the new owner, while `givePartition` waits. */
   takePartition(log: MovedLog): Promise<void> {
     return this.logs.moves.take(this.moving.route!, log)
   }
 
-  /** At last every shard is told where the partition is. */
+  /** Step 4, on every shard: `shard` owns the partition from now on. */
   partitionMoved(shard: number): void {
     const { route } = this.moving
     if (route === null) return
@@ -87,11 +84,9 @@ export class Shard extends ShardParts {
     this.followers?.onMoved(route)
   }
 
-  #routeOf(topicId: Uuid, partition: number): PartitionRoute | undefined {
-    return this.routes.topicById(topicId)?.partitions[partition]
-  }
+  // --- a tick --------------------------------------------------------------------------------------------------------
 
-  /** Before the frames that came are begun: what they wait for counts from now. */
+  /** Called before the requests of this tick are decoded. Their timeouts count from `nowMs`. */
   beginTick(nowMs: number): void {
     this.isTicking = true
     this.tick.read(nowMs)
@@ -103,114 +98,87 @@ export class Shard extends ShardParts {
     this.isrChanges.nowMs = nowMs
   }
 
-  /** The tick's work, after the frames that came are begun and before what is to be sent leaves. */
+  /** Does the tick's work, after its requests are decoded and before its responses are sent. */
   work(): void {
+    const { parts, logs, peers } = this
     const { nowMs } = this.fetches
-    this.peers.poll()
+    peers.poll()
     this.produces.run()
-    this.logs.storage.work(nowMs)
-    if (this.options.hasOnlyPeers && !this.peers.hasMessages()) this.logs.storage.spareTime.giveBack()
-    // Other threads go on with what the disk has done, while this one does the rest.
-    this.peers.publish()
-    this.coordinators.run(nowMs)
-    this.logs.upkeep.run(nowMs, this.logs.rolls.wallMs)
-    this.commits.run(nowMs)
-    this.moving.run(nowMs)
-    this.metadataWaits.run(nowMs)
-    this.followers?.run(nowMs)
-    this.transactions.run(nowMs)
-    this.questions.run(nowMs)
-    this.replicaDeletions.run(nowMs)
-    this.fetches.run()
-    this.isrChanges.run(nowMs)
-    this.peers.publish()
+    logs.storage.work(nowMs)
+    if (this.options.hasOnlyPeers && !peers.hasMessages()) logs.storage.spareTime.giveBack()
+    // Other threads can act on the completed writes while this one runs its other parts.
+    peers.publish()
+    for (let i = 0; i < parts.length; i++) parts[i]!.run?.(nowMs, logs.rolls.wallMs)
+    peers.publish()
     this.isTicking = false
   }
 
-  /** All that is to be sent has left. */
+  /** Called after the responses of this tick are sent. */
   endTick(): void {
     this.logs.storage.spareTime.fallAsleep()
   }
 
-  /** When `work` must run at the latest: Infinity for never. */
+  /** The latest time at which `work` must run, or Infinity. */
   nextDeadlineMs(): number {
-    return Math.min(
-      this.fetches.nextDeadlineMs(),
-      this.commits.nextDeadlineMs(),
-      this.moving.nextDeadlineMs(),
-      this.metadataWaits.nextDeadlineMs(),
-      this.replicaDeletions.nextDeadlineMs(),
-      this.produces.nextDeadlineMs(),
-      this.coordinators.nextDeadlineMs(),
-      this.followers?.nextDeadlineMs() ?? Number.POSITIVE_INFINITY,
-      this.transactions.nextDeadlineMs(),
-      this.questions.nextDeadlineMs(),
-      this.logs.storage.nextDeadlineMs(),
-      this.logs.upkeep.nextDeadlineMs(),
-      this.isrChanges.nextDeadlineMs(),
-    )
+    const { parts } = this
+    let nextMs = Math.min(this.produces.nextDeadlineMs(), this.logs.storage.nextDeadlineMs())
+    for (let i = 0; i < parts.length; i++) nextMs = Math.min(nextMs, parts[i]!.nextDeadlineMs?.() ?? nextMs)
+    return nextMs
   }
 
-  /** Whether another tick must come at once. */
+  /** Whether the next tick must follow at once. */
   get hasMore(): boolean {
-    return (
-      this.produces.hasQueued ||
-      this.coordinators.hasAppended ||
-      this.logs.upkeep.hasMore ||
-      this.peers.hasMessages() ||
-      this.peers.hasUnsent() ||
-      this.fetches.hasResuming
-    )
+    return this.produces.hasQueued || this.peers.hasMessages() || this.peers.hasUnsent() || this.parts.some(hasMore)
   }
 
-  /**
-   * Memory runs short: whatever waits for a good moment to be drained is drained now, also what other shards have
-   * appended from here.
-   */
+  /** Frees arena memory: drains every tail now, and has the other shards do so too, since their tails may lie in this arena. */
   relieveMemory(): void {
     this.logs.storage.drainer.startAll()
     const { shardIndex, shared } = this.options
-    for (let peer = 0; peer < shared.shards; peer++) if (peer !== shardIndex) this.peers.tell(peer, relieve)
+    for (let shard = 0; shard < shared.shards; shard++) if (shard !== shardIndex) this.peers.tell(shard, relieve)
   }
 
-  /** Another shard is short of memory, of which we may hold some. */
+  /** Another shard is short of memory, and this one may hold some of its blocks. */
   relieve(): void {
     this.logs.storage.drainer.startAll()
     this.options.onRelieve()
   }
 
-  /** Before the shard is waited for to be quiet: what finds no room on the disk fails now, and the stop with it. */
+  // --- shutdown ------------------------------------------------------------------------------------------------------
+
+  /** The first step of a shutdown. From now on a write to a full disk fails instead of waiting, and fails the shutdown. */
   beginClose(): void {
-    this.followers?.close()
-    this.transactions.close()
-    this.questions.close()
+    for (const part of this.parts) part.beginClose?.()
     this.logs.storage.endPatience()
   }
 
-  /**
-   * Everything acknowledged goes into segments; then nothing is left to replay. Of very many logs those with little stay in
-   * the journal: resolves to how many. After `beginClose`, once it is quiet.
-   */
-  async close(): Promise<number> {
-    this.produces.close()
-    this.coordinators.close()
-    await this.followers?.close()
-    return this.logs.close()
-  }
-
-  /** Nothing more is done: after a failure, when the process lives on. */
-  async abandon(): Promise<void> {
-    this.produces.close()
-    this.coordinators.close()
-    // Not awaited, as in `LocalLogs.abandon`.
-    this.followers?.close()
-    this.transactions.close()
-    this.questions.close()
-    await this.logs.abandon()
-  }
-
-  /** True when no append waits for the disk, or for the tick that takes it there: a clean stop checkpoints then. */
+  /** True when no append waits for the disk, or for the tick that writes it. A clean shutdown waits for this before `close`. */
   get isQuiet(): boolean {
     return this.logs.storage.isIdle && this.produces.isIdle
   }
+
+  /**
+   * Drains all acknowledged records into segments, so that the next start replays nothing. If there are very many logs, those
+   * with few records stay in the journal. Resolves to their number.
+   */
+  async close(): Promise<number> {
+    this.produces.close()
+    await Promise.all(this.parts.map((part) => part.close?.()))
+    return this.logs.close()
+  }
+
+  /** Releases everything and finishes nothing. Used after a failure, when the process lives on. */
+  async abandon(): Promise<void> {
+    this.produces.close()
+    for (const part of this.parts) {
+      part.beginClose?.()
+      // This is not awaited: work in flight may wait for responses that never come.
+      part.close?.()
+    }
+    await this.logs.storage.abandon()
+  }
+}
+
+function hasMore(part: ShardPart): boolean {
+  return part.hasMore === true
 }

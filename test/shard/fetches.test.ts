@@ -13,7 +13,7 @@ test('a fetch that finds no memory for its answer tries once a tick: else no mem
   fetches.resumeLater(call as FetchCall)
   fetches.run()
   expect(tries).toBe(1)
-  expect(fetches.hasResuming).toBe(true)
+  expect(fetches.hasMore).toBe(true)
   fetches.run()
   expect(tries).toBe(2)
 })

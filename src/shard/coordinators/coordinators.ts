@@ -125,7 +125,7 @@ export class Coordinators implements CoordinatorHost, ImageListener {
     return this.#deadlines.nextMs()
   }
 
-  get hasAppended(): boolean {
+  get hasMore(): boolean {
     return this.#appended.length > 0
   }
 

@@ -209,7 +209,7 @@ export class Fetches implements FetchContext, ImageListener {
   }
 
   /** Calls that a partition, a deadline or a cancel has put back since the last `run`. */
-  get hasResuming(): boolean {
+  get hasMore(): boolean {
     return this.#resuming.count > 0
   }
 

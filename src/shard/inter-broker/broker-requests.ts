@@ -94,7 +94,7 @@ export class BrokerRequests {
     return nextMs
   }
 
-  close(): void {
+  beginClose(): void {
     this.#isClosed = true
     for (const broker of this.#brokers.values()) broker.close()
     this.#brokers.clear()

@@ -85,6 +85,10 @@ export class ReplicaFetcherManager implements ImageListener {
     this.#connect()
   }
 
+  beginClose(): void {
+    this.close()
+  }
+
   /** Nothing more is fetched. Resolves when no log is being changed. */
   close(): Promise<void> {
     this.#isOpen = false

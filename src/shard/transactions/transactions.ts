@@ -113,8 +113,8 @@ export class Transactions {
     )
   }
 
-  close(): void {
-    this.#questioned.close()
-    this.#marked.close()
+  beginClose(): void {
+    this.#questioned.beginClose()
+    this.#marked.beginClose()
   }
 }

@@ -313,7 +313,7 @@ export class Shard {
   }
 
   get hasMore(): boolean {
-    return this.#appends.item.hasQueued || this.#fetches.hasResuming
+    return this.#appends.item.hasQueued || this.#fetches.hasMore
   }
 
   /** A producer's batch, which lies in the memory of all. */

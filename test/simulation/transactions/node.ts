@@ -286,7 +286,7 @@ export class Node {
   }
 
   get hasMore(): boolean {
-    return this.#produces.hasQueued || this.coordinators.hasAppended
+    return this.#produces.hasQueued || this.coordinators.hasMore
   }
 
   nextDeadlineMs(): number {
