@@ -5,8 +5,8 @@
 import { spawnSync } from 'node:child_process'
 import { appendFileSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
+import { Random } from '../test/kit/random.ts'
 import { loadCodecs, versionsOf } from '../test/wire/support/messages.ts'
-import { Random } from '../test/wire/support/random.ts'
 import { kafkaClassPath } from './verify/lib/kafka.mjs'
 
 const goldens = fileURLToPath(new URL('../test/wire/golden/messages.jsonl', import.meta.url))

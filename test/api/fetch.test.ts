@@ -18,8 +18,8 @@ import { FetchResponse, readFetchResponse } from '../../src/wire/generated/01-fe
 import type { MetadataRecord } from '../../src/wire/generated/metadata-records.ts'
 import { Reader } from '../../src/wire/reader.ts'
 import { type RecordsSource, Writer } from '../../src/wire/writer.ts'
+import { seededRandom } from '../kit/random.ts'
 import { brokerRecord, partitionChange, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
-import { seededRandom } from '../raft/fake-disk.ts'
 import { Strict } from './strict-authorizer.ts'
 
 const VERSION = 12

@@ -16,8 +16,9 @@ import {
 } from '../../bench/load/generator.mjs'
 import { buildLoad } from '../../scripts/build-load.mjs'
 import { startBroker } from '../../scripts/verify/lib/broker.mjs'
-import { seededRandom } from '../native/seeded.ts'
-import { batchOf, Client, fetch } from '../scenarios/client.ts'
+import { batchOf } from '../kit/batches.ts'
+import { Client, fetch } from '../kit/client.ts'
+import { seededIntegers } from '../kit/random.ts'
 
 const MS = 1e6
 const atEnd: (() => Promise<unknown>)[] = []
@@ -48,7 +49,7 @@ function readBack(written: LoadResult, options: LoadOptions): Promise<LoadResult
 
 describe('the histogram', () => {
   test.each([1, 2, 3])('is within three digits of a sorted array, seed %i', (seed) => {
-    const random = seededRandom(seed)
+    const random = seededIntegers(seed)
     const values = Array.from({ length: 20_000 }, () => Math.floor(2 ** (random(40_000) / 1000)))
     const { stdout } = spawnSync(buildLoad().load, ['histogram'], { input: values.join('\n'), encoding: 'utf8' })
     const { latency } = JSON.parse(stdout) as { latency: Latency }

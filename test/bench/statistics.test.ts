@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { expectedOf, isTelling, isWithin } from '../../bench/compare/statistics.mjs'
-import { seededRandom } from '../raft/fake-disk.ts'
+import { seededRandom } from '../kit/random.ts'
 
 test('nothing is to be expected after a single pair', () => {
   expect(expectedOf([2])).toBe(null)

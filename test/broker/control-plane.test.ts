@@ -11,9 +11,10 @@ import { type MetadataBatch, MetadataImage } from '../../src/metadata/image.ts'
 import { imageRecords } from '../../src/metadata/image-records.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { openLogDirectory } from '../../src/raft/store/log-directory.ts'
+import { seededRandom } from '../kit/random.ts'
 import { uuid } from '../metadata/records.ts'
 import { crc32c } from '../raft/crc32c.ts'
-import { FakeDisk, fakeEnv, PowerCut, seededRandom } from '../raft/fake-disk.ts'
+import { FakeDisk, fakeEnv, PowerCut } from '../raft/fake-disk.ts'
 
 const settings = {
   partitionCountDefault: 1,

@@ -17,9 +17,9 @@ import { readLogDirectory } from '../../src/raft/store/log-directory.ts'
 import { METADATA_RECORD_VERSIONS } from '../../src/wire/generated/metadata-records.ts'
 import { type AnyMetadataRecord, type KeptRecord, kindOfKept } from '../../src/wire/metadata-record.ts'
 import { soleController } from '../cluster/nodes.ts'
+import { TestBroker } from '../kit/test-broker.ts'
 import { configRecord, topicRecord, uuid } from '../metadata/records.ts'
 import { crc32c } from '../raft/crc32c.ts'
-import { TestBroker } from '../scenarios/broker.ts'
 
 const settingsOf = (...overrides: string[]) => loadSettings({ overrides }).settings
 const kept = (key: number, id = 1): KeptRecord => ({

@@ -5,8 +5,9 @@ import { CleanedSegment } from '../../src/cleaner/cleaned-segment.ts'
 import { cleanedPath, decideSwap, finishSwap, settleSwaps } from '../../src/cleaner/segment-swap.ts'
 import type { Disk } from '../../src/lib/env.ts'
 import { segmentPath } from '../../src/log/segment/segment.ts'
-import { FakeDisk, seededRandom, untilCut } from '../raft/fake-disk.ts'
-import { batchOf } from '../scenarios/client.ts'
+import { batchOf } from '../kit/batches.ts'
+import { seededRandom } from '../kit/random.ts'
+import { FakeDisk, untilCut } from '../raft/fake-disk.ts'
 
 const DIRECTORY = 'data/t-0'
 const OLD = { 0: 'zero', 10: 'ten', 20: 'twenty', 30: 'thirty' }

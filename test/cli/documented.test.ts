@@ -9,9 +9,9 @@ import { fileURLToPath } from 'node:url'
 import { Command } from 'commander'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { addCommands } from '../../src/cli/commands.ts'
-import { freePort } from '../cluster/free-port.ts'
-import { Client } from '../scenarios/client.ts'
-import { initProducer, write } from '../scenarios/transaction-client.ts'
+import { Client } from '../kit/client.ts'
+import { freePort } from '../kit/ports.ts'
+import { initProducer, write } from '../kit/transaction-client.ts'
 import { millrace } from './millrace.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))

@@ -2,8 +2,8 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Client as RecordsClient } from '../../src/client/client.ts'
 import { produceRecords } from '../../src/client/records.ts'
-import { Client } from '../scenarios/client.ts'
-import { commit, committedOf, findCoordinators, join, leave, sync } from '../scenarios/group-client.ts'
+import { Client } from '../kit/client.ts'
+import { commit, committedOf, findCoordinators, join, leave, sync } from '../kit/group-client.ts'
 import { millrace as run } from './millrace.ts'
 
 type Package = typeof import('../../src/index.ts')

@@ -5,8 +5,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Codec } from '../../src/model/codec.ts'
-import { TestBroker } from '../scenarios/broker.ts'
-import { batchOf, type Client, createTopic, deleteRecords, produce } from '../scenarios/client.ts'
+import { batchOf } from '../kit/batches.ts'
+import { type Client, createTopic, deleteRecords, produce } from '../kit/client.ts'
+import { TestBroker } from '../kit/test-broker.ts'
 import { millrace } from './millrace.ts'
 
 const SMALL_SEGMENTS = { 'segment.bytes': 1 << 20 }

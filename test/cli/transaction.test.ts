@@ -1,8 +1,8 @@
 // `millrace transaction` against a broker in memory.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import { Client } from '../scenarios/client.ts'
-import { endTransaction, initProducer, readCommitted, write } from '../scenarios/transaction-client.ts'
+import { Client } from '../kit/client.ts'
+import { endTransaction, initProducer, readCommitted, write } from '../kit/transaction-client.ts'
 import { millrace as run } from './millrace.ts'
 
 type Package = typeof import('../../src/index.ts')

@@ -13,8 +13,8 @@ import {
   readInitProducerIdResponse,
   writeInitProducerIdRequest,
 } from '../../src/wire/generated/22-init-producer-id.ts'
-import { freePort } from './free-port.ts'
-import { until } from './kafka-controller.ts'
+import { freePort } from '../kit/ports.ts'
+import { until } from '../kit/until.ts'
 import { describeQuorum, leadersOf, type NodeSettings, nodeSettings, startNode, valuesIn } from './nodes.ts'
 
 const initProducerId = { ...initProducerIdApi, write: writeInitProducerIdRequest, read: readInitProducerIdResponse }

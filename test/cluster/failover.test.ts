@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { World } from '../../scripts/verify/failover/world.mjs'
 import { killBrokers } from '../../scripts/verify/lib/broker.mjs'
-import { seededRandom } from '../../scripts/verify/lib/verify.mjs'
+import { seededFractions } from '../kit/random.ts'
 
 /** With Kafka's default times nine seconds pass before silence alone has others lead. */
 const SESSION_MS = 9000
@@ -22,7 +22,7 @@ beforeAll(async () => {
     say: (line: string) => broken.push(`${line} (seed ${seed})`),
     check: (holds: boolean, claim: string) => holds || broken.push(claim),
   }
-  world = await World.begin(home, report, seededRandom(seed))
+  world = await World.begin(home, report, seededFractions(seed))
 })
 
 afterAll(async () => {

@@ -19,7 +19,8 @@ import {
   readDeleteAclsResponse,
   writeDeleteAclsRequest,
 } from '../../src/wire/generated/31-delete-acls.ts'
-import { hasKafka, KafkaController, runKafka, until } from './kafka-controller.ts'
+import { until } from '../kit/until.ts'
+import { hasKafka, KafkaController, runKafka } from './kafka-controller.ts'
 import { leadersOf, type NodeSettings, nodeSettings, startNode, valuesIn } from './nodes.ts'
 
 const ID = 2

@@ -5,7 +5,8 @@ import { closeSync, existsSync, openSync, readdirSync, readFileSync } from 'node
 import { mkdir, writeFile } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
-import { freePort } from './free-port.ts'
+import { freePort } from '../kit/ports.ts'
+import { until } from '../kit/until.ts'
 
 const cache = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'millrace')
 const jars = existsSync(cache) ? readdirSync(cache).find((name) => /^kafka-[\d.]+$/.test(name)) : undefined
@@ -134,14 +135,5 @@ export class KafkaBroker extends KafkaNode {
       ...settings,
     })
     return broker
-  }
-}
-
-/** Asks again and again. */
-export async function until(isSo: () => boolean | Promise<boolean>, msMax = 20_000): Promise<void> {
-  const deadlineMs = performance.now() + msMax
-  while (!(await isSo())) {
-    if (performance.now() > deadlineMs) throw new Error(`not so after ${msMax} ms: ${isSo}`)
-    await new Promise((resolve) => setTimeout(resolve, 20))
   }
 }

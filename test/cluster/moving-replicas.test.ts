@@ -10,8 +10,9 @@ import { formatNode } from '../../src/cli/formatting.ts'
 import { createTopics } from '../../src/client/apis.ts'
 import { Client } from '../../src/client/client.ts'
 import { produceRecords } from '../../src/client/records.ts'
-import { freePort } from './free-port.ts'
-import { CLUSTER_ID, until } from './kafka-controller.ts'
+import { freePort } from '../kit/ports.ts'
+import { until } from '../kit/until.ts'
+import { CLUSTER_ID } from './kafka-controller.ts'
 import { leadersOf, nodeSettings, valuesIn } from './nodes.ts'
 
 const IDS = [1, 2, 3]

@@ -17,7 +17,7 @@ import {
   readDescribeClusterResponse,
   writeDescribeClusterRequest,
 } from '../../src/wire/generated/60-describe-cluster.ts'
-import { freePort } from './free-port.ts'
+import { freePort } from '../kit/ports.ts'
 import { CLUSTER_ID } from './kafka-controller.ts'
 
 export type NodeSettings = Readonly<Record<string, string | number>>

@@ -6,9 +6,9 @@ import { ErrorCode } from '../../src/model/error-codes.ts'
 import { QUORUM_TIMES } from '../../src/raft/quorum-start.ts'
 import { writeBootstrapCheckpoint } from '../../src/raft/store/bootstrap-checkpoint.ts'
 import { nameSoleVoter } from '../../src/raft/store/sole-voter.ts'
+import { until } from '../kit/until.ts'
 import { brokerRecord, uuid } from '../metadata/records.ts'
 import { crc32c } from '../raft/crc32c.ts'
-import { until } from './kafka-controller.ts'
 import { type QuorumNode, TestQuorum } from './quorum-nodes.ts'
 
 /** As with `controller.quorum.bootstrap.servers` and `controller.quorum.auto.join.enable`. */

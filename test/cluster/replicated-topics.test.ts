@@ -8,8 +8,8 @@ import { createTopics, findCoordinator, metadata, offsetCommit, offsetFetch } fr
 import { Client } from '../../src/client/client.ts'
 import { fetchRecords, produceRecords } from '../../src/client/records.ts'
 import { ZERO_UUID } from '../../src/model/uuid.ts'
-import { freePort } from './free-port.ts'
-import { until } from './kafka-controller.ts'
+import { freePort } from '../kit/ports.ts'
+import { until } from '../kit/until.ts'
 import { type NodeSettings, nodeSettings, startNode } from './nodes.ts'
 
 const IDS = [1, 2, 3]

@@ -17,8 +17,8 @@ import {
   readListPartitionReassignmentsResponse,
   writeListPartitionReassignmentsRequest,
 } from '../../src/wire/generated/46-list-partition-reassignments.ts'
-import { freePort } from './free-port.ts'
-import { until } from './kafka-controller.ts'
+import { freePort } from '../kit/ports.ts'
+import { until } from '../kit/until.ts'
 import { describeQuorum, type NodeSettings, nodeSettings, startNode } from './nodes.ts'
 
 const IDS = [1, 2, 3]

@@ -8,8 +8,8 @@ import { formatNode } from '../../src/cli/formatting.ts'
 import { describeCluster } from '../../src/client/apis.ts'
 import { Client } from '../../src/client/client.ts'
 import { millrace } from '../cli/millrace.ts'
-import { freePort } from './free-port.ts'
-import { until } from './kafka-controller.ts'
+import { freePort } from '../kit/ports.ts'
+import { until } from '../kit/until.ts'
 import type { NodeSettings } from './nodes.ts'
 
 const base = mkdtempSync(join(tmpdir(), 'millrace-sole-'))

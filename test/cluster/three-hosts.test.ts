@@ -13,8 +13,8 @@ import { Client } from '../../src/client/client.ts'
 import { produceRecords } from '../../src/client/records.ts'
 import { ZERO_UUID } from '../../src/model/uuid.ts'
 import { millrace } from '../cli/millrace.ts'
-import { freePort } from './free-port.ts'
-import { until } from './kafka-controller.ts'
+import { freePort } from '../kit/ports.ts'
+import { until } from '../kit/until.ts'
 import { describeQuorum, valuesIn } from './nodes.ts'
 
 const PROGRAM = fileURLToPath(new URL('../../dist/cli/millrace.js', import.meta.url))

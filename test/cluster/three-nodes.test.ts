@@ -7,8 +7,8 @@ import type { BrokerProcess } from '../../scripts/verify/lib/broker.mjs'
 import { createTopics } from '../../src/client/apis.ts'
 import { Client } from '../../src/client/client.ts'
 import { produceRecords } from '../../src/client/records.ts'
-import { freePort } from './free-port.ts'
-import { until } from './kafka-controller.ts'
+import { freePort } from '../kit/ports.ts'
+import { until } from '../kit/until.ts'
 import {
   describeControllers,
   describeQuorum,

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { TRANSACTIONS_TOPIC } from '../../src/model/ids.ts'
-import { Client } from '../scenarios/client.ts'
+import { Client } from '../kit/client.ts'
 import {
   endTransaction,
   initProducer,
@@ -10,7 +10,7 @@ import {
   readCommitted,
   whenComplete,
   write as writeTo,
-} from '../scenarios/transaction-client.ts'
+} from '../kit/transaction-client.ts'
 import { SmallCluster } from './small-cluster.ts'
 
 /** Led by another node each. */

@@ -8,7 +8,7 @@ import { CorruptCompressionError, DecompressedTooLongError } from '../../src/com
 import { decompressedBatch } from '../../src/compression/record-batches.ts'
 import { Codec } from '../../src/model/codec.ts'
 import { RecordCursor } from '../../src/wire/record-cursor.ts'
-import { Random } from '../wire/support/random.ts'
+import { Random } from '../kit/random.ts'
 
 const CODECS = Object.entries(Codec).filter(([, codec]) => codec !== Codec.None)
 const MEGABYTE = 1 << 20

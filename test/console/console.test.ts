@@ -3,9 +3,10 @@ import { request } from 'node:http'
 import { connect } from 'node:net'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { ConfigRow, GroupAnswer, Messages, Page, TopicRow } from '../../src/console/answers.ts'
-import { TestBroker } from '../scenarios/broker.ts'
-import { batchOf, createTopic, produce } from '../scenarios/client.ts'
-import { commit, findCoordinators } from '../scenarios/group-client.ts'
+import { batchOf } from '../kit/batches.ts'
+import { createTopic, produce } from '../kit/client.ts'
+import { commit, findCoordinators } from '../kit/group-client.ts'
+import { TestBroker } from '../kit/test-broker.ts'
 
 const TOKEN = 'a-token-of-some-length'
 const BEARER = { authorization: `Bearer ${TOKEN}` }

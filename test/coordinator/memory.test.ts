@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { subscribedTopicsOf } from '../../src/coordinator/groups/classic/consumer-protocol.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import { Random } from '../wire/support/random.ts'
+import { Random } from '../kit/random.ts'
 import { Bench, bytes, subscription } from './harness.ts'
 
 const FULL = 1 << 20

@@ -1,6 +1,6 @@
 // The checker that says whether a cluster kept its promises: it must not be satisfied too easily.
 import { expect, test } from 'vitest'
-import { ClientHistory } from '../../scripts/verify/lib/client-history.mjs'
+import { ClientHistory } from '../kit/client-history.ts'
 
 type Found = [number, string][]
 

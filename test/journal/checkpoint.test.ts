@@ -8,9 +8,10 @@ import {
 } from '../../src/journal/checkpoint.ts'
 import { rowBytes } from '../../src/journal/checkpoint-part.ts'
 import { CheckpointWriter, type CheckpointWriterOptions } from '../../src/journal/checkpoint-writer.ts'
+import { seededRandom } from '../kit/random.ts'
 import { uuid } from '../metadata/records.ts'
 import { crc32c } from '../raft/crc32c.ts'
-import { FakeDisk, seededRandom } from '../raft/fake-disk.ts'
+import { FakeDisk } from '../raft/fake-disk.ts'
 
 const DIRECTORY = '/data'
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { Deadlines } from '../../src/lib/deadlines.ts'
-import { seededRandom } from '../raft/fake-disk.ts'
+import { seededRandom } from '../kit/random.ts'
 
 interface Item {
   deadlineMs: number

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { Queue } from '../../src/lib/queue.ts'
-import { seededRandom } from '../raft/fake-disk.ts'
+import { seededRandom } from '../kit/random.ts'
 
 test('gives what it got, in order, as an array would', () => {
   const random = seededRandom(1)

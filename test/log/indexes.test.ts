@@ -7,8 +7,9 @@ import { batchHeaders, loadIndexes, loadLargestTimestamp, storeIndexes } from '.
 import { OffsetIndex } from '../../src/log/segment/offset-index.ts'
 import { Segment } from '../../src/log/segment/segment.ts'
 import { TimeIndex } from '../../src/log/segment/time-index.ts'
-import { FakeDisk, seededRandom } from '../raft/fake-disk.ts'
-import { batchOf } from '../scenarios/client.ts'
+import { batchOf } from '../kit/batches.ts'
+import { seededRandom } from '../kit/random.ts'
+import { FakeDisk } from '../raft/fake-disk.ts'
 
 const IDENTITY = { topic: 't', topicId: 'AAAAAAAAAAAAAAAAAAAAEQ', partition: 0, directory: 'data/t-0' }
 const INTERVAL = 300

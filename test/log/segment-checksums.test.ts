@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest'
 import { BlockSums, decodeChecksums, differences, encodeChecksums } from '../../src/log/segment/segment-checksums.ts'
 import { loadNative } from '../../src/native/load.ts'
-import { seededRandom } from '../raft/fake-disk.ts'
-import { batchOf } from '../scenarios/client.ts'
+import { batchOf } from '../kit/batches.ts'
+import { seededRandom } from '../kit/random.ts'
 
 const SEGMENT_BYTES = 64 << 10
 const { crc32c } = loadNative()

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { Arena, ArenaView, createArenaMemory } from '../../src/memory/arena.ts'
-import { seededRandom } from '../raft/fake-disk.ts'
+import { seededRandom } from '../kit/random.ts'
 
 const BLOCK = 4096
 

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import * as contract from '../../src/native/contract.ts'
 import { loadAddon } from '../../src/native/load.ts'
 import { StandInBatchValidator } from '../../src/native/stand-in/batch.ts'
+import { seededIntegers } from '../kit/random.ts'
 import {
   type BatchFields,
   type BatchRecord,
@@ -12,7 +13,6 @@ import {
   varint,
 } from './batches.ts'
 import { idempotentBatch, plainBatch } from './golden-batches.ts'
-import { seededRandom } from './seeded.ts'
 
 const { RUN_BAD_CRC, RUN_BAD_MAGIC, RUN_CORRUPT, RUN_INVALID_RECORD, RUN_OK, RUN_TABLE_FULL, RUN_TOO_MANY } = contract
 const { RUN_TRUSTED, BATCH_WORDS, RUN_RESULT_WORDS } = contract
@@ -300,7 +300,7 @@ describe('both validators agree', () => {
 
   test('on random runs, mutated', () => {
     const seed = Number(process.env.MILLRACE_SEED ?? 20260214)
-    const random = seededRandom(seed)
+    const random = seededIntegers(seed)
     const maybe = <T>(value: T): T | null => (random(5) === 0 ? null : value)
     const text = () => 'x'.repeat(random(random(3) === 0 ? 300 : 20))
     const randomRecord = (offsetDelta: number): BatchRecord => ({

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { loadAddon } from '../../src/native/load.ts'
 import { crc32c as standIn } from '../../src/native/stand-in/crc32c.ts'
-import { seededRandom } from './seeded.ts'
+import { seededIntegers } from '../kit/random.ts'
 
 /** The definition, a bit at a time. */
 function bitwise(bytes: Uint8Array, offset: number, length: number, seed: number): number {
@@ -36,7 +36,7 @@ describe.each(Object.entries(implementations))('crc32c, %s', (_name, crc32c) => 
   })
 
   test('every length 0..300 at every alignment, and long ones', () => {
-    const random = seededRandom(20260101)
+    const random = seededIntegers(20260101)
     const bytes = Uint8Array.from({ length: 20_000 }, () => random(256))
     for (let length = 0; length <= 300; length++) {
       for (let offset = 0; offset < 16; offset++) {
@@ -52,7 +52,7 @@ describe.each(Object.entries(implementations))('crc32c, %s', (_name, crc32c) => 
   })
 
   test('goes on from where an earlier part ended', () => {
-    const random = seededRandom(7)
+    const random = seededIntegers(7)
     const bytes = Uint8Array.from({ length: 3000 }, () => random(256))
     const whole = crc32c(bytes, 0, 3000, 0)
     for (const cut of [0, 1, 63, 64, 127, 128, 129, 1500, 2999, 3000]) {

@@ -32,7 +32,7 @@ import {
 } from '../../src/native/contract.ts'
 import { loadAddon } from '../../src/native/load.ts'
 import { StandInDiskQueue } from '../../src/native/stand-in/disk-queue.ts'
-import { seededRandom } from './seeded.ts'
+import { seededIntegers } from '../kit/random.ts'
 
 type Create = (arenas: readonly ArenaBytes[], progress: Int32Array, alignedBytesMax: number) => DiskQueue
 const { DiskQueue: AddonDiskQueue } = loadAddon()
@@ -53,7 +53,7 @@ function expectSame(written: Buffer, expected: Buffer): void {
 
 describe.each(Object.entries(implementations))('disk queue, %s', (_name, create) => {
   function open(alignedBytesMax = 1 << 20, fileFlags = constants.O_RDWR) {
-    const random = seededRandom(99)
+    const random = seededIntegers(99)
     const arenas = [0, 1].map(() => {
       const arena = new Uint8Array(new SharedArrayBuffer(1 << 20))
       for (let at = 0; at < arena.length; at++) arena[at] = random(256)
@@ -107,7 +107,7 @@ describe.each(Object.entries(implementations))('disk queue, %s', (_name, create)
 
   test('uncached writes of any length, at any place, leave the same file as others', async () => {
     const disk = open(16_384)
-    const random = seededRandom(7)
+    const random = seededIntegers(7)
     const lengths = [1, 4095, 4096, 8192, 5, 100_000, 0, 3, 4090, 70_000]
     const writes = lengths.map((length) =>
       [0, 1].map((arena) => [arena, random(1000), arena === 0 ? length : length >> 1]),
@@ -143,7 +143,7 @@ describe.each(Object.entries(implementations))('disk queue, %s', (_name, create)
   test('small writes that may be done at once are, or are done by the thread, in their order', async () => {
     const disk = open()
     const expected = Buffer.alloc(8192)
-    const random = seededRandom(12)
+    const random = seededIntegers(12)
     let last = 0
     for (let round = 0; round < 200; round++) {
       const position = random(4000)
@@ -175,7 +175,7 @@ describe.each(Object.entries(implementations))('disk queue, %s', (_name, create)
 
   test('more slices than one system call takes', async () => {
     const disk = open()
-    const random = seededRandom(5)
+    const random = seededIntegers(5)
     const slices = Array.from({ length: 3000 }, () => [random(2), random(1 << 19), random(200)])
     expect(disk.submit(0, slices, DISK_SYNC)).toBe(1)
     expectSame(await disk.end(1), disk.bytes(slices))
@@ -184,7 +184,7 @@ describe.each(Object.entries(implementations))('disk queue, %s', (_name, create)
   test('keeps the order of submission: the last writer of a byte wins', async () => {
     const disk = open()
     const expected = Buffer.alloc(4096)
-    const random = seededRandom(11)
+    const random = seededIntegers(11)
     let last = 0
     for (let round = 0; round < 300; round++) {
       const position = random(3000)

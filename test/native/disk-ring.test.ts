@@ -13,7 +13,7 @@ import {
   RING_WRITTEN,
 } from '../../src/native/contract.ts'
 import { loadAddon, loadNative } from '../../src/native/load.ts'
-import { seededRandom } from './seeded.ts'
+import { seededIntegers } from '../kit/random.ts'
 import { SmallShard } from './small-shard.ts'
 
 const { DiskRing } = loadAddon()
@@ -32,7 +32,7 @@ function isForbidden(): boolean {
 }
 
 function open(doorbell = -1) {
-  const random = seededRandom(7)
+  const random = seededIntegers(7)
   const arenas = [0, 1].map(() => Uint8Array.from({ length: 1 << 17 }, () => random(256)))
   const path = join(folder, 'file')
   writeFileSync(path, Buffer.alloc(1 << 18))

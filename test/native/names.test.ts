@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { Names } from '../../scripts/verify/lib/names.mjs'
 import { killNodes, NodeProcess } from '../../scripts/verify/lib/node-process.mjs'
-import { until } from '../cluster/kafka-controller.ts'
+import { until } from '../kit/until.ts'
 
 const base = mkdtempSync(join(tmpdir(), 'millrace-names-'))
 const names = new Names(base)

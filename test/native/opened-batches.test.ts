@@ -8,9 +8,9 @@ import * as contract from '../../src/native/contract.ts'
 import { loadAddon } from '../../src/native/load.ts'
 import { recompress } from '../../src/shard/produce/recompress.ts'
 import { BATCH_HEADER_BYTES } from '../../src/wire/record-batch.ts'
+import { seededIntegers } from '../kit/random.ts'
 import { crc32c } from '../raft/crc32c.ts'
 import { type BatchFields, type BatchRecord, encodeBatch, recordBatch, sealBatch } from './batches.ts'
-import { seededRandom } from './seeded.ts'
 
 const { BATCH_FLAGS, BATCH_IS_UNOPENED, BATCH_WORDS, RUN_INVALID_RECORD, RUN_OK, RUN_OPENS, RUN_RESULT_WORDS } =
   contract
@@ -58,7 +58,7 @@ describe.each(Object.entries(CODECS))('%s', (name, codec) => {
   const seed = Number(process.env.MILLRACE_SEED ?? 20261220)
 
   test('the records say the same as if they were not compressed', () => {
-    const random = seededRandom(seed)
+    const random = seededIntegers(seed)
     for (let round = 0; round < 60; round++) {
       const fields: BatchFields = {
         baseTimestamp: BigInt(1.7e12 + random(1e9)),
@@ -72,7 +72,7 @@ describe.each(Object.entries(CODECS))('%s', (name, codec) => {
   })
 
   test('what is damaged is refused, and nothing else', () => {
-    const random = seededRandom(seed + codec)
+    const random = seededIntegers(seed + codec)
     const rules = { codec: null, level: undefined, checksRecords: true, openedBytesMax: 64 * MEGABYTE }
     const rounds = Number(process.env.MILLRACE_FUZZ_ROUNDS ?? 600)
     const tally = { taken: 0, refused: 0, unnoticed: 0 }

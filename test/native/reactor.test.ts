@@ -23,7 +23,7 @@ import {
   WINDOW_OFFSET,
 } from '../../src/native/contract.ts'
 import { loadNative } from '../../src/native/load.ts'
-import { seededRandom } from './seeded.ts'
+import { seededIntegers } from '../kit/random.ts'
 import { framed, type ShardOptions, SmallShard } from './small-shard.ts'
 
 const cleanups: (() => void)[] = []
@@ -195,7 +195,7 @@ describe.each([
     })
 
     test.each([1, 2, 3, 4, 5, 6])('of every size, cut anywhere, past the ends of blocks (seed %i)', async (seed) => {
-      const random = seededRandom(seed)
+      const random = seededIntegers(seed)
       const shard = open({ blocks: 8, eventRows: 128 + random(200) })
       const { client } = await connected(shard)
       const sizes = [8, 100, 4092, 4093, 5000, 17_000, 65_532, 65_535, 65_536, 70_000, 200_000]

@@ -12,10 +12,10 @@ import { createTopics } from '../../src/client/apis.ts'
 import { Client } from '../../src/client/client.ts'
 import { produceRecords } from '../../src/client/records.ts'
 import { millrace } from '../cli/millrace.ts'
-import { freePort } from '../cluster/free-port.ts'
 import { type NodeSettings, startNode } from '../cluster/nodes.ts'
-import { Client as TestClient } from '../scenarios/client.ts'
-import { initProducer, write } from '../scenarios/transaction-client.ts'
+import { Client as TestClient } from '../kit/client.ts'
+import { freePort } from '../kit/ports.ts'
+import { initProducer, write } from '../kit/transaction-client.ts'
 import { firingAlerts, hasPromtool, type Scrapes } from './promtool.ts'
 
 const ROLES = { 1: 'broker,controller', 2: 'broker,controller', 3: 'controller', 4: 'broker', 5: 'controller' }

@@ -2,19 +2,9 @@
 // at a power cut only the first few of the changes of names survive that no sync of their directory has covered, as a file
 // system with a journal has it. It objects to two writers of one file (fake-writers.ts).
 import { type Disk, DiskError, type DiskFile, type Env, type OpenMode } from '../../src/lib/env.ts'
+import { seededRandom } from '../kit/random.ts'
 import { Inode } from './fake-inode.ts'
 import { WriteConflict } from './fake-writers.ts'
-
-/** Seeded, so that a failure can be played again (mulberry32). */
-export function seededRandom(seed: number): () => number {
-  let state = seed >>> 0
-  return () => {
-    state = (state + 0x6d2b79f5) >>> 0
-    let mixed = Math.imul(state ^ (state >>> 15), 1 | state)
-    mixed = (mixed + Math.imul(mixed ^ (mixed >>> 7), 61 | mixed)) ^ mixed
-    return (mixed ^ (mixed >>> 14)) >>> 0
-  }
-}
 
 export class PowerCut extends Error {
   override name = 'PowerCut'

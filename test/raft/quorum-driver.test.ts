@@ -10,9 +10,10 @@ import { writeSnapshotFooterRecord, writeVotersRecord } from '../../src/wire/gen
 import { ControlType } from '../../src/wire/record-batch.ts'
 import { RecordBatchBuilder } from '../../src/wire/record-batch-builder.ts'
 import { Writer } from '../../src/wire/writer.ts'
+import { seededRandom } from '../kit/random.ts'
 import { topicRecord, uuid } from '../metadata/records.ts'
 import { crc32c } from './crc32c.ts'
-import { FakeDisk, fakeEnv, PowerCut, seededRandom } from './fake-disk.ts'
+import { FakeDisk, fakeEnv, PowerCut } from './fake-disk.ts'
 
 const LOG = '/data/__cluster_metadata-0/00000000000000000000.log'
 const self = { id: 1, directoryId: uuid(1) }

@@ -4,8 +4,8 @@ import { expect, test } from 'vitest'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { MetadataDecoder, MetadataEncoder } from '../../src/raft/store/record-codec.ts'
 import type { MetadataRecord } from '../../src/wire/generated/metadata-records.ts'
+import { seededRandom } from '../kit/random.ts'
 import { partitionChange, partitionRecord, topicRecord } from '../metadata/records.ts'
-import { seededRandom } from './fake-disk.ts'
 
 const TOPICS = [1, 2]
 const BATCHES = 40

@@ -6,9 +6,10 @@ import { imageRecords } from '../../src/metadata/image-records.ts'
 import { makeSnapshot } from '../../src/raft/store/make-snapshot.ts'
 import { MetadataDecoder } from '../../src/raft/store/record-codec.ts'
 import { readLatestSnapshot, snapshotName, writeSnapshot } from '../../src/raft/store/snapshot.ts'
+import { seededRandom } from '../kit/random.ts'
 import { partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
 import { crc32c } from './crc32c.ts'
-import { FakeDisk, fakeEnv, seededRandom, untilCut } from './fake-disk.ts'
+import { FakeDisk, fakeEnv, untilCut } from './fake-disk.ts'
 
 const FOLDER = '/data/__cluster_metadata-0'
 

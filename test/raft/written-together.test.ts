@@ -4,8 +4,9 @@ import { DamagedLogError } from '../../src/raft/store/log-scan.ts'
 import { LogWriter } from '../../src/raft/store/log-writer.ts'
 import { MetadataLog } from '../../src/raft/store/metadata-log.ts'
 import { RecordBatchBuilder } from '../../src/wire/record-batch-builder.ts'
+import { seededRandom } from '../kit/random.ts'
 import { crc32c } from './crc32c.ts'
-import { FakeDisk, seededRandom } from './fake-disk.ts'
+import { FakeDisk } from './fake-disk.ts'
 
 const LOG = '/data/__cluster_metadata-0/00000000000000000000.log'
 

@@ -3,8 +3,9 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { OFFSETS_TOPIC } from '../../src/model/ids.ts'
 import { DURABLE, EARLIEST } from '../../src/model/offset-marks.ts'
-import { batchOf, epochEnd, type FetchOptions, fetch, offsetAt, produce, recordsIn } from '../scenarios/client.ts'
-import { commit, committed, describeGroups } from '../scenarios/group-client.ts'
+import { batchOf, recordsIn } from '../kit/batches.ts'
+import { epochEnd, type FetchOptions, fetch, offsetAt, produce } from '../kit/client.ts'
+import { commit, committed, describeGroups } from '../kit/group-client.ts'
 import { type TestPartition, TwoShards } from './two-shards.ts'
 
 const LONG_MS = 20_000

@@ -4,19 +4,10 @@ import { UNASSIGNED } from '../../src/model/directory-ids.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { OFFSETS_TOPIC } from '../../src/model/ids.ts'
 import { DURABLE, LATEST } from '../../src/model/offset-marks.ts'
+import { batchOf, recordsIn } from '../kit/batches.ts'
+import { deleteRecords, epochEnd, type FetchOptions, fetch, fetchAll, offsetAt, produce } from '../kit/client.ts'
+import { commit, committed } from '../kit/group-client.ts'
 import { configRecord, uuid } from '../metadata/records.ts'
-import {
-  batchOf,
-  deleteRecords,
-  epochEnd,
-  type FetchOptions,
-  fetch,
-  fetchAll,
-  offsetAt,
-  produce,
-  recordsIn,
-} from '../scenarios/client.ts'
-import { commit, committed } from '../scenarios/group-client.ts'
 import { type TestPartition, TwoShards } from './two-shards.ts'
 
 /** Its registration in the metadata has this epoch. */

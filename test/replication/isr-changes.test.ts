@@ -7,9 +7,9 @@ import { LOG_END } from '../../src/log/read/commit-limit.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import type { IsrChange } from '../../src/replication/in-sync.ts'
 import type { MetadataRecord, PartitionRecord } from '../../src/wire/generated/metadata-records.ts'
+import { batchOf } from '../kit/batches.ts'
 import { brokerRecord, configRecord, partitionChange, partitionRecord, topicRecord } from '../metadata/records.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
-import { batchOf } from '../scenarios/client.ts'
 import { SmallNode } from '../simulation/small-node.ts'
 
 const JOURNAL_BYTES = 4 * 32 * 1024

@@ -13,8 +13,8 @@ import type { PartitionFetch } from '../../src/shard/cross-shard/partition-fetch
 import { IsrChanges } from '../../src/shard/replica/isr-changes.ts'
 import { countReplica } from '../../src/shard/replica/replica-fetches.ts'
 import type { Routes } from '../../src/storage/routes.ts'
+import { seededIntegers } from '../kit/random.ts'
 import { brokerRecord, uuid } from '../metadata/records.ts'
-import { seededRandom } from '../native/seeded.ts'
 
 const LEADER = 1
 const FOLLOWERS = [2, 3]
@@ -69,7 +69,7 @@ class History {
   joins = 0
 
   constructor(seed: number, canary: Canary) {
-    this.#random = seededRandom(seed)
+    this.#random = seededIntegers(seed)
     this.#canary = canary
     const log = this.#log as unknown as PartitionLog
     this.#isr = new IsrChanges({

@@ -20,7 +20,8 @@ import { Reader } from '../../src/wire/reader.ts'
 import { setBatchBaseOffset, setBatchLeaderEpoch } from '../../src/wire/record-batch.ts'
 import { RequestHeader, ResponseHeader, readRequestHeader, writeResponseHeader } from '../../src/wire/request-header.ts'
 import { Writer } from '../../src/wire/writer.ts'
-import { batchOf, rows } from '../scenarios/client.ts'
+import { batchOf } from '../kit/batches.ts'
+import { rows } from '../kit/client.ts'
 
 const SIZE_BYTES = 4
 

@@ -3,9 +3,10 @@ import { existsSync, readFileSync, statSync, utimesSync, writeFileSync } from 'n
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import { until } from '../cluster/kafka-controller.ts'
+import { batchOf, recordsIn } from '../kit/batches.ts'
+import { fetch, produce } from '../kit/client.ts'
+import { until } from '../kit/until.ts'
 import { configRecord } from '../metadata/records.ts'
-import { batchOf, fetch, produce, recordsIn } from '../scenarios/client.ts'
 import { TwoShards } from './two-shards.ts'
 
 const SEGMENT = '00000000000000000000'

@@ -5,9 +5,9 @@ import { FetchPart } from '../../src/api/fetch-part.ts'
 import { LOG_END } from '../../src/log/read/commit-limit.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { COUNTER } from '../../src/observe/counters.ts'
+import { batchOf } from '../kit/batches.ts'
 import { brokerRecord, partitionRecord, topicRecord } from '../metadata/records.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
-import { batchOf } from '../scenarios/client.ts'
 import { SmallNode } from '../simulation/small-node.ts'
 
 const JOURNAL_BYTES = 4 * 32 * 1024

@@ -3,9 +3,10 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { RateLimit } from '../../src/replication/rate-limit.ts'
 import type { MetadataRecord } from '../../src/wire/generated/metadata-records.ts'
-import { until } from '../cluster/kafka-controller.ts'
+import { batchOf } from '../kit/batches.ts'
+import { produce } from '../kit/client.ts'
+import { until } from '../kit/until.ts'
 import { configRecord } from '../metadata/records.ts'
-import { batchOf, produce } from '../scenarios/client.ts'
 import { TwoShards } from './two-shards.ts'
 
 let one: TwoShards

@@ -1,8 +1,9 @@
 // Two brokers of ours follow each other over real sockets. The test is their controller.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
+import { batchOf, recordsIn } from '../kit/batches.ts'
+import { type Client, fetch, fetchAll, produce } from '../kit/client.ts'
 import { partitionRecord, topicRecord } from '../metadata/records.ts'
-import { batchOf, type Client, fetch, fetchAll, produce, recordsIn } from '../scenarios/client.ts'
 import { directoryOf, rackOf, TwoShards } from './two-shards.ts'
 
 const IDLE_TOPIC = 900

@@ -19,8 +19,8 @@ import type {
   PartitionChangeRecord,
   PartitionRecord,
 } from '../../src/wire/generated/metadata-records.ts'
+import { Client } from '../kit/client.ts'
 import { brokerRecord, configRecord, partitionChange, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
-import { Client } from '../scenarios/client.ts'
 
 const SHARDS = 2
 const ARENA_BYTES = 32 << 20

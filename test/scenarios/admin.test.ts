@@ -11,8 +11,9 @@ import {
   readDescribeProducersResponse,
   writeDescribeProducersRequest,
 } from '../../src/wire/generated/61-describe-producers.ts'
-import { batchOf, type Client, createTopic, deleteTopic, produce } from './client.ts'
-import { commit, describeGroups, findCoordinators } from './group-client.ts'
+import { batchOf } from '../kit/batches.ts'
+import { type Client, createTopic, deleteTopic, produce } from '../kit/client.ts'
+import { commit, describeGroups, findCoordinators } from '../kit/group-client.ts'
 import { inEveryWorld } from './worlds.ts'
 
 inEveryWorld({}, (broker) => {

@@ -2,8 +2,9 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
-import { TestBroker } from './broker.ts'
-import { batchOf, createTopic, produce, readAll } from './client.ts'
+import { batchOf } from '../kit/batches.ts'
+import { createTopic, produce, readAll } from '../kit/client.ts'
+import { TestBroker } from '../kit/test-broker.ts'
 
 const PARTITIONS = 6
 const SETTINGS = { 'millrace.shards': 3, 'millrace.shards.gather.ms': 60_000 }

@@ -4,9 +4,9 @@ import { ErrorCode } from '../../src/model/error-codes.ts'
 import { crc32c } from '../../src/native/stand-in/crc32c.ts'
 import { RecordBatchBuilder } from '../../src/wire/record-batch-builder.ts'
 import { batchesIn } from '../cleaner/logs.ts'
-import { TestBroker } from './broker.ts'
-import { alterTopic, type Client, createTopic, fetch, produce } from './client.ts'
-import { commit, committed, findCoordinators } from './group-client.ts'
+import { alterTopic, type Client, createTopic, fetch, produce } from '../kit/client.ts'
+import { commit, committed, findCoordinators } from '../kit/group-client.ts'
+import { TestBroker } from '../kit/test-broker.ts'
 
 const OPTIONS = { 'millrace.shards': 2, 'log.cleaner.backoff.ms': 50, 'millrace.http.listener': '127.0.0.1:0' }
 /** Of the topic whose offsets are committed; and how often: some megabytes. */

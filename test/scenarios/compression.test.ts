@@ -4,9 +4,9 @@ import { compressedBatch, decompressedBatch } from '../../src/compression/record
 import { Codec } from '../../src/model/codec.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { crc32c } from '../../src/native/stand-in/crc32c.ts'
+import { batchOf, recordsIn, type TestRecord } from '../kit/batches.ts'
 import {
   alterTopic,
-  batchOf,
   type Client,
   createTopic,
   deleteRecords,
@@ -14,9 +14,7 @@ import {
   offsetAt,
   produce,
   produceErrors,
-  recordsIn,
-  type TestRecord,
-} from './client.ts'
+} from '../kit/client.ts'
 import { inEveryWorld } from './worlds.ts'
 
 const CODECS = Object.values(Codec)

@@ -3,20 +3,19 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { crc32c } from '../../src/native/stand-in/crc32c.ts'
-import { until } from '../cluster/kafka-controller.ts'
-import { TestBroker } from './broker.ts'
+import { batchOf, recordsIn } from '../kit/batches.ts'
 import {
   alterDefaults,
   alterTopic,
-  batchOf,
   type Client,
   createTopic,
   fetch,
   offsetAt,
   produce,
   produceErrors,
-  recordsIn,
-} from './client.ts'
+} from '../kit/client.ts'
+import { TestBroker } from '../kit/test-broker.ts'
+import { until } from '../kit/until.ts'
 import { inEveryWorld } from './worlds.ts'
 
 const PARTITIONS = [0, 1, 2]

@@ -1,8 +1,8 @@
 // Producing and fetching over sockets, the same in every world.
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
+import { batchOf, recordsIn } from '../kit/batches.ts'
 import {
-  batchOf,
   ConnectionEnded,
   createTopic,
   deleteTopic,
@@ -15,8 +15,7 @@ import {
   produceAll,
   produceSilently,
   readAll,
-  recordsIn,
-} from './client.ts'
+} from '../kit/client.ts'
 import { inEveryWorld } from './worlds.ts'
 
 inEveryWorld({ 'num.partitions': 2 }, (broker) => {

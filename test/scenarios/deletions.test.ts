@@ -4,9 +4,8 @@ import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import { TestBroker } from './broker.ts'
+import { batchOf, recordsIn } from '../kit/batches.ts'
 import {
-  batchOf,
   type Client,
   createTopic,
   deleteRecords,
@@ -18,8 +17,8 @@ import {
   offsetAt,
   produce,
   readAll,
-  recordsIn,
-} from './client.ts'
+} from '../kit/client.ts'
+import { TestBroker } from '../kit/test-broker.ts'
 import { inEveryWorld } from './worlds.ts'
 
 const PARTITIONS = [0, 1, 2]

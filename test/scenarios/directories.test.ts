@@ -6,8 +6,9 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { type BrokerProcess, startBroker } from '../../scripts/verify/lib/broker.mjs'
 import { DiskFaults } from '../../scripts/verify/lib/disk-faults.mjs'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import { TestBroker } from './broker.ts'
-import { batchOf, Client, createTopic, fetch, metadata, produceAll, readAll } from './client.ts'
+import { batchOf } from '../kit/batches.ts'
+import { Client, createTopic, fetch, metadata, produceAll, readAll } from '../kit/client.ts'
+import { TestBroker } from '../kit/test-broker.ts'
 
 const { None, KafkaStorageError } = ErrorCode
 const NAMES = ['first', 'second', 'third']

@@ -3,7 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { type BrokerProcess, startBroker } from '../../scripts/verify/lib/broker.mjs'
-import { batchOf, Client, createTopic, fetchAll, produceAll, recordsIn } from './client.ts'
+import { batchOf, recordsIn } from '../kit/batches.ts'
+import { Client, createTopic, fetchAll, produceAll } from '../kit/client.ts'
 
 const PARTITIONS = 120
 // In memory: each partition's first record takes several syncs.

@@ -4,8 +4,8 @@ import { join as pathOf } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
 import { coordinatorPartition } from '../../src/api/coordinator-calls.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import { TestBroker } from './broker.ts'
-import { batchOf, type Client, createTopic, deleteTopic, metadata, produce } from './client.ts'
+import { batchOf } from '../kit/batches.ts'
+import { type Client, createTopic, deleteTopic, metadata, produce } from '../kit/client.ts'
 import {
   commit,
   committed,
@@ -19,7 +19,8 @@ import {
   leave,
   listGroups,
   sync,
-} from './group-client.ts'
+} from '../kit/group-client.ts'
+import { TestBroker } from '../kit/test-broker.ts'
 import { inEveryWorld } from './worlds.ts'
 
 const FAST = { 'group.initial.rebalance.delay.ms': 200, 'offsets.topic.num.partitions': 7 }

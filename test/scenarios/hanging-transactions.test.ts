@@ -5,9 +5,10 @@ import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
 import { millrace } from '../cli/millrace.ts'
 import { hasKafka, runKafka } from '../cluster/kafka-controller.ts'
-import { TestBroker } from './broker.ts'
-import { batchOf, createTopic, fetch, produce, recordsIn } from './client.ts'
-import { endTransaction, initProducer, readCommitted, whenComplete, write } from './transaction-client.ts'
+import { batchOf, recordsIn } from '../kit/batches.ts'
+import { createTopic, fetch, produce } from '../kit/client.ts'
+import { TestBroker } from '../kit/test-broker.ts'
+import { endTransaction, initProducer, readCommitted, whenComplete, write } from '../kit/transaction-client.ts'
 
 const SETTINGS = { 'transaction.state.log.num.partitions': 1, 'millrace.http.listener': '127.0.0.1:0' }
 const TOOL = 'org.apache.kafka.tools.TransactionsCommand'

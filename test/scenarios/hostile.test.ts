@@ -6,8 +6,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { type BrokerProcess, startBroker } from '../../scripts/verify/lib/broker.mjs'
-import { batchOf, Client, createTopic, fetch, fetchAll, metadata, produce, readAll } from './client.ts'
-import { findCoordinators, join as joinGroup, listGroups } from './group-client.ts'
+import { batchOf } from '../kit/batches.ts'
+import { Client, createTopic, fetch, fetchAll, metadata, produce, readAll } from '../kit/client.ts'
+import { findCoordinators, join as joinGroup, listGroups } from '../kit/group-client.ts'
 
 let directory: string
 let broker: BrokerProcess

@@ -1,8 +1,9 @@
 // More than there is room for: partitions than slots in a ring or credits between two shards, bytes than memory.
 import { afterEach, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import { TestBroker } from './broker.ts'
-import { batchOf, createTopic, fetchAll, offsetAt, produce, recordsIn } from './client.ts'
+import { batchOf, recordsIn } from '../kit/batches.ts'
+import { createTopic, fetchAll, offsetAt, produce } from '../kit/client.ts'
+import { TestBroker } from '../kit/test-broker.ts'
 
 let broker: TestBroker
 afterEach(() => broker.destroy())

@@ -1,8 +1,9 @@
 // /metrics and /healthz of a running broker.
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import { batchOf, createTopic, deleteTopic, fetch as fetchFrom, produce, produceAll } from './client.ts'
-import { commit, findCoordinators } from './group-client.ts'
+import { batchOf } from '../kit/batches.ts'
+import { createTopic, deleteTopic, fetch as fetchFrom, produce, produceAll } from '../kit/client.ts'
+import { commit, findCoordinators } from '../kit/group-client.ts'
 import { inEveryWorld } from './worlds.ts'
 
 /** A sample's value, summed over its shards. */

@@ -1,8 +1,9 @@
 // Connections that move to the shard of their partition, which their clients must not notice.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { seededRandom } from '../raft/fake-disk.ts'
-import { TestBroker } from './broker.ts'
-import { batchOf, type Client, createTopic, fetchAll, metadata, produce, readAll, recordsIn } from './client.ts'
+import { batchOf, recordsIn } from '../kit/batches.ts'
+import { type Client, createTopic, fetchAll, metadata, produce, readAll } from '../kit/client.ts'
+import { seededRandom } from '../kit/random.ts'
+import { TestBroker } from '../kit/test-broker.ts'
 
 /** More than it takes for a connection to move. */
 const REQUESTS = 40

@@ -7,7 +7,8 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { afterEach, expect, test } from 'vitest'
-import { batchOf, Client, ConnectionEnded, createTopic, fetchAll, produce, readAll, recordsIn } from './client.ts'
+import { batchOf, recordsIn } from '../kit/batches.ts'
+import { Client, ConnectionEnded, createTopic, fetchAll, produce, readAll } from '../kit/client.ts'
 
 const PARTITIONS = 3
 /** `cached` is written to the page cache only, and past the journal. */

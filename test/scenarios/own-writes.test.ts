@@ -4,8 +4,9 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { apis, Client, fetchRecords } from '../../src/client/index.ts'
 import { produceRequest } from '../../src/client/record-requests.ts'
 import { LATEST, MAX_TIMESTAMP } from '../../src/model/offset-marks.ts'
-import { TestBroker } from './broker.ts'
-import { batchOf, createTopic, epochEnd, type Client as TestClient } from './client.ts'
+import { batchOf } from '../kit/batches.ts'
+import { createTopic, epochEnd, type Client as TestClient } from '../kit/client.ts'
+import { TestBroker } from '../kit/test-broker.ts'
 
 const TOPIC = 'orders'
 const PARTITIONS = 3

@@ -2,9 +2,8 @@
 import { readdir } from 'node:fs/promises'
 import { afterEach, describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import { TestBroker } from './broker.ts'
+import { batchOf } from '../kit/batches.ts'
 import {
-  batchOf,
   type Client,
   createTopic,
   deleteTopic,
@@ -15,7 +14,8 @@ import {
   produce,
   produceAll,
   readAll,
-} from './client.ts'
+} from '../kit/client.ts'
+import { TestBroker } from '../kit/test-broker.ts'
 
 let broker: TestBroker
 afterEach(() => broker.destroy())

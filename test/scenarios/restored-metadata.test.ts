@@ -3,9 +3,10 @@ import { cp, mkdtemp, readdir, rename, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { TestBroker } from './broker.ts'
-import { batchOf, createTopic, deleteTopic, produce, readAll } from './client.ts'
-import { initProducer } from './transaction-client.ts'
+import { batchOf } from '../kit/batches.ts'
+import { createTopic, deleteTopic, produce, readAll } from '../kit/client.ts'
+import { TestBroker } from '../kit/test-broker.ts'
+import { initProducer } from '../kit/transaction-client.ts'
 
 const METADATA = '__cluster_metadata-0'
 

@@ -3,19 +3,10 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import { TestBroker } from './broker.ts'
-import {
-  alterTopic,
-  batchOf,
-  type Client,
-  createTopic,
-  fetch,
-  offsetAt,
-  produce,
-  readAll,
-  recordsIn,
-} from './client.ts'
-import { commit, findCoordinators } from './group-client.ts'
+import { batchOf, recordsIn } from '../kit/batches.ts'
+import { alterTopic, type Client, createTopic, fetch, offsetAt, produce, readAll } from '../kit/client.ts'
+import { commit, findCoordinators } from '../kit/group-client.ts'
+import { TestBroker } from '../kit/test-broker.ts'
 
 const EARLIEST = -2
 const HOUR_MS = 3_600_000

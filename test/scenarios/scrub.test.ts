@@ -4,8 +4,9 @@ import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import { TestBroker } from './broker.ts'
-import { batchOf, createTopic, fetch, produce, recordsIn } from './client.ts'
+import { batchOf, recordsIn } from '../kit/batches.ts'
+import { createTopic, fetch, produce } from '../kit/client.ts'
+import { TestBroker } from '../kit/test-broker.ts'
 
 let broker: TestBroker
 afterEach(() => broker.destroy())

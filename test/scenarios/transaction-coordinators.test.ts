@@ -3,8 +3,8 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import { TestBroker } from './broker.ts'
-import { type Client, createTopic, offsetAt } from './client.ts'
+import { type Client, createTopic, offsetAt } from '../kit/client.ts'
+import { TestBroker } from '../kit/test-broker.ts'
 import {
   addPartitions,
   describeTransaction,
@@ -14,7 +14,7 @@ import {
   readCommitted,
   whenComplete,
   write,
-} from './transaction-client.ts'
+} from '../kit/transaction-client.ts'
 
 const SETTINGS = { 'millrace.shards': 2, 'transaction.state.log.num.partitions': 5 }
 const PARTITIONS = 4

@@ -6,8 +6,8 @@ import {
   updateFeaturesApi,
   writeUpdateFeaturesRequest,
 } from '../../src/wire/generated/57-update-features.ts'
-import { TestBroker } from './broker.ts'
-import { type Client, createTopic } from './client.ts'
+import { type Client, createTopic } from '../kit/client.ts'
+import { TestBroker } from '../kit/test-broker.ts'
 import {
   addPartitions,
   describeTransaction,
@@ -16,7 +16,7 @@ import {
   readCommitted,
   whenComplete,
   write,
-} from './transaction-client.ts'
+} from '../kit/transaction-client.ts'
 
 const UPGRADE = 1
 const SAFE_DOWNGRADE = 2

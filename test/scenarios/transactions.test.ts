@@ -20,9 +20,10 @@ import {
   readDescribeProducersResponse,
   writeDescribeProducersRequest,
 } from '../../src/wire/generated/61-describe-producers.ts'
+import { batchOf, recordsIn } from '../kit/batches.ts'
+import { type Client, createTopic, fetch, produce, rows } from '../kit/client.ts'
+import { TestBroker } from '../kit/test-broker.ts'
 import { transactionalBatches } from '../log/transactional-batches.ts'
-import { TestBroker } from './broker.ts'
-import { batchOf, type Client, createTopic, fetch, produce, recordsIn, rows } from './client.ts'
 
 const SETTINGS = { 'millrace.shards': 2 }
 /** Whichever shard the connection is on, one of these is on the other. */

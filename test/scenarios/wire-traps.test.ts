@@ -22,18 +22,8 @@ import {
 import { metadataApi, readMetadataResponse, writeMetadataRequest } from '../../src/wire/generated/03-metadata.ts'
 import { apiVersionsApi, readApiVersionsResponse } from '../../src/wire/generated/18-api-versions.ts'
 import { RecordBatchBuilder } from '../../src/wire/record-batch-builder.ts'
-import {
-  batchOf,
-  type Client,
-  createTopic,
-  deleteTopic,
-  fetch,
-  fetchAll,
-  metadata,
-  produce,
-  recordsIn,
-  rows,
-} from './client.ts'
+import { batchOf, recordsIn } from '../kit/batches.ts'
+import { type Client, createTopic, deleteTopic, fetch, fetchAll, metadata, produce, rows } from '../kit/client.ts'
 import { inEveryWorld } from './worlds.ts'
 
 async function apiVersions(client: Client, version: number, body: Uint8Array) {

@@ -1,7 +1,7 @@
 // The worlds that every scenario runs in: one shard, several, one without a thread of its own, and the stand-in for the
 // add-on.
 import { afterAll, beforeAll, describe } from 'vitest'
-import { TestBroker } from './broker.ts'
+import { TestBroker } from '../kit/test-broker.ts'
 
 export const WORLDS = [
   { world: 'one shard', shards: 1, native: 'on', where: 'workers' },

@@ -5,9 +5,9 @@ import { GrowthWatchers } from '../../src/log/growth-watchers.ts'
 import type { PartitionLog } from '../../src/log/partition-log.ts'
 import { LATEST, MAX_TIMESTAMP } from '../../src/model/offset-marks.ts'
 import { CommitWaits } from '../../src/shard/fetch/commit-waits.ts'
+import { batchOf } from '../kit/batches.ts'
 import { partitionRecord, topicRecord } from '../metadata/records.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
-import { batchOf } from '../scenarios/client.ts'
 import { SmallNode } from '../simulation/small-node.ts'
 
 /** A log with ten records, of which `highWatermark` are committed. */

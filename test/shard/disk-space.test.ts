@@ -3,9 +3,9 @@ import { beforeEach, expect, test } from 'vitest'
 import { DiskError } from '../../src/lib/env.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { LogStartCheckpoint } from '../../src/storage/disk/log-start-checkpoint.ts'
+import { batchOf } from '../kit/batches.ts'
 import { configRecord, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
-import { batchOf } from '../scenarios/client.ts'
 import { SmallNode } from '../simulation/small-node.ts'
 
 const JOURNAL_BYTES = 16 << 20

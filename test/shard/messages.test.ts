@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { MESSAGE_WORDS } from '../../src/ring/descriptor.ts'
 import { metadataVersionOf } from '../../src/shard/cross-shard/messages/message.ts'
-import { Random } from '../wire/support/random.ts'
+import { Random } from '../kit/random.ts'
 
 interface AnyMessage {
   write(words: Int32Array, at: number): void

@@ -1,9 +1,9 @@
 // A partition comes to this node and leaves it again while it runs.
 import { afterEach, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
+import { batchOf } from '../kit/batches.ts'
 import { partitionChange, partitionRecord, topicRecord } from '../metadata/records.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
-import { batchOf } from '../scenarios/client.ts'
 import { SmallNode } from '../simulation/small-node.ts'
 
 const JOURNAL_BYTES = 4 * 32 * 1024

@@ -17,12 +17,12 @@ import {
   setBatchCrc,
 } from '../../src/wire/record-batch.ts'
 import { type BatchOptions, RecordBatchBuilder } from '../../src/wire/record-batch-builder.ts'
+import { recordsIn } from '../kit/batches.ts'
+import { Random } from '../kit/random.ts'
 import { configRecord, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
 import { crc32c } from '../raft/crc32c.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
-import { recordsIn } from '../scenarios/client.ts'
 import { type Appended, SmallNode } from '../simulation/small-node.ts'
-import { Random } from '../wire/support/random.ts'
 
 const JOURNAL_BYTES = 16 << 20
 const OPENED_MAX = 64 << 20

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { createRingMemory } from '../../src/ring/descriptor.ts'
 import { createSleepMemory, SleepFlags } from '../../src/ring/sleep.ts'
 import { type Asker, ShardChannels } from '../../src/shard/cross-shard/shard-channels.ts'
-import { seededRandom } from '../raft/fake-disk.ts'
+import { seededRandom } from '../kit/random.ts'
 
 const CREDITS = 4
 const CAPACITY = 16

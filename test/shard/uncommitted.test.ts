@@ -9,10 +9,10 @@ import { OFFSETS_TOPIC } from '../../src/model/ids.ts'
 import { LATEST } from '../../src/model/offset-marks.ts'
 import type { MetadataRecord } from '../../src/wire/generated/metadata-records.ts'
 import { RecordBatchBuilder } from '../../src/wire/record-batch-builder.ts'
+import { batchOf } from '../kit/batches.ts'
 import { configRecord, partitionChange, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
 import { crc32c } from '../raft/crc32c.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
-import { batchOf } from '../scenarios/client.ts'
 import { SmallNode } from '../simulation/small-node.ts'
 
 const JOURNAL_BYTES = 4 * 32 * 1024

@@ -5,9 +5,9 @@ import { ErrorCode } from '../../src/model/error-codes.ts'
 import { COUNTER } from '../../src/observe/counters.ts'
 import { LogStartCheckpoint } from '../../src/storage/disk/log-start-checkpoint.ts'
 import type { MetadataRecord } from '../../src/wire/generated/metadata-records.ts'
+import { batchOf, recordsIn } from '../kit/batches.ts'
 import { configRecord, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
-import { batchOf, recordsIn } from '../scenarios/client.ts'
 import { type Appended, SmallNode } from '../simulation/small-node.ts'
 
 const JOURNAL_BYTES = 16 << 20

@@ -7,8 +7,9 @@ import { COUNTER } from '../../src/observe/counters.ts'
 import type { MetadataRecord } from '../../src/wire/generated/metadata-records.ts'
 import { RecordBatchBuilder } from '../../src/wire/record-batch-builder.ts'
 import { batchesIn } from '../cleaner/logs.ts'
+import { seededRandom } from '../kit/random.ts'
 import { configRecord, partitionRecord, topicRecord } from '../metadata/records.ts'
-import { FakeDisk, seededRandom } from '../raft/fake-disk.ts'
+import { FakeDisk } from '../raft/fake-disk.ts'
 import { SmallNode } from './small-node.ts'
 
 const JOURNAL_BYTES = 4 * 32 * 1024

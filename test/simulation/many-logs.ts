@@ -3,7 +3,7 @@ import { expect } from 'vitest'
 import type { ProduceCall } from '../../src/api/00-produce.ts'
 import { Pieces } from '../../src/memory/pieces.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import { batchOf, recordsIn } from '../scenarios/client.ts'
+import { batchOf, recordsIn } from '../kit/batches.ts'
 import type { Appended, SmallNode } from './small-node.ts'
 
 /** By partition, offset → value. */

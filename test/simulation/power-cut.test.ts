@@ -4,9 +4,10 @@
 // finds the same.
 import { describe, expect, test } from 'vitest'
 import type { MetadataRecord } from '../../src/wire/generated/metadata-records.ts'
+import { batchOf, recordsIn } from '../kit/batches.ts'
+import { seededRandom } from '../kit/random.ts'
 import { partitionRecord, topicRecord } from '../metadata/records.ts'
-import { FakeDisk, seededRandom, untilCut } from '../raft/fake-disk.ts'
-import { batchOf, recordsIn } from '../scenarios/client.ts'
+import { FakeDisk, untilCut } from '../raft/fake-disk.ts'
 import { noDeeds, SmallNode } from './small-node.ts'
 
 const PARTITIONS = 16

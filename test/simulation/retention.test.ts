@@ -7,9 +7,10 @@ import { ErrorCode } from '../../src/model/error-codes.ts'
 import { COUNTER } from '../../src/observe/counters.ts'
 import { LogStartCheckpoint } from '../../src/storage/disk/log-start-checkpoint.ts'
 import type { MetadataRecord } from '../../src/wire/generated/metadata-records.ts'
+import { batchOf, recordsIn } from '../kit/batches.ts'
+import { seededRandom } from '../kit/random.ts'
 import { configRecord, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
-import { FakeDisk, seededRandom, untilCut } from '../raft/fake-disk.ts'
-import { batchOf, recordsIn } from '../scenarios/client.ts'
+import { FakeDisk, untilCut } from '../raft/fake-disk.ts'
 import { SmallNode } from './small-node.ts'
 
 const JOURNAL_BYTES = 4 * 32 * 1024

@@ -2,8 +2,9 @@
 // drained when the node comes back: they stay in memory, and checkpoints have them till the journal does.
 import { expect, test } from 'vitest'
 import { LIMITS } from '../../src/config/limits.ts'
+import { seededRandom } from '../kit/random.ts'
 import { partitionRecord, topicRecord } from '../metadata/records.ts'
-import { FakeDisk, PowerCut, seededRandom } from '../raft/fake-disk.ts'
+import { FakeDisk, PowerCut } from '../raft/fake-disk.ts'
 import { type Acked, checkPartition, load } from './many-logs.ts'
 import { SmallNode } from './small-node.ts'
 

@@ -1,9 +1,10 @@
 // What a load does to the journal's size and to the page cache, on a real shard over a fake disk.
 import { describe, expect, test } from 'vitest'
 import { COUNTER } from '../../src/observe/counters.ts'
+import { batchOf } from '../kit/batches.ts'
+import { seededRandom } from '../kit/random.ts'
 import { partitionRecord, topicRecord } from '../metadata/records.ts'
-import { FakeDisk, seededRandom } from '../raft/fake-disk.ts'
-import { batchOf } from '../scenarios/client.ts'
+import { FakeDisk } from '../raft/fake-disk.ts'
 import { GrowingNode, type SmallNode } from '../simulation/small-node.ts'
 
 const JOURNAL_BYTES = 4 * 64 * 1024

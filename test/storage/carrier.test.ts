@@ -4,10 +4,11 @@ import { LIMITS } from '../../src/config/limits.ts'
 import { journalPath } from '../../src/journal/checkpoint.ts'
 import { type GroupHeader, readGroupHeader } from '../../src/journal/group.ts'
 import { DamagedJournalError } from '../../src/journal/replay.ts'
+import { batchOf } from '../kit/batches.ts'
+import { seededRandom } from '../kit/random.ts'
 import { partitionRecord, topicRecord } from '../metadata/records.ts'
 import { crc32c } from '../raft/crc32c.ts'
-import { FakeDisk, seededRandom } from '../raft/fake-disk.ts'
-import { batchOf } from '../scenarios/client.ts'
+import { FakeDisk } from '../raft/fake-disk.ts'
 import { type Deeds, noDeeds, SmallNode } from '../simulation/small-node.ts'
 
 const STRAGGLERS = 8

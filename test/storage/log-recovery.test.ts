@@ -3,8 +3,9 @@ import { expect, test } from 'vitest'
 import type { PartitionCheckpoint } from '../../src/journal/checkpoint.ts'
 import { loadNative } from '../../src/native/load.ts'
 import { isBatchIntact } from '../../src/wire/record-batch.ts'
-import { FakeDisk, seededRandom } from '../raft/fake-disk.ts'
-import { batchOf } from '../scenarios/client.ts'
+import { batchOf } from '../kit/batches.ts'
+import { seededRandom } from '../kit/random.ts'
+import { FakeDisk } from '../raft/fake-disk.ts'
 import { IDENTITY, pathOf, recover } from './recover.ts'
 
 /** Segments with these offsets, a batch each, all of it durable. */

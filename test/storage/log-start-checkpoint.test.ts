@@ -1,7 +1,8 @@
 // The file of log starts: its form, what is believed of it, and how many writes it takes.
 import { expect, test } from 'vitest'
 import { LogStartCheckpoint } from '../../src/storage/disk/log-start-checkpoint.ts'
-import { FakeDisk, seededRandom } from '../raft/fake-disk.ts'
+import { seededRandom } from '../kit/random.ts'
+import { FakeDisk } from '../raft/fake-disk.ts'
 
 const PATH = 'data/log-start-offset-checkpoint'
 const ID = 'AAAAAAAAAAAAAAAAAAAAEQ'

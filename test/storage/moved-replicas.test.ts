@@ -2,9 +2,10 @@
 import { describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { LogStartCheckpoint } from '../../src/storage/disk/log-start-checkpoint.ts'
+import { batchOf } from '../kit/batches.ts'
+import { seededRandom } from '../kit/random.ts'
 import { configRecord, partitionChange, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
-import { FakeDisk, seededRandom } from '../raft/fake-disk.ts'
-import { batchOf } from '../scenarios/client.ts'
+import { FakeDisk } from '../raft/fake-disk.ts'
 import { SmallNode } from '../simulation/small-node.ts'
 import { batchesIn } from '../simulation/storage/scan.ts'
 

@@ -1,9 +1,9 @@
 // What a start takes from the journal, where little is left of a log's files.
 import { expect, test } from 'vitest'
 import { LogStartCheckpoint } from '../../src/storage/disk/log-start-checkpoint.ts'
+import { batchOf } from '../kit/batches.ts'
 import { configRecord, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
-import { batchOf } from '../scenarios/client.ts'
 import { SmallNode } from '../simulation/small-node.ts'
 
 async function startOn(disk: FakeDisk, run: number, durability: string): Promise<SmallNode> {

@@ -4,9 +4,9 @@
 //   SCRUBBED_STEP=1 npx vitest run test/shard/scrubber.test.ts --testTimeout 7200000      every byte, instead of a few
 import { expect, test } from 'vitest'
 import { COUNTER } from '../../src/observe/counters.ts'
+import { batchOf } from '../kit/batches.ts'
 import { configRecord, partitionRecord, topicRecord } from '../metadata/records.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
-import { batchOf } from '../scenarios/client.ts'
 import { SmallNode } from '../simulation/small-node.ts'
 
 const JOURNAL_BYTES = 16 << 20

@@ -1,7 +1,8 @@
 // What is kept of the clock over restarts.
 import { expect, test } from 'vitest'
 import { TrustedTime } from '../../src/upkeep/trusted-time.ts'
-import { FakeDisk, seededRandom } from '../raft/fake-disk.ts'
+import { seededRandom } from '../kit/random.ts'
+import { FakeDisk } from '../raft/fake-disk.ts'
 
 const T = 1_700_000_000_000
 const MINUTE = 60_000

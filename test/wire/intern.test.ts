@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { InternTable, nameTable, uuidTable } from '../../src/wire/intern.ts'
-import { Random } from './support/random.ts'
+import { Random } from '../kit/random.ts'
 
 const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text)
 const viewOf = (text: string): DataView => new DataView(bytesOf(text).buffer)

@@ -2,8 +2,8 @@
 
 import { expect, test } from 'vitest'
 import { DecodeError } from '../../src/wire/errors.ts'
+import { Random } from '../kit/random.ts'
 import { type Codec, loadCodecs, versionsOf } from './support/messages.ts'
-import { Random } from './support/random.ts'
 
 const codecs = await loadCodecs()
 const named = codecs.map((codec) => [codec.message.name, codec] as const)

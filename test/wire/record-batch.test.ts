@@ -5,8 +5,8 @@ import * as batch from '../../src/wire/record-batch.ts'
 import { RecordBatchBuilder } from '../../src/wire/record-batch-builder.ts'
 import { RecordCursor } from '../../src/wire/record-cursor.ts'
 import { Writer } from '../../src/wire/writer.ts'
+import { Random } from '../kit/random.ts'
 import { crc32c } from './support/crc32c.ts'
-import { Random } from './support/random.ts'
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value)
 const hexOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')

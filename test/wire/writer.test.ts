@@ -3,8 +3,8 @@ import { ZERO_UUID } from '../../src/model/uuid.ts'
 import { nameTable, uuidTable } from '../../src/wire/intern.ts'
 import { Reader } from '../../src/wire/reader.ts'
 import { present, type RecordsSource, Writer } from '../../src/wire/writer.ts'
+import { Random } from '../kit/random.ts'
 import { BUDGET_BYTES, readerOf } from './support/messages.ts'
-import { Random } from './support/random.ts'
 
 const back = (write: (writer: Writer) => void): Reader => {
   const writer = new Writer(new Uint8Array(1))

@@ -1,9 +1,9 @@
 // The bytes that `produce` makes of its input: lines, and records in JSON.
 import { describe, expect, test } from 'vitest'
-import { seededRandom } from '../../../scripts/verify/lib/verify.mjs'
 import { JsonReader } from '../../../src/cli/records/json-reader.ts'
 import { Lines } from '../../../src/cli/records/lines.ts'
 import { recordFromJson } from '../../../src/cli/records/record-json.ts'
+import { seededFractions } from '../../kit/random.ts'
 
 describe('lines', () => {
   const linesOf = (input: string | Buffer, isRaw = false) => {
@@ -88,7 +88,7 @@ describe('JSON', () => {
 
   test('the reader takes exactly the texts that JSON.parse takes', () => {
     const seed = Date.now() % 1_000_000
-    const random = seededRandom(seed)
+    const random = seededFractions(seed)
     const below = (count: number) => Math.floor(random() * count)
     const sample = '{"a":[1,-0.5e+3,true,null,{}],"b\\\\":"\\u00e9\\"", "c":[[]]}'
     const characters = '{}[]",:\\ \t0-.eu'

@@ -1,8 +1,8 @@
 // `produce` and `consume` while brokers hang and die. The tests are one history of one cluster.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { until } from '../../cluster/kafka-controller.ts'
 import { leadersOf } from '../../cluster/nodes.ts'
 import { SmallCluster } from '../../cluster/small-cluster.ts'
+import { until } from '../../kit/until.ts'
 import { millrace } from '../millrace.ts'
 import { feeding, following } from './running.ts'
 

@@ -1,6 +1,6 @@
 // `produce` and `consume` while they run: a test feeds the one, and watches and interrupts the other.
 import { PassThrough } from 'node:stream'
-import { until } from '../../cluster/kafka-controller.ts'
+import { until } from '../../kit/until.ts'
 import { millrace } from '../millrace.ts'
 
 export function following(line: string, bootstrap: string) {

@@ -6,7 +6,7 @@ import {
   planMoves,
   type Wishes,
 } from '../../../src/cli/replicas/plan.ts'
-import { seededRandom } from '../../native/seeded.ts'
+import { seededIntegers } from '../../kit/random.ts'
 
 const broker = (id: number, rack: string | null = null, isServing = true): PlannedBroker => ({ id, rack, isServing })
 const three = [1, 2, 3].map((id) => broker(id))
@@ -47,7 +47,7 @@ test('a partition loses no replica for want of brokers', () => {
 
 test('a plan that was carried out leaves nothing to plan, and replicas and leaders are even', () => {
   for (let seed = 1; seed <= 200; seed++) {
-    const below = seededRandom(seed)
+    const below = seededIntegers(seed)
     const brokers = Array.from({ length: 3 + below(4) }, (_, id) => broker(id, seed % 2 ? null : 'abc'[below(3)]!))
     const partitions = Array.from({ length: 1 + below(30) }, (_, i) => {
       const replicas = brokers.map(({ id }) => id).sort(() => below(3) - 1)

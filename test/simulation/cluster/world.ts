@@ -2,13 +2,14 @@
 // production, and so are their quorum with its metadata log, and every byte between them and their clients. Threads, sockets, disks and time are the simulation's own. The same seed gives the same history.
 //
 // `../replication` and `../quorum` play the pure machines alone, and far more histories of them.
-import { ClientHistory } from '../../../scripts/verify/lib/client-history.mjs'
+
 import { RECOVERING } from '../../../src/controller/partition-change.ts'
 import type { PartitionLog } from '../../../src/log/partition-log.ts'
 import { RESOURCE_BROKER } from '../../../src/metadata/configs.ts'
 import type { MetadataRecord } from '../../../src/wire/generated/metadata-records.ts'
+import { ClientHistory } from '../../kit/client-history.ts'
+import { seededRandom } from '../../kit/random.ts'
 import { uuid } from '../../metadata/records.ts'
-import { seededRandom } from '../../raft/fake-disk.ts'
 import { Agenda } from '../agenda.ts'
 import { SimulatedBroker } from './broker.ts'
 import { checkLogs } from './check.ts'

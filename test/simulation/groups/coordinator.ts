@@ -8,8 +8,8 @@ import {
   type GroupSettings,
   type TopicNames,
 } from '../../../src/coordinator/groups/group-machine.ts'
+import type { Random } from '../../kit/random.ts'
 import { callerNamed } from '../../model/callers.ts'
-import type { Random } from '../../wire/support/random.ts'
 import type { Schedule } from './schedule.ts'
 import { requestOverTheWire, responseOverTheWire } from './wire.ts'
 

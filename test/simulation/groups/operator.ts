@@ -1,6 +1,6 @@
 // A simulated operator: commits without a group, deletes offsets and groups, deletes topics and creates them again, one
 // thing after the other, and knows what may be found after each. An answer that is lost leaves two possibilities.
-import type { Random } from '../../wire/support/random.ts'
+import type { Random } from '../../kit/random.ts'
 import type { World } from './world.ts'
 
 const PARTITIONS = 3

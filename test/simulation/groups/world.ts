@@ -1,5 +1,5 @@
 // One run from one seed: a coordinator, groups of consumers of all kinds, an operator; first with faults, then without.
-import { Random } from '../../wire/support/random.ts'
+import { Random } from '../../kit/random.ts'
 import { COOPERATIVE, type Partition, RANGE } from './assignors.ts'
 import { Consumer, type ConsumerOptions } from './consumer.ts'
 import { type Canary, Coordinator } from './coordinator.ts'

@@ -1,5 +1,5 @@
 // The kind of world that a seed plays in: how many nodes there are, and what happens to them.
-import type { Random } from '../../wire/support/random.ts'
+import type { Random } from '../../kit/random.ts'
 
 export type Disturbance =
   | 'power-cut'

@@ -1,5 +1,5 @@
 // Producers and consumers of the simulated cluster. `ClientHistory` remembers what they sent, were told and read.
-import type { ClientHistory } from '../../../scripts/verify/lib/client-history.mjs'
+
 import { ErrorCode } from '../../../src/model/error-codes.ts'
 import {
   FetchRequest,
@@ -16,6 +16,7 @@ import {
   emptyBatchHeader,
   setBatchHeader,
 } from '../../../src/wire/record-batch.ts'
+import type { ClientHistory } from '../../kit/client-history.ts'
 import type { Broker } from './broker.ts'
 import { arena, type Message, write } from './memory.ts'
 import type { Network } from './network.ts'

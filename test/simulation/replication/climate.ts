@@ -1,5 +1,5 @@
 // The kind of world that a seed plays in: how many brokers there are, what their topics ask for, and what happens to them.
-import type { Random } from '../../wire/support/random.ts'
+import type { Random } from '../../kit/random.ts'
 
 export type Disturbance =
   /** The machine loses power: what is not synced may be lost. */

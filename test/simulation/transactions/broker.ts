@@ -1,6 +1,6 @@
 // One broker: a process that comes and goes, and stands still now and then.
 import type { BrokerRequest } from '../../../src/shard/inter-broker/broker-requests.ts'
-import type { Random } from '../../wire/support/random.ts'
+import type { Random } from '../../kit/random.ts'
 import type { Message } from '../replication/memory.ts'
 import type { Network } from './network.ts'
 import { Node, type NodeHost, WALL_START_MS } from './node.ts'

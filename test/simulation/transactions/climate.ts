@@ -1,5 +1,5 @@
 // The kind of world that a seed plays in: what its brokers and clients are like, and what happens to them.
-import type { Random } from '../../wire/support/random.ts'
+import type { Random } from '../../kit/random.ts'
 
 export type Disturbance =
   /** A broker's process dies, or its machine: it is the same to others. */

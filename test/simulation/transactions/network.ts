@@ -2,7 +2,7 @@
 // even long after its sender has given it up.
 import { Reader } from '../../../src/wire/reader.ts'
 import type { Writer } from '../../../src/wire/writer.ts'
-import type { Random } from '../../wire/support/random.ts'
+import type { Random } from '../../kit/random.ts'
 import { arena, type Message, write } from '../replication/memory.ts'
 import type { Broker } from './broker.ts'
 import type { Climate } from './climate.ts'

@@ -5,7 +5,7 @@
 // it has what was synced.
 import { NO_BROKER } from '../../../src/model/ids.ts'
 import { batchBaseOffset, batchLastOffset, setBatchBaseOffset } from '../../../src/wire/record-batch.ts'
-import type { Random } from '../../wire/support/random.ts'
+import type { Random } from '../../kit/random.ts'
 
 export class StoredBatch {
   readonly bytes: Uint8Array<ArrayBuffer>

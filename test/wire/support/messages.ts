@@ -5,7 +5,7 @@ import { type Field, type Message, parseSchema, type Struct } from '../../../scr
 import { ZERO_UUID } from '../../../src/model/uuid.ts'
 import { Reader } from '../../../src/wire/reader.ts'
 import { Writer } from '../../../src/wire/writer.ts'
-import type { Random } from './random.ts'
+import type { Random } from '../../kit/random.ts'
 
 export type Plain = Record<string, unknown>
 

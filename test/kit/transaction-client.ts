@@ -19,7 +19,8 @@ import {
   batchProducerId,
   TRANSACTIONAL,
 } from '../../src/wire/record-batch.ts'
-import { batchOf, type Client, produceAll, recordsIn, rows } from './client.ts'
+import { batchOf, recordsIn } from './batches.ts'
+import { type Client, produceAll, rows } from './client.ts'
 import { findCoordinators } from './group-client.ts'
 
 const TRANSACTION = 1

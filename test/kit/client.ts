@@ -4,7 +4,6 @@ import { connect, type Socket } from 'node:net'
 import { answerReader, Frames, requestFrame } from '../../src/client/frames.ts'
 import { type FetchBounds, fetchRequest, produceRequest } from '../../src/client/record-requests.ts'
 import { ZERO_UUID } from '../../src/model/uuid.ts'
-import { crc32c } from '../../src/native/stand-in/crc32c.ts'
 import {
   type PartitionProduceResponse,
   ProduceResponse,
@@ -45,9 +44,8 @@ import {
   writeIncrementalAlterConfigsRequest,
 } from '../../src/wire/generated/44-incremental-alter-configs.ts'
 import type { Reader } from '../../src/wire/reader.ts'
-import { type BatchOptions, RecordBatchBuilder } from '../../src/wire/record-batch-builder.ts'
-import { RecordCursor } from '../../src/wire/record-cursor.ts'
 import type { Writer } from '../../src/wire/writer.ts'
+import { recordsIn } from './batches.ts'
 
 /** The last ones with topics by name. */
 const PRODUCE_BY_NAME = 12
@@ -202,24 +200,6 @@ export async function metadata(client: Client, names: string[], allowAutoTopicCr
 }
 
 // --- produce ----------------------------------------------------------------------------------------------------------
-
-export interface TestRecord {
-  value: string | Uint8Array
-  timestampMs?: number
-}
-
-const text = new TextEncoder()
-
-/** An uncompressed batch, as bytes of its own. */
-export function batchOf(records: readonly (string | TestRecord)[], options: BatchOptions = {}): Buffer {
-  const builder = new RecordBatchBuilder(crc32c).begin(options)
-  for (const record of records) {
-    const { value, timestampMs } = typeof record === 'string' ? { value: record, timestampMs: undefined } : record
-    const bytes = typeof value === 'string' ? text.encode(value) : value
-    builder.add({ timestampMs: timestampMs ?? 1_700_000_000_000, value: bytes })
-  }
-  return Buffer.from(builder.finish())
-}
 
 export interface ProduceOptions {
   acks?: number
@@ -377,36 +357,6 @@ export async function fetch(
   options: FetchOptions = {},
 ): Promise<Fetched> {
   return (await fetchAll(client, topic, [[partition, offset]], options)).partitions[0]!
-}
-
-export interface FetchedRecord {
-  offset: number
-  timestampMs: number
-  value: string
-}
-
-/** Every record of uncompressed batches; throws on a batch that is cut short. */
-export function recordsIn(bytes: Buffer): FetchedRecord[] {
-  const records: FetchedRecord[] = []
-  const cursor = new RecordCursor()
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-  for (let at = 0; at < bytes.length; ) {
-    const length = view.getInt32(at + 8) + 12
-    if (at + length > bytes.length) throw new Error(`a batch of ${length} bytes ends after ${bytes.length - at}`)
-    if (crc32c(bytes, at + 21, length - 21, 0) !== view.getUint32(at + 17)) throw new Error(`a bad CRC at ${at}`)
-    const baseOffset = Number(view.getBigInt64(at))
-    const baseTimestamp = Number(view.getBigInt64(at + 27))
-    cursor.reset(bytes, view, at, at + length)
-    while (cursor.next()) {
-      records.push({
-        offset: baseOffset + cursor.offsetDelta,
-        timestampMs: baseTimestamp + cursor.timestampDelta,
-        value: bytes.toString('utf8', cursor.valueOffset, cursor.valueOffset + Math.max(0, cursor.valueLength)),
-      })
-    }
-    at += length
-  }
-  return records
 }
 
 /** Reads a partition from an offset to its high watermark: the values, their offsets checked to have no gap. */

@@ -1,2 +1,0 @@
-// Declares what tests use of verify.mjs.
-export function seededRandom(seed: number): () => number

@@ -1,0 +1,31 @@
+// Polls for something that other threads or processes bring about.
+import { setTimeout as sleep } from 'node:timers/promises'
+
+const POLL_MS = 20
+const TIMEOUT_MS = 20_000
+
+/** Resolves when the condition holds. An error of the condition rejects at once. */
+export async function until(
+  condition: () => boolean | Promise<boolean>,
+  timeoutMs = TIMEOUT_MS,
+  description = `${condition}`,
+): Promise<void> {
+  const deadlineMs = performance.now() + timeoutMs
+  while (!(await condition())) {
+    if (performance.now() > deadlineMs) throw new Error(`timed out after ${timeoutMs} ms waiting for: ${description}`)
+    await sleep(POLL_MS)
+  }
+}
+
+/** Repeats an attempt until it succeeds, and resolves to its result. At the timeout it rejects with the last error. */
+export async function retry<Result>(attempt: () => Promise<Result>, timeoutMs = TIMEOUT_MS): Promise<Result> {
+  const deadlineMs = performance.now() + timeoutMs
+  for (;;) {
+    try {
+      return await attempt()
+    } catch (error) {
+      if (performance.now() > deadlineMs) throw error
+      await sleep(POLL_MS)
+    }
+  }
+}
