@@ -33,9 +33,7 @@ function collectStructs(file) {
   return [...found.values()]
 }
 
-function emitApi({ api }) {
-  if (!api) return undefined
-  const name = `${camelCase(api.name)}Api`
+function apiFields(api) {
   const maxVersion = api.unstable === undefined ? api.versions.to : api.unstable - 1
   const fields = [
     `key: ${api.key}`,
@@ -44,7 +42,21 @@ function emitApi({ api }) {
     `maxVersion: ${maxVersion}`,
     `flexibleFrom: ${api.flexible?.from ?? 'Infinity'}`,
   ]
-  return `export const ${name} = { ${fields.join(', ')} } as const`
+  return fields.join(', ')
+}
+
+/** Produce and Fetch decode into pooled objects, so they get no codec: see src/wire/codec.ts for the others. */
+function emitApi({ api }) {
+  if (!api) return undefined
+  const name = camelCase(api.name)
+  if (api.hot) return `export const ${name}Api = { ${apiFields(api)} } as const`
+  return [
+    `export const ${name}Api = {`,
+    `  ${apiFields(api)},`,
+    `  write: write${api.name}Request, read: read${api.name}Response,`,
+    '} as const',
+    `export const ${name}Codec = /* @__PURE__ */ codecOf(${name}Api, read${api.name}Request, write${api.name}Response)`,
+  ].join('\n')
 }
 
 function emitUnion({ union, messages }) {
@@ -93,6 +105,7 @@ function emitImports(body) {
   }
   from('../model/uuid', 'ZERO_UUID')
   from('../lib/int64', 'getInt64', 'setInt64', 'TWO_32')
+  from('codec', 'codecOf')
   from('reader', 'type Reader', 'readItems')
   from('rows', 'type Row', 'RowStore', 'Rows')
   from('writer', 'present', 'type RecordsSource', 'type Writer')
@@ -101,14 +114,11 @@ function emitImports(body) {
 
 export function emitApis(files) {
   const apis = files.filter((file) => file.api)
-  const name = ({ api }) => `${camelCase(api.name)}Api`
   const size = Math.max(...apis.map(({ api }) => api.key)) + 1
   const fixed = apis.filter(({ api }) => api.responseHeader !== undefined)
   return `// Generated from all of schema/*.schema by scripts/generate-codecs.mjs: change those.
 //
-// Which APIs there are, and which header stands before them.
-
-${apis.map((file) => `import { ${name(file)} } from './${file.name}.ts'`).join('\n')}
+// Every API and its header versions. This file imports no codec, so that a bundle holds only the codecs that it uses.
 
 /** An API of the protocol. */
 export interface Api {
@@ -125,7 +135,7 @@ export interface Api {
 }
 
 export const apis: readonly Api[] = [
-${apis.map((file) => `  ${name(file)},`).join('\n')}
+${apis.map((file) => `  { ${apiFields(file.api)} },`).join('\n')}
 ]
 
 /** By key: the first version with flexible fields and headers; undefined for a key we don't know. */

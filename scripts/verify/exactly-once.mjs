@@ -11,7 +11,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { OPEN_STATES } from '../../dist/cli/transactions/open-transactions.js'
 import { produceRecords } from '../../dist/client/index.js'
-import { listTransactions } from '../../dist/client/transaction-apis.js'
+import { listTransactionsApi } from '../../dist/wire/generated/66-list-transactions.js'
 import { startCluster } from './exactly-once/cluster.mjs'
 import { PreparedKills } from './exactly-once/prepared.mjs'
 import { Progress } from './exactly-once/progress.mjs'
@@ -224,7 +224,7 @@ async function openAfterTimeouts(cluster) {
   for (;;) {
     const open = []
     for (const id of cluster.ids) {
-      const { errorCode, transactionStates } = await ask(cluster, id, listTransactions, OPEN_TRANSACTIONS)
+      const { errorCode, transactionStates } = await ask(cluster, id, listTransactionsApi, OPEN_TRANSACTIONS)
       if (errorCode !== 0) open.push(`those of node ${id}, which answers with error ${errorCode}`)
       open.push(...transactionStates.map(({ transactionalId }) => transactionalId))
     }

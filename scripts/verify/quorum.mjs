@@ -12,11 +12,7 @@ import { realEnv } from '../../dist/lib/real-env.js'
 import { randomUuid } from '../../dist/model/uuid.js'
 import { loadNative } from '../../dist/native/load.js'
 import { QuorumDriver } from '../../dist/raft/quorum-driver.js'
-import {
-  describeQuorumApi,
-  readDescribeQuorumResponse,
-  writeDescribeQuorumRequest,
-} from '../../dist/wire/generated/55-describe-quorum.js'
+import { describeQuorumApi } from '../../dist/wire/generated/55-describe-quorum.js'
 import { batchBaseOffset, batchBytes } from '../../dist/wire/record-batch.js'
 import { startBroker } from './lib/broker.mjs'
 import { kafkaCommand } from './lib/kafka.mjs'
@@ -82,12 +78,10 @@ async function startController(id, directory, voters) {
   return startBroker({ directory, shards: null, settings })
 }
 
-const quorumApi = { ...describeQuorumApi, write: writeDescribeQuorumRequest, read: readDescribeQuorumResponse }
-
 /** The quorum as the node sees it. */
 async function quorumOf(client) {
   const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }]
-  return (await client.request(quorumApi, { topics })).topics[0].partitions[0]
+  return (await client.request(describeQuorumApi, { topics })).topics[0].partitions[0]
 }
 
 /** A dry run of the upgrade tells whether all voters support the new version. A refusal for another reason throws. */

@@ -24,16 +24,12 @@ import {
   type ListOffsetsRequest,
   type ListOffsetsResponse,
   type ListOffsetsTopic,
-  listOffsetsApi,
-  readListOffsetsRequest,
-  writeListOffsetsResponse,
+  listOffsetsCodec,
 } from '../wire/generated/02-list-offsets.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { READ_COMMITTED } from './isolation-level.ts'
 import { patientLeaderRefusal } from './leader-error.ts'
 import { isTopicAllowed } from './permissions.ts'
-
-const codec = { read: readListOffsetsRequest, write: writeListOffsetsResponse }
 
 /** The replica id of a client. */
 const CONSUMER = -1
@@ -54,19 +50,15 @@ const MARKED_FROM = new Map([
   [REPLICA_SYNCED, 1],
 ])
 
-export const listOffsets = defineShardApi(
-  listOffsetsApi,
-  codec,
-  async (request, context): Promise<ListOffsetsResponse> => {
-    const topics = Array.from(byPartition(request.topics), async ([name, partitions]) => ({
-      name,
-      partitions: await Promise.all(
-        Array.from(partitions.values(), (asked) => answerTo(name, asked, readerKindOf(request), context)),
-      ),
-    }))
-    return { throttleTimeMs: 0, topics: await Promise.all(topics) }
-  },
-)
+export const listOffsets = defineShardApi(listOffsetsCodec, async (request, context): Promise<ListOffsetsResponse> => {
+  const topics = Array.from(byPartition(request.topics), async ([name, partitions]) => ({
+    name,
+    partitions: await Promise.all(
+      Array.from(partitions.values(), (asked) => answerTo(name, asked, readerKindOf(request), context)),
+    ),
+  }))
+  return { throttleTimeMs: 0, topics: await Promise.all(topics) }
+})
 
 /** Brokers that follow, and Apache Kafka's debugging tools, ask for the log's own end. */
 function readerKindOf({ replicaId, isolationLevel }: ListOffsetsRequest): FetchIsolation {

@@ -16,9 +16,7 @@ import {
   type MetadataRequestTopic,
   type MetadataResponse,
   type MetadataResponseTopic,
-  metadataApi,
-  readMetadataRequest,
-  writeMetadataResponse,
+  metadataCodec,
 } from '../wire/generated/03-metadata.ts'
 import { authorizedOperations, OPERATIONS_NOT_ASKED } from './authorized-operations.ts'
 import { controllerForClients } from './controller-for-clients.ts'
@@ -31,9 +29,7 @@ const TOPIC_ID_VERSION = 12
 /** From here on a leader without the client's listener has an error of its own. */
 const LISTENER_NOT_FOUND_VERSION = 6
 
-const codec = { read: readMetadataRequest, write: writeMetadataResponse }
-
-export const metadata = defineShardApi(metadataApi, codec, async (request, context): Promise<MetadataResponse> => {
+export const metadata = defineShardApi(metadataCodec, async (request, context): Promise<MetadataResponse> => {
   const asked = topicsAsked(request, context.apiVersion)
   const refused = asked === null ? noErrors : await createMissing(asked, request, context)
   const { brokers } = context.image

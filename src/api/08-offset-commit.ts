@@ -4,14 +4,14 @@
 //   v6  leader epoch   v7  static members   v9  members of KIP-848   v10  topic ids
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
-import { defineCoordinatorApi } from './coordinator-calls.ts'
-import { offsetCommitCodec } from './group-codecs.ts'
+import { offsetCommitCodec } from '../wire/generated/08-offset-commit.ts'
+import { defineShardApi } from './define-api.ts'
 import { refusalsOf, withoutRefused } from './group-topics.ts'
 import { isGroupAllowed } from './permissions.ts'
 
 const TOPIC_ID_VERSION = 10
 
-export const offsetCommit = defineCoordinatorApi(offsetCommitCodec, async (request, context) => {
+export const offsetCommit = defineShardApi(offsetCommitCodec, async (request, context) => {
   const { apiVersion, groups } = context
   const refusals = isGroupAllowed(context, Operation.Read, request.groupId)
     ? refusalsOf(request.topics, context, apiVersion >= TOPIC_ID_VERSION)

@@ -5,16 +5,16 @@
 import { ErrorCode } from '../model/error-codes.ts'
 import type { Uuid } from '../model/uuid.ts'
 import { Operation } from '../security/authorizer.ts'
-import type {
-  OffsetFetchRequest,
-  OffsetFetchRequestGroup,
-  OffsetFetchResponse,
-  OffsetFetchResponseGroup,
+import {
+  type OffsetFetchRequest,
+  type OffsetFetchRequestGroup,
+  type OffsetFetchResponse,
+  type OffsetFetchResponseGroup,
+  offsetFetchCodec,
 } from '../wire/generated/09-offset-fetch.ts'
-import { askForEach, defineCoordinatorApi } from './coordinator-calls.ts'
-import type { ShardContext } from './define-api.ts'
+import { askForEach } from './coordinator-calls.ts'
+import { defineShardApi, type ShardContext } from './define-api.ts'
 import { askGroup } from './group-calls.ts'
-import { offsetFetchCodec } from './group-codecs.ts'
 import { isTopicAllowed } from './permissions.ts'
 
 /** From here on a group has an error of its own. */
@@ -23,7 +23,7 @@ const SEVERAL_GROUPS_VERSION = 8
 const TOPIC_ID_VERSION = 10
 const NONE = -1
 
-export const offsetFetch = defineCoordinatorApi(offsetFetchCodec, async (request, context) => {
+export const offsetFetch = defineShardApi(offsetFetchCodec, async (request, context) => {
   if (context.apiVersion < SEVERAL_GROUPS_VERSION) return fetchOne(request, context)
   const asked = new Map(request.groups.map((group) => [group.groupId, group]))
   const groups = await askForEach([...asked.values()], (group) => fetchGroup(group, request, context))

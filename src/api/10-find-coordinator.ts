@@ -11,9 +11,7 @@ import { Operation } from '../security/authorizer.ts'
 import {
   type Coordinator,
   type FindCoordinatorResponse,
-  findCoordinatorApi,
-  readFindCoordinatorRequest,
-  writeFindCoordinatorResponse,
+  findCoordinatorCodec,
 } from '../wire/generated/10-find-coordinator.ts'
 import { coordinatorPartition } from './coordinator-calls.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
@@ -28,11 +26,8 @@ const topics: ReadonlyMap<number, string> = new Map([
 ])
 const SEVERAL_KEYS_VERSION = 4
 
-const codec = { read: readFindCoordinatorRequest, write: writeFindCoordinatorResponse }
-
 export const findCoordinator = defineShardApi(
-  findCoordinatorApi,
-  codec,
+  findCoordinatorCodec,
   async (request, context): Promise<FindCoordinatorResponse> => {
     const hasSeveral = context.apiVersion >= SEVERAL_KEYS_VERSION
     const keys = hasSeveral ? request.coordinatorKeys : [request.key]

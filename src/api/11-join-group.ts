@@ -4,15 +4,15 @@
 //   v1  rebalance timeout   v4  MEMBER_ID_REQUIRED   v5  static members   v7  protocol type   v9  the leader may skip
 
 import { Operation } from '../security/authorizer.ts'
-import { defineCoordinatorApi } from './coordinator-calls.ts'
+import { joinGroupCodec } from '../wire/generated/11-join-group.ts'
+import { defineShardApi } from './define-api.ts'
 import { askGroup } from './group-calls.ts'
-import { joinGroupCodec } from './group-codecs.ts'
 
 /** Before this version a response had no null for the protocol. */
 const NULL_PROTOCOL_VERSION = 7
 const NO_GENERATION = -1
 
-export const joinGroup = defineCoordinatorApi(joinGroupCodec, async (request, context) => {
+export const joinGroup = defineShardApi(joinGroupCodec, async (request, context) => {
   const { response, error } = await askGroup(context, Operation.Read, joinGroupCodec, request.groupId, request)
   if (response !== null) return response
   return {

@@ -3,11 +3,11 @@
 
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
-import { defineCoordinatorApi } from './coordinator-calls.ts'
+import { heartbeatCodec } from '../wire/generated/12-heartbeat.ts'
+import { defineShardApi } from './define-api.ts'
 import { askGroup } from './group-calls.ts'
-import { heartbeatCodec } from './group-codecs.ts'
 
-export const heartbeat = defineCoordinatorApi(heartbeatCodec, async (request, context) => {
+export const heartbeat = defineShardApi(heartbeatCodec, async (request, context) => {
   const { response, error } = await askGroup(context, Operation.Read, heartbeatCodec, request.groupId, request)
   if (response !== null) return response
   // While the group is loaded no session of its members ends: as in Kafka, a member need not know.

@@ -3,11 +3,11 @@
 //
 //   v3  several members, static ones by their instance id   v5  reason
 import { Operation } from '../security/authorizer.ts'
-import { defineCoordinatorApi } from './coordinator-calls.ts'
+import { leaveGroupCodec } from '../wire/generated/13-leave-group.ts'
+import { defineShardApi } from './define-api.ts'
 import { askGroup } from './group-calls.ts'
-import { leaveGroupCodec } from './group-codecs.ts'
 
-export const leaveGroup = defineCoordinatorApi(leaveGroupCodec, async (request, context) => {
+export const leaveGroup = defineShardApi(leaveGroupCodec, async (request, context) => {
   const { response, error } = await askGroup(context, Operation.Read, leaveGroupCodec, request.groupId, request)
   return response ?? { throttleTimeMs: 0, errorCode: error, members: [] }
 })

@@ -3,11 +3,11 @@
 //
 //   v3  static members   v5  protocol type and name
 import { Operation } from '../security/authorizer.ts'
-import { defineCoordinatorApi } from './coordinator-calls.ts'
+import { syncGroupCodec } from '../wire/generated/14-sync-group.ts'
+import { defineShardApi } from './define-api.ts'
 import { askGroup } from './group-calls.ts'
-import { syncGroupCodec } from './group-codecs.ts'
 
-export const syncGroup = defineCoordinatorApi(syncGroupCodec, async (request, context) => {
+export const syncGroup = defineShardApi(syncGroupCodec, async (request, context) => {
   const { response, error } = await askGroup(context, Operation.Read, syncGroupCodec, request.groupId, request)
   if (response !== null) return response
   return { throttleTimeMs: 0, errorCode: error, protocolType: null, protocolName: null, assignment: new Uint8Array(0) }

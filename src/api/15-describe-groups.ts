@@ -5,14 +5,13 @@
 
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation, ResourceType } from '../security/authorizer.ts'
-import type { DescribedGroup } from '../wire/generated/15-describe-groups.ts'
+import { type DescribedGroup, describeGroupsCodec } from '../wire/generated/15-describe-groups.ts'
 import { authorizedOperations, OPERATIONS_NOT_ASKED } from './authorized-operations.ts'
-import { askForEach, defineCoordinatorApi } from './coordinator-calls.ts'
-import type { ShardContext } from './define-api.ts'
+import { askForEach } from './coordinator-calls.ts'
+import { defineShardApi, type ShardContext } from './define-api.ts'
 import { askGroup } from './group-calls.ts'
-import { describeGroupsCodec } from './group-codecs.ts'
 
-export const describeGroups = defineCoordinatorApi(describeGroupsCodec, async (request, context) => {
+export const describeGroups = defineShardApi(describeGroupsCodec, async (request, context) => {
   const { includeAuthorizedOperations } = request
   const ids = [...new Set(request.groups)]
   const groups = await askForEach(ids, (groupId) => describe(groupId, includeAuthorizedOperations, context))

@@ -4,11 +4,11 @@
 //   v4  by state   v5  by type
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
-import { defineCoordinatorApi } from './coordinator-calls.ts'
-import { listGroupsCodec } from './group-codecs.ts'
+import { listGroupsCodec } from '../wire/generated/16-list-groups.ts'
+import { defineShardApi } from './define-api.ts'
 import { isClusterAllowed, isGroupAllowed } from './permissions.ts'
 
-export const listGroups = defineCoordinatorApi(listGroupsCodec, async (request, context) => {
+export const listGroups = defineShardApi(listGroupsCodec, async (request, context) => {
   const answers = await context.groups.askAll(listGroupsCodec, request)
   // What is coordinated elsewhere is for others to list; what can't be told now makes the whole list wrong.
   const error = answers.find((answer) => answer.error !== null && answer.error !== ErrorCode.NotCoordinator)?.error

@@ -10,8 +10,7 @@ import {
   type ApiVersionsRequest,
   type ApiVersionsResponse,
   apiVersionsApi,
-  readApiVersionsRequest,
-  writeApiVersionsResponse,
+  apiVersionsCodec,
 } from '../wire/generated/18-api-versions.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 
@@ -20,9 +19,7 @@ const SOFTWARE_CHARACTERS_MAX = 200
 /** Older clients fail to decode a lowest version of 0 (KAFKA-17011). */
 const ZERO_MIN_VERSION = 4
 
-const codec = { read: readApiVersionsRequest, write: writeApiVersionsResponse }
-
-export const apiVersions = defineShardApi(apiVersionsApi, codec, (request, context): ApiVersionsResponse => {
+export const apiVersions = defineShardApi(apiVersionsCodec, (request, context): ApiVersionsResponse => {
   if (context.apiVersion >= SOFTWARE_VERSION && !isClientSoftware(request)) return failed(ErrorCode.InvalidRequest)
   return {
     ...failed(ErrorCode.None),

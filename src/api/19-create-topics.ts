@@ -11,9 +11,7 @@ import {
   type CreatableTopic,
   type CreatableTopicResult,
   type CreateTopicsResponse,
-  createTopicsApi,
-  readCreateTopicsRequest,
-  writeCreateTopicsResponse,
+  createTopicsCodec,
 } from '../wire/generated/19-create-topics.ts'
 import { type BrokerConfig, configsInForce } from './broker-config.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
@@ -21,11 +19,8 @@ import { errorFields, noTimeLeft } from './errors.ts'
 import { divide, isClusterAllowed, isTopicAllowed, topicDenied } from './permissions.ts'
 import { topicConfigEntries } from './topic-config-entries.ts'
 
-const codec = { read: readCreateTopicsRequest, write: writeCreateTopicsResponse }
-
 export const createTopics = defineControlApi(
-  createTopicsApi,
-  codec,
+  createTopicsCodec,
   async (request, context): Promise<CreateTopicsResponse> => {
     const { validateOnly, timeoutMs } = request
     const mayCreateAll = isClusterAllowed(context, Operation.Create)

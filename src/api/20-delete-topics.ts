@@ -9,9 +9,7 @@ import { Operation } from '../security/authorizer.ts'
 import {
   type DeleteTopicsRequest,
   type DeleteTopicsResponse,
-  deleteTopicsApi,
-  readDeleteTopicsRequest,
-  writeDeleteTopicsResponse,
+  deleteTopicsCodec,
 } from '../wire/generated/20-delete-topics.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
 import { errorFields, noTimeLeft } from './errors.ts'
@@ -21,11 +19,8 @@ const TOPIC_ID_VERSION = 6
 /** Before this version clients don't know TOPIC_DELETION_DISABLED. */
 const DELETION_DISABLED_VERSION = 3
 
-const codec = { read: readDeleteTopicsRequest, write: writeDeleteTopicsResponse }
-
 export const deleteTopics = defineControlApi(
-  deleteTopicsApi,
-  codec,
+  deleteTopicsCodec,
   async (request, context): Promise<DeleteTopicsResponse> => {
     const asked = references(request, context.apiVersion)
     const denials = asked.map((topic) => denialOf(topic, context))

@@ -10,9 +10,7 @@ import {
   type DeleteRecordsResponse,
   type DeleteRecordsTopic,
   type DeleteRecordsTopicResult,
-  deleteRecordsApi,
-  readDeleteRecordsRequest,
-  writeDeleteRecordsResponse,
+  deleteRecordsCodec,
 } from '../wire/generated/21-delete-records.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { leaderError } from './leader-error.ts'
@@ -20,11 +18,8 @@ import { isTopicAllowed } from './permissions.ts'
 
 const DELETIONS_AT_ONCE = 64
 
-const codec = { read: readDeleteRecordsRequest, write: writeDeleteRecordsResponse }
-
 export const deleteRecords = defineShardApi(
-  deleteRecordsApi,
-  codec,
+  deleteRecordsCodec,
   async (request, context): Promise<DeleteRecordsResponse> => {
     const topics: DeleteRecordsTopicResult[] = []
     const deletions: (() => Promise<void>)[] = []

@@ -4,15 +4,13 @@
 //   v3  a producer may name the id and epoch it has; without a transactional id it gets a new id all the same
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation, ResourceType } from '../security/authorizer.ts'
-import type { InitProducerIdResponse } from '../wire/generated/22-init-producer-id.ts'
-import { defineCoordinatorApi } from './coordinator-calls.ts'
-import type { ShardContext } from './define-api.ts'
+import { type InitProducerIdResponse, initProducerIdCodec } from '../wire/generated/22-init-producer-id.ts'
+import { defineShardApi, type ShardContext } from './define-api.ts'
 import { isClusterAllowed, isTransactionalIdAllowed } from './permissions.ts'
-import { initProducerIdCodec } from './transaction-codecs.ts'
 
 const NONE = -1
 
-export const initProducerId = defineCoordinatorApi(initProducerIdCodec, async (request, context) => {
+export const initProducerId = defineShardApi(initProducerIdCodec, async (request, context) => {
   const { transactionalId, producerId, producerEpoch } = request
   const denial = denialOf(transactionalId, context)
   if (denial !== null) return refused(denial)

@@ -9,19 +9,14 @@ import {
   type EpochEndOffset,
   type OffsetForLeaderEpochResponse,
   type OffsetForLeaderPartition,
-  offsetForLeaderEpochApi,
-  readOffsetForLeaderEpochRequest,
-  writeOffsetForLeaderEpochResponse,
+  offsetForLeaderEpochCodec,
 } from '../wire/generated/23-offset-for-leader-epoch.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { patientLeaderRefusal } from './leader-error.ts'
 import { isClusterAllowed, isTopicAllowed } from './permissions.ts'
 
-const codec = { read: readOffsetForLeaderEpochRequest, write: writeOffsetForLeaderEpochResponse }
-
 export const offsetForLeaderEpoch = defineShardApi(
-  offsetForLeaderEpochApi,
-  codec,
+  offsetForLeaderEpochCodec,
   async (request, context): Promise<OffsetForLeaderEpochResponse> => {
     const topics = request.topics.map(async ({ topic, partitions }) => ({
       topic,

@@ -5,23 +5,23 @@
 import { isInternalTopic } from '../controller/topic-names.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
-import type {
-  AddPartitionsToTxnRequest,
-  AddPartitionsToTxnResponse,
-  AddPartitionsToTxnTopicResult,
-  AddPartitionsToTxnTransaction,
+import {
+  type AddPartitionsToTxnRequest,
+  type AddPartitionsToTxnResponse,
+  type AddPartitionsToTxnTopicResult,
+  type AddPartitionsToTxnTransaction,
+  addPartitionsToTxnCodec,
 } from '../wire/generated/24-add-partitions-to-txn.ts'
-import { askForEach, defineCoordinatorApi } from './coordinator-calls.ts'
-import type { ShardContext } from './define-api.ts'
+import { askForEach } from './coordinator-calls.ts'
+import { defineShardApi, type ShardContext } from './define-api.ts'
 import { isClusterAllowed, isTopicAllowed } from './permissions.ts'
 import { askTransaction } from './transaction-calls.ts'
-import { addPartitionsToTxnCodec } from './transaction-codecs.ts'
 
 const BROKERS_ASK_FROM = 4
 
 type Topics = readonly { readonly name: string; readonly partitions: readonly number[] }[]
 
-export const addPartitionsToTxn = defineCoordinatorApi(addPartitionsToTxnCodec, async (request, context) => {
+export const addPartitionsToTxn = defineShardApi(addPartitionsToTxnCodec, async (request, context) => {
   if (context.apiVersion < BROKERS_ASK_FROM) {
     const resultsByTopicV3AndBelow = await addForClient(request, context)
     return { ...answer(ErrorCode.None), resultsByTopicV3AndBelow }

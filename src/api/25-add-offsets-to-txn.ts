@@ -2,12 +2,12 @@
 // connection, which asks the coordinator of the transactional id.
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
-import { defineCoordinatorApi } from './coordinator-calls.ts'
+import { addOffsetsToTxnCodec } from '../wire/generated/25-add-offsets-to-txn.ts'
+import { defineShardApi } from './define-api.ts'
 import { isGroupAllowed, isTransactionalIdAllowed } from './permissions.ts'
 import { askTransaction } from './transaction-calls.ts'
-import { addOffsetsToTxnCodec } from './transaction-codecs.ts'
 
-export const addOffsetsToTxn = defineCoordinatorApi(addOffsetsToTxnCodec, async (request, context) => {
+export const addOffsetsToTxn = defineShardApi(addOffsetsToTxnCodec, async (request, context) => {
   const { transactionalId, groupId } = request
   const isDenied =
     isTransactionalIdAllowed(context, Operation.Write, transactionalId) &&

@@ -3,13 +3,13 @@
 //
 //   v5  the answer has the producer's next id and epoch
 import { Operation } from '../security/authorizer.ts'
-import { defineCoordinatorApi } from './coordinator-calls.ts'
+import { endTxnCodec } from '../wire/generated/26-end-txn.ts'
+import { defineShardApi } from './define-api.ts'
 import { askTransaction } from './transaction-calls.ts'
-import { endTxnCodec } from './transaction-codecs.ts'
 
 const NONE = -1
 
-export const endTxn = defineCoordinatorApi(endTxnCodec, async (request, context) => {
+export const endTxn = defineShardApi(endTxnCodec, async (request, context) => {
   const { response, error } = await askTransaction(
     context,
     Operation.Write,

@@ -7,12 +7,10 @@ import { forEachLimited } from '../lib/limited.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
 import {
-  readWriteTxnMarkersRequest,
   type WritableTxnMarker,
   type WritableTxnMarkerResult,
   type WriteTxnMarkersResponse,
-  writeTxnMarkersApi,
-  writeWriteTxnMarkersResponse,
+  writeTxnMarkersCodec,
 } from '../wire/generated/27-write-txn-markers.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { leaderError } from './leader-error.ts'
@@ -33,11 +31,8 @@ const UNDERSTOOD: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.TransactionCoordinatorFenced,
 ])
 
-const codec = { read: readWriteTxnMarkersRequest, write: writeWriteTxnMarkersResponse }
-
 export const writeTxnMarkers = defineShardApi(
-  writeTxnMarkersApi,
-  codec,
+  writeTxnMarkersCodec,
   async ({ markers }, context): Promise<WriteTxnMarkersResponse> => {
     const writes: (() => Promise<void>)[] = []
     // Kafka's coordinator reads only the last result of a producer, and a request may have several markers of one.

@@ -4,17 +4,15 @@
 //   v2  leader epoch   v3  member and generation   v4  TRANSACTION_ABORTABLE   v5  adds the group to the transaction
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation, ResourceType } from '../security/authorizer.ts'
-import type { TxnOffsetCommitRequest } from '../wire/generated/28-txn-offset-commit.ts'
-import { defineCoordinatorApi } from './coordinator-calls.ts'
-import type { RequestContext } from './define-api.ts'
-import { txnOffsetCommitCodec } from './group-codecs.ts'
+import { type TxnOffsetCommitRequest, txnOffsetCommitCodec } from '../wire/generated/28-txn-offset-commit.ts'
+import { defineShardApi, type RequestContext } from './define-api.ts'
 import { refusalsOf, withoutRefused } from './group-topics.ts'
 import { isGroupAllowed } from './permissions.ts'
 
 /** Producers before this version may fail for good when they are told that the coordinator is loading. */
 const LOADING_FROM = 2
 
-export const txnOffsetCommit = defineCoordinatorApi(txnOffsetCommitCodec, async (request, context) => {
+export const txnOffsetCommit = defineShardApi(txnOffsetCommitCodec, async (request, context) => {
   const denial = denialOf(request, context)
   const refusals =
     denial === ErrorCode.None

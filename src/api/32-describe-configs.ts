@@ -19,9 +19,7 @@ import {
   type DescribeConfigsResourceResult,
   type DescribeConfigsResponse,
   type DescribeConfigsResult,
-  describeConfigsApi,
-  readDescribeConfigsRequest,
-  writeDescribeConfigsResponse,
+  describeConfigsCodec,
 } from '../wire/generated/32-describe-configs.ts'
 import { type BrokerConfig, configsInForce } from './broker-config.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
@@ -42,25 +40,19 @@ const typeNumbers: Readonly<Record<ValueType, number>> = {
   PASSWORD: 9,
 }
 
-const codec = { read: readDescribeConfigsRequest, write: writeDescribeConfigsResponse }
-
-export const describeConfigs = defineControlApi(
-  describeConfigsApi,
-  codec,
-  (request, context): DescribeConfigsResponse => {
-    const brokerConfigs = configsInForce(context)
-    return {
-      throttleTimeMs: 0,
-      results: firstOfEach(request.resources).map((resource): DescribeConfigsResult => {
-        const described = describe(resource, context, brokerConfigs)
-        const { resourceType, resourceName } = resource
-        if ('error' in described) return { ...errorFields(described), resourceType, resourceName, configs: [] }
-        const configs = described.filter(isWanted(resource)).map((config) => withOptions(config, request))
-        return { ...errorFields(null), resourceType, resourceName, configs }
-      }),
-    }
-  },
-)
+export const describeConfigs = defineControlApi(describeConfigsCodec, (request, context): DescribeConfigsResponse => {
+  const brokerConfigs = configsInForce(context)
+  return {
+    throttleTimeMs: 0,
+    results: firstOfEach(request.resources).map((resource): DescribeConfigsResult => {
+      const described = describe(resource, context, brokerConfigs)
+      const { resourceType, resourceName } = resource
+      if ('error' in described) return { ...errorFields(described), resourceType, resourceName, configs: [] }
+      const configs = described.filter(isWanted(resource)).map((config) => withOptions(config, request))
+      return { ...errorFields(null), resourceType, resourceName, configs }
+    }),
+  }
+})
 
 /** A resource that is named again is answered once, or a small request could ask for an endless answer. */
 function firstOfEach(resources: readonly DescribeConfigsResource[]): DescribeConfigsResource[] {

@@ -1,19 +1,11 @@
 // AlterConfigs (key 33), versions 0-2: a resource's whole configuration anew. Runs on the control thread; answered when
 // the change is committed.
-import {
-  type AlterConfigsResponse,
-  alterConfigsApi,
-  readAlterConfigsRequest,
-  writeAlterConfigsResponse,
-} from '../wire/generated/33-alter-configs.ts'
+import { type AlterConfigsResponse, alterConfigsCodec } from '../wire/generated/33-alter-configs.ts'
 import { alterConfigs as alter, refuseProtective, SET } from './alter-configs.ts'
 import { defineControlApi } from './define-api.ts'
 
-const codec = { read: readAlterConfigsRequest, write: writeAlterConfigsResponse }
-
 export const alterConfigs = defineControlApi(
-  alterConfigsApi,
-  codec,
+  alterConfigsCodec,
   async ({ resources, validateOnly }, context): Promise<AlterConfigsResponse> => {
     const altered = resources.map((resource) => ({
       ...resource,

@@ -6,18 +6,13 @@ import { Operation } from '../security/authorizer.ts'
 import {
   type DescribeLogDirsRequest,
   type DescribeLogDirsResponse,
-  describeLogDirsApi,
-  readDescribeLogDirsRequest,
-  writeDescribeLogDirsResponse,
+  describeLogDirsCodec,
 } from '../wire/generated/35-describe-log-dirs.ts'
 import { defineControlApi, type LogSize } from './define-api.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
 
-const codec = { read: readDescribeLogDirsRequest, write: writeDescribeLogDirsResponse }
-
 export const describeLogDirs = defineControlApi(
-  describeLogDirsApi,
-  codec,
+  describeLogDirsCodec,
   async (request, context): Promise<DescribeLogDirsResponse> => {
     if (!isClusterAllowed(context, Operation.Describe)) {
       return { throttleTimeMs: 0, errorCode: clusterDenied.error, results: [] }

@@ -1,20 +1,12 @@
 // CreatePartitions (key 37), versions 0-3. Runs on the control thread; answered when the partitions are committed.
 import { Operation } from '../security/authorizer.ts'
-import {
-  type CreatePartitionsResponse,
-  createPartitionsApi,
-  readCreatePartitionsRequest,
-  writeCreatePartitionsResponse,
-} from '../wire/generated/37-create-partitions.ts'
+import { type CreatePartitionsResponse, createPartitionsCodec } from '../wire/generated/37-create-partitions.ts'
 import { defineControlApi } from './define-api.ts'
 import { errorFields, noTimeLeft } from './errors.ts'
 import { divide, isTopicAllowed, topicDenied } from './permissions.ts'
 
-const codec = { read: readCreatePartitionsRequest, write: writeCreatePartitionsResponse }
-
 export const createPartitions = defineControlApi(
-  createPartitionsApi,
-  codec,
+  createPartitionsCodec,
   async (request, context): Promise<CreatePartitionsResponse> => {
     const { allowed, denied } = divide(request.topics, ({ name }) => isTopicAllowed(context, Operation.Alter, name))
     const topics = allowed.map(({ name, count, assignments }) => ({

@@ -7,9 +7,7 @@ import { Operation } from '../security/authorizer.ts'
 import {
   type ElectLeadersRequest,
   type ElectLeadersResponse,
-  electLeadersApi,
-  readElectLeadersRequest,
-  writeElectLeadersResponse,
+  electLeadersCodec,
 } from '../wire/generated/43-elect-leaders.ts'
 import { defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
@@ -18,11 +16,8 @@ import { clusterDenied, isClusterAllowed } from './permissions.ts'
 /** By their numbers on the wire. */
 const ELECTIONS = ['preferred', 'unclean'] as const
 
-const codec = { read: readElectLeadersRequest, write: writeElectLeadersResponse }
-
 export const electLeaders = defineControlApi(
-  electLeadersApi,
-  codec,
+  electLeadersCodec,
   async (request, context): Promise<ElectLeadersResponse> => {
     if (!isClusterAllowed(context, Operation.Alter)) return refused(request, clusterDenied)
     const { electionType, topicPartitions: partitions } = request

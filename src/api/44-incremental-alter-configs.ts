@@ -2,18 +2,13 @@
 // the change is committed.
 import {
   type IncrementalAlterConfigsResponse,
-  incrementalAlterConfigsApi,
-  readIncrementalAlterConfigsRequest,
-  writeIncrementalAlterConfigsResponse,
+  incrementalAlterConfigsCodec,
 } from '../wire/generated/44-incremental-alter-configs.ts'
 import { alterConfigs, refuseProtective } from './alter-configs.ts'
 import { defineControlApi } from './define-api.ts'
 
-const codec = { read: readIncrementalAlterConfigsRequest, write: writeIncrementalAlterConfigsResponse }
-
 export const incrementalAlterConfigs = defineControlApi(
-  incrementalAlterConfigsApi,
-  codec,
+  incrementalAlterConfigsCodec,
   async ({ resources, validateOnly }, context): Promise<IncrementalAlterConfigsResponse> => {
     return { throttleTimeMs: 0, responses: await alterConfigs(resources, false, validateOnly, context) }
   },

@@ -5,19 +5,14 @@
 import { Operation } from '../security/authorizer.ts'
 import {
   type AlterPartitionReassignmentsResponse,
-  alterPartitionReassignmentsApi,
-  readAlterPartitionReassignmentsRequest,
-  writeAlterPartitionReassignmentsResponse,
+  alterPartitionReassignmentsCodec,
 } from '../wire/generated/45-alter-partition-reassignments.ts'
 import { defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
 
-const codec = { read: readAlterPartitionReassignmentsRequest, write: writeAlterPartitionReassignmentsResponse }
-
 export const alterPartitionReassignments = defineControlApi(
-  alterPartitionReassignmentsApi,
-  codec,
+  alterPartitionReassignmentsCodec,
   async ({ topics, allowReplicationFactorChange }, context): Promise<AlterPartitionReassignmentsResponse> => {
     const asked = topics.map(({ name, partitions }) => ({
       name,

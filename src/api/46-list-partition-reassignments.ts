@@ -3,19 +3,14 @@ import { isReassigned } from '../controller/reassignments.ts'
 import { Operation } from '../security/authorizer.ts'
 import {
   type ListPartitionReassignmentsResponse,
-  listPartitionReassignmentsApi,
-  readListPartitionReassignmentsRequest,
-  writeListPartitionReassignmentsResponse,
+  listPartitionReassignmentsCodec,
 } from '../wire/generated/46-list-partition-reassignments.ts'
 import { defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
 
-const codec = { read: readListPartitionReassignmentsRequest, write: writeListPartitionReassignmentsResponse }
-
 export const listPartitionReassignments = defineControlApi(
-  listPartitionReassignmentsApi,
-  codec,
+  listPartitionReassignmentsCodec,
   ({ topics }, context): ListPartitionReassignmentsResponse => {
     if (!isClusterAllowed(context, Operation.Describe)) {
       return { throttleTimeMs: 0, ...errorFields(clusterDenied), topics: [] }

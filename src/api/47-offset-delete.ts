@@ -2,12 +2,12 @@
 // partitions that do not exist and asks the group's coordinator for the rest.
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
-import { defineCoordinatorApi } from './coordinator-calls.ts'
+import { offsetDeleteCodec } from '../wire/generated/47-offset-delete.ts'
+import { defineShardApi } from './define-api.ts'
 import { askGroup } from './group-calls.ts'
-import { offsetDeleteCodec } from './group-codecs.ts'
 import { refusalsOf, withoutRefused } from './group-topics.ts'
 
-export const offsetDelete = defineCoordinatorApi(offsetDeleteCodec, async (request, context) => {
+export const offsetDelete = defineShardApi(offsetDeleteCodec, async (request, context) => {
   const refusals = refusalsOf(request.topics, context, false)
   const topics = withoutRefused(request.topics, refusals)
   // Also without a topic: whether the group is there is for its coordinator to say.

@@ -3,19 +3,14 @@
 import { Operation } from '../security/authorizer.ts'
 import {
   type DescribeClientQuotasResponse,
-  describeClientQuotasApi,
-  readDescribeClientQuotasRequest,
-  writeDescribeClientQuotasResponse,
+  describeClientQuotasCodec,
 } from '../wire/generated/48-describe-client-quotas.ts'
 import { defineShardApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
 
-const codec = { read: readDescribeClientQuotasRequest, write: writeDescribeClientQuotasResponse }
-
 export const describeClientQuotas = defineShardApi(
-  describeClientQuotasApi,
-  codec,
+  describeClientQuotasCodec,
   (_request, context): DescribeClientQuotasResponse => {
     const isAllowed = isClusterAllowed(context, Operation.DescribeConfigs)
     return { throttleTimeMs: 0, ...errorFields(isAllowed ? null : clusterDenied), entries: isAllowed ? [] : null }

@@ -6,19 +6,14 @@ import { Operation } from '../security/authorizer.ts'
 import { scramUsers } from '../security/scram-records.ts'
 import {
   type DescribeUserScramCredentialsResponse,
-  describeUserScramCredentialsApi,
-  readDescribeUserScramCredentialsRequest,
-  writeDescribeUserScramCredentialsResponse,
+  describeUserScramCredentialsCodec,
 } from '../wire/generated/50-describe-user-scram-credentials.ts'
 import { defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
 
-const codec = { read: readDescribeUserScramCredentialsRequest, write: writeDescribeUserScramCredentialsResponse }
-
 export const describeUserScramCredentials = defineControlApi(
-  describeUserScramCredentialsApi,
-  codec,
+  describeUserScramCredentialsCodec,
   ({ users }, context): DescribeUserScramCredentialsResponse => {
     const denial = isClusterAllowed(context, Operation.Describe) ? null : clusterDenied
     const known = denial === null ? scramUsers(context.image.kept) : new Map<string, never>()

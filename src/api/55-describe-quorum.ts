@@ -9,18 +9,14 @@ import { Operation } from '../security/authorizer.ts'
 import {
   type DescribeQuorumRequest,
   type DescribeQuorumResponse,
-  describeQuorumApi,
+  describeQuorumCodec,
   type ReplicaState,
-  readDescribeQuorumRequest,
-  writeDescribeQuorumResponse,
 } from '../wire/generated/55-describe-quorum.ts'
 import { defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
 
-const codec = { read: readDescribeQuorumRequest, write: writeDescribeQuorumResponse }
-
-export const describeQuorum = defineControlApi(describeQuorumApi, codec, (request, context): DescribeQuorumResponse => {
+export const describeQuorum = defineControlApi(describeQuorumCodec, (request, context): DescribeQuorumResponse => {
   if (!isClusterAllowed(context, Operation.Describe)) return { ...errorFields(clusterDenied), topics: [], nodes: [] }
   const quorum = asksForMetadata(request) ? context.quorum() : null
   const described = quorum === null ? noQuorum : metadataQuorum(quorum, context.nodeId)

@@ -6,9 +6,7 @@ import { Operation } from '../security/authorizer.ts'
 import {
   type AlterPartitionRequest,
   type AlterPartitionResponse,
-  alterPartitionApi,
-  readAlterPartitionRequest,
-  writeAlterPartitionResponse,
+  alterPartitionCodec,
 } from '../wire/generated/56-alter-partition.ts'
 import { defineControlApi } from './define-api.ts'
 import { isClusterAllowed } from './permissions.ts'
@@ -16,11 +14,8 @@ import { isClusterAllowed } from './permissions.ts'
 const BROKER_EPOCHS_VERSION = 3
 const ANY_EPOCH = -1
 
-const codec = { read: readAlterPartitionRequest, write: writeAlterPartitionResponse }
-
 export const alterPartition = defineControlApi(
-  alterPartitionApi,
-  codec,
+  alterPartitionCodec,
   async (request, context): Promise<AlterPartitionResponse> => {
     const refused = (errorCode: ErrorCode) => ({ throttleTimeMs: 0, errorCode, topics: [] })
     if (!isClusterAllowed(context, Operation.ClusterAction)) return refused(ErrorCode.ClusterAuthorizationFailed)

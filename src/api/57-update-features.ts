@@ -4,12 +4,7 @@
 import type { CommandOf, FeatureUpdate, ResultOf } from '../controller/commands.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
-import {
-  readUpdateFeaturesRequest,
-  type UpdateFeaturesResponse,
-  updateFeaturesApi,
-  writeUpdateFeaturesResponse,
-} from '../wire/generated/57-update-features.ts'
+import { type UpdateFeaturesResponse, updateFeaturesCodec } from '../wire/generated/57-update-features.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
@@ -18,11 +13,8 @@ const RESULTS_VERSION_MAX = 1
 /** By their numbers on the wire. */
 const DIRECTIONS: readonly FeatureUpdate['direction'][] = ['unknown', 'upgrade', 'safe-downgrade', 'unsafe-downgrade']
 
-const codec = { read: readUpdateFeaturesRequest, write: writeUpdateFeaturesResponse }
-
 export const updateFeatures = defineControlApi(
-  updateFeaturesApi,
-  codec,
+  updateFeaturesCodec,
   async ({ featureUpdates, validateOnly }, context): Promise<UpdateFeaturesResponse> => {
     if (!isClusterAllowed(context, Operation.Alter)) {
       return { throttleTimeMs: 0, ...errorFields(clusterDenied), results: [] }

@@ -6,20 +6,12 @@ import type { Caller } from '../model/caller.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
 import { DecodeError } from '../wire/errors.ts'
-import {
-  type EnvelopeRequest,
-  type EnvelopeResponse,
-  envelopeApi,
-  readEnvelopeRequest,
-  writeEnvelopeResponse,
-} from '../wire/generated/58-envelope.ts'
+import { type EnvelopeRequest, type EnvelopeResponse, envelopeCodec } from '../wire/generated/58-envelope.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
 import { isForwarded, readClientHost, readPrincipal, unwrapRequest, wrapAnswer } from './envelope.ts'
 import { isClusterAllowed } from './permissions.ts'
 
-const codec = { read: readEnvelopeRequest, write: writeEnvelopeResponse }
-
-export const envelope = defineControlApi(envelopeApi, codec, async (request, context): Promise<EnvelopeResponse> => {
+export const envelope = defineControlApi(envelopeCodec, async (request, context): Promise<EnvelopeResponse> => {
   if (!isClusterAllowed(context, Operation.ClusterAction)) return refused(ErrorCode.ClusterAuthorizationFailed)
   const caller = callerOf(request, context)
   if (typeof caller === 'number') return refused(caller)

@@ -7,12 +7,7 @@ import type { ApiError } from '../controller/commands.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { NO_BROKER } from '../model/ids.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../security/authorizer.ts'
-import {
-  type DescribeClusterResponse,
-  describeClusterApi,
-  readDescribeClusterRequest,
-  writeDescribeClusterResponse,
-} from '../wire/generated/60-describe-cluster.ts'
+import { type DescribeClusterResponse, describeClusterCodec } from '../wire/generated/60-describe-cluster.ts'
 import { authorizedOperations, OPERATIONS_NOT_ASKED } from './authorized-operations.ts'
 import { controllerForClients } from './controller-for-clients.ts'
 import { defineControlApi, defineShardApi, type RequestContext } from './define-api.ts'
@@ -22,38 +17,31 @@ import { isClusterAllowed } from './permissions.ts'
 const BROKERS = 1
 const CONTROLLERS = 2
 
-const codec = { read: readDescribeClusterRequest, write: writeDescribeClusterResponse }
-
-export const describeCluster = defineShardApi(
-  describeClusterApi,
-  codec,
-  (request, context): DescribeClusterResponse => {
-    const { brokers } = context.image
-    const refusal = endpointTypeRefusal(request.endpointType, BROKERS)
-    const shown = [...brokers.all()].filter(({ fenced }) => !fenced || request.includeFencedBrokers)
-    const describes = refusal === null
-    return {
-      throttleTimeMs: 0,
-      ...errorFields(refusal),
-      endpointType: BROKERS,
-      clusterId: describes ? context.clusterId : '',
-      controllerId: describes ? controllerForClients(context) : NO_BROKER,
-      brokers: (describes ? shown : []).flatMap(({ id, rack, fenced }) => {
-        const endPoint = brokers.endPoint(id, context.caller.listenerName)
-        return endPoint === undefined
-          ? []
-          : [{ brokerId: id, host: endPoint.host, port: endPoint.port, rack, isFenced: fenced }]
-      }),
-      clusterAuthorizedOperations:
-        describes && request.includeClusterAuthorizedOperations ? clusterOperations(context) : OPERATIONS_NOT_ASKED,
-    }
-  },
-)
+export const describeCluster = defineShardApi(describeClusterCodec, (request, context): DescribeClusterResponse => {
+  const { brokers } = context.image
+  const refusal = endpointTypeRefusal(request.endpointType, BROKERS)
+  const shown = [...brokers.all()].filter(({ fenced }) => !fenced || request.includeFencedBrokers)
+  const describes = refusal === null
+  return {
+    throttleTimeMs: 0,
+    ...errorFields(refusal),
+    endpointType: BROKERS,
+    clusterId: describes ? context.clusterId : '',
+    controllerId: describes ? controllerForClients(context) : NO_BROKER,
+    brokers: (describes ? shown : []).flatMap(({ id, rack, fenced }) => {
+      const endPoint = brokers.endPoint(id, context.caller.listenerName)
+      return endPoint === undefined
+        ? []
+        : [{ brokerId: id, host: endPoint.host, port: endPoint.port, rack, isFenced: fenced }]
+    }),
+    clusterAuthorizedOperations:
+      describes && request.includeClusterAuthorizedOperations ? clusterOperations(context) : OPERATIONS_NOT_ASKED,
+  }
+})
 
 /** Tools that are given the address of a controller find the others, and the active one, by it. */
 export const describeControllers = defineControlApi(
-  describeClusterApi,
-  codec,
+  describeClusterCodec,
   (request, context): DescribeClusterResponse => {
     const { image, caller, clusterId } = context
     const refusal = endpointTypeRefusal(request.endpointType, CONTROLLERS)

@@ -9,19 +9,14 @@ import { Operation } from '../security/authorizer.ts'
 import {
   type DescribeProducersRequest,
   type DescribeProducersResponse,
-  describeProducersApi,
-  readDescribeProducersRequest,
-  writeDescribeProducersResponse,
+  describeProducersCodec,
 } from '../wire/generated/61-describe-producers.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
 import { isTopicAllowed, topicDenied } from './permissions.ts'
 
-const codec = { read: readDescribeProducersRequest, write: writeDescribeProducersResponse }
-
 export const describeProducers = defineControlApi(
-  describeProducersApi,
-  codec,
+  describeProducersCodec,
   async (request, context): Promise<DescribeProducersResponse> => {
     const asked = [...partitionsOf(request)]
     const names = asked.flatMap(([topic, partitions]) => Array.from(partitions, (partition) => ({ topic, partition })))

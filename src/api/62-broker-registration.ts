@@ -3,23 +3,15 @@
 //   v2  log directories     v3  the epoch of the last registration, if the last stop lost nothing
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
-import {
-  type BrokerRegistrationResponse,
-  brokerRegistrationApi,
-  readBrokerRegistrationRequest,
-  writeBrokerRegistrationResponse,
-} from '../wire/generated/62-broker-registration.ts'
+import { type BrokerRegistrationResponse, brokerRegistrationCodec } from '../wire/generated/62-broker-registration.ts'
 import { defineControlApi } from './define-api.ts'
 import { isClusterAllowed } from './permissions.ts'
 
 const PREVIOUS_EPOCH_VERSION = 3
 const NO_EPOCH = -1
 
-const codec = { read: readBrokerRegistrationRequest, write: writeBrokerRegistrationResponse }
-
 export const brokerRegistration = defineControlApi(
-  brokerRegistrationApi,
-  codec,
+  brokerRegistrationCodec,
   async ({ listeners, ...request }, context): Promise<BrokerRegistrationResponse> => {
     const refused = (errorCode: ErrorCode) => ({ throttleTimeMs: 0, errorCode, brokerEpoch: NO_EPOCH })
     if (!isClusterAllowed(context, Operation.ClusterAction)) return refused(ErrorCode.ClusterAuthorizationFailed)

@@ -3,20 +3,12 @@
 //   v1  log directories that have failed     v2  log directories that take no new partitions
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
-import {
-  type BrokerHeartbeatResponse,
-  brokerHeartbeatApi,
-  readBrokerHeartbeatRequest,
-  writeBrokerHeartbeatResponse,
-} from '../wire/generated/63-broker-heartbeat.ts'
+import { type BrokerHeartbeatResponse, brokerHeartbeatCodec } from '../wire/generated/63-broker-heartbeat.ts'
 import { defineControlApi } from './define-api.ts'
 import { isClusterAllowed } from './permissions.ts'
 
-const codec = { read: readBrokerHeartbeatRequest, write: writeBrokerHeartbeatResponse }
-
 export const brokerHeartbeat = defineControlApi(
-  brokerHeartbeatApi,
-  codec,
+  brokerHeartbeatCodec,
   async (request, context): Promise<BrokerHeartbeatResponse> => {
     const refused = (errorCode: ErrorCode) => ({
       throttleTimeMs: 0,

@@ -1,20 +1,12 @@
 // UnregisterBroker (key 64), version 0: the cluster forgets a broker that will not come back. Runs on the control thread.
 import { Operation } from '../security/authorizer.ts'
-import {
-  readUnregisterBrokerRequest,
-  type UnregisterBrokerResponse,
-  unregisterBrokerApi,
-  writeUnregisterBrokerResponse,
-} from '../wire/generated/64-unregister-broker.ts'
+import { type UnregisterBrokerResponse, unregisterBrokerCodec } from '../wire/generated/64-unregister-broker.ts'
 import { defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
 
-const codec = { read: readUnregisterBrokerRequest, write: writeUnregisterBrokerResponse }
-
 export const unregisterBroker = defineControlApi(
-  unregisterBrokerApi,
-  codec,
+  unregisterBrokerCodec,
   async (request, context): Promise<UnregisterBrokerResponse> => {
     const isAllowed = isClusterAllowed(context, Operation.Alter)
     const { refusal } = isAllowed ? await context.submit('unregister-broker', request) : { refusal: clusterDenied }

@@ -1,14 +1,13 @@
 // DescribeTransactions (key 65), version 0: the transactions of ids, with the partitions that have no marker yet. Runs on
 // the shard of the connection, which asks the coordinator of each id. An id asked for again is answered once.
 import { Operation } from '../security/authorizer.ts'
-import type { TransactionState } from '../wire/generated/65-describe-transactions.ts'
-import { askForEach, defineCoordinatorApi } from './coordinator-calls.ts'
-import type { ShardContext } from './define-api.ts'
+import { describeTransactionsCodec, type TransactionState } from '../wire/generated/65-describe-transactions.ts'
+import { askForEach } from './coordinator-calls.ts'
+import { defineShardApi, type ShardContext } from './define-api.ts'
 import { isTopicAllowed } from './permissions.ts'
 import { askTransaction } from './transaction-calls.ts'
-import { describeTransactionsCodec } from './transaction-codecs.ts'
 
-export const describeTransactions = defineCoordinatorApi(describeTransactionsCodec, async (request, context) => {
+export const describeTransactions = defineShardApi(describeTransactionsCodec, async (request, context) => {
   const ids = [...new Set(request.transactionalIds)]
   return { throttleTimeMs: 0, transactionStates: await askForEach(ids, (id) => describe(id, context)) }
 })

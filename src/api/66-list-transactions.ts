@@ -4,9 +4,9 @@
 //   v1  by duration   v2  by a pattern
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
-import { defineCoordinatorApi } from './coordinator-calls.ts'
+import { listTransactionsCodec } from '../wire/generated/66-list-transactions.ts'
+import { defineShardApi } from './define-api.ts'
 import { isTransactionalIdAllowed } from './permissions.ts'
-import { listTransactionsCodec } from './transaction-codecs.ts'
 
 const STATES: ReadonlySet<string> = new Set([
   'Empty',
@@ -19,7 +19,7 @@ const STATES: ReadonlySet<string> = new Set([
   'PrepareEpochFence',
 ])
 
-export const listTransactions = defineCoordinatorApi(listTransactionsCodec, async (request, context) => {
+export const listTransactions = defineShardApi(listTransactionsCodec, async (request, context) => {
   const unknownStateFilters = request.stateFilters.filter((state) => !STATES.has(state))
   const answers = await context.transactions.askAll(listTransactionsCodec, request)
   // What is coordinated elsewhere is for others to list; what can't be told now makes the whole list wrong.

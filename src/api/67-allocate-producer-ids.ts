@@ -3,18 +3,13 @@ import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
 import {
   type AllocateProducerIdsResponse,
-  allocateProducerIdsApi,
-  readAllocateProducerIdsRequest,
-  writeAllocateProducerIdsResponse,
+  allocateProducerIdsCodec,
 } from '../wire/generated/67-allocate-producer-ids.ts'
 import { defineControlApi } from './define-api.ts'
 import { isClusterAllowed } from './permissions.ts'
 
-const codec = { read: readAllocateProducerIdsRequest, write: writeAllocateProducerIdsResponse }
-
 export const allocateProducerIds = defineControlApi(
-  allocateProducerIdsApi,
-  codec,
+  allocateProducerIdsCodec,
   async (request, context): Promise<AllocateProducerIdsResponse> => {
     const refused = (errorCode: ErrorCode) => ({ throttleTimeMs: 0, errorCode, producerIdStart: 0, producerIdLen: 0 })
     if (!isClusterAllowed(context, Operation.ClusterAction)) return refused(ErrorCode.ClusterAuthorizationFailed)

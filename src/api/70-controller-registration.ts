@@ -2,19 +2,14 @@
 import { Operation } from '../security/authorizer.ts'
 import {
   type ControllerRegistrationResponse,
-  controllerRegistrationApi,
-  readControllerRegistrationRequest,
-  writeControllerRegistrationResponse,
+  controllerRegistrationCodec,
 } from '../wire/generated/70-controller-registration.ts'
 import { defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
 
-const codec = { read: readControllerRegistrationRequest, write: writeControllerRegistrationResponse }
-
 export const controllerRegistration = defineControlApi(
-  controllerRegistrationApi,
-  codec,
+  controllerRegistrationCodec,
   async (request, context): Promise<ControllerRegistrationResponse> => {
     const isAllowed = isClusterAllowed(context, Operation.ClusterAction)
     const { refusal } = isAllowed ? await context.submit('register-controller', request) : { refusal: clusterDenied }

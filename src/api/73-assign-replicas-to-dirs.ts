@@ -3,18 +3,13 @@ import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
 import {
   type AssignReplicasToDirsResponse,
-  assignReplicasToDirsApi,
-  readAssignReplicasToDirsRequest,
-  writeAssignReplicasToDirsResponse,
+  assignReplicasToDirsCodec,
 } from '../wire/generated/73-assign-replicas-to-dirs.ts'
 import { defineControlApi } from './define-api.ts'
 import { isClusterAllowed } from './permissions.ts'
 
-const codec = { read: readAssignReplicasToDirsRequest, write: writeAssignReplicasToDirsResponse }
-
 export const assignReplicasToDirs = defineControlApi(
-  assignReplicasToDirsApi,
-  codec,
+  assignReplicasToDirsCodec,
   async (request, context): Promise<AssignReplicasToDirsResponse> => {
     const refused = (errorCode: ErrorCode) => ({ throttleTimeMs: 0, errorCode, directories: [] })
     if (!isClusterAllowed(context, Operation.ClusterAction)) return refused(ErrorCode.ClusterAuthorizationFailed)

@@ -8,9 +8,7 @@ import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
 import {
   type ListConfigResourcesResponse,
-  listConfigResourcesApi,
-  readListConfigResourcesRequest,
-  writeListConfigResourcesResponse,
+  listConfigResourcesCodec,
 } from '../wire/generated/74-list-config-resources.ts'
 import { defineShardApi } from './define-api.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
@@ -26,11 +24,8 @@ const kinds: ReadonlySet<number> = new Set([
   RESOURCE_GROUP,
 ])
 
-const codec = { read: readListConfigResourcesRequest, write: writeListConfigResourcesResponse }
-
 export const listConfigResources = defineShardApi(
-  listConfigResourcesApi,
-  codec,
+  listConfigResourcesCodec,
   ({ resourceTypes }, context): ListConfigResourcesResponse => {
     const { image, apiVersion } = context
     if (!isClusterAllowed(context, Operation.DescribeConfigs)) {

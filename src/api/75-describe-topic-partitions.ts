@@ -10,9 +10,7 @@ import {
   type DescribedTopic,
   type DescribeTopicPartitionsRequest,
   type DescribeTopicPartitionsResponse,
-  describeTopicPartitionsApi,
-  readDescribeTopicPartitionsRequest,
-  writeDescribeTopicPartitionsResponse,
+  describeTopicPartitionsCodec,
 } from '../wire/generated/75-describe-topic-partitions.ts'
 import { authorizedOperations, OPERATIONS_NOT_ASKED } from './authorized-operations.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
@@ -22,11 +20,8 @@ import { isTopicAllowed } from './permissions.ts'
 /** As Kafka's max.request.partition.size.limit by default. */
 const PARTITIONS_MAX = 2000
 
-const codec = { read: readDescribeTopicPartitionsRequest, write: writeDescribeTopicPartitionsResponse }
-
 export const describeTopicPartitions = defineShardApi(
-  describeTopicPartitionsApi,
-  codec,
+  describeTopicPartitionsCodec,
   (request, context): DescribeTopicPartitionsResponse => {
     const names = namesFrom(request, context)
     if (!isCursorOf(names, request)) {

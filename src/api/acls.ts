@@ -6,24 +6,9 @@
 import type { ApiError } from '../controller/commands.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
-import {
-  type DescribeAclsResponse,
-  describeAclsApi,
-  readDescribeAclsRequest,
-  writeDescribeAclsResponse,
-} from '../wire/generated/29-describe-acls.ts'
-import {
-  type CreateAclsResponse,
-  createAclsApi,
-  readCreateAclsRequest,
-  writeCreateAclsResponse,
-} from '../wire/generated/30-create-acls.ts'
-import {
-  type DeleteAclsResponse,
-  deleteAclsApi,
-  readDeleteAclsRequest,
-  writeDeleteAclsResponse,
-} from '../wire/generated/31-delete-acls.ts'
+import { type DescribeAclsResponse, describeAclsCodec } from '../wire/generated/29-describe-acls.ts'
+import { type CreateAclsResponse, createAclsCodec } from '../wire/generated/30-create-acls.ts'
+import { type DeleteAclsResponse, deleteAclsCodec } from '../wire/generated/31-delete-acls.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { errorFields } from './errors.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
@@ -34,8 +19,7 @@ function refusal(operation: Operation, context: ShardContext, message = 'No Auth
 }
 
 export const describeAcls = defineShardApi(
-  describeAclsApi,
-  { read: readDescribeAclsRequest, write: writeDescribeAclsResponse },
+  describeAclsCodec,
   (_request, context): DescribeAclsResponse => ({
     throttleTimeMs: 0,
     ...refusal(Operation.Describe, context, 'No Authorizer is configured on the broker'),
@@ -43,20 +27,12 @@ export const describeAcls = defineShardApi(
   }),
 )
 
-export const createAcls = defineShardApi(
-  createAclsApi,
-  { read: readCreateAclsRequest, write: writeCreateAclsResponse },
-  ({ creations }, context): CreateAclsResponse => {
-    const refused = refusal(Operation.Alter, context)
-    return { throttleTimeMs: 0, results: creations.map(() => refused) }
-  },
-)
+export const createAcls = defineShardApi(createAclsCodec, ({ creations }, context): CreateAclsResponse => {
+  const refused = refusal(Operation.Alter, context)
+  return { throttleTimeMs: 0, results: creations.map(() => refused) }
+})
 
-export const deleteAcls = defineShardApi(
-  deleteAclsApi,
-  { read: readDeleteAclsRequest, write: writeDeleteAclsResponse },
-  ({ filters }, context): DeleteAclsResponse => {
-    const refused = refusal(Operation.Alter, context)
-    return { throttleTimeMs: 0, filterResults: filters.map(() => ({ ...refused, matchingAcls: [] })) }
-  },
-)
+export const deleteAcls = defineShardApi(deleteAclsCodec, ({ filters }, context): DeleteAclsResponse => {
+  const refused = refusal(Operation.Alter, context)
+  return { throttleTimeMs: 0, filterResults: filters.map(() => ({ ...refused, matchingAcls: [] })) }
+})

@@ -5,23 +5,9 @@
 import { forEachLimited } from '../lib/limited.ts'
 import { textHash } from '../lib/text-hash.ts'
 import type { ErrorCode } from '../model/error-codes.ts'
-import type { Reader } from '../wire/reader.ts'
-import type { Writer } from '../wire/writer.ts'
-import type { ApiSchema, ShardApi, ShardContext } from './define-api.ts'
-import { defineShardApi } from './define-api.ts'
+import type { Codec } from '../wire/codec.ts'
 
 const QUESTIONS_AT_ONCE = 64
-
-/** An API as messages: a shard hands a request on to the shard of its coordinator, and reads the answer. */
-export interface CoordinatorCodec<Request, Response> extends ApiSchema {
-  readRequest(reader: Reader, version: number): Request
-  writeRequest(writer: Writer, version: number, request: Request): void
-  readResponse(reader: Reader, version: number): Response
-  writeResponse(writer: Writer, version: number, response: Response): void
-}
-
-// biome-ignore lint/suspicious/noExplicitAny: what reads and writes of one codec fit together by construction.
-export type AnyCoordinatorCodec = CoordinatorCodec<any, any>
 
 /** The coordinator's response, or why there is none. */
 export type CoordinatorAnswer<Response> =
@@ -32,24 +18,15 @@ export type CoordinatorAnswer<Response> =
 export interface CoordinatorCalls {
   /** Asks the coordinator of that id. Never rejects; does not resolve if the connection goes while others are waited for. */
   ask<Request, Response>(
-    codec: CoordinatorCodec<Request, Response>,
+    codec: Codec<Request, Response>,
     id: string,
     request: Request,
   ): Promise<CoordinatorAnswer<Response>>
   /** Asks every coordinator: none while their topic is not there. */
   askAll<Request, Response>(
-    codec: CoordinatorCodec<Request, Response>,
+    codec: Codec<Request, Response>,
     request: Request,
   ): Promise<readonly CoordinatorAnswer<Response>[]>
-}
-
-export function defineCoordinatorApi<Request, Response>(
-  codec: CoordinatorCodec<Request, Response>,
-  handle: (request: Request, context: ShardContext) => Promise<Response>,
-): ShardApi<Request, Response> {
-  const { key, name, minVersion, maxVersion, flexibleFrom } = codec
-  const schema: ApiSchema = { key, name, minVersion, maxVersion, flexibleFrom }
-  return defineShardApi(schema, { read: codec.readRequest, write: codec.writeResponse }, handle)
 }
 
 /** Asks about each of many, a few at a time: a request may name more ids than messages should be under way. */

@@ -1,5 +1,5 @@
 // How an API off the hot path is described: its codec, the versions served, the thread it runs on, and its handler. The
-// table (table.ts) maps keys to these; the connection decodes with `read`, calls `handle`, encodes with `write`.
+// table (table.ts) maps keys to these; the connection decodes with `readRequest`, calls `handle`, encodes with `writeResponse`.
 //
 // A handler answers for each item of a request on its own: a refusal is part of the answer. It throws only when the
 // process can't go on. After an await it looks into the image anew.
@@ -17,8 +17,7 @@ import type { ChangeVotersRequest } from '../raft/machine/quorum-messages.ts'
 import type { Cluster } from '../raft/messages/quorum-api.ts'
 import type { Authorizer } from '../security/authorizer.ts'
 import type { PartitionRoute, Routes } from '../storage/routes.ts'
-import type { Reader } from '../wire/reader.ts'
-import type { Writer } from '../wire/writer.ts'
+import type { Codec } from '../wire/codec.ts'
 import type { BrokerConfig } from './broker-config.ts'
 import type { CoordinatorCalls } from './coordinator-calls.ts'
 import type { BareRequest } from './envelope.ts'
@@ -193,19 +192,12 @@ export interface InternalTopic {
 
 export type InternalTopics = Pick<ReadonlyMap<string, InternalTopic>, 'get'>
 
-export interface ApiCodec<Request, Response> {
-  read(reader: Reader, version: number): Request
-  write(writer: Writer, version: number, response: Response): void
-}
-
-interface Described<Request, Response> extends ApiSchema, ApiCodec<Request, Response> {}
-
-export interface ShardApi<Request, Response> extends Described<Request, Response> {
+export interface ShardApi<Request, Response> extends Codec<Request, Response> {
   readonly runsOn: 'shard'
   handle(request: Request, context: ShardContext): Response | Promise<Response>
 }
 
-export interface ControlApi<Request, Response> extends Described<Request, Response> {
+export interface ControlApi<Request, Response> extends Codec<Request, Response> {
   readonly runsOn: 'control'
   handle(request: Request, context: ControlContext): Response | Promise<Response>
   /** A broker calls it before it forwards the request to the active controller, which may be Apache Kafka's. Null lets it go on. */
@@ -213,22 +205,20 @@ export interface ControlApi<Request, Response> extends Described<Request, Respon
 }
 
 /** What the table holds: only the API itself knows its request from its response. */
-// biome-ignore lint/suspicious/noExplicitAny: see above; `read`, `handle` and `write` of one API fit together by construction.
+// biome-ignore lint/suspicious/noExplicitAny: see above; `readRequest`, `handle` and `writeResponse` of one API fit together by construction.
 export type ColdApi = ShardApi<any, any> | ControlApi<any, any>
 
 export function defineShardApi<Request, Response>(
-  schema: ApiSchema,
-  codec: ApiCodec<Request, Response>,
+  codec: Codec<Request, Response>,
   handle: ShardApi<Request, Response>['handle'],
 ): ShardApi<Request, Response> {
-  return { ...schema, ...codec, runsOn: 'shard', handle }
+  return { ...codec, runsOn: 'shard', handle }
 }
 
 export function defineControlApi<Request, Response>(
-  schema: ApiSchema,
-  codec: ApiCodec<Request, Response>,
+  codec: Codec<Request, Response>,
   handle: ControlApi<Request, Response>['handle'],
   refuseForwarding?: NoInfer<ControlApi<Request, Response>['refuseForwarding']>,
 ): ControlApi<Request, Response> {
-  return { ...schema, ...codec, runsOn: 'control', handle, ...(refuseForwarding && { refuseForwarding }) }
+  return { ...codec, runsOn: 'control', handle, ...(refuseForwarding && { refuseForwarding }) }
 }

@@ -1,7 +1,8 @@
 // Asks the coordinator of a group, for a handler whose caller may do that.
 import { ErrorCode } from '../model/error-codes.ts'
 import type { Operation } from '../security/authorizer.ts'
-import type { CoordinatorAnswer, CoordinatorCodec } from './coordinator-calls.ts'
+import type { Codec } from '../wire/codec.ts'
+import type { CoordinatorAnswer } from './coordinator-calls.ts'
 import type { ShardContext } from './define-api.ts'
 import { isGroupAllowed } from './permissions.ts'
 
@@ -9,7 +10,7 @@ import { isGroupAllowed } from './permissions.ts'
 export async function askGroup<Request, Response>(
   context: ShardContext,
   operation: Operation,
-  codec: CoordinatorCodec<Request, Response>,
+  codec: Codec<Request, Response>,
   groupId: string,
   request: Request,
 ): Promise<CoordinatorAnswer<Response>> {

@@ -6,30 +6,18 @@ import type { ErrorCode } from '../model/error-codes.ts'
 import type { ChangeVotersRequest } from '../raft/machine/quorum-messages.ts'
 import { voterToAdd, voterToRemove } from '../raft/messages/change-voters.ts'
 import { Operation } from '../security/authorizer.ts'
-import {
-  addRaftVoterApi,
-  readAddRaftVoterRequest,
-  writeAddRaftVoterResponse,
-} from '../wire/generated/80-add-raft-voter.ts'
-import {
-  readRemoveRaftVoterRequest,
-  removeRaftVoterApi,
-  writeRemoveRaftVoterResponse,
-} from '../wire/generated/81-remove-raft-voter.ts'
+import { addRaftVoterCodec } from '../wire/generated/80-add-raft-voter.ts'
+import { removeRaftVoterCodec } from '../wire/generated/81-remove-raft-voter.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
 
-export const addRaftVoter = defineControlApi(
-  addRaftVoterApi,
-  { read: readAddRaftVoterRequest, write: writeAddRaftVoterResponse },
-  (request, context) => change(voterToAdd(request, context.quorumName), context),
+export const addRaftVoter = defineControlApi(addRaftVoterCodec, (request, context) =>
+  change(voterToAdd(request, context.quorumName), context),
 )
 
-export const removeRaftVoter = defineControlApi(
-  removeRaftVoterApi,
-  { read: readRemoveRaftVoterRequest, write: writeRemoveRaftVoterResponse },
-  (request, context) => change(voterToRemove(request, context.quorumName), context),
+export const removeRaftVoter = defineControlApi(removeRaftVoterCodec, (request, context) =>
+  change(voterToRemove(request, context.quorumName), context),
 )
 
 async function change(request: ChangeVotersRequest | ErrorCode, context: ControlContext) {

@@ -3,11 +3,10 @@
 import { InvalidArgumentError } from 'commander'
 import { deleteRecords, findCoordinator, listOffsets, metadata } from '../client/apis.ts'
 import { type Client, RefusedError, throwIfError } from '../client/client.ts'
-import { describeProducers, writeTxnMarkers } from '../client/transaction-apis.ts'
 import { ErrorCode, errorName } from '../model/error-codes.ts'
 import { DURABLE, LOG_END_TIMESTAMP } from '../model/offset-marks.ts'
-import type { WritableTxnMarker } from '../wire/generated/27-write-txn-markers.ts'
-import type { ProducerState } from '../wire/generated/61-describe-producers.ts'
+import { type WritableTxnMarker, writeTxnMarkersApi } from '../wire/generated/27-write-txn-markers.ts'
+import { describeProducersApi, type ProducerState } from '../wire/generated/61-describe-producers.ts'
 import { Brokers, ENDLESS, metadataRequest, unknownOf, type ViewOptions } from './brokers.ts'
 import { PATIENCE_MS } from './connections.ts'
 import { type RemoteOptions, type Result, runRemote, type Terminal } from './remote.ts'
@@ -218,7 +217,7 @@ export class Cluster extends Brokers {
   /** The producers that partitions remember, in the order of `wanted`. */
   producers(wanted: readonly TopicPartition[]): Promise<FoundProducers[]> {
     return this.#askLeaders<FoundProducers>(wanted, { producers: [] }, async (leader, partitions) => {
-      const { topics } = await leader.request(describeProducers, { topics: namedTopics(partitions) })
+      const { topics } = await leader.request(describeProducersApi, { topics: namedTopics(partitions) })
       return topics.flatMap(({ name: topic, partitions }) =>
         partitions.map(({ partitionIndex: partition, errorCode, activeProducers: producers }) => {
           return { topic, partition, errorCode, producers }
@@ -231,7 +230,7 @@ export class Cluster extends Brokers {
   async writeMarker({ topic, partition }: TopicPartition, marker: Marker): Promise<number> {
     const [answer] = await this.#askLeaders<Answered>([{ topic, partition }], {}, async (leader, partitions) => {
       const markers = [{ ...marker, topics: namedTopics(partitions) }]
-      const answer = await leader.request(writeTxnMarkers, { markers })
+      const answer = await leader.request(writeTxnMarkersApi, { markers })
       return [{ topic, partition, errorCode: answer.markers[0]!.topics[0]!.partitions[0]!.errorCode }]
     })
     return answer!.errorCode

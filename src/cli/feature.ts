@@ -1,7 +1,8 @@
 // `millrace feature`: the levels that a cluster has agreed on, as Apache Kafka's `kafka-features` shows and sets them.
 import { type Command, InvalidArgumentError } from 'commander'
-import { apiVersions, updateFeatures } from '../client/admin-apis.ts'
 import { type Client, SOFTWARE, throwIfError } from '../client/client.ts'
+import { apiVersionsApi } from '../wire/generated/18-api-versions.ts'
+import { updateFeaturesApi } from '../wire/generated/57-update-features.ts'
 import { type RemoteOptions, type Result, refusalOf, remote, runRemote, type Terminal } from './remote.ts'
 import { table } from './table.ts'
 
@@ -42,7 +43,7 @@ function collectLevel(text: string, earlier: readonly Level[] = []): Level[] {
 }
 
 async function listFeatures(client: Client): Promise<Result> {
-  const { errorCode, supportedFeatures, finalizedFeatures } = await client.request(apiVersions, SOFTWARE)
+  const { errorCode, supportedFeatures, finalizedFeatures } = await client.request(apiVersionsApi, SOFTWARE)
   throwIfError(errorCode, null)
   const features = supportedFeatures
     .map(({ name, minVersion: min, maxVersion: max }) => {
@@ -66,7 +67,7 @@ async function setFeatures(
     upgradeType: downgrade ? SAFE_DOWNGRADE : UPGRADE,
   }))
   const request = { timeoutMs: TIMEOUT_MS, featureUpdates, validateOnly: false }
-  const { errorCode, errorMessage, results } = await client.request(updateFeatures, request)
+  const { errorCode, errorMessage, results } = await client.request(updateFeaturesApi, request)
   throwIfError(errorCode, errorMessage)
   const refusals = results.flatMap((each) => refusalOf(each.feature, each.errorCode, each.errorMessage))
   if (refusals.length > 0) return { json: null, text: '', refusals }

@@ -1,11 +1,11 @@
 // All topics of the cluster, as the last look saw them: several views need them, and a page that is searched needs them often.
-import { listConfigResources } from '../client/admin-apis.ts'
 import { metadata } from '../client/apis.ts'
 import { type Client, throwIfError } from '../client/client.ts'
 import { RESOURCE_TOPIC } from '../metadata/configs.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { ZERO_UUID } from '../model/uuid.ts'
 import type { MetadataResponseTopic } from '../wire/generated/03-metadata.ts'
+import { listConfigResourcesApi } from '../wire/generated/74-list-config-resources.ts'
 
 const KEPT_MS = 4000
 /** Of one answer. A shard does nothing else while it makes it. */
@@ -33,7 +33,9 @@ export class TopicCatalogue {
 }
 
 async function readAll(client: Client): Promise<MetadataResponseTopic[]> {
-  const { errorCode, configResources } = await client.request(listConfigResources, { resourceTypes: [RESOURCE_TOPIC] })
+  const { errorCode, configResources } = await client.request(listConfigResourcesApi, {
+    resourceTypes: [RESOURCE_TOPIC],
+  })
   throwIfError(errorCode)
   const names = configResources.map(({ resourceName }) => resourceName)
   const all: MetadataResponseTopic[] = []

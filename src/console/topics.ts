@@ -2,11 +2,11 @@
 
 import { SOURCES } from '../cli/config.ts'
 import { unknownLines } from '../cli/unknown-offsets.ts'
-import { describeLogDirs } from '../client/admin-apis.ts'
 import { describeConfigs } from '../client/apis.ts'
 import { throwIfError } from '../client/client.ts'
 import { EARLIEST, LATEST } from '../model/offset-marks.ts'
 import type { MetadataResponsePartition, MetadataResponseTopic } from '../wire/generated/03-metadata.ts'
+import { describeLogDirsApi } from '../wire/generated/35-describe-log-dirs.ts'
 import type { ConfigRow, Page, PartitionRow, TopicRow } from './answers.ts'
 import type { Link } from './broker-link.ts'
 import { pageOf } from './listing.ts'
@@ -144,7 +144,7 @@ async function sizesOf(
   const asked = topic === null ? null : [{ topic, partitions: [...(leaders.get(topic)?.keys() ?? [])] }]
   const sizes = new Map<string, Map<number, number>>()
   const failures = await cluster.eachBroker(async (broker, nodeId) => {
-    const { results } = await broker.request(describeLogDirs, { topics: asked })
+    const { results } = await broker.request(describeLogDirsApi, { topics: asked })
     for (const { name, partitions } of results.flatMap(({ topics }) => topics)) {
       const own = leaders.get(name)
       if (own === undefined) continue

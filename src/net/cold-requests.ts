@@ -45,7 +45,7 @@ export class ShardRequests implements ColdRequests {
     }
     const api = connection.apis.cold.get(apiKey)!
     if (api.runsOn === 'control') return this.#forward(request, reader)
-    const decoded = api.read(reader, apiVersion)
+    const decoded = api.readRequest(reader, apiVersion)
     return this.#handleHere(api, request, decoded)
   }
 
@@ -62,12 +62,12 @@ export class ShardRequests implements ColdRequests {
   async #handleHere(
     api: Extract<ColdApi, { runsOn: 'shard' }>,
     request: ColdRequest,
-    decoded: ReturnType<ColdApi['read']>,
+    decoded: ReturnType<ColdApi['readRequest']>,
   ): Promise<WriteBody> {
     const { apiVersion, connection } = request
     if (api.key === apiVersionsApi.key) connection.clientSoftware = clientSoftware(apiVersion, decoded)
     const response = await api.handle(decoded, this.#context(request))
-    return (writer) => api.write(writer, apiVersion, response)
+    return (writer) => api.writeResponse(writer, apiVersion, response)
   }
 
   #forward({ apiKey, apiVersion, caller, connection }: ColdRequest, reader: Reader): Promise<WriteBody> {

@@ -4,12 +4,12 @@
 // Owner: the shard. The groups' coordinators are asked, wherever they are, each group once for all of its partitions here,
 // and only when something of a log is about to go. Of one that cannot be asked the last answer counts.
 import { askForEach, type CoordinatorCalls } from '../api/coordinator-calls.ts'
-import { offsetFetchCodec } from '../api/group-codecs.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { TombstoneReport } from '../log/retention-hold.ts'
 import { ZERO_UUID } from '../model/uuid.ts'
 import { COUNTER, type Counters } from '../observe/counters.ts'
 import type { Log } from '../observe/log.ts'
+import { offsetFetchCodec } from '../wire/generated/09-offset-fetch.ts'
 
 /** The last version of OffsetFetch with topics by name. */
 export const BY_NAME_VERSION = 9

@@ -3,15 +3,11 @@ import { expect, test } from 'vitest'
 import { listOffsets } from '../../src/api/02-list-offsets.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { DURABLE, LOG_END_TIMESTAMP } from '../../src/model/offset-marks.ts'
-import {
-  listOffsetsApi,
-  readListOffsetsResponse,
-  writeListOffsetsRequest,
-} from '../../src/wire/generated/02-list-offsets.ts'
+import { listOffsetsApi } from '../../src/wire/generated/02-list-offsets.ts'
 import { partitionRecord, topicRecord } from '../metadata/records.ts'
 import { client, imageOf, shardContext, versionsOf } from './harness.ts'
 
-const ask = client(listOffsets, { writeRequest: writeListOffsetsRequest, readResponse: readListOffsetsResponse })
+const ask = client(listOffsets)
 const image = imageOf(topicRecord('a', 1), partitionRecord(1, 0), partitionRecord(1, 1))
 /** Of each partition the offset is what was asked for. */
 const context = shardContext(image, {

@@ -2,16 +2,11 @@ import { expect, test } from 'vitest'
 import { metadata } from '../../src/api/03-metadata.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { ZERO_UUID } from '../../src/model/uuid.ts'
-import {
-  type MetadataRequest,
-  metadataApi,
-  readMetadataResponse,
-  writeMetadataRequest,
-} from '../../src/wire/generated/03-metadata.ts'
+import { type MetadataRequest, metadataApi } from '../../src/wire/generated/03-metadata.ts'
 import { brokerRecord, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
 import { client, imageOf, shardContext, versionsOf } from './harness.ts'
 
-const call = client(metadata, { writeRequest: writeMetadataRequest, readResponse: readMetadataResponse })
+const call = client(metadata)
 
 const ask = (topics: MetadataRequest['topics'], change: Partial<MetadataRequest> = {}): MetadataRequest => ({
   topics,

@@ -5,14 +5,13 @@ import { ErrorCode } from '../../src/model/error-codes.ts'
 import {
   apiVersionsApi,
   readApiVersionsResponse,
-  writeApiVersionsRequest,
   writeApiVersionsResponse,
 } from '../../src/wire/generated/18-api-versions.ts'
 import { responseHeaderVersion } from '../../src/wire/generated/apis.ts'
 import { Writer } from '../../src/wire/writer.ts'
 import { client, decode, imageOf, shardContext, versionsOf } from './harness.ts'
 
-const call = client(apiVersions, { writeRequest: writeApiVersionsRequest, readResponse: readApiVersionsResponse })
+const call = client(apiVersions)
 const kcat = { clientSoftwareName: 'librdkafka', clientSoftwareVersion: '2.3.0-RC1' }
 const image = imageOf({ type: 'FeatureLevelRecord', name: 'metadata.version', featureLevel: 25 })
 

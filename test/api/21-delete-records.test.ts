@@ -2,18 +2,11 @@ import { expect, test } from 'vitest'
 import { deleteRecords } from '../../src/api/21-delete-records.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { Routes } from '../../src/storage/routes.ts'
-import {
-  deleteRecordsApi,
-  readDeleteRecordsResponse,
-  writeDeleteRecordsRequest,
-} from '../../src/wire/generated/21-delete-records.ts'
+import { deleteRecordsApi } from '../../src/wire/generated/21-delete-records.ts'
 import { partitionRecord, topicRecord } from '../metadata/records.ts'
 import { client, imageOf, shardContext, versionsOf } from './harness.ts'
 
-const call = client(deleteRecords, {
-  writeRequest: writeDeleteRecordsRequest,
-  readResponse: readDeleteRecordsResponse,
-})
+const call = client(deleteRecords)
 
 const image = imageOf(
   topicRecord('t', 1),

@@ -2,17 +2,10 @@ import { expect, test } from 'vitest'
 import { initProducerId } from '../../src/api/22-init-producer-id.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import {
-  initProducerIdApi,
-  readInitProducerIdResponse,
-  writeInitProducerIdRequest,
-} from '../../src/wire/generated/22-init-producer-id.ts'
+import { initProducerIdApi } from '../../src/wire/generated/22-init-producer-id.ts'
 import { client, controlContext, shardContext, versionsOf } from './harness.ts'
 
-const call = client(initProducerId, {
-  writeRequest: writeInitProducerIdRequest,
-  readResponse: readInitProducerIdResponse,
-})
+const call = client(initProducerId)
 const request = {
   transactionalId: null,
   transactionTimeoutMs: 60000,

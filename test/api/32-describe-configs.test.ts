@@ -9,16 +9,11 @@ import {
   type DescribeConfigsRequest,
   type DescribeConfigsResource,
   describeConfigsApi,
-  readDescribeConfigsResponse,
-  writeDescribeConfigsRequest,
 } from '../../src/wire/generated/32-describe-configs.ts'
 import { brokerRecord, configRecord, partitionRecord, topicRecord } from '../metadata/records.ts'
 import { client, controlContext, imageOf, versionsOf } from './harness.ts'
 
-const call = client(describeConfigs, {
-  writeRequest: writeDescribeConfigsRequest,
-  readResponse: readDescribeConfigsResponse,
-})
+const call = client(describeConfigs)
 
 const brokerConfig = (name: string, value: string | null, change: Partial<BrokerConfig> = {}): BrokerConfig => ({
   name,

@@ -2,16 +2,9 @@ import { expect, test } from 'vitest'
 import { describeLogDirs } from '../../src/api/35-describe-log-dirs.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { allowAll } from '../../src/security/authorizer.ts'
-import {
-  readDescribeLogDirsResponse,
-  writeDescribeLogDirsRequest,
-} from '../../src/wire/generated/35-describe-log-dirs.ts'
 import { caller, client, versionsOf } from './harness.ts'
 
-const ask = client(describeLogDirs, {
-  writeRequest: writeDescribeLogDirsRequest,
-  readResponse: readDescribeLogDirsResponse,
-})
+const ask = client(describeLogDirs)
 
 const logs = [
   { topic: 'a', partition: 0, bytes: 100 },

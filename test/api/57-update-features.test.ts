@@ -1,13 +1,9 @@
 import { expect, test } from 'vitest'
 import { updateFeatures } from '../../src/api/57-update-features.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import { readUpdateFeaturesResponse, writeUpdateFeaturesRequest } from '../../src/wire/generated/57-update-features.ts'
 import { client, controlContext } from './harness.ts'
 
-const update = client(updateFeatures, {
-  writeRequest: writeUpdateFeaturesRequest,
-  readResponse: readUpdateFeaturesResponse,
-})
+const update = client(updateFeatures)
 
 test('kraft.version rises with the other features, or none of them does', async () => {
   const trials: boolean[] = []

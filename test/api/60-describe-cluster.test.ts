@@ -1,18 +1,11 @@
 import { expect, test } from 'vitest'
 import { describeCluster } from '../../src/api/60-describe-cluster.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import {
-  describeClusterApi,
-  readDescribeClusterResponse,
-  writeDescribeClusterRequest,
-} from '../../src/wire/generated/60-describe-cluster.ts'
+import { describeClusterApi } from '../../src/wire/generated/60-describe-cluster.ts'
 import { brokerRecord } from '../metadata/records.ts'
 import { client, imageOf, shardContext, versionsOf } from './harness.ts'
 
-const call = client(describeCluster, {
-  writeRequest: writeDescribeClusterRequest,
-  readResponse: readDescribeClusterResponse,
-})
+const call = client(describeCluster)
 const request = { includeClusterAuthorizedOperations: false, endpointType: 1, includeFencedBrokers: false }
 const context = shardContext(imageOf(brokerRecord(1), brokerRecord(2, { fenced: true })))
 

@@ -1,18 +1,11 @@
 import { expect, test } from 'vitest'
 import { describeTopicPartitions } from '../../src/api/75-describe-topic-partitions.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import {
-  type DescribeTopicPartitionsRequest,
-  readDescribeTopicPartitionsResponse,
-  writeDescribeTopicPartitionsRequest,
-} from '../../src/wire/generated/75-describe-topic-partitions.ts'
+import type { DescribeTopicPartitionsRequest } from '../../src/wire/generated/75-describe-topic-partitions.ts'
 import { brokerRecord, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
 import { client, imageOf, shardContext } from './harness.ts'
 
-const call = client(describeTopicPartitions, {
-  writeRequest: writeDescribeTopicPartitionsRequest,
-  readResponse: readDescribeTopicPartitionsResponse,
-})
+const call = client(describeTopicPartitions)
 const partitions = (id: number, count: number) => Array.from({ length: count }, (_, i) => partitionRecord(id, i))
 const context = shardContext(
   imageOf(

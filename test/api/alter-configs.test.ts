@@ -2,29 +2,16 @@ import { expect, test } from 'vitest'
 import { alterConfigs } from '../../src/api/33-alter-configs.ts'
 import { incrementalAlterConfigs } from '../../src/api/44-incremental-alter-configs.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import {
-  type AlterableConfig,
-  alterConfigsApi,
-  readAlterConfigsResponse,
-  writeAlterConfigsRequest,
-} from '../../src/wire/generated/33-alter-configs.ts'
+import { type AlterableConfig, alterConfigsApi } from '../../src/wire/generated/33-alter-configs.ts'
 import {
   type IncrementallyAlterableConfig,
   incrementalAlterConfigsApi,
-  readIncrementalAlterConfigsResponse,
-  writeIncrementalAlterConfigsRequest,
 } from '../../src/wire/generated/44-incremental-alter-configs.ts'
 import { brokerRecord } from '../metadata/records.ts'
 import { client, controlContext, imageOf, versionsOf } from './harness.ts'
 
-const alterWhole = client(alterConfigs, {
-  writeRequest: writeAlterConfigsRequest,
-  readResponse: readAlterConfigsResponse,
-})
-const alterSingle = client(incrementalAlterConfigs, {
-  writeRequest: writeIncrementalAlterConfigsRequest,
-  readResponse: readIncrementalAlterConfigsResponse,
-})
+const alterWhole = client(alterConfigs)
+const alterSingle = client(incrementalAlterConfigs)
 
 const [SET, DELETE, APPEND] = [0, 1, 2]
 const [TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP] = [2, 4, 8, 16, 32]

@@ -13,16 +13,14 @@ import { txnOffsetCommit } from '../../src/api/28-txn-offset-commit.ts'
 import { deleteGroups } from '../../src/api/42-delete-groups.ts'
 import { offsetDelete } from '../../src/api/47-offset-delete.ts'
 import { coordinatorPartition } from '../../src/api/coordinator-calls.ts'
-import * as codecs from '../../src/api/group-codecs.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { ZERO_UUID } from '../../src/model/uuid.ts'
-import type { OffsetCommitRequest } from '../../src/wire/generated/08-offset-commit.ts'
+import { type OffsetCommitRequest, offsetCommitCodec } from '../../src/wire/generated/08-offset-commit.ts'
 import type { OffsetFetchRequest } from '../../src/wire/generated/09-offset-fetch.ts'
-import {
-  findCoordinatorApi,
-  readFindCoordinatorResponse,
-  writeFindCoordinatorRequest,
-} from '../../src/wire/generated/10-find-coordinator.ts'
+import { findCoordinatorApi } from '../../src/wire/generated/10-find-coordinator.ts'
+import { joinGroupCodec } from '../../src/wire/generated/11-join-group.ts'
+import { syncGroupCodec } from '../../src/wire/generated/14-sync-group.ts'
+import { txnOffsetCommitCodec } from '../../src/wire/generated/28-txn-offset-commit.ts'
 import type { OffsetDeleteRequest } from '../../src/wire/generated/47-offset-delete.ts'
 import { brokerRecord, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
 import { client, imageOf, shardContext, versionsOf } from './harness.ts'
@@ -89,23 +87,23 @@ describe('a coordinator that is not there', () => {
       protocols: [],
       reason: null,
     }
-    for (const version of versionsOf(codecs.joinGroupCodec)) {
-      const answer = await client(joinGroup, codecs.joinGroupCodec)(version, joined, context)
+    for (const version of versionsOf(joinGroupCodec)) {
+      const answer = await client(joinGroup)(version, joined, context)
       expect([answer.errorCode, answer.generationId, answer.memberId]).toEqual([NotCoordinator, -1, 'm'])
     }
     const synced = { ...member, generationId: 1, protocolType: null, protocolName: null, assignments: [] }
-    for (const version of versionsOf(codecs.syncGroupCodec)) {
-      expect((await client(syncGroup, codecs.syncGroupCodec)(version, synced, context)).errorCode).toBe(NotCoordinator)
+    for (const version of versionsOf(syncGroupCodec)) {
+      expect((await client(syncGroup)(version, synced, context)).errorCode).toBe(NotCoordinator)
     }
     const left = { groupId: 'g', memberId: 'm', members: [] }
-    expect((await client(leaveGroup, codecs.leaveGroupCodec)(5, left, context)).errorCode).toBe(NotCoordinator)
+    expect((await client(leaveGroup)(5, left, context)).errorCode).toBe(NotCoordinator)
     const described = { groups: ['g', 'h', 'g'], includeAuthorizedOperations: false }
-    const { groups } = await client(describeGroups, codecs.describeGroupsCodec)(6, described, context)
+    const { groups } = await client(describeGroups)(6, described, context)
     expect(groups.map(({ groupId, errorCode }) => [groupId, errorCode])).toEqual([
       ['g', NotCoordinator],
       ['h', NotCoordinator],
     ])
-    const deleted = await client(deleteGroups, codecs.deleteGroupsCodec)(2, { groupsNames: ['g', 'h', 'g'] }, context)
+    const deleted = await client(deleteGroups)(2, { groupsNames: ['g', 'h', 'g'] }, context)
     expect(deleted.results.map(({ groupId, errorCode }) => [groupId, errorCode])).toEqual([
       ['g', NotCoordinator],
       ['h', NotCoordinator],
@@ -114,14 +112,14 @@ describe('a coordinator that is not there', () => {
 
   test('but a member whose group is being loaded is alive', async () => {
     const request = { groupId: 'g', generationId: 1, memberId: 'm', groupInstanceId: null }
-    const call = client(heartbeat, codecs.heartbeatCodec)
+    const call = client(heartbeat)
     expect((await call(4, request, withoutCoordinator(CoordinatorLoadInProgress))).errorCode).toBe(None)
     expect((await call(4, request, withoutCoordinator(NotCoordinator))).errorCode).toBe(NotCoordinator)
   })
 })
 
 describe('OffsetCommit', () => {
-  const call = client(offsetCommit, codecs.offsetCommitCodec)
+  const call = client(offsetCommit)
   const partition = (partitionIndex: number) => ({
     partitionIndex,
     committedOffset: 5,
@@ -154,7 +152,7 @@ describe('OffsetCommit', () => {
     })),
   })
 
-  test.each(versionsOf(codecs.offsetCommitCodec))('v%i: each partition has its answer, in order', async (version) => {
+  test.each(versionsOf(offsetCommitCodec))('v%i: each partition has its answer, in order', async (version) => {
     const { asked, context } = coordinators(answer)
     const response = await call(version, request, context)
     const unknown = version >= 10 ? ErrorCode.UnknownTopicId : ErrorCode.UnknownTopicOrPartition
@@ -191,7 +189,7 @@ describe('OffsetCommit', () => {
 })
 
 describe('TxnOffsetCommit', () => {
-  const call = client(txnOffsetCommit, codecs.txnOffsetCommitCodec)
+  const call = client(txnOffsetCommit)
   const position = { committedOffset: 5, committedLeaderEpoch: -1, committedMetadata: '' }
   const partitions = [1, 2, 0].map((partitionIndex) => ({ partitionIndex, ...position }))
   const producer = { transactionalId: 'pay', producerId: 1, producerEpoch: 0 }
@@ -204,24 +202,21 @@ describe('TxnOffsetCommit', () => {
     return topics.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode))
   }
 
-  test.each(versionsOf(codecs.txnOffsetCommitCodec))(
-    'v%i: each partition has its answer, in order',
-    async (version) => {
-      const { asked, context } = coordinators(({ request: { topics } }) => ({
-        throttleTimeMs: 0,
-        topics: topics.map(({ name, partitions }: (typeof request.topics)[0]) => ({
-          name,
-          partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode: 60 + partitionIndex })),
-        })),
-      }))
-      expect(await errorsOf(version, context)).toEqual([61, ErrorCode.UnknownTopicOrPartition, 60])
-      expect(asked).toMatchObject([{ group: 'g', request: producer }])
-      // Old producers may fail for good when the coordinator is loading.
-      const loading = version < 2 ? CoordinatorNotAvailable : CoordinatorLoadInProgress
-      const errors = await errorsOf(version, withoutCoordinator(CoordinatorLoadInProgress))
-      expect(errors).toEqual([loading, ErrorCode.UnknownTopicOrPartition, loading])
-    },
-  )
+  test.each(versionsOf(txnOffsetCommitCodec))('v%i: each partition has its answer, in order', async (version) => {
+    const { asked, context } = coordinators(({ request: { topics } }) => ({
+      throttleTimeMs: 0,
+      topics: topics.map(({ name, partitions }: (typeof request.topics)[0]) => ({
+        name,
+        partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode: 60 + partitionIndex })),
+      })),
+    }))
+    expect(await errorsOf(version, context)).toEqual([61, ErrorCode.UnknownTopicOrPartition, 60])
+    expect(asked).toMatchObject([{ group: 'g', request: producer }])
+    // Old producers may fail for good when the coordinator is loading.
+    const loading = version < 2 ? CoordinatorNotAvailable : CoordinatorLoadInProgress
+    const errors = await errorsOf(version, withoutCoordinator(CoordinatorLoadInProgress))
+    expect(errors).toEqual([loading, ErrorCode.UnknownTopicOrPartition, loading])
+  })
 
   test('needs the right to the transactional id, the group and the topic', async () => {
     const { TransactionalIdAuthorizationFailed, GroupAuthorizationFailed, TopicAuthorizationFailed } = ErrorCode
@@ -237,7 +232,7 @@ describe('TxnOffsetCommit', () => {
 })
 
 describe('OffsetFetch', () => {
-  const call = client(offsetFetch, codecs.offsetFetchCodec)
+  const call = client(offsetFetch)
   const position = (partitionIndex: number) => ({
     partitionIndex,
     committedOffset: 40 + partitionIndex,
@@ -333,7 +328,7 @@ test('OffsetDelete refuses partitions that do not exist and asks for the rest', 
     { name: 't', partitions: [2, 1].map((partitionIndex) => ({ partitionIndex })) },
     { name: 'none', partitions: [{ partitionIndex: 0 }] },
   ]
-  const call = client(offsetDelete, codecs.offsetDeleteCodec)
+  const call = client(offsetDelete)
   const response = await call(0, { groupId: 'g', topics }, context)
   expect(response.topics.map(({ partitions }) => partitions.map(({ errorCode }) => errorCode))).toEqual([
     [ErrorCode.UnknownTopicOrPartition, 71],
@@ -348,7 +343,7 @@ test('OffsetDelete refuses partitions that do not exist and asks for the rest', 
 })
 
 describe('ListGroups', () => {
-  const call = client(listGroups, codecs.listGroupsCodec)
+  const call = client(listGroups)
   const request = { statesFilter: [], typesFilter: [] }
   const listed = (groupId: string) => ({
     groupId,
@@ -376,10 +371,7 @@ describe('ListGroups', () => {
 })
 
 describe('FindCoordinator', () => {
-  const call = client(findCoordinator, {
-    writeRequest: writeFindCoordinatorRequest,
-    readResponse: readFindCoordinatorResponse,
-  })
+  const call = client(findCoordinator)
   const offsets = [topicRecord('__consumer_offsets', 9), partitionRecord(9, 0), partitionRecord(9, 1, { leader: 2 })]
   const request = { key: 'a', keyType: 0, coordinatorKeys: ['a', 'b'] }
 

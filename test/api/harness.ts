@@ -1,5 +1,5 @@
 // Calls a handler as a connection does: the request as bytes in, the response as bytes out, in a given version.
-import type { AdvertisedApi, ColdApi, ControlContext, ShardContext } from '../../src/api/define-api.ts'
+import type { AdvertisedApi, ControlApi, ControlContext, ShardApi, ShardContext } from '../../src/api/define-api.ts'
 import { ControlPlane } from '../../src/broker/control/control-plane.ts'
 import { featureRanges } from '../../src/broker/registration.ts'
 import { Controller } from '../../src/controller/controller.ts'
@@ -20,11 +20,6 @@ import { FakeDisk, fakeEnv } from '../raft/fake-disk.ts'
 
 export const caller = callerNamed('shop')
 
-export interface ClientCodec<Request, Response> {
-  writeRequest(writer: Writer, version: number, request: Request): void
-  readResponse(reader: Reader, version: number): Response
-}
-
 export function decode<T>(bytes: Uint8Array, read: (reader: Reader, version: number) => T, version: number): T {
   const reader = new Reader()
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
@@ -35,15 +30,15 @@ export function decode<T>(bytes: Uint8Array, read: (reader: Reader, version: num
 }
 
 /** A client of one API. */
-export function client<Request, Response>(api: ColdApi, codec: ClientCodec<Request, Response>) {
+export function client<Request, Response>(api: ShardApi<Request, Response> | ControlApi<Request, Response>) {
   return async (version: number, request: Request, context: object): Promise<Response> => {
     const sent = new Writer()
-    codec.writeRequest(sent, version, request)
-    const received = decode(sent.written().slice(), api.read, version)
+    api.writeRequest(sent, version, request)
+    const received = decode(sent.written().slice(), api.readRequest, version)
     const answered = new Writer()
     // biome-ignore lint/suspicious/noExplicitAny: the context is the one that the API's test made for it.
-    api.write(answered, version, await api.handle(received, { ...context, apiVersion: version } as any))
-    return decode(answered.written().slice(), codec.readResponse, version)
+    api.writeResponse(answered, version, await api.handle(received, { ...context, apiVersion: version } as any))
+    return decode(answered.written().slice(), api.readResponse, version)
   }
 }
 

@@ -6,10 +6,6 @@ import type { ShardContext } from '../../src/api/define-api.ts'
 import { notControllerSubmit } from '../../src/broker/control/not-controller-submit.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { NotLeaderError } from '../../src/raft/proposals.ts'
-import {
-  readWriteTxnMarkersResponse,
-  writeWriteTxnMarkersRequest,
-} from '../../src/wire/generated/27-write-txn-markers.ts'
 import { partitionRecord, topicRecord } from '../metadata/records.ts'
 import { client, imageOf, shardContext } from './harness.ts'
 import { CONTROLLER_COMMANDS, type ErrorName, MARKER_FENCED, MARKER_RETRIED, REACTIONS } from './kafka-reactions.ts'
@@ -25,10 +21,7 @@ test.each(CONTROLLER_COMMANDS)('%s: a controller that is not active says NOT_CON
   expect(await submit(type, {} as never)).toMatchObject({ refusal: { error: ErrorCode.NotController } })
 })
 
-const mark = client(writeTxnMarkers, {
-  writeRequest: writeWriteTxnMarkersRequest,
-  readResponse: readWriteTxnMarkersResponse,
-})
+const mark = client(writeTxnMarkers)
 const markerOf = (producerId: number, partition: number) => ({
   ...{ producerId, producerEpoch: 1, transactionResult: true, coordinatorEpoch: 4, transactionVersion: 2 },
   topics: [{ name: 'orders', partitionIndexes: [partition] }],

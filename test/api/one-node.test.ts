@@ -11,25 +11,12 @@ import { unregisterBroker } from '../../src/api/64-unregister-broker.ts'
 import { listTransactions } from '../../src/api/66-list-transactions.ts'
 import { listConfigResources } from '../../src/api/74-list-config-resources.ts'
 import { createAcls, deleteAcls, describeAcls } from '../../src/api/acls.ts'
-import type { ColdApi } from '../../src/api/define-api.ts'
+import type { ControlApi, ShardApi } from '../../src/api/define-api.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { parseScramCredential } from '../../src/security/scram-credentials.ts'
 import { scramRecord } from '../../src/security/scram-records.ts'
-import * as describedAcls from '../../src/wire/generated/29-describe-acls.ts'
-import * as createdAcls from '../../src/wire/generated/30-create-acls.ts'
-import * as deletedAcls from '../../src/wire/generated/31-delete-acls.ts'
-import * as elections from '../../src/wire/generated/43-elect-leaders.ts'
-import * as altered from '../../src/wire/generated/45-alter-partition-reassignments.ts'
-import * as listed from '../../src/wire/generated/46-list-partition-reassignments.ts'
-import * as quotas from '../../src/wire/generated/48-describe-client-quotas.ts'
-import * as scram from '../../src/wire/generated/50-describe-user-scram-credentials.ts'
-import * as quorum from '../../src/wire/generated/55-describe-quorum.ts'
-import * as unregistered from '../../src/wire/generated/64-unregister-broker.ts'
-import * as transactions from '../../src/wire/generated/66-list-transactions.ts'
-import * as resources from '../../src/wire/generated/74-list-config-resources.ts'
-import type { Reader } from '../../src/wire/reader.ts'
-import type { Writer } from '../../src/wire/writer.ts'
+import type { ElectLeadersResponse } from '../../src/wire/generated/43-elect-leaders.ts'
 import { brokerRecord, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
 import { client, controlContext, controlOf, imageOf, shardContext, versionsOf } from './harness.ts'
 
@@ -44,13 +31,11 @@ const context = { ...shardContext(image), ...controlOf(image) }
 
 /** Asks in each version and expects the same of all; resolves to the last one's answer. */
 async function inAll<Request, Response>(
-  api: ColdApi,
-  writeRequest: (writer: Writer, version: number, request: Request) => void,
-  readResponse: (reader: Reader, version: number) => Response,
+  api: ShardApi<Request, Response> | ControlApi<Request, Response>,
   request: Request,
   expected: Partial<Response>,
 ): Promise<void> {
-  const ask = client(api, { writeRequest, readResponse })
+  const ask = client(api)
   for (const version of versionsOf(api))
     expect(await ask(version, request, context), `v${version}`).toMatchObject(expected)
 }
@@ -59,7 +44,6 @@ describe('without an authorizer', () => {
   const disabled = { errorCode: ErrorCode.SecurityDisabled, errorMessage: 'No Authorizer is configured.' }
 
   test('ACLs are refused as disabled, and neither made nor deleted', async () => {
-    const { readDescribeAclsResponse, writeDescribeAclsRequest } = describedAcls
     const filter = {
       resourceTypeFilter: 2,
       resourceNameFilter: null,
@@ -69,7 +53,7 @@ describe('without an authorizer', () => {
       operation: 1,
       permissionType: 1,
     }
-    await inAll(describeAcls, writeDescribeAclsRequest, readDescribeAclsResponse, filter, {
+    await inAll(describeAcls, filter, {
       errorCode: ErrorCode.SecurityDisabled,
       errorMessage: 'No Authorizer is configured on the broker',
       resources: [],
@@ -83,34 +67,22 @@ describe('without an authorizer', () => {
       operation: 3,
       permissionType: 3,
     }
-    const { readCreateAclsResponse, writeCreateAclsRequest } = createdAcls
     const creations = { creations: [creation, creation] }
-    await inAll(createAcls, writeCreateAclsRequest, readCreateAclsResponse, creations, {
+    await inAll(createAcls, creations, {
       results: [disabled, disabled],
     })
-    const { readDeleteAclsResponse, writeDeleteAclsRequest } = deletedAcls
-    await inAll(
-      deleteAcls,
-      writeDeleteAclsRequest,
-      readDeleteAclsResponse,
-      { filters: [filter] },
-      { filterResults: [{ ...disabled, matchingAcls: [] }] },
-    )
+    await inAll(deleteAcls, { filters: [filter] }, { filterResults: [{ ...disabled, matchingAcls: [] }] })
   })
 
   test('nobody is limited, and nobody has a password', async () => {
-    const { readDescribeClientQuotasResponse, writeDescribeClientQuotasRequest } = quotas
     const asked = { components: [{ entityType: 'user', matchType: 2, match: null }], strict: false }
-    await inAll(describeClientQuotas, writeDescribeClientQuotasRequest, readDescribeClientQuotasResponse, asked, {
+    await inAll(describeClientQuotas, asked, {
       errorCode: 0,
       entries: [],
     })
-    const { readDescribeUserScramCredentialsResponse: read, writeDescribeUserScramCredentialsRequest: write } = scram
-    await inAll(describeUserScramCredentials, write, read, { users: null }, { errorCode: 0, results: [] })
+    await inAll(describeUserScramCredentials, { users: null }, { errorCode: 0, results: [] })
     await inAll(
       describeUserScramCredentials,
-      write,
-      read,
       { users: [{ name: 'a' }] },
       {
         errorCode: 0,
@@ -128,11 +100,10 @@ describe('without an authorizer', () => {
 })
 
 test('users that the cluster was formatted with are described', async () => {
-  const { readDescribeUserScramCredentialsResponse: read, writeDescribeUserScramCredentialsRequest: write } = scram
   const image = new MetadataImage()
   const credential = parseScramCredential('SCRAM-SHA-512=[name=alice,password=a]', (count) => new Uint8Array(count))
   image.apply({ offset: 0, epoch: 1, records: [scramRecord(credential)] })
-  const ask = client(describeUserScramCredentials, { writeRequest: write, readResponse: read })
+  const ask = client(describeUserScramCredentials)
   const alice = { user: 'alice', errorCode: 0, credentialInfos: [{ mechanism: 2, iterations: 4096 }] }
   const { results } = await ask(0, { users: null }, { ...context, image })
   expect(results).toMatchObject([alice])
@@ -141,17 +112,13 @@ test('users that the cluster was formatted with are described', async () => {
 })
 
 test('before the first transaction nobody coordinates any, in whatever state', async () => {
-  const { readListTransactionsResponse, writeListTransactionsRequest } = transactions
   const asked = {
     stateFilters: ['Ongoing', 'Nonsense'],
     producerIdFilters: [],
     durationFilter: -1,
     transactionalIdPattern: null,
   }
-  const list = client(listTransactions, {
-    writeRequest: writeListTransactionsRequest,
-    readResponse: readListTransactionsResponse,
-  })
+  const list = client(listTransactions)
   const coordinators = { transactions: { askAll: async () => [] } }
   for (const version of versionsOf(listTransactions))
     expect(await list(version, asked, { ...context, ...coordinators }), `v${version}`).toMatchObject({
@@ -162,10 +129,7 @@ test('before the first transaction nobody coordinates any, in whatever state', a
 })
 
 describe('replicas', () => {
-  const elect = client(electLeaders, {
-    writeRequest: elections.writeElectLeadersRequest,
-    readResponse: elections.readElectLeadersResponse,
-  })
+  const elect = client(electLeaders)
   const { ElectionNotNeeded, UnknownTopicOrPartition, PreferredLeaderNotAvailable } = ErrorCode
 
   test('a partition that is led needs no election; one whose directory has failed has nobody to elect', async () => {
@@ -196,39 +160,31 @@ describe('replicas', () => {
     expect(errorsOf(answer)).toEqual([['a', 1, PreferredLeaderNotAvailable]])
   })
 
-  function errorsOf({ replicaElectionResults }: elections.ElectLeadersResponse) {
+  function errorsOf({ replicaElectionResults }: ElectLeadersResponse) {
     return replicaElectionResults.flatMap(({ topic, partitionResult }) =>
       partitionResult.map(({ partitionId, errorCode }) => [topic, partitionId, errorCode]),
     )
   }
 
   test('they may be moved to where they are, and nowhere else', async () => {
-    const { readAlterPartitionReassignmentsResponse, writeAlterPartitionReassignmentsRequest } = altered
     const partition = (partitionIndex: number, replicas: number[] | null) => ({ partitionIndex, replicas })
     const topics = [
       { name: 'a', partitions: [partition(0, [1]), partition(0, null), partition(0, [2]), partition(9, [1])] },
       { name: 'missing', partitions: [partition(0, [1])] },
     ]
-    const alter = client(alterPartitionReassignments, {
-      writeRequest: writeAlterPartitionReassignmentsRequest,
-      readResponse: readAlterPartitionReassignmentsResponse,
-    })
+    const alter = client(alterPartitionReassignments)
     const answer = await alter(1, { timeoutMs: 1, allowReplicationFactorChange: true, topics }, context)
     expect(answer.responses.map(({ partitions }) => partitions.map(({ errorCode }) => errorCode))).toEqual([
       [0, ErrorCode.NoReassignmentInProgress, ErrorCode.InvalidReplicaAssignment, UnknownTopicOrPartition],
       [UnknownTopicOrPartition],
     ])
-    const { readListPartitionReassignmentsResponse: read, writeListPartitionReassignmentsRequest: write } = listed
-    await inAll(listPartitionReassignments, write, read, { timeoutMs: 1, topics: null }, { errorCode: 0, topics: [] })
+    await inAll(listPartitionReassignments, { timeoutMs: 1, topics: null }, { errorCode: 0, topics: [] })
   })
 })
 
 test('a node that is alone stays registered; one that Apache Kafka had beside it can go', async () => {
   const other = imageOf(brokerRecord(1), brokerRecord(2, { fenced: true }))
-  const ask = client(unregisterBroker, {
-    writeRequest: unregistered.writeUnregisterBrokerRequest,
-    readResponse: unregistered.readUnregisterBrokerResponse,
-  })
+  const ask = client(unregisterBroker)
   const lone = { ...shardContext(other), ...controlOf(other) }
   expect((await ask(0, { brokerId: 1 }, lone)).errorCode).toBe(ErrorCode.InvalidRequest)
   expect((await ask(0, { brokerId: 2 }, lone)).errorCode).toBe(ErrorCode.None)
@@ -236,10 +192,7 @@ test('a node that is alone stays registered; one that Apache Kafka had beside it
 })
 
 test('the metadata log has one voter, which leads it; no other log has any', async () => {
-  const ask = client(describeQuorum, {
-    writeRequest: quorum.writeDescribeQuorumRequest,
-    readResponse: quorum.readDescribeQuorumResponse,
-  })
+  const ask = client(describeQuorum)
   const control = await controlContext()
   const of = (topicName: string) => ({ topics: [{ topicName, partitions: [{ partitionIndex: 0 }] }] })
   const endOffset = control.image.offset + 1
@@ -257,10 +210,7 @@ test('the metadata log has one voter, which leads it; no other log has any', asy
 })
 
 test('topics and brokers have configs; before v1 only client metrics are asked for', async () => {
-  const ask = client(listConfigResources, {
-    writeRequest: resources.writeListConfigResourcesRequest,
-    readResponse: resources.readListConfigResourcesResponse,
-  })
+  const ask = client(listConfigResources)
   const found = async (version: number, ...resourceTypes: number[]) => {
     const { errorCode, configResources } = await ask(version, { resourceTypes }, context)
     return [errorCode, ...configResources.map(({ resourceType, resourceName }) => `${resourceType} ${resourceName}`)]

@@ -6,30 +6,14 @@ import { autoCreateTopics } from '../../src/api/auto-create-topics.ts'
 import { topicConfigs } from '../../src/config/topic-configs.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { ZERO_UUID } from '../../src/model/uuid.ts'
-import {
-  type CreatableTopic,
-  createTopicsApi,
-  readCreateTopicsResponse,
-  writeCreateTopicsRequest,
-} from '../../src/wire/generated/19-create-topics.ts'
-import {
-  deleteTopicsApi,
-  readDeleteTopicsResponse,
-  writeDeleteTopicsRequest,
-} from '../../src/wire/generated/20-delete-topics.ts'
-import {
-  createPartitionsApi,
-  readCreatePartitionsResponse,
-  writeCreatePartitionsRequest,
-} from '../../src/wire/generated/37-create-partitions.ts'
+import { type CreatableTopic, createTopicsApi } from '../../src/wire/generated/19-create-topics.ts'
+import { deleteTopicsApi } from '../../src/wire/generated/20-delete-topics.ts'
+import { createPartitionsApi } from '../../src/wire/generated/37-create-partitions.ts'
 import { client, controlContext, versionsOf } from './harness.ts'
 
-const create = client(createTopics, { writeRequest: writeCreateTopicsRequest, readResponse: readCreateTopicsResponse })
-const remove = client(deleteTopics, { writeRequest: writeDeleteTopicsRequest, readResponse: readDeleteTopicsResponse })
-const grow = client(createPartitions, {
-  writeRequest: writeCreatePartitionsRequest,
-  readResponse: readCreatePartitionsResponse,
-})
+const create = client(createTopics)
+const remove = client(deleteTopics)
+const grow = client(createPartitions)
 
 const topic = (name: string, change: Partial<CreatableTopic> = {}): CreatableTopic => ({
   name,

@@ -4,12 +4,14 @@ import { wrapAnswer } from '../../src/api/envelope.ts'
 import { ActiveController } from '../../src/broker/active-controller.ts'
 import { ControllerChannel, NoControllerError } from '../../src/broker/control/controller-channel.ts'
 import { NodeConnector } from '../../src/broker/node-connector.ts'
-import { allocateProducerIds } from '../../src/client/controller-apis.ts'
 import { realClock } from '../../src/lib/real-env.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { loadNative } from '../../src/native/load.ts'
 import { readEnvelopeRequest, writeEnvelopeResponse } from '../../src/wire/generated/58-envelope.ts'
-import { writeAllocateProducerIdsResponse } from '../../src/wire/generated/67-allocate-producer-ids.ts'
+import {
+  allocateProducerIdsApi,
+  writeAllocateProducerIdsResponse,
+} from '../../src/wire/generated/67-allocate-producer-ids.ts'
 import { type Answer, FakeController } from './fake-controller.ts'
 
 const closing: { close(): void }[] = []
@@ -48,7 +50,7 @@ test('a controller that is active no more names nobody: the request goes to the 
     return ids(ErrorCode.NotController)(...asked)
   })
   known.set(last.leader(1))
-  expect(await channelTo(known).request(allocateProducerIds, REQUEST)).toMatchObject({ producerIdStart: 4000 })
+  expect(await channelTo(known).request(allocateProducerIdsApi, REQUEST)).toMatchObject({ producerIdStart: 4000 })
 })
 
 test('a controller that stops without a word does not keep the request when another is active', async () => {
@@ -60,16 +62,16 @@ test('a controller that stops without a word does not keep the request when anot
   })
   known.set(silent.leader(1))
   // Long before the minute that it would wait for an answer.
-  expect(await channelTo(known).request(allocateProducerIds, REQUEST)).toMatchObject({ producerIdStart: 4000 })
+  expect(await channelTo(known).request(allocateProducerIdsApi, REQUEST)).toMatchObject({ producerIdStart: 4000 })
 })
 
 test('a request waits for a controller, and for no longer than it may', async () => {
   const known = new ActiveController('CONTROLLER')
-  const waiting = channelTo(known).request(allocateProducerIds, REQUEST)
+  const waiting = channelTo(known).request(allocateProducerIdsApi, REQUEST)
   known.set((await start(ids(ErrorCode.None))).leader(1))
   expect((await waiting).producerIdLen).toBe(1000)
   const none = new ActiveController('CONTROLLER')
-  await expect(channelTo(none, 0).request(allocateProducerIds, REQUEST)).rejects.toThrow(NoControllerError)
+  await expect(channelTo(none, 0).request(allocateProducerIdsApi, REQUEST)).rejects.toThrow(NoControllerError)
 })
 
 test("a client's request is answered with the bytes that the controller gives", async () => {

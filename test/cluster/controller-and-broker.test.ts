@@ -8,16 +8,10 @@ import { findCoordinator, metadata, offsetCommit, offsetFetch } from '../../src/
 import { Client } from '../../src/client/client.ts'
 import { produceRecords } from '../../src/client/records.ts'
 import { ZERO_UUID } from '../../src/model/uuid.ts'
-import {
-  initProducerIdApi,
-  readInitProducerIdResponse,
-  writeInitProducerIdRequest,
-} from '../../src/wire/generated/22-init-producer-id.ts'
+import { initProducerIdApi } from '../../src/wire/generated/22-init-producer-id.ts'
 import { freePort } from '../kit/ports.ts'
 import { until } from '../kit/until.ts'
 import { describeQuorum, leadersOf, type NodeSettings, nodeSettings, startNode, valuesIn } from './nodes.ts'
-
-const initProducerId = { ...initProducerIdApi, write: writeInitProducerIdRequest, read: readInitProducerIdResponse }
 
 let base: string
 let controller: BrokerProcess
@@ -74,7 +68,7 @@ test('producers get ids of their own, and groups their offsets', async () => {
   const request = { transactionalId: null, transactionTimeoutMs: 0, producerId: -1, producerEpoch: -1 }
   const ids = new Set<number>()
   for (let i = 0; i < 3; i++) {
-    const answer = await client.request(initProducerId, { ...request, enable2Pc: false, keepPreparedTxn: false })
+    const answer = await client.request(initProducerIdApi, { ...request, enable2Pc: false, keepPreparedTxn: false })
     expect(answer.errorCode).toBe(0)
     ids.add(answer.producerId)
   }

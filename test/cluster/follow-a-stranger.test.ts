@@ -9,16 +9,8 @@ import { Client } from '../../src/client/client.ts'
 import { produceRecords } from '../../src/client/records.ts'
 import { RESOURCE_BROKER, RESOURCE_TOPIC } from '../../src/metadata/configs.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import {
-  createAclsApi,
-  readCreateAclsResponse,
-  writeCreateAclsRequest,
-} from '../../src/wire/generated/30-create-acls.ts'
-import {
-  deleteAclsApi,
-  readDeleteAclsResponse,
-  writeDeleteAclsRequest,
-} from '../../src/wire/generated/31-delete-acls.ts'
+import { createAclsApi } from '../../src/wire/generated/30-create-acls.ts'
+import { deleteAclsApi } from '../../src/wire/generated/31-delete-acls.ts'
 import { until } from '../kit/until.ts'
 import { hasKafka, KafkaController, runKafka } from './kafka-controller.ts'
 import { leadersOf, type NodeSettings, nodeSettings, startNode, valuesIn } from './nodes.ts'
@@ -116,22 +108,19 @@ test('a setting that would end the broker does not reach the controller, which w
   ])
 })
 
-const createAcls = { ...createAclsApi, write: writeCreateAclsRequest, read: readCreateAclsResponse }
-const deleteAcls = { ...deleteAclsApi, write: writeDeleteAclsRequest, read: readDeleteAclsResponse }
-
 test('an ACL ends the broker in words, and it starts again when the ACL is gone', options, async () => {
   const admin = await Client.connect({ host: '127.0.0.1', port: controller.port })
   // Mallory may do nothing with the topic `orders`.
   const denied = { operation: 2, permissionType: 2 }
   const resource = { resourceType: RESOURCE_TOPIC, resourceName: 'orders', resourcePatternType: 3 }
-  await admin.request(createAcls, { creations: [{ ...resource, principal: 'User:mallory', host: '*', ...denied }] })
+  await admin.request(createAclsApi, { creations: [{ ...resource, principal: 'User:mallory', host: '*', ...denied }] })
   expect(await broker.ended()).toBe(1)
   expect(broker.log.trim().split('\n').at(-1)).toMatch('the metadata has ACLs (1)')
   client.close()
   await expect(startNode(base, settings, 2)).rejects.toThrow('the metadata has ACLs (1)')
 
   const any = { resourceNameFilter: null, patternTypeFilter: 1, principalFilter: null, hostFilter: null }
-  await admin.request(deleteAcls, { filters: [{ resourceTypeFilter: RESOURCE_TOPIC, ...any, ...denied }] })
+  await admin.request(deleteAclsApi, { filters: [{ resourceTypeFilter: RESOURCE_TOPIC, ...any, ...denied }] })
   admin.close()
   broker = await startNode(base, settings, 2)
   client = await Client.connect({ host: '127.0.0.1', port: broker.port })

@@ -7,16 +7,8 @@ import { metadata } from '../../src/client/apis.ts'
 import type { Client } from '../../src/client/client.ts'
 import { fetchRecords } from '../../src/client/records.ts'
 import { ZERO_UUID } from '../../src/model/uuid.ts'
-import {
-  describeQuorumApi,
-  readDescribeQuorumResponse,
-  writeDescribeQuorumRequest,
-} from '../../src/wire/generated/55-describe-quorum.ts'
-import {
-  describeClusterApi,
-  readDescribeClusterResponse,
-  writeDescribeClusterRequest,
-} from '../../src/wire/generated/60-describe-cluster.ts'
+import { describeQuorumApi } from '../../src/wire/generated/55-describe-quorum.ts'
+import { describeClusterApi } from '../../src/wire/generated/60-describe-cluster.ts'
 import { freePort } from '../kit/ports.ts'
 import { CLUSTER_ID } from './kafka-controller.ts'
 
@@ -82,19 +74,15 @@ export async function valuesIn(client: Client, topic: string, partition: number)
   return records.map(({ value }) => Buffer.from(value!).toString())
 }
 
-const quorumApi = { ...describeQuorumApi, write: writeDescribeQuorumRequest, read: readDescribeQuorumResponse }
-
 export async function describeQuorum(client: Client) {
   const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }]
-  const answer = await client.request(quorumApi, { topics })
+  const answer = await client.request(describeQuorumApi, { topics })
   return answer.topics[0]!.partitions[0]!
 }
 
-const clusterApi = { ...describeClusterApi, write: writeDescribeClusterRequest, read: readDescribeClusterResponse }
-
 /** `client` is connected to a controller. */
 export function describeControllers(client: Client) {
-  return client.request(clusterApi, {
+  return client.request(describeClusterApi, {
     includeClusterAuthorizedOperations: false,
     endpointType: 2,
     includeFencedBrokers: false,

@@ -7,37 +7,18 @@ import { createTopics, metadata } from '../../src/client/apis.ts'
 import { Client } from '../../src/client/client.ts'
 import { fetchRecords, produceRecords } from '../../src/client/records.ts'
 import { ZERO_UUID } from '../../src/model/uuid.ts'
-import {
-  alterPartitionReassignmentsApi,
-  readAlterPartitionReassignmentsResponse,
-  writeAlterPartitionReassignmentsRequest,
-} from '../../src/wire/generated/45-alter-partition-reassignments.ts'
-import {
-  listPartitionReassignmentsApi,
-  readListPartitionReassignmentsResponse,
-  writeListPartitionReassignmentsRequest,
-} from '../../src/wire/generated/46-list-partition-reassignments.ts'
+import { alterPartitionReassignmentsApi } from '../../src/wire/generated/45-alter-partition-reassignments.ts'
+import { listPartitionReassignmentsApi } from '../../src/wire/generated/46-list-partition-reassignments.ts'
 import { freePort } from '../kit/ports.ts'
 import { until } from '../kit/until.ts'
 import { describeQuorum, type NodeSettings, nodeSettings, startNode } from './nodes.ts'
 
 const IDS = [1, 2, 3]
 
-const alterReassignments = {
-  ...alterPartitionReassignmentsApi,
-  write: writeAlterPartitionReassignmentsRequest,
-  read: readAlterPartitionReassignmentsResponse,
-}
-const listReassignments = {
-  ...listPartitionReassignmentsApi,
-  write: writeListPartitionReassignmentsRequest,
-  read: readListPartitionReassignmentsResponse,
-}
-
 /** Moves a topic's first partition; null calls a move off. Returns the error. */
 export async function reassign(client: Client, topic: string, replicas: readonly number[] | null): Promise<number> {
   const partitions = [{ partitionIndex: 0, replicas: replicas === null ? null : [...replicas] }]
-  const { errorCode, responses } = await client.request(alterReassignments, {
+  const { errorCode, responses } = await client.request(alterPartitionReassignmentsApi, {
     timeoutMs: 20_000,
     allowReplicationFactorChange: true,
     topics: [{ name: topic, partitions }],
@@ -171,7 +152,7 @@ export class SmallCluster {
 
   /** Which replicas come and go at present. */
   async moves(): Promise<string[]> {
-    const { topics } = await this.#anyClient.request(listReassignments, { timeoutMs: 20_000, topics: null })
+    const { topics } = await this.#anyClient.request(listPartitionReassignmentsApi, { timeoutMs: 20_000, topics: null })
     return topics.flatMap(({ name, partitions }) =>
       partitions.map(({ addingReplicas, removingReplicas }) => `${name} +${addingReplicas} -${removingReplicas}`),
     )

@@ -1,23 +1,21 @@
 // Group requests over a test client's connection.
-import type { CoordinatorCodec } from '../../src/api/coordinator-calls.ts'
-import {
-  deleteGroupsCodec,
-  describeGroupsCodec,
-  heartbeatCodec,
-  joinGroupCodec,
-  leaveGroupCodec,
-  listGroupsCodec,
-  offsetCommitCodec,
-  offsetFetchCodec,
-  syncGroupCodec,
-} from '../../src/api/group-codecs.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { ZERO_UUID } from '../../src/model/uuid.ts'
+import type { Codec } from '../../src/wire/codec.ts'
+import { offsetCommitCodec } from '../../src/wire/generated/08-offset-commit.ts'
+import { offsetFetchCodec } from '../../src/wire/generated/09-offset-fetch.ts'
 import {
   findCoordinatorApi,
   readFindCoordinatorResponse,
   writeFindCoordinatorRequest,
 } from '../../src/wire/generated/10-find-coordinator.ts'
+import { joinGroupCodec } from '../../src/wire/generated/11-join-group.ts'
+import { heartbeatCodec } from '../../src/wire/generated/12-heartbeat.ts'
+import { leaveGroupCodec } from '../../src/wire/generated/13-leave-group.ts'
+import { syncGroupCodec } from '../../src/wire/generated/14-sync-group.ts'
+import { describeGroupsCodec } from '../../src/wire/generated/15-describe-groups.ts'
+import { listGroupsCodec } from '../../src/wire/generated/16-list-groups.ts'
+import { deleteGroupsCodec } from '../../src/wire/generated/42-delete-groups.ts'
 import type { Client } from './client.ts'
 
 /** The last ones with topics by name. */
@@ -28,7 +26,7 @@ const text = new TextEncoder()
 
 async function ask<Request, Response>(
   client: Client,
-  codec: CoordinatorCodec<Request, Response>,
+  codec: Codec<Request, Response>,
   request: Request,
   version: number = codec.maxVersion,
 ): Promise<Response> {

@@ -1,16 +1,14 @@
 // Requests of a transactional producer over a test client's connection. What passes by itself is asked again, as clients do.
-import type { CoordinatorCodec } from '../../src/api/coordinator-calls.ts'
-import {
-  addOffsetsToTxnCodec,
-  addPartitionsToTxnCodec,
-  describeTransactionsCodec,
-  endTxnCodec,
-  initProducerIdCodec,
-  listTransactionsCodec,
-} from '../../src/api/transaction-codecs.ts'
 import { fetchRequest } from '../../src/client/record-requests.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
+import type { Codec } from '../../src/wire/codec.ts'
 import { FetchResponse, fetchApi, readFetchResponse, writeFetchRequest } from '../../src/wire/generated/01-fetch.ts'
+import { initProducerIdCodec } from '../../src/wire/generated/22-init-producer-id.ts'
+import { addPartitionsToTxnCodec } from '../../src/wire/generated/24-add-partitions-to-txn.ts'
+import { addOffsetsToTxnCodec } from '../../src/wire/generated/25-add-offsets-to-txn.ts'
+import { endTxnCodec } from '../../src/wire/generated/26-end-txn.ts'
+import { describeTransactionsCodec } from '../../src/wire/generated/65-describe-transactions.ts'
+import { listTransactionsCodec } from '../../src/wire/generated/66-list-transactions.ts'
 import {
   batchBaseOffset,
   batchBytes,
@@ -42,7 +40,7 @@ export interface Producer {
 
 export async function ask<Request, Response>(
   client: Client,
-  codec: CoordinatorCodec<Request, Response>,
+  codec: Codec<Request, Response>,
   request: Request,
   version: number = codec.maxVersion,
 ): Promise<Response> {

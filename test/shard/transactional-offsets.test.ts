@@ -1,11 +1,12 @@
 // Offsets in transactions, from a request on one shard to the log and the coordinator on another, and back after a crash. The test plays the
 // coordinator of transactions.
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { offsetFetchCodec, txnOffsetCommitCodec } from '../../src/api/group-codecs.ts'
 import { ANONYMOUS } from '../../src/model/caller.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { OFFSETS_TOPIC } from '../../src/model/ids.ts'
 import type { PartitionQuestion } from '../../src/shard/produce/verification-requests.ts'
+import { offsetFetchCodec } from '../../src/wire/generated/09-offset-fetch.ts'
+import { txnOffsetCommitCodec } from '../../src/wire/generated/28-txn-offset-commit.ts'
 import { partitionChange, partitionRecord, topicRecord } from '../metadata/records.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
 import { SmallNode } from '../simulation/small-node.ts'

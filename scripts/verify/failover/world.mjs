@@ -1,11 +1,7 @@
 // Three nodes, topics with three replicas, and clients that write and read all the while. `end` says what became of their records.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { apis } from '../../../dist/client/index.js'
-import {
-  electLeadersApi,
-  readElectLeadersResponse,
-  writeElectLeadersRequest,
-} from '../../../dist/wire/generated/43-elect-leaders.js'
+import { electLeadersApi } from '../../../dist/wire/generated/43-elect-leaders.js'
 import { fetch, forEachValue, Client as RecordClient } from '../lib/client.mjs'
 import { ClientHistory } from '../lib/client-history.mjs'
 import { STRESS_SETTINGS, TestCluster } from '../lib/test-cluster.mjs'
@@ -24,7 +20,6 @@ const GIVE_UP_MS = 60_000
 const PREFERRED = 0
 const NO_TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAA'
 const READ_BYTES = 4 << 20
-const electLeaders = { ...electLeadersApi, write: writeElectLeadersRequest, read: readElectLeadersResponse }
 const ORDERS = { name: 'orders', configs: { 'min.insync.replicas': 2 } }
 
 export class World {
@@ -176,7 +171,7 @@ export class World {
   /** Each node leads its part again. */
   async balance() {
     await this.#ask((client) =>
-      client.request(electLeaders, { electionType: PREFERRED, topicPartitions: null, timeoutMs: GIVE_UP_MS }),
+      client.request(electLeadersApi, { electionType: PREFERRED, topicPartitions: null, timeoutMs: GIVE_UP_MS }),
     )
   }
 

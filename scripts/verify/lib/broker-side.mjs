@@ -3,11 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { apis } from '../../../dist/client/index.js'
 import { FetchRequest } from '../../../dist/wire/generated/01-fetch.js'
-import {
-  offsetForLeaderEpochApi,
-  readOffsetForLeaderEpochResponse,
-  writeOffsetForLeaderEpochRequest,
-} from '../../../dist/wire/generated/23-offset-for-leader-epoch.js'
+import { offsetForLeaderEpochApi } from '../../../dist/wire/generated/23-offset-for-leader-epoch.js'
 import { batchBaseOffset } from '../../../dist/wire/record-batch.js'
 import { Client } from './client.mjs'
 
@@ -16,12 +12,7 @@ const NO_ID = 'AAAAAAAAAAAAAAAAAAAAAA'
 /** No topic has this id. */
 const UNKNOWN_ID = 'bm8gdG9waWMncyBpZC4uLg'
 const READY_MS_MAX = 20_000
-const offsetForLeaderEpoch = {
-  ...offsetForLeaderEpochApi,
-  write: writeOffsetForLeaderEpochRequest,
-  read: readOffsetForLeaderEpochResponse,
-}
-const APIS = { ...apis, offsetForLeaderEpoch }
+const APIS = { ...apis, offsetForLeaderEpoch: offsetForLeaderEpochApi }
 
 export class BrokerSide {
   #client

@@ -2,29 +2,14 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { apis } from '../../../dist/client/index.js'
 import { EARLIEST } from '../../../dist/model/offset-marks.js'
-import {
-  electLeadersApi,
-  readElectLeadersResponse,
-  writeElectLeadersRequest,
-} from '../../../dist/wire/generated/43-elect-leaders.js'
-import {
-  alterPartitionReassignmentsApi,
-  readAlterPartitionReassignmentsResponse,
-  writeAlterPartitionReassignmentsRequest,
-} from '../../../dist/wire/generated/45-alter-partition-reassignments.js'
+import { electLeadersApi } from '../../../dist/wire/generated/43-elect-leaders.js'
+import { alterPartitionReassignmentsApi } from '../../../dist/wire/generated/45-alter-partition-reassignments.js'
 
 const WAIT_MS_MAX = 60_000
 const TIMEOUT_MS = 30_000
 const NO_ID = 'AAAAAAAAAAAAAAAAAAAAAA'
 const PREFERRED = 0
 const ELECTION_NOT_NEEDED = 84
-
-const electLeaders = { ...electLeadersApi, write: writeElectLeadersRequest, read: readElectLeadersResponse }
-const reassign = {
-  ...alterPartitionReassignmentsApi,
-  write: writeAlterPartitionReassignmentsRequest,
-  read: readAlterPartitionReassignmentsResponse,
-}
 
 export async function until(what, isSo) {
   const deadlineMs = performance.now() + WAIT_MS_MAX
@@ -97,12 +82,12 @@ export async function haveLead(cluster, id, leader, name, partition) {
   if (order.join() !== replicas.join()) {
     const partitions = [{ partitionIndex: partition, replicas: order }]
     const request = { timeoutMs: TIMEOUT_MS, allowReplicationFactorChange: true, topics: [{ name, partitions }] }
-    throwIfError((await ask(cluster, id, reassign, request)).responses[0].partitions[0])
+    throwIfError((await ask(cluster, id, alterPartitionReassignmentsApi, request)).responses[0].partitions[0])
   }
   await until(`node ${leader} leads ${name}-${partition}`, async () => {
     const topicPartitions = [{ topic: name, partitions: [partition] }]
     const request = { electionType: PREFERRED, topicPartitions, timeoutMs: TIMEOUT_MS }
-    const { replicaElectionResults } = await ask(cluster, id, electLeaders, request)
+    const { replicaElectionResults } = await ask(cluster, id, electLeadersApi, request)
     const code = replicaElectionResults[0]?.partitionResult[0]?.errorCode ?? 0
     if (code !== 0 && code !== ELECTION_NOT_NEEDED) return false
     return (

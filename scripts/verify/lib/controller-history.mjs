@@ -229,7 +229,7 @@ export class ControllerHistory {
       return records
     }
     if (!compares || theirs.response === null) return records
-    const ours = encoded((writer) => api.write(writer, version, response))
+    const ours = encoded((writer) => api.writeResponse(writer, version, response))
     const both = [theirs.response, ours].map((each) => withoutWords(decoded(each, readResponse, version)))
     if (both[0] !== both[1]) throw new Difference(`answer\n    theirs ${both[0]}\n    ours   ${both[1]}`)
     return records

@@ -1,16 +1,15 @@
 // Group requests over the verify client's connection.
-import {
-  heartbeatCodec,
-  joinGroupCodec,
-  offsetCommitCodec,
-  offsetFetchCodec,
-  syncGroupCodec,
-} from '../../../dist/api/group-codecs.js'
+
+import { offsetCommitCodec } from '../../../dist/wire/generated/08-offset-commit.js'
+import { offsetFetchCodec } from '../../../dist/wire/generated/09-offset-fetch.js'
 import {
   findCoordinatorApi,
   readFindCoordinatorResponse,
   writeFindCoordinatorRequest,
 } from '../../../dist/wire/generated/10-find-coordinator.js'
+import { joinGroupCodec } from '../../../dist/wire/generated/11-join-group.js'
+import { heartbeatCodec } from '../../../dist/wire/generated/12-heartbeat.js'
+import { syncGroupCodec } from '../../../dist/wire/generated/14-sync-group.js'
 
 const COORDINATOR_LOAD_IN_PROGRESS = 14
 /** The last version with topics by name. */

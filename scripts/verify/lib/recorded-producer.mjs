@@ -3,11 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { apis, ConnectionError } from '../../../dist/client/index.js'
 import { produceRequest } from '../../../dist/client/record-requests.js'
-import {
-  initProducerIdApi,
-  readInitProducerIdResponse,
-  writeInitProducerIdRequest,
-} from '../../../dist/wire/generated/22-init-producer-id.js'
+import { initProducerIdApi } from '../../../dist/wire/generated/22-init-producer-id.js'
 import { recordBatch } from './client.mjs'
 import { leadersBy } from './cluster-admin.mjs'
 
@@ -16,8 +12,6 @@ const PAUSE_MS = 10
 const DUPLICATE_SEQUENCE = 46
 /** UNKNOWN_TOPIC_OR_PARTITION, LEADER_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER, REQUEST_TIMED_OUT, and NOT_ENOUGH_REPLICAS before and after. */
 const TRIED_AGAIN = new Set([3, 5, 6, 7, 19, 20])
-
-const initProducerId = { ...initProducerIdApi, write: writeInitProducerIdRequest, read: readInitProducerIdResponse }
 
 export class RecordedProducer {
   #cluster
@@ -58,7 +52,7 @@ export class RecordedProducer {
   async #run() {
     const { producerId, producerEpoch } = await this.#untilAnswered(async () => {
       const request = { transactionalId: null, transactionTimeoutMs: 60_000, producerId: -1, producerEpoch: -1 }
-      const answer = await this.#client.request(initProducerId, request)
+      const answer = await this.#client.request(initProducerIdApi, request)
       return answer.errorCode === 0 ? answer : null
     })
     for (let baseSequence = 0; !this.#isOver; baseSequence++) {

@@ -4,11 +4,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createMany } from '../../../bench/compare/admin.mjs'
 import { apis, Client } from '../../../dist/client/index.js'
-import {
-  describeTopicPartitionsApi,
-  readDescribeTopicPartitionsResponse,
-  writeDescribeTopicPartitionsRequest,
-} from '../../../dist/wire/generated/75-describe-topic-partitions.js'
+import { describeTopicPartitionsApi } from '../../../dist/wire/generated/75-describe-topic-partitions.js'
 import { TestCluster } from '../lib/test-cluster.mjs'
 import { readThreads, watched } from '../lib/thread-watch.mjs'
 
@@ -27,12 +23,6 @@ const ALL_TOPICS = {
   allowAutoTopicCreation: false,
   includeClusterAuthorizedOperations: false,
   includeTopicAuthorizedOperations: false,
-}
-
-const describeTopicPartitions = {
-  ...describeTopicPartitionsApi,
-  write: writeDescribeTopicPartitionsRequest,
-  read: readDescribeTopicPartitionsResponse,
 }
 
 export async function measureNodes(
@@ -200,7 +190,7 @@ export async function measureNodes(
       let cursor = null
       do {
         const question = { topics: [], responsePartitionLimit: 2000, cursor }
-        cursor = (await client.request(describeTopicPartitions, question)).nextCursor
+        cursor = (await client.request(describeTopicPartitionsApi, question)).nextCursor
       } while (cursor !== null)
     })
   }

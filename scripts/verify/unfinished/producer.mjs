@@ -1,12 +1,5 @@
 // Transactions step by step, over one connection to the broker that coordinates them. What passes by itself is asked again.
 import { setTimeout as sleep } from 'node:timers/promises'
-import {
-  addPartitionsToTxnCodec,
-  describeTransactionsCodec,
-  endTxnCodec,
-  initProducerIdCodec,
-  listTransactionsCodec,
-} from '../../../dist/api/transaction-codecs.js'
 import { produceRequest } from '../../../dist/client/record-requests.js'
 import {
   ProduceResponse,
@@ -19,11 +12,16 @@ import {
   readFindCoordinatorResponse,
   writeFindCoordinatorRequest,
 } from '../../../dist/wire/generated/10-find-coordinator.js'
+import { initProducerIdCodec } from '../../../dist/wire/generated/22-init-producer-id.js'
+import { addPartitionsToTxnCodec } from '../../../dist/wire/generated/24-add-partitions-to-txn.js'
+import { endTxnCodec } from '../../../dist/wire/generated/26-end-txn.js'
 import {
   readWriteTxnMarkersResponse,
   writeTxnMarkersApi,
   writeWriteTxnMarkersRequest,
 } from '../../../dist/wire/generated/27-write-txn-markers.js'
+import { describeTransactionsCodec } from '../../../dist/wire/generated/65-describe-transactions.js'
+import { listTransactionsCodec } from '../../../dist/wire/generated/66-list-transactions.js'
 import { TRANSACTIONAL } from '../../../dist/wire/record-batch.js'
 import { RecordBatchBuilder } from '../../../dist/wire/record-batch-builder.js'
 import { crc32c } from '../lib/client.mjs'

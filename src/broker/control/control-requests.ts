@@ -108,7 +108,7 @@ export class ControlRequests {
     const view = new DataView(body.buffer, body.byteOffset, body.length)
     reader.reset(body, view, 0, body.length, LIMITS.requestDecodeBytesMax)
     // Also what others answer: nobody forwards what is no request.
-    const decoded = api.read(reader, apiVersion)
+    const decoded = api.readRequest(reader, apiVersion)
     const isForController = apis.kind === 'broker' && forwarding !== null && isForwarded(apiKey)
     const refusal = isForController ? (api.refuseForwarding?.(decoded, shared) ?? null) : null
     if (isForController && refusal === null) {
@@ -121,7 +121,7 @@ export class ControlRequests {
     const submit = apis.kind === 'controller' ? notControllerSubmit(shared.submit) : shared.submit
     const response = refusal ?? (await api.handle(decoded, { ...shared, submit, apiVersion, caller, answerForwarded }))
     const writer = new AnswerWriter(errors, apiKey)
-    api.write(writer, apiVersion, response)
+    api.writeResponse(writer, apiVersion, response)
     return writer.written()
   }
 

@@ -6,9 +6,9 @@ import { type BareRequest, unwrapAnswer, wrapRequest } from '../../api/envelope.
 import type { ClientApi } from '../../client/apis.ts'
 import type { Client } from '../../client/client.ts'
 import { ConnectionError } from '../../client/connection.ts'
-import { envelope } from '../../client/controller-apis.ts'
 import type { Clock } from '../../lib/env.ts'
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
+import { envelopeApi } from '../../wire/generated/58-envelope.ts'
 import type { ActiveController } from '../active-controller.ts'
 import type { NodeConnector } from '../node-connector.ts'
 
@@ -52,7 +52,7 @@ export class ControllerChannel {
   /** A client's request, as it came. Resolves to the answer's body. Rejects as `request`, or if the controller does not take it. */
   async forward(request: BareRequest): Promise<Uint8Array> {
     const wrapped = wrapRequest(request)
-    const { errorCode, responseData } = await this.#ask((client) => client.request(envelope, wrapped))
+    const { errorCode, responseData } = await this.#ask((client) => client.request(envelopeApi, wrapped))
     if (responseData === null) throw new Error(`the controller does not take the request: ${errorName(errorCode)}`)
     return unwrapAnswer(responseData, request.apiKey, request.apiVersion)
   }

@@ -1,11 +1,13 @@
 // Has the metadata name this controller: where it listens, and which features it supports. Tools find the active controller by it.
 //
 // Owner: the control thread.
-import { controllerRegistration } from '../../client/controller-apis.ts'
 import type { Clock } from '../../lib/env.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
-import type { ControllerRegistrationRequest } from '../../wire/generated/70-controller-registration.ts'
+import {
+  type ControllerRegistrationRequest,
+  controllerRegistrationApi,
+} from '../../wire/generated/70-controller-registration.ts'
 import type { ControllerChannel } from './controller-channel.ts'
 
 const RETRY_MS = 1000
@@ -52,7 +54,7 @@ export class ControllerRegistrar {
 
   async #register(): Promise<void> {
     const { channel, registration } = this.#options
-    const { errorCode } = await channel.request(controllerRegistration, registration)
+    const { errorCode } = await channel.request(controllerRegistrationApi, registration)
     if (errorCode !== ErrorCode.None) throw new Error(errorName(errorCode))
   }
 }

@@ -5,13 +5,13 @@
 import type { InternalTopics } from '../../api/define-api.ts'
 import type { BareRequest } from '../../api/envelope.ts'
 import { createTopics, describeQuorum } from '../../client/apis.ts'
-import { allocateProducerIds } from '../../client/controller-apis.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Allocate } from '../../controller/producer-id-pool.ts'
 import type { Clock } from '../../lib/env.ts'
 import type { Caller } from '../../model/caller.ts'
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import { METADATA_PARTITION, METADATA_TOPIC } from '../../model/ids.ts'
+import { allocateProducerIdsApi } from '../../wire/generated/67-allocate-producer-ids.ts'
 import { Reader } from '../../wire/reader.ts'
 import { Writer } from '../../wire/writer.ts'
 import { type ControllerChannel, NoControllerError } from './controller-channel.ts'
@@ -78,7 +78,7 @@ export class Forwarding {
   allocateProducerIds: Allocate = async () => {
     const { clock, channel, settings, brokerEpoch } = this.#options
     const request = { brokerId: settings['node.id'], brokerEpoch: brokerEpoch() }
-    const allocated = channel.request(allocateProducerIds, request).catch((error) => {
+    const allocated = channel.request(allocateProducerIdsApi, request).catch((error) => {
       if (error instanceof NoControllerError) return null
       throw error
     })

@@ -2,13 +2,12 @@
 //
 // Owner: the control thread. One request is under way for the broker, with the changes of all its shards. A change is sent again until a
 // controller has judged it, or until newer metadata comes: the shard learns the same from that.
-import { alterPartition } from '../../client/controller-apis.ts'
 import type { Clock } from '../../lib/env.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import type { Log } from '../../observe/log.ts'
 import { type IsrAnswer, type IsrChange, verdictOf } from '../../replication/in-sync.ts'
-import type { AnsweredTopic, AskedTopic } from '../../wire/generated/56-alter-partition.ts'
+import { type AnsweredTopic, type AskedTopic, alterPartitionApi } from '../../wire/generated/56-alter-partition.ts'
 import { type ControllerChannel, NoControllerError } from '../control/controller-channel.ts'
 
 /** How long it waits before it sends a change again that was not judged, and after a request that was refused. */
@@ -86,7 +85,7 @@ export class AlterPartitionManager {
     const { channel, nodeId, brokerEpoch, log } = this.#options
     try {
       const request = { brokerId: nodeId, brokerEpoch: brokerEpoch(), topics: topicsOf(asked) }
-      const { errorCode, topics } = await channel.request(alterPartition, request)
+      const { errorCode, topics } = await channel.request(alterPartitionApi, request)
       if (errorCode === ErrorCode.None) return this.#answer(asked, topics) ? 0 : RETRY_MS
       log.warn({ error: errorName(errorCode) }, 'the controller changes no replicas in sync: it is asked again')
     } catch (error) {

@@ -2,13 +2,14 @@
 //
 // Owner: the control thread. Heartbeats have a connection of their own, since a long admin request would hold them up.
 
-import { brokerHeartbeat, brokerRegistration } from '../../client/controller-apis.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Clock } from '../../lib/env.ts'
 import { clearTimeout, setTimeout } from '../../lib/timers.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { Uuid } from '../../model/uuid.ts'
 import type { Log } from '../../observe/log.ts'
+import { brokerRegistrationApi } from '../../wire/generated/62-broker-registration.ts'
+import { brokerHeartbeatApi } from '../../wire/generated/63-broker-heartbeat.ts'
 import type { ActiveController } from '../active-controller.ts'
 import { ControllerChannel } from '../control/controller-channel.ts'
 import type { NodeConnector } from '../node-connector.ts'
@@ -165,7 +166,7 @@ export class LifecycleDriver {
 
   async #register(): Promise<LifecycleEvent> {
     const request = { ...(await this.#options.registration), isMigratingZkBroker: false }
-    const { errorCode, brokerEpoch } = await this.#channel.request(brokerRegistration, request)
+    const { errorCode, brokerEpoch } = await this.#channel.request(brokerRegistrationApi, request)
     const refusal = errorCode === ErrorCode.UnsupportedVersion ? this.#options.featuresRefusal(request) : null
     if (refusal !== null) this.#options.onFatal(new Error(refusal))
     return { type: 'registered', error: errorCode as ErrorCode, brokerEpoch }
@@ -174,7 +175,7 @@ export class LifecycleDriver {
   async #say(heartbeat: Heartbeat): Promise<LifecycleEvent> {
     const brokerId = this.#options.settings['node.id']
     const { offlineLogDirs, cordonedLogDirs } = heartbeat
-    const { errorCode, isFenced, shouldShutDown } = await this.#channel.request(brokerHeartbeat, {
+    const { errorCode, isFenced, shouldShutDown } = await this.#channel.request(brokerHeartbeatApi, {
       ...heartbeat,
       brokerId,
       offlineLogDirs: [...offlineLogDirs],

@@ -3,7 +3,6 @@
 //
 // Owner: the control thread. A node with one log directory is asked only by old metadata, which names no directories, and when its disk was
 // replaced.
-import { assignReplicasToDirs } from '../../client/controller-apis.ts'
 import type { Settings } from '../../config/settings.ts'
 import { effectiveTopicConfig, topicConfigs } from '../../config/topic-configs.ts'
 import { DirectoryChoice } from '../../controller/directory-choice.ts'
@@ -16,7 +15,7 @@ import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import { NO_BROKER } from '../../model/ids.ts'
 import type { Uuid } from '../../model/uuid.ts'
 import type { Log } from '../../observe/log.ts'
-import type { AskedDirectory } from '../../wire/generated/73-assign-replicas-to-dirs.ts'
+import { type AskedDirectory, assignReplicasToDirsApi } from '../../wire/generated/73-assign-replicas-to-dirs.ts'
 import type { ControllerChannel } from '../control/controller-channel.ts'
 import type { DataDirectories } from '../directories/data-directories.ts'
 
@@ -132,7 +131,7 @@ export class ReplicaPlacement {
 
   async #tell(replicas: readonly Replica[]): Promise<void> {
     const { channel, directories, brokerEpoch } = this.#options
-    const { errorCode } = await channel.request(assignReplicasToDirs, {
+    const { errorCode } = await channel.request(assignReplicasToDirsApi, {
       brokerId: directories.metadata.nodeId,
       brokerEpoch: brokerEpoch(),
       directories: await this.#choose(replicas),

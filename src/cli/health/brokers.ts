@@ -1,11 +1,11 @@
 // Asks a broker about itself. DescribeLogDirs goes through all of its threads, so a response also proves that none of them hangs.
-import { describeLogDirs } from '../../client/admin-apis.ts'
 import { describeConfigs } from '../../client/apis.ts'
 import { type Client, throwIfError } from '../../client/client.ts'
 import { listOf } from '../../config/config-value.ts'
 import { formatAddress } from '../../config/listeners.ts'
 import { RESOURCE_BROKER } from '../../metadata/configs.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
+import { describeLogDirsApi } from '../../wire/generated/35-describe-log-dirs.ts'
 import type { DescribeClusterResponse } from '../../wire/generated/60-describe-cluster.ts'
 import { type Unknown, unknownOf } from '../brokers.ts'
 import type { Cluster } from '../cluster.ts'
@@ -40,7 +40,7 @@ export function surveyBrokers(cluster: Cluster, { brokers }: DescribeClusterResp
 
 async function factsOf(broker: Client, node: number): Promise<BrokerFacts> {
   const [directories, { results }, elr] = await Promise.all([
-    broker.request(describeLogDirs, { topics: [] }),
+    broker.request(describeLogDirsApi, { topics: [] }),
     broker.request(describeConfigs, {
       resources: [{ resourceType: RESOURCE_BROKER, resourceName: `${node}`, configurationKeys: [ROLES] }],
       includeSynonyms: false,

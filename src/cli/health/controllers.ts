@@ -3,11 +3,13 @@
 // A node counts as alive only if it fetches metadata after the first request. So a node that was stopped a moment ago never passes, and
 // no threshold has to be guessed. A live node fetches every half second at least.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { listPartitionReassignments } from '../../client/admin-apis.ts'
 import { describeQuorum } from '../../client/apis.ts'
 import { type Client, throwIfError } from '../../client/client.ts'
 import { METADATA_PARTITION, METADATA_TOPIC } from '../../model/ids.ts'
-import type { ListPartitionReassignmentsResponse } from '../../wire/generated/46-list-partition-reassignments.ts'
+import {
+  type ListPartitionReassignmentsResponse,
+  listPartitionReassignmentsApi,
+} from '../../wire/generated/46-list-partition-reassignments.ts'
 import type { PartitionData, ReplicaState } from '../../wire/generated/55-describe-quorum.ts'
 import { type Unknown, unknownOf } from '../brokers.ts'
 import type { Cluster } from '../cluster.ts'
@@ -33,7 +35,7 @@ export function surveyControllers(cluster: Cluster, brokerIds: readonly number[]
 
   const survey = async (broker: Client): Promise<Controllers> => {
     let first = await quorumFrom(broker)
-    const moves = await broker.request(listPartitionReassignments, { timeoutMs: patienceMs, topics: null })
+    const moves = await broker.request(listPartitionReassignmentsApi, { timeoutMs: patienceMs, topics: null })
     throwIfError(moves.errorCode, moves.errorMessage)
     let quorum = quorumOf(first, first)
     while (!isSettled(quorum) && performance.now() < endMs) {

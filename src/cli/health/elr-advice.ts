@@ -1,7 +1,7 @@
 // Tells a cluster that was formatted without eligible leader replicas (KIP-966) to switch them on.
-import { apiVersions } from '../../client/admin-apis.ts'
 import { type Client, SOFTWARE } from '../../client/client.ts'
 import { ELR_FEATURE } from '../../controller/eligible-replicas.ts'
+import { apiVersionsApi } from '../../wire/generated/18-api-versions.ts'
 
 export const ELR_ADVICE = {
   why: 'a partition stays offline until its last leader is back, even if another replica has every record',
@@ -10,7 +10,7 @@ export const ELR_ADVICE = {
 
 /** Null: the node does not say, because its version is older or it has no metadata yet. */
 export async function isElrOn(node: Client): Promise<boolean | null> {
-  const { supportedFeatures, finalizedFeatures } = await node.request(apiVersions, SOFTWARE)
+  const { supportedFeatures, finalizedFeatures } = await node.request(apiVersionsApi, SOFTWARE)
   if (finalizedFeatures.length === 0 || !supportedFeatures.some(({ name }) => name === ELR_FEATURE)) return null
   return finalizedFeatures.some(({ name, maxVersionLevel }) => name === ELR_FEATURE && maxVersionLevel > 0)
 }

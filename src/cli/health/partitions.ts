@@ -1,7 +1,7 @@
 // Finds the partitions that lack a leader or an in-sync replica, and explains the worst of them.
-import { describeTopicPartitions } from '../../client/admin-apis.ts'
 import type { Client } from '../../client/client.ts'
 import type { MetadataResponseTopic } from '../../wire/generated/03-metadata.ts'
+import { describeTopicPartitionsApi } from '../../wire/generated/75-describe-topic-partitions.ts'
 import type { Cluster } from '../cluster.ts'
 import type { Controllers } from './controllers.ts'
 import { lackingPartitions } from './lacking-partitions.ts'
@@ -56,7 +56,7 @@ function reasonOf(id: number, brokers: readonly Broker[], lag: number | 'offline
 async function candidatesOf(client: Client, { topic, partition, inSync }: LackingPartition): Promise<string[]> {
   let candidates = inSync
   if (candidates.length === 0) {
-    const { topics } = await client.request(describeTopicPartitions, {
+    const { topics } = await client.request(describeTopicPartitionsApi, {
       topics: [{ name: topic }],
       responsePartitionLimit: 1,
       cursor: { topicName: topic, partitionIndex: partition },

@@ -4,9 +4,9 @@
 // at any time, and go on.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { alterPartitionReassignments } from '../../client/admin-apis.ts'
 import type { Client } from '../../client/client.ts'
 import type { SettingsError } from '../../config/settings.ts'
+import { alterPartitionReassignmentsApi } from '../../wire/generated/45-alter-partition-reassignments.ts'
 import { byTopic, Cluster } from '../cluster.ts'
 import { type Amount, showingProgress } from '../progress.ts'
 import { type RemoteOptions, type Result, refusalOf, remote, runRemote, type Terminal } from '../remote.ts'
@@ -177,7 +177,7 @@ async function cancelMoves(client: Client): Promise<Result> {
   const { partitions } = await findPlacement(client)
   const moves = partitions.filter(isMoving)
   if (moves.length === 0) return { json: { cancelled: 0 }, text: 'nothing moves' }
-  const { errorCode, errorMessage, responses } = await client.request(alterPartitionReassignments, {
+  const { errorCode, errorMessage, responses } = await client.request(alterPartitionReassignmentsApi, {
     timeoutMs: TIMEOUT_MS,
     allowReplicationFactorChange: true,
     topics: byTopic(moves).map(({ topic, partitions }) => ({

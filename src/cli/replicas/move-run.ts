@@ -1,9 +1,10 @@
 // Moves replicas until a cluster is as it is wished, some partitions at a time. It keeps nothing in mind: each look at the cluster says
 // what is still to do. So it can end at any time, and the next run goes on; a broker that restarts meanwhile only makes it wait.
-import { alterPartitionReassignments, electLeaders } from '../../client/admin-apis.ts'
 import type { Client } from '../../client/client.ts'
 import { type Address, ConnectionError } from '../../client/connection.ts'
 import type { Clock } from '../../lib/env.ts'
+import { electLeadersApi } from '../../wire/generated/43-elect-leaders.ts'
+import { alterPartitionReassignmentsApi } from '../../wire/generated/45-alter-partition-reassignments.ts'
 import { byTopic, Cluster, nameOf } from '../cluster.ts'
 import type { Amount } from '../progress.ts'
 import { connectToFirst, refusalOf } from '../remote.ts'
@@ -128,7 +129,7 @@ function isAsWished(each: FoundPartition, { leaving, replicationFactor }: Wishes
 async function begin(client: Client, moves: readonly Move[]): Promise<string[]> {
   if (moves.length === 0) return []
   const replicasOf = new Map(moves.map((move) => [nameOf(move), [...move.replicas]]))
-  const { errorCode, errorMessage, responses } = await client.request(alterPartitionReassignments, {
+  const { errorCode, errorMessage, responses } = await client.request(alterPartitionReassignmentsApi, {
     timeoutMs: TIMEOUT_MS,
     allowReplicationFactorChange: true,
     topics: byTopic(moves).map(({ topic, partitions }) => ({
@@ -166,7 +167,7 @@ function restoreLeaders(bootstrap: readonly Address[]): Promise<void> {
       ({ leader, replicas, inSync }) => leader !== replicas[0] && inSync.includes(replicas[0]!),
     )
     if (led.length === 0) return
-    await client.request(electLeaders, {
+    await client.request(electLeadersApi, {
       electionType: PREFERRED,
       topicPartitions: byTopic(led),
       timeoutMs: TIMEOUT_MS,

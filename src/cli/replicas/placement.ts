@@ -1,8 +1,9 @@
 // Where the replicas of a running cluster are, and which of them are on their way: what the moving commands go by.
-import { describeLogDirs, listPartitionReassignments } from '../../client/admin-apis.ts'
 import { describeCluster, metadata } from '../../client/apis.ts'
 import { type Client, throwIfError } from '../../client/client.ts'
 import type { Address } from '../../client/connection.ts'
+import { describeLogDirsApi } from '../../wire/generated/35-describe-log-dirs.ts'
+import { listPartitionReassignmentsApi } from '../../wire/generated/46-list-partition-reassignments.ts'
 import { byTopic, type Cluster, inOrder, nameOf, type TopicPartition } from '../cluster.ts'
 import type { PlacedPartition, PlannedBroker } from './plan.ts'
 
@@ -76,7 +77,7 @@ async function findTopics(client: Pick<Client, 'request'>) {
 
 /** By the partition's name. */
 async function findMoves(client: Pick<Client, 'request'>) {
-  const moves = await client.request(listPartitionReassignments, { timeoutMs: TIMEOUT_MS, topics: null })
+  const moves = await client.request(listPartitionReassignmentsApi, { timeoutMs: TIMEOUT_MS, topics: null })
   throwIfError(moves.errorCode, moves.errorMessage)
   return new Map(
     moves.topics.flatMap(({ name: topic, partitions }) =>
@@ -99,7 +100,7 @@ export async function findCopied(cluster: Cluster, moving: readonly FoundPartiti
   await cluster.eachBroker(async (broker, id) => {
     const wanted = moving.filter(({ replicas, leader }) => leader === id || replicas.includes(id))
     if (wanted.length === 0) return
-    const { results } = await broker.request(describeLogDirs, { topics: byTopic(wanted) })
+    const { results } = await broker.request(describeLogDirsApi, { topics: byTopic(wanted) })
     for (const { name: topic, partitions } of results.flatMap(({ topics }) => topics)) {
       for (const { partitionIndex: partition, partitionSize } of partitions) {
         sizes.set(keyOf({ topic, partition }, id), Number(partitionSize))

@@ -1,9 +1,10 @@
 // Takes a node out of its cluster: its replicas first, then its vote, then its registration. A node that serves must be stopped before the
 // last step, because it would register again; the command waits for that.
-import { removeRaftVoter, unregisterBroker } from '../../client/admin-apis.ts'
 import { describeQuorum } from '../../client/apis.ts'
 import { type Client, throwIfError } from '../../client/client.ts'
 import { METADATA_PARTITION, METADATA_TOPIC } from '../../model/ids.ts'
+import { unregisterBrokerApi } from '../../wire/generated/64-unregister-broker.ts'
+import { removeRaftVoterApi } from '../../wire/generated/81-remove-raft-voter.ts'
 import type { Result } from '../remote.ts'
 import { addressesBeside, type MoveRunOptions, moveReplicas, withFirst } from './move-run.ts'
 import { findPlacement, type Placement } from './placement.ts'
@@ -31,7 +32,7 @@ export async function removeNode(node: number, options: MoveRunOptions): Promise
       const broker = brokerOf(placement, node)
       if (broker?.isServing) return true
       if (broker !== undefined) {
-        const { errorCode, errorMessage } = await client.request(unregisterBroker, { brokerId: node })
+        const { errorCode, errorMessage } = await client.request(unregisterBrokerApi, { brokerId: node })
         throwIfError(errorCode, errorMessage)
       }
       return false
@@ -46,7 +47,7 @@ export async function removeNode(node: number, options: MoveRunOptions): Promise
 async function takeVote(client: Client, node: number, { say }: MoveRunOptions): Promise<void> {
   const voter = await voterOf(client, node)
   if (voter === null) return
-  const { errorCode, errorMessage } = await client.request(removeRaftVoter, {
+  const { errorCode, errorMessage } = await client.request(removeRaftVoterApi, {
     clusterId: null,
     voterId: node,
     voterDirectoryId: voter.replicaDirectoryId,

@@ -4,8 +4,8 @@
 // here. If the end of the transaction is certain, that marker says what was decided.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { RefusedError, throwIfError } from '../../client/client.ts'
-import { initProducerId } from '../../client/transaction-apis.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
+import { initProducerIdApi } from '../../wire/generated/22-init-producer-id.ts'
 import type { TransactionState } from '../../wire/generated/65-describe-transactions.ts'
 import { type Cluster, nameOf, type TopicPartition } from '../cluster.ts'
 import { forEachNamed, type Result } from '../remote.ts'
@@ -63,7 +63,7 @@ async function fence(cluster: Cluster, { transactionalId, transactionTimeoutMs }
   const coordinator = await cluster.transactionCoordinatorOf(transactionalId)
   const endMs = performance.now() + END_MS_MAX
   for (;;) {
-    const { errorCode } = await coordinator.request(initProducerId, {
+    const { errorCode } = await coordinator.request(initProducerIdApi, {
       ...{ transactionalId, transactionTimeoutMs, producerId: -1, producerEpoch: -1 },
       ...{ enable2Pc: transactionTimeoutMs === NO_TIMEOUT_MS, keepPreparedTxn: false },
     })

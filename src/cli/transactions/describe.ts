@@ -2,10 +2,9 @@
 
 import { coordinatorPartition } from '../../api/coordinator-calls.ts'
 import { throwIfError } from '../../client/client.ts'
-import { describeTransactions } from '../../client/transaction-apis.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { TRANSACTIONS_TOPIC } from '../../model/ids.ts'
-import type { TransactionState } from '../../wire/generated/65-describe-transactions.ts'
+import { describeTransactionsApi, type TransactionState } from '../../wire/generated/65-describe-transactions.ts'
 import { type Cluster, nameOf, type TopicPartition } from '../cluster.ts'
 import { forEachNamed, type Result } from '../remote.ts'
 import { table } from '../table.ts'
@@ -32,7 +31,9 @@ interface Described {
 /** Throws a `RefusedError`, also if the id is not there. */
 export async function transactionOf(cluster: Cluster, transactionalId: string): Promise<TransactionState> {
   const coordinator = await cluster.transactionCoordinatorOf(transactionalId)
-  const { transactionStates } = await coordinator.request(describeTransactions, { transactionalIds: [transactionalId] })
+  const { transactionStates } = await coordinator.request(describeTransactionsApi, {
+    transactionalIds: [transactionalId],
+  })
   const { errorCode } = transactionStates[0]!
   throwIfError(errorCode, errorCode === ErrorCode.TransactionalIdNotFound ? 'there is no such transactional id' : null)
   return transactionStates[0]!

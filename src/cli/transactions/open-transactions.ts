@@ -1,11 +1,13 @@
 // Open transactions as partitions see them, and whose they are, which only coordinators know.
 import { RefusedError, throwIfError } from '../../client/client.ts'
-import { describeTransactions, listTransactions } from '../../client/transaction-apis.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { TRANSACTIONS_TOPIC } from '../../model/ids.ts'
 import type { ProducerState } from '../../wire/generated/61-describe-producers.ts'
-import type { TransactionState } from '../../wire/generated/65-describe-transactions.ts'
-import type { TransactionState as ListedTransaction } from '../../wire/generated/66-list-transactions.ts'
+import { describeTransactionsApi, type TransactionState } from '../../wire/generated/65-describe-transactions.ts'
+import {
+  type TransactionState as ListedTransaction,
+  listTransactionsApi,
+} from '../../wire/generated/66-list-transactions.ts'
 import { type Cluster, type FoundProducers, nameOf, type TopicPartition } from '../cluster.ts'
 import { refusalOf } from '../remote.ts'
 
@@ -75,7 +77,7 @@ async function ownersOf(cluster: Cluster, producerIds: ReadonlySet<number>): Pro
   if (gaps.length > 0) throw new RefusedError(ErrorCode.CoordinatorNotAvailable, gaps.join('; '))
   const described = listed.map(async ({ coordinatorId, transactionalId }) => {
     const { transactionStates } = await cluster.ask(coordinatorId, (coordinator) =>
-      coordinator.request(describeTransactions, { transactionalIds: [transactionalId] }),
+      coordinator.request(describeTransactionsApi, { transactionalIds: [transactionalId] }),
     )
     for (const { errorCode } of transactionStates) throwIfError(errorCode)
     return transactionStates
@@ -93,7 +95,7 @@ export async function listedTransactions(
   const { states = [], producerIds = new Set() } = filters
   const lists: CoordinatedTransaction[][] = []
   const gaps = await cluster.eachCoordinator(TRANSACTIONS_TOPIC, async (coordinator, coordinatorId) => {
-    const { errorCode, transactionStates } = await coordinator.request(listTransactions, {
+    const { errorCode, transactionStates } = await coordinator.request(listTransactionsApi, {
       ...{ stateFilters: [...states], producerIdFilters: [...producerIds] },
       ...{ durationFilter: -1, transactionalIdPattern: null },
     })

@@ -2,29 +2,9 @@
 import { ErrorCode } from '../../model/error-codes.ts'
 import { NO_BROKER, NO_EPOCH } from '../../model/ids.ts'
 import { type Uuid, ZERO_UUID } from '../../model/uuid.ts'
-import {
-  type AddRaftVoterRequest,
-  addRaftVoterApi,
-  readAddRaftVoterRequest,
-  readAddRaftVoterResponse,
-  writeAddRaftVoterRequest,
-  writeAddRaftVoterResponse,
-} from '../../wire/generated/80-add-raft-voter.ts'
-import {
-  type RemoveRaftVoterRequest,
-  readRemoveRaftVoterRequest,
-  readRemoveRaftVoterResponse,
-  removeRaftVoterApi,
-  writeRemoveRaftVoterRequest,
-  writeRemoveRaftVoterResponse,
-} from '../../wire/generated/81-remove-raft-voter.ts'
-import {
-  readUpdateRaftVoterRequest,
-  readUpdateRaftVoterResponse,
-  updateRaftVoterApi,
-  writeUpdateRaftVoterRequest,
-  writeUpdateRaftVoterResponse,
-} from '../../wire/generated/82-update-raft-voter.ts'
+import { type AddRaftVoterRequest, addRaftVoterCodec } from '../../wire/generated/80-add-raft-voter.ts'
+import { type RemoveRaftVoterRequest, removeRaftVoterCodec } from '../../wire/generated/81-remove-raft-voter.ts'
+import { updateRaftVoterCodec } from '../../wire/generated/82-update-raft-voter.ts'
 import type { ChangeVotersAnswer, ChangeVotersRequest } from '../machine/quorum-messages.ts'
 import { type Endpoint, OWN_KRAFT_VERSIONS, withKraftVersions } from '../machine/replicas.ts'
 import { type Cluster, isOfCluster, type QuorumApi, refusalOf } from './quorum-api.ts'
@@ -35,10 +15,10 @@ type ChangeVotersApi = QuorumApi<ChangeVotersRequest, ChangeVotersAnswer>
 const VOTER_TIMEOUT_MS = 2000
 
 export const addVoter: ChangeVotersApi = {
-  api: addRaftVoterApi,
+  api: addRaftVoterCodec,
 
   writeRequest: (writer, version, { voter, isAnsweredAtOnce }, { clusterId }) =>
-    writeAddRaftVoterRequest(writer, version, {
+    addRaftVoterCodec.writeRequest(writer, version, {
       clusterId,
       timeoutMs: VOTER_TIMEOUT_MS,
       voterId: voter.id,
@@ -47,43 +27,43 @@ export const addVoter: ChangeVotersApi = {
       ackWhenCommitted: !isAnsweredAtOnce,
     }),
 
-  readAnswer: (reader, version) => answerOf(readAddRaftVoterResponse(reader, version)),
+  readAnswer: (reader, version) => answerOf(addRaftVoterCodec.readResponse(reader, version)),
 
-  readRequest: (reader, version, cluster) => voterToAdd(readAddRaftVoterRequest(reader, version), cluster),
+  readRequest: (reader, version, cluster) => voterToAdd(addRaftVoterCodec.readRequest(reader, version), cluster),
 
   writeAnswer: (writer, version, { error: errorCode, message: errorMessage }) =>
-    writeAddRaftVoterResponse(writer, version, { throttleTimeMs: 0, errorCode, errorMessage }),
+    addRaftVoterCodec.writeResponse(writer, version, { throttleTimeMs: 0, errorCode, errorMessage }),
 
   writeRefusal: (writer, version, errorCode) =>
-    writeAddRaftVoterResponse(writer, version, { throttleTimeMs: 0, errorCode, errorMessage: null }),
+    addRaftVoterCodec.writeResponse(writer, version, { throttleTimeMs: 0, errorCode, errorMessage: null }),
 }
 
 export const removeVoter: ChangeVotersApi = {
-  api: removeRaftVoterApi,
+  api: removeRaftVoterCodec,
 
   writeRequest: (writer, version, { voter }, { clusterId }) =>
-    writeRemoveRaftVoterRequest(writer, version, {
+    removeRaftVoterCodec.writeRequest(writer, version, {
       clusterId,
       voterId: voter.id,
       voterDirectoryId: voter.directoryId,
     }),
 
-  readAnswer: (reader, version) => answerOf(readRemoveRaftVoterResponse(reader, version)),
+  readAnswer: (reader, version) => answerOf(removeRaftVoterCodec.readResponse(reader, version)),
 
-  readRequest: (reader, version, cluster) => voterToRemove(readRemoveRaftVoterRequest(reader, version), cluster),
+  readRequest: (reader, version, cluster) => voterToRemove(removeRaftVoterCodec.readRequest(reader, version), cluster),
 
   writeAnswer: (writer, version, { error: errorCode, message: errorMessage }) =>
-    writeRemoveRaftVoterResponse(writer, version, { throttleTimeMs: 0, errorCode, errorMessage }),
+    removeRaftVoterCodec.writeResponse(writer, version, { throttleTimeMs: 0, errorCode, errorMessage }),
 
   writeRefusal: (writer, version, errorCode) =>
-    writeRemoveRaftVoterResponse(writer, version, { throttleTimeMs: 0, errorCode, errorMessage: null }),
+    removeRaftVoterCodec.writeResponse(writer, version, { throttleTimeMs: 0, errorCode, errorMessage: null }),
 }
 
 export const updateVoter: ChangeVotersApi = {
-  api: updateRaftVoterApi,
+  api: updateRaftVoterCodec,
 
   writeRequest(writer, version, { epoch = -1, voter }, { clusterId }) {
-    writeUpdateRaftVoterRequest(writer, version, {
+    updateRaftVoterCodec.writeRequest(writer, version, {
       clusterId,
       currentLeaderEpoch: epoch,
       voterId: voter.id,
@@ -97,7 +77,7 @@ export const updateVoter: ChangeVotersApi = {
   },
 
   readRequest(reader, version, cluster) {
-    const body = readUpdateRaftVoterRequest(reader, version)
+    const body = updateRaftVoterCodec.readRequest(reader, version)
     const { clusterId, currentLeaderEpoch: epoch, voterId, voterDirectoryId, listeners } = body
     const request = requestOf('update', clusterId, voterId, voterDirectoryId, listeners, true, cluster)
     if (typeof request === 'number') return request
@@ -108,16 +88,16 @@ export const updateVoter: ChangeVotersApi = {
   writeAnswer(writer, version, { error: errorCode, leaderId, epoch: leaderEpoch, leaderEndpoints }) {
     const { host = '', port = 0 } = leaderEndpoints[0] ?? {}
     const currentLeader = { leaderId, leaderEpoch, host, port }
-    writeUpdateRaftVoterResponse(writer, version, { throttleTimeMs: 0, errorCode, currentLeader })
+    updateRaftVoterCodec.writeResponse(writer, version, { throttleTimeMs: 0, errorCode, currentLeader })
   },
 
   writeRefusal(writer, version, errorCode) {
     const currentLeader = { leaderId: -1, leaderEpoch: -1, host: '', port: 0 }
-    writeUpdateRaftVoterResponse(writer, version, { throttleTimeMs: 0, errorCode, currentLeader })
+    updateRaftVoterCodec.writeResponse(writer, version, { throttleTimeMs: 0, errorCode, currentLeader })
   },
 
   readAnswer(reader, version, { listenerName: name }) {
-    const { errorCode, currentLeader } = readUpdateRaftVoterResponse(reader, version)
+    const { errorCode, currentLeader } = updateRaftVoterCodec.readResponse(reader, version)
     const { leaderId, leaderEpoch: epoch, host, port } = currentLeader
     const leaderEndpoints = host === '' ? [] : [{ name, host, port }]
     return { type: 'change-voters', error: errorCode as ErrorCode, epoch, leaderId, leaderEndpoints, message: null }

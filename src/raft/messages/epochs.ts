@@ -2,20 +2,8 @@
 import { ErrorCode } from '../../model/error-codes.ts'
 import { METADATA_PARTITION, NO_BROKER } from '../../model/ids.ts'
 import { ZERO_UUID } from '../../model/uuid.ts'
-import {
-  beginQuorumEpochApi,
-  readBeginQuorumEpochRequest,
-  readBeginQuorumEpochResponse,
-  writeBeginQuorumEpochRequest,
-  writeBeginQuorumEpochResponse,
-} from '../../wire/generated/53-begin-quorum-epoch.ts'
-import {
-  endQuorumEpochApi,
-  readEndQuorumEpochRequest,
-  readEndQuorumEpochResponse,
-  writeEndQuorumEpochRequest,
-  writeEndQuorumEpochResponse,
-} from '../../wire/generated/54-end-quorum-epoch.ts'
+import { beginQuorumEpochCodec, readBeginQuorumEpochResponse } from '../../wire/generated/53-begin-quorum-epoch.ts'
+import { endQuorumEpochCodec, readEndQuorumEpochResponse } from '../../wire/generated/54-end-quorum-epoch.ts'
 import type { Reader } from '../../wire/reader.ts'
 import type { BeginEpochRequest, EndEpochRequest, EpochAnswer } from '../machine/quorum-messages.ts'
 import {
@@ -32,11 +20,11 @@ import {
 type ReadAnswer = typeof readBeginQuorumEpochResponse
 
 export const beginEpoch: QuorumApi<BeginEpochRequest, EpochAnswer> = {
-  api: beginQuorumEpochApi,
+  api: beginQuorumEpochCodec,
 
   writeRequest(writer, version, { epoch: leaderEpoch, leaderId, leaderEndpoints, voter }, { clusterId }) {
     const voterDirectoryId = voter?.directoryId ?? ZERO_UUID
-    writeBeginQuorumEpochRequest(writer, version, {
+    beginQuorumEpochCodec.writeRequest(writer, version, {
       clusterId,
       voterId: voter?.id ?? NO_BROKER,
       topics: metadataTopic({ partitionIndex: METADATA_PARTITION, voterDirectoryId, leaderId, leaderEpoch }),
@@ -45,7 +33,7 @@ export const beginEpoch: QuorumApi<BeginEpochRequest, EpochAnswer> = {
   },
 
   readRequest(reader, version, cluster) {
-    const { clusterId, voterId, topics, leaderEndpoints } = readBeginQuorumEpochRequest(reader, version)
+    const { clusterId, voterId, topics, leaderEndpoints } = beginQuorumEpochCodec.readRequest(reader, version)
     const partition = metadataPartition(topics)
     if (partition === undefined || !isOfCluster(clusterId, cluster)) return refusalOf(clusterId, cluster)
     const { leaderEpoch: epoch, leaderId, voterDirectoryId: directoryId } = partition
@@ -53,20 +41,20 @@ export const beginEpoch: QuorumApi<BeginEpochRequest, EpochAnswer> = {
     return { type: 'begin-epoch', epoch, leaderId, leaderEndpoints, voter }
   },
 
-  writeAnswer: (writer, version, answer) => writeBeginQuorumEpochResponse(writer, version, answerBody(answer)),
+  writeAnswer: (writer, version, answer) => beginQuorumEpochCodec.writeResponse(writer, version, answerBody(answer)),
 
   writeRefusal: (writer, version, errorCode) =>
-    writeBeginQuorumEpochResponse(writer, version, { errorCode, topics: [], nodeEndpoints: [] }),
+    beginQuorumEpochCodec.writeResponse(writer, version, { errorCode, topics: [], nodeEndpoints: [] }),
 
   readAnswer: (reader, version, cluster) =>
     readEpochAnswer('begin-epoch', readBeginQuorumEpochResponse, reader, version, cluster),
 }
 
 export const endEpoch: QuorumApi<EndEpochRequest, EpochAnswer> = {
-  api: endQuorumEpochApi,
+  api: endQuorumEpochCodec,
 
   writeRequest(writer, version, { epoch: leaderEpoch, leaderId, leaderEndpoints, preferred }, { clusterId }) {
-    writeEndQuorumEpochRequest(writer, version, {
+    endQuorumEpochCodec.writeRequest(writer, version, {
       clusterId,
       topics: metadataTopic({
         partitionIndex: METADATA_PARTITION,
@@ -83,7 +71,7 @@ export const endEpoch: QuorumApi<EndEpochRequest, EpochAnswer> = {
   },
 
   readRequest(reader, version, cluster) {
-    const { clusterId, topics, leaderEndpoints } = readEndQuorumEpochRequest(reader, version)
+    const { clusterId, topics, leaderEndpoints } = endQuorumEpochCodec.readRequest(reader, version)
     const partition = metadataPartition(topics)
     if (partition === undefined || !isOfCluster(clusterId, cluster)) return refusalOf(clusterId, cluster)
     const { leaderEpoch: epoch, leaderId, preferredSuccessors, preferredCandidates } = partition
@@ -94,10 +82,10 @@ export const endEpoch: QuorumApi<EndEpochRequest, EpochAnswer> = {
     return { type: 'end-epoch', epoch, leaderId, leaderEndpoints, preferred }
   },
 
-  writeAnswer: (writer, version, answer) => writeEndQuorumEpochResponse(writer, version, answerBody(answer)),
+  writeAnswer: (writer, version, answer) => endQuorumEpochCodec.writeResponse(writer, version, answerBody(answer)),
 
   writeRefusal: (writer, version, errorCode) =>
-    writeEndQuorumEpochResponse(writer, version, { errorCode, topics: [], nodeEndpoints: [] }),
+    endQuorumEpochCodec.writeResponse(writer, version, { errorCode, topics: [], nodeEndpoints: [] }),
 
   readAnswer: (reader, version, cluster) =>
     readEpochAnswer('end-epoch', readEndQuorumEpochResponse, reader, version, cluster),

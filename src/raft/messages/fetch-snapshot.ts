@@ -1,20 +1,14 @@
 // FetchSnapshot: v1 directory ids, and the leader's address
 import { ErrorCode } from '../../model/error-codes.ts'
 import { METADATA_PARTITION, METADATA_TOPIC, NO_BROKER } from '../../model/ids.ts'
-import {
-  fetchSnapshotApi,
-  readFetchSnapshotRequest,
-  readFetchSnapshotResponse,
-  writeFetchSnapshotRequest,
-  writeFetchSnapshotResponse,
-} from '../../wire/generated/59-fetch-snapshot.ts'
+import { fetchSnapshotCodec } from '../../wire/generated/59-fetch-snapshot.ts'
 import type { FetchSnapshotAnswer, FetchSnapshotRequest } from '../machine/quorum-messages.ts'
 import { endpointsIn, isOfCluster, nodeEndpointsOf, type QuorumApi, refusalOf } from './quorum-api.ts'
 
 const NONE = { endOffset: -1, epoch: -1 }
 
 export const fetchSnapshot: QuorumApi<FetchSnapshotRequest, FetchSnapshotAnswer> = {
-  api: fetchSnapshotApi,
+  api: fetchSnapshotCodec,
 
   writeRequest(writer, version, { epoch, replica, id, position, bytesMax }, { clusterId }) {
     const partition = {
@@ -24,7 +18,7 @@ export const fetchSnapshot: QuorumApi<FetchSnapshotRequest, FetchSnapshotAnswer>
       position,
       replicaDirectoryId: replica.directoryId,
     }
-    writeFetchSnapshotRequest(writer, version, {
+    fetchSnapshotCodec.writeRequest(writer, version, {
       clusterId,
       replicaId: replica.id,
       maxBytes: bytesMax,
@@ -33,7 +27,7 @@ export const fetchSnapshot: QuorumApi<FetchSnapshotRequest, FetchSnapshotAnswer>
   },
 
   readRequest(reader, version, cluster) {
-    const { clusterId, replicaId, maxBytes, topics } = readFetchSnapshotRequest(reader, version)
+    const { clusterId, replicaId, maxBytes, topics } = fetchSnapshotCodec.readRequest(reader, version)
     const partition = topics.length === 1 && topics[0]!.name === METADATA_TOPIC ? topics[0]!.partitions[0] : undefined
     if (partition?.partition !== METADATA_PARTITION || !isOfCluster(clusterId, cluster)) {
       return refusalOf(clusterId, cluster)
@@ -59,7 +53,7 @@ export const fetchSnapshot: QuorumApi<FetchSnapshotRequest, FetchSnapshotAnswer>
       position,
       unalignedRecords: bytes,
     }
-    writeFetchSnapshotResponse(writer, version, {
+    fetchSnapshotCodec.writeResponse(writer, version, {
       throttleTimeMs: 0,
       errorCode: ErrorCode.None,
       topics: [{ name: METADATA_TOPIC, partitions: [partition] }],
@@ -68,10 +62,10 @@ export const fetchSnapshot: QuorumApi<FetchSnapshotRequest, FetchSnapshotAnswer>
   },
 
   writeRefusal: (writer, version, errorCode) =>
-    writeFetchSnapshotResponse(writer, version, { throttleTimeMs: 0, errorCode, topics: [], nodeEndpoints: [] }),
+    fetchSnapshotCodec.writeResponse(writer, version, { throttleTimeMs: 0, errorCode, topics: [], nodeEndpoints: [] }),
 
   readAnswer(reader, version, cluster) {
-    const { errorCode, topics, nodeEndpoints } = readFetchSnapshotResponse(reader, version)
+    const { errorCode, topics, nodeEndpoints } = fetchSnapshotCodec.readResponse(reader, version)
     const partition = topics[0]?.partitions[0]
     const leaderId = partition?.currentLeader.leaderId ?? NO_BROKER
     return {

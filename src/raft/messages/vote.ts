@@ -2,13 +2,7 @@
 import { ErrorCode } from '../../model/error-codes.ts'
 import { METADATA_PARTITION, NO_BROKER } from '../../model/ids.ts'
 import { ZERO_UUID } from '../../model/uuid.ts'
-import {
-  readVoteRequest,
-  readVoteResponse,
-  voteApi,
-  writeVoteRequest,
-  writeVoteResponse,
-} from '../../wire/generated/52-vote.ts'
+import { voteCodec } from '../../wire/generated/52-vote.ts'
 import type { VoteAnswer, VoteRequest } from '../machine/quorum-messages.ts'
 import {
   endpointsIn,
@@ -21,10 +15,10 @@ import {
 } from './quorum-api.ts'
 
 export const vote: QuorumApi<VoteRequest, VoteAnswer> = {
-  api: voteApi,
+  api: voteCodec,
 
   writeRequest(writer, version, { epoch, candidate, voter, lastEpoch, endOffset, isPreVote }, { clusterId }) {
-    writeVoteRequest(writer, version, {
+    voteCodec.writeRequest(writer, version, {
       clusterId,
       voterId: voter?.id ?? NO_BROKER,
       topics: metadataTopic({
@@ -41,7 +35,7 @@ export const vote: QuorumApi<VoteRequest, VoteAnswer> = {
   },
 
   readRequest(reader, version, cluster) {
-    const { clusterId, voterId, topics } = readVoteRequest(reader, version)
+    const { clusterId, voterId, topics } = voteCodec.readRequest(reader, version)
     const partition = metadataPartition(topics)
     if (partition === undefined || !isOfCluster(clusterId, cluster)) return refusalOf(clusterId, cluster)
     return {
@@ -57,7 +51,7 @@ export const vote: QuorumApi<VoteRequest, VoteAnswer> = {
 
   writeAnswer(writer, version, answer) {
     const { error, epoch, leaderId, isGranted } = answer
-    writeVoteResponse(writer, version, {
+    voteCodec.writeResponse(writer, version, {
       errorCode: ErrorCode.None,
       topics: metadataTopic({
         partitionIndex: METADATA_PARTITION,
@@ -71,10 +65,10 @@ export const vote: QuorumApi<VoteRequest, VoteAnswer> = {
   },
 
   writeRefusal: (writer, version, errorCode) =>
-    writeVoteResponse(writer, version, { errorCode, topics: [], nodeEndpoints: [] }),
+    voteCodec.writeResponse(writer, version, { errorCode, topics: [], nodeEndpoints: [] }),
 
   readAnswer(reader, version, cluster) {
-    const { errorCode, topics, nodeEndpoints } = readVoteResponse(reader, version)
+    const { errorCode, topics, nodeEndpoints } = voteCodec.readResponse(reader, version)
     const partition = metadataPartition(topics)
     const leaderId = partition?.leaderId ?? NO_BROKER
     return {

@@ -1,15 +1,11 @@
 // Asks the coordinators of groups what the shard itself wants to know of them, on whichever broker of the cluster they are.
 //
 // Owner: the shard.
-import {
-  type CoordinatorAnswer,
-  type CoordinatorCalls,
-  type CoordinatorCodec,
-  coordinatorPartition,
-} from '../../api/coordinator-calls.ts'
+import { type CoordinatorAnswer, type CoordinatorCalls, coordinatorPartition } from '../../api/coordinator-calls.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { OFFSETS_TOPIC } from '../../model/ids.ts'
+import type { Codec } from '../../wire/codec.ts'
 import type { BrokerRequests } from '../inter-broker/broker-requests.ts'
 
 export interface ClusterGroupsOptions {
@@ -31,7 +27,7 @@ export class ClusterGroups implements Pick<CoordinatorCalls, 'ask'> {
 
   /** Never rejects. */
   async ask<Request, Response>(
-    codec: CoordinatorCodec<Request, Response>,
+    codec: Codec<Request, Response>,
     groupId: string,
     request: Request,
   ): Promise<CoordinatorAnswer<Response>> {

@@ -5,20 +5,30 @@
 // client's version. The answer lends bytes likewise. They hold no credits, since some wait for minutes: each is told, and
 // answered once, also when it was cancelled.
 import type { ColdCall } from '../../api/cold-call.ts'
-import {
-  type AnyCoordinatorCodec,
-  type CoordinatorAnswer,
-  type CoordinatorCalls,
-  type CoordinatorCodec,
-  coordinatorPartition,
-} from '../../api/coordinator-calls.ts'
-import { groupCodecs, waitsForOthers } from '../../api/group-codecs.ts'
-import { transactionCodecs } from '../../api/transaction-codecs.ts'
+import { type CoordinatorAnswer, type CoordinatorCalls, coordinatorPartition } from '../../api/coordinator-calls.ts'
 import type { ArenaView } from '../../memory/arena.ts'
 import type { Pieces } from '../../memory/pieces.ts'
 import { ANONYMOUS, type Caller } from '../../model/caller.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { PartitionRoute, Routes } from '../../storage/routes.ts'
+import type { AnyCodec, Codec } from '../../wire/codec.ts'
+import { offsetCommitCodec } from '../../wire/generated/08-offset-commit.ts'
+import { offsetFetchCodec } from '../../wire/generated/09-offset-fetch.ts'
+import { joinGroupCodec } from '../../wire/generated/11-join-group.ts'
+import { heartbeatCodec } from '../../wire/generated/12-heartbeat.ts'
+import { leaveGroupCodec } from '../../wire/generated/13-leave-group.ts'
+import { syncGroupCodec } from '../../wire/generated/14-sync-group.ts'
+import { describeGroupsCodec } from '../../wire/generated/15-describe-groups.ts'
+import { listGroupsCodec } from '../../wire/generated/16-list-groups.ts'
+import { initProducerIdCodec } from '../../wire/generated/22-init-producer-id.ts'
+import { addPartitionsToTxnCodec } from '../../wire/generated/24-add-partitions-to-txn.ts'
+import { addOffsetsToTxnCodec } from '../../wire/generated/25-add-offsets-to-txn.ts'
+import { endTxnCodec } from '../../wire/generated/26-end-txn.ts'
+import { txnOffsetCommitCodec } from '../../wire/generated/28-txn-offset-commit.ts'
+import { deleteGroupsCodec } from '../../wire/generated/42-delete-groups.ts'
+import { offsetDeleteCodec } from '../../wire/generated/47-offset-delete.ts'
+import { describeTransactionsCodec } from '../../wire/generated/65-describe-transactions.ts'
+import { listTransactionsCodec } from '../../wire/generated/66-list-transactions.ts'
 import { Reader } from '../../wire/reader.ts'
 import { Writer } from '../../wire/writer.ts'
 import { GroupGone, GroupMessage, GroupAnswer as GroupReply } from '../cross-shard/messages/group.ts'
@@ -31,7 +41,30 @@ import type { Coordinators } from './coordinators.ts'
 const DECODED_BYTES_MAX = 2 ** 40
 
 /** By API key. */
-const codecs: ReadonlyMap<number, AnyCoordinatorCodec> = new Map([...groupCodecs, ...transactionCodecs])
+const codecs: ReadonlyMap<number, AnyCodec> = new Map(
+  [
+    offsetCommitCodec,
+    txnOffsetCommitCodec,
+    offsetFetchCodec,
+    joinGroupCodec,
+    heartbeatCodec,
+    leaveGroupCodec,
+    syncGroupCodec,
+    describeGroupsCodec,
+    listGroupsCodec,
+    deleteGroupsCodec,
+    offsetDeleteCodec,
+    initProducerIdCodec,
+    addPartitionsToTxnCodec,
+    addOffsetsToTxnCodec,
+    endTxnCodec,
+    describeTransactionsCodec,
+    listTransactionsCodec,
+  ].map((codec) => [codec.key, codec]),
+)
+
+/** JoinGroup and SyncGroup get their response when the rest of the group has joined, which may take minutes. */
+const waitsForOthers = ({ key }: AnyCodec): boolean => key === joinGroupCodec.key || key === syncGroupCodec.key
 
 /** The shard itself. */
 export const OWN_CALLER: Caller = { principal: ANONYMOUS, clientId: 'millrace', clientHost: '', listenerName: '' }
@@ -66,7 +99,7 @@ export class CoordinatorRequests {
     const routes = () => this.#options.routes.topicByName(topic)?.partitions ?? []
     const askAt = <Request, Response>(
       route: PartitionRoute | undefined,
-      codec: CoordinatorCodec<Request, Response>,
+      codec: Codec<Request, Response>,
       request: Request,
     ) =>
       new Promise<CoordinatorAnswer<Response>>((resolve) => {
@@ -96,7 +129,7 @@ export class CoordinatorRequests {
   #ask(
     asker: CoordinatorAsker,
     route: PartitionRoute | undefined,
-    codec: AnyCoordinatorCodec,
+    codec: AnyCodec,
     apiVersion: number,
     caller: Caller,
     request: unknown,
@@ -123,7 +156,7 @@ export class CoordinatorRequests {
   #askPeer(
     asker: CoordinatorAsker,
     route: PartitionRoute,
-    codec: AnyCoordinatorCodec,
+    codec: AnyCodec,
     apiVersion: number,
     caller: Caller,
     request: unknown,
@@ -227,14 +260,14 @@ class AskedCoordinator implements Asker {
   /** Null once cancelled. */
   #asker: CoordinatorAsker | null
   readonly #thread: number
-  readonly codec: AnyCoordinatorCodec
+  readonly codec: AnyCodec
   readonly apiVersion: number
 
   constructor(
     owner: CoordinatorRequests,
     asker: CoordinatorAsker,
     thread: number,
-    codec: AnyCoordinatorCodec,
+    codec: AnyCodec,
     apiVersion: number,
   ) {
     this.#owner = owner

@@ -3,13 +3,13 @@
 //
 // Owner: the shard of the partition.
 import { type CoordinatorCalls, coordinatorPartition } from '../../api/coordinator-calls.ts'
-import { addPartitionsToTxnCodec } from '../../api/transaction-codecs.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { NO_BROKER, TRANSACTIONS_TOPIC } from '../../model/ids.ts'
-import type {
-  AddPartitionsToTxnResponse,
-  AddPartitionsToTxnTransaction,
+import {
+  type AddPartitionsToTxnResponse,
+  type AddPartitionsToTxnTransaction,
+  addPartitionsToTxnCodec,
 } from '../../wire/generated/24-add-partitions-to-txn.ts'
 import type { BrokerRequests } from '../inter-broker/broker-requests.ts'
 

@@ -1,13 +1,13 @@
 // Finds out whose transactions are open, for partitions: these know producers, and only coordinators know transactional ids.
 //
 // Owner: the shard of the partitions.
-import type { CoordinatorCalls, CoordinatorCodec } from '../../api/coordinator-calls.ts'
-import { describeTransactionsCodec, listTransactionsCodec } from '../../api/transaction-codecs.ts'
+import type { CoordinatorCalls } from '../../api/coordinator-calls.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { TRANSACTIONS_TOPIC } from '../../model/ids.ts'
-import type { TransactionState } from '../../wire/generated/65-describe-transactions.ts'
-import type { ListTransactionsRequest } from '../../wire/generated/66-list-transactions.ts'
+import type { Codec } from '../../wire/codec.ts'
+import { describeTransactionsCodec, type TransactionState } from '../../wire/generated/65-describe-transactions.ts'
+import { type ListTransactionsRequest, listTransactionsCodec } from '../../wire/generated/66-list-transactions.ts'
 import type { BrokerRequests } from '../inter-broker/broker-requests.ts'
 
 /** Of transactions that have not ended in every partition. */
@@ -71,11 +71,7 @@ export class TransactionOwners {
     return isKnown ? described!.transactionStates : null
   }
 
-  #ask<Request, Response>(
-    broker: number,
-    codec: CoordinatorCodec<Request, Response>,
-    request: Request,
-  ): Promise<Response | null> {
+  #ask<Request, Response>(broker: number, codec: Codec<Request, Response>, request: Request): Promise<Response | null> {
     return this.#options.others.ask(broker, {
       apiKey: codec.key,
       apiVersion: codec.maxVersion,

@@ -5,10 +5,19 @@
 // v11 earliest pending upload
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
-export const listOffsetsApi = { key: 2, name: 'ListOffsets', minVersion: 1, maxVersion: 11, flexibleFrom: 6 } as const
+export const listOffsetsApi = {
+  key: 2, name: 'ListOffsets', minVersion: 1, maxVersion: 11, flexibleFrom: 6,
+  write: writeListOffsetsRequest, read: readListOffsetsResponse,
+} as const
+export const listOffsetsCodec = /* @__PURE__ */ codecOf(
+  listOffsetsApi,
+  readListOffsetsRequest,
+  writeListOffsetsResponse,
+)
 
 export interface ListOffsetsRequest {
   replicaId: number

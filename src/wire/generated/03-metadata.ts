@@ -6,10 +6,15 @@
 // v12 name may be null
 
 import { ZERO_UUID } from '../../model/uuid.ts'
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import { present, type Writer } from '../writer.ts'
 
-export const metadataApi = { key: 3, name: 'Metadata', minVersion: 0, maxVersion: 13, flexibleFrom: 9 } as const
+export const metadataApi = {
+  key: 3, name: 'Metadata', minVersion: 0, maxVersion: 13, flexibleFrom: 9,
+  write: writeMetadataRequest, read: readMetadataResponse,
+} as const
+export const metadataCodec = /* @__PURE__ */ codecOf(metadataApi, readMetadataRequest, writeMetadataResponse)
 
 export interface MetadataRequest {
   topics: MetadataRequestTopic[] | null

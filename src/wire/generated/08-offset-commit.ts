@@ -5,10 +5,19 @@
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
-export const offsetCommitApi = { key: 8, name: 'OffsetCommit', minVersion: 2, maxVersion: 10, flexibleFrom: 8 } as const
+export const offsetCommitApi = {
+  key: 8, name: 'OffsetCommit', minVersion: 2, maxVersion: 10, flexibleFrom: 8,
+  write: writeOffsetCommitRequest, read: readOffsetCommitResponse,
+} as const
+export const offsetCommitCodec = /* @__PURE__ */ codecOf(
+  offsetCommitApi,
+  readOffsetCommitRequest,
+  writeOffsetCommitResponse,
+)
 
 export interface OffsetCommitRequest {
   groupId: string

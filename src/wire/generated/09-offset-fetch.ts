@@ -6,10 +6,19 @@
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import { present, type Writer } from '../writer.ts'
 
-export const offsetFetchApi = { key: 9, name: 'OffsetFetch', minVersion: 1, maxVersion: 10, flexibleFrom: 6 } as const
+export const offsetFetchApi = {
+  key: 9, name: 'OffsetFetch', minVersion: 1, maxVersion: 10, flexibleFrom: 6,
+  write: writeOffsetFetchRequest, read: readOffsetFetchResponse,
+} as const
+export const offsetFetchCodec = /* @__PURE__ */ codecOf(
+  offsetFetchApi,
+  readOffsetFetchRequest,
+  writeOffsetFetchResponse,
+)
 
 export interface OffsetFetchRequest {
   groupId: string

@@ -3,16 +3,19 @@
 //
 // v3 flexible   v4 several keys   v6 share partitions (KIP-932)
 
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const findCoordinatorApi = {
-  key: 10,
-  name: 'FindCoordinator',
-  minVersion: 0,
-  maxVersion: 6,
-  flexibleFrom: 3,
+  key: 10, name: 'FindCoordinator', minVersion: 0, maxVersion: 6, flexibleFrom: 3,
+  write: writeFindCoordinatorRequest, read: readFindCoordinatorResponse,
 } as const
+export const findCoordinatorCodec = /* @__PURE__ */ codecOf(
+  findCoordinatorApi,
+  readFindCoordinatorRequest,
+  writeFindCoordinatorResponse,
+)
 
 export interface FindCoordinatorRequest {
   key: string

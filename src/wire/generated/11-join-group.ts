@@ -4,10 +4,15 @@
 // v1 rebalance timeout   v4 MEMBER_ID_REQUIRED   v5 static members   v6 flexible   v7 protocol type in the answer
 // v8 reason   v9 a returning leader may skip the assignment (KIP-814)
 
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import { present, type Writer } from '../writer.ts'
 
-export const joinGroupApi = { key: 11, name: 'JoinGroup', minVersion: 0, maxVersion: 9, flexibleFrom: 6 } as const
+export const joinGroupApi = {
+  key: 11, name: 'JoinGroup', minVersion: 0, maxVersion: 9, flexibleFrom: 6,
+  write: writeJoinGroupRequest, read: readJoinGroupResponse,
+} as const
+export const joinGroupCodec = /* @__PURE__ */ codecOf(joinGroupApi, readJoinGroupRequest, writeJoinGroupResponse)
 
 export interface JoinGroupRequest {
   groupId: string

@@ -3,10 +3,15 @@
 //
 // v3 static members   v4 flexible
 
+import { codecOf } from '../codec.ts'
 import type { Reader } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
-export const heartbeatApi = { key: 12, name: 'Heartbeat', minVersion: 0, maxVersion: 4, flexibleFrom: 4 } as const
+export const heartbeatApi = {
+  key: 12, name: 'Heartbeat', minVersion: 0, maxVersion: 4, flexibleFrom: 4,
+  write: writeHeartbeatRequest, read: readHeartbeatResponse,
+} as const
+export const heartbeatCodec = /* @__PURE__ */ codecOf(heartbeatApi, readHeartbeatRequest, writeHeartbeatResponse)
 
 export interface HeartbeatRequest {
   groupId: string

@@ -3,10 +3,15 @@
 //
 // v3 several members, static ones by their instance id   v4 flexible   v5 reason
 
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
-export const leaveGroupApi = { key: 13, name: 'LeaveGroup', minVersion: 0, maxVersion: 5, flexibleFrom: 4 } as const
+export const leaveGroupApi = {
+  key: 13, name: 'LeaveGroup', minVersion: 0, maxVersion: 5, flexibleFrom: 4,
+  write: writeLeaveGroupRequest, read: readLeaveGroupResponse,
+} as const
+export const leaveGroupCodec = /* @__PURE__ */ codecOf(leaveGroupApi, readLeaveGroupRequest, writeLeaveGroupResponse)
 
 export interface LeaveGroupRequest {
   groupId: string

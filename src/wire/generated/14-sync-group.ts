@@ -3,10 +3,15 @@
 //
 // v3 static members   v4 flexible   v5 protocol type and name are checked
 
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
-export const syncGroupApi = { key: 14, name: 'SyncGroup', minVersion: 0, maxVersion: 5, flexibleFrom: 4 } as const
+export const syncGroupApi = {
+  key: 14, name: 'SyncGroup', minVersion: 0, maxVersion: 5, flexibleFrom: 4,
+  write: writeSyncGroupRequest, read: readSyncGroupResponse,
+} as const
+export const syncGroupCodec = /* @__PURE__ */ codecOf(syncGroupApi, readSyncGroupRequest, writeSyncGroupResponse)
 
 export interface SyncGroupRequest {
   groupId: string

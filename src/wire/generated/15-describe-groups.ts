@@ -3,16 +3,19 @@
 //
 // v3 authorized operations   v4 instance ids   v5 flexible   v6 GROUP_ID_NOT_FOUND with a message
 
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const describeGroupsApi = {
-  key: 15,
-  name: 'DescribeGroups',
-  minVersion: 0,
-  maxVersion: 6,
-  flexibleFrom: 5,
+  key: 15, name: 'DescribeGroups', minVersion: 0, maxVersion: 6, flexibleFrom: 5,
+  write: writeDescribeGroupsRequest, read: readDescribeGroupsResponse,
 } as const
+export const describeGroupsCodec = /* @__PURE__ */ codecOf(
+  describeGroupsApi,
+  readDescribeGroupsRequest,
+  writeDescribeGroupsResponse,
+)
 
 export interface DescribeGroupsRequest {
   groups: string[]

@@ -3,10 +3,15 @@
 //
 // v3 flexible   v4 filter by state   v5 filter by type
 
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
-export const listGroupsApi = { key: 16, name: 'ListGroups', minVersion: 0, maxVersion: 5, flexibleFrom: 3 } as const
+export const listGroupsApi = {
+  key: 16, name: 'ListGroups', minVersion: 0, maxVersion: 5, flexibleFrom: 3,
+  write: writeListGroupsRequest, read: readListGroupsResponse,
+} as const
+export const listGroupsCodec = /* @__PURE__ */ codecOf(listGroupsApi, readListGroupsRequest, writeListGroupsResponse)
 
 export interface ListGroupsRequest {
   statesFilter: string[]

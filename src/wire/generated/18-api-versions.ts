@@ -5,10 +5,19 @@
 // v3 flexible, client software, features   v5 cluster and node id, to find a wrong address
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
-export const apiVersionsApi = { key: 18, name: 'ApiVersions', minVersion: 0, maxVersion: 4, flexibleFrom: 3 } as const
+export const apiVersionsApi = {
+  key: 18, name: 'ApiVersions', minVersion: 0, maxVersion: 4, flexibleFrom: 3,
+  write: writeApiVersionsRequest, read: readApiVersionsResponse,
+} as const
+export const apiVersionsCodec = /* @__PURE__ */ codecOf(
+  apiVersionsApi,
+  readApiVersionsRequest,
+  writeApiVersionsResponse,
+)
 
 export interface ApiVersionsRequest {
   clientSoftwareName: string

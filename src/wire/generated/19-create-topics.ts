@@ -4,10 +4,19 @@
 // v5 flexible, configs in the answer   v7 topic id
 
 import { ZERO_UUID } from '../../model/uuid.ts'
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
-export const createTopicsApi = { key: 19, name: 'CreateTopics', minVersion: 2, maxVersion: 7, flexibleFrom: 5 } as const
+export const createTopicsApi = {
+  key: 19, name: 'CreateTopics', minVersion: 2, maxVersion: 7, flexibleFrom: 5,
+  write: writeCreateTopicsRequest, read: readCreateTopicsResponse,
+} as const
+export const createTopicsCodec = /* @__PURE__ */ codecOf(
+  createTopicsApi,
+  readCreateTopicsRequest,
+  writeCreateTopicsResponse,
+)
 
 export interface CreateTopicsRequest {
   topics: CreatableTopic[]

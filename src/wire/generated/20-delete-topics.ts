@@ -2,10 +2,19 @@
 // DeleteTopics: by name, or from v6 by name or id.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import { present, type Writer } from '../writer.ts'
 
-export const deleteTopicsApi = { key: 20, name: 'DeleteTopics', minVersion: 1, maxVersion: 6, flexibleFrom: 4 } as const
+export const deleteTopicsApi = {
+  key: 20, name: 'DeleteTopics', minVersion: 1, maxVersion: 6, flexibleFrom: 4,
+  write: writeDeleteTopicsRequest, read: readDeleteTopicsResponse,
+} as const
+export const deleteTopicsCodec = /* @__PURE__ */ codecOf(
+  deleteTopicsApi,
+  readDeleteTopicsRequest,
+  writeDeleteTopicsResponse,
+)
 
 export interface DeleteTopicsRequest {
   topics: DeleteTopicState[]

@@ -2,16 +2,19 @@
 // DeleteRecords: partitions lose what is before an offset.
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const deleteRecordsApi = {
-  key: 21,
-  name: 'DeleteRecords',
-  minVersion: 0,
-  maxVersion: 2,
-  flexibleFrom: 2,
+  key: 21, name: 'DeleteRecords', minVersion: 0, maxVersion: 2, flexibleFrom: 2,
+  write: writeDeleteRecordsRequest, read: readDeleteRecordsResponse,
 } as const
+export const deleteRecordsCodec = /* @__PURE__ */ codecOf(
+  deleteRecordsApi,
+  readDeleteRecordsRequest,
+  writeDeleteRecordsResponse,
+)
 
 export interface DeleteRecordsRequest {
   topics: DeleteRecordsTopic[]

@@ -4,16 +4,19 @@
 // v3 recovers an epoch   v6 two-phase commit (KIP-939), not yet released by Kafka, so not advertised
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
+import { codecOf } from '../codec.ts'
 import type { Reader } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const initProducerIdApi = {
-  key: 22,
-  name: 'InitProducerId',
-  minVersion: 0,
-  maxVersion: 5,
-  flexibleFrom: 2,
+  key: 22, name: 'InitProducerId', minVersion: 0, maxVersion: 5, flexibleFrom: 2,
+  write: writeInitProducerIdRequest, read: readInitProducerIdResponse,
 } as const
+export const initProducerIdCodec = /* @__PURE__ */ codecOf(
+  initProducerIdApi,
+  readInitProducerIdRequest,
+  writeInitProducerIdResponse,
+)
 
 export interface InitProducerIdRequest {
   transactionalId: string | null

@@ -2,16 +2,19 @@
 // OffsetForLeaderEpoch: where a leader epoch ended, for a client or follower that looks for the point of divergence.
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const offsetForLeaderEpochApi = {
-  key: 23,
-  name: 'OffsetForLeaderEpoch',
-  minVersion: 2,
-  maxVersion: 4,
-  flexibleFrom: 4,
+  key: 23, name: 'OffsetForLeaderEpoch', minVersion: 2, maxVersion: 4, flexibleFrom: 4,
+  write: writeOffsetForLeaderEpochRequest, read: readOffsetForLeaderEpochResponse,
 } as const
+export const offsetForLeaderEpochCodec = /* @__PURE__ */ codecOf(
+  offsetForLeaderEpochApi,
+  readOffsetForLeaderEpochRequest,
+  writeOffsetForLeaderEpochResponse,
+)
 
 export interface OffsetForLeaderEpochRequest {
   replicaId: number

@@ -4,16 +4,19 @@
 // v2 PRODUCER_FENCED   v3 flexible   v4 several transactions, and questions that add nothing   v5 TRANSACTION_ABORTABLE
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const addPartitionsToTxnApi = {
-  key: 24,
-  name: 'AddPartitionsToTxn',
-  minVersion: 0,
-  maxVersion: 5,
-  flexibleFrom: 3,
+  key: 24, name: 'AddPartitionsToTxn', minVersion: 0, maxVersion: 5, flexibleFrom: 3,
+  write: writeAddPartitionsToTxnRequest, read: readAddPartitionsToTxnResponse,
 } as const
+export const addPartitionsToTxnCodec = /* @__PURE__ */ codecOf(
+  addPartitionsToTxnApi,
+  readAddPartitionsToTxnRequest,
+  writeAddPartitionsToTxnResponse,
+)
 
 export interface AddPartitionsToTxnRequest {
   transactions: AddPartitionsToTxnTransaction[]

@@ -4,16 +4,19 @@
 // v2 PRODUCER_FENCED   v3 flexible   v4 TRANSACTION_ABORTABLE (KIP-890)
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
+import { codecOf } from '../codec.ts'
 import type { Reader } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const addOffsetsToTxnApi = {
-  key: 25,
-  name: 'AddOffsetsToTxn',
-  minVersion: 0,
-  maxVersion: 4,
-  flexibleFrom: 3,
+  key: 25, name: 'AddOffsetsToTxn', minVersion: 0, maxVersion: 4, flexibleFrom: 3,
+  write: writeAddOffsetsToTxnRequest, read: readAddOffsetsToTxnResponse,
 } as const
+export const addOffsetsToTxnCodec = /* @__PURE__ */ codecOf(
+  addOffsetsToTxnApi,
+  readAddOffsetsToTxnRequest,
+  writeAddOffsetsToTxnResponse,
+)
 
 export interface AddOffsetsToTxnRequest {
   transactionalId: string

@@ -4,10 +4,15 @@
 // v2 PRODUCER_FENCED   v3 flexible   v4 TRANSACTION_ABORTABLE   v5 every transaction has an epoch of its own (KIP-890)
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
+import { codecOf } from '../codec.ts'
 import type { Reader } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
-export const endTxnApi = { key: 26, name: 'EndTxn', minVersion: 0, maxVersion: 5, flexibleFrom: 3 } as const
+export const endTxnApi = {
+  key: 26, name: 'EndTxn', minVersion: 0, maxVersion: 5, flexibleFrom: 3,
+  write: writeEndTxnRequest, read: readEndTxnResponse,
+} as const
+export const endTxnCodec = /* @__PURE__ */ codecOf(endTxnApi, readEndTxnRequest, writeEndTxnResponse)
 
 export interface EndTxnRequest {
   transactionalId: string

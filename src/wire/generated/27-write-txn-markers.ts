@@ -2,16 +2,19 @@
 // WriteTxnMarkers: ends transactions in partitions that have records of them.
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const writeTxnMarkersApi = {
-  key: 27,
-  name: 'WriteTxnMarkers',
-  minVersion: 1,
-  maxVersion: 2,
-  flexibleFrom: 1,
+  key: 27, name: 'WriteTxnMarkers', minVersion: 1, maxVersion: 2, flexibleFrom: 1,
+  write: writeWriteTxnMarkersRequest, read: readWriteTxnMarkersResponse,
 } as const
+export const writeTxnMarkersCodec = /* @__PURE__ */ codecOf(
+  writeTxnMarkersApi,
+  readWriteTxnMarkersRequest,
+  writeWriteTxnMarkersResponse,
+)
 
 export interface WriteTxnMarkersRequest {
   markers: WritableTxnMarker[]

@@ -4,16 +4,19 @@
 // v2 leader epoch   v3 flexible; member and generation   v4 TRANSACTION_ABORTABLE   v5 adds the group
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const txnOffsetCommitApi = {
-  key: 28,
-  name: 'TxnOffsetCommit',
-  minVersion: 0,
-  maxVersion: 5,
-  flexibleFrom: 3,
+  key: 28, name: 'TxnOffsetCommit', minVersion: 0, maxVersion: 5, flexibleFrom: 3,
+  write: writeTxnOffsetCommitRequest, read: readTxnOffsetCommitResponse,
 } as const
+export const txnOffsetCommitCodec = /* @__PURE__ */ codecOf(
+  txnOffsetCommitApi,
+  readTxnOffsetCommitRequest,
+  writeTxnOffsetCommitResponse,
+)
 
 export interface TxnOffsetCommitRequest {
   transactionalId: string

@@ -3,10 +3,19 @@
 //
 // v2 flexible   v3 users as resources
 
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
-export const describeAclsApi = { key: 29, name: 'DescribeAcls', minVersion: 1, maxVersion: 3, flexibleFrom: 2 } as const
+export const describeAclsApi = {
+  key: 29, name: 'DescribeAcls', minVersion: 1, maxVersion: 3, flexibleFrom: 2,
+  write: writeDescribeAclsRequest, read: readDescribeAclsResponse,
+} as const
+export const describeAclsCodec = /* @__PURE__ */ codecOf(
+  describeAclsApi,
+  readDescribeAclsRequest,
+  writeDescribeAclsResponse,
+)
 
 export interface DescribeAclsRequest {
   resourceTypeFilter: number

@@ -3,10 +3,15 @@
 //
 // v2 flexible   v3 users as resources
 
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
-export const createAclsApi = { key: 30, name: 'CreateAcls', minVersion: 1, maxVersion: 3, flexibleFrom: 2 } as const
+export const createAclsApi = {
+  key: 30, name: 'CreateAcls', minVersion: 1, maxVersion: 3, flexibleFrom: 2,
+  write: writeCreateAclsRequest, read: readCreateAclsResponse,
+} as const
+export const createAclsCodec = /* @__PURE__ */ codecOf(createAclsApi, readCreateAclsRequest, writeCreateAclsResponse)
 
 export interface CreateAclsRequest {
   creations: AclCreation[]

@@ -3,10 +3,15 @@
 //
 // v2 flexible   v3 users as resources
 
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
-export const deleteAclsApi = { key: 31, name: 'DeleteAcls', minVersion: 1, maxVersion: 3, flexibleFrom: 2 } as const
+export const deleteAclsApi = {
+  key: 31, name: 'DeleteAcls', minVersion: 1, maxVersion: 3, flexibleFrom: 2,
+  write: writeDeleteAclsRequest, read: readDeleteAclsResponse,
+} as const
+export const deleteAclsCodec = /* @__PURE__ */ codecOf(deleteAclsApi, readDeleteAclsRequest, writeDeleteAclsResponse)
 
 export interface DeleteAclsRequest {
   filters: DeleteAclsFilter[]

@@ -1,16 +1,19 @@
 // Generated from schema/32-describe-configs.schema by scripts/generate-codecs.mjs: change that.
 // DescribeConfigs: the configuration of topics and brokers, and where each value comes from.
 
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const describeConfigsApi = {
-  key: 32,
-  name: 'DescribeConfigs',
-  minVersion: 1,
-  maxVersion: 4,
-  flexibleFrom: 4,
+  key: 32, name: 'DescribeConfigs', minVersion: 1, maxVersion: 4, flexibleFrom: 4,
+  write: writeDescribeConfigsRequest, read: readDescribeConfigsResponse,
 } as const
+export const describeConfigsCodec = /* @__PURE__ */ codecOf(
+  describeConfigsApi,
+  readDescribeConfigsRequest,
+  writeDescribeConfigsResponse,
+)
 
 export interface DescribeConfigsRequest {
   resources: DescribeConfigsResource[]

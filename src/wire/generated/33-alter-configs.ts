@@ -1,10 +1,19 @@
 // Generated from schema/33-alter-configs.schema by scripts/generate-codecs.mjs: change that.
 // AlterConfigs: a resource's whole configuration anew; what is not named goes back to its default.
 
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
-export const alterConfigsApi = { key: 33, name: 'AlterConfigs', minVersion: 0, maxVersion: 2, flexibleFrom: 2 } as const
+export const alterConfigsApi = {
+  key: 33, name: 'AlterConfigs', minVersion: 0, maxVersion: 2, flexibleFrom: 2,
+  write: writeAlterConfigsRequest, read: readAlterConfigsResponse,
+} as const
+export const alterConfigsCodec = /* @__PURE__ */ codecOf(
+  alterConfigsApi,
+  readAlterConfigsRequest,
+  writeAlterConfigsResponse,
+)
 
 export interface AlterConfigsRequest {
   resources: AlterConfigsResource[]

@@ -4,16 +4,19 @@
 // v2 flexible   v3 one error for all   v4 total and usable bytes   v5 cordoned directories
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const describeLogDirsApi = {
-  key: 35,
-  name: 'DescribeLogDirs',
-  minVersion: 1,
-  maxVersion: 5,
-  flexibleFrom: 2,
+  key: 35, name: 'DescribeLogDirs', minVersion: 1, maxVersion: 5, flexibleFrom: 2,
+  write: writeDescribeLogDirsRequest, read: readDescribeLogDirsResponse,
 } as const
+export const describeLogDirsCodec = /* @__PURE__ */ codecOf(
+  describeLogDirsApi,
+  readDescribeLogDirsRequest,
+  writeDescribeLogDirsResponse,
+)
 
 export interface DescribeLogDirsRequest {
   topics: DescribableLogDirTopic[] | null

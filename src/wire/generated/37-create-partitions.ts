@@ -1,16 +1,19 @@
 // Generated from schema/37-create-partitions.schema by scripts/generate-codecs.mjs: change that.
 // CreatePartitions: raise a topic's partition count.
 
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const createPartitionsApi = {
-  key: 37,
-  name: 'CreatePartitions',
-  minVersion: 0,
-  maxVersion: 3,
-  flexibleFrom: 2,
+  key: 37, name: 'CreatePartitions', minVersion: 0, maxVersion: 3, flexibleFrom: 2,
+  write: writeCreatePartitionsRequest, read: readCreatePartitionsResponse,
 } as const
+export const createPartitionsCodec = /* @__PURE__ */ codecOf(
+  createPartitionsApi,
+  readCreatePartitionsRequest,
+  writeCreatePartitionsResponse,
+)
 
 export interface CreatePartitionsRequest {
   topics: CreatePartitionsTopic[]

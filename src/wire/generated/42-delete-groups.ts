@@ -3,10 +3,19 @@
 //
 // v2 flexible
 
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
-export const deleteGroupsApi = { key: 42, name: 'DeleteGroups', minVersion: 0, maxVersion: 2, flexibleFrom: 2 } as const
+export const deleteGroupsApi = {
+  key: 42, name: 'DeleteGroups', minVersion: 0, maxVersion: 2, flexibleFrom: 2,
+  write: writeDeleteGroupsRequest, read: readDeleteGroupsResponse,
+} as const
+export const deleteGroupsCodec = /* @__PURE__ */ codecOf(
+  deleteGroupsApi,
+  readDeleteGroupsRequest,
+  writeDeleteGroupsResponse,
+)
 
 export interface DeleteGroupsRequest {
   groupsNames: string[]

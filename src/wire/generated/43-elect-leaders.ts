@@ -3,10 +3,19 @@
 //
 // v1 the kind of election   v2 flexible
 
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
-export const electLeadersApi = { key: 43, name: 'ElectLeaders', minVersion: 0, maxVersion: 2, flexibleFrom: 2 } as const
+export const electLeadersApi = {
+  key: 43, name: 'ElectLeaders', minVersion: 0, maxVersion: 2, flexibleFrom: 2,
+  write: writeElectLeadersRequest, read: readElectLeadersResponse,
+} as const
+export const electLeadersCodec = /* @__PURE__ */ codecOf(
+  electLeadersApi,
+  readElectLeadersRequest,
+  writeElectLeadersResponse,
+)
 
 export interface ElectLeadersRequest {
   electionType: number

@@ -1,16 +1,19 @@
 // Generated from schema/44-incremental-alter-configs.schema by scripts/generate-codecs.mjs: change that.
 // IncrementalAlterConfigs: single configs of a resource set, deleted, or a list's items appended and subtracted.
 
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const incrementalAlterConfigsApi = {
-  key: 44,
-  name: 'IncrementalAlterConfigs',
-  minVersion: 0,
-  maxVersion: 1,
-  flexibleFrom: 1,
+  key: 44, name: 'IncrementalAlterConfigs', minVersion: 0, maxVersion: 1, flexibleFrom: 1,
+  write: writeIncrementalAlterConfigsRequest, read: readIncrementalAlterConfigsResponse,
 } as const
+export const incrementalAlterConfigsCodec = /* @__PURE__ */ codecOf(
+  incrementalAlterConfigsApi,
+  readIncrementalAlterConfigsRequest,
+  writeIncrementalAlterConfigsResponse,
+)
 
 export interface IncrementalAlterConfigsRequest {
   resources: IncrementalAlterConfigsResource[]

@@ -1,16 +1,19 @@
 // Generated from schema/45-alter-partition-reassignments.schema by scripts/generate-codecs.mjs: change that.
 // AlterPartitionReassignments: other replicas for partitions, or null to call a change off.
 
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const alterPartitionReassignmentsApi = {
-  key: 45,
-  name: 'AlterPartitionReassignments',
-  minVersion: 0,
-  maxVersion: 1,
-  flexibleFrom: 0,
+  key: 45, name: 'AlterPartitionReassignments', minVersion: 0, maxVersion: 1, flexibleFrom: 0,
+  write: writeAlterPartitionReassignmentsRequest, read: readAlterPartitionReassignmentsResponse,
 } as const
+export const alterPartitionReassignmentsCodec = /* @__PURE__ */ codecOf(
+  alterPartitionReassignmentsApi,
+  readAlterPartitionReassignmentsRequest,
+  writeAlterPartitionReassignmentsResponse,
+)
 
 export interface AlterPartitionReassignmentsRequest {
   timeoutMs: number

@@ -1,16 +1,19 @@
 // Generated from schema/46-list-partition-reassignments.schema by scripts/generate-codecs.mjs: change that.
 // ListPartitionReassignments: partitions whose replicas are changing.
 
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const listPartitionReassignmentsApi = {
-  key: 46,
-  name: 'ListPartitionReassignments',
-  minVersion: 0,
-  maxVersion: 0,
-  flexibleFrom: 0,
+  key: 46, name: 'ListPartitionReassignments', minVersion: 0, maxVersion: 0, flexibleFrom: 0,
+  write: writeListPartitionReassignmentsRequest, read: readListPartitionReassignmentsResponse,
 } as const
+export const listPartitionReassignmentsCodec = /* @__PURE__ */ codecOf(
+  listPartitionReassignmentsApi,
+  readListPartitionReassignmentsRequest,
+  writeListPartitionReassignmentsResponse,
+)
 
 export interface ListPartitionReassignmentsRequest {
   timeoutMs: number

@@ -1,16 +1,19 @@
 // Generated from schema/47-offset-delete.schema by scripts/generate-codecs.mjs: change that.
 // OffsetDelete: committed positions of topics that a group does not consume now.
 
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const offsetDeleteApi = {
-  key: 47,
-  name: 'OffsetDelete',
-  minVersion: 0,
-  maxVersion: 0,
-  flexibleFrom: Infinity,
+  key: 47, name: 'OffsetDelete', minVersion: 0, maxVersion: 0, flexibleFrom: Infinity,
+  write: writeOffsetDeleteRequest, read: readOffsetDeleteResponse,
 } as const
+export const offsetDeleteCodec = /* @__PURE__ */ codecOf(
+  offsetDeleteApi,
+  readOffsetDeleteRequest,
+  writeOffsetDeleteResponse,
+)
 
 export interface OffsetDeleteRequest {
   groupId: string

@@ -3,16 +3,19 @@
 //
 // v1 flexible
 
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const describeClientQuotasApi = {
-  key: 48,
-  name: 'DescribeClientQuotas',
-  minVersion: 0,
-  maxVersion: 1,
-  flexibleFrom: 1,
+  key: 48, name: 'DescribeClientQuotas', minVersion: 0, maxVersion: 1, flexibleFrom: 1,
+  write: writeDescribeClientQuotasRequest, read: readDescribeClientQuotasResponse,
 } as const
+export const describeClientQuotasCodec = /* @__PURE__ */ codecOf(
+  describeClientQuotasApi,
+  readDescribeClientQuotasRequest,
+  writeDescribeClientQuotasResponse,
+)
 
 export interface DescribeClientQuotasRequest {
   components: ComponentData[]

@@ -1,16 +1,19 @@
 // Generated from schema/50-describe-user-scram-credentials.schema by scripts/generate-codecs.mjs: change that.
 // DescribeUserScramCredentials: which users have a SCRAM password, not the passwords.
 
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const describeUserScramCredentialsApi = {
-  key: 50,
-  name: 'DescribeUserScramCredentials',
-  minVersion: 0,
-  maxVersion: 0,
-  flexibleFrom: 0,
+  key: 50, name: 'DescribeUserScramCredentials', minVersion: 0, maxVersion: 0, flexibleFrom: 0,
+  write: writeDescribeUserScramCredentialsRequest, read: readDescribeUserScramCredentialsResponse,
 } as const
+export const describeUserScramCredentialsCodec = /* @__PURE__ */ codecOf(
+  describeUserScramCredentialsApi,
+  readDescribeUserScramCredentialsRequest,
+  writeDescribeUserScramCredentialsResponse,
+)
 
 export interface DescribeUserScramCredentialsRequest {
   users: UserName[] | null

@@ -5,10 +5,15 @@
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
-export const voteApi = { key: 52, name: 'Vote', minVersion: 0, maxVersion: 2, flexibleFrom: 0 } as const
+export const voteApi = {
+  key: 52, name: 'Vote', minVersion: 0, maxVersion: 2, flexibleFrom: 0,
+  write: writeVoteRequest, read: readVoteResponse,
+} as const
+export const voteCodec = /* @__PURE__ */ codecOf(voteApi, readVoteRequest, writeVoteResponse)
 
 export interface VoteRequest {
   clusterId: string | null

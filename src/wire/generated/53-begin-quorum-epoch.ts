@@ -4,16 +4,19 @@
 // v1 flexible, directory ids, and the leader's addresses
 
 import { ZERO_UUID } from '../../model/uuid.ts'
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const beginQuorumEpochApi = {
-  key: 53,
-  name: 'BeginQuorumEpoch',
-  minVersion: 0,
-  maxVersion: 1,
-  flexibleFrom: 1,
+  key: 53, name: 'BeginQuorumEpoch', minVersion: 0, maxVersion: 1, flexibleFrom: 1,
+  write: writeBeginQuorumEpochRequest, read: readBeginQuorumEpochResponse,
 } as const
+export const beginQuorumEpochCodec = /* @__PURE__ */ codecOf(
+  beginQuorumEpochApi,
+  readBeginQuorumEpochRequest,
+  writeBeginQuorumEpochResponse,
+)
 
 export interface BeginQuorumEpochRequest {
   clusterId: string | null

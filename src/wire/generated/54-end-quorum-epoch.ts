@@ -4,16 +4,19 @@
 // v1 flexible, directory ids, and the leader's addresses
 
 import { ZERO_UUID } from '../../model/uuid.ts'
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const endQuorumEpochApi = {
-  key: 54,
-  name: 'EndQuorumEpoch',
-  minVersion: 0,
-  maxVersion: 1,
-  flexibleFrom: 1,
+  key: 54, name: 'EndQuorumEpoch', minVersion: 0, maxVersion: 1, flexibleFrom: 1,
+  write: writeEndQuorumEpochRequest, read: readEndQuorumEpochResponse,
 } as const
+export const endQuorumEpochCodec = /* @__PURE__ */ codecOf(
+  endQuorumEpochApi,
+  readEndQuorumEpochRequest,
+  writeEndQuorumEpochResponse,
+)
 
 export interface EndQuorumEpochRequest {
   clusterId: string | null

@@ -5,16 +5,19 @@
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const describeQuorumApi = {
-  key: 55,
-  name: 'DescribeQuorum',
-  minVersion: 0,
-  maxVersion: 2,
-  flexibleFrom: 0,
+  key: 55, name: 'DescribeQuorum', minVersion: 0, maxVersion: 2, flexibleFrom: 0,
+  write: writeDescribeQuorumRequest, read: readDescribeQuorumResponse,
 } as const
+export const describeQuorumCodec = /* @__PURE__ */ codecOf(
+  describeQuorumApi,
+  readDescribeQuorumRequest,
+  writeDescribeQuorumResponse,
+)
 
 export interface DescribeQuorumRequest {
   topics: DescribedQuorumTopic[]

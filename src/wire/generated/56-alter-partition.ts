@@ -5,16 +5,19 @@
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const alterPartitionApi = {
-  key: 56,
-  name: 'AlterPartition',
-  minVersion: 2,
-  maxVersion: 3,
-  flexibleFrom: 0,
+  key: 56, name: 'AlterPartition', minVersion: 2, maxVersion: 3, flexibleFrom: 0,
+  write: writeAlterPartitionRequest, read: readAlterPartitionResponse,
 } as const
+export const alterPartitionCodec = /* @__PURE__ */ codecOf(
+  alterPartitionApi,
+  readAlterPartitionRequest,
+  writeAlterPartitionResponse,
+)
 
 export interface AlterPartitionRequest {
   brokerId: number

@@ -3,16 +3,19 @@
 //
 // v1 dry runs, and downgrades by kind   v2 one error for all
 
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const updateFeaturesApi = {
-  key: 57,
-  name: 'UpdateFeatures',
-  minVersion: 0,
-  maxVersion: 2,
-  flexibleFrom: 0,
+  key: 57, name: 'UpdateFeatures', minVersion: 0, maxVersion: 2, flexibleFrom: 0,
+  write: writeUpdateFeaturesRequest, read: readUpdateFeaturesResponse,
 } as const
+export const updateFeaturesCodec = /* @__PURE__ */ codecOf(
+  updateFeaturesApi,
+  readUpdateFeaturesRequest,
+  writeUpdateFeaturesResponse,
+)
 
 export interface UpdateFeaturesRequest {
   timeoutMs: number

@@ -1,10 +1,15 @@
 // Generated from schema/58-envelope.schema by scripts/generate-codecs.mjs: change that.
 // Envelope: a broker hands a client's request to the controller, as it came, and says whose it is.
 
+import { codecOf } from '../codec.ts'
 import type { Reader } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
-export const envelopeApi = { key: 58, name: 'Envelope', minVersion: 0, maxVersion: 0, flexibleFrom: 0 } as const
+export const envelopeApi = {
+  key: 58, name: 'Envelope', minVersion: 0, maxVersion: 0, flexibleFrom: 0,
+  write: writeEnvelopeRequest, read: readEnvelopeResponse,
+} as const
+export const envelopeCodec = /* @__PURE__ */ codecOf(envelopeApi, readEnvelopeRequest, writeEnvelopeResponse)
 
 export interface EnvelopeRequest {
   requestData: Uint8Array

@@ -5,16 +5,19 @@
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const fetchSnapshotApi = {
-  key: 59,
-  name: 'FetchSnapshot',
-  minVersion: 0,
-  maxVersion: 1,
-  flexibleFrom: 0,
+  key: 59, name: 'FetchSnapshot', minVersion: 0, maxVersion: 1, flexibleFrom: 0,
+  write: writeFetchSnapshotRequest, read: readFetchSnapshotResponse,
 } as const
+export const fetchSnapshotCodec = /* @__PURE__ */ codecOf(
+  fetchSnapshotApi,
+  readFetchSnapshotRequest,
+  writeFetchSnapshotResponse,
+)
 
 export interface FetchSnapshotRequest {
   clusterId: string | null

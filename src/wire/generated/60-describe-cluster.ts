@@ -1,16 +1,19 @@
 // Generated from schema/60-describe-cluster.schema by scripts/generate-codecs.mjs: change that.
 // DescribeCluster: brokers or controllers, and the cluster's id.
 
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const describeClusterApi = {
-  key: 60,
-  name: 'DescribeCluster',
-  minVersion: 0,
-  maxVersion: 2,
-  flexibleFrom: 0,
+  key: 60, name: 'DescribeCluster', minVersion: 0, maxVersion: 2, flexibleFrom: 0,
+  write: writeDescribeClusterRequest, read: readDescribeClusterResponse,
 } as const
+export const describeClusterCodec = /* @__PURE__ */ codecOf(
+  describeClusterApi,
+  readDescribeClusterRequest,
+  writeDescribeClusterResponse,
+)
 
 export interface DescribeClusterRequest {
   includeClusterAuthorizedOperations: boolean

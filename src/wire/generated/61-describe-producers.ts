@@ -2,16 +2,19 @@
 // DescribeProducers: the idempotent producers that partitions remember, and how far each is.
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const describeProducersApi = {
-  key: 61,
-  name: 'DescribeProducers',
-  minVersion: 0,
-  maxVersion: 0,
-  flexibleFrom: 0,
+  key: 61, name: 'DescribeProducers', minVersion: 0, maxVersion: 0, flexibleFrom: 0,
+  write: writeDescribeProducersRequest, read: readDescribeProducersResponse,
 } as const
+export const describeProducersCodec = /* @__PURE__ */ codecOf(
+  describeProducersApi,
+  readDescribeProducersRequest,
+  writeDescribeProducersResponse,
+)
 
 export interface DescribeProducersRequest {
   topics: TopicRequest[]

@@ -7,16 +7,19 @@
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const brokerRegistrationApi = {
-  key: 62,
-  name: 'BrokerRegistration',
-  minVersion: 0,
-  maxVersion: 4,
-  flexibleFrom: 0,
+  key: 62, name: 'BrokerRegistration', minVersion: 0, maxVersion: 4, flexibleFrom: 0,
+  write: writeBrokerRegistrationRequest, read: readBrokerRegistrationResponse,
 } as const
+export const brokerRegistrationCodec = /* @__PURE__ */ codecOf(
+  brokerRegistrationApi,
+  readBrokerRegistrationRequest,
+  writeBrokerRegistrationResponse,
+)
 
 export interface BrokerRegistrationRequest {
   brokerId: number

@@ -4,16 +4,19 @@
 // v1 log directories that have failed   v2 log directories that take no new partitions
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
+import { codecOf } from '../codec.ts'
 import type { Reader } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const brokerHeartbeatApi = {
-  key: 63,
-  name: 'BrokerHeartbeat',
-  minVersion: 0,
-  maxVersion: 2,
-  flexibleFrom: 0,
+  key: 63, name: 'BrokerHeartbeat', minVersion: 0, maxVersion: 2, flexibleFrom: 0,
+  write: writeBrokerHeartbeatRequest, read: readBrokerHeartbeatResponse,
 } as const
+export const brokerHeartbeatCodec = /* @__PURE__ */ codecOf(
+  brokerHeartbeatApi,
+  readBrokerHeartbeatRequest,
+  writeBrokerHeartbeatResponse,
+)
 
 export interface BrokerHeartbeatRequest {
   brokerId: number

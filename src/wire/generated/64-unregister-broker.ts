@@ -1,16 +1,19 @@
 // Generated from schema/64-unregister-broker.schema by scripts/generate-codecs.mjs: change that.
 // UnregisterBroker: forgets a broker that will not come back.
 
+import { codecOf } from '../codec.ts'
 import type { Reader } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const unregisterBrokerApi = {
-  key: 64,
-  name: 'UnregisterBroker',
-  minVersion: 0,
-  maxVersion: 0,
-  flexibleFrom: 0,
+  key: 64, name: 'UnregisterBroker', minVersion: 0, maxVersion: 0, flexibleFrom: 0,
+  write: writeUnregisterBrokerRequest, read: readUnregisterBrokerResponse,
 } as const
+export const unregisterBrokerCodec = /* @__PURE__ */ codecOf(
+  unregisterBrokerApi,
+  readUnregisterBrokerRequest,
+  writeUnregisterBrokerResponse,
+)
 
 export interface UnregisterBrokerRequest {
   brokerId: number

@@ -2,16 +2,19 @@
 // DescribeTransactions: the state of transactions, and the partitions that have no marker yet.
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const describeTransactionsApi = {
-  key: 65,
-  name: 'DescribeTransactions',
-  minVersion: 0,
-  maxVersion: 0,
-  flexibleFrom: 0,
+  key: 65, name: 'DescribeTransactions', minVersion: 0, maxVersion: 0, flexibleFrom: 0,
+  write: writeDescribeTransactionsRequest, read: readDescribeTransactionsResponse,
 } as const
+export const describeTransactionsCodec = /* @__PURE__ */ codecOf(
+  describeTransactionsApi,
+  readDescribeTransactionsRequest,
+  writeDescribeTransactionsResponse,
+)
 
 export interface DescribeTransactionsRequest {
   transactionalIds: string[]

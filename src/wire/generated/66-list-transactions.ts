@@ -4,16 +4,19 @@
 // v1 by age   v2 by a pattern of their ids
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const listTransactionsApi = {
-  key: 66,
-  name: 'ListTransactions',
-  minVersion: 0,
-  maxVersion: 2,
-  flexibleFrom: 0,
+  key: 66, name: 'ListTransactions', minVersion: 0, maxVersion: 2, flexibleFrom: 0,
+  write: writeListTransactionsRequest, read: readListTransactionsResponse,
 } as const
+export const listTransactionsCodec = /* @__PURE__ */ codecOf(
+  listTransactionsApi,
+  readListTransactionsRequest,
+  writeListTransactionsResponse,
+)
 
 export interface ListTransactionsRequest {
   stateFilters: string[]

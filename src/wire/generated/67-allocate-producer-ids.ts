@@ -2,16 +2,19 @@
 // AllocateProducerIds: a broker takes a block of ids for its producers.
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
+import { codecOf } from '../codec.ts'
 import type { Reader } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const allocateProducerIdsApi = {
-  key: 67,
-  name: 'AllocateProducerIds',
-  minVersion: 0,
-  maxVersion: 0,
-  flexibleFrom: 0,
+  key: 67, name: 'AllocateProducerIds', minVersion: 0, maxVersion: 0, flexibleFrom: 0,
+  write: writeAllocateProducerIdsRequest, read: readAllocateProducerIdsResponse,
 } as const
+export const allocateProducerIdsCodec = /* @__PURE__ */ codecOf(
+  allocateProducerIdsApi,
+  readAllocateProducerIdsRequest,
+  writeAllocateProducerIdsResponse,
+)
 
 export interface AllocateProducerIdsRequest {
   brokerId: number

@@ -2,16 +2,19 @@
 // ControllerRegistration: a controller that starts tells the active one who it is.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const controllerRegistrationApi = {
-  key: 70,
-  name: 'ControllerRegistration',
-  minVersion: 0,
-  maxVersion: 0,
-  flexibleFrom: 0,
+  key: 70, name: 'ControllerRegistration', minVersion: 0, maxVersion: 0, flexibleFrom: 0,
+  write: writeControllerRegistrationRequest, read: readControllerRegistrationResponse,
 } as const
+export const controllerRegistrationCodec = /* @__PURE__ */ codecOf(
+  controllerRegistrationApi,
+  readControllerRegistrationRequest,
+  writeControllerRegistrationResponse,
+)
 
 export interface ControllerRegistrationRequest {
   controllerId: number

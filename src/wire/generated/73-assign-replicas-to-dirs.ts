@@ -3,16 +3,19 @@
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const assignReplicasToDirsApi = {
-  key: 73,
-  name: 'AssignReplicasToDirs',
-  minVersion: 0,
-  maxVersion: 0,
-  flexibleFrom: 0,
+  key: 73, name: 'AssignReplicasToDirs', minVersion: 0, maxVersion: 0, flexibleFrom: 0,
+  write: writeAssignReplicasToDirsRequest, read: readAssignReplicasToDirsResponse,
 } as const
+export const assignReplicasToDirsCodec = /* @__PURE__ */ codecOf(
+  assignReplicasToDirsApi,
+  readAssignReplicasToDirsRequest,
+  writeAssignReplicasToDirsResponse,
+)
 
 export interface AssignReplicasToDirsRequest {
   brokerId: number

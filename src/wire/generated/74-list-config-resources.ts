@@ -3,16 +3,19 @@
 //
 // v0 client metrics subscriptions only
 
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const listConfigResourcesApi = {
-  key: 74,
-  name: 'ListConfigResources',
-  minVersion: 0,
-  maxVersion: 1,
-  flexibleFrom: 0,
+  key: 74, name: 'ListConfigResources', minVersion: 0, maxVersion: 1, flexibleFrom: 0,
+  write: writeListConfigResourcesRequest, read: readListConfigResourcesResponse,
 } as const
+export const listConfigResourcesCodec = /* @__PURE__ */ codecOf(
+  listConfigResourcesApi,
+  readListConfigResourcesRequest,
+  writeListConfigResourcesResponse,
+)
 
 export interface ListConfigResourcesRequest {
   resourceTypes: number[]

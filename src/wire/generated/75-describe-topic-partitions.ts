@@ -2,16 +2,19 @@
 // DescribeTopicPartitions: topics and their partitions, so many an answer; the cursor says where the next goes on.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const describeTopicPartitionsApi = {
-  key: 75,
-  name: 'DescribeTopicPartitions',
-  minVersion: 0,
-  maxVersion: 0,
-  flexibleFrom: 0,
+  key: 75, name: 'DescribeTopicPartitions', minVersion: 0, maxVersion: 0, flexibleFrom: 0,
+  write: writeDescribeTopicPartitionsRequest, read: readDescribeTopicPartitionsResponse,
 } as const
+export const describeTopicPartitionsCodec = /* @__PURE__ */ codecOf(
+  describeTopicPartitionsApi,
+  readDescribeTopicPartitionsRequest,
+  writeDescribeTopicPartitionsResponse,
+)
 
 export interface DescribeTopicPartitionsRequest {
   topics: TopicRequest[]

@@ -4,10 +4,19 @@
 // v1 answered before the change is committed, if asked so
 
 import { ZERO_UUID } from '../../model/uuid.ts'
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
-export const addRaftVoterApi = { key: 80, name: 'AddRaftVoter', minVersion: 0, maxVersion: 1, flexibleFrom: 0 } as const
+export const addRaftVoterApi = {
+  key: 80, name: 'AddRaftVoter', minVersion: 0, maxVersion: 1, flexibleFrom: 0,
+  write: writeAddRaftVoterRequest, read: readAddRaftVoterResponse,
+} as const
+export const addRaftVoterCodec = /* @__PURE__ */ codecOf(
+  addRaftVoterApi,
+  readAddRaftVoterRequest,
+  writeAddRaftVoterResponse,
+)
 
 export interface AddRaftVoterRequest {
   clusterId: string | null

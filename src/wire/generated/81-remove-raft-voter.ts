@@ -2,16 +2,19 @@
 // RemoveRaftVoter: removes a voter from the quorum.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
+import { codecOf } from '../codec.ts'
 import type { Reader } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const removeRaftVoterApi = {
-  key: 81,
-  name: 'RemoveRaftVoter',
-  minVersion: 0,
-  maxVersion: 0,
-  flexibleFrom: 0,
+  key: 81, name: 'RemoveRaftVoter', minVersion: 0, maxVersion: 0, flexibleFrom: 0,
+  write: writeRemoveRaftVoterRequest, read: readRemoveRaftVoterResponse,
 } as const
+export const removeRaftVoterCodec = /* @__PURE__ */ codecOf(
+  removeRaftVoterApi,
+  readRemoveRaftVoterRequest,
+  writeRemoveRaftVoterResponse,
+)
 
 export interface RemoveRaftVoterRequest {
   clusterId: string | null

@@ -2,16 +2,19 @@
 // UpdateRaftVoter: a voter tells the leader its addresses and the versions that it can work with.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
+import { codecOf } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const updateRaftVoterApi = {
-  key: 82,
-  name: 'UpdateRaftVoter',
-  minVersion: 0,
-  maxVersion: 0,
-  flexibleFrom: 0,
+  key: 82, name: 'UpdateRaftVoter', minVersion: 0, maxVersion: 0, flexibleFrom: 0,
+  write: writeUpdateRaftVoterRequest, read: readUpdateRaftVoterResponse,
 } as const
+export const updateRaftVoterCodec = /* @__PURE__ */ codecOf(
+  updateRaftVoterApi,
+  readUpdateRaftVoterRequest,
+  writeUpdateRaftVoterResponse,
+)
 
 export interface UpdateRaftVoterRequest {
   clusterId: string | null

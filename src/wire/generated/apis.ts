@@ -1,69 +1,6 @@
 // Generated from all of schema/*.schema by scripts/generate-codecs.mjs: change those.
 //
-// Which APIs there are, and which header stands before them.
-
-import { produceApi } from './00-produce.ts'
-import { fetchApi } from './01-fetch.ts'
-import { listOffsetsApi } from './02-list-offsets.ts'
-import { metadataApi } from './03-metadata.ts'
-import { offsetCommitApi } from './08-offset-commit.ts'
-import { offsetFetchApi } from './09-offset-fetch.ts'
-import { findCoordinatorApi } from './10-find-coordinator.ts'
-import { joinGroupApi } from './11-join-group.ts'
-import { heartbeatApi } from './12-heartbeat.ts'
-import { leaveGroupApi } from './13-leave-group.ts'
-import { syncGroupApi } from './14-sync-group.ts'
-import { describeGroupsApi } from './15-describe-groups.ts'
-import { listGroupsApi } from './16-list-groups.ts'
-import { apiVersionsApi } from './18-api-versions.ts'
-import { createTopicsApi } from './19-create-topics.ts'
-import { deleteTopicsApi } from './20-delete-topics.ts'
-import { deleteRecordsApi } from './21-delete-records.ts'
-import { initProducerIdApi } from './22-init-producer-id.ts'
-import { offsetForLeaderEpochApi } from './23-offset-for-leader-epoch.ts'
-import { addPartitionsToTxnApi } from './24-add-partitions-to-txn.ts'
-import { addOffsetsToTxnApi } from './25-add-offsets-to-txn.ts'
-import { endTxnApi } from './26-end-txn.ts'
-import { writeTxnMarkersApi } from './27-write-txn-markers.ts'
-import { txnOffsetCommitApi } from './28-txn-offset-commit.ts'
-import { describeAclsApi } from './29-describe-acls.ts'
-import { createAclsApi } from './30-create-acls.ts'
-import { deleteAclsApi } from './31-delete-acls.ts'
-import { describeConfigsApi } from './32-describe-configs.ts'
-import { alterConfigsApi } from './33-alter-configs.ts'
-import { describeLogDirsApi } from './35-describe-log-dirs.ts'
-import { createPartitionsApi } from './37-create-partitions.ts'
-import { deleteGroupsApi } from './42-delete-groups.ts'
-import { electLeadersApi } from './43-elect-leaders.ts'
-import { incrementalAlterConfigsApi } from './44-incremental-alter-configs.ts'
-import { alterPartitionReassignmentsApi } from './45-alter-partition-reassignments.ts'
-import { listPartitionReassignmentsApi } from './46-list-partition-reassignments.ts'
-import { offsetDeleteApi } from './47-offset-delete.ts'
-import { describeClientQuotasApi } from './48-describe-client-quotas.ts'
-import { describeUserScramCredentialsApi } from './50-describe-user-scram-credentials.ts'
-import { voteApi } from './52-vote.ts'
-import { beginQuorumEpochApi } from './53-begin-quorum-epoch.ts'
-import { endQuorumEpochApi } from './54-end-quorum-epoch.ts'
-import { describeQuorumApi } from './55-describe-quorum.ts'
-import { alterPartitionApi } from './56-alter-partition.ts'
-import { updateFeaturesApi } from './57-update-features.ts'
-import { envelopeApi } from './58-envelope.ts'
-import { fetchSnapshotApi } from './59-fetch-snapshot.ts'
-import { describeClusterApi } from './60-describe-cluster.ts'
-import { describeProducersApi } from './61-describe-producers.ts'
-import { brokerRegistrationApi } from './62-broker-registration.ts'
-import { brokerHeartbeatApi } from './63-broker-heartbeat.ts'
-import { unregisterBrokerApi } from './64-unregister-broker.ts'
-import { describeTransactionsApi } from './65-describe-transactions.ts'
-import { listTransactionsApi } from './66-list-transactions.ts'
-import { allocateProducerIdsApi } from './67-allocate-producer-ids.ts'
-import { controllerRegistrationApi } from './70-controller-registration.ts'
-import { assignReplicasToDirsApi } from './73-assign-replicas-to-dirs.ts'
-import { listConfigResourcesApi } from './74-list-config-resources.ts'
-import { describeTopicPartitionsApi } from './75-describe-topic-partitions.ts'
-import { addRaftVoterApi } from './80-add-raft-voter.ts'
-import { removeRaftVoterApi } from './81-remove-raft-voter.ts'
-import { updateRaftVoterApi } from './82-update-raft-voter.ts'
+// Every API and its header versions. This file imports no codec, so that a bundle holds only the codecs that it uses.
 
 /** An API of the protocol. */
 export interface Api {
@@ -80,68 +17,68 @@ export interface Api {
 }
 
 export const apis: readonly Api[] = [
-  produceApi,
-  fetchApi,
-  listOffsetsApi,
-  metadataApi,
-  offsetCommitApi,
-  offsetFetchApi,
-  findCoordinatorApi,
-  joinGroupApi,
-  heartbeatApi,
-  leaveGroupApi,
-  syncGroupApi,
-  describeGroupsApi,
-  listGroupsApi,
-  apiVersionsApi,
-  createTopicsApi,
-  deleteTopicsApi,
-  deleteRecordsApi,
-  initProducerIdApi,
-  offsetForLeaderEpochApi,
-  addPartitionsToTxnApi,
-  addOffsetsToTxnApi,
-  endTxnApi,
-  writeTxnMarkersApi,
-  txnOffsetCommitApi,
-  describeAclsApi,
-  createAclsApi,
-  deleteAclsApi,
-  describeConfigsApi,
-  alterConfigsApi,
-  describeLogDirsApi,
-  createPartitionsApi,
-  deleteGroupsApi,
-  electLeadersApi,
-  incrementalAlterConfigsApi,
-  alterPartitionReassignmentsApi,
-  listPartitionReassignmentsApi,
-  offsetDeleteApi,
-  describeClientQuotasApi,
-  describeUserScramCredentialsApi,
-  voteApi,
-  beginQuorumEpochApi,
-  endQuorumEpochApi,
-  describeQuorumApi,
-  alterPartitionApi,
-  updateFeaturesApi,
-  envelopeApi,
-  fetchSnapshotApi,
-  describeClusterApi,
-  describeProducersApi,
-  brokerRegistrationApi,
-  brokerHeartbeatApi,
-  unregisterBrokerApi,
-  describeTransactionsApi,
-  listTransactionsApi,
-  allocateProducerIdsApi,
-  controllerRegistrationApi,
-  assignReplicasToDirsApi,
-  listConfigResourcesApi,
-  describeTopicPartitionsApi,
-  addRaftVoterApi,
-  removeRaftVoterApi,
-  updateRaftVoterApi,
+  { key: 0, name: 'Produce', minVersion: 3, maxVersion: 13, flexibleFrom: 9 },
+  { key: 1, name: 'Fetch', minVersion: 4, maxVersion: 18, flexibleFrom: 12 },
+  { key: 2, name: 'ListOffsets', minVersion: 1, maxVersion: 11, flexibleFrom: 6 },
+  { key: 3, name: 'Metadata', minVersion: 0, maxVersion: 13, flexibleFrom: 9 },
+  { key: 8, name: 'OffsetCommit', minVersion: 2, maxVersion: 10, flexibleFrom: 8 },
+  { key: 9, name: 'OffsetFetch', minVersion: 1, maxVersion: 10, flexibleFrom: 6 },
+  { key: 10, name: 'FindCoordinator', minVersion: 0, maxVersion: 6, flexibleFrom: 3 },
+  { key: 11, name: 'JoinGroup', minVersion: 0, maxVersion: 9, flexibleFrom: 6 },
+  { key: 12, name: 'Heartbeat', minVersion: 0, maxVersion: 4, flexibleFrom: 4 },
+  { key: 13, name: 'LeaveGroup', minVersion: 0, maxVersion: 5, flexibleFrom: 4 },
+  { key: 14, name: 'SyncGroup', minVersion: 0, maxVersion: 5, flexibleFrom: 4 },
+  { key: 15, name: 'DescribeGroups', minVersion: 0, maxVersion: 6, flexibleFrom: 5 },
+  { key: 16, name: 'ListGroups', minVersion: 0, maxVersion: 5, flexibleFrom: 3 },
+  { key: 18, name: 'ApiVersions', minVersion: 0, maxVersion: 4, flexibleFrom: 3 },
+  { key: 19, name: 'CreateTopics', minVersion: 2, maxVersion: 7, flexibleFrom: 5 },
+  { key: 20, name: 'DeleteTopics', minVersion: 1, maxVersion: 6, flexibleFrom: 4 },
+  { key: 21, name: 'DeleteRecords', minVersion: 0, maxVersion: 2, flexibleFrom: 2 },
+  { key: 22, name: 'InitProducerId', minVersion: 0, maxVersion: 5, flexibleFrom: 2 },
+  { key: 23, name: 'OffsetForLeaderEpoch', minVersion: 2, maxVersion: 4, flexibleFrom: 4 },
+  { key: 24, name: 'AddPartitionsToTxn', minVersion: 0, maxVersion: 5, flexibleFrom: 3 },
+  { key: 25, name: 'AddOffsetsToTxn', minVersion: 0, maxVersion: 4, flexibleFrom: 3 },
+  { key: 26, name: 'EndTxn', minVersion: 0, maxVersion: 5, flexibleFrom: 3 },
+  { key: 27, name: 'WriteTxnMarkers', minVersion: 1, maxVersion: 2, flexibleFrom: 1 },
+  { key: 28, name: 'TxnOffsetCommit', minVersion: 0, maxVersion: 5, flexibleFrom: 3 },
+  { key: 29, name: 'DescribeAcls', minVersion: 1, maxVersion: 3, flexibleFrom: 2 },
+  { key: 30, name: 'CreateAcls', minVersion: 1, maxVersion: 3, flexibleFrom: 2 },
+  { key: 31, name: 'DeleteAcls', minVersion: 1, maxVersion: 3, flexibleFrom: 2 },
+  { key: 32, name: 'DescribeConfigs', minVersion: 1, maxVersion: 4, flexibleFrom: 4 },
+  { key: 33, name: 'AlterConfigs', minVersion: 0, maxVersion: 2, flexibleFrom: 2 },
+  { key: 35, name: 'DescribeLogDirs', minVersion: 1, maxVersion: 5, flexibleFrom: 2 },
+  { key: 37, name: 'CreatePartitions', minVersion: 0, maxVersion: 3, flexibleFrom: 2 },
+  { key: 42, name: 'DeleteGroups', minVersion: 0, maxVersion: 2, flexibleFrom: 2 },
+  { key: 43, name: 'ElectLeaders', minVersion: 0, maxVersion: 2, flexibleFrom: 2 },
+  { key: 44, name: 'IncrementalAlterConfigs', minVersion: 0, maxVersion: 1, flexibleFrom: 1 },
+  { key: 45, name: 'AlterPartitionReassignments', minVersion: 0, maxVersion: 1, flexibleFrom: 0 },
+  { key: 46, name: 'ListPartitionReassignments', minVersion: 0, maxVersion: 0, flexibleFrom: 0 },
+  { key: 47, name: 'OffsetDelete', minVersion: 0, maxVersion: 0, flexibleFrom: Infinity },
+  { key: 48, name: 'DescribeClientQuotas', minVersion: 0, maxVersion: 1, flexibleFrom: 1 },
+  { key: 50, name: 'DescribeUserScramCredentials', minVersion: 0, maxVersion: 0, flexibleFrom: 0 },
+  { key: 52, name: 'Vote', minVersion: 0, maxVersion: 2, flexibleFrom: 0 },
+  { key: 53, name: 'BeginQuorumEpoch', minVersion: 0, maxVersion: 1, flexibleFrom: 1 },
+  { key: 54, name: 'EndQuorumEpoch', minVersion: 0, maxVersion: 1, flexibleFrom: 1 },
+  { key: 55, name: 'DescribeQuorum', minVersion: 0, maxVersion: 2, flexibleFrom: 0 },
+  { key: 56, name: 'AlterPartition', minVersion: 2, maxVersion: 3, flexibleFrom: 0 },
+  { key: 57, name: 'UpdateFeatures', minVersion: 0, maxVersion: 2, flexibleFrom: 0 },
+  { key: 58, name: 'Envelope', minVersion: 0, maxVersion: 0, flexibleFrom: 0 },
+  { key: 59, name: 'FetchSnapshot', minVersion: 0, maxVersion: 1, flexibleFrom: 0 },
+  { key: 60, name: 'DescribeCluster', minVersion: 0, maxVersion: 2, flexibleFrom: 0 },
+  { key: 61, name: 'DescribeProducers', minVersion: 0, maxVersion: 0, flexibleFrom: 0 },
+  { key: 62, name: 'BrokerRegistration', minVersion: 0, maxVersion: 4, flexibleFrom: 0 },
+  { key: 63, name: 'BrokerHeartbeat', minVersion: 0, maxVersion: 2, flexibleFrom: 0 },
+  { key: 64, name: 'UnregisterBroker', minVersion: 0, maxVersion: 0, flexibleFrom: 0 },
+  { key: 65, name: 'DescribeTransactions', minVersion: 0, maxVersion: 0, flexibleFrom: 0 },
+  { key: 66, name: 'ListTransactions', minVersion: 0, maxVersion: 2, flexibleFrom: 0 },
+  { key: 67, name: 'AllocateProducerIds', minVersion: 0, maxVersion: 0, flexibleFrom: 0 },
+  { key: 70, name: 'ControllerRegistration', minVersion: 0, maxVersion: 0, flexibleFrom: 0 },
+  { key: 73, name: 'AssignReplicasToDirs', minVersion: 0, maxVersion: 0, flexibleFrom: 0 },
+  { key: 74, name: 'ListConfigResources', minVersion: 0, maxVersion: 1, flexibleFrom: 0 },
+  { key: 75, name: 'DescribeTopicPartitions', minVersion: 0, maxVersion: 0, flexibleFrom: 0 },
+  { key: 80, name: 'AddRaftVoter', minVersion: 0, maxVersion: 1, flexibleFrom: 0 },
+  { key: 81, name: 'RemoveRaftVoter', minVersion: 0, maxVersion: 0, flexibleFrom: 0 },
+  { key: 82, name: 'UpdateRaftVoter', minVersion: 0, maxVersion: 0, flexibleFrom: 0 },
 ]
 
 /** By key: the first version with flexible fields and headers; undefined for a key we don't know. */

@@ -1,17 +1,16 @@
 // An application that reads positions of some input and writes records for each in a transaction, as Kafka's clients do: version 1 or 2 of
 // transactions, whichever the cluster and the client know. Several of its processes may run at once: all but the newest are shut out.
 
-import type { CoordinatorCodec } from '../../../src/api/coordinator-calls.ts'
-import { offsetFetchCodec, txnOffsetCommitCodec } from '../../../src/api/group-codecs.ts'
-import {
-  addOffsetsToTxnCodec,
-  addPartitionsToTxnCodec,
-  endTxnCodec,
-  initProducerIdCodec,
-} from '../../../src/api/transaction-codecs.ts'
 import { ErrorCode } from '../../../src/model/error-codes.ts'
 import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../../src/model/ids.ts'
 import { standIn } from '../../../src/native/stand-in/stand-in.ts'
+import type { Codec } from '../../../src/wire/codec.ts'
+import { offsetFetchCodec } from '../../../src/wire/generated/09-offset-fetch.ts'
+import { initProducerIdCodec } from '../../../src/wire/generated/22-init-producer-id.ts'
+import { addPartitionsToTxnCodec } from '../../../src/wire/generated/24-add-partitions-to-txn.ts'
+import { addOffsetsToTxnCodec } from '../../../src/wire/generated/25-add-offsets-to-txn.ts'
+import { endTxnCodec } from '../../../src/wire/generated/26-end-txn.ts'
+import { txnOffsetCommitCodec } from '../../../src/wire/generated/28-txn-offset-commit.ts'
 import { TRANSACTIONAL } from '../../../src/wire/record-batch.ts'
 import { RecordBatchBuilder } from '../../../src/wire/record-batch-builder.ts'
 import type { Random } from '../../kit/random.ts'
@@ -79,7 +78,7 @@ export interface ApplicationHost {
   request<Request, Response>(
     topic: string,
     id: string,
-    codec: CoordinatorCodec<Request, Response>,
+    codec: Codec<Request, Response>,
     version: number,
     request: Request,
     onAnswer: (response: Response | null) => void,
@@ -321,7 +320,7 @@ export class Process {
   /** Asks until the answer is no passing error. */
   async #until<Request, Response>(
     topic: string,
-    codec: CoordinatorCodec<Request, Response>,
+    codec: Codec<Request, Response>,
     version: number,
     request: Request,
     errorOf: (response: Response) => number,
@@ -338,7 +337,7 @@ export class Process {
 
   #ask<Request, Response>(
     topic: string,
-    codec: CoordinatorCodec<Request, Response>,
+    codec: Codec<Request, Response>,
     version: number,
     request: Request,
   ): Promise<Response | null> {

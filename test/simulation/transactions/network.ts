@@ -93,10 +93,10 @@ export class Network {
       const broker = this.#host.brokers[to - 1]
       broker?.enter(async () => {
         const api = apis.get(apiKey)!
-        const asked = api.read(this.readerOf(message), apiVersion)
+        const asked = api.readRequest(this.readerOf(message), apiVersion)
         if (isLate() || !isThere()) this.#host.onLate(asked)
         const response = await broker.node!.serve(apiKey, apiVersion, asked)
-        answer(write((writer) => api.write(writer, apiVersion, response)))
+        answer(write((writer) => api.writeResponse(writer, apiVersion, response)))
       })
     }
     this.carry(from, to, serve, onAnswer)

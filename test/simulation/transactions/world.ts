@@ -1,13 +1,14 @@
 // Transactions under faults: coordinators, leaders of partitions, groups and their clients. Brokers crash and stand still, partitions move,
 // messages come late or not at all, and clients change from one version of transactions to the other. The same seed gives the same history.
 
-import { type CoordinatorCodec, coordinatorPartition } from '../../../src/api/coordinator-calls.ts'
-import { offsetFetchCodec } from '../../../src/api/group-codecs.ts'
+import { coordinatorPartition } from '../../../src/api/coordinator-calls.ts'
 import { stateRecord } from '../../../src/coordinator/transactions/transaction-records.ts'
 import { unusedState, withProducer } from '../../../src/coordinator/transactions/transaction-state.ts'
 import { nextTurn } from '../../../src/lib/timers.ts'
 import { NO_BROKER, OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../../src/model/ids.ts'
 import { standIn } from '../../../src/native/stand-in/stand-in.ts'
+import type { Codec } from '../../../src/wire/codec.ts'
+import { offsetFetchCodec } from '../../../src/wire/generated/09-offset-fetch.ts'
 import { RecordBatchBuilder } from '../../../src/wire/record-batch-builder.ts'
 import { Random } from '../../kit/random.ts'
 import { Agenda } from '../agenda.ts'
@@ -166,7 +167,7 @@ export class World implements Surroundings, NetworkHost, ApplicationHost, Reader
   request<Request, Response>(
     topic: string,
     id: string,
-    codec: CoordinatorCodec<Request, Response>,
+    codec: Codec<Request, Response>,
     version: number,
     request: Request,
     onAnswer: (response: Response | null) => void,
