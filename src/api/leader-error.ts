@@ -1,5 +1,5 @@
 // Says why this node can't answer for a partition: it does not exist, another node leads it, or the client's metadata is of another
-// leader epoch. The last check is the log's own: see `log/log-progress.ts:checkLeaderEpoch`.
+// leader epoch. The last check is the partition's: see `replication/partition.ts:checkLeaderEpoch`.
 import type { PartitionImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { ShardContext } from './define-api.ts'

@@ -306,8 +306,8 @@ export class Journal {
     let count = 0
     let batch = this.#groupFirst
     for (let i = 0; i < this.#groupCount; i++) {
-      const { leads, leader } = batch!.log
-      if (leads && !leader.isAlone) count++
+      const { partition } = batch!.log
+      if (partition.isLeader && !partition.isAlone) count++
       batch = batch!.next
     }
     return count

@@ -226,7 +226,7 @@ export class PartitionLog extends LogProgress {
    * record. False if its beginning is known.
    */
   beginEpoch(): boolean {
-    const { leaderEpoch } = this
+    const { leaderEpoch } = this.partition
     if (leaderEpoch <= this.leaderEpochs.latest()) return false
     // A log without records has no row, and needs none.
     if (this.endOffset > 0) this.beforeRowChange()
@@ -305,7 +305,7 @@ export class PartitionLog extends LogProgress {
     assert(offset > endOffset && drainedOffset === endOffset, 'only what is gone is skipped', { offset, endOffset })
     this.advanceEnd(offset)
     this.advanceDurable(offset)
-    this.leader.learnCommitted(offset)
+    this.partition.learnCommitted(offset)
     this.commit()
     // Its file may be there, be it empty: it goes with what is obsolete.
     this.active.seal()
@@ -416,7 +416,7 @@ export class PartitionLog extends LogProgress {
     const gone = this.#list.takeAll()
     this.endAt(offset)
     // The records that are missing before were committed, and deleted.
-    this.leader.learnCommitted(offset)
+    this.partition.learnCommitted(offset)
     this.beginAt(offset)
     this.cleanOffset = Math.min(this.cleanOffset, offset)
     this.leaderEpochs.truncateFrom(0)

@@ -16,7 +16,7 @@ export function expiredCount(log: PartitionLog, timeMs: number): number {
   const { config, segments } = log
   let count = 0
   while (count + 1 < segments.length && segments[count + 1]!.baseOffset <= log.logStartOffset) count++
-  if (!config.cleanupPolicy.delete || !log.leads) return count
+  if (!config.cleanupPolicy.delete || !log.partition.isLeader) return count
   if (config.retentionBytes !== Number.POSITIVE_INFINITY) count = expiredBySize(log, count)
   if (config.retentionMs === Number.POSITIVE_INFINITY) return count
   while (mayGo(log, count) && timeMs - dateOf(segments[count]!) > config.retentionMs) count++
@@ -26,7 +26,13 @@ export function expiredCount(log: PartitionLog, timeMs: number): number {
 /** The next segment after the `count` that go, if its age decides and has to be found out first; else null. */
 export function undatedSegment(log: PartitionLog, count: number): Segment | null {
   const { cleanupPolicy, retentionMs } = log.config
-  if (!cleanupPolicy.delete || !log.leads || retentionMs === Number.POSITIVE_INFINITY || !mayGo(log, count)) return null
+  if (
+    !cleanupPolicy.delete ||
+    !log.partition.isLeader ||
+    retentionMs === Number.POSITIVE_INFINITY ||
+    !mayGo(log, count)
+  )
+    return null
   const segment = log.segments[count]!
   return dateOf(segment) === Number.POSITIVE_INFINITY ? segment : null
 }

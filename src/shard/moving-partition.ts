@@ -85,6 +85,6 @@ export class MovingPartition {
 }
 
 /** Every producer is answered, and the other replicas have what was answered without them. */
-function isSettled({ waits, inSync, highWatermark, endOffset }: PartitionLog): boolean {
-  return waits.appends === 0 && (inSync === null || highWatermark === endOffset)
+function isSettled({ waits, partition, highWatermark, endOffset }: PartitionLog): boolean {
+  return waits.appends === 0 && (partition.isr === null || highWatermark === endOffset)
 }

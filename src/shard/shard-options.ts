@@ -2,7 +2,7 @@
 
 import type { Arena, ArenaView } from '../memory/arena.ts'
 import type { Native } from '../native/contract.ts'
-import type { IsrChange } from '../replication/in-sync.ts'
+import type { IsrChange } from '../replication/isr-tracker.ts'
 import type { OffsetChange, PartitionOffset } from '../storage/disk/offset-checkpoint.ts'
 import type { ShardDirectories } from '../storage/disk/shard-directory.ts'
 import type { UpkeepSetup } from '../upkeep/upkeep.ts'

@@ -19,10 +19,9 @@ import { RESOURCE_BROKER, RESOURCE_TOPIC } from '../metadata/configs.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import type { ImageListener } from '../metadata/listener.ts'
 import { serverPropertyOf } from '../metadata/topic-defaults.ts'
-import type { PartitionImage, TopicImage } from '../metadata/topics.ts'
+import type { TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { Uuid } from '../model/uuid.ts'
-import type { OtherReplicas } from '../replication/in-sync.ts'
 import type { InternTable } from '../wire/intern.ts'
 import type { RowChanges } from './checkpoint/row-changes.ts'
 import type { FileChanges } from './disk/file-changes.ts'
@@ -30,21 +29,16 @@ import type { LogDirectories } from './disk/log-directories.ts'
 import type { OffsetChange } from './disk/offset-checkpoint.ts'
 import { maySleep, type SleepingLogs } from './recovery/sleeping-logs.ts'
 import { LogRemovals } from './removal/log-removals.ts'
-import type { PartitionRoute, Routes } from './routes.ts'
+import { ReplicaRoles, type ReplicaRolesOptions } from './replica-roles.ts'
+import type { PartitionRoute } from './routes.ts'
 import type { UnknownPartition } from './unknown-partition.ts'
 import type { DirectWrites } from './write/direct-writes.ts'
 import type { Drainer } from './write/drainer.ts'
 
-const NO_OTHERS: OtherReplicas = { all: [], inSync: [], partitionEpoch: -1 }
-
-export interface LogManagerOptions {
+export interface LogManagerOptions extends ReplicaRolesOptions {
   shardIndex: number
-  nodeId: number
-  /** See `ShardOptions`. */
-  hasFollowers: boolean
   disk: Disk
   image: MetadataImage
-  routes: Routes
   names: InternTable
   topicIds: InternTable
   settings: Settings
@@ -66,10 +60,6 @@ export interface LogManagerOptions {
   checkpoint: () => Promise<void>
   /** A log shall change between journaled and direct, which it can at the next checkpoint. */
   onRouteChanged: () => void
-  /** This node has come to lead the log. */
-  beginEpoch: (log: PartitionLog) => void
-  /** It is known who else is in sync with a log that this node leads. */
-  onLed: (log: PartitionLog) => void
   onFailure: (error: Error) => void
 }
 
@@ -79,6 +69,7 @@ export class LogManager implements ImageListener {
   readonly #compacted = new Set<PartitionLog>()
   readonly #held = new Set<PartitionLog>()
   readonly #removals: LogRemovals
+  readonly #roles: ReplicaRoles
   /** Reads a setting of the broker that may change while it runs. */
   readonly server: ServerProperty
   /** The settings of each topic that exists. */
@@ -95,6 +86,7 @@ export class LogManager implements ImageListener {
     const file: ServerProperty = (name) => settings.given[name as keyof typeof settings.given]
     this.server = serverPropertyOf(image.configs, nodeId, file)
     const { routes } = options
+    this.#roles = new ReplicaRoles(options)
     this.#removals = new LogRemovals({
       ...options,
       hasTopic: (topicId) => routes.topicById(topicId) !== undefined,
@@ -152,7 +144,7 @@ export class LogManager implements ImageListener {
     // row, but it wakes before its topic's settings change, so it does not want to be direct.
     if (log.wantsDirect) log.goDirect()
     // No row needs this epoch: a start, too, has the epoch begin where the log ends.
-    if (this.leads(route)) log.leaderEpochs.assign(log.leaderEpoch, log.endOffset)
+    if (this.leads(route)) log.leaderEpochs.assign(log.partition.leaderEpoch, log.endOffset)
     return log
   }
 
@@ -197,33 +189,7 @@ export class LogManager implements ImageListener {
       log.close(ErrorCode.KafkaStorageError)
       return
     }
-    const { leader, leaderEpoch } = image
-    const isSameTerm = leaderEpoch === log.leaderEpoch
-    log.enterEpoch(leaderEpoch)
-    if (leader !== nodeId) {
-      if (log.leads || !isSameTerm) log.follow()
-    } else if (log.isTruncating) {
-      if (!isSameTerm) this.#leadWhenWhole(log)
-    } else if (isSameTerm) this.#isrCommitted(log, image)
-    else this.#lead(log, image)
-  }
-
-  #lead(log: PartitionLog, image: PartitionImage): void {
-    this.#options.beginEpoch(log)
-    // The records that producers wait for are still in the leader's log.
-    log.lead(log.highWatermark, this.#othersOf(image))
-    this.#options.onLed(log)
-  }
-
-  /** The leader of before has the log cut. Until that is done nobody may get records from here that are about to go. */
-  async #leadWhenWhole(log: PartitionLog): Promise<void> {
-    const { leaderEpoch, identity } = log
-    log.follow()
-    await log.whole()
-    // Metadata may have gone on.
-    if (log.isClosed || log.isTruncating || log.leads || log.leaderEpoch !== leaderEpoch) return
-    const { image } = this.#options.routes.topicById(identity.topicId)!
-    this.#lead(log, image.partitions[identity.partition]!)
+    this.#roles.onPartitionChanged(log, image)
   }
 
   topicDeleted(topic: TopicImage): void {
@@ -292,19 +258,9 @@ export class LogManager implements ImageListener {
   /** Every replica in sync is known to have had the records before `highWatermark`. */
   open(route: PartitionRoute, state: RecoveredLog, highWatermark: number): PartitionLog {
     const { image, idWords } = route.topic
-    const { hasFollowers, rolls, rows, sleeping } = this.#options
-    const replicated = image.partitions[route.partition]!
+    const { rolls, rows, sleeping } = this.#options
     const log = new PartitionLog(this.identityOf(route), idWords, this.configOf(image.name), state, rolls, rows)
-    log.enterEpoch(replicated.leaderEpoch)
-    if (hasFollowers && replicated.replicas.length > 1) {
-      // Deleted records were committed.
-      const committedBefore = Math.max(highWatermark, state.logStartOffset)
-      if (replicated.leader !== this.#options.nodeId) log.follow(committedBefore)
-      else {
-        log.lead(committedBefore, this.#othersOf(replicated))
-        this.#options.onLed(log)
-      }
-    }
+    this.#roles.onOpened(log, image.partitions[route.partition]!, highWatermark)
     route.log = log
     this.#logs.add(log)
     this.#sort(log)
@@ -395,7 +351,7 @@ export class LogManager implements ImageListener {
       log.configure(config)
       this.#sort(log)
       // Another number of replicas may have to be in sync.
-      if (log.leads) this.#isrCommitted(log, topic!.image.partitions[partition]!)
+      if (log.partition.isLeader) this.#roles.updateIsr(log, topic!.image.partitions[partition]!)
       if (log.isDirect !== log.wantsDirect) isChanged = true
     }
     if (isChanged) this.#options.onRouteChanged()
@@ -413,21 +369,6 @@ export class LogManager implements ImageListener {
     this.#compacted.delete(log)
     this.#held.delete(log)
     this.#removals.add(log)
-  }
-
-  #isrCommitted(log: PartitionLog, image: PartitionImage): void {
-    log.isrCommitted(this.#othersOf(image))
-    this.#options.onLed(log)
-  }
-
-  #othersOf({ replicas, isr, addingReplicas, eligibleLeaderReplicas, partitionEpoch }: PartitionImage): OtherReplicas {
-    const { hasFollowers, nodeId } = this.#options
-    if (!hasFollowers) return NO_OTHERS
-    const isOther = (id: number) => id !== nodeId
-    const others = { all: replicas.filter(isOther), inSync: isr.filter(isOther), partitionEpoch }
-    if (addingReplicas.length === 0) return others
-    const isCopying = (id: number) => !isr.includes(id) && !eligibleLeaderReplicas.includes(id)
-    return { ...others, copying: addingReplicas.filter(isCopying) }
   }
 
   #beginEpoch(log: PartitionLog): void {

@@ -115,12 +115,19 @@ export class LogMoves {
    * leader's records have to be committed. Internal topics stay, since their coordinators cannot move.
    */
   #mayMove(route: PartitionRoute, log: PartitionLog): boolean {
-    const { isClosed, isTruncating, inSync, leads, highWatermark, endOffset } = log
+    const { isClosed, isTruncating, highWatermark, endOffset } = log
+    const { isr, isLeader } = log.partition
     const { leaderEpoch, partitionEpoch, replicas } = route.topic.image.partitions[route.partition]!
-    if (route.topic.isInternal || isClosed || isTruncating || endOffset === 0 || log.leaderEpoch !== leaderEpoch)
+    if (
+      route.topic.isInternal ||
+      isClosed ||
+      isTruncating ||
+      endOffset === 0 ||
+      log.partition.leaderEpoch !== leaderEpoch
+    )
       return false
-    if (leads !== this.#options.manager.leads(route) || (!leads && replicas.length < 2)) return false
-    return inSync === null || (inSync.restsAt(partitionEpoch) && highWatermark === endOffset)
+    if (isLeader !== this.#options.manager.leads(route) || (!isLeader && replicas.length < 2)) return false
+    return isr === null || (isr.restsAt(partitionEpoch) && highWatermark === endOffset)
   }
 
   /** Brings all of the log into synced segments. Nothing is appended meanwhile, and every producer is answered. */

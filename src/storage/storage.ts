@@ -388,7 +388,8 @@ export class Storage {
 
   /** This node has come to lead the log. Makes durable that the leader epoch begins at the log's end. */
   beginEpoch(log: PartitionLog): void {
-    const { leaderEpoch, endOffset } = log
+    const { endOffset } = log
+    const { leaderEpoch } = log.partition
     const isNews = log.beginEpoch()
     // Before there is a journal, the first checkpoint has the epoch.
     if (!isNews || endOffset === 0 || this.#journal === null || this.#isLost) return

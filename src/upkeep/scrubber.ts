@@ -184,9 +184,9 @@ export class Scrubber {
   }
 
   /** Batch by batch, as nothing is known of the blocks. */
-  async #walk({ leaderEpoch, hasGaps }: PartitionLog, segment: Segment, read: DiskFile['read']): Promise<Damage[]> {
+  async #walk({ partition, hasGaps }: PartitionLog, segment: Segment, read: DiskFile['read']): Promise<Damage[]> {
     const { crc32c } = this.#options
-    const order = new BatchOrder(segment.baseOffset, leaderEpoch, hasGaps)
+    const order = new BatchOrder(segment.baseOffset, partition.leaderEpoch, hasGaps)
     const damages: Damage[] = []
     let position = 0
     const end = await forEachBatch({ read }, 0, segment.appendedBytes, {

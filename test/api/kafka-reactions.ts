@@ -63,6 +63,7 @@ export const REACTIONS: readonly Reactions[] = [
       'shard/replica/replica-fetches.ts',
       'shard/fetch/partition-reads.ts',
       'log/log-progress.ts',
+      'replication/partition.ts',
     ],
     grave: ['FencedLeaderEpoch', 'OffsetOutOfRange', 'OffsetMovedToTieredStorage'],
     sent: {
@@ -77,7 +78,7 @@ export const REACTIONS: readonly Reactions[] = [
       'api/23-offset-for-leader-epoch.ts',
       'api/02-list-offsets.ts',
       'api/leader-error.ts',
-      'log/log-progress.ts',
+      'replication/partition.ts',
     ],
     grave: ['FencedLeaderEpoch'],
     sent: { FencedLeaderEpoch: FENCED },

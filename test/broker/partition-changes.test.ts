@@ -6,7 +6,7 @@ import { AlterPartitionManager, type IsrAsker } from '../../src/broker/lifecycle
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { createLog } from '../../src/observe/log.ts'
-import type { IsrAnswer, IsrChange } from '../../src/replication/in-sync.ts'
+import type { IsrAnswer, IsrChange } from '../../src/replication/isr-tracker.ts'
 import type { AlterPartitionRequest, AlterPartitionResponse } from '../../src/wire/generated/56-alter-partition.ts'
 import { partitionChange, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
 

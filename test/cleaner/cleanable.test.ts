@@ -54,9 +54,9 @@ test('from where a pass ended within a segment, and all again if the log is shor
 
 test('not beyond what is decided', () => {
   const log = logOf([100, 200, 300, 50])
-  log.leader.begin(29, [2], 1)
+  log.partition.begin(29, [2], 1)
   expect(cleanable(log, NOW_MS)).toMatchObject({ endOffset: 20, dirtyBytes: 300 })
-  log.leader.begin(9, [2], 1)
+  log.partition.begin(9, [2], 1)
   expect(cleanable(log, NOW_MS)).toBe(null)
 })
 

@@ -134,7 +134,11 @@ class World {
   enqueue(length: number, waits = false): Batch {
     const batch = new Batch()
     const identity = { partition: 5 }
-    batch.log = { topicIdWords: Int32Array.of(1, 2, 3, 4), identity, leads: false } as unknown as PartitionLog
+    batch.log = {
+      topicIdWords: Int32Array.of(1, 2, 3, 4),
+      identity,
+      partition: { isLeader: false },
+    } as unknown as PartitionLog
     batch.offset = this.home + this.used
     batch.length = length
     batch.baseOffset = this.offset
@@ -152,7 +156,11 @@ class World {
   /** A control record: it has no bytes, and its offset is the log's end. */
   enqueueControl(): Batch {
     const batch = new Batch()
-    batch.log = { topicIdWords: Int32Array.of(1, 2, 3, 4), identity: { partition: 5 } } as unknown as PartitionLog
+    batch.log = {
+      topicIdWords: Int32Array.of(1, 2, 3, 4),
+      identity: { partition: 5 },
+      partition: {},
+    } as unknown as PartitionLog
     batch.kind = ENTRY_LOG_START
     batch.baseOffset = this.offset
     batch.nextOffset = this.offset
@@ -559,7 +567,7 @@ test('a group that only waits for followers rings no doorbell, but is looked aft
   const world = await World.open(new FakeDisk(), 7, true)
   const flagsWith = (...batches: { isFollowed: boolean; waitsForWrite?: boolean }[]) => {
     for (const { isFollowed, waitsForWrite } of batches) {
-      Object.assign(world.enqueue(100, waitsForWrite).log, { leads: true, leader: { isAlone: !isFollowed } })
+      Object.assign(world.enqueue(100, waitsForWrite).log, { partition: { isLeader: true, isAlone: !isFollowed } })
     }
     world.journal.pump()
     const { mustLook } = world.journal

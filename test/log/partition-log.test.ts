@@ -41,7 +41,7 @@ function append(log: PartitionLog, length = 100, maxTimestamp = 1000, records = 
   const batch = new Batch()
   batch.length = length
   batch.maxTimestamp = maxTimestamp
-  log.append(batch, records, log.leaderEpoch)
+  log.append(batch, records, log.partition.leaderEpoch)
   return batch
 }
 
@@ -168,7 +168,7 @@ test('offsets have no gap, and durability only grows, up to the end', () => {
     ErrorCode.None,
     ErrorCode.OffsetOutOfRange,
   ])
-  expect([-1, 2, 3, 4].map((epoch) => log.checkLeaderEpoch(epoch))).toEqual([
+  expect([-1, 2, 3, 4].map((epoch) => log.partition.checkLeaderEpoch(epoch))).toEqual([
     ErrorCode.None,
     ErrorCode.FencedLeaderEpoch,
     ErrorCode.None,
@@ -338,7 +338,7 @@ describe('those who await an offset', () => {
     const log = logWith()
     for (let i = 0; i < 4; i++) append(log)
     for (const offset of offsets) log.waits.commits.add(awaits(offset))
-    log.isrCommitted({ all: [2], inSync: [2], partitionEpoch: 1 })
+    log.partition.updateIsr({ all: [2], inSync: [2], partitionEpoch: 1 })
     return log
   }
 
@@ -346,8 +346,8 @@ describe('those who await an offset', () => {
     const log = awaitedLog([2, 4, 4, 6, 8])
     log.advanceDurable(8)
     log.commit()
-    log.replicaFetched(2, 4)
-    log.replicaFetched(2, 5)
+    log.partition.onReplicaFetched(2, 4)
+    log.partition.onReplicaFetched(2, 5)
     log.close(ErrorCode.UnknownTopicOrPartition)
     expect(told).toEqual(['reached 2', 'reached 4', 'reached 4', 'gone 6 3', 'gone 8 3'])
     expect(log.segments.every(({ isGone }) => isGone)).toBe(true)
@@ -370,7 +370,7 @@ describe('those who await an offset', () => {
     log.waits.commits.add(awaits(8))
     expect(told.splice(0)).toEqual(['gone 8 7'])
     log.commit()
-    log.replicaFetched(2, 8)
+    log.partition.onReplicaFetched(2, 8)
     expect(told).toEqual(['reached 6', 'reached 8', 'reached 8'])
     expect(log.waits.commits.isEmpty).toBe(true)
   })
@@ -437,7 +437,7 @@ describe('waiters', () => {
     log.advanceDurable(2)
     log.commit()
     expect([follower.count, consumer.count]).toEqual([1, 1])
-    log.resign()
+    log.partition.makeFollower()
     expect([follower.count, consumer.count]).toEqual([2, 2])
   })
 })
@@ -447,19 +447,19 @@ test('a follower commits what its leaders say, as far as it is durable here', ()
   append(log)
   log.advanceDurable(2)
   log.commit()
-  log.follow()
+  log.partition.makeFollower()
   append(log)
   append(log)
-  log.leaderCommitted(5)
+  log.partition.onLeaderHighWatermark(5)
   expect(log.highWatermark).toBe(2)
   log.advanceDurable(6)
   log.commit()
   expect(log.highWatermark).toBe(5)
   // The next leader has not heard of all that is committed.
-  log.follow()
-  log.leaderCommitted(3)
+  log.partition.makeFollower()
+  log.partition.onLeaderHighWatermark(3)
   expect(log.highWatermark).toBe(5)
-  log.leaderCommitted(9)
+  log.partition.onLeaderHighWatermark(9)
   expect(log.highWatermark).toBe(6)
 })
 
@@ -541,11 +541,11 @@ test('leader epochs: where each ended, and where a follower diverged', () => {
 
 test('a log knows the epoch with which it lost the leadership, and not one in which it only followed', () => {
   const log = logWith()
-  log.follow()
-  expect(log.lostEpoch).toBe(-1)
-  log.enterEpoch(4)
-  log.lead(0, { all: [2], inSync: [2], partitionEpoch: 1 })
-  log.enterEpoch(5)
-  log.follow()
-  expect(log.lostEpoch).toBe(5)
+  log.partition.makeFollower()
+  expect(log.partition.lostEpoch).toBe(-1)
+  log.partition.enterEpoch(4)
+  log.partition.makeLeader(0, { all: [2], inSync: [2], partitionEpoch: 1 })
+  log.partition.enterEpoch(5)
+  log.partition.makeFollower()
+  expect(log.partition.lostEpoch).toBe(5)
 })

@@ -40,20 +40,20 @@ describe('by time', () => {
 
   test('a follower deletes nothing but what its leader has deleted', () => {
     const log = logOf({ retentionMs: 0, retentionBytes: 0 }, FOUR)
-    log.follow()
+    log.partition.makeFollower()
     expect([expiredCount(log, 1e15), undatedSegment(log, 0)]).toEqual([0, null])
   })
 
   test('nothing goes that consumers may not read yet', () => {
     const log = logOf({ retentionMs: 0 }, [[10, 1000]])
-    log.isrCommitted({ all: [2], inSync: [2], partitionEpoch: 1 })
+    log.partition.updateIsr({ all: [2], inSync: [2], partitionEpoch: 1 })
     log.roll()
     append(log, 10, 1000)
     append(log, 10, 1000)
     expect(expiredCount(log, 1e15)).toBe(1)
-    log.replicaFetched(2, 20)
+    log.partition.onReplicaFetched(2, 20)
     expect(expiredCount(log, 1e15)).toBe(1)
-    log.replicaFetched(2, 30)
+    log.partition.onReplicaFetched(2, 30)
     expect(expiredCount(log, 1e15)).toBe(2)
   })
 

@@ -4,9 +4,9 @@ import { LIMITS } from '../../src/config/limits.ts'
 import type { Append } from '../../src/shard/produce/append.ts'
 import { ElectionWaits } from '../../src/shard/produce/election-waits.ts'
 
-const follower = { leads: false, isClosed: false, lostEpoch: -1, leaderEpoch: 3 }
+const follower = (lostEpoch = -1) => ({ isClosed: false, partition: { isLeader: false, lostEpoch, leaderEpoch: 3 } })
 
-function batchFor(log: typeof follower): Append {
+function batchFor(log: ReturnType<typeof follower>): Append {
   return { log } as unknown as Append
 }
 
@@ -18,11 +18,11 @@ function handedOver(waits: ElectionWaits): Append[] {
 
 test('they wait until the node leads, in the order in which they came', () => {
   const waits = new ElectionWaits()
-  const log = { ...follower }
+  const log = follower()
   const batches = [batchFor(log), batchFor(log)]
   for (const batch of batches) expect(waits.keep(batch)).toBe(true)
   expect(handedOver(waits)).toEqual([])
-  log.leads = true
+  log.partition.isLeader = true
   // It must not overtake them.
   batches.push(batchFor(log))
   expect(waits.keep(batches[2]!)).toBe(true)
@@ -36,7 +36,7 @@ test('they wait until the node leads, in the order in which they came', () => {
 
 test('they wait for a moment only', () => {
   const waits = new ElectionWaits()
-  const batch = batchFor({ ...follower })
+  const batch = batchFor(follower())
   waits.keep(batch)
   expect(waits.nextDeadlineMs()).toBe(LIMITS.electionWaitMsMax)
   waits.nowMs = LIMITS.electionWaitMsMax
@@ -45,7 +45,7 @@ test('they wait for a moment only', () => {
 
 test('they do not wait where the leader was until now, or a log is closed', () => {
   const waits = new ElectionWaits()
-  expect(waits.keep(batchFor({ ...follower, lostEpoch: 3 }))).toBe(false)
-  expect(waits.keep(batchFor({ ...follower, isClosed: true }))).toBe(false)
-  expect(waits.keep(batchFor({ ...follower, lostEpoch: 2 }))).toBe(true)
+  expect(waits.keep(batchFor(follower(3)))).toBe(false)
+  expect(waits.keep(batchFor({ ...follower(), isClosed: true }))).toBe(false)
+  expect(waits.keep(batchFor(follower(2)))).toBe(true)
 })

@@ -5,7 +5,7 @@ import { FetchPart } from '../../src/api/fetch-part.ts'
 import type { PartitionLog } from '../../src/log/partition-log.ts'
 import { LOG_END } from '../../src/log/read/commit-limit.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import type { IsrChange } from '../../src/replication/in-sync.ts'
+import type { IsrChange } from '../../src/replication/isr-tracker.ts'
 import type { MetadataRecord, PartitionRecord } from '../../src/wire/generated/metadata-records.ts'
 import { batchOf } from '../kit/batches.ts'
 import { brokerRecord, configRecord, partitionChange, partitionRecord, topicRecord } from '../metadata/records.ts'
@@ -107,7 +107,7 @@ test('a replica that has everything is proposed, counts from then on, and is in 
   play.answer(change!, ErrorCode.None, [1, 2])
   // The same state comes by metadata.
   play.apply(partitionChange(1, 0, { isr: [1, 2] }))
-  expect(log.inSync!.others).toMatchObject({ inSync: [2], partitionEpoch: 1 })
+  expect(log.partition.isr!.others).toMatchObject({ inSync: [2], partitionEpoch: 1 })
   expect(log.highWatermark).toBe(1)
   expect(await play.fetch(2, 2)).toEqual([])
   expect([produced.error(), log.highWatermark]).toEqual([ErrorCode.None, 2])
@@ -120,7 +120,7 @@ test('metadata that is older than the answer does not make the ISR smaller again
   // Metadata has the old state still when a setting changes.
   play.apply(configRecord('t', 'retention.ms', '1000000'))
   await play.write()
-  expect([log.inSync!.others.inSync, log.highWatermark]).toEqual([[2], 0])
+  expect([log.partition.isr!.others.inSync, log.highWatermark]).toEqual([[2], 0])
 })
 
 test('only INELIGIBLE_REPLICA frees the high watermark of a replica that was not let in', async () => {
@@ -148,11 +148,11 @@ test('an answer to the leader of an earlier epoch counts for nothing', async () 
   const { log } = await Play.start({ isr: [1] })
   const [change] = await play.fetch(2, 0)
   play.apply(partitionChange(1, 0, { leader: 2 }))
-  expect(log.inSync).toBe(null)
+  expect(log.partition.isr).toBe(null)
   play.answer(change!, ErrorCode.None, [1, 2])
   play.apply(partitionChange(1, 0, { leader: 1, isr: [1] }))
   play.answer(change!, ErrorCode.None, [1, 2])
-  expect(log.inSync!.others).toMatchObject({ inSync: [], partitionEpoch: 2 })
+  expect(log.partition.isr!.others).toMatchObject({ inSync: [], partitionEpoch: 2 })
 })
 
 test('a broker that restarted, or stops, is not proposed, and no producer waits for it', async () => {
@@ -252,9 +252,9 @@ test('replicas that are on their way to a partition count for min.insync.replica
   }
   play.apply(partitionChange(1, 0, { isr: [1, 2] }))
   play.apply(partitionChange(1, 0, { isr: [1, 2, 3], addingReplicas: [] }))
-  expect([log.inSync!.others.partitionEpoch, log.inSync!.others.copying]).toEqual([3, undefined])
+  expect([log.partition.isr!.others.partitionEpoch, log.partition.isr!.others.copying]).toEqual([3, undefined])
   play.apply(partitionChange(1, 0, { isr: [1] }))
-  expect(log.leader.hasEnoughInSync, 'now two must be in sync').toBe(false)
+  expect(log.partition.hasEnoughInSync, 'now two must be in sync').toBe(false)
 })
 
 test('a new replica that leaves the ISR again may be eligible to lead, so nothing is committed without it', async () => {
@@ -264,10 +264,10 @@ test('a new replica that leaves the ISR again may be eligible to lead, so nothin
   play.answer(joining!, ErrorCode.None, [1, 2])
   // No metadata has come since the reassignment began.
   play.answer({ ...joining!, partitionEpoch: 2 }, ErrorCode.None, [1])
-  expect(log.leader.hasEnoughInSync).toBe(false)
+  expect(log.partition.hasEnoughInSync).toBe(false)
   play.apply(partitionChange(1, 0, { isr: [1, 2] }))
   play.apply(partitionChange(1, 0, { isr: [1], eligibleLeaderReplicas: [2] }))
-  expect(log.leader.hasEnoughInSync).toBe(false)
+  expect(log.partition.hasEnoughInSync).toBe(false)
   // It has registered after a stop that may have lost records.
   play.apply(partitionChange(1, 0, { eligibleLeaderReplicas: [] }))
   expect((await play.write(-1)).error()).toBe(ErrorCode.None)

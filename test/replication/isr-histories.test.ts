@@ -8,7 +8,7 @@ import { LogProgress } from '../../src/log/log-progress.ts'
 import type { PartitionLog } from '../../src/log/partition-log.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import type { IsrAnswer, IsrChange } from '../../src/replication/in-sync.ts'
+import type { IsrAnswer, IsrChange } from '../../src/replication/isr-tracker.ts'
 import type { PartitionFetch } from '../../src/shard/cross-shard/partition-fetch.ts'
 import { IsrChanges } from '../../src/shard/replica/isr-changes.ts'
 import { countReplica } from '../../src/shard/replica/replica-fetches.ts'
@@ -86,7 +86,7 @@ class History {
     this.#image.apply({ offset: 10, epoch: 1, records: [brokerRecord(LEADER)] })
     for (const id of FOLLOWERS) this.#register(id, 0)
     while (this.#metadata.length > 0) this.#metadata.shift()!()
-    this.#log.lead(0, { all: FOLLOWERS, inSync: [], partitionEpoch: 0 })
+    this.#log.partition.makeLeader(0, { all: FOLLOWERS, inSync: [], partitionEpoch: 0 })
   }
 
   run(): void {
@@ -171,7 +171,7 @@ class History {
     const partitionEpoch = ++this.#partitionEpoch
     this.#metadata.push(() => {
       const log = this.#log as unknown as PartitionLog
-      log.isrCommitted({ all: FOLLOWERS, inSync: members.filter((id) => id !== LEADER), partitionEpoch })
+      log.partition.updateIsr({ all: FOLLOWERS, inSync: members.filter((id) => id !== LEADER), partitionEpoch })
       this.#isr.onLed(log)
       this.#isr.onMetadataApplied()
     })

@@ -11,7 +11,7 @@ import { MetadataImage } from '../../src/metadata/image.ts'
 import type { ToControl, ToShard } from '../../src/net/thread-messages.ts'
 import { COUNTER, type CounterName, TotalCounters } from '../../src/observe/counters.ts'
 import { packMetadata } from '../../src/raft/packed-metadata.ts'
-import type { IsrChange } from '../../src/replication/in-sync.ts'
+import type { IsrChange } from '../../src/replication/isr-tracker.ts'
 import { createSharedMemory } from '../../src/shard/shared-memory.ts'
 import { Routes } from '../../src/storage/routes.ts'
 import type {

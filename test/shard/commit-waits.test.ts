@@ -12,13 +12,11 @@ import { SmallNode } from '../simulation/small-node.ts'
 
 /** A log with ten records, of which `highWatermark` are committed. */
 function world(highWatermark: number) {
-  const leader = { isAlone: true }
   const log = {
     highWatermark,
     endOffset: 10,
     isClosed: false,
-    leads: true,
-    leader,
+    partition: { isLeader: true, isAlone: true },
     waits: { consumers: new GrowthWatchers() },
   }
   const told: string[] = []
@@ -58,7 +56,7 @@ test('with all committed nobody waits, and nothing is made', () => {
 test('nobody waits for other replicas, and who waits is let go when they come to decide', async () => {
   const { ask, told, log, commit } = world(7)
   ask()
-  log.leader.isAlone = false
+  log.partition.isAlone = false
   await commit(7)
   expect([told, ask()]).toEqual([['sync', 'tick', 'over at 7'], null])
 })

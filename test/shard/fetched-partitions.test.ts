@@ -12,7 +12,7 @@ const log = {
   endOffset: 10,
   highWatermark: 10,
   logStartOffset: 0,
-  leaderEpoch: 1,
+  partition: { leaderEpoch: 1 },
   lastRecordEpoch: 1,
   waits: { consumers: { isEmpty: true } },
 }

@@ -80,21 +80,21 @@ test.each([
 ])('a consumer reads from %s what every replica in sync has, and no more', async (_where, topic) => {
   await start()
   const log = node.logOf(topic, 0)
-  log.isrCommitted({ all: [2], inSync: [2], partitionEpoch: 1 })
+  log.partition.updateIsr({ all: [2], inSync: [2], partitionEpoch: 1 })
   // One write: where its batches begin in the file has to be looked up.
   await append(topic, 10)
   expect(log.drainedOffset).toBe(topic === 'direct' ? 10 : 0)
   expect([log.highWatermark, await fetch(topic, 0)]).toEqual([0, 0])
   // A follower has to get it all, or it would never be committed.
   expect([await fetch(topic, 0, LOG_END), await fetch(topic, 7, LOG_END)]).toEqual([10, 3])
-  log.replicaFetched(2, 5)
+  log.partition.onReplicaFetched(2, 5)
   expect([await fetch(topic, 0), await fetch(topic, 3), await fetch(topic, 5)]).toEqual([5, 2, 0])
-  log.replicaFetched(2, 9)
+  log.partition.onReplicaFetched(2, 9)
   expect([await fetch(topic, 0), await fetch(topic, 5), await fetch(topic, 9)]).toEqual([9, 4, 0])
   await append(topic, 1)
-  log.replicaFetched(2, 10)
+  log.partition.onReplicaFetched(2, 10)
   expect([await fetch(topic, 5), await fetch(topic, 10)]).toEqual([5, 0])
-  log.isrCommitted({ all: [2], inSync: [], partitionEpoch: 2 })
+  log.partition.updateIsr({ all: [2], inSync: [], partitionEpoch: 2 })
   expect([await fetch(topic, 0), await fetch(topic, 10)]).toEqual([11, 1])
 })
 
@@ -130,14 +130,14 @@ test('a follower that has all is told of the next batch before it is committed, 
   await append('replicated', 1)
   for (let i = 0; i < 5; i++) await node.tick()
   expect(told).toEqual(['follower'])
-  node.logOf('replicated', 0).replicaFetched(2, 1)
+  node.logOf('replicated', 0).partition.onReplicaFetched(2, 1)
   expect(told).toEqual(['follower', 'consumer'])
   for (const part of parts) part.unwatch()
   // The leader has settled anew who is in sync, since this one read.
   const late = watch('changed', LOG_END)
   late.unwatch()
   Object.assign(late, { fetchOffset: 1, changeCount: log.waits.changeCount })
-  log.isrCommitted({ all: [2], inSync: [], partitionEpoch: 7 })
+  log.partition.updateIsr({ all: [2], inSync: [], partitionEpoch: 7 })
   told.length = 0
   fetches.watch(late)
   expect(told).toEqual(['changed'])
@@ -151,13 +151,13 @@ test('after a start, what the last checkpoint knew as committed is, and the rest
   const disk = new FakeDisk()
   await start(disk)
   await append('replicated', 10)
-  node.logOf('replicated', 0).replicaFetched(2, 6)
+  node.logOf('replicated', 0).partition.onReplicaFetched(2, 6)
   await node.close()
   node.discard()
   await start(disk, 2)
   const log = node.logOf('replicated', 0)
   expect([log.endOffset, log.highWatermark, await fetch('replicated', 0)]).toEqual([10, 6, 6])
-  log.replicaFetched(2, 10)
+  log.partition.onReplicaFetched(2, 10)
   expect(await fetch('replicated', 0)).toBe(10)
 })
 
@@ -200,7 +200,7 @@ test('acks=all: a producer waits for another replica as long as it asked to; its
   await node.pass(150)
   await hasty
   expect(told).toEqual(['alone: 0', `hasty: ${ErrorCode.RequestTimedOut}`])
-  log.replicaFetched(2, 2)
+  log.partition.onReplicaFetched(2, 2)
   await patient
   expect([told.at(-1), await fetch('replicated', 0)]).toEqual(['patient: 0', 2])
   // Nothing is left that has to be looked at.
@@ -240,13 +240,13 @@ describe('the metadata says', () => {
     const refusal = ErrorCode.NotLeaderOrFollower
     expect(told.toSorted()).toEqual(['fetch goes on', `group committed: ${refusal}`, `produced: ${refusal}`])
     part.leave()
-    expect(log.checkLeaderEpoch(-1)).toBe(ErrorCode.NotLeaderOrFollower)
+    expect(log.partition.checkLeaderEpoch(-1)).toBe(ErrorCode.NotLeaderOrFollower)
     // What came before the metadata did is refused, too.
     const late = await node.settle(node.append(0, 'replicated', 0, BATCH))
     expect([late.error, log.endOffset]).toEqual([refusal, 2])
     // The other one never had it; later this replica leads again.
     change({ leader: 1 })
-    log.replicaFetched(2, 1)
-    expect([log.highWatermark, log.checkLeaderEpoch(2)]).toEqual([1, ErrorCode.None])
+    log.partition.onReplicaFetched(2, 1)
+    expect([log.highWatermark, log.partition.checkLeaderEpoch(2)]).toEqual([1, ErrorCode.None])
   })
 })

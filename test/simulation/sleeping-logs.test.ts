@@ -191,7 +191,7 @@ test('a log wakes when it loses its leader', async () => {
   const history = await new History().fill()
   const node = await history.start(1)
   history.change(node, partitionChange(1, LAST, { leader: -1 }))
-  expect(node.logOf('logs', LAST).leads).toBe(false)
+  expect(node.logOf('logs', LAST).partition.isLeader).toBe(false)
   expect(sleepersOf(node)).toContain(LAST - 1)
 })
 

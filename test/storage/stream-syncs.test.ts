@@ -17,7 +17,7 @@ function world() {
   const ends: ((failure?: Error) => void)[] = []
   const log = {
     isClosed: false,
-    leads: true,
+    partition: { isLeader: true },
     drainedOffset: 0,
     durableOffset: 0,
     waits: { commits: { isEmpty: false }, consumers: { isEmpty: true } },
@@ -117,7 +117,7 @@ test('who comes to wait while more is let come has the sync begin at once', asyn
 test('a follower lets no more come: its next fetch waits for the sync', async () => {
   const { log, write, end } = world()
   log.waits.commits.isEmpty = true
-  log.leads = false
+  log.partition.isLeader = false
   write(10)
   expect(await end()).toEqual(['committed 10', '10 a sync'])
 })

@@ -41,7 +41,7 @@ async function follow(
     expect(node.follow('t', 0, batch)).toBe(ErrorCode.None)
   }
   await node.settle(log.durable(log.endOffset))
-  log.leaderCommitted(committed)
+  log.partition.onLeaderHighWatermark(committed)
 }
 
 async function cleaned(node: SmallNode): Promise<number[]> {
@@ -56,7 +56,7 @@ test.each([100, 250, 400])('with segments of %i bytes, records stay that are not
   const node = await followerWith(segmentBytes)
   await follow(node, Array(9).fill(['key', 'v']), 0)
   expect(await cleaned(node)).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8])
-  node.logOf('t', 0).leaderCommitted(6)
+  node.logOf('t', 0).partition.onLeaderHighWatermark(6)
   const left = await cleaned(node)
   expect(left.slice(-4)).toEqual([5, 6, 7, 8])
   expect(left.length).toBeLessThan(9)

@@ -32,7 +32,7 @@ export async function cleanedBySelf({ crc32c, batch }, job, deleteRetentionMs) {
   })
   const log = new PartitionLog(identity, new Int32Array(4), config, state, { wallMs: 0, chance: () => 0 })
   // Another replica has no more than that, so no more is committed.
-  log.lead(job.lastStableOffset, { all: [1], inSync: [1], partitionEpoch: 0 })
+  log.partition.makeLeader(job.lastStableOffset, { all: [1], inSync: [1], partitionEpoch: 0 })
   const world = {
     disk,
     crc32c,

@@ -6,7 +6,7 @@ import type { Clock } from '../../lib/env.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import type { Log } from '../../observe/log.ts'
-import { type IsrAnswer, type IsrChange, verdictOf } from '../../replication/in-sync.ts'
+import { type IsrAnswer, type IsrChange, verdictOf } from '../../replication/isr-tracker.ts'
 import { type AnsweredTopic, type AskedTopic, alterPartitionApi } from '../../wire/generated/56-alter-partition.ts'
 import { type ControllerChannel, NoControllerError } from '../control/controller-channel.ts'
 

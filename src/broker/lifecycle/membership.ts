@@ -2,7 +2,7 @@
 // (lone-membership.ts); any other asks the active one (cluster-membership.ts).
 import type { Uuid } from '../../model/uuid.ts'
 import type { QuorumLeader } from '../../raft/quorum-driver.ts'
-import type { IsrChange } from '../../replication/in-sync.ts'
+import type { IsrChange } from '../../replication/isr-tracker.ts'
 import type { ControlPlane } from '../control/control-plane.ts'
 import type { Forwarding } from '../control/forwarding.ts'
 import type { DataDirectories } from '../directories/data-directories.ts'

@@ -37,8 +37,8 @@ export function limitOf(log: PartitionLog, kind: FetchIsolation | StableRead): n
 }
 
 /** The log has records that the sync under way commits: no other replica has to have them. */
-export function awaitsSync({ highWatermark, endOffset, isClosed, leader, leads }: PartitionLog): boolean {
-  return highWatermark < endOffset && leader.isAlone && leads && !isClosed
+export function awaitsSync({ highWatermark, endOffset, isClosed, partition }: PartitionLog): boolean {
+  return highWatermark < endOffset && partition.isAlone && partition.isLeader && !isClosed
 }
 
 /** A new leader's high watermark may be behind what was committed before, until it has reached the start of the leader's epoch. */

@@ -57,10 +57,10 @@ export class PartitionReads {
     const diverging = divergence(log, asked.lastFetchedEpoch, fetchOffset)
     answer.error = this.#refusalOf(log, asked, diverging)
     if (answer.error !== ErrorCode.None) return true
-    if (!log.leads) this.#options.onFollowerRead(log)
+    if (!log.partition.isLeader) this.#options.onFollowerRead(log)
     takeOffsets(answer, log)
     // After an election the partition would look shorter than it is, to a consumer that stops at the end.
-    const awaitsIsr = log.leads && !isFollowers(readerKind) && isHighWatermarkStale(log)
+    const awaitsIsr = log.partition.isLeader && !isFollowers(readerKind) && isHighWatermarkStale(log)
     answer.hasUncommitted = fetchOffset < log.endOffset && (awaitsIsr || awaitsSync(log))
     if (diverging !== null) {
       answer.divergingEpoch = diverging.epoch
@@ -134,15 +134,16 @@ export class PartitionReads {
   #refusalOf(log: PartitionLog, asked: PartitionFetch, diverging: EpochEnd | null): number {
     const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, takesZstd, replicaId, mustLead } = asked
     if (!takesZstd && log.config.codec === Codec.Zstd) return ErrorCode.UnsupportedCompressionType
-    const epochError = log.checkLeaderEpoch(currentLeaderEpoch, mustLead)
+    const epochError = log.partition.checkLeaderEpoch(currentLeaderEpoch, mustLead)
     if (epochError !== ErrorCode.None) return epochError
     // A follower may lack what its leader has. Only the leader says that an offset does not exist: the client would go on elsewhere.
-    if (!log.leads && log.checkReadable(fetchOffset) !== ErrorCode.None) return ErrorCode.NotLeaderOrFollower
+    if (!log.partition.isLeader && log.checkReadable(fetchOffset) !== ErrorCode.None)
+      return ErrorCode.NotLeaderOrFollower
     const { replicas, image } = this.#options
     const replicaError = replicaId < 0 ? ErrorCode.None : replicaRefusal(image, log, asked)
     if (replicaError !== ErrorCode.None) return replicaError
     // No record can be of an epoch that has not begun: it was of another log.
-    if (lastFetchedEpoch > log.leaderEpoch) return ErrorCode.OffsetOutOfRange
+    if (lastFetchedEpoch > log.partition.leaderEpoch) return ErrorCode.OffsetOutOfRange
     // Beyond the end: who says what it has read is told where that ended.
     if (diverging !== null && fetchOffset >= log.logStartOffset) return ErrorCode.None
     const rangeError = log.checkReadable(fetchOffset)
@@ -163,7 +164,7 @@ interface Waiting {
 export function hasMoved(log: PartitionLog, seen: Waiting): boolean {
   const { readerKind, mustLead, highWatermark, changeCount, fetchOffset } = seen
   if (changeCount >= 0 && changeCount !== log.waits.changeCount) return true
-  if (log.isClosed || (mustLead && !log.leads) || log.logStartOffset > fetchOffset) return true
+  if (log.isClosed || (mustLead && !log.partition.isLeader) || log.logStartOffset > fetchOffset) return true
   if (isFollowers(readerKind) && log.endOffset > fetchOffset) return true
   return readerKind !== LOG_END && log.highWatermark !== highWatermark
 }
@@ -174,9 +175,9 @@ export function hasMoved(log: PartitionLog, seen: Waiting): boolean {
  */
 function hasAll(log: PartitionLog, { readerKind, fetchOffset, isFirstRead, replicaId }: PartitionFetch): boolean {
   if (!isFollowers(readerKind)) return fetchOffset >= limitOf(log, readerKind)
-  const { highWatermark, endOffset, inSync } = log
+  const { highWatermark, endOffset, partition } = log
   const isCommitted = fetchOffset === endOffset && highWatermark === endOffset
-  return isCommitted && isFirstRead && inSync?.others.inSync.includes(replicaId) === true
+  return isCommitted && isFirstRead && partition.isr?.others.inSync.includes(replicaId) === true
 }
 
 export function takeOffsets(answer: PartitionData, log: PartitionLog): void {
@@ -196,11 +197,11 @@ export function takeTable(answer: PartitionData, tables: SliceTables): void {
 
 /** Where the log differs from what ends with a record of `epoch` before `offset`; null if it does not. */
 function divergence(
-  { leaderEpoch, leaderEpochs, endOffset }: PartitionLog,
+  { partition, leaderEpochs, endOffset }: PartitionLog,
   epoch: number,
   offset: number,
 ): EpochEnd | null {
   // The epoch of now has begun, even if nothing was written in it.
-  if (epoch === leaderEpoch) return offset > endOffset ? { epoch, endOffset } : null
+  if (epoch === partition.leaderEpoch) return offset > endOffset ? { epoch, endOffset } : null
   return leaderEpochs.divergence(epoch, offset, endOffset)
 }

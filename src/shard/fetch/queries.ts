@@ -149,7 +149,8 @@ export class Queries implements PartitionQueries {
       return { error, offset: -1, timestamp: -1, leaderEpoch: -1 }
     }
     if (timestamp === REPLICA_SYNCED) return this.#syncReplica(log)
-    if (isAnswered) return { error: ErrorCode.None, offset: log.endOffset, timestamp, leaderEpoch: log.leaderEpoch }
+    if (isAnswered)
+      return { error: ErrorCode.None, offset: log.endOffset, timestamp, leaderEpoch: log.partition.leaderEpoch }
     try {
       const found = await this.#lookUp(log, timestamp, readerKind)
       const isUnknown = hasNoEndYet(log, timestamp, readerKind, found)
@@ -159,7 +160,7 @@ export class Queries implements PartitionQueries {
       const { offset, timestamp: foundTimestamp } = found ?? { offset: -1, timestamp: -1 }
       // The next record at the end will be of the current epoch.
       const isEnd = timestamp === LATEST || offset >= log.endOffset
-      const leaderEpoch = isEnd ? log.leaderEpoch : log.leaderEpochs.at(offset)
+      const leaderEpoch = isEnd ? log.partition.leaderEpoch : log.leaderEpochs.at(offset)
       return { error: ErrorCode.None, offset, timestamp: foundTimestamp, leaderEpoch }
     } catch (failure) {
       this.#options.onReadFailure(failure as Error)
@@ -175,7 +176,7 @@ export class Queries implements PartitionQueries {
     )
     if (!isSynced) return { error: ErrorCode.NotLeaderOrFollower, offset: -1, timestamp: -1, leaderEpoch: -1 }
     const timestamp = timestampOfLossAge(this.#lossAgeMs)
-    return { error: ErrorCode.None, offset: log.durableOffset, timestamp, leaderEpoch: log.leaderEpoch }
+    return { error: ErrorCode.None, offset: log.durableOffset, timestamp, leaderEpoch: log.partition.leaderEpoch }
   }
 
   get #lossAgeMs(): number {
@@ -240,7 +241,7 @@ function epochEndOf(log: PartitionLog | null, leaderEpoch: number, currentLeader
   const error = checkEpoch(log, currentLeaderEpoch)
   if (log === null || error !== ErrorCode.None) return { error, leaderEpoch: -1, endOffset: -1 }
   // The epoch of now has begun, even if nothing was written in it.
-  if (leaderEpoch === log.leaderEpoch) return { error, leaderEpoch, endOffset: log.endOffset }
+  if (leaderEpoch === log.partition.leaderEpoch) return { error, leaderEpoch, endOffset: log.endOffset }
   const end = log.leaderEpochs.endOf(leaderEpoch, log.endOffset)
   return { error, leaderEpoch: end?.epoch ?? -1, endOffset: end?.endOffset ?? -1 }
 }
@@ -257,5 +258,5 @@ function hasNoEndYet(
 }
 
 function checkEpoch(log: PartitionLog | null, currentLeaderEpoch: number): ErrorCode {
-  return log === null ? ErrorCode.UnknownTopicOrPartition : log.checkLeaderEpoch(currentLeaderEpoch)
+  return log === null ? ErrorCode.UnknownTopicOrPartition : log.partition.checkLeaderEpoch(currentLeaderEpoch)
 }

@@ -211,8 +211,8 @@ export class Appends {
     const log = append.log!
     if (log.isClosed) return log.closedError
     // A partition moves to another shard while nobody appends, but a marker may be late.
-    if (!log.leads || log.isMoving) return ErrorCode.NotLeaderOrFollower
-    if (append.acks === -1 && !log.leader.hasEnoughInSync) return ErrorCode.NotEnoughReplicas
+    if (!log.partition.isLeader || log.isMoving) return ErrorCode.NotLeaderOrFollower
+    if (append.acks === -1 && !log.partition.hasEnoughInSync) return ErrorCode.NotEnoughReplicas
     const length = rows[at + BATCH_LENGTH]!
     const { checks } = this.#options
     const journal = this.#options.journal()
@@ -263,7 +263,7 @@ export class Appends {
     if (logAppendTime) batch.maxTimestamp = this.wallMs
     else batch.maxTimestamp = fromWords(rows[at + BATCH_MAX_TIMESTAMP]!, rows[at + BATCH_MAX_TIMESTAMP + 1]!)
     batch.crc = rows[at + BATCH_CRC]!
-    log.append(batch, recordCount, log.leaderEpoch)
+    log.append(batch, recordCount, log.partition.leaderEpoch)
     if (marker !== null) log.trackProducers().recordMarker(producerId, producerEpoch, this.wallMs)
     else if (baseSequence >= 0) {
       log

@@ -23,7 +23,7 @@ export class ElectionWaits {
   /** Keeps the append if its log is not led here, but may be soon. False: nobody has to wait. */
   keep(append: Append): boolean {
     const log = append.log!
-    if (this.isEmpty && log.leads) return false
+    if (this.isEmpty && log.partition.isLeader) return false
     const known = this.#waits.get(log)
     // A producer's batches stay in order.
     if (known !== undefined) known.appends.push(append)
@@ -49,6 +49,6 @@ export class ElectionWaits {
   }
 }
 
-function mayBeElected({ leads, isClosed, lostEpoch, leaderEpoch }: PartitionLog): boolean {
-  return !leads && !isClosed && lostEpoch !== leaderEpoch
+function mayBeElected({ partition, isClosed }: PartitionLog): boolean {
+  return !partition.isLeader && !isClosed && partition.lostEpoch !== partition.leaderEpoch
 }

@@ -247,7 +247,7 @@ export class Produces implements ProduceContext {
     append.answerIndex = answerIndex
     append.timeoutMs = timeoutMs
     if (log !== null) append.enter(log)
-    if (log?.leads) this.#appends.awaitCommitted(append, log)
+    if (log?.partition.isLeader) this.#appends.awaitCommitted(append, log)
     else this.#appends.answer(append, ErrorCode.NotLeaderOrFollower)
     this.#options.wake()
   }

@@ -78,14 +78,14 @@ export class TransactionVerification implements Timed {
     this.producerId = producerId
     this.producerEpoch = producerEpoch
     this.addsPartition = addsPartition
-    this.leaderEpoch = log.leaderEpoch
+    this.leaderEpoch = log.partition.leaderEpoch
     this.lowestSequence = baseSequence
   }
 
   /** Whether its answer is good for another batch, too. */
   isFor(producerEpoch: number, addsPartition: boolean): boolean {
     const isSameProducer = producerEpoch === this.producerEpoch && addsPartition === this.addsPartition
-    return isSameProducer && this.leaderEpoch === this.log.leaderEpoch
+    return isSameProducer && this.leaderEpoch === this.log.partition.leaderEpoch
   }
 }
 
@@ -150,7 +150,7 @@ export class TransactionVerifications {
     if (isOpen(log!, producerId, producerEpoch)) return ErrorCode.None
     if (check === null || this.#find(log!, producerId) !== check) return ErrorCode.InvalidTxnState
     // Another leader may have written a marker meanwhile. The producer tries again.
-    if (check.leaderEpoch !== log!.leaderEpoch) return ErrorCode.NotLeaderOrFollower
+    if (check.leaderEpoch !== log!.partition.leaderEpoch) return ErrorCode.NotLeaderOrFollower
     // An earlier batch was refused for now, and comes again.
     if (baseSequence > check.lowestSequence) return ErrorCode.OutOfOrderSequenceNumber
     const isUnknown = lastEpochOf(log!, producerId) < 0

@@ -192,7 +192,7 @@ export class FetchedPartitions {
     }
     const asked = topic.partitions.add()
     asked.partition = route.partition
-    asked.currentLeaderEpoch = log.leaderEpoch
+    asked.currentLeaderEpoch = log.partition.leaderEpoch
     asked.fetchOffset = log.endOffset
     asked.lastFetchedEpoch = log.lastRecordEpoch
     asked.logStartOffset = log.logStartOffset
@@ -200,7 +200,7 @@ export class FetchedPartitions {
     asked.partitionMaxBytes = partition.isAskedWithoutRoom ? WITHOUT_ROOM_BYTES : this.#options.bytesMax
     partition.isRead = !log.waits.consumers.isEmpty || this.#options.nowMs() - partition.readAtMs < READ_MS
     if (partition.isRead) asked.highWatermark = log.highWatermark
-    partition.askedEpoch = log.leaderEpoch
+    partition.askedEpoch = log.partition.leaderEpoch
     partition.askedOffset = log.endOffset
   }
 

@@ -151,6 +151,6 @@ function refusalOf(log: PartitionLog, baseOffset: number, offsets: number, leade
   if (baseOffset < log.endOffset || !Number.isSafeInteger(baseOffset + offsets)) return ErrorCode.OffsetOutOfRange
   // No records fill so many offsets: a segment could not hold them.
   if (offsets > SEGMENT_GAP_MAX) return ErrorCode.CorruptMessage
-  if (leaderEpoch > log.leaderEpoch) return ErrorCode.UnknownLeaderEpoch
+  if (leaderEpoch > log.partition.leaderEpoch) return ErrorCode.UnknownLeaderEpoch
   return leaderEpoch < log.lastRecordEpoch ? ErrorCode.FencedLeaderEpoch : ErrorCode.None
 }

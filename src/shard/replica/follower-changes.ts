@@ -58,14 +58,14 @@ export class FollowerChanges {
   restartWith(log: PartitionLog, offset: number, length: number, block: number, highWatermark: number): Promise<void> {
     const { arena, truncations, trustedRuns } = this.#options
     const baseOffset = batchBaseOffset(arena.view, offset)
-    const { leaderEpoch } = log
+    const { leaderEpoch } = log.partition
     arena.hold(block)
     return this.#run(async () => {
       await truncations.restart(log, baseOffset)
-      if (!log.isClosed && !log.leads && log.leaderEpoch === leaderEpoch) {
+      if (!log.isClosed && !log.partition.isLeader && log.partition.leaderEpoch === leaderEpoch) {
         trustedRuns.append(log, offset, length, block)
         // The new beginning has forgotten it, and a leader does not tell it twice.
-        log.leaderCommitted(highWatermark)
+        log.partition.onLeaderHighWatermark(highWatermark)
       }
     }).finally(() => arena.release(block))
   }

@@ -8,13 +8,13 @@ import type { PartitionLog } from '../../log/partition-log.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import {
   type Circumstances,
-  type InSync,
   type IsrAnswer,
   type IsrChange,
+  type IsrTracker,
   type ProposedMember,
   verdictOf,
   withIsr,
-} from '../../replication/in-sync.ts'
+} from '../../replication/isr-tracker.ts'
 import type { Routes } from '../../storage/routes.ts'
 import type { PartitionFetch } from '../cross-shard/partition-fetch.ts'
 
@@ -62,13 +62,14 @@ export class IsrChanges implements Circumstances {
 
   /** It is known who else is in sync with a log that this node leads. */
   onLed(log: PartitionLog): void {
-    if (log.inSync !== null) this.#lookLater(log)
+    if (log.partition.isr !== null) this.#lookLater(log)
   }
 
   /** A replica has everything before the offset that it asks for. */
   onFetched(log: PartitionLog, { replicaId, replicaEpoch, fetchOffset }: PartitionFetch): void {
-    const { inSync, endOffset } = log
-    if (inSync?.fetched(replicaId, replicaEpoch, fetchOffset, endOffset, this.nowMs)) this.#decide(log, inSync)
+    const { endOffset } = log
+    const tracker = log.partition.isr
+    if (tracker?.fetched(replicaId, replicaEpoch, fetchOffset, endOffset, this.nowMs)) this.#decide(log, tracker)
   }
 
   /** A replica that the high watermark waits for may be on a broker that is down. */
@@ -82,8 +83,8 @@ export class IsrChanges implements Circumstances {
       const { topicId, partition, leaderEpoch, partitionEpoch } = answer.change
       const log = this.#options.routes.topicById(topicId)?.partitions[partition]?.log ?? null
       // What it was about may be over.
-      if (log === null || log.inSync === null || log.leaderEpoch !== leaderEpoch) continue
-      if (log.inSync.others.partitionEpoch === partitionEpoch) this.#onAnswer(log, log.inSync, answer)
+      if (log === null || log.partition.isr === null || log.partition.leaderEpoch !== leaderEpoch) continue
+      if (log.partition.isr.others.partitionEpoch === partitionEpoch) this.#onAnswer(log, log.partition.isr, answer)
     }
     this.#options.wake()
   }
@@ -110,7 +111,7 @@ export class IsrChanges implements Circumstances {
 
   /** A log that all in sync had completely has grown. */
   onGrown(log: PartitionLog): void {
-    log.inSync?.hadAllUntil(this.nowMs)
+    log.partition.isr?.hadAllUntil(this.nowMs)
     this.#lookLater(log)
   }
 
@@ -127,49 +128,46 @@ export class IsrChanges implements Circumstances {
 
   #decideAll(): void {
     for (const log of this.#joining) {
-      if (log.inSync === null || log.isClosed) this.#joining.delete(log)
-      else this.#decide(log, log.inSync)
+      if (log.partition.isr === null || log.isClosed) this.#joining.delete(log)
+      else this.#decide(log, log.partition.isr)
     }
   }
 
-  #onAnswer(log: PartitionLog, inSync: InSync, { error, leaderEpoch, partitionEpoch, isr }: IsrAnswer): void {
+  #onAnswer(log: PartitionLog, tracker: IsrTracker, { error, leaderEpoch, partitionEpoch, isr }: IsrAnswer): void {
     const verdict = verdictOf(error)
     // Metadata comes soon: of a new epoch, or of what has overtaken the proposal.
-    if (verdict === 'unknown' || (verdict === 'altered' && leaderEpoch !== log.leaderEpoch)) return
+    if (verdict === 'unknown' || (verdict === 'altered' && leaderEpoch !== log.partition.leaderEpoch)) return
     if (verdict === 'altered') {
-      log.isrCommitted(withIsr(inSync.others, isr, partitionEpoch))
+      log.partition.updateIsr(withIsr(tracker.others, isr, partitionEpoch))
       this.onLed(log)
     }
     // A replica that was refused is proposed again with its next fetch, if metadata does not speak against it by then.
-    inSync.withdraw()
-    this.#countJoining(log, inSync)
+    tracker.withdraw()
+    this.#countJoining(log, tracker)
   }
 
-  #decide(log: PartitionLog, inSync: InSync): void {
+  #decide(log: PartitionLog, tracker: IsrTracker): void {
     // The log's next shard would not know of the proposal, and so not wait for a replica that joins.
     if (log.isMoving || log.isClosed) return
-    const members = inSync.propose(log, this)
+    const members = tracker.propose(log, this)
     if (members !== null) {
-      this.#asked.push(this.#changeOf(log, inSync, members))
+      this.#asked.push(this.#changeOf(log, tracker, members))
       this.#options.wake()
     }
-    this.#countJoining(log, inSync)
+    this.#countJoining(log, tracker)
   }
 
-  #countJoining(log: PartitionLog, inSync: InSync): void {
-    const joining = inSync.joining(log, this)
-    log.isrJoining(joining)
+  #countJoining(log: PartitionLog, tracker: IsrTracker): void {
+    const joining = tracker.joining(log, this)
+    log.partition.setJoiningReplicas(joining)
     if (joining.length > 0) this.#joining.add(log)
     else this.#joining.delete(log)
   }
 
-  #changeOf(
-    { identity, leaderEpoch }: PartitionLog,
-    { others }: InSync,
-    members: readonly ProposedMember[],
-  ): IsrChange {
+  #changeOf(log: PartitionLog, { others }: IsrTracker, members: readonly ProposedMember[]): IsrChange {
     const { nodeId, image } = this.#options
-    const { topicId, partition } = identity
+    const { topicId, partition } = log.identity
+    const { leaderEpoch } = log.partition
     const self = { brokerId: nodeId, brokerEpoch: image.brokers.get(nodeId)?.epoch ?? -1 }
     return { topicId, partition, leaderEpoch, partitionEpoch: others.partitionEpoch, members: [self, ...members] }
   }
@@ -183,10 +181,11 @@ export class IsrChanges implements Circumstances {
   #look(): void {
     if (this.#due.length === 0) this.#due = [...this.#behind]
     for (const log of this.#due.splice(-LOOKS_A_TICK)) {
-      const { inSync, endOffset } = log
-      if (inSync !== null && !log.isClosed) {
-        this.#decide(log, inSync)
-        if (!inSync.haveAll(endOffset)) continue
+      const { endOffset } = log
+      const tracker = log.partition.isr
+      if (tracker !== null && !log.isClosed) {
+        this.#decide(log, tracker)
+        if (!tracker.haveAll(endOffset)) continue
         log.waits.followers.add(new CompleteLog(this, log))
       }
       this.#behind.delete(log)

@@ -59,7 +59,7 @@ export class LowWatermarkWaits {
       const { log, missing } = wait
       const alive = this.#othersAlive(log)
       for (const replica of missing) if (!alive.includes(replica)) missing.delete(replica)
-      const error = log.checkLeaderEpoch(-1)
+      const error = log.partition.checkLeaderEpoch(-1)
       if (error !== ErrorCode.None || missing.size === 0) this.#end(wait, error)
     }
   }

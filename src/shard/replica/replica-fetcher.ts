@@ -139,7 +139,7 @@ export class ReplicaFetcher implements LinkUser {
 
   /** Metadata has changed the partition, which the same broker leads. An error of before may have no ground any more. */
   onChanged(partition: FollowedPartition): void {
-    if (partition.askedEpoch === partition.log.leaderEpoch) return
+    if (partition.askedEpoch === partition.log.partition.leaderEpoch) return
     partition.failures = 0
     if (partition.heapIndex >= 0) this.#partitions.return(partition)
     this.#partitions.note(partition)
@@ -246,7 +246,7 @@ export class ReplicaFetcher implements LinkUser {
 
   /** Whether the leader was asked for it in the epoch of now. */
   #counts({ leaderId, isAway, askedEpoch, askedOffset, log }: FollowedPartition): boolean {
-    const isSame = askedEpoch === log.leaderEpoch && askedOffset === log.endOffset
+    const isSame = askedEpoch === log.partition.leaderEpoch && askedOffset === log.endOffset
     return leaderId === this.#options.leaderId && isSame && !isAway && !log.isClosed && !log.isTruncating
   }
 
@@ -267,7 +267,7 @@ export class ReplicaFetcher implements LinkUser {
         ? this.#options.trustedRuns.append(log, recordsOffset, recordsLength, block)
         : (ErrorCode.None as ErrorCode)
     this.#options.throttles.onReceived(log.identity, recordsLength)
-    log.leaderCommitted(highWatermark)
+    log.partition.onLeaderHighWatermark(highWatermark)
     partition.leadersStart = Math.max(partition.leadersStart, Math.min(logStartOffset, highWatermark, log.endOffset))
     this.#advanceStart(partition)
     if (log.endOffset > askedOffset) {
@@ -396,7 +396,7 @@ export class ReplicaFetcher implements LinkUser {
     if (partition.isGone) return
     const { log, askedEpoch } = partition
     this.#partitions.return(partition)
-    if (askedEpoch !== log.leaderEpoch || log.isClosed || log.isTruncating) return
+    if (askedEpoch !== log.partition.leaderEpoch || log.isClosed || log.isTruncating) return
     const isKnown = startOffset >= 0 && endOffset >= startOffset
     const remedy = isKnown ? remedyFor(log.endOffset, { startOffset, endOffset }) : null
     if (remedy === null) {
@@ -431,6 +431,6 @@ function nameOf({ route }: FollowedPartition): { topic: string; partition: numbe
 }
 
 function questionOf({ route, log }: FollowedPartition, timestamp: number): ListOffsetsTopic {
-  const partition = { partitionIndex: route.partition, currentLeaderEpoch: log.leaderEpoch, timestamp }
+  const partition = { partitionIndex: route.partition, currentLeaderEpoch: log.partition.leaderEpoch, timestamp }
   return { name: route.topic.image.name, partitions: [partition] }
 }

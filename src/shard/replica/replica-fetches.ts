@@ -40,8 +40,8 @@ export function countReplica(
   const { replicaId, replicaEpoch, replicaLogStartOffset, fetchOffset, isFirstRead } = asked
   if (!isFirstRead) return ErrorCode.None
   const isKnownOfPast = replicaEpoch >= 0 && brokers.isAlive(replicaId) && brokers.get(replicaId)!.epoch > replicaEpoch
-  if (isKnownOfPast || log.inSync?.isOfPast(replicaId, replicaEpoch)) return ErrorCode.NotLeaderOrFollower
-  log.replicaFetched(replicaId, fetchOffset)
+  if (isKnownOfPast || log.partition.isr?.isOfPast(replicaId, replicaEpoch)) return ErrorCode.NotLeaderOrFollower
+  log.partition.onReplicaFetched(replicaId, fetchOffset)
   isr.onFetched(log, asked)
   deletions.onFetch(log, replicaId, replicaLogStartOffset)
   return ErrorCode.None

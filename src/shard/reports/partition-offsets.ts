@@ -34,10 +34,10 @@ export function partitionOffsets(logs: Iterable<LogSummary>, countMax: number, n
   const offsets: PartitionOffsets[] = []
   const lags: ReplicaLag[] = []
   let leftOut = 0
-  for (const { identity, durableOffset, highWatermark, endOffset, inSync } of logs) {
+  for (const { identity, durableOffset, highWatermark, endOffset, partition: state } of logs) {
     if (endOffset === 0) continue
     const { topic, partition } = identity
-    for (const lag of inSync?.lags(endOffset, nowMs) ?? []) {
+    for (const lag of state?.isr?.lags(endOffset, nowMs) ?? []) {
       if (lags.length < countMax && (lag.ms ?? LAG_MS_MIN) >= LAG_MS_MIN) lags.push({ topic, partition, ...lag })
     }
     if (offsets.length === countMax) leftOut++

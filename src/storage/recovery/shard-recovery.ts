@@ -202,7 +202,7 @@ export async function beginAgain(
   }
   log.checkpoint.storeLogStart(storedStart)
   // Nothing is deleted that was not committed.
-  log.leader.learnCommitted(start)
+  log.partition.learnCommitted(start)
   log.advanceLogStart(start)
 }
 

@@ -122,7 +122,7 @@ export class SleepingLogs {
         endOffset,
         durableOffset: endOffset,
         highWatermark: endOffset,
-        inSync: null,
+        partition: null,
         isClosed: false,
       }
     }

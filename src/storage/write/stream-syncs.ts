@@ -133,7 +133,7 @@ export class StreamSyncs {
   #syncSoon(stream: Stream): void {
     const { log, unsyncedBytes, heapIndex } = stream
     // A follower's next fetch waits, and with it the leader's producers.
-    const isAwaited = !log.leads || !log.waits.commits.isEmpty || !log.waits.consumers.isEmpty
+    const isAwaited = !log.partition.isLeader || !log.waits.commits.isEmpty || !log.waits.consumers.isEmpty
     if (isAwaited || unsyncedBytes >= this.#options.bounds.pausedBytesMax) {
       this.#pauses.remove(stream)
       this.#begin(stream)

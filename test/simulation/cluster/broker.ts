@@ -21,7 +21,7 @@ import { ErrorCode } from '../../../src/model/error-codes.ts'
 import { NO_BROKER } from '../../../src/model/ids.ts'
 import { createLog } from '../../../src/observe/log.ts'
 import type { QuorumDriver } from '../../../src/raft/quorum-driver.ts'
-import type { IsrChange } from '../../../src/replication/in-sync.ts'
+import type { IsrChange } from '../../../src/replication/isr-tracker.ts'
 import type { Shard } from '../../../src/shard/shard.ts'
 import { removeCleanShutdown, writeCleanShutdown } from '../../../src/storage/checkpoint/clean-shutdown.ts'
 import { LogStartCheckpoint } from '../../../src/storage/disk/log-start-checkpoint.ts'
@@ -233,7 +233,7 @@ class BrokerProcess {
     if (node === null || !this.isOpen || this.isStopping || this.#moving !== null) return
     const route = node.shards[0]!.routes.topicByName(topic)?.partitions[partition]
     if (route?.placement !== 'here') return
-    const role = node.logOf(topic, partition)?.leads ? 'leadersMoved' : 'followersMoved'
+    const role = node.logOf(topic, partition)?.partition.isLeader ? 'leadersMoved' : 'followersMoved'
     this.#moving = node.move(topic, partition, (route.shard + 1) % node.shards.length).then(
       (hasMoved) => {
         if (hasMoved) this.#world.outcome[role]++

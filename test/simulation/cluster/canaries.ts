@@ -5,7 +5,7 @@ import { RunRecordKeeper } from '../../../src/broker/directories/run-record.ts'
 import { GroupMachine } from '../../../src/coordinator/groups/group-machine.ts'
 import { ENTRY_TRUNCATE } from '../../../src/log/entry-kinds.ts'
 import { PartitionLog } from '../../../src/log/partition-log.ts'
-import { Leader } from '../../../src/replication/leader.ts'
+import { HighWatermarkTracker } from '../../../src/replication/high-watermark.ts'
 import { LogManager } from '../../../src/storage/log-manager.ts'
 import { JournalEntryWriter } from '../../../src/storage/write/journal-entry-writer.ts'
 import { FakeFile } from '../../raft/fake-disk.ts'
@@ -28,7 +28,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
         (original: LogManager['openForReplay']) =>
           function (this: LogManager, ...partition: Parameters<LogManager['openForReplay']>) {
             const log = original.apply(this, partition)
-            return log === null || log.leads ? log : null
+            return log === null || log.partition.isLeader ? log : null
           },
       ),
   },
@@ -62,10 +62,13 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     firstSeed: 1,
     install: () =>
       replaceMethod(
-        Leader.prototype,
+        HighWatermarkTracker.prototype,
         'begin',
-        (original: Leader['begin']) =>
-          function (this: Leader, ...[, others, inSyncMin]: Parameters<Leader['begin']>): void {
+        (original: HighWatermarkTracker['begin']) =>
+          function (
+            this: HighWatermarkTracker,
+            ...[, others, inSyncMin]: Parameters<HighWatermarkTracker['begin']>
+          ): void {
             original.call(this, Number.POSITIVE_INFINITY, others, inSyncMin)
           },
       ),

@@ -298,7 +298,7 @@ export class Reading {
   #onOutOfRange(leader: number): void {
     const log = this.#world.brokers[leader - 1]!.logOf(this.#topic.name, this.#partition)
     const partition = this.#topic.nameOf(this.#partition)
-    if (log?.leads && this.position > log.endOffset && !this.#topic.mayLose) {
+    if (log?.partition.isLeader && this.position > log.endOffset && !this.#topic.mayLose) {
       const where = `${partition}, ${this.position} of ${log.endOffset} at broker ${leader}`
       this.#world.fail(new Error(`a consumer has read beyond the end: ${where}`))
     }

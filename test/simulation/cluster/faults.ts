@@ -166,7 +166,7 @@ export class Faults {
     const broker = this.#world.brokers[this.#world.leaderOf(name, partition) - 1]
     const node = broker?.node
     const log = broker?.logOf(name, partition)
-    if (!node || !log?.leads) return
+    if (!node || !log?.partition.isLeader) return
     const offset = log.logStartOffset + (this.#world.random() % (log.highWatermark - log.logStartOffset + 1))
     this.#world.outcome.deletions++
     node.deleteBefore(0, name, partition, offset).catch(() => undefined)

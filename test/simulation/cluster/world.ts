@@ -64,7 +64,7 @@ export interface Outcome {
   hash: number
 }
 
-type SeenLog = Pick<PartitionLog, 'leaderEpoch' | 'highWatermark' | 'endOffset' | 'leads'>
+type SeenLog = Pick<PartitionLog['partition'], 'leaderEpoch' | 'highWatermark' | 'isLeader'> & { endOffset: number }
 
 export interface Setup {
   readonly isElrEnabled: boolean
@@ -282,20 +282,21 @@ export class World {
         for (const broker of this.brokers) {
           const log = broker.logOf(name, partition)
           if (log === undefined) continue
-          const { leads, leaderEpoch, highWatermark, endOffset } = log
+          const { endOffset } = log
+          const { isLeader, leaderEpoch, highWatermark } = log.partition
           const key = `${broker.id} ${broker.run} ${name}-${partition}`
           const before = this.#seen.get(key)
-          this.#seen.set(key, { leaderEpoch, highWatermark, endOffset, leads })
+          this.#seen.set(key, { leaderEpoch, highWatermark, endOffset, isLeader })
           if (before !== undefined && endOffset < before.endOffset) {
             this.outcome.truncations++
             this.#faults.onTruncated(broker)
           }
-          const isSameTerm = leads && before?.leads === true && before.leaderEpoch === leaderEpoch
+          const isSameTerm = isLeader && before?.isLeader === true && before.leaderEpoch === leaderEpoch
           if (isSameTerm && highWatermark < before.highWatermark) {
             const offsets = `from ${before.highWatermark} to ${highWatermark}`
             this.fail(new Error(`${name}-${partition}: the high watermark of leader ${broker.id} falls ${offsets}`))
           }
-          if (!leads) continue
+          if (!isLeader) continue
           const other = leaders.get(leaderEpoch)
           if (other !== undefined) {
             this.fail(new Error(`${name}-${partition}: brokers ${other} and ${broker.id} lead in epoch ${leaderEpoch}`))
@@ -324,7 +325,7 @@ export class World {
 
   /** Every replica that the controller has in sync with the leader of now has what that leader has committed. */
   #requireCommitted(leader: number, name: string, partition: number, log: PartitionLog): void {
-    const { leaderEpoch, highWatermark } = log
+    const { leaderEpoch, highWatermark } = log.partition
     const known = this.controllers.image.topics.byName(name)!.partitions[partition]!
     if (known.leader !== leader || known.leaderEpoch !== leaderEpoch) return
     if (this.topics.some((topic) => topic.name === name && topic.mayLose)) return

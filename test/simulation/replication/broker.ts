@@ -17,7 +17,7 @@ import { type MetadataBatch, MetadataImage } from '../../../src/metadata/image.t
 import { ErrorCode } from '../../../src/model/error-codes.ts'
 import { NO_EPOCH } from '../../../src/model/ids.ts'
 import type { Log } from '../../../src/observe/log.ts'
-import type { IsrChange } from '../../../src/replication/in-sync.ts'
+import type { IsrChange } from '../../../src/replication/isr-tracker.ts'
 import type { BrokerLinks } from '../../../src/shard/inter-broker/broker-links.ts'
 import type { AppendCaller } from '../../../src/shard/produce/append.ts'
 import { type LastRun, type RunRecord, UNKNOWN_RUN } from '../../../src/storage/recovery/last-run.ts'

@@ -1,15 +1,15 @@
 // Bugs that the simulation must find, each put in place of the right code. Those with a KAFKA number are bugs that Apache Kafka had.
 import { Controller } from '../../../src/controller/controller.ts'
-import type { LogProgress } from '../../../src/log/log-progress.ts'
-import { LogProgress as Progress } from '../../../src/log/log-progress.ts'
+import { LogProgress } from '../../../src/log/log-progress.ts'
 import { LogWaits } from '../../../src/log/log-waits.ts'
 import { PartitionLog } from '../../../src/log/partition-log.ts'
 import { ProducerState } from '../../../src/log/producers/producer-state.ts'
 import { BrokersImage } from '../../../src/metadata/brokers.ts'
 import { TopicsImage } from '../../../src/metadata/topics.ts'
-import { InSync, type ProposedMember } from '../../../src/replication/in-sync.ts'
-import { Leader } from '../../../src/replication/leader.ts'
+import { HighWatermarkTracker } from '../../../src/replication/high-watermark.ts'
+import { IsrTracker, type ProposedMember } from '../../../src/replication/isr-tracker.ts'
 import { LeaderEpochs } from '../../../src/replication/leader-epochs.ts'
+import { Partition } from '../../../src/replication/partition.ts'
 import { PartitionReads } from '../../../src/shard/fetch/partition-reads.ts'
 import { FetchedPartitions } from '../../../src/shard/replica/fetched-partitions.ts'
 import { FollowedPartition } from '../../../src/shard/replica/followed-partition.ts'
@@ -87,36 +87,36 @@ const asAsked = (_controller: Controller, command: never) => command
 export const CANARIES: Readonly<Record<string, Canary>> = {
   'the high watermark passes replicas that were proposed for the ISR': {
     climate: ONE_NEEDED,
-    install: () => replaceMethod(InSync.prototype, 'joining', () => () => []),
+    install: () => replaceMethod(IsrTracker.prototype, 'joining', () => () => []),
   },
   'a replica that is to leave the ISR counts no more before the controller has confirmed it': {
     climate: ONE_NEEDED,
     install: () => {
-      const proposals = new WeakMap<InSync, readonly ProposedMember[]>()
+      const proposals = new WeakMap<IsrTracker, readonly ProposedMember[]>()
       return all(
         replaceMethod(
-          InSync.prototype,
+          IsrTracker.prototype,
           'propose',
-          (original: InSync['propose']) =>
-            function (this: InSync, ...given: Parameters<InSync['propose']>) {
+          (original: IsrTracker['propose']) =>
+            function (this: IsrTracker, ...given: Parameters<IsrTracker['propose']>) {
               const members = original.apply(this, given)
               if (members !== null) proposals.set(this, members)
               return members
             },
         ),
         replaceMethod(
-          Progress.prototype,
-          'isrJoining',
-          (original: LogProgress['isrJoining']) =>
-            function (this: LogProgress, ...given: Parameters<LogProgress['isrJoining']>) {
+          Partition.prototype,
+          'setJoiningReplicas',
+          (original: Partition['setJoiningReplicas']) =>
+            function (this: Partition, ...given: Parameters<Partition['setJoiningReplicas']>) {
               original.apply(this, given)
-              const members = proposals.get(this.inSync!)
+              const members = proposals.get(this.isr!)
               if (members !== undefined)
-                this.leader.isrCommitted(
+                this.isrCommitted(
                   members.map(({ brokerId }) => brokerId),
                   1,
                 )
-              proposals.delete(this.inSync!)
+              proposals.delete(this.isr!)
             },
         ),
       )
@@ -131,7 +131,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   'a leader counts records that its own disk may lose': {
     install: () =>
       replaceMethod(
-        Progress.prototype,
+        LogProgress.prototype,
         'promisedOffset',
         () =>
           function (this: LogProgress) {
@@ -185,7 +185,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
           'truncate',
           (original: FollowerChanges['truncate']) =>
             function (this: FollowerChanges, log: PartitionLog, offset: number) {
-              log.leaderCommitted(told.get(log.identity.directory) ?? 0)
+              log.partition.onLeaderHighWatermark(told.get(log.identity.directory) ?? 0)
               return original.call(this, log, offset)
             },
         ),
@@ -214,10 +214,10 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     climate: ELIGIBLE,
     install: () =>
       replaceMethod(
-        Leader.prototype,
+        HighWatermarkTracker.prototype,
         'requireInSync',
-        (original: Leader['requireInSync']) =>
-          function (this: Leader) {
+        (original: HighWatermarkTracker['requireInSync']) =>
+          function (this: HighWatermarkTracker) {
             return original.call(this, 1)
           },
       ),
@@ -225,10 +225,10 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   'the high watermark stands still when the ISR has become smaller (KAFKA-13091)': {
     install: () =>
       replaceMethod(
-        Leader.prototype,
+        HighWatermarkTracker.prototype,
         'isrCommitted',
-        (original: Leader['isrCommitted']) =>
-          function (this: Leader, ...given: Parameters<Leader['isrCommitted']>) {
+        (original: HighWatermarkTracker['isrCommitted']) =>
+          function (this: HighWatermarkTracker, ...given: Parameters<HighWatermarkTracker['isrCommitted']>) {
             const { highWatermark } = this
             original.apply(this, given)
             this.highWatermark = highWatermark
@@ -238,7 +238,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'a log that begins anew keeps its high watermark (KAFKA-9491, KAFKA-7414)': {
     climate: { ...THREE, disturbances: ['delete-records', 'delete-records', 'divide', 'kill'] },
-    install: () => replaceMethod(Leader.prototype, 'learnCommitted', () => () => false),
+    install: () => replaceMethod(HighWatermarkTracker.prototype, 'learnCommitted', () => () => false),
   },
   'a leader counts the offset of a follower whose log differs (KAFKA-13141)': {
     climate: RESTLESS,
@@ -250,7 +250,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
           function (this: PartitionReads, ...given: Parameters<PartitionReads['read']>) {
             const result = original.apply(this, given)
             const [log, { replicaId, fetchOffset }, , { divergingEpoch }] = given
-            if (divergingEpoch >= 0) log!.replicaFetched(replicaId, fetchOffset)
+            if (divergingEpoch >= 0) log!.partition.onReplicaFetched(replicaId, fetchOffset)
             return result
           },
       ),
@@ -304,7 +304,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
         'trackProducers',
         (original: PartitionLog['trackProducers']) =>
           function (this: PartitionLog) {
-            return this.leads ? original.call(this) : new ProducerState()
+            return this.partition.isLeader ? original.call(this) : new ProducerState()
           },
       ),
   },

@@ -15,7 +15,7 @@ import { type ImageCopy, type MetadataBatch, MetadataImage } from '../../../src/
 import { ErrorCode } from '../../../src/model/error-codes.ts'
 import { EARLIEST } from '../../../src/model/offset-marks.ts'
 import type { Counters, TotalCounters } from '../../../src/observe/counters.ts'
-import type { IsrChange } from '../../../src/replication/in-sync.ts'
+import type { IsrChange } from '../../../src/replication/isr-tracker.ts'
 import { allowAll } from '../../../src/security/authorizer.ts'
 import { Fetches, type FetchesOptions } from '../../../src/shard/fetch/fetches.ts'
 import { PartitionReads, type PartitionReadsOptions } from '../../../src/shard/fetch/partition-reads.ts'
@@ -352,9 +352,15 @@ export class Shard {
       name,
       partitions: partitions.map(({ partitionIndex, currentLeaderEpoch, timestamp }) => {
         const log = this.#routes.logOf(this.#routes.topicByName(name)?.partitions[partitionIndex])
-        const errorCode = log?.checkLeaderEpoch(currentLeaderEpoch) ?? ErrorCode.NotLeaderOrFollower
+        const errorCode = log?.partition.checkLeaderEpoch(currentLeaderEpoch) ?? ErrorCode.NotLeaderOrFollower
         const found = errorCode !== ErrorCode.None ? -1 : timestamp === EARLIEST ? log!.logStartOffset : log!.endOffset
-        return { partitionIndex, errorCode, timestamp: -1, offset: found, leaderEpoch: log?.leaderEpoch ?? -1 }
+        return {
+          partitionIndex,
+          errorCode,
+          timestamp: -1,
+          offset: found,
+          leaderEpoch: log?.partition.leaderEpoch ?? -1,
+        }
       }),
     }))
     return write((writer) => writeListOffsetsResponse(writer, version, { throttleTimeMs: 0, topics: answers }))

@@ -83,7 +83,8 @@ export class Storage {
   }
 
   beginEpoch(log: PartitionLog): void {
-    const { leaderEpoch, endOffset } = log
+    const { endOffset } = log
+    const { leaderEpoch } = log.partition
     if (!log.beginEpoch() || endOffset === 0) return
     this.#write(log, () => {
       this.fileOf(log).lastEpoch = [leaderEpoch, endOffset]

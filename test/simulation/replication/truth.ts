@@ -212,7 +212,7 @@ export class Truth {
   /** The log's high watermark is another, or it has begun to lead, or to follow. */
   onMoved(watch: CommitWatch): void {
     const { broker, log, partition } = watch
-    const { highWatermark, leaderEpoch, leads } = log
+    const { highWatermark, leaderEpoch, isLeader: leads } = log.partition
     const { name, committed, leaders, losses } = partition
     if (log.isClosed || watch.run !== broker.run) return
     const isLeading = leads && this.#leads(broker, partition)
@@ -296,9 +296,9 @@ export class Truth {
     for (const { shard, isPaused, id } of this.#brokers) {
       if (shard === null || isPaused) continue
       for (const log of shard.manager.logs) {
-        if (log.isClosed || !log.leads) continue
+        if (log.isClosed || !log.partition.isLeader) continue
         const { highWatermark, promisedOffset, identity } = log
-        const isLate = log.leader.ownEndMoved(promisedOffset)
+        const isLate = log.partition.localEndMoved(promisedOffset)
         const moved = () => `from ${highWatermark} to ${log.highWatermark}`
         this.#check(
           !isLate,

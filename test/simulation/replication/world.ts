@@ -353,7 +353,7 @@ export class World implements Surroundings, ClientsHost, ControllersHost {
     const broker = this.brokers[this.truth.stateOf(partition).leader - 1]
     broker?.enter(() => {
       const log = broker.shard?.logOf(partition.topicId, partition.number) ?? null
-      if (log === null || !log.leads || log.isTruncating) return
+      if (log === null || !log.partition.isLeader || log.isTruncating) return
       const offset = Math.floor(this.chance() * (log.highWatermark + 1))
       partition.deletedBefore = Math.max(partition.deletedBefore, offset)
       partition.onceDeletedBefore = Math.max(partition.onceDeletedBefore, offset)

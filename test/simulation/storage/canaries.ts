@@ -11,7 +11,7 @@ import { indexTurns } from '../../../src/log/segment/index-turns.ts'
 import type { Segment } from '../../../src/log/segment/segment.ts'
 import type { TopicImage } from '../../../src/metadata/topics.ts'
 import { DISK_SYNC, DISK_UNCACHED } from '../../../src/native/contract.ts'
-import { Leader } from '../../../src/replication/leader.ts'
+import { HighWatermarkTracker } from '../../../src/replication/high-watermark.ts'
 import { RowChanges } from '../../../src/storage/checkpoint/row-changes.ts'
 import { DiskSpace } from '../../../src/storage/disk/disk-space.ts'
 import { DiskWriter } from '../../../src/storage/disk/disk-writer.ts'
@@ -277,10 +277,13 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     points: 500,
     install: () =>
       replaceMethod(
-        Leader.prototype,
+        HighWatermarkTracker.prototype,
         'begin',
-        (original: Leader['begin']) =>
-          function (this: Leader, ...[, others, inSyncMin]: Parameters<Leader['begin']>): void {
+        (original: HighWatermarkTracker['begin']) =>
+          function (
+            this: HighWatermarkTracker,
+            ...[, others, inSyncMin]: Parameters<HighWatermarkTracker['begin']>
+          ): void {
             original.call(this, Number.POSITIVE_INFINITY, others, inSyncMin)
           },
       ),

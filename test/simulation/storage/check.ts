@@ -192,8 +192,8 @@ export function checkState(log: PartitionLog, batches: readonly ScannedBatch[], 
   }
   const latest = leaderEpochs.latest()
   must(
-    latest === log.leaderEpoch || !isLed,
-    () => `${name}: epoch ${log.leaderEpoch} has begun, and ${latest} is known`,
+    latest === log.partition.leaderEpoch || !isLed,
+    () => `${name}: epoch ${log.partition.leaderEpoch} has begun, and ${latest} is known`,
   )
   if (active.offsetIndex !== null) checkIndexes(active, active.offsetIndex, active.timeIndex!, batches)
 }

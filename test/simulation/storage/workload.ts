@@ -194,11 +194,12 @@ export class Workload {
     // The leader tells with its next answer how far it is committed.
     if (random() % 2 === 0) return
     told.committed = Math.max(told.committed, endOffset)
-    log.replicaFetched(OTHER_NODE, endOffset)
+    log.partition.onReplicaFetched(OTHER_NODE, endOffset)
   }
 
   /** Of a batch to come: the leader's own, or one of before that the log does not know to be over. */
-  #leaderEpoch(topic: TopicHistory, { leaderEpoch, lastRecordEpoch }: PartitionLog): number {
+  #leaderEpoch(topic: TopicHistory, { partition, lastRecordEpoch }: PartitionLog): number {
+    const { leaderEpoch } = partition
     const earlier = leaderEpoch - (this.#random() % 3)
     const isOver = earlier < Math.max(lastRecordEpoch, 1) || topic.isLedIn(earlier)
     return isOver ? leaderEpoch : earlier

@@ -26,7 +26,7 @@ import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../../src/model/ids.ts'
 import { timestampOfLossAge } from '../../../src/model/offset-marks.ts'
 import { standIn } from '../../../src/native/stand-in/stand-in.ts'
 import type { Log } from '../../../src/observe/log.ts'
-import type { OtherReplicas } from '../../../src/replication/in-sync.ts'
+import type { OtherReplicas } from '../../../src/replication/isr-tracker.ts'
 import { allowAll } from '../../../src/security/authorizer.ts'
 import {
   CoordinatorRequests,
@@ -219,7 +219,7 @@ export class Node {
       offsetFor: async ({ log }) => {
         // Followers are not simulated: only the leader can sync for the whole ISR.
         const leads = log !== null && this.#replicas.get(log)!.partition.leader === nodeId
-        const error = leads ? log.checkLeaderEpoch(-1) : ErrorCode.NotLeaderOrFollower
+        const error = leads ? log.partition.checkLeaderEpoch(-1) : ErrorCode.NotLeaderOrFollower
         if (error === ErrorCode.None) await sync(log!)
         const ageMs = host.lossMs < 0 ? Number.POSITIVE_INFINITY : clock.wallMs() - host.lossMs
         return { error, offset: -1, timestamp: timestampOfLossAge(ageMs), leaderEpoch: -1 }
@@ -308,8 +308,8 @@ export class Node {
     const { log } = this.#routeOf(partition)
     if (leads) this.#lead(partition)
     else if (log !== null) {
-      log.enterEpoch(leaderEpoch)
-      if (log.leads) log.follow()
+      log.partition.enterEpoch(leaderEpoch)
+      if (log.partition.isLeader) log.partition.makeFollower()
     }
     this.coordinators.partitionChanged(metadata.topic(partition.topic), partition.number)
   }
@@ -319,11 +319,11 @@ export class Node {
     const route = this.#routeOf(partition)
     const replica = this.#catchUp(partition, route)
     const { log } = replica
-    log.enterEpoch(partition.leaderEpoch)
+    log.partition.enterEpoch(partition.leaderEpoch)
     partition.batches = replica.batches
     partition.isLed = true
     log.beginEpoch()
-    log.lead(Math.min(log.highWatermark, partition.committedOffset), othersOf(partition))
+    log.partition.makeLeader(Math.min(log.highWatermark, partition.committedOffset), othersOf(partition))
     route.log = log
     this.#replicate(log)
   }
@@ -331,8 +331,8 @@ export class Node {
   /** The controllers have settled who is in sync. */
   onIsrChanged(partition: Partition): void {
     const { log } = this.#routeOf(partition)
-    if (!log?.leads || log.leaderEpoch !== partition.leaderEpoch) return
-    log.isrCommitted(othersOf(partition))
+    if (!log?.partition.isLeader || log.partition.leaderEpoch !== partition.leaderEpoch) return
+    log.partition.updateIsr(othersOf(partition))
     this.#replicate(log)
   }
 
@@ -346,7 +346,7 @@ export class Node {
     }
     const replica = known !== undefined && goesOn ? known : this.#newReplica(partition, route)
     const { log } = replica
-    log.enterEpoch(partition.leaderEpoch)
+    log.partition.enterEpoch(partition.leaderEpoch)
     for (const { bytes } of batches.slice(replica.batches.length)) {
       this.#trustedRuns.append(log, pieces.put(bytes), bytes.length, 0)
     }
@@ -361,7 +361,7 @@ export class Node {
     topicConfig ??= { ...topicSettings(undefined, () => undefined), segmentBytes: SEGMENT_BYTES, minInSyncReplicas: 2 }
     const rolls = { wallMs: 0, chance: () => 0 }
     const log = new PartitionLog(identity, route.topic.idWords, topicConfig, emptyLogAt(identity, 0), rolls)
-    log.lead(0, othersOf(partition))
+    log.partition.makeLeader(0, othersOf(partition))
     const replica: Replica = { partition, log, batches: [] }
     this.#replicas.set(log, replica)
     return replica
@@ -382,12 +382,13 @@ export class Node {
   /** Everything that the log has goes to the disk, and to the other replicas: in order. */
   #replicate(log: PartitionLog): void {
     const { partition } = this.#replicas.get(log)!
-    const { endOffset, leaderEpoch } = log
+    const { endOffset } = log
+    const { leaderEpoch } = log.partition
     const { nowMs } = this.#host
     const atMs = Math.max(this.#replicatedMs.get(partition) ?? 0, nowMs + this.#host.replicationMs())
     this.#replicatedMs.set(partition, atMs)
     const arrive = (): void => {
-      if (log.isClosed || !log.leads || log.leaderEpoch !== leaderEpoch) return
+      if (log.isClosed || !log.partition.isLeader || log.partition.leaderEpoch !== leaderEpoch) return
       // The others follow another leader by now.
       if (partition.leaderEpoch !== leaderEpoch) return
       if (partition.isStalled) {
@@ -396,7 +397,7 @@ export class Node {
       }
       partition.commit(endOffset)
       if (endOffset > log.durableOffset) log.advanceDurable(endOffset)
-      log.replicaFetched(OTHER, endOffset)
+      log.partition.onReplicaFetched(OTHER, endOffset)
       log.commit()
     }
     this.#host.later(atMs - nowMs, arrive)
@@ -441,7 +442,7 @@ export class Node {
   /** As consumers of committed records do. */
   fetch(partition: Partition, offset: number): Fetched {
     const { log } = this.#routeOf(partition)
-    const error = log?.checkLeaderEpoch(-1) ?? ErrorCode.NotLeaderOrFollower
+    const error = log?.partition.checkLeaderEpoch(-1) ?? ErrorCode.NotLeaderOrFollower
     if (error !== ErrorCode.None || offset >= log!.lastStableOffset) return { error, batches: [], aborted: [] }
     this.#search.run(log!, offset)
     const { limit, found: aborted } = this.#search

@@ -1,7 +1,7 @@
 // Who is in sync with a leader: histories of the machine, without a log or a clock.
 import { describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import { type Circumstances, InSync, type LedLog, verdictOf } from '../../src/replication/in-sync.ts'
+import { type Circumstances, IsrTracker, type LedLog, verdictOf } from '../../src/replication/isr-tracker.ts'
 
 const LAG_MS = 30_000
 
@@ -14,10 +14,10 @@ class Play implements Circumstances, LedLog {
   leaderEpochs = { latestStartOffset: 0 }
   /** Brokers that may join no ISR. */
   readonly barred = new Set<number>()
-  readonly inSync: InSync
+  readonly inSync: IsrTracker
 
   constructor(all: number[], inSync: number[]) {
-    this.inSync = new InSync({ all, inSync, partitionEpoch: 7 })
+    this.inSync = new IsrTracker({ all, inSync, partitionEpoch: 7 })
   }
 
   mayJoin(replica: number): boolean {

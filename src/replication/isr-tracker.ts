@@ -8,7 +8,7 @@
 //   - There is one proposal at a time. It stands until a newer state of the partition shows what became of it, because an earlier try
 //     may have been carried out. Only INELIGIBLE_REPLICA proves that none was.
 import { ErrorCode } from '../model/error-codes.ts'
-import type { ReplicaEnd } from './leader.ts'
+import type { ReplicaEnd } from './high-watermark.ts'
 import type { LeaderEpochs } from './leader-epochs.ts'
 
 /** The other replicas of a partition, as the controller has settled it. */
@@ -125,7 +125,7 @@ export function verdictOf(error: number): Verdict {
   }
 }
 
-export class InSync {
+export class IsrTracker {
   #others: OtherReplicas
   #followers: readonly Follower[]
   /** Who is to be in sync beside the leader. Null if nothing is asked for. */

@@ -19,11 +19,11 @@ type OtherReplica = { -readonly [Key in keyof ReplicaEnd]: ReplicaEnd[Key] }
 
 const NOBODY: readonly OtherReplica[] = []
 
-export class Leader {
+export class HighWatermarkTracker {
   /** Before this, everything is committed. */
   highWatermark: number
   /** Before this, everything is here, as durable as the topic asks for. */
-  #ownEnd: number
+  #localEnd: number
   /** The others of the committed ISR. */
   #inSync = NOBODY
   /** Those that are about to join it. */
@@ -35,7 +35,7 @@ export class Leader {
 
   /** Until `begin` this is the only replica. */
   constructor(ownEnd: number) {
-    this.#ownEnd = ownEnd
+    this.#localEnd = ownEnd
     this.highWatermark = ownEnd
   }
 
@@ -52,13 +52,13 @@ export class Leader {
     this.#committedBefore = committedBefore
     this.#inSync = NOBODY
     this.#joining = NOBODY
-    this.highWatermark = Math.min(committedBefore, this.#ownEnd)
+    this.highWatermark = Math.min(committedBefore, this.#localEnd)
     this.isrCommitted(others, inSyncMin)
   }
 
   /** This replica has everything before `end`. */
-  ownEndMoved(end: number): boolean {
-    this.#ownEnd = end
+  localEndMoved(end: number): boolean {
+    this.#localEnd = end
     return this.#advance()
   }
 
@@ -100,7 +100,7 @@ export class Leader {
   }
 
   /** The log was cut at `end`: other records come there, and nothing is known of these. */
-  cutTo(end: number): void {
+  truncateTo(end: number): void {
     this.stepBackTo(end)
     this.#committedBefore = Math.min(this.#committedBefore, end)
     for (const other of [...this.#inSync, ...this.#joining]) other.end = Math.min(other.end, end)
@@ -108,7 +108,7 @@ export class Leader {
 
   /** The log ends at `end`, and the records that it had behind that are about to come again. */
   stepBackTo(end: number): void {
-    this.#ownEnd = end
+    this.#localEnd = end
     this.highWatermark = Math.min(this.highWatermark, end)
   }
 
@@ -119,7 +119,7 @@ export class Leader {
   }
 
   #advance(): boolean {
-    let end = this.#ownEnd
+    let end = this.#localEnd
     if (!this.hasEnoughInSync) end = Math.min(end, this.#committedBefore)
     end = lowestEnd(this.#joining, lowestEnd(this.#inSync, end))
     if (end <= this.highWatermark) return false

@@ -1,33 +1,33 @@
 import { expect, test } from 'vitest'
-import { Leader } from '../../src/replication/leader.ts'
+import { HighWatermarkTracker } from '../../src/replication/high-watermark.ts'
 
 test('alone: what is durable here is committed', () => {
-  const leader = new Leader(5)
+  const leader = new HighWatermarkTracker(5)
   expect(leader.highWatermark).toBe(5)
-  expect([leader.ownEndMoved(8), leader.highWatermark]).toEqual([true, 8])
-  expect([leader.ownEndMoved(8), leader.highWatermark]).toEqual([false, 8])
+  expect([leader.localEndMoved(8), leader.highWatermark]).toEqual([true, 8])
+  expect([leader.localEndMoved(8), leader.highWatermark]).toEqual([false, 8])
   expect([leader.fetched(2, 3), leader.highWatermark]).toEqual([false, 8])
 })
 
 test('a second replica fetches, falls behind, leaves and joins again: nothing is committed that one in sync lacks', () => {
-  const leader = new Leader(10)
+  const leader = new HighWatermarkTracker(10)
   // After a start: 7 was committed for sure, and both are in sync.
   leader.begin(7, [2], 1)
   expect(leader.highWatermark).toBe(7)
   // The own end alone moves nothing.
-  expect([leader.ownEndMoved(12), leader.highWatermark]).toEqual([false, 7])
+  expect([leader.localEndMoved(12), leader.highWatermark]).toEqual([false, 7])
   expect([leader.fetched(2, 10), leader.highWatermark]).toEqual([true, 10])
   // It may be ahead of what is durable here.
   expect([leader.fetched(2, 15), leader.highWatermark]).toEqual([true, 12])
-  expect([leader.ownEndMoved(20), leader.highWatermark]).toEqual([true, 15])
+  expect([leader.localEndMoved(20), leader.highWatermark]).toEqual([true, 15])
   // A replica that does not count moves nothing, wherever it is.
   expect([leader.fetched(3, 20), leader.highWatermark]).toEqual([false, 15])
   // It goes on counting until the controller has confirmed that it left.
   expect([leader.isrCommitted([], 1), leader.highWatermark]).toEqual([true, 20])
-  expect([leader.ownEndMoved(30), leader.highWatermark]).toEqual([true, 30])
+  expect([leader.localEndMoved(30), leader.highWatermark]).toEqual([true, 30])
   // It has caught up and is asked to join: it counts at once, for the controller may have let it in already.
   leader.joining([{ id: 2, end: 30 }])
-  expect([leader.ownEndMoved(40), leader.highWatermark]).toEqual([false, 30])
+  expect([leader.localEndMoved(40), leader.highWatermark]).toEqual([false, 30])
   expect([leader.fetched(2, 35), leader.highWatermark]).toEqual([true, 35])
   expect([leader.isrCommitted([2], 1), leader.highWatermark]).toEqual([false, 35])
   // It restarts with less than it had: what was committed stays so.
@@ -36,55 +36,55 @@ test('a second replica fetches, falls behind, leaves and joins again: nothing is
 })
 
 test('fewer in sync than there must be: nothing more is committed until the controller lets another in', () => {
-  const leader = new Leader(10)
+  const leader = new HighWatermarkTracker(10)
   leader.begin(10, [2], 2)
-  leader.ownEndMoved(14)
+  leader.localEndMoved(14)
   expect([leader.isrCommitted([], 2), leader.highWatermark]).toEqual([false, 10])
   leader.joining([{ id: 3, end: 14 }])
-  expect([leader.ownEndMoved(16), leader.fetched(3, 16), leader.highWatermark]).toEqual([false, false, 10])
+  expect([leader.localEndMoved(16), leader.fetched(3, 16), leader.highWatermark]).toEqual([false, false, 10])
   expect([leader.isrCommitted([3], 2), leader.highWatermark]).toEqual([true, 16])
 })
 
 test('a replica that is to join and cannot any more is waited for no longer', () => {
-  const leader = new Leader(10)
+  const leader = new HighWatermarkTracker(10)
   leader.begin(10, [], 1)
   leader.joining([
     { id: 2, end: 10 },
     { id: 3, end: 10 },
   ])
-  expect([leader.ownEndMoved(14), leader.fetched(3, 14), leader.highWatermark]).toEqual([false, false, 10])
+  expect([leader.localEndMoved(14), leader.fetched(3, 14), leader.highWatermark]).toEqual([false, false, 10])
   expect([leader.joining([{ id: 3, end: 14 }]), leader.highWatermark, leader.isAlone]).toEqual([true, 14, false])
-  expect([leader.joining([]), leader.ownEndMoved(20), leader.highWatermark]).toEqual([false, true, 20])
+  expect([leader.joining([]), leader.localEndMoved(20), leader.highWatermark]).toEqual([false, true, 20])
 })
 
 test('more replicas must be in sync than are: nothing more is committed, and those that count stay the same', () => {
-  const leader = new Leader(10)
+  const leader = new HighWatermarkTracker(10)
   leader.begin(10, [2], 2)
-  leader.ownEndMoved(20)
+  leader.localEndMoved(20)
   expect([leader.requireInSync(3), leader.fetched(2, 15), leader.highWatermark]).toEqual([false, false, 10])
   expect([leader.requireInSync(2), leader.highWatermark]).toEqual([true, 15])
 })
 
 test('a log that grows from its journal after a start is committed as far as it was before, and no further', () => {
-  const leader = new Leader(4)
+  const leader = new HighWatermarkTracker(4)
   leader.begin(9, [2], 2)
   expect(leader.highWatermark).toBe(4)
-  expect([leader.ownEndMoved(8), leader.highWatermark]).toEqual([true, 8])
-  expect([leader.ownEndMoved(12), leader.highWatermark]).toEqual([true, 9])
+  expect([leader.localEndMoved(8), leader.highWatermark]).toEqual([true, 8])
+  expect([leader.localEndMoved(12), leader.highWatermark]).toEqual([true, 9])
   // Records up to 11 were deleted, so they were committed.
   expect([leader.learnCommitted(11), leader.highWatermark]).toEqual([true, 11])
-  leader.cutTo(6)
+  leader.truncateTo(6)
   expect(leader.highWatermark).toBe(6)
   // Also with fewer in sync than there must be.
-  const lonely = new Leader(4)
+  const lonely = new HighWatermarkTracker(4)
   lonely.begin(9, [], 2)
-  expect([lonely.ownEndMoved(12), lonely.highWatermark]).toEqual([true, 9])
+  expect([lonely.localEndMoved(12), lonely.highWatermark]).toEqual([true, 9])
 })
 
 test('what was committed behind a cut counts for nothing that comes there later', () => {
-  const leader = new Leader(9)
+  const leader = new HighWatermarkTracker(9)
   leader.begin(9, [2], 2)
-  leader.cutTo(6)
-  expect([leader.ownEndMoved(12), leader.highWatermark]).toEqual([false, 6])
+  leader.truncateTo(6)
+  expect([leader.localEndMoved(12), leader.highWatermark]).toEqual([false, 6])
   expect([leader.fetched(2, 8), leader.highWatermark]).toEqual([true, 8])
 })

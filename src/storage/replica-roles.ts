@@ -1,0 +1,88 @@
+// Makes each partition of a shard a leader or a follower as metadata says, and applies ISR changes to those that it leads.
+//
+// Owner: the shard. `LogManager` opens and closes logs, and passes the open ones here. The state itself is `Partition`.
+import type { PartitionLog } from '../log/partition-log.ts'
+import type { PartitionImage } from '../metadata/topics.ts'
+import type { OtherReplicas } from '../replication/isr-tracker.ts'
+import type { Routes } from './routes.ts'
+
+const NO_OTHERS: OtherReplicas = { all: [], inSync: [], partitionEpoch: -1 }
+
+export interface ReplicaRolesOptions {
+  nodeId: number
+  /** See `ShardOptions`. */
+  hasFollowers: boolean
+  routes: Routes
+  /** Makes durable that the current leader epoch begins at the log's end. */
+  beginEpoch: (log: PartitionLog) => void
+  /** Called when this broker has become the partition's leader, and after each update of its ISR. */
+  onLed: (log: PartitionLog) => void
+}
+
+export class ReplicaRoles {
+  readonly #options: ReplicaRolesOptions
+
+  constructor(options: ReplicaRolesOptions) {
+    this.#options = options
+  }
+
+  /** Gives a log that was just opened its role. Every replica in the ISR is known to have had the records before `highWatermark`. */
+  onOpened(log: PartitionLog, image: PartitionImage, highWatermark: number): void {
+    const { hasFollowers, nodeId, onLed } = this.#options
+    log.partition.enterEpoch(image.leaderEpoch)
+    if (!hasFollowers || image.replicas.length <= 1) return
+    // Deleted records were committed.
+    const committedBefore = Math.max(highWatermark, log.logStartOffset)
+    if (image.leader !== nodeId) log.partition.makeFollower(committedBefore)
+    else {
+      log.partition.makeLeader(committedBefore, this.#othersOf(image))
+      onLed(log)
+    }
+  }
+
+  onPartitionChanged(log: PartitionLog, image: PartitionImage): void {
+    const { partition } = log
+    const isSameEpoch = image.leaderEpoch === partition.leaderEpoch
+    partition.enterEpoch(image.leaderEpoch)
+    if (image.leader !== this.#options.nodeId) {
+      if (partition.isLeader || !isSameEpoch) partition.makeFollower()
+    } else if (log.isTruncating) {
+      if (!isSameEpoch) this.#leadAfterTruncation(log)
+    } else if (isSameEpoch) this.updateIsr(log, image)
+    else this.#lead(log, image)
+  }
+
+  updateIsr(log: PartitionLog, image: PartitionImage): void {
+    log.partition.updateIsr(this.#othersOf(image))
+    this.#options.onLed(log)
+  }
+
+  #lead(log: PartitionLog, image: PartitionImage): void {
+    this.#options.beginEpoch(log)
+    // Producers go on waiting: their records are still in the leader's log.
+    log.partition.makeLeader(log.highWatermark, this.#othersOf(image))
+    this.#options.onLed(log)
+  }
+
+  /** The log is still being truncated to an earlier leader's end. Until then nobody may read the records that are about to go. */
+  async #leadAfterTruncation(log: PartitionLog): Promise<void> {
+    const { partition, identity } = log
+    const { leaderEpoch } = partition
+    partition.makeFollower()
+    await log.whole()
+    // Metadata may have changed meanwhile.
+    if (log.isClosed || log.isTruncating || partition.isLeader || partition.leaderEpoch !== leaderEpoch) return
+    const { image } = this.#options.routes.topicById(identity.topicId)!
+    this.#lead(log, image.partitions[identity.partition]!)
+  }
+
+  #othersOf({ replicas, isr, addingReplicas, eligibleLeaderReplicas, partitionEpoch }: PartitionImage): OtherReplicas {
+    const { hasFollowers, nodeId } = this.#options
+    if (!hasFollowers) return NO_OTHERS
+    const isOther = (id: number) => id !== nodeId
+    const others = { all: replicas.filter(isOther), inSync: isr.filter(isOther), partitionEpoch }
+    if (addingReplicas.length === 0) return others
+    const isCopying = (id: number) => !isr.includes(id) && !eligibleLeaderReplicas.includes(id)
+    return { ...others, copying: addingReplicas.filter(isCopying) }
+  }
+}
