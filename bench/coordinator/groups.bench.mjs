@@ -5,7 +5,8 @@
 // The machine alone, every append durable at once: requests are decoded already, and records are not written.
 import { fromDist, isSmall, question, row } from '../micro.mjs'
 
-const { GroupMachine, GroupMemory } = await fromDist('coordinator/group-machine')
+const { GroupMachine } = await fromDist('coordinator/groups/group-machine')
+const { CoordinatorMemory } = await fromDist('coordinator/memory')
 
 const JOIN_GROUP = 11
 const HEARTBEAT = 12
@@ -36,7 +37,7 @@ class World {
   #tickets = []
   #answered
   #effects = {
-    answer: (token, response) => this.#answered(response, token),
+    respond: (token, response) => this.#answered(response, token),
     append: (ticket) => this.#tickets.push(ticket),
   }
 
@@ -44,7 +45,7 @@ class World {
     this.#machine = new GroupMachine({
       settings: SETTINGS,
       topics: { idOf: () => TOPIC_ID, nameOf: () => 'orders' },
-      memory: new GroupMemory(Number.POSITIVE_INFINITY),
+      memory: new CoordinatorMemory(Number.POSITIVE_INFINITY),
       newMemberId: (prefix) => `${prefix}-${++this.#members}`,
     })
     this.onAnswer((response) => {

@@ -1,16 +1,14 @@
-// What the parts of a group machine share while it takes a step: the time, the way out for effects, the appends that
-// are not settled yet, and the timers.
-
+// The state that the parts of a machine share during a step: the time, the effects, the appends and calls in flight, and the timers.
 import { assert } from '../lib/assert.ts'
 import { Deadlines, type Timed } from '../lib/deadlines.ts'
-import type { CoordinatorRecord, EndedTransaction, GroupEffects, TransactionProducer } from './groups/group-border.ts'
+import type { CoordinatorEffects, CoordinatorRecord, Token, TransactionProducer } from './contract.ts'
 
 /**
- * A timer that may be put off again and again at no cost: it keeps its place in the heap, and when its turn comes too
- * early it takes a new one. So a heartbeat neither allocates nor moves anything.
+ * A timer that can be postponed at no cost: it keeps its place in the heap, and takes a new one only when it comes up too
+ * early. So a heartbeat allocates nothing and moves nothing.
  */
-export class GroupTimer implements Timed {
-  /** Its place in the heap: never later than `dueMs`. */
+export class Timer implements Timed {
+  /** The key in the heap, which is never later than `dueMs`. */
   deadlineMs = 0
   heapIndex = -1
   dueMs = 0
@@ -22,43 +20,41 @@ export class GroupTimer implements Timed {
 }
 
 /**
- * 0: the records are committed. Else they are not, and never will be; but after REQUEST_TIMED_OUT and NOT_ENOUGH_REPLICAS_AFTER_APPEND
- * they may be once other replicas have them, and whoever asked tries again.
+ * Receives the outcome of an append. With no error the records are committed. After REQUEST_TIMED_OUT and
+ * NOT_ENOUGH_REPLICAS_AFTER_APPEND they may still become committed, and the client retries. After any other error they never will be.
  */
 export type Settled = (error: number) => void
 
-export class Turn {
+export class Turn<Effects extends CoordinatorEffects = CoordinatorEffects> {
   nowMs = 0
   wallMs = 0
-  #effects: GroupEffects | undefined
+  effects!: Effects
   #nextTicket = 1
-  /** By ticket, in order: what is to be done when it settles. */
+  /** The callbacks of the appends in flight, by ticket, in order. */
   readonly #unsettled = new Map<number, Settled[]>()
-  readonly #timers = new Deadlines<GroupTimer>()
+  #nextCallTicket = 1
+  /** The callbacks of the other effects in flight, by ticket. */
+  readonly #calls = new Map<number, (result: number) => void>()
+  readonly #timers = new Deadlines<Timer>()
 
-  begin(nowMs: number, wallMs: number, effects: GroupEffects): void {
+  begin(nowMs: number, wallMs: number, effects: Effects): void {
     this.nowMs = nowMs
     this.wallMs = wallMs
-    this.#effects = effects
+    this.effects = effects
   }
 
-  answer(token: number, response: object): void {
-    this.#effects!.answer(token, response)
+  respond<Response>(token: Token<Response>, response: NoInfer<Response>): void {
+    this.effects.respond(token, response)
   }
 
-  append(
-    records: readonly CoordinatorRecord[],
-    settled: Settled,
-    transaction?: TransactionProducer | EndedTransaction,
-  ): void {
-    const ticket = this.#nextTicket++
-    this.#unsettled.set(ticket, [settled])
-    this.#effects!.append(ticket, records, transaction)
+  append(records: readonly CoordinatorRecord[], settled: Settled, producer?: TransactionProducer): void {
+    this.effects.append(this.expectAppend(settled), records, producer)
   }
 
-  /** What is in the log already may be on no other replica yet. It counts as an append of nothing, which settles when it is. */
-  awaitLoaded(): void {
-    this.append([], () => undefined)
+  /** Returns the ticket for an effect that appends. */
+  expectAppend(settled: Settled): number {
+    this.#unsettled.set(this.#nextTicket, [settled])
+    return this.#nextTicket++
   }
 
   settle(ticket: number, error: number): void {
@@ -69,6 +65,19 @@ export class Turn {
     for (const settled of waiting) settled(error)
   }
 
+  /** Returns the ticket for any other effect that has one result, such as a request to the controller or to another broker. */
+  expectResult(onResult: (result: number) => void): number {
+    this.#calls.set(this.#nextCallTicket, onResult)
+    return this.#nextCallTicket++
+  }
+
+  onResult(ticket: number, result: number): void {
+    const onResult = this.#calls.get(ticket)
+    assert(onResult !== undefined, 'an effect has one result')
+    this.#calls.delete(ticket)
+    onResult(result)
+  }
+
   /** Runs it when all that is being appended now has settled, one way or the other. */
   whenSettled(run: () => void): void {
     const last = this.#nextTicket - 1
@@ -77,7 +86,7 @@ export class Turn {
     else waiting.push(run)
   }
 
-  schedule(timer: GroupTimer, delayMs: number): void {
+  schedule(timer: Timer, delayMs: number): void {
     timer.dueMs = this.nowMs + delayMs
     if (timer.heapIndex >= 0 && timer.deadlineMs <= timer.dueMs) return
     this.#timers.remove(timer)
@@ -85,7 +94,7 @@ export class Turn {
     this.#timers.add(timer)
   }
 
-  cancel(timer: GroupTimer): void {
+  cancel(timer: Timer): void {
     this.#timers.remove(timer)
   }
 

@@ -317,8 +317,7 @@ export abstract class ShardParts {
     ]
 
     // The log manager listens before the coordinators and the replica fetchers, because they need the partition's log.
-    for (const each of [throttles, manager, groups, this.coordinators, this.fetches, this.shownBrokers])
-      image.listen(each)
+    for (const each of [throttles, manager, this.coordinators, this.fetches, this.shownBrokers]) image.listen(each)
     if (this.followers !== null) image.listen(this.followers)
   }
 

@@ -2,7 +2,7 @@
 //
 // Owner: the shard.
 import type { LogSize } from '../api/define-api.ts'
-import type { RefusedMarker } from '../coordinator/transactions/border.ts'
+import type { RefusedMarker } from '../coordinator/transactions/contract.ts'
 import type { Clock } from '../lib/env.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import type { PartitionOffset } from '../storage/disk/offset-checkpoint.ts'

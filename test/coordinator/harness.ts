@@ -1,13 +1,10 @@
 // A machine whose time, disk and clients are the test's: requests go in, answers are looked at; appends are durable at
 // once unless they are held.
-import {
-  type CoordinatorRecord,
-  type EndedTransaction,
-  GroupMachine,
-  GroupMemory,
-  type GroupSettings,
-  type TransactionProducer,
-} from '../../src/coordinator/groups/group-machine.ts'
+
+import type { CoordinatorRecord, Marker, TransactionProducer } from '../../src/coordinator/contract.ts'
+import type { GroupEffects, GroupSettings } from '../../src/coordinator/groups/contract.ts'
+import { GroupMachine } from '../../src/coordinator/groups/group-machine.ts'
+import { CoordinatorMemory } from '../../src/coordinator/memory.ts'
 import { type GroupMetadataValue, readGroupMetadataValue } from '../../src/wire/generated/group-records.ts'
 import { callerNamed } from '../model/callers.ts'
 import { readerOf } from '../wire/support/messages.ts'
@@ -50,7 +47,7 @@ export interface JoinOptions {
 
 /** A record in the log, or the marker of a transaction. */
 interface LoggedRecord extends CoordinatorRecord {
-  readonly transaction?: TransactionProducer | EndedTransaction | undefined
+  readonly transaction?: TransactionProducer | Marker | undefined
 }
 
 export class Bench {
@@ -67,7 +64,7 @@ export class Bench {
   #held: { ticket: number; records: readonly LoggedRecord[] }[] = []
   #tokens = 0
   #members = 0
-  memory!: GroupMemory
+  memory!: CoordinatorMemory
   readonly #answers = new Map<number, Answer>()
 
   constructor(settings: Partial<GroupSettings> = {}, groupBytesMax = Number.POSITIVE_INFINITY) {
@@ -84,7 +81,7 @@ export class Bench {
     }
     const newMemberId = (prefix: string): string => `${prefix}-${++this.#members}`
     this.#held = []
-    this.memory = new GroupMemory(this.#groupBytesMax)
+    this.memory = new CoordinatorMemory(this.#groupBytesMax)
     this.#machine = new GroupMachine({
       settings: this.#settings,
       topics,
@@ -129,7 +126,7 @@ export class Bench {
   }
 
   topicsDeleted(...topicIds: string[]): void {
-    this.#step({ type: 'topics-deleted', topicIds })
+    this.#step({ type: 'metadata', grownTopicIds: [], deletedTopicIds: topicIds })
   }
 
   /** Time goes on, and every deadline on the way comes. */
@@ -246,7 +243,10 @@ export class Bench {
 
   /** The producer's transaction ends. */
   end(producerId: number, isCommit: boolean): number {
-    return this.send(27, 0, { producerId, isCommit })
+    const token = ++this.#tokens
+    const epochs = { producerEpoch: 0, coordinatorEpoch: 0, coordinatorEpochMax: 0 }
+    this.#step({ type: 'marker', token, marker: { producerId, isCommit, transactionVersion: 2, ...epochs } })
+    return token
   }
 
   commitErrors(token: number): number[] | undefined {
@@ -280,19 +280,16 @@ export class Bench {
     return WALL_START_MS + this.nowMs + this.jumpMs
   }
 
-  readonly #effects = {
-    answer: (token: number, response: unknown): void => {
+  readonly #effects: GroupEffects = {
+    respond: (token: number, response: unknown): void => {
       if (this.#answers.has(token)) throw new Error(`token ${token} is answered twice`)
       this.#answers.set(token, response)
     },
-    append: (
-      ticket: number,
-      records: readonly CoordinatorRecord[],
-      transaction?: TransactionProducer | EndedTransaction,
-    ): void => {
-      const isMarker = transaction !== undefined && 'isCommit' in transaction
-      const logged = isMarker ? [{ key: bytes(), value: null }] : records
-      this.#held.push({ ticket, records: logged.map((record) => ({ ...record, transaction })) })
+    append: (ticket, records, transaction) => {
+      this.#held.push({ ticket, records: records.map((record) => ({ ...record, transaction })) })
+    },
+    appendMarker: (ticket, marker) => {
+      this.#held.push({ ticket, records: [{ key: bytes(), value: null, transaction: marker }] })
     },
   }
 

@@ -1,6 +1,8 @@
 // A large group: heartbeats cost the same whatever its size, and next to no memory.
+
 import { expect, test } from 'vitest'
-import { GroupMachine, GroupMemory } from '../../src/coordinator/groups/group-machine.ts'
+import { GroupMachine } from '../../src/coordinator/groups/group-machine.ts'
+import { CoordinatorMemory } from '../../src/coordinator/memory.ts'
 import { callerNamed } from '../model/callers.ts'
 import { bytes, SETTINGS } from './harness.ts'
 
@@ -14,12 +16,13 @@ test('heartbeats of 10,000 members move no timer and leave one small answer each
   const machine = new GroupMachine({
     settings: { ...SETTINGS, groupMaxSize: MEMBERS },
     topics: { idOf: () => undefined, nameOf: () => undefined },
-    memory: new GroupMemory(Number.POSITIVE_INFINITY),
+    memory: new CoordinatorMemory(Number.POSITIVE_INFINITY),
     newMemberId: (prefix) => `${prefix}-${++members}`,
   })
   let errors = 0
   const effects = {
-    answer(token: number, response: unknown): void {
+    appendMarker: () => expect.unreachable(),
+    respond(token: number, response: unknown): void {
       answers++
       const { memberId, errorCode } = response as { memberId?: string; errorCode: number }
       errors += errorCode

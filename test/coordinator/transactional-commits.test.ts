@@ -32,7 +32,7 @@ test.each([
     // A transaction of somebody else.
     bench.end(2, isCommit)
     expect(seen(bench)).toEqual(['unstable', 10])
-    expect(bench.answer(bench.end(1, isCommit))).toEqual({ errorCode: None })
+    expect(bench.answer(bench.end(1, isCommit))).toBe(None)
     expect(seen(bench)).toEqual([offset, offset])
     bench.restart()
     expect(seen(bench)).toEqual([offset, offset])
@@ -113,11 +113,11 @@ test('the end is told when it is in the log, and not before; one that the log re
   const refused = bench.end(1, true)
   expect(bench.answer(refused)).toBeUndefined()
   bench.settle(ErrorCode.NotEnoughReplicas)
-  expect(bench.answer(refused)).toEqual({ errorCode: ErrorCode.NotEnoughReplicas })
+  expect(bench.answer(refused)).toBe(ErrorCode.NotEnoughReplicas)
   const token = bench.end(1, true)
   expect([bench.committed(0), bench.answer(token)]).toEqual([-1, undefined])
   bench.settle()
-  expect([bench.committed(0), bench.answer(token)]).toEqual([20, { errorCode: None }])
+  expect([bench.committed(0), bench.answer(token)]).toEqual([20, None])
 })
 
 test('offsets that the log refuses are not pending', () => {

@@ -1,6 +1,8 @@
 // The driver of a group machine, against a machine that writes down what it is told.
+
 import { describe, expect, test } from 'vitest'
-import type { GroupEffects, GroupEvent, GroupMachine } from '../../src/coordinator/groups/group-machine.ts'
+import type { GroupEffects, GroupEvent } from '../../src/coordinator/groups/contract.ts'
+import type { GroupMachine } from '../../src/coordinator/groups/group-machine.ts'
 import { Arena, createArenaMemory } from '../../src/memory/arena.ts'
 import { Pieces } from '../../src/memory/pieces.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
@@ -25,7 +27,7 @@ function world(blocks = 8) {
     step(event: GroupEvent, _nowMs: number, _wallMs: number, into: GroupEffects) {
       effects = into
       if (event.type === 'appended') heard.push(`appended ${event.ticket}: ${event.error}`)
-      else if (event.type === 'topics-deleted') heard.push(`deleted ${event.topicIds}`)
+      else if (event.type === 'metadata') heard.push(`deleted ${event.deletedTopicIds}`)
       else heard.push(event.type === 'time' ? 'time' : `${event.type} ${event.token}`)
       if (event.type === 'request') machine.onRequest(event.token)
     },
@@ -84,10 +86,10 @@ function world(blocks = 8) {
 test('nothing is asked of the machine before it is loaded, nor if it could not be', () => {
   const { coordinator, heard, answers, request } = world()
   expect(request('early')).toBe(0)
-  coordinator.onTopicsDeleted(['early'])
+  coordinator.onMetadata({ type: 'metadata', grownTopicIds: [], deletedTopicIds: ['early'] })
   coordinator.open()
   expect(request('on time')).toBe(1)
-  coordinator.onTopicsDeleted(['id'])
+  coordinator.onMetadata({ type: 'metadata', grownTopicIds: [], deletedTopicIds: ['id'] })
   expect(heard).toEqual(['loaded', 'deleted early', 'request 1', 'deleted id'])
   expect(answers).toEqual([`early: null ${ErrorCode.CoordinatorLoadInProgress}`])
 
@@ -142,8 +144,8 @@ test('an answer goes to who asked, once, and nowhere if the connection is gone',
   coordinator.open()
   const [first, second] = [request('first'), request('second')]
   expect(coordinator.gone(first)).toBe(true)
-  at().answer(first, 'late')
-  at().answer(second, 'yes')
+  at().respond(first, 'late')
+  at().respond(second, 'yes')
   expect(coordinator.gone(second)).toBe(false)
   expect(answers).toEqual(['second: yes 0'])
   expect(heard.slice(1)).toEqual(['request 1', 'request 2', 'gone 1'])

@@ -1,6 +1,6 @@
 // Markers on their way to partitions of this broker, 1, and of broker 2, which only seem to be there.
 import { expect, test } from 'vitest'
-import type { TopicPartition } from '../../src/coordinator/transactions/border.ts'
+import type { TopicPartition } from '../../src/coordinator/transactions/contract.ts'
 import type { MetadataImage } from '../../src/metadata/image.ts'
 import { ErrorCode, errorName } from '../../src/model/error-codes.ts'
 import { NO_BROKER } from '../../src/model/ids.ts'

@@ -1,12 +1,16 @@
 // DescribeGroups and ListGroups: groups as operators see them.
 
 import { ErrorCode } from '../../model/error-codes.ts'
-import type { DescribedGroup, DescribeGroupsRequest } from '../../wire/generated/15-describe-groups.ts'
-import type { ListGroupsRequest } from '../../wire/generated/16-list-groups.ts'
+import type {
+  DescribedGroup,
+  DescribeGroupsRequest,
+  DescribeGroupsResponse,
+} from '../../wire/generated/15-describe-groups.ts'
+import type { ListGroupsRequest, ListGroupsResponse } from '../../wire/generated/16-list-groups.ts'
+import type { RequestEvent } from '../contract.ts'
 import type { Turn } from '../turn.ts'
 import type { Group } from './classic/group.ts'
 import { NO_ASSIGNMENT } from './classic/member.ts'
-import type { GroupRequestEvent } from './group-border.ts'
 import type { Groups } from './groups.ts'
 
 const GROUP_ID_NOT_FOUND_FROM = 6
@@ -24,23 +28,23 @@ export class Descriptions {
     this.#groups = groups
   }
 
-  onDescribe({ token, apiVersion, request }: GroupRequestEvent): void {
-    const groups = (request as DescribeGroupsRequest).groups.map((id) => {
+  onDescribe({ token, apiVersion, request }: RequestEvent<DescribeGroupsRequest, DescribeGroupsResponse>): void {
+    const groups = request.groups.map((id) => {
       const group = this.#groups.find(id)
       return group ? described(group) : notFound(id, apiVersion)
     })
-    this.#turn.answer(token, { throttleTimeMs: 0, groups })
+    this.#turn.respond(token, { throttleTimeMs: 0, groups })
   }
 
-  onList({ token, request }: GroupRequestEvent): void {
-    const { statesFilter, typesFilter } = request as ListGroupsRequest
+  onList({ token, request }: RequestEvent<ListGroupsRequest, ListGroupsResponse>): void {
+    const { statesFilter, typesFilter } = request
     const states = new Set(statesFilter.map((state) => state.trim().toLowerCase()))
     const isAsked = typesFilter.length === 0 || typesFilter.some((type) => type.trim().toLowerCase() === GROUP_TYPE)
     const groups = []
     for (const { id, protocolType, state } of isAsked ? this.#groups.all() : [])
       if (states.size === 0 || states.has(state.toLowerCase()))
         groups.push({ groupId: id, protocolType: protocolType ?? '', groupState: state, groupType: GROUP_TYPE })
-    this.#turn.answer(token, { throttleTimeMs: 0, errorCode: ErrorCode.None, groups })
+    this.#turn.respond(token, { throttleTimeMs: 0, errorCode: ErrorCode.None, groups })
   }
 }
 

@@ -8,33 +8,27 @@
 // Invariants: nothing is answered that the log does not hold yet if it claims to be durable. What the log holds, and
 //             nothing else, is the state after a restart: members, their generation and assignment, and offsets.
 
-import { assert } from '../../lib/assert.ts'
-import { offsetCommitApi } from '../../wire/generated/08-offset-commit.ts'
-import { offsetFetchApi } from '../../wire/generated/09-offset-fetch.ts'
-import { joinGroupApi } from '../../wire/generated/11-join-group.ts'
-import { heartbeatApi } from '../../wire/generated/12-heartbeat.ts'
-import { leaveGroupApi } from '../../wire/generated/13-leave-group.ts'
-import { syncGroupApi } from '../../wire/generated/14-sync-group.ts'
-import { describeGroupsApi } from '../../wire/generated/15-describe-groups.ts'
-import { listGroupsApi } from '../../wire/generated/16-list-groups.ts'
-import { writeTxnMarkersApi } from '../../wire/generated/27-write-txn-markers.ts'
-import { txnOffsetCommitApi } from '../../wire/generated/28-txn-offset-commit.ts'
-import { deleteGroupsApi } from '../../wire/generated/42-delete-groups.ts'
-import { offsetDeleteApi } from '../../wire/generated/47-offset-delete.ts'
+import { offsetCommitCodec } from '../../wire/generated/08-offset-commit.ts'
+import { offsetFetchCodec } from '../../wire/generated/09-offset-fetch.ts'
+import { joinGroupCodec } from '../../wire/generated/11-join-group.ts'
+import { heartbeatCodec } from '../../wire/generated/12-heartbeat.ts'
+import { leaveGroupCodec } from '../../wire/generated/13-leave-group.ts'
+import { syncGroupCodec } from '../../wire/generated/14-sync-group.ts'
+import { describeGroupsCodec } from '../../wire/generated/15-describe-groups.ts'
+import { listGroupsCodec } from '../../wire/generated/16-list-groups.ts'
+import { txnOffsetCommitCodec } from '../../wire/generated/28-txn-offset-commit.ts'
+import { deleteGroupsCodec } from '../../wire/generated/42-delete-groups.ts'
+import { offsetDeleteCodec } from '../../wire/generated/47-offset-delete.ts'
 import type { GroupMetadataValue } from '../../wire/generated/group-records.ts'
+import type { CoordinatorMachine } from '../contract.ts'
+import { Handlers } from '../handlers.ts'
 import { Turn } from '../turn.ts'
 import { Heartbeats } from './classic/heartbeats.ts'
 import { Joins } from './classic/joins.ts'
 import { Rebalances } from './classic/rebalance.ts'
 import { Syncs } from './classic/syncs.ts'
+import type { GroupEffects, GroupEvent, GroupMachineOptions, VisitCommitted } from './contract.ts'
 import { Descriptions } from './descriptions.ts'
-import type {
-  GroupEffects,
-  GroupEvent,
-  GroupMachineOptions,
-  GroupRequestEvent,
-  VisitCommitted,
-} from './group-border.ts'
 import { readGroupRecord } from './group-records.ts'
 import { Groups } from './groups.ts'
 import { loadGroup, startLoadedGroup, unloadGroup } from './loading.ts'
@@ -43,19 +37,15 @@ import { OffsetFetches } from './offset-fetches.ts'
 import { Removals } from './removals.ts'
 import { TransactionalCommits } from './transactional-commits.ts'
 
-export { GroupMemory } from '../group-memory.ts'
-export type * from './group-border.ts'
-
-export class GroupMachine {
-  readonly #turn = new Turn()
+export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects> {
+  readonly #turn = new Turn<GroupEffects>()
   readonly #options: GroupMachineOptions
   readonly #groups: Groups
   readonly #rebalances: Rebalances
   readonly #removals: Removals
   readonly #fetches: OffsetFetches
   readonly #transactionalCommits: TransactionalCommits
-  /** By API key. */
-  readonly #handlers: ReadonlyMap<number, (event: GroupRequestEvent) => void>
+  readonly #handlers = new Handlers()
 
   constructor(options: GroupMachineOptions) {
     const { settings, topics, memory } = options
@@ -76,31 +66,26 @@ export class GroupMachine {
     this.#removals = removals
     this.#fetches = fetches
     this.#transactionalCommits = transactionalCommits
-    this.#handlers = new Map([
-      [offsetCommitApi.key, (event) => commits.onCommit(event)],
-      [txnOffsetCommitApi.key, (event) => transactionalCommits.onCommit(event)],
-      [writeTxnMarkersApi.key, (event) => transactionalCommits.onMarker(event)],
-      [offsetFetchApi.key, (event) => fetches.onRequest(event)],
-      [joinGroupApi.key, (event) => joins.onRequest(event)],
-      [heartbeatApi.key, (event) => heartbeats.onHeartbeat(event)],
-      [leaveGroupApi.key, (event) => heartbeats.onLeave(event)],
-      [syncGroupApi.key, (event) => syncs.onRequest(event)],
-      [describeGroupsApi.key, (event) => descriptions.onDescribe(event)],
-      [listGroupsApi.key, (event) => descriptions.onList(event)],
-      [deleteGroupsApi.key, (event) => removals.onDeleteGroup(event)],
-      [offsetDeleteApi.key, (event) => commits.onDelete(event)],
-    ] as [number, (event: GroupRequestEvent) => void][])
+    this.#handlers
+      .on(offsetCommitCodec, commits.onCommit.bind(commits))
+      .on(txnOffsetCommitCodec, transactionalCommits.onCommit.bind(transactionalCommits))
+      .on(offsetFetchCodec, fetches.onRequest.bind(fetches))
+      .on(joinGroupCodec, joins.onRequest.bind(joins))
+      .on(heartbeatCodec, heartbeats.onHeartbeat.bind(heartbeats))
+      .on(leaveGroupCodec, heartbeats.onLeave.bind(heartbeats))
+      .on(syncGroupCodec, syncs.onRequest.bind(syncs))
+      .on(describeGroupsCodec, descriptions.onDescribe.bind(descriptions))
+      .on(listGroupsCodec, descriptions.onList.bind(descriptions))
+      .on(deleteGroupsCodec, removals.onDeleteGroup.bind(removals))
+      .on(offsetDeleteCodec, commits.onDelete.bind(commits))
   }
 
   step(event: GroupEvent, nowMs: number, wallMs: number, effects: GroupEffects): void {
     this.#turn.begin(nowMs, wallMs, effects)
     switch (event.type) {
-      case 'request': {
-        const handle = this.#handlers.get(event.apiKey)
-        assert(handle !== undefined, 'the request is one of the coordinator')
-        handle(event)
+      case 'request':
+        this.#handlers.dispatch(event)
         return
-      }
       case 'gone':
         // Who has asked to join has joined, whether or not the answer finds its way: the member asks again.
         return
@@ -110,13 +95,16 @@ export class GroupMachine {
       case 'time':
         this.#turn.fireDue()
         return
-      case 'topics-deleted':
-        this.#removals.onTopicsDeleted(event.topicIds)
+      case 'metadata':
+        // The leader of a classic group finds new topics and partitions by itself.
+        this.#removals.onMetadata(event)
+        return
+      case 'marker':
+        this.#transactionalCommits.onMarker(event)
         return
     }
   }
 
-  /** When a `time` event is due, of the monotonic clock. It may come to nothing. */
   nextDeadlineMs(): number {
     return this.#turn.nextDeadlineMs()
   }
@@ -126,7 +114,6 @@ export class GroupMachine {
     this.#fetches.forEachDurable(visit)
   }
 
-  /** A record of the log, in order, before the first event. Throws a DecodeError for bytes that no Kafka wrote. */
   replay(key: Uint8Array, value: Uint8Array | null): void {
     const record = readGroupRecord(key, value)
     if (record === undefined) return
@@ -153,7 +140,8 @@ export class GroupMachine {
   /** All records are replayed: sessions begin anew. `areCommitted`: every replica in sync has the records too. */
   loaded(nowMs: number, wallMs: number, effects: GroupEffects, areCommitted = true): void {
     this.#turn.begin(nowMs, wallMs, effects)
-    if (!areCommitted) this.#turn.awaitLoaded()
+    // An empty append makes fetches of stable offsets wait until the loaded records are committed.
+    if (!areCommitted) this.#turn.append([], () => undefined)
     for (const group of this.#groups.all()) {
       startLoadedGroup(group, this.#rebalances, this.#options)
       this.#groups.forgetIfBlank(group)
@@ -161,7 +149,6 @@ export class GroupMachine {
     this.#removals.start()
   }
 
-  /** Nothing is coordinated here any more. */
   close(): void {
     this.#options.memory.end()
   }

@@ -15,10 +15,10 @@ import {
 } from '../../wire/generated/group-records.ts'
 import { Reader } from '../../wire/reader.ts'
 import { Writer } from '../../wire/writer.ts'
+import type { CoordinatorRecord } from '../contract.ts'
 import { openBytes } from '../record-bytes.ts'
 import type { Group } from './classic/group.ts'
 import type { GroupMember } from './classic/member.ts'
-import type { CoordinatorRecord } from './group-border.ts'
 import type { CommittedOffset, OffsetWrite } from './offsets.ts'
 
 /** Before Kafka 0.9; the same fields as a key of 1. */

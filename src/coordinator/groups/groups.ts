@@ -1,6 +1,6 @@
 // The groups of one partition of __consumer_offsets, by id.
 
-import { type GroupMemory, textBytes, VALUE_BYTES } from '../group-memory.ts'
+import { type CoordinatorMemory, textBytes, VALUE_BYTES } from '../memory.ts'
 import { GROUP_BYTES, type Group } from './classic/group.ts'
 import type { ForeignKind } from './group-records.ts'
 
@@ -8,10 +8,10 @@ export class Groups {
   readonly #byId = new Map<string, Group>()
   /** The groups that the log has as another kind. Their committed offsets are in a group of the same id. */
   readonly #foreign = new Map<string, ForeignKind>()
-  readonly #memory: GroupMemory
-  readonly #make: (id: string, memory: GroupMemory) => Group
+  readonly #memory: CoordinatorMemory
+  readonly #make: (id: string, memory: CoordinatorMemory) => Group
 
-  constructor(memory: GroupMemory, make: (id: string, memory: GroupMemory) => Group) {
+  constructor(memory: CoordinatorMemory, make: (id: string, memory: CoordinatorMemory) => Group) {
     this.#memory = memory
     this.#make = make
   }

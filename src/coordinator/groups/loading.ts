@@ -3,7 +3,7 @@
 import type { GroupMetadataValue } from '../../wire/generated/group-records.ts'
 import type { Group } from './classic/group.ts'
 import type { Rebalances } from './classic/rebalance.ts'
-import type { GroupMachineOptions } from './group-border.ts'
+import type { GroupMachineOptions } from './contract.ts'
 
 /** Back to a group that nothing is known of but its offsets. */
 export function unloadGroup(group: Group): void {

@@ -3,13 +3,19 @@
 
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { Uuid } from '../../model/uuid.ts'
-import type { OffsetCommitRequest, OffsetCommitRequestPartition } from '../../wire/generated/08-offset-commit.ts'
-import type { OffsetDeleteRequest } from '../../wire/generated/47-offset-delete.ts'
+import type {
+  OffsetCommitRequest,
+  OffsetCommitRequestPartition,
+  OffsetCommitResponse,
+} from '../../wire/generated/08-offset-commit.ts'
+import type { OffsetDeleteRequest, OffsetDeleteResponse } from '../../wire/generated/47-offset-delete.ts'
+import { appendError } from '../append-error.ts'
+import type { RequestEvent } from '../contract.ts'
 import type { Turn } from '../turn.ts'
 import type { Group } from './classic/group.ts'
 import type { Rebalances } from './classic/rebalance.ts'
-import { appendError, validateMember } from './errors.ts'
-import type { GroupMachineOptions, GroupRequestEvent } from './group-border.ts'
+import type { GroupMachineOptions } from './contract.ts'
+import { validateMember } from './errors.ts'
 import { offsetRecord } from './group-records.ts'
 import type { Groups } from './groups.ts'
 import type { CommittedOffset, OffsetWrite } from './offsets.ts'
@@ -33,8 +39,8 @@ export class OffsetCommits {
     this.#options = options
   }
 
-  onCommit(event: GroupRequestEvent): void {
-    const request = event.request as OffsetCommitRequest
+  onCommit(event: RequestEvent<OffsetCommitRequest, OffsetCommitResponse>): void {
+    const { request } = event
     const group = this.#groupOf(request)
     const refusal = refuseCommit(group, request, event.apiVersion)
     const growthOf = (write: OffsetWrite) => group!.offsets.growthOf(write)
@@ -48,7 +54,7 @@ export class OffsetCommits {
           return { partitionIndex, errorCode: errorCode === ErrorCode.None ? appendError : errorCode }
         }),
       }))
-      this.#turn.answer(event.token, { throttleTimeMs: 0, topics })
+      this.#turn.respond(event.token, { throttleTimeMs: 0, topics })
     }
     if (!group || refusal !== ErrorCode.None) {
       answer(ErrorCode.None)
@@ -89,12 +95,12 @@ export class OffsetCommits {
     return { errors, writes }
   }
 
-  onDelete(event: GroupRequestEvent): void {
-    const request = event.request as OffsetDeleteRequest
+  onDelete(event: RequestEvent<OffsetDeleteRequest, OffsetDeleteResponse>): void {
+    const { request } = event
     const group = this.#groups.find(request.groupId)
     const refusal = request.groupId === '' ? ErrorCode.InvalidGroupId : refuseOffsetDelete(group)
     if (!group || refusal !== ErrorCode.None) {
-      this.#turn.answer(event.token, { errorCode: refusal, throttleTimeMs: 0, topics: [] })
+      this.#turn.respond(event.token, { errorCode: refusal, throttleTimeMs: 0, topics: [] })
       return
     }
     const writes: OffsetWrite[] = []
@@ -110,7 +116,7 @@ export class OffsetCommits {
       }),
     }))
     const answer = (errorCode: number): void =>
-      this.#turn.answer(event.token, { errorCode, throttleTimeMs: 0, topics: errorCode === 0 ? topics : [] })
+      this.#turn.respond(event.token, { errorCode, throttleTimeMs: 0, topics: errorCode === 0 ? topics : [] })
     if (writes.length === 0) answer(ErrorCode.None)
     else this.write(group, writes, (error) => answer(appendError(error)))
   }

@@ -2,10 +2,16 @@
 
 import { ErrorCode } from '../../model/error-codes.ts'
 import { type Uuid, ZERO_UUID } from '../../model/uuid.ts'
-import type { OffsetFetchRequest } from '../../wire/generated/09-offset-fetch.ts'
+import type {
+  OffsetFetchRequest,
+  OffsetFetchResponse,
+  OffsetFetchResponsePartitions,
+  OffsetFetchResponseTopics,
+} from '../../wire/generated/09-offset-fetch.ts'
+import type { RequestEvent } from '../contract.ts'
 import type { Turn } from '../turn.ts'
 import type { Group } from './classic/group.ts'
-import type { GroupRequestEvent, TopicNames, VisitCommitted } from './group-border.ts'
+import type { TopicNames, VisitCommitted } from './contract.ts'
 import type { Groups } from './groups.ts'
 import type { CommittedOffset } from './offsets.ts'
 
@@ -13,6 +19,8 @@ const GROUPS_FROM = 8
 const TOPIC_IDS_FROM = 10
 /** In one answer: each is an object of its own until it is encoded. More than Kafka's largest clusters have. */
 const POSITIONS_MAX = 250_000
+
+type FetchEvent = RequestEvent<OffsetFetchRequest, OffsetFetchResponse>
 
 interface AskedTopic {
   readonly name: string
@@ -31,11 +39,11 @@ export class OffsetFetches {
     this.#topics = topics
   }
 
-  onRequest(event: GroupRequestEvent): void {
-    const request = event.request as OffsetFetchRequest
-    if (positionsAsked(request) > POSITIONS_MAX) this.#refuse(event, request, ErrorCode.InvalidRequest)
-    else if (request.requireStable) this.#turn.whenSettled(() => this.#answer(event, request))
-    else this.#answer(event, request)
+  onRequest(event: FetchEvent): void {
+    const { request } = event
+    if (positionsAsked(request) > POSITIONS_MAX) this.#refuse(event, ErrorCode.InvalidRequest)
+    else if (request.requireStable) this.#turn.whenSettled(() => this.#answer(event))
+    else this.#answer(event)
   }
 
   /** Every group's offsets in topics that are there. */
@@ -51,11 +59,11 @@ export class OffsetFetches {
     }
   }
 
-  #answer({ token, apiVersion }: GroupRequestEvent, request: OffsetFetchRequest): void {
+  #answer({ token, apiVersion, request }: FetchEvent): void {
     const base = { throttleTimeMs: 0, topics: [], errorCode: ErrorCode.None, groups: [] }
     if (apiVersion < GROUPS_FROM) {
       const topics = this.#positions(request.groupId, request.topics, apiVersion, request.requireStable)
-      this.#turn.answer(token, { ...base, topics })
+      this.#turn.respond(token, { ...base, topics })
       return
     }
     const groups = request.groups.map(({ groupId, topics }) => ({
@@ -63,16 +71,21 @@ export class OffsetFetches {
       topics: this.#positions(groupId, topics, apiVersion, request.requireStable),
       errorCode: ErrorCode.None,
     }))
-    this.#turn.answer(token, { ...base, groups })
+    this.#turn.respond(token, { ...base, groups })
   }
 
-  #refuse({ token }: GroupRequestEvent, { groups }: OffsetFetchRequest, errorCode: number): void {
-    const refused = groups.map(({ groupId }) => ({ groupId, topics: [], errorCode }))
-    this.#turn.answer(token, { throttleTimeMs: 0, topics: [], errorCode, groups: refused })
+  #refuse({ token, request }: FetchEvent, errorCode: number): void {
+    const refused = request.groups.map(({ groupId }) => ({ groupId, topics: [], errorCode }))
+    this.#turn.respond(token, { throttleTimeMs: 0, topics: [], errorCode, groups: refused })
   }
 
   /** `isStable`: not while a transaction may still change them. */
-  #positions(groupId: string, asked: readonly AskedTopic[] | null, apiVersion: number, isStable: boolean): object[] {
+  #positions(
+    groupId: string,
+    asked: readonly AskedTopic[] | null,
+    apiVersion: number,
+    isStable: boolean,
+  ): OffsetFetchResponseTopics[] {
     const group = this.#groups.find(groupId)
     const byId = apiVersion >= TOPIC_IDS_FROM
     if (asked === null) return group ? this.#all(group, byId, isStable) : []
@@ -89,12 +102,12 @@ export class OffsetFetches {
     })
   }
 
-  #all(group: Group, byId: boolean, isStable: boolean): object[] {
-    const topics: object[] = []
+  #all(group: Group, byId: boolean, isStable: boolean): OffsetFetchResponseTopics[] {
+    const topics: OffsetFetchResponseTopics[] = []
     for (const name of group.offsets.topics()) {
       const topicId = this.#topics.idOf(name)
       if (byId && topicId === undefined) continue
-      const partitions: object[] = []
+      const partitions: OffsetFetchResponsePartitions[] = []
       group.offsets.forEachDurable(name, (index, value) => {
         if (isStable && group.offsets.isPending(name, index)) partitions.push(unstable(index))
         else if (belongs(value, topicId)) partitions.push(position(index, value, ErrorCode.None))
@@ -116,11 +129,15 @@ function belongs(value: CommittedOffset, currentId: Uuid | undefined): boolean {
   return currentId === undefined || value.topicId === ZERO_UUID || value.topicId === currentId
 }
 
-function unstable(partitionIndex: number): object {
+function unstable(partitionIndex: number): OffsetFetchResponsePartitions {
   return position(partitionIndex, null, ErrorCode.UnstableOffsetCommit)
 }
 
-function position(partitionIndex: number, value: CommittedOffset | null, errorCode: number): object {
+function position(
+  partitionIndex: number,
+  value: CommittedOffset | null,
+  errorCode: number,
+): OffsetFetchResponsePartitions {
   return {
     partitionIndex,
     committedOffset: value?.offset ?? -1,

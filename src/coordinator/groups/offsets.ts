@@ -6,7 +6,7 @@
 //             Offsets of open transactions are in the order of the log.
 
 import { type Uuid, ZERO_UUID } from '../../model/uuid.ts'
-import { type GroupMemory, textBytes, VALUE_BYTES } from '../group-memory.ts'
+import { type CoordinatorMemory, textBytes, VALUE_BYTES } from '../memory.ts'
 
 export interface CommittedOffset {
   readonly offset: number
@@ -57,9 +57,9 @@ export class GroupOffsets {
   readonly #topics = new Map<string, Map<number, Entry>>()
   /** What each open transaction has written, by producer id. Null while there was none. */
   #transactions: Map<number, Set<Entry>> | null = null
-  readonly #memory: GroupMemory
+  readonly #memory: CoordinatorMemory
 
-  constructor(memory: GroupMemory) {
+  constructor(memory: CoordinatorMemory) {
     this.#memory = memory
   }
 

@@ -6,13 +6,13 @@
 //            A group of another kind is never expired or deleted: its members are unknown here.
 
 import { ErrorCode } from '../../model/error-codes.ts'
-import type { Uuid } from '../../model/uuid.ts'
-import type { DeleteGroupsRequest } from '../../wire/generated/42-delete-groups.ts'
-import { GroupTimer, type Turn } from '../turn.ts'
+import type { DeleteGroupsRequest, DeleteGroupsResponse } from '../../wire/generated/42-delete-groups.ts'
+import { appendError } from '../append-error.ts'
+import type { MetadataEvent, RequestEvent } from '../contract.ts'
+import { Timer, type Turn } from '../turn.ts'
 import type { Group } from './classic/group.ts'
 import type { Rebalances } from './classic/rebalance.ts'
-import { appendError } from './errors.ts'
-import type { GroupMachineOptions, GroupRequestEvent, GroupSettings } from './group-border.ts'
+import type { GroupMachineOptions, GroupSettings } from './contract.ts'
 import { groupTombstone } from './group-records.ts'
 import type { Groups } from './groups.ts'
 import type { OffsetCommits } from './offset-commits.ts'
@@ -29,7 +29,7 @@ export class Removals {
   readonly #commits: OffsetCommits
   readonly #settings: GroupSettings
   readonly #trustedMs: () => number
-  readonly #timer = new GroupTimer(() => this.#onCheck())
+  readonly #timer = new Timer(() => this.#onCheck())
 
   constructor(
     turn: Turn,
@@ -50,11 +50,11 @@ export class Removals {
     this.#turn.schedule(this.#timer, this.#settings.offsetsRetentionCheckIntervalMs)
   }
 
-  onDeleteGroup(event: GroupRequestEvent): void {
-    const request = event.request as DeleteGroupsRequest
+  onDeleteGroup(event: RequestEvent<DeleteGroupsRequest, DeleteGroupsResponse>): void {
+    const { request } = event
     const [groupId = ''] = request.groupsNames
     const answer = (errorCode: number): void =>
-      this.#turn.answer(event.token, { throttleTimeMs: 0, results: [{ groupId, errorCode }] })
+      this.#turn.respond(event.token, { throttleTimeMs: 0, results: [{ groupId, errorCode }] })
     const group = this.#groups.find(groupId)
     if (this.#groups.foreignKindOf(groupId) !== undefined) answer(ErrorCode.NonEmptyGroup)
     else if (!group) answer(ErrorCode.GroupIdNotFound)
@@ -63,8 +63,9 @@ export class Removals {
     else this.#deleteGroup(group, (error) => answer(appendError(error)))
   }
 
-  onTopicsDeleted(topicIds: readonly Uuid[]): void {
-    const deleted = new Set(topicIds)
+  onMetadata({ deletedTopicIds }: MetadataEvent): void {
+    if (deletedTopicIds.length === 0) return
+    const deleted = new Set(deletedTopicIds)
     for (const group of this.#groups.all()) {
       const writes: OffsetWrite[] = []
       group.offsets.forEach(({ topic, partition, latest, pending }) => {

@@ -2,14 +2,17 @@
 // transaction's marker is there, too.
 //
 // Who asks has been to the transaction's coordinator before: the transaction is open, and this partition belongs to it.
+
 import { ErrorCode } from '../../model/error-codes.ts'
 import { ZERO_UUID } from '../../model/uuid.ts'
-import type { TxnOffsetCommitRequest } from '../../wire/generated/28-txn-offset-commit.ts'
-import { type GroupMemory, textBytes, VALUE_BYTES } from '../group-memory.ts'
+import type { TxnOffsetCommitRequest, TxnOffsetCommitResponse } from '../../wire/generated/28-txn-offset-commit.ts'
+import { appendError } from '../append-error.ts'
+import type { RequestEvent } from '../contract.ts'
+import { type CoordinatorMemory, textBytes, VALUE_BYTES } from '../memory.ts'
 import type { Turn } from '../turn.ts'
 import type { Group } from './classic/group.ts'
-import { appendError, validateMember } from './errors.ts'
-import type { EndedTransaction, GroupRequestEvent } from './group-border.ts'
+import type { GroupEffects, MarkerEvent } from './contract.ts'
+import { validateMember } from './errors.ts'
 import { offsetRecord } from './group-records.ts'
 import type { Groups } from './groups.ts'
 import type { OffsetCommits } from './offset-commits.ts'
@@ -19,22 +22,22 @@ import type { OffsetWrite } from './offsets.ts'
 const BY_NAME_VERSION = 9
 
 export class TransactionalCommits {
-  readonly #turn: Turn
+  readonly #turn: Turn<GroupEffects>
   readonly #groups: Groups
   readonly #commits: OffsetCommits
-  readonly #memory: GroupMemory
+  readonly #memory: CoordinatorMemory
   /** The ids of groups for which an open transaction has committed offsets, by producer id. Some may be gone. */
   readonly #open = new Map<number, Set<string>>()
 
-  constructor(turn: Turn, groups: Groups, commits: OffsetCommits, memory: GroupMemory) {
+  constructor(turn: Turn<GroupEffects>, groups: Groups, commits: OffsetCommits, memory: CoordinatorMemory) {
     this.#turn = turn
     this.#groups = groups
     this.#commits = commits
     this.#memory = memory
   }
 
-  onCommit(event: GroupRequestEvent): void {
-    const request = event.request as TxnOffsetCommitRequest
+  onCommit(event: RequestEvent<TxnOffsetCommitRequest, TxnOffsetCommitResponse>): void {
+    const { request } = event
     const group = request.generationId < 0 ? this.#groups.admit(request.groupId) : this.#groups.find(request.groupId)
     const refusal = refuseCommit(group, request)
     const topics = request.topics.map(({ name, partitions }) => ({ name, topicId: ZERO_UUID, partitions }))
@@ -49,7 +52,7 @@ export class TransactionalCommits {
           errorCode: errors[i]![j]! === ErrorCode.None ? appendError : errors[i]![j]!,
         })),
       }))
-      this.#turn.answer(event.token, { throttleTimeMs: 0, topics: answered })
+      this.#turn.respond(event.token, { throttleTimeMs: 0, topics: answered })
     }
     if (writes.length === 0) answer(ErrorCode.None)
     else this.#write(group!, writes, request, (error) => answer(appendError(error)))
@@ -57,13 +60,12 @@ export class TransactionalCommits {
   }
 
   /** The transaction has ended when its marker is in the log. Then whoever sent the marker is told. */
-  onMarker({ token, request }: GroupRequestEvent): void {
-    const marker = request as EndedTransaction
+  onMarker({ token, marker }: MarkerEvent): void {
     const settled = (error: number): void => {
       if (error === ErrorCode.None) this.end(marker.producerId, marker.isCommit)
-      this.#turn.answer(token, { errorCode: error })
+      this.#turn.respond(token, error)
     }
-    this.#turn.append([], settled, marker)
+    this.#turn.effects.appendMarker(this.#turn.expectAppend(settled), marker)
   }
 
   /** Out of the log, at start. */

@@ -1,21 +1,22 @@
 // AddPartitionsToTxn and AddOffsetsToTxn: the first partition opens a transaction. Up to version 3 clients ask. From version 4 on brokers
 // do, when a producer writes to a partition: to add it, or to learn whether its client has.
+
 import { ErrorCode } from '../../model/error-codes.ts'
 import { OFFSETS_TOPIC } from '../../model/ids.ts'
 import type {
   AddPartitionsToTxnRequest,
+  AddPartitionsToTxnResponse,
   AddPartitionsToTxnTopicResult,
   AddPartitionsToTxnTransaction,
 } from '../../wire/generated/24-add-partitions-to-txn.ts'
-import type { AddOffsetsToTxnRequest } from '../../wire/generated/25-add-offsets-to-txn.ts'
+import type { AddOffsetsToTxnRequest, AddOffsetsToTxnResponse } from '../../wire/generated/25-add-offsets-to-txn.ts'
 import type { PartitionsSchema } from '../../wire/generated/transaction-records.ts'
-import type { GroupRequestEvent } from '../groups/group-border.ts'
-import type { TransactionMachineOptions } from './border.ts'
+import type { RequestEvent, Token } from '../contract.ts'
 import { type Addition, BusyWaits, type Producer } from './busy-waits.ts'
+import type { TransactionMachineOptions, TransactionTurn } from './contract.ts'
 import { fencedError } from './errors.ts'
 import { joined } from './partitions.ts'
 import { isPrepared, NO_PARTITIONS, Status, type TransactionState, withPartitions } from './transaction-state.ts'
-import type { TransactionTurn } from './transaction-turn.ts'
 import type { TransactionalIds } from './transactional-ids.ts'
 
 const BROKERS_ASK_FROM = 4
@@ -35,41 +36,49 @@ export class AddPartitions {
     ids.onFree = (id) => this.#goOn(this.#waits.take(id))
   }
 
-  onPartitions({ token, apiVersion, caller, request }: GroupRequestEvent): void {
-    const asked = request as AddPartitionsToTxnRequest
+  onPartitions({
+    token,
+    apiVersion,
+    caller,
+    request,
+  }: RequestEvent<AddPartitionsToTxnRequest, AddPartitionsToTxnResponse>): void {
     if (apiVersion >= BROKERS_ASK_FROM) {
       // Who asks over a connection has other questions behind this one.
       const mayWait = caller.listenerName === ''
-      this.#onTransactions(token, asked.transactions, mayWait)
+      this.#onTransactions(token, request.transactions, mayWait)
       return
     }
     const producer = {
-      transactionalId: asked.v3AndBelowTransactionalId,
-      producerId: asked.v3AndBelowProducerId,
-      producerEpoch: asked.v3AndBelowProducerEpoch,
+      transactionalId: request.v3AndBelowTransactionalId,
+      producerId: request.v3AndBelowProducerId,
+      producerEpoch: request.v3AndBelowProducerEpoch,
     }
-    const topics = asked.v3AndBelowTopics
+    const topics = request.v3AndBelowTopics
     this.#add(producer, topics.map(toSchema), 0, (error) => {
       const known = fencedError(error, apiVersion, PRODUCER_FENCED_FROM)
       const resultsByTopicV3AndBelow = resultsOf(topics, () => known)
-      this.#turn.answer(token, { throttleTimeMs: 0, errorCode: 0, resultsByTransaction: [], resultsByTopicV3AndBelow })
+      this.#turn.respond(token, { throttleTimeMs: 0, errorCode: 0, resultsByTransaction: [], resultsByTopicV3AndBelow })
     })
   }
 
-  onOffsets({ token, apiVersion, request }: GroupRequestEvent): void {
-    const { groupId, ...producer } = request as AddOffsetsToTxnRequest
+  onOffsets({ token, apiVersion, request }: RequestEvent<AddOffsetsToTxnRequest, AddOffsetsToTxnResponse>): void {
+    const { groupId, ...producer } = request
     const partitions = [{ topic: OFFSETS_TOPIC, partitionIds: [this.#options.offsetsPartitionOf(groupId)] }]
     this.#add(producer, partitions, 0, (error) => {
       const errorCode = fencedError(error, apiVersion, PRODUCER_FENCED_FROM)
-      this.#turn.answer(token, { throttleTimeMs: 0, errorCode })
+      this.#turn.respond(token, { throttleTimeMs: 0, errorCode })
     })
   }
 
   /** One answer when all is known. */
-  #onTransactions(token: number, transactions: readonly AddPartitionsToTxnTransaction[], mayWait: boolean): void {
+  #onTransactions(
+    token: Token<AddPartitionsToTxnResponse>,
+    transactions: readonly AddPartitionsToTxnTransaction[],
+    mayWait: boolean,
+  ): void {
     const resultsByTransaction: { transactionalId: string; topicResults: AddPartitionsToTxnTopicResult[] }[] = []
     const answer = (): void =>
-      this.#turn.answer(token, { throttleTimeMs: 0, errorCode: 0, resultsByTransaction, resultsByTopicV3AndBelow: [] })
+      this.#turn.respond(token, { throttleTimeMs: 0, errorCode: 0, resultsByTransaction, resultsByTopicV3AndBelow: [] })
     if (transactions.length === 0) answer()
     for (const transaction of transactions) {
       const { transactionalId: id, topics, verifyOnly } = transaction

@@ -1,9 +1,10 @@
 // Partitions that are to be added to a transaction while its id is busy. Most often the last transaction still ends, or the first partition
 // of this one is being written. They wait for that, for a moment at most, and are then added together.
+
 import type { ErrorCode } from '../../model/error-codes.ts'
 import type { PartitionsSchema } from '../../wire/generated/transaction-records.ts'
-import { GroupTimer } from '../turn.ts'
-import type { TransactionTurn } from './transaction-turn.ts'
+import { Timer } from '../turn.ts'
+import type { TransactionTurn } from './contract.ts'
 
 /** After that the producer is told to come again, as by Apache Kafka. */
 const WAIT_MS_MAX = 100
@@ -25,7 +26,7 @@ export class BusyWaits {
   readonly #onLate: (addition: Addition) => void
   /** By id, the one that waits longest first. */
   readonly #waiting = new Map<string, { readonly untilMs: number; readonly additions: Addition[] }>()
-  readonly #timer = new GroupTimer(() => this.#endLate())
+  readonly #timer = new Timer(() => this.#endLate())
 
   /** `onLate`: the id is still busy. */
   constructor(turn: TransactionTurn, onLate: (addition: Addition) => void) {

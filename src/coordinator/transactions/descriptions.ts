@@ -1,13 +1,15 @@
 // DescribeTransactions: a transaction as an operator sees it.
+
 import { ErrorCode } from '../../model/error-codes.ts'
 import type {
   TransactionState as DescribedTransaction,
   DescribeTransactionsRequest,
+  DescribeTransactionsResponse,
 } from '../../wire/generated/65-describe-transactions.ts'
-import type { GroupRequestEvent } from '../groups/group-border.ts'
+import type { RequestEvent } from '../contract.ts'
+import type { TransactionTurn } from './contract.ts'
 import type { Markers } from './markers.ts'
 import { STATUS_NAMES } from './transaction-state.ts'
-import type { TransactionTurn } from './transaction-turn.ts'
 import type { TransactionalIds } from './transactional-ids.ts'
 
 export class Descriptions {
@@ -21,9 +23,9 @@ export class Descriptions {
     this.#markers = markers
   }
 
-  onDescribe({ token, request }: GroupRequestEvent): void {
-    const transactionStates = (request as DescribeTransactionsRequest).transactionalIds.map((id) => this.#describe(id))
-    this.#turn.answer(token, { throttleTimeMs: 0, transactionStates })
+  onDescribe({ token, request }: RequestEvent<DescribeTransactionsRequest, DescribeTransactionsResponse>): void {
+    const transactionStates = request.transactionalIds.map((id) => this.#describe(id))
+    this.#turn.respond(token, { throttleTimeMs: 0, transactionStates })
   }
 
   #describe(transactionalId: string): DescribedTransaction {

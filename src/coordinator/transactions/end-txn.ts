@@ -1,13 +1,14 @@
 // EndTxn: a producer commits or aborts its transaction. From version 5 on each transaction has an epoch of its own.
 //
 // A client that got no answer asks again. In version 5 its epoch tells such a question from one about the next transaction.
+
 import { ErrorCode } from '../../model/error-codes.ts'
-import type { EndTxnRequest } from '../../wire/generated/26-end-txn.ts'
-import type { GroupRequestEvent } from '../groups/group-border.ts'
+import type { EndTxnRequest, EndTxnResponse } from '../../wire/generated/26-end-txn.ts'
+import type { RequestEvent } from '../contract.ts'
+import type { TransactionTurn } from './contract.ts'
 import type { Endings } from './endings.ts'
 import { abortableError, fencedError } from './errors.ts'
 import { CLIENT_EPOCH_MAX, producerAfter, Status, type TransactionState } from './transaction-state.ts'
-import type { TransactionTurn } from './transaction-turn.ts'
 import type { TransactionalIds } from './transactional-ids.ts'
 
 const OWN_EPOCHS_FROM = 5
@@ -28,13 +29,13 @@ export class EndTxn {
     this.#endings = endings
   }
 
-  onRequest({ token, apiVersion, request }: GroupRequestEvent): void {
-    const { transactionalId: id, committed } = request as EndTxnRequest
+  onRequest({ token, apiVersion, request }: RequestEvent<EndTxnRequest, EndTxnResponse>): void {
+    const { transactionalId: id, committed } = request
     const hasOwnEpochs = apiVersion >= OWN_EPOCHS_FROM
     const answer = (error: ErrorCode): void => {
       const state = error === ErrorCode.None && hasOwnEpochs ? this.#ids.find(id) : undefined
       const next = state && producerAfter(state)
-      this.#turn.answer(token, {
+      this.#turn.respond(token, {
         throttleTimeMs: 0,
         errorCode: abortableError(fencedError(error, apiVersion, PRODUCER_FENCED_FROM), apiVersion, ABORTABLE_FROM),
         producerId: next?.producerId ?? -1,
@@ -42,7 +43,7 @@ export class EndTxn {
       })
     }
     const version = hasOwnEpochs ? 2 : 0
-    const decision = this.#decide(request as EndTxnRequest, hasOwnEpochs)
+    const decision = this.#decide(request, hasOwnEpochs)
     if (decision !== 'end') answer(decision)
     else if (!this.#ids.canWrite(version)) answer(ErrorCode.UnsupportedVersion)
     else this.#endings.end(id, { isCommit: committed, version, isFence: false }, answer)

@@ -3,12 +3,12 @@
 //   an id for the producer, if its epochs end → what it wrote is on disk → PREPARE… is in the log, and whoever asked hears of it → markers.ts
 //
 // Invariant: until PREPARE… is in the log nothing has happened, and the transaction may end otherwise.
+
 import { ErrorCode } from '../../model/error-codes.ts'
-import type { TransactionSettings } from './border.ts'
+import type { TransactionSettings, TransactionTurn } from './contract.ts'
 import type { Markers } from './markers.ts'
 import { flattened } from './partitions.ts'
 import { type Ending, isEpochLast, prepared, type TransactionState } from './transaction-state.ts'
-import type { TransactionTurn } from './transaction-turn.ts'
 import type { TransactionalIds } from './transactional-ids.ts'
 
 /** None: PREPARE… is in the log. TransactionAbortable: it cannot be committed, for records of it may be lost. */
@@ -54,11 +54,12 @@ export class Endings {
       return
     }
     this.#ids.hold(id)
-    this.#turn.sync(flattened(next.partitions), this.#ids.earliestStartMs(id), (error) => {
+    const ticket = this.#turn.expectResult((error) => {
       this.#ids.free(id)
       if (error === ErrorCode.None) this.#write(id, next, answered)
       else answered(error === ErrorCode.TransactionAbortable ? error : ErrorCode.CoordinatorNotAvailable)
     })
+    this.#turn.effects.sync(ticket, flattened(next.partitions), this.#ids.earliestStartMs(id))
   }
 
   #write(id: string, next: TransactionState, answered: Answered): void {

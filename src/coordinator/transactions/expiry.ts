@@ -1,12 +1,12 @@
 // Transactional ids that nobody has used for long leave the log by a tombstone, and memory when the tombstone is in the log.
 //
 // There may be a million: a pass looks at some at a time, and goes on when their tombstones are written.
+
 import { ErrorCode } from '../../model/error-codes.ts'
-import { GroupTimer } from '../turn.ts'
-import type { TransactionMachineOptions } from './border.ts'
+import { Timer } from '../turn.ts'
+import type { TransactionMachineOptions, TransactionTurn } from './contract.ts'
 import { idTombstone } from './transaction-records.ts'
 import { Status, type TransactionState } from './transaction-state.ts'
-import type { TransactionTurn } from './transaction-turn.ts'
 import type { TransactionalIds } from './transactional-ids.ts'
 
 const LOOKED_AT_ONCE = 1000
@@ -22,7 +22,7 @@ export class Expiry {
   readonly #options: TransactionMachineOptions
   /** The rest of the pass that is under way. */
   #rest: Iterator<[string, TransactionState]> | null = null
-  readonly #timer = new GroupTimer(() => this.#go())
+  readonly #timer = new Timer(() => this.#go())
 
   constructor(turn: TransactionTurn, ids: TransactionalIds, options: TransactionMachineOptions) {
     this.#turn = turn

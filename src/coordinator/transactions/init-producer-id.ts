@@ -1,9 +1,10 @@
 // InitProducerId: a producer starts, and whoever used its transactional id before is shut out. Or it goes on after an error, with the id
 // and epoch that it has.
+
 import { ErrorCode } from '../../model/error-codes.ts'
-import type { InitProducerIdRequest } from '../../wire/generated/22-init-producer-id.ts'
-import type { GroupRequestEvent } from '../groups/group-border.ts'
-import type { TransactionSettings } from './border.ts'
+import type { InitProducerIdRequest, InitProducerIdResponse } from '../../wire/generated/22-init-producer-id.ts'
+import type { RequestEvent } from '../contract.ts'
+import type { TransactionSettings, TransactionTurn } from './contract.ts'
 import type { Endings } from './endings.ts'
 import { fencedError } from './errors.ts'
 import {
@@ -16,7 +17,6 @@ import {
   unusedState,
   withProducer,
 } from './transaction-state.ts'
-import type { TransactionTurn } from './transaction-turn.ts'
 import type { TransactionalIds } from './transactional-ids.ts'
 
 const PRODUCER_FENCED_FROM = 4
@@ -40,10 +40,9 @@ export class InitProducerId {
     this.#settings = settings
   }
 
-  onRequest({ token, apiVersion, request }: GroupRequestEvent): void {
-    const asked = request as InitProducerIdRequest
+  onRequest({ token, apiVersion, request }: RequestEvent<InitProducerIdRequest, InitProducerIdResponse>): void {
     const answer = (error: ErrorCode, producerId = -1, producerEpoch = -1): void =>
-      this.#turn.answer(token, {
+      this.#turn.respond(token, {
         throttleTimeMs: 0,
         errorCode: fencedError(error, apiVersion, PRODUCER_FENCED_FROM),
         producerId,
@@ -51,8 +50,8 @@ export class InitProducerId {
         ongoingTxnProducerId: -1,
         ongoingTxnProducerEpoch: -1,
       })
-    const refusal = this.#refuse(asked)
-    if (refusal === ErrorCode.None) this.#start(asked, answer)
+    const refusal = this.#refuse(request)
+    if (refusal === ErrorCode.None) this.#start(request, answer)
     else answer(refusal)
   }
 

@@ -1,16 +1,18 @@
 // ListTransactions: the ids of this machine that pass some filters.
 //
 // There may be a million, and a pattern costs more than a look. So a list is made in pieces, and other requests come in between.
+
 import { type LinearPattern, linearPattern } from '../../lib/linear-pattern.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type {
   TransactionState as ListedTransaction,
   ListTransactionsRequest,
+  ListTransactionsResponse,
 } from '../../wire/generated/66-list-transactions.ts'
-import type { GroupRequestEvent } from '../groups/group-border.ts'
-import { GroupTimer } from '../turn.ts'
+import type { RequestEvent } from '../contract.ts'
+import { Timer } from '../turn.ts'
+import type { TransactionTurn } from './contract.ts'
 import { STATUS_NAMES, type TransactionState } from './transaction-state.ts'
-import type { TransactionTurn } from './transaction-turn.ts'
 import type { TransactionalIds } from './transactional-ids.ts'
 
 /** What Kafka has in memory only; a filter may name them. */
@@ -40,29 +42,29 @@ export class Lists {
   readonly #turn: TransactionTurn
   readonly #ids: TransactionalIds
   /** Those that go on, by token. */
-  readonly #timers = new Map<number, GroupTimer>()
+  readonly #timers = new Map<number, Timer>()
 
   constructor(turn: TransactionTurn, ids: TransactionalIds) {
     this.#turn = turn
     this.#ids = ids
   }
 
-  onRequest({ token, request }: GroupRequestEvent): void {
-    const { stateFilters, transactionalIdPattern } = request as ListTransactionsRequest
+  onRequest({ token, request }: RequestEvent<ListTransactionsRequest, ListTransactionsResponse>): void {
+    const { stateFilters, transactionalIdPattern } = request
     const pattern = transactionalIdPattern ? linearPattern(transactionalIdPattern) : undefined
     const unknownStateFilters = stateFilters.filter((name) => !KNOWN_STATUS_NAMES.has(name))
     const answer = (errorCode: ErrorCode, transactionStates: ListedTransaction[]): void => {
       this.#timers.delete(token)
-      this.#turn.answer(token, { throttleTimeMs: 0, errorCode, unknownStateFilters, transactionStates })
+      this.#turn.respond(token, { throttleTimeMs: 0, errorCode, unknownStateFilters, transactionStates })
     }
     if (pattern === null) {
       answer(ErrorCode.InvalidRegularExpression, [])
       return
     }
-    const isListed = this.#filter(request as ListTransactionsRequest, pattern)
+    const isListed = this.#filter(request, pattern)
     const costOf = (id: string): number => ID_COST + (pattern === undefined ? 0 : (ID_COST + pattern.size) * id.length)
     const listing = { rest: this.#ids.all(), isListed, costOf, found: [], answer }
-    const timer = new GroupTimer(() => {
+    const timer = new Timer(() => {
       if (!goOn(listing)) this.#turn.schedule(timer, PAUSE_MS)
     })
     this.#timers.set(token, timer)

@@ -3,13 +3,13 @@
 // Invariants: an id is here from the moment its PREPARE… is in the log until its COMPLETE… is. `left` has the partitions without a marker.
 //             A leader that refuses the marker for good leaves the id waiting: to go on alone would mix the records that are still open
 //             there with those of the next transaction.
+
 import { assert } from '../../lib/assert.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
-import { GroupTimer } from '../turn.ts'
-import type { RefusedMarker, TopicPartition, TransactionMachineOptions } from './border.ts'
+import { Timer } from '../turn.ts'
+import type { RefusedMarker, TopicPartition, TransactionMachineOptions, TransactionTurn } from './contract.ts'
 import { flattened } from './partitions.ts'
 import { completed, Status } from './transaction-state.ts'
-import type { TransactionTurn } from './transaction-turn.ts'
 import type { TransactionalIds } from './transactional-ids.ts'
 
 /** Before a record that could not be written is tried again. */
@@ -25,11 +25,12 @@ export class Markers {
   readonly #turn: TransactionTurn
   readonly #ids: TransactionalIds
   readonly #options: TransactionMachineOptions
+  #lastTicket = 0
   readonly #byTicket = new Map<number, Ending>()
   readonly #byId = new Map<string, Ending>()
   /** Ids whose COMPLETE… has to be written again. */
   #unwritten: string[] = []
-  readonly #retry = new GroupTimer(() => this.#onRetry())
+  readonly #retry = new Timer(() => this.#onRetry())
 
   constructor(turn: TransactionTurn, ids: TransactionalIds, options: TransactionMachineOptions) {
     this.#turn = turn
@@ -50,7 +51,6 @@ export class Markers {
       left.set(topic, new Map(partitionIds.map((partition) => [partition, ErrorCode.None])))
     const ending = { id, left }
     const end = {
-      transactionalId: id,
       producerId: state.producerId,
       producerEpoch: state.epoch,
       isCommit: state.status === Status.PrepareCommit,
@@ -58,7 +58,8 @@ export class Markers {
       transactionVersion: state.version,
     }
     this.#byId.set(id, ending)
-    this.#byTicket.set(this.#turn.mark(end, partitions), ending)
+    this.#byTicket.set(++this.#lastTicket, ending)
+    this.#turn.effects.mark(this.#lastTicket, end, partitions)
   }
 
   onMarked(ticket: number, at: TopicPartition, error: ErrorCode): void {

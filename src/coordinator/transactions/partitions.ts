@@ -1,7 +1,7 @@
 // The partitions of a transaction, as its records list them: by topic.
 import type { PartitionsSchema } from '../../wire/generated/transaction-records.ts'
-import { textBytes } from '../group-memory.ts'
-import type { TopicPartition } from './border.ts'
+import { textBytes } from '../memory.ts'
+import type { TopicPartition } from './contract.ts'
 
 /** A topic's list, and a partition in it with all that waits for its marker. */
 const TOPIC_BYTES = 256

@@ -1,11 +1,11 @@
 // Transactions that are open for longer than their producer has allowed are aborted.
 //
 // Time is counted by the monotonic clock: a wall clock that jumps ends no transaction.
-import { GroupTimer } from '../turn.ts'
-import type { TransactionSettings } from './border.ts'
+
+import { Timer } from '../turn.ts'
+import type { TransactionSettings, TransactionTurn } from './contract.ts'
 import type { Endings } from './endings.ts'
 import { NO_TIMEOUT_MS } from './transaction-state.ts'
-import type { TransactionTurn } from './transaction-turn.ts'
 import type { TransactionalIds } from './transactional-ids.ts'
 
 export class Timeouts {
@@ -13,7 +13,7 @@ export class Timeouts {
   readonly #ids: TransactionalIds
   readonly #endings: Endings
   readonly #settings: TransactionSettings
-  readonly #timer = new GroupTimer(() => this.#onCheck())
+  readonly #timer = new Timer(() => this.#onCheck())
 
   constructor(turn: TransactionTurn, ids: TransactionalIds, endings: Endings, settings: TransactionSettings) {
     this.#turn = turn

@@ -1,5 +1,5 @@
 // The coordinator of transactions for one partition of __transaction_state. Pure: events in, effects out; the driver on the shard that owns
-// the partition carries them out in order (border.ts). This file only takes events to whom they concern:
+// the partition carries them out in order (contract.ts). This file only takes events to whom they concern:
 //
 //   init-producer-id.ts → add-partitions.ts → end-txn.ts → endings.ts → markers.ts     the life of a transaction
 //   timeouts.ts, expiry.ts                                                            what ends when nobody comes any more
@@ -8,17 +8,19 @@
 //
 // Invariants: nothing is answered or sent to a partition before the log holds what it follows from. After a restart every transaction whose
 //             end the log holds goes on to its end.
-import { assert } from '../../lib/assert.ts'
+
 import { ErrorCode } from '../../model/error-codes.ts'
-import { initProducerIdApi } from '../../wire/generated/22-init-producer-id.ts'
-import { addPartitionsToTxnApi } from '../../wire/generated/24-add-partitions-to-txn.ts'
-import { addOffsetsToTxnApi } from '../../wire/generated/25-add-offsets-to-txn.ts'
-import { endTxnApi } from '../../wire/generated/26-end-txn.ts'
-import { describeTransactionsApi } from '../../wire/generated/65-describe-transactions.ts'
-import { listTransactionsApi } from '../../wire/generated/66-list-transactions.ts'
-import type { GroupRequestEvent } from '../groups/group-border.ts'
+import { initProducerIdCodec } from '../../wire/generated/22-init-producer-id.ts'
+import { addPartitionsToTxnCodec } from '../../wire/generated/24-add-partitions-to-txn.ts'
+import { addOffsetsToTxnCodec } from '../../wire/generated/25-add-offsets-to-txn.ts'
+import { endTxnCodec } from '../../wire/generated/26-end-txn.ts'
+import { describeTransactionsCodec } from '../../wire/generated/65-describe-transactions.ts'
+import { listTransactionsCodec } from '../../wire/generated/66-list-transactions.ts'
+import type { CoordinatorMachine, RequestEvent } from '../contract.ts'
+import { Handlers } from '../handlers.ts'
+import { Turn } from '../turn.ts'
 import { AddPartitions } from './add-partitions.ts'
-import type { RefusedMarker, TransactionEffects, TransactionEvent, TransactionMachineOptions } from './border.ts'
+import type { RefusedMarker, TransactionEffects, TransactionEvent, TransactionMachineOptions } from './contract.ts'
 import { Descriptions } from './descriptions.ts'
 import { EndTxn } from './end-txn.ts'
 import { Endings } from './endings.ts'
@@ -29,13 +31,10 @@ import { Markers } from './markers.ts'
 import { Timeouts } from './timeouts.ts'
 import { readStateRecord } from './transaction-records.ts'
 import { isPrepared } from './transaction-state.ts'
-import { TransactionTurn } from './transaction-turn.ts'
 import { TransactionalIds } from './transactional-ids.ts'
 
-export type * from './border.ts'
-
-export class TransactionMachine {
-  readonly #turn = new TransactionTurn()
+export class TransactionMachine implements CoordinatorMachine<TransactionEvent, TransactionEffects> {
+  readonly #turn = new Turn<TransactionEffects>()
   readonly #options: TransactionMachineOptions
   readonly #ids: TransactionalIds
   readonly #markers: Markers
@@ -44,8 +43,7 @@ export class TransactionMachine {
   readonly #expiry: Expiry
   /** Whether every replica in sync has what was loaded. */
   #isCommitted = true
-  /** By API key. */
-  readonly #handlers: ReadonlyMap<number, (event: GroupRequestEvent) => void>
+  readonly #handlers = new Handlers()
 
   constructor(options: TransactionMachineOptions) {
     const { settings, memory } = options
@@ -64,14 +62,13 @@ export class TransactionMachine {
     this.#markers = markers
     this.#timeouts = new Timeouts(turn, ids, endings, settings)
     this.#expiry = new Expiry(turn, ids, options)
-    this.#handlers = new Map([
-      [initProducerIdApi.key, (event) => starts.onRequest(event)],
-      [addPartitionsToTxnApi.key, (event) => additions.onPartitions(event)],
-      [addOffsetsToTxnApi.key, (event) => additions.onOffsets(event)],
-      [endTxnApi.key, (event) => ends.onRequest(event)],
-      [describeTransactionsApi.key, (event) => descriptions.onDescribe(event)],
-      [listTransactionsApi.key, (event) => lists.onRequest(event)],
-    ] as [number, (event: GroupRequestEvent) => void][])
+    this.#handlers
+      .on(initProducerIdCodec, starts.onRequest.bind(starts))
+      .on(addPartitionsToTxnCodec, additions.onPartitions.bind(additions))
+      .on(addOffsetsToTxnCodec, additions.onOffsets.bind(additions))
+      .on(endTxnCodec, ends.onRequest.bind(ends))
+      .on(describeTransactionsCodec, descriptions.onDescribe.bind(descriptions))
+      .on(listTransactionsCodec, lists.onRequest.bind(lists))
   }
 
   step(event: TransactionEvent, nowMs: number, wallMs: number, effects: TransactionEffects): void {
@@ -88,10 +85,10 @@ export class TransactionMachine {
         this.#turn.settle(event.ticket, event.error)
         return
       case 'producer-id':
-        this.#turn.onAnswer(event.ticket, event.producerId)
+        this.#turn.onResult(event.ticket, event.producerId)
         return
       case 'synced':
-        this.#turn.onAnswer(event.ticket, event.error)
+        this.#turn.onResult(event.ticket, event.error)
         return
       case 'marked':
         this.#markers.onMarked(event.ticket, event.at, event.error)
@@ -99,10 +96,12 @@ export class TransactionMachine {
       case 'time':
         this.#turn.fireDue()
         return
+      case 'metadata':
+        // A deleted partition is noticed when its marker is due.
+        return
     }
   }
 
-  /** When a `time` event is due, of the monotonic clock. It may come to nothing. */
   nextDeadlineMs(): number {
     return this.#turn.nextDeadlineMs()
   }
@@ -112,7 +111,6 @@ export class TransactionMachine {
     this.#markers.forEachRefused(visit)
   }
 
-  /** A record of the log, in order, before the first event. Throws a DecodeError for bytes that no Kafka wrote. */
   replay(key: Uint8Array, value: Uint8Array | null): void {
     const record = readStateRecord(key, value)
     if (record === undefined) return
@@ -127,15 +125,12 @@ export class TransactionMachine {
     else this.#awaitCommitted()
   }
 
-  /** Nothing is coordinated here any more. */
   close(): void {
     this.#options.memory.end()
   }
 
-  #onRequest(event: GroupRequestEvent): void {
-    const handle = this.#handlers.get(event.apiKey)
-    assert(handle !== undefined, 'the request is one of the coordinator')
-    if (this.#isCommitted) handle(event)
+  #onRequest(event: RequestEvent): void {
+    if (this.#isCommitted) this.#handlers.dispatch(event)
     else this.#turn.whenSettled(() => this.#onRequest(event))
   }
 

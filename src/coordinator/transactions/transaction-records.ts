@@ -1,4 +1,5 @@
 // Records of __transaction_state between bytes and what they say, in the encoding of Apache Kafka's coordinators.
+
 import {
   type PartitionsSchema,
   readTransactionLogKey,
@@ -8,7 +9,7 @@ import {
 } from '../../wire/generated/transaction-records.ts'
 import { Reader } from '../../wire/reader.ts'
 import { Writer } from '../../wire/writer.ts'
-import type { CoordinatorRecord } from '../groups/group-border.ts'
+import type { CoordinatorRecord } from '../contract.ts'
 import { openBytes } from '../record-bytes.ts'
 import { NO_PARTITIONS, Status, type TransactionState } from './transaction-state.ts'
 

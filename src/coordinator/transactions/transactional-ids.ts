@@ -2,14 +2,14 @@
 //
 // Invariants: an id has the newest state that is in the log. While the next one is being written the id is busy, and whoever asks for
 //             another change is sent away. `memory` counts what is there.
+
 import { ErrorCode } from '../../model/error-codes.ts'
-import { type GroupMemory, textBytes } from '../group-memory.ts'
-import { appendError } from '../groups/errors.ts'
-import type { TransactionSettings } from './border.ts'
+import { appendError } from '../append-error.ts'
+import { type CoordinatorMemory, textBytes } from '../memory.ts'
+import type { TransactionSettings, TransactionTurn } from './contract.ts'
 import { partitionsBytes } from './partitions.ts'
 import { stateRecord } from './transaction-records.ts'
 import { isPrepared, Status, type TransactionState } from './transaction-state.ts'
-import type { TransactionTurn } from './transaction-turn.ts'
 
 /** An id beside its text: the state, and its place among the others. Measured. */
 const ID_BYTES = 208
@@ -17,7 +17,7 @@ const ID_BYTES = 208
 export class TransactionalIds {
   readonly #turn: TransactionTurn
   readonly #settings: TransactionSettings
-  readonly #memory: GroupMemory
+  readonly #memory: CoordinatorMemory
   readonly #states = new Map<string, TransactionState>()
   readonly #busy = new Set<string>()
   /** Ids with an open transaction, and when it began, by the monotonic clock. */
@@ -27,7 +27,7 @@ export class TransactionalIds {
   /** A change is over, whichever way, and the id may have another. */
   onFree: (id: string) => void = () => undefined
 
-  constructor(turn: TransactionTurn, settings: TransactionSettings, memory: GroupMemory) {
+  constructor(turn: TransactionTurn, settings: TransactionSettings, memory: CoordinatorMemory) {
     this.#turn = turn
     this.#settings = settings
     this.#memory = memory
@@ -88,10 +88,11 @@ export class TransactionalIds {
   /** For the producer of an id. -1: none can be had now. */
   takeProducerId(id: string, taken: (producerId: number) => void): void {
     this.hold(id)
-    this.#turn.takeProducerId((producerId) => {
+    const ticket = this.#turn.expectResult((producerId) => {
       this.free(id)
       taken(producerId)
     })
+    this.#turn.effects.takeProducerId(ticket)
   }
 
   /** `settled` hears None when the state is in the log and the id has it, else the error for whoever asked. */

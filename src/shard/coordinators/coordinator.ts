@@ -4,12 +4,16 @@
 // Owner: the shard that owns the partition. Life: loading (its records are read from the log) -> ready, or failed when
 // they can't be read -> closed when another node leads the partition, or when it goes.
 // Invariant: the machine hears of its batches in the order it appended them, and never within a step.
+
 import { errorOfRecords } from '../../api/record-errors.ts'
 import type {
+  CoordinatorEffects,
+  CoordinatorEvent,
+  CoordinatorMachine,
   CoordinatorRecord,
-  GroupRequestEvent,
+  MetadataEvent,
   TransactionProducer,
-} from '../../coordinator/groups/group-border.ts'
+} from '../../coordinator/contract.ts'
 import { assert } from '../../lib/assert.ts'
 import type { Clock } from '../../lib/env.ts'
 import type { RecordReader } from '../../log/read/log-records.ts'
@@ -25,22 +29,6 @@ import type { AppendCaller, OwnTransaction } from '../produce/append.ts'
 export interface CoordinatorAsker {
   /** Once a request: the response, or why there is none. */
   onCoordinatorAnswer(response: unknown, error: ErrorCode): void
-}
-
-/** The events that every machine takes. */
-export type CoordinatorEvent =
-  | GroupRequestEvent
-  | { readonly type: 'gone'; readonly token: number }
-  | { readonly type: 'appended'; readonly ticket: number; readonly error: number }
-  | { readonly type: 'time' }
-
-/** What decides: for groups coordinator/groups/group-machine.ts, for transactions coordinator/transactions/transaction-machine.ts. */
-export interface CoordinatorMachine<Event, Effects> {
-  step(event: Event | CoordinatorEvent, nowMs: number, wallMs: number, effects: Effects): void
-  nextDeadlineMs(): number
-  replay(key: Uint8Array, value: Uint8Array | null): void
-  loaded(nowMs: number, wallMs: number, effects: Effects, areCommitted: boolean): void
-  close(): void
 }
 
 /** What coordinators need of their shard. */
@@ -73,7 +61,7 @@ interface Appending {
 }
 
 /** `Event`: what only machines of this kind are told. */
-export abstract class Coordinator<Event, Effects> implements AppendCaller, RecordReader {
+export abstract class Coordinator<Event, Effects> implements CoordinatorEffects, AppendCaller, RecordReader {
   readonly route: PartitionRoute
   protected readonly host: CoordinatorHost
   readonly #machine: CoordinatorMachine<Event, Effects>
@@ -84,6 +72,8 @@ export abstract class Coordinator<Event, Effects> implements AppendCaller, Recor
   #lastToken = 0
   /** Oldest first. */
   readonly #appending: Appending[] = []
+  /** The changes that arrived during the load: the loaded records may refer to their topics. */
+  readonly #missedMetadata: MetadataEvent[] = []
   /** When the machine wants to hear of the time. */
   deadlineMs = Number.POSITIVE_INFINITY
   heapIndex = -1
@@ -111,10 +101,6 @@ export abstract class Coordinator<Event, Effects> implements AppendCaller, Recor
     return this.#refusal === ErrorCode.None
   }
 
-  protected get isLoading(): boolean {
-    return this.#refusal === ErrorCode.CoordinatorLoadInProgress
-  }
-
   replay(key: Uint8Array, value: Uint8Array | null): void {
     this.#machine.replay(key, value)
   }
@@ -131,6 +117,7 @@ export abstract class Coordinator<Event, Effects> implements AppendCaller, Recor
     this.#refusal = ErrorCode.None
     this.#machine.loaded(clock.nowMs(), clock.wallMs(), this.effects, isCommitted)
     this.#afterStep()
+    for (const event of this.#missedMetadata.splice(0)) this.step(event)
   }
 
   /**
@@ -154,14 +141,19 @@ export abstract class Coordinator<Event, Effects> implements AppendCaller, Recor
 
   /** Returns the request's token, 0 if it is refused already. */
   request(asker: CoordinatorAsker, apiKey: number, apiVersion: number, caller: Caller, request: unknown): number {
+    const token = this.admit(asker)
+    if (token !== 0) this.step({ type: 'request', token, apiKey, apiVersion, caller, request })
+    return token
+  }
+
+  /** Returns a token for the machine to respond to. If the coordinator is not ready, rejects the requester and returns 0. */
+  protected admit(asker: CoordinatorAsker): number {
     if (!this.isReady) {
       asker.onCoordinatorAnswer(null, this.#refusal)
       return 0
     }
-    const token = ++this.#lastToken
-    this.#asking.set(token, asker)
-    this.step({ type: 'request', token, apiKey, apiVersion, caller, request })
-    return token
+    this.#asking.set(++this.#lastToken, asker)
+    return this.#lastToken
   }
 
   /** The connection of that request is gone. True if it was not answered before; then it never is. */
@@ -169,6 +161,11 @@ export abstract class Coordinator<Event, Effects> implements AppendCaller, Recor
     if (!this.#asking.delete(token)) return false
     this.step({ type: 'gone', token })
     return true
+  }
+
+  onMetadata(event: MetadataEvent): void {
+    if (this.isReady) this.step(event)
+    else if (this.#refusal === ErrorCode.CoordinatorLoadInProgress) this.#missedMetadata.push(event)
   }
 
   onTime(): void {
@@ -186,7 +183,7 @@ export abstract class Coordinator<Event, Effects> implements AppendCaller, Recor
     }
   }
 
-  answer(token: number, response: unknown): void {
+  respond(token: number, response: unknown): void {
     const asker = this.#asking.get(token)
     this.#asking.delete(token)
     asker?.onCoordinatorAnswer(response, ErrorCode.None)
@@ -244,5 +241,4 @@ export abstract class Coordinator<Event, Effects> implements AppendCaller, Recor
 }
 
 /** Whatever it coordinates. */
-// biome-ignore lint/suspicious/noExplicitAny: the kinds differ in what only they and their machines know.
-export type AnyCoordinator = Coordinator<any, any>
+export type AnyCoordinator = Coordinator<unknown, unknown>

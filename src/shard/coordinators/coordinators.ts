@@ -3,6 +3,7 @@
 //
 // Owner: the shard. A coordinator begins when this node comes to lead its partition, and ends when another one does. If the partition has
 // records it reads them first, a piece at a time, and is asked in vain meanwhile (COORDINATOR_LOAD_IN_PROGRESS).
+
 import type { Crc32c } from '../../lib/crc32c.ts'
 import { Deadlines } from '../../lib/deadlines.ts'
 import type { Clock } from '../../lib/env.ts'
@@ -12,6 +13,7 @@ import { LogRecords } from '../../log/read/log-records.ts'
 import type { Pieces } from '../../memory/pieces.ts'
 import type { ImageListener } from '../../metadata/listener.ts'
 import type { TopicImage } from '../../metadata/topics.ts'
+import type { Uuid } from '../../model/uuid.ts'
 import type { Log } from '../../observe/log.ts'
 import type { BatchScan } from '../../storage/batch-scan.ts'
 import type { PartitionRoute, Routes } from '../../storage/routes.ts'
@@ -71,6 +73,9 @@ export class Coordinators implements CoordinatorHost, ImageListener {
   readonly #loads = new Limited(LOADED_AT_ONCE)
   /** Those with appends to be told of. */
   #appended: AnyCoordinator[] = []
+  /** The topics that the current batch of metadata has changed. */
+  readonly #grownTopicIds = new Set<Uuid>()
+  #deletedTopicIds: Uuid[] = []
   #isOpen = false
 
   constructor(options: CoordinatorsOptions) {
@@ -104,6 +109,7 @@ export class Coordinators implements CoordinatorHost, ImageListener {
   }
 
   partitionAdded(topic: TopicImage, partition: number): void {
+    if (this.#isOpen) this.#grownTopicIds.add(topic.topicId)
     this.partitionChanged(topic, partition)
   }
 
@@ -115,10 +121,22 @@ export class Coordinators implements CoordinatorHost, ImageListener {
   }
 
   topicDeleted({ name, topicId }: TopicImage): void {
+    this.#grownTopicIds.delete(topicId)
+    this.#deletedTopicIds.push(topicId)
     if (!this.#options.kinds.some(({ topic }) => topic === name)) return
     for (const [handle, { coordinator }] of this.#byHandle) {
       if (coordinator.route.topic.image.topicId === topicId) this.#remove(handle)
     }
+  }
+
+  /** One event covers the whole batch, so that a machine scans its state once for all topics that are deleted together. */
+  batchApplied(): void {
+    const deletedTopicIds = this.#deletedTopicIds
+    if (deletedTopicIds.length === 0 && this.#grownTopicIds.size === 0) return
+    const event = { type: 'metadata', grownTopicIds: [...this.#grownTopicIds], deletedTopicIds } as const
+    this.#grownTopicIds.clear()
+    this.#deletedTopicIds = []
+    for (const { coordinator } of this.#byHandle.values()) coordinator.onMetadata(event)
   }
 
   nextDeadlineMs(): number {

@@ -1,43 +1,27 @@
 // The coordinator of the groups of one partition of __consumer_offsets: what the driver does for groups alone.
 //
 // Owner: the shard that owns the partition.
-import type { MarkerRequest } from '../../api/define-api.ts'
-import type {
-  CoordinatorRecord,
-  EndedTransaction,
-  GroupEffects,
-  GroupEvent,
-  GroupMachine,
-  TransactionProducer,
-  VisitCommitted,
-} from '../../coordinator/groups/group-machine.ts'
-import { type AskedMarker, markerBatch } from '../../log/producers/transaction-marker.ts'
+import type { GroupEffects, GroupEvent, ReceivedMarker, VisitCommitted } from '../../coordinator/groups/contract.ts'
+import type { GroupMachine } from '../../coordinator/groups/group-machine.ts'
+import { markerBatch } from '../../log/producers/transaction-marker.ts'
 import type { Caller } from '../../model/caller.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { PartitionRoute } from '../../storage/routes.ts'
-import { writeTxnMarkersApi } from '../../wire/generated/27-write-txn-markers.ts'
 import { type TxnOffsetCommitRequest, txnOffsetCommitApi } from '../../wire/generated/28-txn-offset-commit.ts'
 import type { OwnTransaction } from '../produce/append.ts'
 import type { Produces } from '../produce/produces.ts'
 import { errorForProducer } from '../produce/transaction-verification.ts'
 import { Coordinator, type CoordinatorAsker, type CoordinatorHost } from './coordinator.ts'
-import { OWN_CALLER } from './coordinator-requests.ts'
 
 /** From this version on the partition is added to the transaction by the first offsets. Before, clients add it. */
 const ADDS_FROM = 5
 const ABORTABLE_FROM = 4
-
-type WholeMarker = AskedMarker & MarkerRequest
 
 export class GroupCoordinator extends Coordinator<GroupEvent, GroupEffects> implements GroupEffects {
   readonly #machine: GroupMachine
   readonly #checkTransaction: Produces['checkTransaction']
   /** The transaction of the records that the machine appends now; undefined for none. */
   #transaction: OwnTransaction | undefined
-  /** What the machine is asked to write now. */
-  #marker: WholeMarker | undefined
-  /** Topics that went while it was loading: what it loads may be theirs. */
-  #deletedTopicIds: string[] = []
 
   constructor(
     route: PartitionRoute,
@@ -52,13 +36,6 @@ export class GroupCoordinator extends Coordinator<GroupEvent, GroupEffects> impl
 
   protected override get effects(): GroupEffects {
     return this
-  }
-
-  override open(isCommitted = true): void {
-    super.open(isCommitted)
-    const topicIds = this.#deletedTopicIds
-    this.#deletedTopicIds = []
-    if (topicIds.length > 0) this.onTopicsDeleted(topicIds)
   }
 
   override replayPending(key: Uint8Array, value: Uint8Array | null, producerId: number): void {
@@ -94,29 +71,19 @@ export class GroupCoordinator extends Coordinator<GroupEvent, GroupEffects> impl
   }
 
   /** Resolves when the marker is in the log, and what it ends has ended here. Never rejects. */
-  endTransaction(marker: WholeMarker): Promise<ErrorCode> {
+  endTransaction(marker: ReceivedMarker): Promise<ErrorCode> {
     return new Promise((resolve) => {
       // Whoever sends markers knows leaders of partitions, and no coordinators.
-      const onCoordinatorAnswer = (response: unknown) =>
-        resolve((response as { errorCode: ErrorCode } | null)?.errorCode ?? ErrorCode.NotLeaderOrFollower)
-      this.#marker = marker
-      super.request({ onCoordinatorAnswer }, writeTxnMarkersApi.key, 0, OWN_CALLER, marker)
-      this.#marker = undefined
+      const token = this.admit({
+        onCoordinatorAnswer: (error) => resolve((error as ErrorCode | null) ?? ErrorCode.NotLeaderOrFollower),
+      })
+      if (token !== 0) this.step({ type: 'marker', token, marker })
     })
   }
 
-  override append(
-    ticket: number,
-    records: readonly CoordinatorRecord[],
-    transaction?: TransactionProducer | EndedTransaction,
-  ): void {
-    if (transaction === undefined || !('isCommit' in transaction)) super.append(ticket, records, transaction)
-    else {
-      const { builder, clock } = this.host
-      const marker = this.#marker!
-      const batch = markerBatch(builder, { ...marker, timestampMs: clock.wallMs() })
-      this.appendBatch(ticket, batch, { marker })
-    }
+  appendMarker(ticket: number, marker: ReceivedMarker): void {
+    const { builder, clock } = this.host
+    this.appendBatch(ticket, markerBatch(builder, { ...marker, timestampMs: clock.wallMs() }), { marker })
   }
 
   protected override appendBatch(ticket: number, batch: Uint8Array, transaction = this.#transaction): void {
@@ -126,11 +93,6 @@ export class GroupCoordinator extends Coordinator<GroupEvent, GroupEffects> impl
   /** Visits nothing while it is loading. */
   forEachCommitted(visit: VisitCommitted): void {
     if (this.isReady) this.#machine.forEachCommitted(visit)
-  }
-
-  onTopicsDeleted(topicIds: readonly string[]): void {
-    if (this.isReady) this.step({ type: 'topics-deleted', topicIds })
-    else if (this.isLoading) this.#deletedTopicIds.push(...topicIds)
   }
 }
 

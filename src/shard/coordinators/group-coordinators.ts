@@ -1,15 +1,15 @@
 // Makes the coordinators of groups, and tells them of topics that go.
 //
 // Owner: the shard.
+
 import { shortened } from '../../api/errors.ts'
 import type { Settings } from '../../config/settings.ts'
-import { GroupMachine, GroupMemory, type VisitCommitted } from '../../coordinator/groups/group-machine.ts'
+import type { VisitCommitted } from '../../coordinator/groups/contract.ts'
+import { GroupMachine } from '../../coordinator/groups/group-machine.ts'
+import { CoordinatorMemory } from '../../coordinator/memory.ts'
 import type { Clock, Random } from '../../lib/env.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
-import type { ImageListener } from '../../metadata/listener.ts'
-import type { TopicImage } from '../../metadata/topics.ts'
 import { OFFSETS_TOPIC } from '../../model/ids.ts'
-import type { Uuid } from '../../model/uuid.ts'
 import { LimitedLog } from '../../observe/limited-log.ts'
 import type { Log } from '../../observe/log.ts'
 import type { PartitionRoute } from '../../storage/routes.ts'
@@ -32,7 +32,7 @@ export interface GroupCoordinatorsOptions {
   log: Log
 }
 
-export class GroupCoordinators implements CoordinatorKind, ImageListener {
+export class GroupCoordinators implements CoordinatorKind {
   readonly topic = OFFSETS_TOPIC
   readonly served = 'groups'
   readonly hasEpoch = false
@@ -40,16 +40,14 @@ export class GroupCoordinators implements CoordinatorKind, ImageListener {
   readonly #options: GroupCoordinatorsOptions
   /** What groups do is what strangers make them do. */
   readonly #log: LimitedLog
-  readonly #memory: GroupMemory
+  readonly #memory: CoordinatorMemory
   readonly #coordinators = new Set<GroupCoordinator>()
-  /** Of the batch of metadata that is being applied. */
-  #deletedTopicIds: Uuid[] = []
 
   constructor(options: GroupCoordinatorsOptions) {
     const { settings, clock, log } = options
     this.#options = options
     this.loadBytesMax = settings['offsets.load.buffer.size']
-    this.#memory = new GroupMemory(settings['millrace.shard.group.bytes.max'])
+    this.#memory = new CoordinatorMemory(settings['millrace.shard.group.bytes.max'])
     this.#log = new LimitedLog(log, settings['millrace.log.client.lines.max'], () => clock.nowMs())
   }
 
@@ -95,18 +93,6 @@ export class GroupCoordinators implements CoordinatorKind, ImageListener {
 
   run(nowMs: number): void {
     if (this.#log.hasLeftOut) this.#log.tellLeftOut(nowMs)
-  }
-
-  topicDeleted({ name, topicId }: TopicImage): void {
-    if (name !== OFFSETS_TOPIC) this.#deletedTopicIds.push(topicId)
-  }
-
-  /** Topics that go together are looked for once in all that is committed. */
-  batchApplied(): void {
-    if (this.#deletedTopicIds.length === 0) return
-    const topicIds = this.#deletedTopicIds
-    this.#deletedTopicIds = []
-    for (const coordinator of this.#coordinators) coordinator.onTopicsDeleted(topicIds)
   }
 }
 

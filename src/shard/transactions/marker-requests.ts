@@ -1,6 +1,7 @@
 // What a coordinator of transactions asks the leaders of partitions on other brokers: to write markers, and whether a
 // transaction is open. Pure.
-import type { TopicPartition, TransactionEnd } from '../../coordinator/transactions/border.ts'
+import type { Marker } from '../../coordinator/contract.ts'
+import type { TopicPartition } from '../../coordinator/transactions/contract.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import {
   readWriteTxnMarkersResponse,
@@ -17,7 +18,7 @@ import type { BrokerRequest } from '../inter-broker/broker-requests.ts'
 
 /** The end of one transaction, in some partitions. */
 export interface MarkerBatch {
-  readonly end: TransactionEnd
+  readonly end: Marker
   readonly partitions: readonly TopicPartition[]
 }
 

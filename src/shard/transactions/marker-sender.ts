@@ -4,8 +4,10 @@
 // with what has gathered meanwhile. Whatever may pass is tried again by the metadata of then: a new leader, none, a lost connection.
 // Memory: a marker that waits is a reference to what its coordinator keeps of the partition anyway, and that has a limit. What is under
 // way is bounded here.
+
 import type { MarkerRequest } from '../../api/define-api.ts'
-import type { TopicPartition, TransactionEnd } from '../../coordinator/transactions/border.ts'
+import type { Marker } from '../../coordinator/contract.ts'
+import type { TopicPartition } from '../../coordinator/transactions/contract.ts'
 import { Deadlines, type Timed } from '../../lib/deadlines.ts'
 import { Queue } from '../../lib/queue.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
@@ -78,7 +80,7 @@ export class MarkerSender {
     this.#options = options
   }
 
-  mark(asker: MarkerAsker, ticket: number, end: TransactionEnd, partitions: readonly TopicPartition[]): void {
+  mark(asker: MarkerAsker, ticket: number, end: Marker, partitions: readonly TopicPartition[]): void {
     this.#arrived.push({ asker, ticket, end, partitions, pausedMs: 0, isRefused: false })
     this.#options.wake()
   }

@@ -4,7 +4,7 @@
 // Owner: the shard of the coordinators. Every replica in the ISR is asked, because any of them may lead after a power cut. The request is
 // ListOffsets with a mark of ours. Apache Kafka's brokers do not know it: they sync when they see fit, and their replicas count as they are.
 // Replicas that join the ISR later sync by themselves: see `ReplicaFetcher`.
-import type { TopicPartition } from '../../coordinator/transactions/border.ts'
+import type { TopicPartition } from '../../coordinator/transactions/contract.ts'
 import type { Clock } from '../../lib/env.ts'
 import { LOG_END } from '../../log/read/commit-limit.ts'
 import type { MetadataImage } from '../../metadata/image.ts'

@@ -2,15 +2,11 @@
 // alone.
 //
 // Owner: the shard that owns the partition. Answers that come after it was closed go nowhere.
-import type {
-  TopicPartition,
-  TransactionEffects,
-  TransactionEnd,
-  TransactionEvent,
-} from '../../coordinator/transactions/border.ts'
+import type { CoordinatorMachine, Marker } from '../../coordinator/contract.ts'
+import type { TopicPartition, TransactionEffects, TransactionEvent } from '../../coordinator/transactions/contract.ts'
 import type { ErrorCode } from '../../model/error-codes.ts'
 import type { PartitionRoute } from '../../storage/routes.ts'
-import { Coordinator, type CoordinatorHost, type CoordinatorMachine } from '../coordinators/coordinator.ts'
+import { Coordinator, type CoordinatorHost } from '../coordinators/coordinator.ts'
 
 /** A coordinator that has markers written. */
 export interface MarkerAsker {
@@ -27,7 +23,7 @@ export interface TransactionServices {
   /** See `TransactionEffects`. Never rejects. */
   sync(partitions: readonly TopicPartition[], sinceMs: number): Promise<ErrorCode>
   /** Writes the marker to every partition, as long as it takes. `asker` hears nothing within this call. */
-  mark(asker: MarkerAsker, ticket: number, end: TransactionEnd, partitions: readonly TopicPartition[]): void
+  mark(asker: MarkerAsker, ticket: number, end: Marker, partitions: readonly TopicPartition[]): void
 }
 
 export class TransactionCoordinator
@@ -60,7 +56,7 @@ export class TransactionCoordinator
     this.step({ type: 'synced', ticket, error })
   }
 
-  mark(ticket: number, end: TransactionEnd, partitions: readonly TopicPartition[]): void {
+  mark(ticket: number, end: Marker, partitions: readonly TopicPartition[]): void {
     this.#services.mark(this, ticket, end, partitions)
   }
 

@@ -3,8 +3,8 @@
 // Owner: the shard.
 import { coordinatorPartition } from '../../api/coordinator-calls.ts'
 import type { Settings } from '../../config/settings.ts'
-import { GroupMemory } from '../../coordinator/group-memory.ts'
-import type { RefusedMarker } from '../../coordinator/transactions/border.ts'
+import { CoordinatorMemory } from '../../coordinator/memory.ts'
+import type { RefusedMarker } from '../../coordinator/transactions/contract.ts'
 import { TransactionMachine } from '../../coordinator/transactions/transaction-machine.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { errorName } from '../../model/error-codes.ts'
@@ -30,14 +30,14 @@ export class TransactionCoordinators implements CoordinatorKind {
   readonly hasEpoch = true
   readonly loadBytesMax: number
   readonly #options: TransactionCoordinatorsOptions
-  readonly #memory: GroupMemory
+  readonly #memory: CoordinatorMemory
   readonly #machines = new Map<TransactionCoordinator, TransactionMachine>()
 
   constructor(options: TransactionCoordinatorsOptions) {
     const { settings } = options
     this.#options = options
     this.loadBytesMax = settings['transaction.state.log.load.buffer.size']
-    this.#memory = new GroupMemory(settings['millrace.shard.transaction.bytes.max'])
+    this.#memory = new CoordinatorMemory(settings['millrace.shard.transaction.bytes.max'])
   }
 
   /** What transactional ids take. */

@@ -1,16 +1,15 @@
 // A transaction machine whose time, disk, partitions and clients are the test's. Whatever it asks for is done at once, unless it is held.
 
-import { GroupMemory } from '../../../src/coordinator/group-memory.ts'
-import type { CoordinatorRecord } from '../../../src/coordinator/groups/group-border.ts'
-import {
-  type RefusedMarker,
-  type TopicPartition,
-  type TransactionEffects,
-  type TransactionEnd,
-  type TransactionEvent,
-  TransactionMachine,
-  type TransactionSettings,
-} from '../../../src/coordinator/transactions/transaction-machine.ts'
+import type { CoordinatorRecord, Marker } from '../../../src/coordinator/contract.ts'
+import { CoordinatorMemory } from '../../../src/coordinator/memory.ts'
+import type {
+  RefusedMarker,
+  TopicPartition,
+  TransactionEffects,
+  TransactionEvent,
+  TransactionSettings,
+} from '../../../src/coordinator/transactions/contract.ts'
+import { TransactionMachine } from '../../../src/coordinator/transactions/transaction-machine.ts'
 import { readStateRecord } from '../../../src/coordinator/transactions/transaction-records.ts'
 import type { ErrorCode } from '../../../src/model/error-codes.ts'
 import { OWN_CALLER } from '../../../src/shard/coordinators/coordinator-requests.ts'
@@ -37,7 +36,7 @@ interface Asked {
 
 export interface SentMarker {
   readonly ticket: number
-  readonly end: TransactionEnd
+  readonly end: Marker
   readonly partitions: readonly TopicPartition[]
 }
 
@@ -58,7 +57,7 @@ export class Bench {
   /** Since when the partitions of the last sync may have been written to. */
   syncedSinceMs = -1
   readonly refused: RefusedMarker[] = []
-  memory!: GroupMemory
+  memory!: CoordinatorMemory
   readonly #settings: Partial<TransactionSettings>
   readonly #bytesMax: number
   #machine!: TransactionMachine
@@ -85,7 +84,7 @@ export class Bench {
   restart(areCommitted = true): void {
     this.#asked = []
     this.markers.length = 0
-    this.memory = new GroupMemory(this.#bytesMax)
+    this.memory = new CoordinatorMemory(this.#bytesMax)
     this.#machine = new TransactionMachine({
       settings: {
         timeoutMsMax: 900_000,
@@ -237,7 +236,7 @@ export class Bench {
   }
 
   readonly #effects: TransactionEffects = {
-    answer: (token, response) => {
+    respond: (token, response) => {
       if (this.#answers.has(token)) throw new Error(`token ${token} is answered twice`)
       this.#answers.set(token, response)
     },

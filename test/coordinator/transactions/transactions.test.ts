@@ -19,7 +19,6 @@ test('a transaction with epochs of its own is committed, and the next one has th
     {
       ticket: expect.any(Number),
       end: {
-        transactionalId: 'id',
         producerId: 1000,
         producerEpoch: 1,
         isCommit: true,

@@ -1,7 +1,7 @@
 // Bugs put into the machine on purpose. Each must be found, or the simulation looks the wrong way.
+import type { RequestEvent } from '../../../src/coordinator/contract.ts'
 import { Group } from '../../../src/coordinator/groups/classic/group.ts'
 import { Rebalances } from '../../../src/coordinator/groups/classic/rebalance.ts'
-import type { GroupRequestEvent } from '../../../src/coordinator/groups/group-border.ts'
 import { replaceMethod } from '../replace-method.ts'
 import type { Canary } from './coordinator.ts'
 
@@ -12,7 +12,7 @@ const UNKNOWN_MEMBER_ID = 25
 const FENCED_INSTANCE_ID = 82
 const REFUSALS = [ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID]
 
-const isHeartbeat = ({ apiKey }: GroupRequestEvent): boolean => apiKey === HEARTBEAT
+const isHeartbeat = ({ apiKey }: RequestEvent): boolean => apiKey === HEARTBEAT
 
 /** What the bug is → the bug, and within how many seeds it is found. */
 export const CANARIES: Readonly<Record<string, { readonly seeds: number; readonly canary: Canary }>> = {

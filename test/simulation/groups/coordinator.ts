@@ -1,13 +1,9 @@
 // One coordinator under test: the machine, its log, a disk that takes its time, and power cuts that lose what is not
 // durable yet. Bugs for canaries are put around the machine or over its parts, here and in canaries.ts.
-import {
-  type CoordinatorRecord,
-  GroupMachine,
-  GroupMemory,
-  type GroupRequestEvent,
-  type GroupSettings,
-  type TopicNames,
-} from '../../../src/coordinator/groups/group-machine.ts'
+import type { CoordinatorRecord, RequestEvent } from '../../../src/coordinator/contract.ts'
+import type { GroupSettings, TopicNames } from '../../../src/coordinator/groups/contract.ts'
+import { GroupMachine } from '../../../src/coordinator/groups/group-machine.ts'
+import { CoordinatorMemory } from '../../../src/coordinator/memory.ts'
 import type { Random } from '../../kit/random.ts'
 import { callerNamed } from '../../model/callers.ts'
 import type { Schedule } from './schedule.ts'
@@ -20,8 +16,8 @@ export type Canary = Partial<{
   readonly ignoresFailedAppends: boolean
   readonly dropsTombstones: boolean
   readonly seesOneTopicId: boolean
-  request(event: GroupRequestEvent): GroupRequestEvent
-  answer(event: GroupRequestEvent, response: Record<string, unknown>): void
+  request(event: RequestEvent): RequestEvent
+  answer(event: RequestEvent, response: Record<string, unknown>): void
   /** Over the machine's own parts; returns how to undo it. */
   install(): () => void
 }>
@@ -64,7 +60,7 @@ export class Coordinator {
   #wakeAtMs = Number.POSITIVE_INFINITY
   /** Of a canary: up to here the machine was told too early. */
   #toldTicket = 0
-  readonly #callers = new Map<number, { event: GroupRequestEvent; reply: (response: unknown) => void }>()
+  readonly #callers = new Map<number, { event: RequestEvent; reply: (response: unknown) => void }>()
   /** While faults happen, some appends fail. */
   appendsFail = false
 
@@ -80,7 +76,7 @@ export class Coordinator {
     const { settings, topics } = this.#options
     const newMemberId = (prefix: string): string => `${prefix}-${this.#nextMember++}`
     const seen = this.#options.canary.seesOneTopicId ? { ...topics, idOf: () => 'BBBBBBBBBBBBBBBBBBBBBA' } : topics
-    const machine = new GroupMachine({ settings, topics: seen, memory: new GroupMemory(1 << 30), newMemberId })
+    const machine = new GroupMachine({ settings, topics: seen, memory: new CoordinatorMemory(1 << 30), newMemberId })
     this.#machine = machine
     this.#toldTicket = 0
     for (const { key, value } of this.log) machine.replay(key, value)
@@ -111,7 +107,7 @@ export class Coordinator {
     const token = this.#nextToken++
     const caller = callerNamed(clientId)
     const said = requestOverTheWire(apiKey, apiVersion, request)
-    const asked: GroupRequestEvent = { type: 'request', token, apiKey, apiVersion, caller, request: said }
+    const asked: RequestEvent = { type: 'request', token, apiKey, apiVersion, caller, request: said }
     const event = this.#options.canary.request?.(asked) ?? asked
     this.#callers.set(token, { event, reply })
     this.#machine.step(event, this.#nowMs(), this.#wallMs(), this.#effects())
@@ -119,7 +115,7 @@ export class Coordinator {
   }
 
   topicsDeleted(topicIds: readonly string[]): void {
-    this.#step({ type: 'topics-deleted', topicIds })
+    this.#step({ type: 'metadata', grownTopicIds: [], deletedTopicIds: topicIds })
   }
 
   #step(event: Parameters<GroupMachine['step']>[0]): void {
@@ -130,7 +126,7 @@ export class Coordinator {
 
   #effects() {
     return {
-      answer: (token: number, response: unknown): void => {
+      respond: (token: number, response: unknown): void => {
         const caller = this.#callers.get(token)
         if (!caller) throw new Error(`token ${token} is answered twice, or was never asked`)
         this.#callers.delete(token)
@@ -141,6 +137,9 @@ export class Coordinator {
       },
       append: (ticket: number, records: readonly CoordinatorRecord[]): void => {
         this.#appends.push({ ticket, records })
+      },
+      appendMarker: (): void => {
+        throw new Error('this simulation has no transactions')
       },
     }
   }
@@ -191,7 +190,7 @@ export class Coordinator {
     }
   }
 
-  #noteJoin({ request }: GroupRequestEvent, response: unknown): void {
+  #noteJoin({ request }: RequestEvent, response: unknown): void {
     const { memberId, errorCode } = response as { memberId: string; errorCode: number }
     const { groupId } = request as { groupId: string }
     if (!this.bornIn.has(memberId)) this.bornIn.set(memberId, this.#deletions.get(groupId) ?? 0)

@@ -10,8 +10,8 @@
 
 import { assert } from '../../../lib/assert.ts'
 import type { JoinGroupRequestProtocol } from '../../../wire/generated/11-join-group.ts'
-import { type GroupMemory, textBytes, VALUE_BYTES } from '../../group-memory.ts'
-import type { GroupTimer } from '../../turn.ts'
+import { type CoordinatorMemory, textBytes, VALUE_BYTES } from '../../memory.ts'
+import type { Timer } from '../../turn.ts'
 import { GroupOffsets } from '../offsets.ts'
 import { CONSUMER_PROTOCOL_TYPE, SUBSCRIBED_TOPICS_MAX, subscribedTopicsOf } from './consumer-protocol.ts'
 import { type GroupMember, protocolsBytes } from './member.ts'
@@ -33,14 +33,14 @@ const PREVIOUS_STATES: Readonly<Record<GroupState, readonly GroupState[]>> = {
 
 export interface GroupTimers {
   /** The end of PreparingRebalance. */
-  readonly join: GroupTimer
+  readonly join: Timer
   /** The end of patience with members that have joined and don't sync. */
-  readonly sync: GroupTimer
+  readonly sync: Timer
 }
 
 export class Group {
   readonly id: string
-  readonly memory: GroupMemory
+  readonly memory: CoordinatorMemory
   readonly offsets: GroupOffsets
   readonly timers: GroupTimers
   state: GroupState = 'Empty'
@@ -60,7 +60,7 @@ export class Group {
   readonly members = new Map<string, GroupMember>()
   readonly memberIdOfInstance = new Map<string, string>()
   /** Ids that were given out with MEMBER_ID_REQUIRED and have not joined yet. */
-  readonly #pendingMembers = new Map<string, GroupTimer>()
+  readonly #pendingMembers = new Map<string, Timer>()
   readonly pendingSyncs = new Set<string>()
   awaitingJoinCount = 0
   /** A member came during the initial rebalance: wait once more. */
@@ -72,7 +72,7 @@ export class Group {
   storingGeneration = -1
   readonly #supporters = new Map<string, number>()
 
-  constructor(id: string, stateSinceMs: number, timers: GroupTimers, memory: GroupMemory) {
+  constructor(id: string, stateSinceMs: number, timers: GroupTimers, memory: CoordinatorMemory) {
     this.id = id
     this.stateSinceMs = stateSinceMs
     this.timers = timers
@@ -158,13 +158,13 @@ export class Group {
     return this.#pendingMembers.keys()
   }
 
-  expect(memberId: string, timer: GroupTimer): void {
+  expect(memberId: string, timer: Timer): void {
     this.#pendingMembers.set(memberId, timer)
     this.memory.add(PENDING_BYTES + textBytes(memberId))
   }
 
   /** Its timer, if it was expected. */
-  expectNoMore(memberId: string): GroupTimer | undefined {
+  expectNoMore(memberId: string): Timer | undefined {
     const timer = this.#pendingMembers.get(memberId)
     if (timer && this.#pendingMembers.delete(memberId)) this.memory.add(-PENDING_BYTES - textBytes(memberId))
     return timer

@@ -1,11 +1,11 @@
 // Heartbeat and LeaveGroup: members that are alive, and members that go.
 
 import { ErrorCode } from '../../../model/error-codes.ts'
-import type { HeartbeatRequest } from '../../../wire/generated/12-heartbeat.ts'
-import type { LeaveGroupRequest, MemberIdentity } from '../../../wire/generated/13-leave-group.ts'
+import type { HeartbeatRequest, HeartbeatResponse } from '../../../wire/generated/12-heartbeat.ts'
+import type { LeaveGroupRequest, LeaveGroupResponse, MemberIdentity } from '../../../wire/generated/13-leave-group.ts'
+import type { RequestEvent } from '../../contract.ts'
 import type { Turn } from '../../turn.ts'
 import { validateMember } from '../errors.ts'
-import type { GroupRequestEvent } from '../group-border.ts'
 import type { Groups } from '../groups.ts'
 import type { Group } from './group.ts'
 import type { Rebalances } from './rebalance.ts'
@@ -24,8 +24,8 @@ export class Heartbeats {
     this.#rebalances = rebalances
   }
 
-  onHeartbeat(event: GroupRequestEvent): void {
-    this.#turn.answer(event.token, { throttleTimeMs: 0, errorCode: this.#beat(event.request as HeartbeatRequest) })
+  onHeartbeat(event: RequestEvent<HeartbeatRequest, HeartbeatResponse>): void {
+    this.#turn.respond(event.token, { throttleTimeMs: 0, errorCode: this.#beat(event.request) })
   }
 
   #beat({ groupId, memberId, groupInstanceId, generationId }: HeartbeatRequest): ErrorCode {
@@ -40,8 +40,8 @@ export class Heartbeats {
     return group.state === 'PreparingRebalance' ? ErrorCode.RebalanceInProgress : ErrorCode.None
   }
 
-  onLeave(event: GroupRequestEvent): void {
-    const request = event.request as LeaveGroupRequest
+  onLeave(event: RequestEvent<LeaveGroupRequest, LeaveGroupResponse>): void {
+    const { request } = event
     const leaving =
       event.apiVersion >= SEVERAL_MEMBERS_FROM
         ? request.members
@@ -81,9 +81,13 @@ export class Heartbeats {
     else this.#rebalances.completeIfAllJoined(group)
   }
 
-  #answerLeave(event: GroupRequestEvent, errorCode: number, members: { errorCode: number }[]): void {
+  #answerLeave(
+    event: RequestEvent<LeaveGroupRequest, LeaveGroupResponse>,
+    errorCode: number,
+    members: LeaveGroupResponse['members'],
+  ): void {
     const isOfOne = event.apiVersion < SEVERAL_MEMBERS_FROM && errorCode === ErrorCode.None
     const whole = isOfOne ? members[0]!.errorCode : errorCode
-    this.#turn.answer(event.token, { throttleTimeMs: 0, errorCode: whole, members })
+    this.#turn.respond(event.token, { throttleTimeMs: 0, errorCode: whole, members })
   }
 }

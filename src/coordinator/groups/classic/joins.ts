@@ -1,10 +1,16 @@
 // JoinGroup: who may join, as whom, and whether that means a rebalance.
 
 import { ErrorCode } from '../../../model/error-codes.ts'
-import type { JoinGroupRequest, JoinGroupRequestProtocol } from '../../../wire/generated/11-join-group.ts'
+import type {
+  JoinGroupRequest,
+  JoinGroupRequestProtocol,
+  JoinGroupResponse,
+} from '../../../wire/generated/11-join-group.ts'
+import { appendError } from '../../append-error.ts'
+import type { RequestEvent } from '../../contract.ts'
 import type { Turn } from '../../turn.ts'
-import { appendError, validateMember } from '../errors.ts'
-import type { GroupMachineOptions, GroupRequestEvent } from '../group-border.ts'
+import type { GroupMachineOptions } from '../contract.ts'
+import { validateMember } from '../errors.ts'
 import { groupRecord } from '../group-records.ts'
 import type { Groups } from '../groups.ts'
 import type { Group } from './group.ts'
@@ -15,6 +21,8 @@ import { currentGeneration, type JoinAnswer, joinAnswer, type Rebalances } from 
 const MEMBER_ID_REQUIRED_FROM = 4
 /** From this version on a leader that comes back to a stable group may be told not to assign anew (KIP-814). */
 const SKIP_ASSIGNMENT_FROM = 9
+
+type JoinEvent = RequestEvent<JoinGroupRequest, JoinGroupResponse>
 
 export class Joins {
   readonly #turn: Turn
@@ -29,8 +37,8 @@ export class Joins {
     this.#options = options
   }
 
-  onRequest(event: GroupRequestEvent): void {
-    const request = withoutDuplicates(event.request as JoinGroupRequest)
+  onRequest(event: JoinEvent): void {
+    const request = withoutDuplicates(event.request)
     const { memberId } = request
     const refuse = (errorCode: number, knownId = memberId): void =>
       this.#answer(event, { errorCode, memberId: knownId })
@@ -90,7 +98,7 @@ export class Joins {
     return !known || group.memory.hasRoomToGrow(protocolsBytes(protocols) - protocolsBytes(known.protocols))
   }
 
-  #hasMemoryForNew(group: Group, { caller }: GroupRequestEvent, request: JoinGroupRequest): boolean {
+  #hasMemoryForNew(group: Group, { caller }: JoinEvent, request: JoinGroupRequest): boolean {
     const { memberId, groupInstanceId } = request
     const isNew = memberId === '' ? !group.memberIdOfInstance.has(groupInstanceId ?? '') : group.isPending(memberId)
     if (!isNew) return true
@@ -103,7 +111,7 @@ export class Joins {
     this.#rebalances.dropPending(group, memberId)
   }
 
-  #joinAsNew(event: GroupRequestEvent, request: JoinGroupRequest, group: Group): void {
+  #joinAsNew(event: JoinEvent, request: JoinGroupRequest, group: Group): void {
     const { groupInstanceId } = request
     const { clientId, clientHost } = event.caller
     const newId = this.#options.newMemberId(groupInstanceId ?? clientId)
@@ -117,7 +125,7 @@ export class Joins {
     else this.#rebalances.admit(group, this.#member(request, newId, clientId, clientHost), request.protocolType, event)
   }
 
-  #joinAgain(event: GroupRequestEvent, request: JoinGroupRequest, group: Group): void {
+  #joinAgain(event: JoinEvent, request: JoinGroupRequest, group: Group): void {
     const { memberId, groupInstanceId, protocols } = request
     const { clientId, clientHost } = event.caller
     if (group.isPending(memberId) && groupInstanceId === null) {
@@ -142,13 +150,7 @@ export class Joins {
   }
 
   /** A static member that has restarted takes its own place, under a new id; the old id is fenced. */
-  #replaceStatic(
-    event: GroupRequestEvent,
-    request: JoinGroupRequest,
-    group: Group,
-    old: GroupMember,
-    newId: string,
-  ): void {
+  #replaceStatic(event: JoinEvent, request: JoinGroupRequest, group: Group, old: GroupMember, newId: string): void {
     const oldLeaderId = group.leaderId
     const member = this.#succeed(group, old, newId)
     this.#rebalances.update(group, member, request.protocols, request.rebalanceTimeoutMs, request.sessionTimeoutMs)
@@ -176,7 +178,7 @@ export class Joins {
 
   /** Nothing changes but the id, which the log must know before the member does. No rebalance. */
   #storeReplacement(
-    event: GroupRequestEvent,
+    event: JoinEvent,
     group: Group,
     member: GroupMember,
     old: GroupMember,
@@ -216,8 +218,8 @@ export class Joins {
     return { id, instanceId, clientId, clientHost, rebalanceTimeoutMs, sessionTimeoutMs, protocols }
   }
 
-  #answer(to: WaitingRequest, answer: JoinAnswer): void {
-    this.#turn.answer(to.token, joinAnswer(to.apiVersion, answer))
+  #answer(to: WaitingRequest<JoinGroupResponse>, answer: JoinAnswer): void {
+    this.#turn.respond(to.token, joinAnswer(to.apiVersion, answer))
   }
 }
 

@@ -1,8 +1,10 @@
 // A member of a classic group, and the requests of its that wait for an answer.
 
-import type { JoinGroupRequestProtocol } from '../../../wire/generated/11-join-group.ts'
-import { textBytes, VALUE_BYTES } from '../../group-memory.ts'
-import type { GroupTimer } from '../../turn.ts'
+import type { JoinGroupRequestProtocol, JoinGroupResponse } from '../../../wire/generated/11-join-group.ts'
+import type { SyncGroupResponse } from '../../../wire/generated/14-sync-group.ts'
+import type { Token } from '../../contract.ts'
+import { textBytes, VALUE_BYTES } from '../../memory.ts'
+import type { Timer } from '../../turn.ts'
 
 export const NO_ASSIGNMENT = new Uint8Array(0)
 
@@ -10,8 +12,8 @@ export const NO_ASSIGNMENT = new Uint8Array(0)
 const MEMBER_BYTES = 1024
 
 /** A request that waits: its token and the version its answer is written in; of the request itself nothing is kept. */
-export interface WaitingRequest {
-  readonly token: number
+export interface WaitingRequest<Response> {
+  readonly token: Token<Response>
   readonly apiVersion: number
 }
 
@@ -38,11 +40,11 @@ export class GroupMember {
   assignment: Uint8Array = NO_ASSIGNMENT
   /** Has not seen the answer to its first JoinGroup, so it can't send heartbeats yet. */
   isNew = false
-  join: WaitingRequest | null = null
-  sync: WaitingRequest | null = null
-  readonly session: GroupTimer
+  join: WaitingRequest<JoinGroupResponse> | null = null
+  sync: WaitingRequest<SyncGroupResponse> | null = null
+  readonly session: Timer
 
-  constructor(options: MemberOptions, session: GroupTimer) {
+  constructor(options: MemberOptions, session: Timer) {
     this.id = options.id
     this.instanceId = options.instanceId
     this.clientId = options.clientId

@@ -11,9 +11,10 @@ import type {
   JoinGroupRequestProtocol,
   JoinGroupResponse,
 } from '../../../wire/generated/11-join-group.ts'
-import type { GroupMemory } from '../../group-memory.ts'
-import { GroupTimer, type Turn } from '../../turn.ts'
-import type { GroupSettings } from '../group-border.ts'
+import type { SyncGroupResponse } from '../../../wire/generated/14-sync-group.ts'
+import type { CoordinatorMemory } from '../../memory.ts'
+import { Timer, type Turn } from '../../turn.ts'
+import type { GroupSettings } from '../contract.ts'
 import { groupRecord } from '../group-records.ts'
 import type { Groups } from '../groups.ts'
 import { Group } from './group.ts'
@@ -39,22 +40,22 @@ export class Rebalances {
     this.#log = log
   }
 
-  newGroup(id: string, memory: GroupMemory): Group {
+  newGroup(id: string, memory: CoordinatorMemory): Group {
     const timers = {
-      join: new GroupTimer(() => this.#onJoinTimer(group)),
-      sync: new GroupTimer(() => this.#onSyncTimer(group)),
+      join: new Timer(() => this.#onJoinTimer(group)),
+      sync: new Timer(() => this.#onSyncTimer(group)),
     }
     const group: Group = new Group(id, this.#turn.wallMs, timers, memory)
     return group
   }
 
   newMember(group: Group, options: MemberOptions): GroupMember {
-    const member: GroupMember = new GroupMember(options, new GroupTimer(() => this.#onSessionTimer(group, member)))
+    const member: GroupMember = new GroupMember(options, new Timer(() => this.#onSessionTimer(group, member)))
     return member
   }
 
   /** A new member, whose JoinGroup waits. */
-  admit(group: Group, options: MemberOptions, protocolType: string, join: WaitingRequest): void {
+  admit(group: Group, options: MemberOptions, protocolType: string, join: WaitingRequest<JoinGroupResponse>): void {
     this.dropPending(group, options.id)
     const member = this.newMember(group, options)
     member.isNew = true
@@ -67,7 +68,7 @@ export class Rebalances {
   }
 
   /** A member that joins again, and may have changed. */
-  rejoin(group: Group, member: GroupMember, request: JoinGroupRequest, join: WaitingRequest): void {
+  rejoin(group: Group, member: GroupMember, request: JoinGroupRequest, join: WaitingRequest<JoinGroupResponse>): void {
     this.update(group, member, request.protocols, request.rebalanceTimeoutMs, request.sessionTimeoutMs)
     this.wait(group, member, join)
     this.rebalanceOrComplete(group, `member ${member.id} joins again`)
@@ -86,7 +87,7 @@ export class Rebalances {
   }
 
   /** Its JoinGroup waits; one that it sent before and has lost patience with is answered. */
-  wait(group: Group, member: GroupMember, join: WaitingRequest): void {
+  wait(group: Group, member: GroupMember, join: WaitingRequest<JoinGroupResponse>): void {
     this.answerJoin(group, member, { memberId: member.id, errorCode: ErrorCode.RebalanceInProgress })
     group.setJoin(member, { token: join.token, apiVersion: join.apiVersion })
   }
@@ -149,7 +150,7 @@ export class Rebalances {
 
   /** An id is given out; who has it is waited for until its session would end. */
   expect(group: Group, memberId: string, sessionTimeoutMs: number): void {
-    const timer = new GroupTimer(() => {
+    const timer = new Timer(() => {
       group.expectNoMore(memberId)
       this.#joinedButForLost(group)
       this.#groups.forgetIfBlank(group)
@@ -174,7 +175,7 @@ export class Rebalances {
     const { sync } = member
     if (!sync) return false
     member.sync = null
-    this.#turn.answer(sync.token, syncAnswer(group, member, errorCode))
+    this.#turn.respond(sync.token, syncAnswer(group, member, errorCode))
     return true
   }
 
@@ -182,7 +183,7 @@ export class Rebalances {
     const { join } = member
     if (!join) return
     group.setJoin(member, null)
-    this.#turn.answer(join.token, joinAnswer(join.apiVersion, answer))
+    this.#turn.respond(join.token, joinAnswer(join.apiVersion, answer))
   }
 
   #announce(group: Group): void {
@@ -272,7 +273,7 @@ export function joinAnswer(apiVersion: number, answer: JoinAnswer): JoinGroupRes
   return whole
 }
 
-function syncAnswer(group: Group, member: GroupMember, errorCode: number): object {
+function syncAnswer(group: Group, member: GroupMember, errorCode: number): SyncGroupResponse {
   const isGood = errorCode === ErrorCode.None
   return {
     throttleTimeMs: 0,

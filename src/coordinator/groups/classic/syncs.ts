@@ -1,10 +1,11 @@
 // SyncGroup: the leader brings the assignment of a generation; when it is durable, every member gets its own.
 
 import { ErrorCode } from '../../../model/error-codes.ts'
-import type { SyncGroupRequest } from '../../../wire/generated/14-sync-group.ts'
+import type { SyncGroupRequest, SyncGroupResponse } from '../../../wire/generated/14-sync-group.ts'
+import { appendError } from '../../append-error.ts'
+import type { RequestEvent } from '../../contract.ts'
 import type { Turn } from '../../turn.ts'
-import { appendError, validateMember } from '../errors.ts'
-import type { GroupRequestEvent } from '../group-border.ts'
+import { validateMember } from '../errors.ts'
 import { groupRecord } from '../group-records.ts'
 import type { Groups } from '../groups.ts'
 import type { Group } from './group.ts'
@@ -24,13 +25,13 @@ export class Syncs {
     this.#rebalances = rebalances
   }
 
-  onRequest(event: GroupRequestEvent): void {
-    const request = event.request as SyncGroupRequest
+  onRequest(event: RequestEvent<SyncGroupRequest, SyncGroupResponse>): void {
+    const { request } = event
     const group = this.#groups.find(request.groupId)
     const refusal = refuseSync(group, request, event.apiVersion)
     if (refusal !== ErrorCode.None || !group) {
       const answer = { throttleTimeMs: 0, errorCode: refusal, protocolType: null, protocolName: null }
-      this.#turn.answer(event.token, { ...answer, assignment: NO_ASSIGNMENT })
+      this.#turn.respond(event.token, { ...answer, assignment: NO_ASSIGNMENT })
       return
     }
     const member = group.members.get(request.memberId)!

@@ -1,6 +1,6 @@
 // What a coordinator of transactions is asked, here and at Apache Kafka, so that the answers can be held against each other: every request
 // in every state of an id, with every kind of epoch, and some longer stories.
-import type { CoordinatorRecord } from '../../../../src/coordinator/groups/group-border.ts'
+import type { CoordinatorRecord } from '../../../../src/coordinator/contract.ts'
 import { stateRecord } from '../../../../src/coordinator/transactions/transaction-records.ts'
 import {
   CLIENT_EPOCH_MAX,

@@ -10,19 +10,19 @@ const KEPT_PART = 1 / 8
 /** A text or a typed array beside its content, with the objects that hold it. */
 export const VALUE_BYTES = 256
 
-export class GroupMemory {
+export class CoordinatorMemory {
   readonly #bytesMax: number
-  readonly #whole: GroupMemory | null
+  readonly #whole: CoordinatorMemory | null
   #heldBytes = 0
 
-  constructor(bytesMax: number, whole: GroupMemory | null = null) {
+  constructor(bytesMax: number, whole: CoordinatorMemory | null = null) {
     this.#bytesMax = bytesMax
     this.#whole = whole
   }
 
   /** A count within this one. */
-  part(): GroupMemory {
-    return new GroupMemory(this.#bytesMax, this)
+  part(): CoordinatorMemory {
+    return new CoordinatorMemory(this.#bytesMax, this)
   }
 
   get heldBytes(): number {

@@ -1,0 +1,58 @@
+// The events, effects and options of the group machine, beyond those in ../contract.ts.
+import type { Uuid } from '../../model/uuid.ts'
+import type { CoordinatorEffects, CoordinatorEvent, Marker, Token } from '../contract.ts'
+import type { CoordinatorMemory } from '../memory.ts'
+
+/** A request names one group, except for ListGroups, which covers all groups of the machine. */
+export type GroupEvent = CoordinatorEvent | MarkerEvent
+
+/** A transaction ends in the machine's partition. The response is the error of the marker's append. */
+export interface MarkerEvent {
+  readonly type: 'marker'
+  readonly token: Token<number>
+  readonly marker: ReceivedMarker
+}
+
+export interface ReceivedMarker extends Marker {
+  /** The highest epoch that any transaction coordinator has had. The append validates the marker against it. */
+  readonly coordinatorEpochMax: number
+}
+
+export interface GroupEffects extends CoordinatorEffects {
+  /** Appends a marker. It shares its sequence of tickets with `append`, and `appended` follows. */
+  appendMarker(ticket: number, marker: ReceivedMarker): void
+}
+
+/** The topics of this thread's metadata image. */
+export interface TopicNames {
+  idOf(name: string): Uuid | undefined
+  nameOf(id: Uuid): string | undefined
+}
+
+export type VisitCommitted = (groupId: string, topic: string, partition: number, offset: number) => void
+
+/** Kafka's settings of the same names. */
+export interface GroupSettings {
+  readonly groupMinSessionTimeoutMs: number
+  readonly groupMaxSessionTimeoutMs: number
+  readonly groupInitialRebalanceDelayMs: number
+  readonly groupMaxSize: number
+  /** What the partition takes at once (message.max.bytes). */
+  readonly batchBytesMax: number
+  readonly offsetMetadataMaxBytes: number
+  readonly offsetsRetentionMs: number
+  readonly offsetsRetentionCheckIntervalMs: number
+}
+
+export interface GroupMachineOptions {
+  readonly settings: GroupSettings
+  readonly topics: TopicNames
+  /** What this machine's groups take. */
+  readonly memory: CoordinatorMemory
+  /** An id that was never given out before: the client's (or instance's) id unless it is long, a dash, something random. */
+  readonly newMemberId: (prefix: string) => string
+  /** What an operator may want to read: a group rebalances, a member was lost. */
+  readonly log?: (message: string) => void
+  /** The time of day that offsets expire by, if it is not to be the wall clock's, which may jump. */
+  readonly trustedMs?: () => number
+}
