@@ -246,7 +246,7 @@ async function checkChanges(page, show, root, check) {
   }
   await page.getByRole('button', { name: 'Enter the token' }).click()
   await answer({ Token: 'not-the-token-at-all' }, 'Use it')
-  await page.getByText('This is not the token.').waitFor()
+  await page.getByText('the token is wrong').waitFor()
   await answer({ Token: TOKEN }, 'Use it')
   await page.getByRole('button', { name: 'Create a topic' }).click()
   await answer({ Name: 'no name' }, 'Create')
@@ -258,7 +258,7 @@ async function checkChanges(page, show, root, check) {
   await answer({ Value: '86400001' }, 'Alter')
   await page.locator('.own', { hasText: '86400001' }).waitFor()
   await page.getByRole('button', { name: 'Delete', exact: true }).click()
-  await answer({ 'Its name, to be sure': 'made-by-hand' }, 'Delete')
+  await answer({ 'Type its name to confirm': 'made-by-hand' }, 'Delete')
   await page.getByRole('heading', { name: 'Topics' }).waitFor()
   await page.getByRole('searchbox').fill('made-by-hand')
   await page.getByText('None found').waitFor()

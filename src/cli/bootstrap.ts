@@ -10,7 +10,7 @@ import { brokersOfProfile } from './profile.ts'
 const HERE = '127.0.0.1:9092'
 
 export function bootstrapped(command: Command): Command {
-  const said = 'a broker; of several the first that can be reached'
+  const said = 'brokers to connect to; the first that responds is used'
   return command
     .addOption(new Option('-b, --bootstrap <host:port,...>', `${said} (default: ${HERE})`).argParser(parseBootstrap))
     .addOption(new Option('--bootstrap-server <host:port,...>').argParser(parseBootstrap).hideHelp())

@@ -107,7 +107,7 @@ export function unknownOf(error: unknown): Unknown {
 }
 
 function failureOf(nodeId: number, error: unknown): string {
-  return `broker ${nodeId} ${error instanceof RefusedError ? 'refuses' : 'does not answer'}: ${unknownOf(error).unknown}`
+  return `broker ${nodeId} ${error instanceof RefusedError ? 'returned an error' : 'does not respond'}: ${unknownOf(error).unknown}`
 }
 
 export function metadataRequest(names: readonly string[]) {

@@ -34,12 +34,12 @@ export function addBundleCommand(parent: Command, terminal: Terminal): void {
   bootstrapped(
     parent
       .command('bundle')
-      .description('Write a file for whoever helps: state, settings, machine. It has no secrets.'),
+      .description('Write a support bundle: cluster state, settings and machine checks, without secrets.'),
   )
-    .argument('[server.properties]', 'the settings of the broker')
-    .option('-o, --override <key=value>', 'a setting that wins over the file; may be repeated', collect)
-    .option('-l, --log <file>', 'the log of the broker; its end is put in')
-    .option('--out <file>', 'where to write it')
+    .argument('[server.properties]', 'the settings file of the broker')
+    .option('-o, --override <key=value>', 'override a setting of the file; may be repeated', collect)
+    .option('-l, --log <file>', 'include the last 4 MiB of this broker log file')
+    .option('--out <file>', 'the file to write (default: millrace-bundle-<time>.json.gz)')
     .action((file: string | undefined, options: BundleOptions) =>
       tellingRefusals(terminal, async () => terminal.writeOut(await writeBundle(file, options))),
     )

@@ -30,15 +30,15 @@ interface TryOptions {
 export function addClusterCommands(parent: Command, terminal: Terminal, program: string): void {
   const cluster = parent
     .command('cluster')
-    .description('Several nodes: to try them, and to move replicas between them.')
+    .description('Try a local cluster, reassign partitions, and decommission nodes.')
   cluster
     .command('try')
-    .description('Start a cluster on this machine, until Ctrl-C. Its data is deleted then.')
-    .option('-n, --nodes <count>', 'each is broker and controller', parseNodes, 3)
-    .option('-p, --port <port>', 'of the first broker; the others follow', parsePort, FIRST_PORT)
+    .description('Run a temporary cluster on this machine. Ctrl-C stops it and deletes its data.')
+    .option('-n, --nodes <count>', 'the number of nodes; each is a broker and a controller', parseNodes, 3)
+    .option('-p, --port <port>', 'the port of the first broker; the others use the next ports', parsePort, FIRST_PORT)
     .option(
       '-o, --override <key=value>',
-      `a setting of every node; may be repeated. The port of ${HTTP_LISTENER} is the first node's; the others follow`,
+      `override a setting on every node; may be repeated. With ${HTTP_LISTENER}, the nodes use consecutive ports`,
       collect,
       [],
     )
@@ -48,14 +48,15 @@ export function addClusterCommands(parent: Command, terminal: Terminal, program:
 
 function parseNodes(text: string): number {
   const count = Number(text)
-  if (!/^\d+$/.test(text) || count < 1 || count > NODES_MAX) throw new InvalidArgumentError(`It is 1 to ${NODES_MAX}.`)
+  if (!/^\d+$/.test(text) || count < 1 || count > NODES_MAX)
+    throw new InvalidArgumentError(`It must be 1 to ${NODES_MAX}.`)
   return count
 }
 
 function parsePort(text: string): number {
   const port = Number(text)
   const last = 65_535 - CONTROLLER_PORTS - NODES_MAX
-  if (!/^\d+$/.test(text) || port < 1 || port > last) throw new InvalidArgumentError(`It is 1 to ${last}.`)
+  if (!/^\d+$/.test(text) || port < 1 || port > last) throw new InvalidArgumentError(`It must be 1 to ${last}.`)
   return port
 }
 
@@ -86,7 +87,7 @@ async function tryCluster(options: TryOptions, terminal: Terminal, program: stri
       terminal.writeOut(lines.join('\n'))
       // One node may well be ended, to see what happens.
       await Promise.race([stopped, Promise.all(ended)])
-    } else if (isReady !== undefined) throw new Error('a node has ended while the cluster started')
+    } else if (isReady !== undefined) throw new Error('a node exited while the cluster was starting')
   } catch (error) {
     terminal.writeError(`millrace: ${(error as Error).message}`)
     terminal.setExitCode(1)

@@ -11,7 +11,7 @@ autoload -U +X bashcompinit && bashcompinit
 export function addCompletionCommand(parent: Command, terminal: Terminal): void {
   parent
     .command('completion')
-    .description('Write a script that completes commands and options.')
+    .description('Print a shell completion script for commands and options.')
     .addArgument(new Argument('<shell>').choices(SHELLS))
     .action((shell: string) => terminal.writeOut(shell === 'fish' ? fishScript(parent) : bashScript(parent, shell)))
 }

@@ -48,20 +48,22 @@ interface DescribeOptions extends ResourceOptions {
 }
 
 export function addConfigCommands(parent: Command, terminal: Terminal): void {
-  const config = parent.command('config').description('Configs of topics and brokers.')
-  const describe = ofResource(config.command('describe').description('What is set on a topic or a broker.'))
-    .option('-a, --all', 'defaults too')
+  const config = parent.command('config').description('Describe and alter the configs of topics and brokers.')
+  const describe = ofResource(
+    config.command('describe').description('Show the configs that are set on a topic or a broker.'),
+  )
+    .option('-a, --all', 'include default values')
     .action((options: DescribeOptions) => {
       checkResource(describe, options)
       return runRemote(options, terminal, (client) => describeConfig(client, options))
     })
-  const set = ofResource(config.command('set').description('Set configs of a topic; they count from then on.'))
-    .argument('<name=value...>', 'one or more', collectConfig)
+  const set = ofResource(config.command('set').description('Set configs. They take effect without a restart.'))
+    .argument('<name=value...>', 'the configs to set', collectConfig)
     .action((configs: NamedValue[], options: ResourceOptions) => {
       checkResource(set, options)
       return runRemote(options, terminal, (client) => setConfigs(client, options, configs))
     })
-  const remove = ofResource(config.command('delete').description('Have configs of a topic go back to their default.'))
+  const remove = ofResource(config.command('delete').description('Reset configs to their defaults.'))
     .argument('<names...>')
     .action((names: string[], options: ResourceOptions) => {
       checkResource(remove, options)
@@ -137,7 +139,7 @@ async function describeConfig(client: Client, options: DescribeOptions): Promise
   return {
     json: found,
     text: table(
-      ['NAME', 'VALUE', 'FROM'],
+      ['NAME', 'VALUE', 'SOURCE'],
       found.map(({ name, value, source, isSensitive }) => [name, isSensitive ? '(hidden)' : (value ?? ''), source]),
     ),
   }

@@ -23,13 +23,13 @@ interface SetOptions extends RemoteOptions {
 }
 
 export function addFeatureCommands(parent: Command, terminal: Terminal): void {
-  const feature = parent.command('feature').description('The features that a cluster has agreed on.')
-  remote(feature.command('list').description('Each feature with its level, and the levels that are supported.')).action(
+  const feature = parent.command('feature').description('Show and change the feature levels of a cluster.')
+  remote(feature.command('list').description('List the finalized and the supported levels of each feature.')).action(
     (options: RemoteOptions) => runRemote(options, terminal, listFeatures),
   )
-  remote(feature.command('set').description('Set levels while the cluster runs: all of them, or none.'))
-    .argument('<name=level...>', 'one or more', collectLevel)
-    .option('--downgrade', 'lower the levels')
+  remote(feature.command('set').description('Upgrade or downgrade features of a running cluster, atomically.'))
+    .argument('<name=level...>', 'the levels to set', collectLevel)
+    .option('--downgrade', 'allow lower levels (a safe downgrade)')
     .action((levels: Level[], options: SetOptions) =>
       runRemote(options, terminal, (client) => setFeatures(client, levels, options)),
     )

@@ -23,34 +23,37 @@ interface FormatOptions {
 export function addFormatCommand(parent: Command, terminal: Terminal): void {
   parent
     .command('format')
-    .description("Prepare the log directories of a cluster's node. A single node needs no format.")
-    .requiredOption('-t, --cluster-id <id>', 'the same on all nodes', parseClusterId)
-    .option('-c, --config <server.properties>', 'the settings of the node; else those of KAFKA_… variables')
-    .option('-o, --override <key=value>', 'a setting that wins over the file; may be repeated', collect, [])
-    .option('-s, --standalone', 'the node is the only controller for now')
+    .description('Format the log directories of a cluster node. A single node needs no formatting.')
+    .requiredOption('-t, --cluster-id <id>', 'the cluster id; the same on all nodes', parseClusterId)
+    .option(
+      '-c, --config <server.properties>',
+      'the settings file of the node; without it, the KAFKA_… variables are read',
+    )
+    .option('-o, --override <key=value>', 'override a setting of the file; may be repeated', collect, [])
+    .option('-s, --standalone', 'start a dynamic quorum with this node as its only voter')
     .addOption(
       new Option(
         '-I, --initial-controllers <id@host:port:directory,...>',
-        'the first controllers; the same on all nodes',
+        'start a dynamic quorum with these voters; the same on all nodes',
       ).conflicts('standalone'),
     )
-    .option('-N, --no-initial-controllers', 'the node joins controllers that are there')
-    .option('-r, --release-version <version>', "the release of Apache Kafka's metadata to begin with")
-    .option('-f, --feature <name=level>', 'a feature to begin with; may be repeated', collect, [])
+    .option('-N, --no-initial-controllers', 'the node joins an existing quorum')
+    .option('-r, --release-version <version>', 'the Apache Kafka release that sets the initial metadata.version')
+    .option('-f, --feature <name=level>', 'an initial feature level; may be repeated', collect, [])
     .option(
       '-S, --add-scram <credential>',
-      'a user, as SCRAM-SHA-256=[name=…,password=…]; may be repeated',
+      'an initial SCRAM credential, as SCRAM-SHA-256=[name=…,password=…]; may be repeated',
       collect,
       [],
     )
-    .option('-g, --ignore-formatted', 'keep directories that are formatted already')
+    .option('-g, --ignore-formatted', 'skip directories that are already formatted')
     .action((options: FormatOptions) => format(options, terminal))
 }
 
 /** It becomes a line of a file, and a field of every request between nodes. */
 function parseClusterId(text: string): string {
   if (!/^[\w-]{1,64}$/.test(text)) {
-    throw new InvalidArgumentError('It has letters, digits, "_" and "-", 64 at most.')
+    throw new InvalidArgumentError('It must be 1 to 64 letters, digits, "_" or "-".')
   }
   return text
 }

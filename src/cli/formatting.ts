@@ -68,17 +68,19 @@ function votersOf(
   const isSole = settings.cluster?.isSoleController ?? false
   if (standalone || typeof initialControllers === 'string') {
     if (hasStatic && !isSole) {
-      throw new Error('controller.quorum.voters names the controllers already: use controller.quorum.bootstrap.servers')
+      throw new Error(
+        'controller.quorum.voters defines a static quorum: use controller.quorum.bootstrap.servers instead',
+      )
     }
     if (!standalone) return parseVoters(initialControllers as string, settings)
-    if (!isController) throw new Error('--standalone is for a node with the role of a controller')
+    if (!isController) throw new Error('--standalone requires controller in process.roles')
     return [soleVoter(settings, random)]
   }
   // A single node needs no record of voters.
   if (initialControllers === false || hasStatic || !isController || settings.cluster === null) return null
   if (isSole) return [soleVoter(settings, random)]
   throw new Error(
-    'who are the first controllers? Give --standalone, --initial-controllers or --no-initial-controllers, or set ' +
+    'the initial controllers are not specified: give --standalone, --initial-controllers or --no-initial-controllers, or set ' +
       'controller.quorum.voters',
   )
 }
@@ -91,7 +93,7 @@ function soleVoter(settings: Settings, random: RandomBytes): Voter {
 export function ownController(settings: Settings): Endpoint {
   const name = listenerName(settings)
   const own = [...settings['advertised.listeners'], ...settings.listeners].find((each) => each.name === name)
-  if (own === undefined) throw new Error('the node has no listener of controller.listener.names')
+  if (own === undefined) throw new Error('none of the listeners is in controller.listener.names')
   const host = own.host === '' || own.host === '0.0.0.0' || own.host === '::' ? 'localhost' : own.host
   return { name, host, port: own.port }
 }
@@ -112,12 +114,12 @@ function parseVoters(text: string, settings: Settings): readonly Voter[] {
       const isVoter = id !== undefined && Number(id) < 2 ** 31 && Number(port) >= 1 && Number(port) <= 65_535
       if (!isVoter || !isUuid(directoryId) || isReserved(directoryId)) {
         throw new Error(
-          `--initial-controllers: ${each} is not id@host:port:directory, with a directory's id of 22 characters`,
+          `--initial-controllers: ${each} is not id@host:port:directory, with a directory id of 22 characters`,
         )
       }
       return { id: Number(id), directoryId, endpoints: [{ name, host: (bracketed ?? plain)!, port: Number(port) }] }
     })
-  if (voters.length === 0) throw new Error('--initial-controllers names nobody')
+  if (voters.length === 0) throw new Error('--initial-controllers is empty')
   if (new Set(voters.map(({ id }) => id)).size < voters.length) {
     throw new Error('--initial-controllers names a node twice')
   }
@@ -133,15 +135,15 @@ function featureRecords(
   if (levels.size < feature.length) throw new Error('--feature names a feature twice')
   if (releaseVersion !== undefined) {
     const level = levelOfRelease(releaseVersion)
-    if (level === undefined) throw new Error(`--release-version ${releaseVersion} is none of ${knownReleases()}`)
-    if (levels.has(METADATA)) throw new Error(`--release-version and --feature ${METADATA} say the same: give one`)
+    if (level === undefined) throw new Error(`--release-version ${releaseVersion} is not one of ${knownReleases()}`)
+    if (levels.has(METADATA)) throw new Error(`--release-version and --feature ${METADATA} conflict: give only one`)
     levels.set(METADATA, level)
   }
   const kraft = levels.get(KRAFT) ?? (hasDynamicVoters ? 1 : 0)
   if (kraft > 0 !== hasDynamicVoters) {
     throw new Error(
       hasDynamicVoters
-        ? `${KRAFT} is 1 if the first controllers are named here`
+        ? `${KRAFT} must be 1 with --standalone or --initial-controllers`
         : `${KRAFT} can only be 1 with --standalone or --initial-controllers`,
     )
   }
@@ -163,10 +165,10 @@ function parseFeature(text: string): readonly [name: string, level: number] {
   const known = registeredFeatures.find((each) => each.name === name)
   if (level === undefined) throw new Error(`--feature ${text} is not name=level`)
   if (known === undefined) {
-    throw new Error(`--feature ${name} is none of ${registeredFeatures.map((each) => each.name).join(', ')}`)
+    throw new Error(`--feature ${name} is not one of ${registeredFeatures.map((each) => each.name).join(', ')}`)
   }
   if (Number(level) < known.minVersion || Number(level) > known.maxVersion) {
-    throw new Error(`--feature ${name} can be ${known.minVersion} to ${known.maxVersion}, not ${level}`)
+    throw new Error(`--feature ${name} must be ${known.minVersion} to ${known.maxVersion}, not ${level}`)
   }
   return [name, Number(level)]
 }

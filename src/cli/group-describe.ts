@@ -185,7 +185,7 @@ function offsetsTable(groups: readonly DescribedGroupOffsets[]): string {
       'CURRENT OFFSET',
       'LOG END OFFSET',
       'LAG',
-      'WAITED FOR',
+      'RETENTION HOLD',
       'MEMBER',
       'HOST',
       'CLIENT',

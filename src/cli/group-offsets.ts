@@ -123,7 +123,7 @@ async function planOf(
     const end = latest[row]!.offset
     const wanted = wantedOf(to, each.currentOffset, timed[row]?.offset ?? -1, end)
     if (errorCode !== ErrorCode.None) refusals.push(...groupRefusalOf(nameOf(each), errorCode))
-    else if (wanted === null) refusals.push(`${nameOf(each)}: nothing is committed that could be shifted`)
+    else if (wanted === null) refusals.push(`${nameOf(each)}: there is no committed offset to shift`)
     else moves.push({ ...each, newOffset: Math.max(earliest[row]!.offset, Math.min(wanted, end)) })
   }
   return { moves, refusals }

@@ -45,35 +45,39 @@ interface ResetOptions extends TopicOptions {
 }
 
 export function addGroupCommands(parent: Command, terminal: Terminal): void {
-  const group = parent.command('group').description('Groups of consumers.')
-  remote(group.command('list').description('Every group.'))
-    .option('-s, --state <state,...>', 'only those in one of these states', parseList)
-    .option('-t, --type <type,...>', 'only those of one of these types', parseList)
+  const group = parent.command('group').description('Inspect consumer groups, and manage their committed offsets.')
+  remote(group.command('list').description('List consumer groups.'))
+    .option('-s, --state <state,...>', 'list only groups in these states', parseList)
+    .option('-t, --type <type,...>', 'list only groups of these types', parseList)
     .action((options: ListOptions) => runInView(options, terminal, (cluster) => listAll(cluster, options)))
-  remote(group.command('describe').description('How far groups have read, and who reads.'))
+  remote(group.command('describe').description('Show the committed offsets, consumer lag and members of groups.'))
     .argument('<groups...>')
-    .option('-m, --members', 'their members, instead of their offsets')
-    .option('-o, --offsets', 'their offsets: what is shown if nothing is said')
+    .option('-m, --members', 'show members and their assignments instead of offsets')
+    .option('-o, --offsets', 'show committed offsets and lag (the default)')
     .action((groups: string[], options: DescribeOptions) =>
       runInView(options, terminal, (cluster) => describeGroupsOf(cluster, groups, options)),
     )
-  bootstrapped(group.command('watch').description('How far groups lag, again and again, until Ctrl-C.'))
+  bootstrapped(group.command('watch').description('Watch the consumer lag of groups until Ctrl-C.'))
     .argument('<groups...>')
-    .option('-i, --interval <seconds>', 'between two looks', parseInterval, INTERVAL_SECONDS)
+    .option('-i, --interval <seconds>', 'the refresh interval', parseInterval, INTERVAL_SECONDS)
     .action((groups: string[], options: WatchOptions) =>
       tellingRefusals(terminal, () => watchGroups(groups, options, terminal.streams!)),
     )
   const reset: Command = remote(
-    group.command('reset-offsets').description('Have a group without members read on elsewhere.'),
+    group.command('reset-offsets').description('Reset the committed offsets of a group that has no members.'),
   )
     .argument('<group>')
     .addOption(topicOption())
-    .option('--to-earliest', 'the oldest record')
-    .option('--to-latest', 'after the newest record')
-    .option('--to-offset <offset>', 'this offset, or the nearest that is there', parseOffset)
-    .option('--shift-by <count>', 'this many records on, or back if below zero', parseShift)
-    .option('--to-datetime <datetime>', 'the first record of then; ISO 8601, UTC if no zone is given', parseDatetime)
-    .option('--dry-run', 'only show what would be done')
+    .option('--to-earliest', 'reset to the log start offset')
+    .option('--to-latest', 'reset to the end of the log')
+    .option('--to-offset <offset>', 'reset to this offset, or the nearest valid one', parseOffset)
+    .option('--shift-by <count>', 'shift by this many offsets; a negative count goes back', parseShift)
+    .option(
+      '--to-datetime <datetime>',
+      'reset to the first record at or after this time (ISO 8601, UTC by default)',
+      parseDatetime,
+    )
+    .option('--dry-run', 'show the new offsets without committing them')
     .action((groupId: string, options: ResetOptions) => {
       const [to, ...others] = newOffsetsOf(options)
       if (to === undefined || others.length > 0) {
@@ -85,12 +89,12 @@ export function addGroupCommands(parent: Command, terminal: Terminal): void {
       const { topic, dryRun = false } = options
       return runInCluster(options, terminal, (cluster) => resetOffsets(cluster, groupId, topic, to, dryRun))
     })
-  remote(group.command('delete').description('Delete groups without members, with their offsets.'))
+  remote(group.command('delete').description('Delete groups that have no members, with their committed offsets.'))
     .argument('<groups...>')
     .action((groups: string[], options: RemoteOptions) =>
       runInCluster(options, terminal, (cluster) => deleteAll(cluster, groups)),
     )
-  remote(group.command('delete-offsets').description('Have a group forget how far it has read.'))
+  remote(group.command('delete-offsets').description('Delete the committed offsets of a group.'))
     .argument('<group>')
     .addOption(topicOption())
     .action((groupId: string, options: TopicOptions) =>
@@ -143,7 +147,7 @@ function newOffsetsOf({ toEarliest, toLatest, toOffset, shiftBy, toDatetime }: R
 }
 
 function topicOption(): Option {
-  return new Option('-t, --topic <topic[:partition,...]>', 'all its partitions, or these; may be repeated')
+  return new Option('-t, --topic <topic[:partition,...]>', 'a topic, or some of its partitions; may be repeated')
     .makeOptionMandatory()
     .argParser(collectTopic)
 }
@@ -154,7 +158,7 @@ function collectTopic(text: string, earlier: readonly TopicChoice[] = []): Topic
 
 function parseInterval(text: string): number {
   if (!/^\d{1,5}(\.\d+)?$/.test(text) || Number(text) === 0)
-    throw new InvalidArgumentError('It is no number of seconds.')
+    throw new InvalidArgumentError('It is not a positive number of seconds.')
   return Number(text)
 }
 

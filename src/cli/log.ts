@@ -24,21 +24,21 @@ interface CheckCommandOptions {
 }
 
 export function addLogCommands(parent: Command, terminal: Terminal): void {
-  const log = parent.command('log').description('Files of a node that is not running: to be read and checked.')
+  const log = parent.command('log').description('Dump and check the files of a stopped node.')
   log
     .command('dump')
-    .description('What is in segments, indexes, journals, checkpoints and the metadata log.')
-    .argument('<path...>', 'files, or directories of them')
-    .option('-r, --records', 'the records in each batch, too')
-    .option('--json', 'a JSON object a line')
+    .description('Print the contents of segments, indexes, journals, checkpoints and the metadata log.')
+    .argument('<path...>', 'files or directories')
+    .option('-r, --records', 'also print the records of each batch')
+    .option('--json', 'print one JSON object per line')
     .action((paths: string[], options: DumpOptions) => offline(terminal, () => runDump(paths, options, terminal)))
   log
     .command('check')
-    .description('Read a whole data directory, and say of each log whether it is whole.')
-    .argument('<directory>', 'what log.dirs names')
-    .option('--first <directory>', 'the first of log.dirs, if this is another')
-    .option('--metadata <directory>', 'what metadata.log.dir names, if it is set')
-    .option('--json', 'a JSON object a line')
+    .description('Check every log of a log directory for corruption. Changes nothing.')
+    .argument('<directory>', 'one of log.dirs')
+    .option('--first <directory>', 'the first of log.dirs, when checking another one')
+    .option('--metadata <directory>', 'metadata.log.dir, if it is set')
+    .option('--json', 'print one JSON object per line')
     .action((directory: string, options: CheckCommandOptions) =>
       offline(terminal, () => runCheck(withoutEnd(directory), options, terminal)),
     )
@@ -101,7 +101,7 @@ async function runCheck(
     import('../native/load.ts'),
   ])
   if (!(await realDisk.exists(`${directory}/meta.properties`))) {
-    throw new Error(`${directory} is no data directory: it has no meta.properties`)
+    throw new Error(`${directory} is not a log directory: it has no meta.properties`)
   }
   const native = loadNative()
   const unlock = await lockDirectory(directory, native.lockFile)

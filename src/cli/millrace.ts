@@ -21,9 +21,9 @@ const command = new Command('millrace')
 
 command
   .command('start')
-  .description('Start a broker; it runs in the foreground until SIGINT, SIGTERM or SIGHUP.')
-  .argument('[server.properties]', "settings, by Kafka's names; without it node 1 on PLAINTEXT://127.0.0.1:9092")
-  .option('-o, --override <key=value>', 'a setting that wins over the file; may be repeated', collect)
+  .description('Run a broker in the foreground until SIGINT, SIGTERM or SIGHUP.')
+  .argument('[server.properties]', "settings, with Kafka's names (default: node 1 on PLAINTEXT://127.0.0.1:9092)")
+  .option('-o, --override <key=value>', 'override a setting of the file; may be repeated', collect)
   .action(runStart)
 
 const progress = process.stderr.isTTY ? new ProgressLine(process.stderr) : undefined

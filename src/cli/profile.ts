@@ -21,14 +21,14 @@ export function brokersOfProfile(file: string, warn: (words: string) => void): G
     const meant = meantBy(setting)
     if (meant === undefined || meant === setting.key) continue
     // The value is left out: a line that is misread may hold a secret.
-    const words = `${setting.source}: ${JSON.stringify(setting.key.slice(0, 100))} is no setting; did you mean ${meant}?`
+    const words = `${setting.source}: ${JSON.stringify(setting.key.slice(0, 100))} is not a known setting; did you mean ${meant}?`
     if (lastOf(meant) === undefined) throw new Error(words)
     warn(words)
   }
   const protocol = lastOf(PROTOCOL)
   if (protocol !== undefined && protocol.text.trim().toUpperCase() !== 'PLAINTEXT') {
     const hint = /["'#]/.test(protocol.text) ? ', and quotes or a comment are part of a value' : ''
-    throw new Error(`${quote(protocol)} cannot be honoured: the commands speak PLAINTEXT only${hint}`)
+    throw new Error(`${quote(protocol)} is not supported: the commands use PLAINTEXT only${hint}`)
   }
   return lastOf(BROKERS) ?? null
 }

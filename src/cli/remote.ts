@@ -55,7 +55,7 @@ export interface Result {
 }
 
 export function remote(command: Command): Command {
-  return bootstrapped(command).option('--json', 'answer in JSON')
+  return bootstrapped(command).option('--json', 'print JSON')
 }
 
 export interface NamedValue {

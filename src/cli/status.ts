@@ -15,8 +15,13 @@ import { topicsOf } from './topic-describe.ts'
 export function addStatusCommand(parent: Command, terminal: Terminal): void {
   const command = parent
     .command('status')
-    .description('Whether the cluster is well: its quorum, its nodes, its partitions, and hanging transactions.')
-    .option('--timeout <seconds>', 'a node that is silent for so long is reported', parseSeconds, PATIENCE_MS / 1000)
+    .description('Check the health of the cluster: quorum, nodes, partitions and hanging transactions.')
+    .option(
+      '--timeout <seconds>',
+      'report a node that does not respond within this time',
+      parseSeconds,
+      PATIENCE_MS / 1000,
+    )
   remote(command).action((options: RemoteOptions & { readonly timeout: number }) => {
     const patienceMs = Math.round(options.timeout * 1000)
     return runRemote({ ...options, patienceMs }, terminal, async (client) => {
@@ -38,7 +43,7 @@ function textOf(status: Status): string {
     [
       `topics: ${topics} with ${partitionCount} partitions`,
       ...(lacking.length > 0 ? [summaryOf(lacking)] : []),
-      ...(moving ? [`${moving} moving`] : []),
+      ...(moving ? [`${moving} being reassigned`] : []),
       ...(quorum === null ? ['as last known'] : []),
     ].join(', '),
     '',
@@ -49,14 +54,14 @@ function textOf(status: Status): string {
 }
 
 function quorumLine(quorum: Quorum | null): string {
-  if (quorum === null) return 'controllers: no leader is known'
+  if (quorum === null) return 'controllers: no active controller is known'
   const voters = quorum.voters.map(({ node }) => node).join(', ')
-  return `controllers: node ${quorum.leader} leads in epoch ${quorum.epoch}; voters are ${voters}`
+  return `controllers: node ${quorum.leader} is active in epoch ${quorum.epoch}; voters are ${voters}`
 }
 
 function nodeTable({ nodes, brokers }: Status): string {
   return table(
-    ['NODE', 'ROLES', 'STATE', 'ADDRESS', 'METADATA BEHIND'],
+    ['NODE', 'ROLES', 'STATE', 'ADDRESS', 'METADATA LAG'],
     nodes.map(({ node, roles, state, behind }): Cell[] => {
       const address = brokers.find((each) => each.node === node)?.address ?? ''
       return [node, roles.join(','), state, address, behind ?? 'unknown']
@@ -74,12 +79,13 @@ function lackingTable({ lacking }: Status): string[] {
   const left = lacking.length - rows.length
   return [
     '',
-    table(['TOPIC', 'PARTITION', 'STATE', 'LEADER', 'REPLICAS', 'IN SYNC', 'WHY'], rows),
+    table(['TOPIC', 'PARTITION', 'STATE', 'LEADER', 'REPLICAS', 'ISR', 'REASON'], rows),
     ...(left > 0 ? [`${left} more like these are not shown: --json has all`] : []),
   ]
 }
 
 function parseSeconds(text: string): number {
-  if (!/^\d{1,4}(\.\d+)?$/.test(text) || Number(text) < 1) throw new InvalidArgumentError('It is not a second or more.')
+  if (!/^\d{1,4}(\.\d+)?$/.test(text) || Number(text) < 1)
+    throw new InvalidArgumentError('It must be at least 1 second.')
   return Number(text)
 }

@@ -34,9 +34,9 @@ export async function describeTopics(client: Client, names: readonly string[]): 
     text: [
       table(
         [
-          ...['TOPIC', 'PARTITION', 'LEADER', 'EPOCH', 'REPLICAS', 'IN SYNC', 'OFFLINE'],
+          ...['TOPIC', 'PARTITION', 'LEADER', 'EPOCH', 'REPLICAS', 'ISR', 'OFFLINE'],
           ...['DURABLE', 'HIGH WATERMARK', 'LOG END'],
-          ...(hasFollowers ? ['BEHIND'] : []),
+          ...(hasFollowers ? ['REPLICA LAG'] : []),
         ],
         known.flatMap(({ name, partitions }) =>
           partitions.map((partition) => {

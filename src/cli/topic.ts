@@ -36,44 +36,46 @@ interface DeleteRecordsOptions extends RemoteOptions {
 }
 
 export function addTopicCommands(parent: Command, terminal: Terminal): void {
-  const topic = parent.command('topic').description('Topics of a running broker.')
-  remote(topic.command('list').description('Every topic.')).action((options: RemoteOptions) =>
+  const topic = parent.command('topic').description('Create, inspect, alter and delete topics.')
+  remote(topic.command('list').description('List topics.')).action((options: RemoteOptions) =>
     runRemote(options, terminal, listTopics),
   )
-  remote(
-    topic
-      .command('describe')
-      .description("Topics' partitions: who leads them, who is in sync, and how far they are durable and readable."),
-  )
-    .argument('[topics...]', 'all, if none is named')
+  remote(topic.command('describe').description('Show the leader, replicas, ISR and offsets of each partition.'))
+    .argument('[topics...]', 'the topics to describe (default: all)')
     .action((names: string[], options: RemoteOptions) =>
       runRemote(options, terminal, (client) => describeTopics(client, names)),
     )
-  remote(topic.command('create').description('Make a topic.'))
+  remote(topic.command('create').description('Create a topic.'))
     .argument('<topic>')
-    .option('-p, --partitions <count>', "the broker's num.partitions, if not set", parseCount)
-    .option('-r, --replication-factor <count>', "the broker's default.replication.factor, if not set", parseCount)
-    .option('-c, --config <name=value>', 'a config of the topic; may be repeated', collectConfig)
+    .option('-p, --partitions <count>', "the number of partitions (default: the broker's num.partitions)", parseCount)
+    .option(
+      '-r, --replication-factor <count>',
+      "replicas per partition (default: the broker's default.replication.factor)",
+      parseCount,
+    )
+    .option('-c, --config <name=value>', 'a topic config; may be repeated', collectConfig)
     .action((name: string, options: CreateOptions) =>
       runRemote(options, terminal, (client) => createTopic(client, name, options)),
     )
-  remote(topic.command('alter').description('Give a topic more partitions.'))
+  remote(topic.command('alter').description('Add partitions to a topic.'))
     .argument('<topic>')
-    .requiredOption('-p, --partitions <count>', 'how many it shall have', parseCount)
+    .requiredOption('-p, --partitions <count>', 'the new total number of partitions', parseCount)
     .action((name: string, options: RemoteOptions & { partitions: number }) =>
       runRemote(options, terminal, (client) => alterTopic(client, name, options.partitions)),
     )
-  const deleting = topic.command('delete-records').description('Delete the oldest records of partitions, for good.')
+  const deleting = topic.command('delete-records').description('Permanently delete the oldest records of partitions.')
   remote(deleting)
-    .argument('<topic[:partition,...]>', 'all its partitions, or these', parseTopicChoice)
-    .addOption(new Option('--before <offset>', 'what is before this offset').argParser(parseOffset).conflicts('all'))
-    .option('--all', 'everything that is there by now')
+    .argument('<topic[:partition,...]>', 'a topic, or some of its partitions', parseTopicChoice)
+    .addOption(
+      new Option('--before <offset>', 'delete the records before this offset').argParser(parseOffset).conflicts('all'),
+    )
+    .option('--all', 'delete all records up to the high watermark')
     .action((choice: TopicChoice, options: DeleteRecordsOptions) => {
       const before = options.all ? 'everything' : options.before
       if (before === undefined) return deleting.error("error: one of '--before <offset>' and '--all' must be given")
       return runInCluster(options, terminal, (cluster) => deleteRecordsOf(terminal, cluster, choice, before))
     })
-  remote(topic.command('delete').description('Delete topics, with all that is in them.'))
+  remote(topic.command('delete').description('Delete topics and their records.'))
     .argument('<topics...>')
     .action((names: string[], options: RemoteOptions) =>
       runRemote(options, terminal, (client) => deleteTopicsNamed(client, names)),
@@ -91,7 +93,7 @@ async function listTopics(client: Client): Promise<Result> {
   return {
     json: topics,
     text: table(
-      ['TOPIC', 'PARTITIONS', 'REPLICAS', 'ID'],
+      ['TOPIC', 'PARTITIONS', 'REPLICATION FACTOR', 'ID'],
       topics.map(({ topic, partitions, replicationFactor, topicId }) => [
         topic,
         partitions,
@@ -114,7 +116,7 @@ export async function createTopic(client: Client, name: string, options: NewTopi
   if (errorCode !== 0) return refused(refusalOf(name, errorCode, errorMessage))
   return {
     json: { topic: name, topicId, partitions: numPartitions, replicationFactor: made },
-    text: `created ${name}: partitions ${numPartitions}, replicas ${made}, id ${topicId}`,
+    text: `created ${name}: partitions ${numPartitions}, replication factor ${made}, id ${topicId}`,
   }
 }
 

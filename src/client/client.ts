@@ -166,6 +166,6 @@ function decoded<Response>({ name }: Pick<Api, 'name'>, read: () => Response): R
     return read()
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error
-    throw new ConnectionError(`the broker's answer to ${name} cannot be read: ${error.message}`)
+    throw new ConnectionError(`the broker's ${name} response cannot be decoded: ${error.message}`)
   }
 }

@@ -61,7 +61,7 @@ export class Connection {
         socket.destroy()
         reject(new ConnectionError(`cannot connect to ${host}:${port}: ${words}`, isRefused))
       }
-      const timer = setTimeout(() => fail(`no answer in ${timeoutMs} ms`), timeoutMs)
+      const timer = setTimeout(() => fail(`no response in ${timeoutMs} ms`), timeoutMs)
       socket.once('error', (error) => {
         clearTimeout(timer)
         fail(reasonOf(error), isRefusal(error))
@@ -90,7 +90,7 @@ export class Connection {
     return new Promise((resolve, reject) => {
       if (this.#failure !== null) return reject(this.#failure)
       const timer = setTimeout(() => {
-        this.#end(new ConnectionError(`the broker did not answer in ${this.#timeoutMs} ms`))
+        this.#end(new ConnectionError(`the broker did not respond in ${this.#timeoutMs} ms`))
       }, this.#timeoutMs)
       this.#waiting.push({ apiKey, apiVersion, correlationId, timer, resolve, reject })
       this.#socket.write(requestFrame(apiKey, apiVersion, correlationId, this.#clientId, writeBody))
@@ -105,13 +105,13 @@ export class Connection {
     try {
       this.#answers.take(bytes, (frame) => this.#onFrame(frame))
     } catch (error) {
-      this.#end(new ConnectionError(`the broker's answer cannot be read: ${reasonOf(error)}`))
+      this.#end(new ConnectionError(`the broker's response cannot be read: ${reasonOf(error)}`))
     }
   }
 
   #onFrame(frame: Buffer): void {
     const waiting = this.#waiting[0]
-    if (waiting === undefined) throw new Error('nothing was asked')
+    if (waiting === undefined) throw new Error('no request is in flight')
     const reader = answerReader(frame, waiting.apiKey, waiting.apiVersion, waiting.correlationId)
     this.#waiting.shift()
     clearTimeout(waiting.timer)
@@ -136,5 +136,5 @@ function isRefusal(error: unknown): boolean {
 
 function reasonOf(error: unknown): string {
   const { code, message } = error as NodeJS.ErrnoException
-  return isRefusal(error) ? 'nobody listens there' : (code ?? message)
+  return isRefusal(error) ? 'connection refused' : (code ?? message)
 }

@@ -51,7 +51,7 @@ export class Frames {
     while (this.#byteLength >= SIZE_BYTES) {
       if (this.#chunks[0]!.length < SIZE_BYTES) this.#join()
       const length = this.#chunks[0]!.readInt32BE(0)
-      if (length < 0 || length > this.bytesMax) throw new Error(`${length} is no length of a message`)
+      if (length < 0 || length > this.bytesMax) throw new Error(`${length} is not a valid frame length`)
       const frameEnd = SIZE_BYTES + length
       if (this.#byteLength < frameEnd) return
       const all = this.#join()
@@ -72,6 +72,6 @@ export function answerReader(frame: Buffer, apiKey: number, apiVersion: number, 
   const reader = new Reader()
   reader.reset(frame, new DataView(frame.buffer, frame.byteOffset, frame.length), 0, frame.length, ANSWER_BYTES_MAX)
   const { correlationId } = readResponseHeader(reader, responseHeaderVersion(apiKey, apiVersion), new ResponseHeader())
-  if (correlationId !== asked) throw new Error(`it is to question ${correlationId}, not to ${asked}`)
+  if (correlationId !== asked) throw new Error(`its correlation id is ${correlationId}, not ${asked}`)
   return reader
 }

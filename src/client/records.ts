@@ -157,7 +157,7 @@ export function* batchesIn(bytes: Uint8Array): Generator<{ batch: Uint8Array; vi
   const view = viewOf(bytes)
   for (let at = 0; at + BATCH_HEADER_BYTES <= bytes.length; at += batchBytes(view, at)) {
     const length = batchBytes(view, at)
-    if (length < BATCH_HEADER_BYTES) throw new Error(`${length} is no length of a batch`)
+    if (length < BATCH_HEADER_BYTES) throw new Error(`${length} is not a valid batch length`)
     if (at + length > bytes.length) return
     const batch = bytes.subarray(at, at + length)
     yield { batch, view: viewOf(batch) }
@@ -206,7 +206,7 @@ function viewOf(bytes: Uint8Array): DataView {
 function bytesOf(text: string | Uint8Array | null): Uint8Array | null {
   if (typeof text === 'string') return encodeText(text)
   if (text === null || text === undefined || isUint8Array(text)) return text
-  throw new TypeError('a key, and a value, is a Uint8Array, a string or null')
+  throw new TypeError('a key or value must be a Uint8Array, a string or null')
 }
 
 function copied(bytes: Uint8Array, offset: number, length: number): Uint8Array | null {

@@ -39,5 +39,5 @@ function newOffset(body: Body): { timestamp: number } | { offset: number } {
   if (position === null) throw new BadRequest('position is missing')
   if (to === 'time') return { timestamp: position }
   if (to === 'offset') return { offset: position }
-  throw new BadRequest('to is none of oldest, newest, offset, time')
+  throw new BadRequest('to is not one of oldest, newest, offset, time')
 }

@@ -63,7 +63,7 @@ export class ConsolePages {
       const file = isRead ? pageFile(name || 'index.html') : null
       return file === null ? refused(404, 'there is no such page') : answered(200, file.type, file.text)
     }
-    if (isForeign(headers)) return refused(403, 'pages of other sites may not ask')
+    if (isForeign(headers)) return refused(403, 'cross-site requests are not allowed')
     const asked = name.slice('api/'.length)
     try {
       if (isRead) return await this.#show(asked, new Query(searchParams), isDirect && this.#node.isOpen, mayChange)
@@ -79,14 +79,14 @@ export class ConsolePages {
     if (!isOpen && !mayChange) {
       const words =
         token === null
-          ? 'millrace.http.token is not set: nobody may see this from here'
-          : 'the token is missing or wrong'
+          ? 'authentication is required from this address, but millrace.http.token is not set'
+          : 'authentication failed: the token is missing or wrong'
       return refused(401, words)
     }
     if (name === 'access') return json(200, { nodeId, hasToken: token !== null, mayChange } satisfies Access)
     if (name === 'load') return json(200, loadOf(this.#node))
     const question = Object.hasOwn(this.#questions, name) ? this.#questions[name] : undefined
-    if (question === undefined) return refused(404, 'there is no such question')
+    if (question === undefined) return refused(404, 'there is no such endpoint')
     return json(200, await question(await this.#link.view(), query))
   }
 
@@ -100,11 +100,13 @@ export class ConsolePages {
       const isSet = this.#node.token !== null
       return refused(
         401,
-        isSet ? 'the token is missing or wrong' : 'millrace.http.token is not set: nothing can be changed',
+        isSet
+          ? 'authentication failed: the token is missing or wrong'
+          : 'changes require authentication, but millrace.http.token is not set',
       )
     }
     const change = Object.hasOwn(CHANGES, name) ? CHANGES[name] : undefined
-    if (change === undefined) return refused(404, 'there is no such change')
+    if (change === undefined) return refused(404, 'there is no such endpoint')
     const values = new Body(body)
     const { json: done, refusals = [] }: Result = await change(await this.#link.change(), values)
     this.#catalogue.forget()

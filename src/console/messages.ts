@@ -84,7 +84,8 @@ export async function messageOf({ cluster }: Link, query: Query): Promise<Messag
   const topic = query.required('topic')
   const [partition, offset] = [query.count('partition') ?? 0, query.count('offset') ?? 0]
   const leader = (await cluster.connectToLeaders(topic))?.get(partition) ?? null
-  if (leader === null) throw new RefusedError(ErrorCode.LeaderNotAvailable, `nobody serves ${topic}-${partition}`)
+  if (leader === null)
+    throw new RefusedError(ErrorCode.LeaderNotAvailable, `${topic}-${partition} has no reachable leader`)
   const range: Range = { partition, leader, from: offset, to: offset + 1, found: [] }
   const endMs = performance.now() + SEARCHED_MS_MAX
   const bytesMax = FETCHED_BYTES_MAX
@@ -92,7 +93,7 @@ export async function messageOf({ cluster }: Link, query: Query): Promise<Messag
   await readOn(range, search)
   const [message] = range.found
   if (message !== undefined) return message
-  throw new RefusedError(ErrorCode.OffsetOutOfRange, search.problems[0] ?? 'the message is not there any more')
+  throw new RefusedError(ErrorCode.OffsetOutOfRange, search.problems[0] ?? 'the message no longer exists')
 }
 
 async function rangesOf(

@@ -37,7 +37,7 @@ export class Query {
   choice<Name extends string>(name: string, names: readonly Name[]): Name {
     const text = this.text(name)
     const chosen = names.find((each) => each === text) ?? (text === '' ? names[0] : undefined)
-    if (chosen === undefined) throw new BadRequest(`${name} is none of ${names.join(', ')}`)
+    if (chosen === undefined) throw new BadRequest(`${name} is not one of ${names.join(', ')}`)
     return chosen
   }
 
@@ -64,10 +64,10 @@ export class Body {
     try {
       values = JSON.parse(text)
     } catch {
-      throw new BadRequest('the body is no JSON')
+      throw new BadRequest('the body is not valid JSON')
     }
     if (typeof values !== 'object' || values === null || Array.isArray(values)) {
-      throw new BadRequest('the body is no JSON object')
+      throw new BadRequest('the body is not a JSON object')
     }
     this.#values = values as Record<string, unknown>
   }
@@ -81,7 +81,7 @@ export class Body {
   /** Null stands for none. */
   textOrNull(name: string): string | null {
     const value = this.#values[name] ?? null
-    if (value !== null && typeof value !== 'string') throw new BadRequest(`${name} is no text`)
+    if (value !== null && typeof value !== 'string') throw new BadRequest(`${name} is not a string`)
     return value
   }
 
@@ -89,7 +89,7 @@ export class Body {
   count(name: string): number | null {
     const value = this.#values[name] ?? null
     if (value !== null && !(Number.isSafeInteger(value) && (value as number) >= 0)) {
-      throw new BadRequest(`${name} is not a number from 0 on`)
+      throw new BadRequest(`${name} is not a non-negative integer`)
     }
     return value as number | null
   }

@@ -49,7 +49,7 @@ test.each([
   'spring.kafka.bootstrap-servers',
 ])('the key %s is named, and the default broker is not used', (key) => {
   expect(() => withProfile(`acks=all\n${key}=a:1\n`)).toThrow(
-    `:2: "${key}" is no setting; did you mean bootstrap.servers?`,
+    `:2: "${key}" is not a known setting; did you mean bootstrap.servers?`,
   )
 })
 
@@ -57,13 +57,11 @@ test('a profile that does less than it seems to says so', () => {
   expect(withProfile('client.id=me\n').warnings).toEqual(['FILE has no bootstrap.servers: using 127.0.0.1:9092'])
   expect(withProfile('bootstrap.servers=PLAINTEXT://a:1, \nbootstrap.server=b:2\n')).toEqual({
     brokers: [{ host: 'a', port: 1 }],
-    warnings: ['FILE:2: "bootstrap.server" is no setting; did you mean bootstrap.servers?'],
+    warnings: ['FILE:2: "bootstrap.server" is not a known setting; did you mean bootstrap.servers?'],
   })
 })
 
 test('a profile that asks for encryption is not followed without it', () => {
-  expect(() => withProfile('bootstrap.servers=a:1\nsecurity.protocol=SSL\n')).toThrow(
-    'the commands speak PLAINTEXT only',
-  )
+  expect(() => withProfile('bootstrap.servers=a:1\nsecurity.protocol=SSL\n')).toThrow('the commands use PLAINTEXT only')
   expect(withProfile('bootstrap.servers=a:1\nsecurity.protocol=plaintext \n').warnings).toEqual([])
 })

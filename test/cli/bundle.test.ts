@@ -46,6 +46,6 @@ test('without a broker it has what is there, and why the rest is not', async () 
   expect(made.status).toEqual({
     exitCode: 1,
     answer: null,
-    errors: ['millrace: cannot connect to 127.0.0.1:1: nobody listens there'],
+    errors: ['millrace: cannot connect to 127.0.0.1:1: connection refused'],
   })
 })

@@ -88,6 +88,6 @@ test('a partition is asked of its leader; what cannot be asked is an error of it
 test('a broker that cannot be reached is no answer', async () => {
   const cluster = await Cluster.around(seemingClient().client)
   const asked = cluster.ask(SEEMING, async () => 'an answer')
-  await expect(asked).rejects.toThrow('cannot connect to 127.0.0.1:1: nobody listens there')
+  await expect(asked).rejects.toThrow('cannot connect to 127.0.0.1:1: connection refused')
   await cluster.close()
 })

@@ -128,11 +128,13 @@ test('who votes must be said, and only once', async () => {
   const { file, first } = await settingsFile()
   const refusal = async (options: string) =>
     (await millrace(`format -t ${CLUSTER} -c ${file} ${options}`.trim())).at(-1)
-  expect(await refusal('')).toContain('who are the first controllers?')
-  expect(await refusal('--standalone --feature kraft.version=0')).toContain('kraft.version is 1')
+  expect(await refusal('')).toContain('the initial controllers are not specified')
+  expect(await refusal('--standalone --feature kraft.version=0')).toContain('kraft.version must be 1')
   expect(await refusal('--no-initial-controllers --feature kraft.version=1')).toContain('kraft.version can only be 1')
   expect(await refusal('--initial-controllers 1@a:1:x')).toContain('1@a:1:x is not id@host:port:directory')
-  expect(await refusal('--standalone -r 3.9')).toContain('--release-version 3.9 is none of 4.0-IV3, 4.1-IV0')
-  expect(await refusal('--standalone --feature nonsense=1')).toContain('--feature nonsense is none of metadata.version')
+  expect(await refusal('--standalone -r 3.9')).toContain('--release-version 3.9 is not one of 4.0-IV3, 4.1-IV0')
+  expect(await refusal('--standalone --feature nonsense=1')).toContain(
+    '--feature nonsense is not one of metadata.version',
+  )
   expect(await realDisk.exists(first)).toBe(false)
 })

@@ -72,7 +72,7 @@ test('a group is described by how far it has read, and by its members', async ()
   const [exit, titles, ...rows] = await millrace('group describe readers')
   expect(exit).toBe('exit 0')
   expect(titles).toMatch(
-    /^GROUP +TOPIC +PARTITION +CURRENT OFFSET +LOG END OFFSET +LAG +WAITED FOR +MEMBER +HOST +CLIENT$/,
+    /^GROUP +TOPIC +PARTITION +CURRENT OFFSET +LOG END OFFSET +LAG +RETENTION HOLD +MEMBER +HOST +CLIENT$/,
   )
   expect(rows.map((row) => row.split(/ +/))).toEqual([
     ['readers', 'orders', '0', '7', '10', '3', '-', memberId, '/127.0.0.1', 'test'],
@@ -184,7 +184,7 @@ test('some partitions are reset, and a group that is not there is made by it', a
     'orders          1               2           3',
     '! millrace: lost: there is no such partition (UNKNOWN_TOPIC_OR_PARTITION)',
     '! millrace: orders-7: there is no such partition (UNKNOWN_TOPIC_OR_PARTITION)',
-    '! millrace: orders-0: nothing is committed that could be shifted',
+    '! millrace: orders-0: there is no committed offset to shift',
   ])
   expect(await committed('born')).toEqual([[1, 3]])
 })
@@ -212,8 +212,8 @@ test('offsets are deleted, then the group; what is refused is a line, and the re
   await millrace('config set --topic orders millrace.retention.hold.groups=busy,idle')
   expect(await millrace('group describe leaving idle')).toEqual([
     'exit 1',
-    'GROUP  TOPIC   PARTITION  CURRENT OFFSET  LOG END OFFSET  LAG  WAITED FOR  MEMBER  HOST  CLIENT',
-    'idle   orders          0               1              10    9  yes         -       -     -',
+    'GROUP  TOPIC   PARTITION  CURRENT OFFSET  LOG END OFFSET  LAG  RETENTION HOLD  MEMBER  HOST  CLIENT',
+    'idle   orders          0               1              10    9  yes             -       -     -',
     '! millrace: leaving: there is no such group (GROUP_ID_NOT_FOUND)',
   ])
 })

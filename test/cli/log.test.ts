@@ -104,7 +104,7 @@ describe('check', () => {
     const lines = await millrace(`log check ${directory}`)
     expect(lines[0]).toBe('exit 1')
     expect(lines).toContainEqual(
-      expect.stringMatching(new RegExp(`^trails-0: damaged: ${FIRST}.log: damaged at byte \\d+ of`)),
+      expect.stringMatching(new RegExp(`^trails-0: damaged: ${FIRST}.log: corrupt at byte \\d+ of`)),
     )
     expect(verdicts(lines)).toContain('orders-0: whole')
   })
@@ -187,7 +187,7 @@ describe('check', () => {
     const lines = await millrace(`log check ${trusting.directory}`)
     expect(lines[0]).toBe('exit 1')
     expect(lines).toContainEqual(
-      expect.stringMatching(/^believed-0: damaged: .* the batch at offset 1: no records: gzip: /),
+      expect.stringMatching(/^believed-0: damaged: .* the batch at offset 1: unreadable records: gzip: /),
     )
     await trusting.destroy()
   })
@@ -195,7 +195,7 @@ describe('check', () => {
   test('what is no data directory, and one that is in use', async () => {
     expect(await millrace(`log check ${scratch}`)).toEqual([
       'exit 1',
-      expect.stringMatching(/^! millrace: .* is no data directory/),
+      expect.stringMatching(/^! millrace: .* is not a log directory/),
     ])
     await broker.start({ 'millrace.shards': 1 })
     expect((await millrace(`log check ${broker.directory}`))[1]).toMatch(/in use by another process/)
@@ -257,7 +257,7 @@ describe('dump', () => {
       'exit 1',
       expect.stringContaining('file'),
       expect.stringContaining('baseOffset: 0'),
-      `! millrace: ${path}: ${bytes.length - second} bytes from byte ${second} on are no whole batch`,
+      `! millrace: ${path}: ${bytes.length - second} bytes from byte ${second} on are not a complete batch`,
     ])
     await writeFile(join(scratch, `${FIRST}.snapshot`), bytes)
     expect((await millrace(`log dump ${join(scratch, `${FIRST}.snapshot`)}`))[0]).toBe('exit 1')

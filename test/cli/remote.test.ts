@@ -16,37 +16,37 @@ afterAll(() => broker.close())
 const millrace = (line: string, bootstrap = broker.bootstrap) => run(line, bootstrap)
 
 test('a topic is created, listed, described, altered and deleted', async () => {
-  expect(await millrace('topic list')).toEqual(['exit 0', 'TOPIC  PARTITIONS  REPLICAS  ID'])
+  expect(await millrace('topic list')).toEqual(['exit 0', 'TOPIC  PARTITIONS  REPLICATION FACTOR  ID'])
   expect(await millrace('topic create orders --config retention.ms=1000')).toEqual([
     'exit 0',
-    'created orders: partitions 2, replicas 1, id <id>',
+    'created orders: partitions 2, replication factor 1, id <id>',
   ])
   expect(await millrace('topic create bills -p 1 -r 1')).toEqual([
     'exit 0',
-    'created bills: partitions 1, replicas 1, id <id>',
+    'created bills: partitions 1, replication factor 1, id <id>',
   ])
   expect(await millrace('topic alter bills --partitions 3')).toEqual(['exit 0', 'altered bills: partitions 3'])
   expect(await millrace('topic list')).toEqual([
     'exit 0',
-    'TOPIC   PARTITIONS  REPLICAS  ID',
-    'bills            3         1  <id>',
-    'orders           2         1  <id>',
+    'TOPIC   PARTITIONS  REPLICATION FACTOR  ID',
+    'bills            3                   1  <id>',
+    'orders           2                   1  <id>',
   ])
   expect(await millrace('topic describe orders')).toEqual([
     'exit 0',
-    'TOPIC   PARTITION  LEADER  EPOCH  REPLICAS  IN SYNC  OFFLINE  DURABLE  HIGH WATERMARK  LOG END',
-    'orders          0       1      0  1         1                       0               0        0',
-    'orders          1       1      0  1         1                       0               0        0',
+    'TOPIC   PARTITION  LEADER  EPOCH  REPLICAS  ISR  OFFLINE  DURABLE  HIGH WATERMARK  LOG END',
+    'orders          0       1      0  1         1                   0               0        0',
+    'orders          1       1      0  1         1                   0               0        0',
   ])
   expect(await millrace('config describe --topic orders')).toEqual([
     'exit 0',
-    'NAME          VALUE  FROM',
+    'NAME          VALUE  SOURCE',
     'retention.ms  1000   topic',
   ])
   expect(await millrace('topic delete bills orders')).toEqual(['exit 0', 'deleted bills', 'deleted orders'])
   expect(await millrace('topic describe')).toEqual([
     'exit 0',
-    'TOPIC  PARTITION  LEADER  EPOCH  REPLICAS  IN SYNC  OFFLINE  DURABLE  HIGH WATERMARK  LOG END',
+    'TOPIC  PARTITION  LEADER  EPOCH  REPLICAS  ISR  OFFLINE  DURABLE  HIGH WATERMARK  LOG END',
   ])
 })
 
@@ -56,7 +56,7 @@ test('configs of a topic are set and deleted; those of a broker are its file', a
   expect(await millrace(set)).toEqual(['exit 0', 'trails: set retention.ms=1000, cleanup.policy=compact,delete'])
   expect(await millrace('config describe --topic trails')).toEqual([
     'exit 0',
-    'NAME            VALUE           FROM',
+    'NAME            VALUE           SOURCE',
     'cleanup.policy  compact,delete  topic',
     'retention.ms    1000            topic',
   ])
@@ -166,7 +166,7 @@ test('of several brokers the first that answers is asked, and none is exit 1', a
   expect((await millrace('topic list', `${dead},${broker.bootstrap}`))[0]).toBe('exit 0')
   expect(await millrace('topic list', `${dead},[::1]:1`)).toEqual([
     'exit 1',
-    '! millrace: cannot connect to 127.0.0.1:1: nobody listens there',
+    '! millrace: cannot connect to 127.0.0.1:1: connection refused',
     expect.stringMatching(/^! millrace: cannot connect to ::1:1: /),
   ])
 })

@@ -76,11 +76,11 @@ test('what a coordinator can end is not ended in one partition, and where nothin
   )
   expect(await millrace(`transaction abort --topic orders:0 --start-offset ${startOffset}`)).toEqual([
     'exit 1',
-    '! millrace: its coordinator can end it everywhere: abort the transactional id "whole" (INVALID_TXN_STATE)',
+    '! millrace: its coordinator can abort it in all partitions: abort the transactional id "whole" (INVALID_TXN_STATE)',
   ])
   expect(await millrace('transaction abort --topic orders:0 --start-offset 999')).toEqual([
     'exit 1',
-    '! millrace: no transaction is open in orders-0 from offset 999 on (INVALID_TXN_STATE)',
+    '! millrace: no transaction is open in orders-0 from offset 999 (INVALID_TXN_STATE)',
   ])
   expect(await millrace('transaction abort')).toEqual([
     'exit 1',

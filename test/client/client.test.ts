@@ -55,11 +55,11 @@ test.each([
 })
 
 test.each([
-  ['an answer to another question', () => frame(77, versions(0)), 'it is to question 77, not to 0'],
-  ['a negative length', () => int32(-5), 'no length of a message'],
-  ['a length beyond all bounds', () => int32(0x7fffffff), 'no length of a message'],
-  ['an answer that is cut short', () => frame(0, Buffer.from([0, 0])), 'cannot be read'],
-  ['nothing', () => null, 'did not answer in 200 ms'],
+  ['an answer to another question', () => frame(77, versions(0)), 'its correlation id is 77, not 0'],
+  ['a negative length', () => int32(-5), 'not a valid frame length'],
+  ['a length beyond all bounds', () => int32(0x7fffffff), 'not a valid frame length'],
+  ['an answer that is cut short', () => frame(0, Buffer.from([0, 0])), 'cannot be decoded'],
+  ['nothing', () => null, 'did not respond in 200 ms'],
 ])('%s is an error that says so', async (_case, answer, words) => {
   const port = await broker(answer)
   await expect(connect(port)).rejects.toThrow(words)
@@ -92,9 +92,9 @@ test('what was asked when the connection ends is rejected, and so is what comes 
     includeTopicAuthorizedOperations: false,
   }
   const [one, two] = [client.request(metadata, request), client.request(metadata, request)]
-  await expect(one).rejects.toThrow('no length of a message')
-  await expect(two).rejects.toThrow('no length of a message')
-  await expect(client.request(metadata, request)).rejects.toThrow('no length of a message')
+  await expect(one).rejects.toThrow('not a valid frame length')
+  await expect(two).rejects.toThrow('not a valid frame length')
+  await expect(client.request(metadata, request)).rejects.toThrow('not a valid frame length')
 })
 
 test('a signal ends a connection that waits for its broker, and one that is not open yet', async () => {

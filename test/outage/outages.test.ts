@@ -175,7 +175,7 @@ const OUTAGES: readonly Outage[] = [
   {
     kind: 'a broker hangs',
     begin: () => pause(4),
-    cause: /node 4 \(broker\) .*does not answer \(no response from 127.0.0.1:\d+ in 2000 ms\)/,
+    cause: /node 4 \(broker\) .*does not respond \(no response from 127.0.0.1:\d+ in 2000 ms\)/,
     metric: /^millrace_node_up\{node="4"\} 0$/m,
     alert: /^MillraceNodeSilent: Node 4 does not fetch/m,
     end: resume,
@@ -183,7 +183,7 @@ const OUTAGES: readonly Outage[] = [
   {
     kind: 'a dead broker leaves too few replicas',
     begin: () => createTopic('strict', [[1, 4]], 2).then(() => kill(4)),
-    cause: /node 4 \(broker\) is fenced; it does not answer \(.* nobody listens there\)\n.*partitions: 1 under min ISR/,
+    cause: /node 4 \(broker\) is fenced; it does not respond \(.* connection refused\)\n.*partitions: 1 under min ISR/,
     metric: /^millrace_under_min_isr_partitions 1$/m,
     alert: /^MillracePartitionsRefuseProducers: 1 partitions/m,
     end: () => Promise.all([command('topic delete strict'), start(4)]),
@@ -217,20 +217,20 @@ const OUTAGES: readonly Outage[] = [
       expect(await consoleOf('topics')).toMatchObject({ rows: [{ topic: 'logs', bytes: null, lacking: 1 }] })
       expect(await consoleOf('groups')).toMatchObject({ problems, rows: [{ lag: null, isLagUnknown: true }] })
       expect(await consoleOf('group?group=shipper')).toMatchObject({ problems, lag: null })
-      expect(await command('status')).toMatch(/^logs +0 +offline .* it waits for 4$/m)
+      expect(await command('status')).toMatch(/^logs +0 +offline .* waiting for 4$/m)
       for (const line of ['topic describe logs', 'group describe shipper']) {
         expect(await command(line)).toMatch(new RegExp(`^exit 0\n.*\n.*logs +0 .* unknown +unknown.*\n.*\n${problem}$`))
       }
       const bootstrap = `127.0.0.1:${ports.get(1)!.client}`
       const watched = await millrace('group watch shipper', bootstrap, afterFirstOutput())
-      expect(watched).toEqual(expect.arrayContaining([problem, 'the whole lag is unknown, and at least 90 records']))
+      expect(watched).toEqual(expect.arrayContaining([problem, 'the total lag is unknown, and at least 90 records']))
     },
     end: () => start(4),
   },
   {
     kind: 'no quorum: two controllers hang',
     begin: () => pause(2, 3),
-    cause: /no active controller answers .*\n.*node 2 \(broker.*does not answer/,
+    cause: /no active controller responds .*\n.*node 2 \(broker.*does not respond/,
     metric: /^millrace_offline_partitions NaN$[\s\S]*^millrace_quorum_leader -1$/m,
     alert: /^MillraceNoController/m,
     end: resume,
@@ -246,7 +246,7 @@ const OUTAGES: readonly Outage[] = [
   {
     kind: 'no quorum: two controllers are dead',
     begin: () => kill(2, 3),
-    cause: /no active controller answers .* the quorum has lost its majority/,
+    cause: /no active controller responds .* the quorum has lost its majority/,
     metric: /^millrace_quorum_leader -1$[\s\S]*^millrace_brokers_fenced (NaN|1)$/m,
     alert: /^MillraceNoController: .* the quorum has lost its majority/m,
   },
@@ -274,7 +274,7 @@ const OUTAGES: readonly Outage[] = [
       faults.arm({ action: 'ENOSPC', calls: ['write'], path: 'second/*', lasting: true })
       await Promise.all([0, 1].map((partition) => appendTo('orders', partition)))
     },
-    cause: /node 9 .* refuses records: the disk of \S+\/second is full/,
+    cause: /node 9 .* rejects records: the disk of \S+\/second is full/,
     metric: /^millrace_disk_full\{shard="1"\} 1$/m,
     alert: /^MillraceDiskFull: node-9 /m,
     end: () => faults.disarm(),
@@ -286,7 +286,7 @@ const OUTAGES: readonly Outage[] = [
       faults.arm({ action: 'EIO', calls: ['sync'], path: 'second/*', lasting: true })
       await Promise.all([0, 1].map((partition) => appendTo('orders', partition)))
     },
-    cause: /node 9 .* has lost the log directory \S+\/second/,
+    cause: /node 9 .* has an offline log directory: \S+\/second/,
     metric: /^millrace_log_directory_offline\{directory="\S+\/second"\} 1$/m,
     alert: /^MillraceLogDirectoryFailed: \S+\/second of node-9 /m,
     async end() {
@@ -338,7 +338,7 @@ test.runIf(hasPromtool)('a node that is alone is dead', async () => {
   expect(await consoleOf('status', LONE)).toMatchObject({ isWell: true, problems: [] })
   expect(await firingAlerts(well, well)).toEqual([])
   await kill(LONE)
-  expect(await command('status', LONE)).toMatch(/^exit 1\n! millrace: cannot connect to .* nobody listens there$/)
+  expect(await command('status', LONE)).toMatch(/^exit 1\n! millrace: cannot connect to .* connection refused$/)
   expect(await firingAlerts(well, await scrape(LONE))).toEqual(['MillraceNodeDown: node-9 does not answer Prometheus.'])
 })
 

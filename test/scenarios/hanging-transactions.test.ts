@@ -82,10 +82,7 @@ test('it is listed as hanging, and aborted', async () => {
       '-',
       'Hanging',
     ])
-    expect(await ask('abort --topic orders:0 --start-offset 1')).toEqual([
-      'exit 0',
-      'aborted orders-0 from offset 1 on',
-    ])
+    expect(await ask('abort --topic orders:0 --start-offset 1')).toEqual(['exit 0', 'aborted orders-0 from offset 1'])
   })
 })
 
@@ -122,7 +119,7 @@ test('an end that a partition refuses is named, and when an operator has ended i
   while ((await broker.metrics('millrace_transaction_marker_refused')).length === 0);
   expect((await ask('describe till')).at(-1)).toMatch(/^till +PrepareCommit .* orders +0 +4 +producer epoch 2$/)
   expect((await millrace('status', `127.0.0.1:${broker.port}`)).join('\n')).toMatch(
-    /^exit 1\n.*\n.*orders-0 refuses the end of transaction "till".* --topic orders:0 --start-offset 4\n/,
+    /^exit 1\n.*\n.*orders-0 rejects the marker of transaction "till".* --topic orders:0 --start-offset 4\n/,
   )
   expect(await ask('abort till')).toEqual(['exit 0', 'committed till'])
   expect(await whenComplete(client, 'till')).toBe('CompleteCommit')

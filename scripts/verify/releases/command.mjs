@@ -9,6 +9,31 @@ const COMMAND = fileURLToPath(new URL('../../dist/cli/millrace.js', import.meta.
 /** The release of format 1 gave only the code of some errors. They are in words now, with the code behind them. */
 const WORDS = 'there is no such topic or partition (UNKNOWN_TOPIC_OR_PARTITION)'
 const EXPECTED = process.env.MILLRACE_TESTS_FORMAT === '1' ? 'UNKNOWN_TOPIC_OR_PARTITION' : WORDS
+/** Text for people was reworded after the release of format 2: each phrase and table heading, with its earlier form. */
+const PHRASES = {
+  [WORDS]: EXPECTED,
+  'connection refused': 'nobody listens there',
+  'replication factor': 'replicas',
+  'there is no committed offset to shift': 'nothing is committed that could be shifted',
+}
+const HEADINGS = { ISR: 'IN SYNC', 'REPLICATION FACTOR': 'REPLICAS', 'RETENTION HOLD': 'WAITED FOR', SOURCE: 'FROM' }
+
+function inEarlierWords(output) {
+  let lines = Object.entries(PHRASES)
+    .reduce((rest, [now, earlier]) => rest.replaceAll(now, earlier), output)
+    .split('\n')
+  for (const [now, earlier] of Object.entries(HEADINGS)) {
+    const at = `${lines[0]} `.indexOf(`  ${now} `) + 2
+    if (at < 2) continue
+    // A column is as wide as its heading, and numbers are aligned to the right.
+    const resized = (cell) => cell.trim()[cell.startsWith(' ') ? 'padStart' : 'padEnd'](earlier.length)
+    lines = lines.map((line, row) => {
+      const cell = row === 0 ? earlier : resized(line.slice(at, at + now.length))
+      return line === '' ? line : `${line.slice(0, at)}${cell}${line.slice(at + now.length)}`
+    })
+  }
+  return lines
+}
 
 /** The exit code, then what was written, line by line. */
 export async function millrace(line, bootstrap, { interrupt, onOutput } = {}) {
@@ -25,10 +50,10 @@ export async function millrace(line, bootstrap, { interrupt, onOutput } = {}) {
   })
   const stderr = await text(child.stderr)
   const [exitCode] = await exited
-  const errors = stderr.split('\n').map((each) => `! ${each.replace(WORDS, EXPECTED)}`)
+  const errors = inEarlierWords(stderr).map((each) => `! ${each}`)
   return [
     `exit ${exitCode}`,
-    ...[...stdout.split('\n'), ...errors]
+    ...[...inEarlierWords(stdout), ...errors]
       .map((each) => each.replace(/(?<![\w-])[\w-]{22}(?![\w-])/, '<id>').trimEnd())
       .filter((each) => !/^!?$/.test(each)),
   ]

@@ -19,8 +19,8 @@ export async function clusterFindings({ cluster }: Pick<Settings, 'cluster'>): P
   })
   const isOn = await Promise.any(asked).catch(() => null)
   connections.close()
-  if (isOn === null) return [{ name, found: 'no controller tells', state: 'unknown' }]
+  if (isOn === null) return [{ name, found: 'no controller responds', state: 'unknown' }]
   if (isOn) return [{ name, found: 'on', state: 'good' }]
-  const why = `Without them ${ELR_ADVICE.why}. Switch them on when all nodes run this version.`
+  const why = `Without them ${ELR_ADVICE.why}. Enable them when all nodes run this version.`
   return [{ name, found: 'off', state: 'advice', why, mend: ELR_ADVICE.command }]
 }

@@ -17,10 +17,10 @@ interface DoctorOptions {
 export function addDoctorCommand(parent: Command, terminal: Terminal): void {
   parent
     .command('doctor')
-    .description('Look at this machine as a broker would use it. Exits with 1 if records are in danger.')
-    .argument('[server.properties]', 'the settings of the broker: its data directories are looked at')
-    .option('-o, --override <key=value>', 'a setting that wins over the file; may be repeated', collect)
-    .option('--json', 'answer in JSON')
+    .description('Check this machine for settings that slow a broker down. Exits with 1 if data is at risk.')
+    .argument('[server.properties]', 'the settings file of the broker, whose log directories are checked')
+    .option('-o, --override <key=value>', 'override a setting of the file; may be repeated', collect)
+    .option('--json', 'print JSON')
     .action(async (file: string | undefined, { override = [], json = false }: DoctorOptions) => {
       try {
         const sources = { ...(file !== undefined && { file }), overrides: override, environment: process.env }
@@ -39,9 +39,14 @@ export function addDoctorCommand(parent: Command, terminal: Terminal): void {
 }
 
 function textOf(findings: readonly Finding[]): string {
-  const rows = findings.map(({ name, found, state }) => [name, state, found])
+  const rows = findings.map(({ name, found, state }) => [titleOf(name), state, found])
   const advice = findings
     .filter(({ why }) => why !== undefined)
-    .flatMap(({ name, why, mend }) => ['', `${name}: ${why}`, ...(mend === undefined ? [] : [`  ${mend}`])])
+    .flatMap(({ name, why, mend }) => ['', `${titleOf(name)}: ${why}`, ...(mend === undefined ? [] : [`  ${mend}`])])
   return [table(['CHECK', 'STATE', 'FOUND'], rows), ...advice].join('\n')
+}
+
+/** Scripts select findings by their names in the JSON output, so only the text has the longer titles. */
+function titleOf(name: string): string {
+  return name.replace(/^descriptors$/, 'file descriptors').replace(/^syncs in /, 'fsync in ')
 }

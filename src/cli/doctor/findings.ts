@@ -68,7 +68,7 @@ function descriptors({ descriptorsMax }: Facts): Finding {
   if (descriptorsMax >= DESCRIPTORS_MIN) return { name, found, state: 'good' }
   return {
     ...{ name, found, state: descriptorsMax < DESCRIPTORS_NEEDED ? 'bad' : 'slow' },
-    why: 'Each connection and each segment that is read takes one: that many clients there can be.',
+    why: 'Each connection and each open segment takes one, so the limit caps the number of clients.',
     mend: 'ulimit -Hn 1048576    # as root; in a systemd unit: LimitNOFILE=1048576',
   }
 }
@@ -80,7 +80,7 @@ function memory({ memoryBytes }: Facts): Finding {
     name: 'memory',
     found,
     state: 'slow',
-    why: 'Consumers that lag read from the disk: the page cache is small.',
+    why: 'The page cache is small, so lagging consumers read from the disk.',
   }
 }
 
@@ -89,8 +89,8 @@ function clock({ isClockSynced }: Facts): Finding {
   if (isClockSynced === null) return unknown(name)
   if (isClockSynced) return { name, found: 'synchronized', state: 'good' }
   return {
-    ...{ name, found: 'on its own', state: 'bad' },
-    why: 'Records get wrong times, and are deleted too soon or too late.',
+    ...{ name, found: 'not synchronized', state: 'bad' },
+    why: 'Records get wrong timestamps, and retention deletes them too early or too late.',
     mend: 'timedatectl set-ntp true',
   }
 }
@@ -101,7 +101,7 @@ function clockSource({ clockSource: source }: Facts): Finding {
   if (FAST_CLOCKS.has(source)) return { name, found: source, state: 'good' }
   return {
     ...{ name, found: source, state: 'slow' },
-    why: 'Each look at the clock takes a microsecond.',
+    why: 'Each read of the clock takes about a microsecond.',
     mend: 'echo tsc > /sys/devices/system/clocksource/clocksource0/current_clocksource',
   }
 }
@@ -122,7 +122,7 @@ function swapping({ swappiness }: Facts): Finding {
   if (swappiness <= SWAPPINESS_MAX) return { name, found, state: 'good' }
   return {
     ...{ name, found, state: 'slow' },
-    why: 'The kernel swaps the broker out to keep old files in memory.',
+    why: 'The kernel swaps the broker out to keep old files in the page cache.',
     mend: 'sysctl -w vm.swappiness=1',
   }
 }
@@ -133,7 +133,7 @@ function governor({ governor: governor_ }: Facts): Finding {
   if (governor_ === 'performance' || governor_ === 'schedutil') return { name, found: governor_, state: 'good' }
   return {
     ...{ name, found: governor_, state: 'slow' },
-    why: 'Cores sleep deep, and wake late.',
+    why: 'Idle cores are slow to wake up, which adds latency.',
     mend: 'cpupower frequency-set -g performance',
   }
 }
@@ -143,8 +143,8 @@ function ring({ isRingAllowed }: Facts): Finding {
   if (isRingAllowed === null) return unknown(name)
   if (isRingAllowed) return { name, found: 'allowed', state: 'good' }
   return {
-    ...{ name, found: 'forbidden', state: 'slow' },
-    why: 'Small appends are synced by a thread instead.',
+    ...{ name, found: 'disabled', state: 'slow' },
+    why: 'Small appends are fsynced on a helper thread instead.',
     mend: 'sysctl -w kernel.io_uring_disabled=0',
   }
 }
@@ -157,35 +157,40 @@ function storage({ path, fileSystem }: DirectoryFacts): Finding {
       name,
       found: fileSystem,
       state: 'bad',
-      why: 'It is in memory: a restart of the machine takes all records.',
+      why: 'It is in memory: a reboot loses all records.',
     }
   }
   if (!REMOTE_FILE_SYSTEMS.has(fileSystem)) return { name, found: fileSystem, state: 'good' }
-  return { name, found: fileSystem, state: 'bad', why: 'What it says is synced may not be. Use ext4 or XFS on a disk.' }
+  return {
+    name,
+    found: fileSystem,
+    state: 'bad',
+    why: 'Its fsync may not make data durable. Use ext4 or XFS on a disk.',
+  }
 }
 
 function space({ path, freeBytes, totalBytes }: DirectoryFacts): Finding {
   const found = `${sizeText(freeBytes)} of ${sizeText(totalBytes)} free`
   const isEnough = freeBytes >= totalBytes * FREE_RATIO_MIN
   if (isEnough) return { name: `space in ${path}`, found, state: 'good' }
-  return { name: `space in ${path}`, found, state: 'bad', why: 'A full disk refuses producers.' }
+  return { name: `space in ${path}`, found, state: 'bad', why: 'When the disk is full, produce requests are rejected.' }
 }
 
 function syncing({ path, syncsMs, problem }: DirectoryFacts): Finding {
   const name = `syncs in ${path}`
-  if (problem !== null) return { name, found: problem, state: 'bad', why: 'The broker has to write there.' }
+  if (problem !== null) return { name, found: problem, state: 'bad', why: 'The broker must be able to write there.' }
   const sorted = [...syncsMs].sort((a, b) => a - b)
   const at = (part: number) => sorted[Math.floor((sorted.length - 1) * part)]!
   const found = `${at(0.5).toFixed(2)} ms, at worst ${at(1).toFixed(2)} ms`
   if (at(0.5) <= SYNC_MS_MAX) return { name, found, state: 'good' }
   return {
     ...{ name, found, state: 'slow' },
-    why: 'An answer with acks=all waits for one. A disk that keeps its cache through a power cut takes 0.1 ms.',
+    why: 'Each acks=all response waits for an fsync. A disk with power-loss protection takes about 0.1 ms.',
   }
 }
 
 function unknown(name: string): Finding {
-  return { name, found: 'not to be seen here', state: 'unknown' }
+  return { name, found: 'cannot be determined here', state: 'unknown' }
 }
 
 function sizeText(bytes: number): string {

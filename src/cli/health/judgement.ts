@@ -49,8 +49,8 @@ export function judge({ clusterId, controllers, brokers, topics, lacking, transa
 
 function noControllerProblem({ unknown }: Unknown): string {
   return (
-    `no active controller answers (${unknown}): the quorum has lost its majority, or this broker is cut off from it. ` +
-    'Brokers and partitions are shown as it last heard of them'
+    `no active controller responds (${unknown}): the quorum has lost its majority, or this broker cannot reach it. ` +
+    "Brokers and partitions are shown from this broker's last metadata"
   )
 }
 
@@ -96,11 +96,11 @@ function brokerFaults({ node, isFenced, said }: SurveyedBroker, topics: readonly
       0,
     )
     const leads = led === 0 ? '' : `, so the state of the ${led} partitions that it leads is unknown`
-    return [...fenced, ['unreachable', `does not answer (${said.unknown})${leads}`]]
+    return [...fenced, ['unreachable', `does not respond (${said.unknown})${leads}`]]
   }
   return [
-    ...said.fullDirectories.map((path): Fault => ['disk full', `refuses records: the disk of ${path} is full`]),
-    ...said.failedDirectories.map((path): Fault => ['disk failed', `has lost the log directory ${path}`]),
+    ...said.fullDirectories.map((path): Fault => ['disk full', `rejects records: the disk of ${path} is full`]),
+    ...said.failedDirectories.map((path): Fault => ['disk failed', `has an offline log directory: ${path}`]),
     ...fenced,
   ]
 }
@@ -115,7 +115,7 @@ function fetchFaults(replica: Replica | undefined, { leader }: Quorum): Fault[] 
       ],
     ]
   }
-  if (replica.isHeard) return [['catching up', `lacks ${replica.behind} records of metadata`]]
+  if (replica.isHeard) return [['catching up', `is ${replica.behind} metadata records behind`]]
   return [['silent', `has not fetched metadata for ${Math.round(replica.silentMs / 1000)} s`]]
 }
 
@@ -131,9 +131,9 @@ function transactionProblems(transactions: Survey['transactions']): string[] {
     const what =
       transactionalId === null
         ? `a transaction hangs in ${nameOf(stuck)}`
-        : `${nameOf(stuck)} refuses the end of transaction ${JSON.stringify(transactionalId)}`
+        : `${nameOf(stuck)} rejects the marker of transaction ${JSON.stringify(transactionalId)}`
     const command = `millrace transaction abort --topic ${topic}:${partition} --start-offset ${startOffset}`
-    return `${what}, and read_committed consumers wait. This ends it: ${command}`
+    return `${what}, and read_committed consumers are blocked. To end it: ${command}`
   })
   const left = transactions.length - named.length
   return left > 0 ? [...named, `${left} more transactions are stuck`] : named
@@ -143,7 +143,7 @@ function transactionProblems(transactions: Survey['transactions']): string[] {
 function adviceFor(brokers: readonly SurveyedBroker[]): string[] {
   const isOff = brokers.length > 1 && brokers.every(({ said }) => !('unknown' in said) && said.isElrOn === false)
   const { why, command } = ELR_ADVICE
-  return isOff ? [`eligible leader replicas are off: ${why}. This switches them on: ${command}`] : []
+  return isOff ? [`eligible leader replicas are off: ${why}. To enable them: ${command}`] : []
 }
 
 function partitionCountOf(topics: readonly { readonly partitions: readonly unknown[] }[]): number {

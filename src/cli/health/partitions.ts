@@ -47,9 +47,9 @@ function withoutAdding(
 function reasonOf(id: number, brokers: readonly Broker[], lag: number | 'offline' | null | undefined): string {
   const broker = brokers.find(({ node }) => node === id)
   if (broker === undefined) return `${id} is not registered`
-  if (broker.isFenced) return `${id} does not serve`
+  if (broker.isFenced) return `${id} is fenced`
   if (lag === 'offline') return `${id} may lack records`
-  return lag === null || lag === undefined ? `${id} does not say how far it is` : `${id} lacks ${lag} records`
+  return lag === null || lag === undefined ? `the lag of ${id} is unknown` : `${id} is ${lag} records behind`
 }
 
 /** With eligible leader replicas an offline partition has an empty ISR, and Metadata does not say who may lead it. */
@@ -64,5 +64,5 @@ async function candidatesOf(client: Client, { topic, partition, inSync }: Lackin
     const { eligibleLeaderReplicas: eligible, lastKnownElr } = topics[0]?.partitions[0] ?? {}
     candidates = (eligible?.length ? eligible : lastKnownElr) ?? []
   }
-  return candidates.length === 0 ? [] : [`it waits for ${candidates.join(' or ')}`]
+  return candidates.length === 0 ? [] : [`waiting for ${candidates.join(' or ')}`]
 }

@@ -119,7 +119,7 @@ class DirectoryCheck {
       checkpoints = await trustedCheckpoints(this.#disk, this.#directory, this.#native)
       for (const { damagedPath, generation } of checkpoints) {
         if (damagedPath === null) continue
-        const detail = `its copy is whole, and the next start goes by that: generation ${generation}`
+        const detail = `its copy is intact, and the next start uses that: generation ${generation}`
         this.#report({ log: damagedPath.slice(this.#directory.length + 1), verdict: 'damaged', detail })
       }
       controls = await journal.replay.controls(checkpoints)
@@ -144,7 +144,7 @@ class DirectoryCheck {
           await beginAgain(NOTHING_DRAINS, log, this.#starts, control, rows)
         }
         const { batches, bytes } = journal.replay
-        return `${batches} batches with ${bytes} bytes that no segment has yet`
+        return `${batches} batches with ${bytes} bytes that are not in a segment yet`
       })
     }
     await this.#reportStrays()
@@ -257,7 +257,7 @@ class DirectoryCheck {
     const cuts = this.#disk
       .cutsIn(directory)
       .filter(({ path }) => isSegment(path))
-      .map(({ path, from, to }) => `${name(path)}: the next start cuts ${from - to} bytes from byte ${to} on`)
+      .map(({ path, from, to }) => `${name(path)}: the next start truncates ${from - to} bytes from byte ${to} on`)
     const removed = this.#disk.removedIn(directory).filter(isSegment)
     const all = [...cuts, ...removed.map((path) => `${name(path)}: the next start removes it`)]
     return all.length === 0 ? null : all.join('; ')
@@ -273,7 +273,7 @@ class DirectoryCheck {
 
   async #reportStrays(): Promise<void> {
     for (const log of this.#unknown) {
-      const detail = 'the journal has records of it, but no topic has its id: the next start sets them aside'
+      const detail = 'the journal has its records, but no topic has its id: the next start sets them aside'
       this.#report({ log, verdict: 'stray', detail })
     }
     for (const { path, topicId, sinceMs } of await listStrays(this.#disk, this.#directory)) {
@@ -289,7 +289,9 @@ class DirectoryCheck {
       const isKnown = known?.partitions[Number(partition)] !== undefined
       const isItsTopic = isKnown && (topicId === null || topicId === known.topicId)
       if (isItsTopic && this.#isHere(known, Number(partition))) continue
-      const why = isItsTopic ? 'the partition is elsewhere' : `no topic has its id, ${topicId ?? 'which is missing'}`
+      const why = isItsTopic
+        ? 'the partition is assigned elsewhere'
+        : `no topic has its id, ${topicId ?? 'which is missing'}`
       const detail = `${why}: nothing reads it`
       this.#report({ log: name, verdict: 'stray', detail })
     }

@@ -47,8 +47,8 @@ export function dumpBatches(context: DumpContext, path: string, isMetadata: bool
         return true
       },
     })
-    if (end < size) return `${size - end} bytes from byte ${end} on are no whole batch`
-    return damaged === 0 ? null : `${damaged} batches are damaged`
+    if (end < size) return `${size - end} bytes from byte ${end} on are not a complete batch`
+    return damaged === 0 ? null : `${damaged} batches are corrupt`
   })
 }
 

@@ -102,6 +102,6 @@ export function dumpCheckpoint({ disk, crc32c, emit }: DumpContext, path: string
       for (const { topicId, partition } of removed) emit({ topicId, partition, isRemoved: true })
       parts++
     }
-    return parts === 0 && (await file.size()) > 0 ? 'it has no whole base' : null
+    return parts === 0 && (await file.size()) > 0 ? 'it has no intact base' : null
   })
 }

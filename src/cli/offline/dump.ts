@@ -51,7 +51,7 @@ export async function dump(context: DumpContext, path: string, isDirectory: bool
 
 async function dumpFile(context: DumpContext, path: string): Promise<string | null> {
   const kind = kindOf(path)
-  if (kind === undefined) return 'it is no file of a data directory, by its name'
+  if (kind === undefined) return 'its name is not that of any file in a log directory'
   context.emit({ file: path })
   return kind(context, path)
 }
@@ -107,7 +107,7 @@ async function dumpProducers({ disk, crc32c, emit }: DumpContext, path: string):
 async function dumpChecksums({ disk, crc32c, emit }: DumpContext, path: string): Promise<string | null> {
   const bytes = await readWhole(disk, path)
   const checksums = bytes === null ? null : decodeChecksums(bytes, crc32c)
-  if (checksums === null) return 'it is damaged, or of another version'
+  if (checksums === null) return 'it is corrupt, or of another version'
   const { blocks, ...rest } = checksums
   emit(rest)
   for (const [i, block] of blocks.entries()) emit({ position: i * BLOCK_BYTES, checksum: block })
@@ -138,7 +138,7 @@ function forEachPiece(
       const read = await file.read(bytes, position)
       const taken = onPiece(bytes.subarray(0, read)) * entryBytes
       position += taken
-      if (taken < read) return `${size - position} bytes from byte ${position} on are no entries`
+      if (taken < read) return `${size - position} bytes from byte ${position} on are not valid entries`
     }
     return null
   })

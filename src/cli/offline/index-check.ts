@@ -34,7 +34,7 @@ export class IndexCheck {
     if (this.#offsetEntries < this.#offsets.count) {
       this.#fail(`the offset index points to byte ${this.#offsets.positionAt(this.#offsetEntries)} of ${bytes}`)
     }
-    if (this.#timeEntries < this.#times.count) this.#fail('the time index goes on behind the last batch')
+    if (this.#timeEntries < this.#times.count) this.#fail('the time index has entries past the last batch')
   }
 
   /** An entry points to a batch's start, and leaves out none that holds its offset, or a later one. */

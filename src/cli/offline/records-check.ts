@@ -23,12 +23,13 @@ export function faultOfRecords(batch: Uint8Array): string | null {
   try {
     const isOpen = batchCompression(header, 0) === Codec.None
     const latest = latestTimestamp(isOpen ? batch : decompressedBatch(batch, LIMITS.openedBatchBytesMax))
-    if (latest === null) return 'its offsets are not those that its header says'
+    if (latest === null) return 'its record offsets do not match its header'
     // Retention and searches by time go by the header. An emptied batch keeps the time that it had.
     if (isStamped || batchRecordCount(header, 0) === 0 || latest === batchMaxTimestamp(header, 0)) return null
     return `its latest record has the timestamp ${latest}, its header says ${batchMaxTimestamp(header, 0)}`
   } catch (error) {
-    if (error instanceof CorruptCompressionError || error instanceof DecodeError) return `no records: ${error.message}`
+    if (error instanceof CorruptCompressionError || error instanceof DecodeError)
+      return `unreadable records: ${error.message}`
     if (error instanceof DecompressedTooLongError) return error.message
     throw error
   }

@@ -18,12 +18,13 @@ export interface Rescued {
 /** Throws if nothing was changed: the message says why. */
 export async function rescue(sources: SettingsSources): Promise<Rescued> {
   const { settings } = loadSettings(sources)
-  if (!settings['process.roles'].includes('controller')) throw new Error('the node is no controller: it cannot lead')
+  if (!settings['process.roles'].includes('controller'))
+    throw new Error('the node is not a controller: see process.roles')
   const env = realEnv()
   const { crc32c, lockFile } = loadNative()
   const path = await locateMetadata(env.disk, settings['log.dirs'], settings['metadata.log.dir'])
   const directory = await readLogDirectory(env.disk, path)
-  if (directory === null) throw new LogDirectoryError(`${path} has no meta.properties, so it is of no cluster`)
+  if (directory === null) throw new LogDirectoryError(`${path} has no meta.properties, so it belongs to no cluster`)
   const node = settings['node.id']
   if (directory.nodeId !== node) throw new LogDirectoryError(`${path} belongs to node ${directory.nodeId}`)
   const unlock = await lockDirectory(path, lockFile)

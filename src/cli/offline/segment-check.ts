@@ -94,7 +94,7 @@ class Batches {
     const visitor: BatchVisitor = {
       mayFollow: (view, at) => {
         const isTooLong = batchBytes(view, at) > LONGEST_BATCH_BYTES
-        const refusal = isTooLong ? 'a batch is longer than any that is taken' : this.#order.refusal(view, at)
+        const refusal = isTooLong ? 'a batch is longer than any valid one' : this.#order.refusal(view, at)
         if (refusal !== null) fault = refusal
         return refusal === null
       },
@@ -122,9 +122,9 @@ class Batches {
       return length
     }
     const end = await forEachBatch({ read }, 0, drainedBytes, visitor)
-    if (end < drainedBytes) return `damaged at byte ${end} of ${drainedBytes}: ${fault}`
+    if (end < drainedBytes) return `corrupt at byte ${end} of ${drainedBytes}: ${fault}`
     if (indexes instanceof IndexCheck) indexes.end(drainedBytes)
     const damage = checksums === null ? undefined : differences(checksums, sums.blocks)[0]
-    return damage === undefined ? null : `damaged between byte ${damage.from} and ${damage.to}: its checksum differs`
+    return damage === undefined ? null : `corrupt between byte ${damage.from} and ${damage.to}: its checksum differs`
   }
 }

@@ -23,22 +23,26 @@ const FLUSH_MS = 1000
 const LEAVE_MS = 3000
 
 export function addConsumeCommand(parent: Command, terminal: Terminal): void {
-  bootstrapped(parent.command('consume').description('Write the records of a topic, one a line.'))
-    .argument('<topic[:partition,...]>', '', parseTopicChoice)
-    .option('-f, --from <place>', "'beginning', 'end', an offset, the last -N, or a time", parseStart)
-    .option('-n, --count <number>', 'end after so many records', parseOffset)
-    .option('-e, --until-end', 'end where the topic ends now')
-    .option('-s, --show <field,...>', `what else to write before the value: ${FIELDS.join(', ')}`, parseFields)
-    .option('-g, --group <group>', 'share the topic with the other members of this group, and go on where it was')
+  bootstrapped(parent.command('consume').description('Print the records of a topic, one per line.'))
+    .argument('<topic[:partition,...]>', 'a topic, or some of its partitions', parseTopicChoice)
+    .option(
+      '-f, --from <place>',
+      "where to start: 'beginning', 'end', an offset, -N for the last N offsets, or a time",
+      parseStart,
+    )
+    .option('-n, --count <number>', 'exit after this many records', parseOffset)
+    .option('-e, --until-end', 'exit at the current end of the topic')
+    .option('-s, --show <field,...>', `fields to print before the value: ${FIELDS.join(', ')}`, parseFields)
+    .option('-g, --group <group>', 'join this consumer group, and resume at its committed offsets')
     .addOption(
       new Option(
         '--isolation-level <level>',
-        'read_uncommitted also writes the records of open and aborted transactions',
+        'read_uncommitted also prints the records of open and aborted transactions',
       )
         .choices(Object.keys(ISOLATION_LEVELS))
         .default('read_committed'),
     )
-    .option('--json', 'each record as an object in JSON')
+    .option('--json', 'print each record as a JSON object')
     // As those know them who come from kafka-console-consumer.
     .addOption(new Option('--from-beginning').implies({ from: 'beginning' }).hideHelp())
     .addOption(new Option('--max-messages <number>').argParser(parseOffset).hideHelp())
@@ -51,7 +55,8 @@ async function consume(choice: TopicChoice, options: ConsumeOptions, terminal: T
   const streams = terminal.streams!
   const { bootstrap, group, from, untilEnd = false, isolationLevel: isolation } = options
   const { topic, partitions } = choice
-  if (group !== undefined && partitions !== null) throw new InputError('a group shares all partitions: name none')
+  if (group !== undefined && partitions !== null)
+    throw new InputError('partitions cannot be chosen with --group: the group assigns them')
   const leaders = new TopicLeaders(bootstrap, topic, 'consumer', (words) => terminal.writeError(`millrace: ${words}`))
   const stopping = new AbortController()
   const output = new RecordOutput(topic, options, streams, () => stopping.abort())
@@ -97,7 +102,7 @@ function readerOf(leaders: TopicLeaders, reading: Reading, partitions: readonly 
 function parseFields(text: string): Field[] {
   return text.split(',').map((name) => {
     const field = FIELDS.find((each) => each === name)
-    if (field === undefined) throw new InvalidArgumentError(`There is ${FIELDS.join(', ')}, and no '${name}'.`)
+    if (field === undefined) throw new InvalidArgumentError(`'${name}' is not one of ${FIELDS.join(', ')}.`)
     return field
   })
 }

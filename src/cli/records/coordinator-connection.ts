@@ -32,7 +32,7 @@ export class CoordinatorConnection {
 
   /** Gives up the request in flight. */
   abandon(): void {
-    this.#leaders.connections.drop(LANE, 'the request was given up')
+    this.#leaders.connections.drop(LANE, 'the request was abandoned')
   }
 
   #find(): Promise<Address> {

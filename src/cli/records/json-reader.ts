@@ -126,7 +126,7 @@ export class JsonReader {
 
   #fail(expected: string): never {
     const place = this.#at < this.#bytes.length ? `at byte ${this.#at + 1}` : 'before the line ends'
-    throw new InputError(`it is no JSON: ${expected} is expected ${place}`)
+    throw new InputError(`it is not valid JSON: ${expected} is expected ${place}`)
   }
 }
 

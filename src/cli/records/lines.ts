@@ -36,7 +36,7 @@ export class Lines {
     if (from === bytes.length) return
     this.#rest.push(bytes.subarray(from))
     this.#restBytes += bytes.length - from
-    if (this.#restBytes > LINE_BYTES_MAX) throw new InputError(`line ${this.number + 1} is longer than any record`)
+    if (this.#restBytes > LINE_BYTES_MAX) throw new InputError(`line ${this.number + 1} is too long for a record`)
   }
 
   /** The last line may have no line feed. */

@@ -52,7 +52,7 @@ export class PartitionPosition {
     const isFirst = this.offset === null
     let offset = this.offset ?? this.#firstOffset(bounds)
     if (offset < logStart) {
-      this.#notify(`offsets ${offset} to ${logStart - 1} are deleted: going on at ${logStart}`)
+      this.#notify(`offsets ${offset} to ${logStart - 1} are deleted: resuming at ${logStart}`)
       offset = logStart
     }
     this.offset = offset
@@ -69,7 +69,7 @@ export class PartitionPosition {
   /** The log has lost its records from `offset` on, as after an unclean election. */
   truncate(offset: number, epoch: number): void {
     if (offset < this.offset!) {
-      this.#notify(`the log was truncated to offset ${offset}, after it was read up to ${this.offset}: going on there`)
+      this.#notify(`the log was truncated to offset ${offset}, after it was read up to ${this.offset}: resuming there`)
       this.offset = offset
       // The end that was found before may never be reached again.
       if (this.#untilEnd) this.#end = offset
@@ -96,7 +96,7 @@ export class PartitionPosition {
       if (origin.committed <= highWatermark) return origin.committed
       // Kafka's consumers apply auto.offset.reset here.
       const reset = Math.min(start, highWatermark)
-      this.#notify(`the committed offset ${origin.committed} is past the end, ${highWatermark}: going on at ${reset}`)
+      this.#notify(`the committed offset ${origin.committed} is past the end, ${highWatermark}: resuming at ${reset}`)
       return reset
     }
     if (start <= highWatermark) return start

@@ -101,7 +101,7 @@ export class PartitionWriter {
         return this.#write(records.slice(half))
       }
       if (code === ErrorCode.MessageTooLarge) {
-        const words = `${this.#leaders.topic} takes no record of ${batch.length} bytes: its max.message.bytes is the limit`
+        const words = `${this.#leaders.topic} rejects a record of ${batch.length} bytes: it exceeds max.message.bytes`
         throw new RefusedError(code, words)
       }
       // An earlier attempt has written it.

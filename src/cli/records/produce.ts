@@ -28,17 +28,17 @@ interface ProduceOptions extends RemoteOptions {
 type ReadRecord = (line: Buffer) => GivenRecord | null
 
 export function addProduceCommand(parent: Command, terminal: Terminal): void {
-  bootstrapped(parent.command('produce').description('Write each line of the standard input as a record.'))
+  bootstrapped(parent.command('produce').description('Produce each line of standard input as a record.'))
     .argument('<topic>')
     .option(
       '-k, --key-separator <text>',
-      'what stands between key and value in each line; without it there are no keys',
+      'the separator between key and value; without it, records have no key',
       parseSeparator,
     )
-    .option('-p, --partition <number>', 'write to this partition; else the key decides', parsePartition)
-    .option('-H, --header <name=value>', 'a header for each record; may be repeated', collectHeader)
-    .option('--json', 'each line is a record as `consume --json` writes it')
-    .option('--raw', 'keep every byte but the line feeds: also a byte order mark, and the CR of CRLF')
+    .option('-p, --partition <number>', 'produce to this partition (default: chosen by the key)', parsePartition)
+    .option('-H, --header <name=value>', 'add a header to each record; may be repeated', collectHeader)
+    .option('--json', 'read each line as a JSON record, as `consume --json` prints it')
+    .option('--raw', 'keep every byte except line feeds, including a byte order mark and the CR of CRLF')
     .action((topic: string, options: ProduceOptions) =>
       tellingRefusals(terminal, () => produceLines(topic, options, terminal)),
     )
@@ -62,7 +62,7 @@ async function produceLines(topic: string, options: ProduceOptions, terminal: Te
     }
     // Who types sees what is written.
     const isTyped = (input as { isTTY?: boolean }).isTTY === true
-    if (isTyped) terminal.writeError('each line is a record; Ctrl-D ends')
+    if (isTyped) terminal.writeError('each line is a record; press Ctrl-D to finish')
     try {
       await showingProgress(isTyped ? {} : terminal, look, async () => {
         try {
@@ -76,7 +76,7 @@ async function produceLines(topic: string, options: ProduceOptions, terminal: Te
       terminal.writeOut(`${topic}: ${sender.writtenCount} records written`)
       const { uncertainCount } = sender
       if (uncertainCount > 0)
-        leaders.notify(`${uncertainCount} more were sent and not acknowledged: they may be written`)
+        leaders.notify(`${uncertainCount} more were sent and not acknowledged: they may have been written`)
     }
   } finally {
     leaders.close()
@@ -120,13 +120,13 @@ function readerOf(options: ProduceOptions): ReadRecord {
   return (line) => {
     const at = line.indexOf(separator)
     if (at < 0 && /^[ \t]*$/.test(line.toString('latin1'))) return null
-    if (at < 0) throw new InputError(`it has no '${keySeparator}' behind a key`)
+    if (at < 0) throw new InputError(`it has no '${keySeparator}' after a key`)
     return { key: line.subarray(0, at), value: line.subarray(at + separator.length), partition, headers: own }
   }
 }
 
 function parsePartition(text: string): number {
-  if (!/^\d{1,9}$/.test(text)) throw new InvalidArgumentError('It is no number of a partition.')
+  if (!/^\d{1,9}$/.test(text)) throw new InvalidArgumentError('It is not a partition number.')
   return Number(text)
 }
 

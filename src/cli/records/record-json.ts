@@ -41,7 +41,7 @@ export function recordToJson(topic: string, partition: number, record: FetchedRe
 export function recordFromJson(line: Buffer): GivenRecord | null {
   const reader = new JsonReader(withoutMark(line))
   if (reader.peek() === '') return null
-  if (reader.peek() !== '{') fail('it is no JSON object: each line is one record, such as {"value":"a kettle"}')
+  if (reader.peek() !== '{') fail('it is not a JSON object: each line is one record, such as {"value":"a kettle"}')
   let key: Buffer | null = null
   let value: Buffer | null = null
   let headers: RecordHeader[] = []
@@ -51,13 +51,13 @@ export function recordFromJson(line: Buffer): GivenRecord | null {
     if (name === 'key') key = readBytes(reader)
     else if (name === 'value') value = readBytes(reader)
     else if (name === 'headers') headers = readHeaders(reader)
-    else if (name === 'partition') partition = readInteger(reader, 0, "'partition' is no number of one")
+    else if (name === 'partition') partition = readInteger(reader, 0, "'partition' is not a partition number")
     else if (name === 'timestamp') {
-      timestampMs = readInteger(reader, -1, "'timestamp' is no number of milliseconds since 1970") ?? NO_TIMESTAMP
+      timestampMs = readInteger(reader, -1, "'timestamp' is not a number of milliseconds since 1970") ?? NO_TIMESTAMP
     } else reader.raw()
   })
   reader.end()
-  if (!given.includes('value')) fail("it has no 'value'; null is one")
+  if (!given.includes('value')) fail("it has no 'value'; use null for a tombstone")
   const isCopy = given.includes('topic') && given.includes('offset')
   // A record without a timestamp gets the present time.
   return { key, value, headers, partition, isCopy, ...(timestampMs !== NO_TIMESTAMP && { timestampMs }) }
@@ -68,7 +68,7 @@ function readFields(reader: JsonReader, what: string, known: readonly string[], 
   const given: string[] = []
   reader.object((name) => {
     if (!known.includes(name)) {
-      fail(`'${shownText(name.slice(0, NAME_SHOWN_MAX))}' is no part of ${what}, which has ${known.join(', ')}`)
+      fail(`'${shownText(name.slice(0, NAME_SHOWN_MAX))}' is not a field of ${what}, which has ${known.join(', ')}`)
     }
     if (given.includes(name)) fail(`${what} has '${name}' twice`)
     given.push(name)
@@ -78,7 +78,7 @@ function readFields(reader: JsonReader, what: string, known: readonly string[], 
 }
 
 function readHeaders(reader: JsonReader): RecordHeader[] {
-  if (reader.peek() !== '[') fail(`'headers' is no list of {"key": …, "value": …}`)
+  if (reader.peek() !== '[') fail(`'headers' is not a list of {"key": …, "value": …}`)
   const headers: RecordHeader[] = []
   reader.array(() => {
     if (headers.length === HEADERS_MAX) fail(`it has more than ${HEADERS_MAX} headers`)
@@ -86,7 +86,7 @@ function readHeaders(reader: JsonReader): RecordHeader[] {
     const header = { key: '', value: null as Buffer | null }
     const given = readFields(reader, 'a header', HEADER_FIELDS, (name) => {
       if (name === 'value') header.value = readBytes(reader)
-      else header.key = reader.peek() === '"' ? reader.string() : fail("a header's 'key' is no text")
+      else header.key = reader.peek() === '"' ? reader.string() : fail("a header's 'key' is not a string")
     })
     if (!given.includes('key')) fail("a header has no 'key'")
     headers.push(header)
@@ -120,11 +120,11 @@ function base64In(object: Buffer): Buffer | null {
   })
   if (written === null) return null
   const content = new JsonReader(written)
-  const text = content.peek() === '"' ? content.string() : fail("'base64' is no text")
+  const text = content.peek() === '"' ? content.string() : fail("'base64' is not a string")
   // Node's decoder skips what it does not understand, so the bytes must give the same text again.
   const bytes = Buffer.from(text, 'base64')
   const again = bytes.toString('base64')
-  if (text !== again && text !== again.replace(/=+$/, '')) fail("'base64' is cut short, or is no base64")
+  if (text !== again && text !== again.replace(/=+$/, '')) fail("'base64' is truncated, or is not valid base64")
   return bytes
 }
 

@@ -47,7 +47,7 @@ export class Failures {
     }
     if (lastedMs < NOTICE_MS || this.#isNotified) return
     this.#isNotified = true
-    this.#notify(`${this.#subject}: still trying: ${error.message}`)
+    this.#notify(`${this.#subject}: still retrying: ${error.message}`)
   }
 
   /** The wait before the next attempt grows with the time that the failures have lasted. */

@@ -166,7 +166,7 @@ export class TopicLeaders {
 
   #wordsOf(errorCode: number): string | null {
     if (errorCode === ErrorCode.UnknownTopicOrPartition) return `there is no topic ${this.topic}`
-    return errorCode === ErrorCode.InvalidTopicException ? `'${this.topic}' can be no topic's name` : null
+    return errorCode === ErrorCode.InvalidTopicException ? `'${this.topic}' is not a valid topic name` : null
   }
 }
 

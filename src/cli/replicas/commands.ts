@@ -30,14 +30,14 @@ export function addReplicaCommands(cluster: Command, terminal: Terminal): void {
     cluster
       .command('spread')
       .description(
-        'Spread the replicas of all partitions over the brokers, and their leaders; with more or fewer replicas, if asked.',
+        'Reassign partitions to balance replicas and leaders over the brokers. Can also change the replication factor.',
       ),
   ).action((options: MoveOptions) => runRemote(options, terminal, () => spread(options, terminal)))
   moving(
     cluster
       .command('remove')
       .description(
-        'Take a node out of the cluster, dead or alive: its replicas go to others, and its vote is taken away.',
+        'Decommission a node, running or dead: reassign its replicas, remove it from the quorum, and unregister it.',
       ),
   )
     .argument('<node>', 'its node.id', parseNode)
@@ -47,14 +47,14 @@ export function addReplicaCommands(cluster: Command, terminal: Terminal): void {
   cluster
     .command('rescue')
     .description(
-      'Have a stopped controller go on alone, because the others are lost for good. Metadata that only they had is lost.',
+      'Make a stopped controller the only voter, after the others are permanently lost. Metadata that only they had is lost.',
     )
-    .argument('<server.properties>', 'its settings')
-    .option('-o, --override <key=value>', 'a setting that wins over the file; may be repeated', collect, [])
+    .argument('<server.properties>', 'the settings file of the controller')
+    .option('-o, --override <key=value>', 'override a setting of the file; may be repeated', collect, [])
     .action((file: string, { override }: { override: readonly string[] }) => rescueNode(file, override, terminal))
-  remote(cluster.command('moves').description('The partitions whose replicas are on their way to other brokers.'))
-    .addOption(new Option('--cancel', 'have them stay where they were').conflicts('wait'))
-    .option('--wait', 'until nothing moves')
+  remote(cluster.command('moves').description('List the partition reassignments in progress.'))
+    .addOption(new Option('--cancel', 'cancel all reassignments').conflicts('wait'))
+    .option('--wait', 'wait until all reassignments are complete')
     .action((options: RemoteOptions & { cancel?: boolean; wait?: boolean }) =>
       runRemote(options, terminal, async (client) => {
         if (options.cancel) return cancelMoves(client)
@@ -82,19 +82,23 @@ async function rescueNode(file: string, overrides: readonly string[], terminal: 
 
 function moving(command: Command): Command {
   return remote(command)
-    .option('-r, --replication-factor <count>', 'replicas of each partition; if not set, as many as it has', parseCount)
-    .option('--at-once <partitions>', 'how many move at a time', parseCount, AT_ONCE)
+    .option(
+      '-r, --replication-factor <count>',
+      'the new replication factor of every partition (default: unchanged)',
+      parseCount,
+    )
+    .option('--at-once <partitions>', 'the number of partitions to reassign at a time', parseCount, AT_ONCE)
 }
 
 function parseCount(text: string): number {
   const count = Number(text)
-  if (!/^\d+$/.test(text) || count < 1 || count > 32_767) throw new InvalidArgumentError('It is 1 to 32767.')
+  if (!/^\d+$/.test(text) || count < 1 || count > 32_767) throw new InvalidArgumentError('It must be 1 to 32767.')
   return count
 }
 
 function parseNode(text: string): number {
   const node = Number(text)
-  if (!/^\d+$/.test(text) || node > 2 ** 31 - 1) throw new InvalidArgumentError('It is a number.')
+  if (!/^\d+$/.test(text) || node > 2 ** 31 - 1) throw new InvalidArgumentError('It is not a node id.')
   return node
 }
 
@@ -141,9 +145,9 @@ async function listMoves(client: Client): Promise<Result> {
     }),
     text:
       moves.length === 0
-        ? 'nothing moves'
+        ? 'no reassignment is in progress'
         : table(
-            ['TOPIC', 'PARTITION', 'REPLICAS', 'COMING', 'GOING', 'IN SYNC'],
+            ['TOPIC', 'PARTITION', 'REPLICAS', 'ADDING', 'REMOVING', 'ISR'],
             moves.map(({ topic, partition, replicas, adding, removing, inSync }) => [
               ...[topic, partition],
               ...[replicas, adding, removing, inSync].map((ids) => ids.join(',')),
@@ -176,7 +180,7 @@ async function awaitMoves(client: Client, terminal: Terminal): Promise<void> {
 async function cancelMoves(client: Client): Promise<Result> {
   const { partitions } = await findPlacement(client)
   const moves = partitions.filter(isMoving)
-  if (moves.length === 0) return { json: { cancelled: 0 }, text: 'nothing moves' }
+  if (moves.length === 0) return { json: { cancelled: 0 }, text: 'no reassignment is in progress' }
   const { errorCode, errorMessage, responses } = await client.request(alterPartitionReassignmentsApi, {
     timeoutMs: TIMEOUT_MS,
     allowReplicationFactorChange: true,
@@ -191,7 +195,7 @@ async function cancelMoves(client: Client): Promise<Result> {
   const cancelled = errorCode === 0 ? moves.length - refusals.length : 0
   return {
     json: { cancelled },
-    text: `${cancelled} partitions stay where they were`,
+    text: `cancelled the reassignment of ${cancelled} partitions`,
     refusals: [...refusalOf('the controller', errorCode, errorMessage), ...refusals],
   }
 }

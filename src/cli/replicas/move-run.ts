@@ -197,7 +197,7 @@ function brokersLacking(
   const room = roomFor(brokers, leaving)
   if (room >= wanted) return []
   return [
-    `${wanted} replicas need ${wanted} brokers that serve${leaving === null ? '' : `, beside broker ${leaving}`}: there are ${room}`,
+    `replication factor ${wanted} needs ${wanted} unfenced brokers${leaving === null ? '' : ` besides broker ${leaving}`}: there are ${room}`,
   ]
 }
 
@@ -214,14 +214,14 @@ function hindrancesOf(
   for (const { id, isServing } of brokers) {
     const waiting = pending.filter((each) => each.replicas.includes(id) && !each.inSync.includes(id))
     if (isServing || id === wishes.leaving || waiting.length === 0) continue
-    found.push(`broker ${id} does not serve, and ${waiting.length} of ${partitions.length} partitions wait for it`)
+    found.push(`broker ${id} is fenced, and ${waiting.length} of ${partitions.length} partitions wait for it`)
   }
   const left = found.length - NAMED_MAX
   return left > 0 ? [...found.slice(0, NAMED_MAX), `and ${left} more like these`] : found
 }
 
 export function detailOf(moving: number, { bytes, bytesMax }: Copied): string {
-  return `${moving} moving${bytesMax > 0 ? `: ${megabytes(bytes)} of ${megabytes(bytesMax)} MB copied` : ''}`
+  return `${moving} being reassigned${bytesMax > 0 ? `: ${megabytes(bytes)} of ${megabytes(bytesMax)} MB copied` : ''}`
 }
 
 const megabytes = (bytes: number) => Math.ceil(bytes / 1e6)

@@ -53,7 +53,7 @@ async function takeVote(client: Client, node: number, { say }: MoveRunOptions): 
     voterDirectoryId: voter.replicaDirectoryId,
   })
   throwIfError(errorCode, errorMessage)
-  say(`node ${node} has no vote any more`)
+  say(`node ${node} is no longer a voter`)
 }
 
 async function voterOf(client: Client, node: number) {

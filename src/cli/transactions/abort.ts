@@ -35,11 +35,11 @@ export async function abortPartition(cluster: Cluster, at: TopicPartition, start
   const { open, refusals } = await openTransactionsIn(cluster, [at])
   if (refusals.length > 0) return { json: null, text: '', refusals }
   const found = open.find((each) => each.startOffset === startOffset)
-  const place = `${nameOf(at)} from offset ${startOffset} on`
+  const place = `${nameOf(at)} from offset ${startOffset}`
   if (found === undefined) throw new RefusedError(ErrorCode.InvalidTxnState, `no transaction is open in ${place}`)
   const { owner } = found
   if (owner?.transactionState === 'Ongoing') {
-    const words = `its coordinator can end it everywhere: abort the transactional id ${JSON.stringify(owner.transactionalId)}`
+    const words = `its coordinator can abort it in all partitions: abort the transactional id ${JSON.stringify(owner.transactionalId)}`
     throw new RefusedError(ErrorCode.InvalidTxnState, words)
   }
   const outcome = await end(cluster, found)

@@ -21,15 +21,18 @@ interface AbortOptions extends RemoteOptions {
 }
 
 export function addTransactionCommands(parent: Command, terminal: Terminal): void {
-  const transaction = parent.command('transaction').description('Transactions of producers.')
+  const transaction = parent.command('transaction').description('List, describe and abort transactions.')
   remote(
     transaction
       .command('list')
-      .description('The transactional ids whose transaction is open, or not yet ended everywhere.'),
+      .description('List transactions that are open, or whose markers are still being written.'),
   )
-    .option('-a, --all', 'every transactional id')
+    .option('-a, --all', 'list every transactional id')
     .addOption(
-      new Option('-t, --topic <topic[:partition,...]>', 'what is open in these partitions instead; may be repeated')
+      new Option(
+        '-t, --topic <topic[:partition,...]>',
+        'list the open and hanging transactions of these partitions instead; may be repeated',
+      )
         .argParser((text, earlier: readonly TopicChoice[] = []) => [...earlier, parseTopicChoice(text)])
         .conflicts('all'),
     )
@@ -38,7 +41,11 @@ export function addTransactionCommands(parent: Command, terminal: Terminal): voi
         options.topic === undefined ? listIds(cluster, options) : listPartitions(cluster, options.topic),
       ),
     )
-  remote(transaction.command('describe').description('The partitions in which transactions have not ended.'))
+  remote(
+    transaction
+      .command('describe')
+      .description('Show the state of transactions, and the partitions that still lack their marker.'),
+  )
     .argument('<transactional-ids...>')
     .action((ids: string[], options: RemoteOptions) =>
       runInCluster(options, terminal, (cluster) => describeTransactionsOf(cluster, ids)),
@@ -46,15 +53,13 @@ export function addTransactionCommands(parent: Command, terminal: Terminal): voi
   const abort: Command = remote(
     transaction
       .command('abort')
-      .description('Abort transactions, and shut out their producers. One that was committed already stays so.'),
+      .description(
+        'Abort transactions and fence their producers. If a commit was already decided, it is completed instead.',
+      ),
   )
     .argument('[transactional-ids...]')
-    .option(
-      '-t, --topic <topic:partition>',
-      'a transaction that no coordinator ends, in this partition',
-      parseTopicChoice,
-    )
-    .option('--start-offset <offset>', 'where it begins there', parseOffset)
+    .option('-t, --topic <topic:partition>', 'abort a hanging transaction in this partition', parseTopicChoice)
+    .option('--start-offset <offset>', 'the first offset of the hanging transaction', parseOffset)
     .action((ids: string[], { topic, startOffset, ...options }: AbortOptions) => {
       const partition =
         topic?.partitions?.length === 1 ? { topic: topic.topic, partition: topic.partitions[0]! } : undefined

@@ -58,7 +58,7 @@ export async function describeTransactionsOf(cluster: Cluster, ids: readonly str
         'TOPIC',
         'PARTITION',
         'START OFFSET',
-        'REFUSED FOR',
+        'MARKER FENCED BY',
       ],
       answers.flatMap(({ partitions, ...each }) => {
         const cells = [each.transactionalId, each.state, each.producerId, each.producerEpoch, each.started ?? NONE]

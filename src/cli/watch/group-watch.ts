@@ -56,7 +56,7 @@ function linesOf(lags: readonly Lag[], linesMax: number, isAllKnown: boolean): s
   const left = lags.length - shown.length
   const behind = isAllKnown
     ? `${total} records behind`
-    : `the whole lag is ${UNKNOWN}${total > 0 ? `, and at least ${total} records` : ''}`
+    : `the total lag is ${UNKNOWN}${total > 0 ? `, and at least ${total} records` : ''}`
   return [
     ...table(TITLES, shown.map(rowOf)).split('\n'),
     `${behind}${left > 0 ? `; ${left} partitions with less lag are not shown` : ''}`,

@@ -45,9 +45,9 @@ async function send<Answer>(path: string, options: RequestInit): Promise<Answer>
     response = await fetch(path, { ...options, headers, credentials: 'omit' })
   } catch (error) {
     if (options.signal?.aborted) throw error
-    throw new AskError(0, 'The broker does not answer.')
+    throw new AskError(0, 'The broker does not respond.')
   }
-  const answer = await response.json().catch(() => ({ error: `The broker answered with ${response.status}.` }))
+  const answer = await response.json().catch(() => ({ error: `The broker responded with status ${response.status}.` }))
   if (!response.ok) throw new AskError(response.status, (answer as Refused).error)
   return answer as Answer
 }

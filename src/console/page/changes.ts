@@ -11,8 +11,8 @@ export function createTopic(onDone: () => void): void {
     title: 'Create a topic',
     fields: [
       { name: 'topic', words: 'Name', isRequired: true },
-      { name: 'partitions', words: "Partitions, or the broker's default", type: 'number' },
-      { name: 'replicas', words: "Replicas, or the broker's default", type: 'number' },
+      { name: 'partitions', words: "Partitions (empty: the broker's default)", type: 'number' },
+      { name: 'replicas', words: "Replication factor (empty: the broker's default)", type: 'number' },
     ],
     doIt: 'Create',
     async onDone({ topic = '', partitions, replicas }) {
@@ -25,8 +25,8 @@ export function createTopic(onDone: () => void): void {
 export function deleteTopic(topic: string): void {
   openDialog({
     title: `Delete ${topic}?`,
-    words: 'All of its messages are deleted, for good.',
-    fields: [{ name: 'typed', words: 'Its name, to be sure', isRequired: true }],
+    words: 'All of its messages are deleted permanently.',
+    fields: [{ name: 'typed', words: 'Type its name to confirm', isRequired: true }],
     doIt: 'Delete',
     isDangerous: true,
     async onDone({ typed }) {
@@ -40,7 +40,7 @@ export function deleteTopic(topic: string): void {
 export function alterConfig(topic: string, { name, value, source }: ConfigRow, onDone: () => void): void {
   openDialog({
     title: name,
-    words: source === 'topic' ? 'Nothing written: back to the default.' : `It is ${value ?? ''} by default.`,
+    words: source === 'topic' ? 'Leave it empty to restore the default.' : `The default is ${value ?? ''}.`,
     fields: [{ name: 'value', words: 'Value', value: value ?? '' }],
     doIt: 'Alter',
     async onDone({ value: given }) {
@@ -53,12 +53,12 @@ export function alterConfig(topic: string, { name, value, source }: ConfigRow, o
 export function resetOffsets(group: string, topics: readonly string[]): void {
   openDialog({
     title: 'Reset offsets',
-    words: 'The group reads on from there. It must have no members meanwhile.',
+    words: 'This sets the committed offsets of the group, which must have no members.',
     fields: [
       { name: 'topic', words: 'Topic', choices: topics },
-      { name: 'partition', words: 'Partition, or all', type: 'number' },
+      { name: 'partition', words: 'Partition (empty: all)', type: 'number' },
       { name: 'to', words: 'To', choices: ['oldest', 'newest', 'offset'] },
-      { name: 'position', words: 'Offset, if one is chosen', type: 'number' },
+      { name: 'position', words: 'Offset (only with "offset")', type: 'number' },
     ],
     doIt: 'Reset',
     isDangerous: true,

@@ -75,8 +75,8 @@ tokenButton.addEventListener('click', () => {
     return
   }
   openDialog({
-    title: 'The token',
-    words: 'The value of millrace.http.token. This tab forgets it when it is closed.',
+    title: 'Authentication',
+    words: 'Enter the value of millrace.http.token. It is kept until this tab is closed.',
     fields: [{ name: 'token', words: 'Token', type: 'password', isRequired: true }],
     doIt: 'Use it',
     async onDone({ token = '' }) {
@@ -87,7 +87,7 @@ tokenButton.addEventListener('click', () => {
       })
       if (!mayChange) {
         keepToken(null)
-        throw new AskError(401, 'This is not the token.')
+        throw new AskError(401, 'Authentication failed: the token is wrong.')
       }
       show()
     },

@@ -35,7 +35,7 @@ export function showGroup(place: Place): void {
   )
   keepLooking(place, LOOK_MS, async () => {
     const group = await ask<GroupAnswer>('group', { group: name }, signal).catch((error) => {
-      fill(state, element('p', { class: 'ill' }, 'The lag is unknown. What is shown below is from before.'))
+      fill(state, element('p', { class: 'ill' }, 'The lag is unknown. The values below are out of date.'))
       throw error
     })
     if (signal.aborted) return
@@ -45,14 +45,14 @@ export function showGroup(place: Place): void {
     fill(state, element('p', { class: 'quiet' }, parts.join(' · ')), problemList(group.problems))
     const { timesMs } = samples
     lag.draw({
-      ...{ title: 'Lag', timesMs, format: rounded },
+      ...{ title: 'Consumer lag', timesMs, format: rounded },
       lines: [{ name: 'records', valueAt: (sample) => samples.at(sample)?.lag ?? null }],
     })
     rates.draw({
       ...{ title: 'Records', timesMs, format: (value) => `${rounded(value)}/s` },
       lines: [
-        { name: 'written', valueAt: (sample) => samples.rateAt(sample, ({ written }) => written) },
-        { name: 'read', valueAt: (sample) => samples.rateAt(sample, ({ committed }) => committed) },
+        { name: 'produced', valueAt: (sample) => samples.rateAt(sample, ({ written }) => written) },
+        { name: 'committed', valueAt: (sample) => samples.rateAt(sample, ({ committed }) => committed) },
       ],
     })
     drawOffsets(offsets, group)
@@ -83,14 +83,19 @@ function drawOffsets(section: HTMLElement, { offsets, offsetCount }: GroupAnswer
       [
         { title: 'Topic', cell: ({ topic }) => element('a', { href: linkTo('topic', { name: topic }) }, topic) },
         { title: 'Partition', isNumber: true, cell: ({ partition }) => partition },
-        { title: 'Read up to', isNumber: true, isMinor: true, cell: ({ currentOffset }) => count(currentOffset) },
-        { title: 'End', isNumber: true, isMinor: true, cell: ({ logEndOffset }) => count(logEndOffset, UNKNOWN) },
+        { title: 'Committed offset', isNumber: true, isMinor: true, cell: ({ currentOffset }) => count(currentOffset) },
+        {
+          title: 'End offset',
+          isNumber: true,
+          isMinor: true,
+          cell: ({ logEndOffset }) => count(logEndOffset, UNKNOWN),
+        },
         {
           title: 'Lag',
           isNumber: true,
           cell: ({ lag, logEndOffset }) => (logEndOffset === null ? UNKNOWN : count(lag)),
         },
-        { title: 'Client', isMinor: true, cell: ({ clientId }) => clientId ?? NONE },
+        { title: 'Client ID', isMinor: true, cell: ({ clientId }) => clientId ?? NONE },
       ],
       offsets,
     ),
@@ -103,15 +108,15 @@ function drawMembers(section: HTMLElement, { members, memberCount }: GroupAnswer
     section,
     element('h2', {}, left > 0 ? `Members: the first ${count(members.length)}` : 'Members'),
     members.length === 0
-      ? element('p', { class: 'quiet' }, 'Nobody reads for this group.')
+      ? element('p', { class: 'quiet' }, 'The group has no members.')
       : table(
           'Members',
           [
-            { title: 'Client', cell: ({ clientId }) => clientId },
+            { title: 'Client ID', cell: ({ clientId }) => clientId },
             { title: 'Host', cell: ({ host }) => host },
             { title: 'Partitions', isNumber: true, cell: ({ partitions }) => count(partitions) },
-            { title: 'Instance', isMinor: true, cell: ({ instanceId }) => instanceId ?? NONE },
-            { title: 'Member', isMinor: true, cell: ({ memberId }) => memberId },
+            { title: 'Instance ID', isMinor: true, cell: ({ instanceId }) => instanceId ?? NONE },
+            { title: 'Member ID', isMinor: true, cell: ({ memberId }) => memberId },
           ],
           members,
         ),

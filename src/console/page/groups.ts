@@ -25,7 +25,7 @@ export function showGroups(place: Place): void {
       { title: 'State', sort: 'state', cell: ({ state }) => state },
       { title: 'Members', isNumber: true, cell: ({ members }) => count(members, UNKNOWN) },
       { title: 'Topics', isNumber: true, isMinor: true, cell: ({ topics }) => count(topics, UNKNOWN) },
-      { title: 'Lag', isNumber: true, cell: ({ lag, isLagUnknown }) => (isLagUnknown ? UNKNOWN : count(lag)) },
+      { title: 'Consumer lag', isNumber: true, cell: ({ lag, isLagUnknown }) => (isLagUnknown ? UNKNOWN : count(lag)) },
     ],
   })
   fill(main, element('h1', {}, 'Groups'), element('div', { class: 'tools' }, list.search), list.element)

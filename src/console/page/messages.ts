@@ -190,7 +190,7 @@ function whole({ key, value, headers, headerCount, timestampMs }: Message): HTML
     element('dd', {}, timestampMs === null ? NONE : new Date(timestampMs).toISOString()),
     ...part('Key', key),
     ...headers.flatMap((header) => part(`Header ${header.name}`, header.value)),
-    ...(left > 0 ? [element('dt', {}, `${plural(left, 'header')} more`)] : []),
+    ...(left > 0 ? [element('dt', {}, plural(left, 'more header'))] : []),
     ...part('Value', value),
   )
 }

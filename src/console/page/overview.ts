@@ -34,10 +34,10 @@ export function showOverview(place: Place): void {
       fill(state, element('h1', { class: 'ill' }, 'The state is unknown'), problemList([cause]))
       fill(nodes)
     }
-    const late = setTimeout(drawUnknown, ANSWER_MS_MAX, `Node ${access.nodeId} does not answer.`)
+    const late = setTimeout(drawUnknown, ANSWER_MS_MAX, `Node ${access.nodeId} does not respond.`)
     const [status, load] = await Promise.all([ask<Status>('status', {}, signal), ask<Load>('load', {}, signal)])
       .catch((error: Error) => {
-        drawUnknown(`Node ${access.nodeId} could not be asked.`)
+        drawUnknown(`The request to node ${access.nodeId} failed.`)
         throw error
       })
       .finally(() => clearTimeout(late))
@@ -64,8 +64,8 @@ function drawState(section: HTMLElement, status: Status, load: Load): void {
       fact('Topics', count(topics)),
       fact('Partitions', count(partitionCount)),
       fact('Brokers', count(brokers.length)),
-      fact('Connections here', count(load.connections)),
-      ...(moving === 0 ? [] : [fact('Moving partitions', count(moving, UNKNOWN))]),
+      fact('Connections to this node', count(load.connections)),
+      ...(moving === 0 ? [] : [fact('Reassignments', count(moving, UNKNOWN))]),
     ),
     ...(lackingCount === 0 ? [] : lackingTable(lacking, lackingCount)),
   )
@@ -73,7 +73,7 @@ function drawState(section: HTMLElement, status: Status, load: Load): void {
 
 function lackingTable(lacking: readonly LackingPartition[], lackingCount: number): HTMLElement[] {
   const left = lackingCount - lacking.length
-  const words = `${plural(lackingCount, 'partition')} lacking something`
+  const words = plural(lackingCount, 'offline or under-replicated partition')
   const shown = table(
     words,
     [
@@ -85,8 +85,8 @@ function lackingTable(lacking: readonly LackingPartition[], lackingCount: number
       { title: 'State', cell: ({ state }) => element('span', { class: 'ill' }, state) },
       { title: 'Leader', isNumber: true, cell: ({ leader }) => leader ?? 'none' },
       { title: 'Replicas', cell: ({ replicas }) => replicas.join(', ') },
-      { title: 'In sync', cell: ({ inSync }) => inSync.join(', ') },
-      { title: 'Why', cell: ({ reasons = [] }) => reasons.join('; ') },
+      { title: 'ISR', cell: ({ inSync }) => inSync.join(', ') },
+      { title: 'Reason', cell: ({ reasons = [] }) => reasons.join('; ') },
     ],
     lacking,
   )
@@ -104,15 +104,15 @@ function drawPlots(plots: Readonly<Record<'traffic' | 'records' | 'produces' | '
     title: 'Traffic',
     timesMs,
     lines: [
-      { name: 'written', valueAt: rate(({ writtenBytes }) => writtenBytes) },
-      { name: 'read', valueAt: rate(({ readBytes }) => readBytes) },
+      { name: 'produced', valueAt: rate(({ writtenBytes }) => writtenBytes) },
+      { name: 'fetched', valueAt: rate(({ readBytes }) => readBytes) },
     ],
     format: (value) => `${bytes(value)}/s`,
   })
   plots.records.draw({
     title: 'Records',
     timesMs,
-    lines: [{ name: 'written', valueAt: rate(({ writtenRecords }) => writtenRecords) }],
+    lines: [{ name: 'produced', valueAt: rate(({ writtenRecords }) => writtenRecords) }],
     format: (value) => `${rounded(value)}/s`,
   })
   const latency = (title: string, countsOf: (load: Load) => readonly number[]) => ({
@@ -124,8 +124,8 @@ function drawPlots(plots: Readonly<Record<'traffic' | 'records' | 'produces' | '
     ],
     format: milliseconds,
   })
-  plots.produces.draw(latency('Produce requests', ({ produces }) => produces))
-  plots.syncs.draw(latency('Syncs of the disk', ({ syncs }) => syncs))
+  plots.produces.draw(latency('Produce latency', ({ produces }) => produces))
+  plots.syncs.draw(latency('fsync latency', ({ syncs }) => syncs))
 }
 
 function drawNodes(section: HTMLElement, { quorum, brokers, nodes }: Status): void {
@@ -143,7 +143,7 @@ function drawNodes(section: HTMLElement, { quorum, brokers, nodes }: Status): vo
         { title: 'State', cell: ({ state }) => element('span', { class: state === 'serves' ? null : 'ill' }, state) },
         { title: 'Address', cell: ({ node }) => brokerOf(node)?.address ?? NONE },
         { title: 'Rack', isMinor: true, cell: ({ node }) => brokerOf(node)?.rack ?? NONE },
-        { title: 'Metadata behind', isNumber: true, isMinor: true, cell: ({ behind }) => count(behind, UNKNOWN) },
+        { title: 'Metadata lag', isNumber: true, isMinor: true, cell: ({ behind }) => count(behind, UNKNOWN) },
       ],
       nodes,
     ),

@@ -50,12 +50,12 @@ async function showPartitions(place: Place, section: HTMLElement, topic: string,
           },
           { title: 'Replicas', cell: ({ replicas }) => nodes(replicas) },
           {
-            title: 'In sync',
+            title: 'ISR',
             cell: ({ replicas, inSync }) =>
               element('span', { class: inSync.length < replicas.length ? 'ill' : null }, nodes(inSync)),
           },
           {
-            title: 'First offset',
+            title: 'Start offset',
             isNumber: true,
             isMinor: true,
             cell: ({ beginOffset }) => count(beginOffset, UNKNOWN),
@@ -87,7 +87,7 @@ async function showConfigs(place: Place, section: HTMLElement, topic: string): P
             title: 'Value',
             cell: ({ value, source }) => element('span', { class: source === 'topic' ? 'own' : 'quiet' }, value ?? ''),
           },
-          { title: 'From', isMinor: true, cell: ({ source }) => source },
+          { title: 'Source', isMinor: true, cell: ({ source }) => source },
           ...(mayChange
             ? [
                 {

@@ -26,10 +26,16 @@ export function showTopics(place: Place): void {
         cell: ({ topic }) => element('a', { href: linkTo('topic', { name: topic }) }, topic),
       },
       { title: 'Partitions', sort: 'partitions', isNumber: true, cell: ({ partitions }) => count(partitions) },
-      { title: 'Replicas', sort: 'replicas', isNumber: true, isMinor: true, cell: ({ replicas }) => count(replicas) },
+      {
+        title: 'Replication factor',
+        sort: 'replicas',
+        isNumber: true,
+        isMinor: true,
+        cell: ({ replicas }) => count(replicas),
+      },
       { title: 'Size', sort: 'bytes', isNumber: true, cell: (row) => bytes(row.bytes, UNKNOWN) },
       {
-        title: 'Lacking',
+        title: 'Under-replicated',
         sort: 'lacking',
         isNumber: true,
         isMinor: true,
@@ -42,7 +48,7 @@ export function showTopics(place: Place): void {
   fill(
     main,
     element('h1', {}, 'Topics'),
-    element('div', { class: 'tools' }, list.search, element('label', {}, internal, ' Internal ones too'), create),
+    element('div', { class: 'tools' }, list.search, element('label', {}, internal, ' Show internal topics'), create),
     list.element,
   )
 }

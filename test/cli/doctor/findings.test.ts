@@ -33,7 +33,7 @@ test('a well tuned machine needs nothing', () => {
 
 test('each trouble is named, with what mends it', () => {
   expect(wrong({ descriptorsMax: 1024 })).toEqual(['descriptors bad: up to 1,024'])
-  expect(wrong({ isClockSynced: false })).toEqual(['time of day bad: on its own'])
+  expect(wrong({ isClockSynced: false })).toEqual(['time of day bad: not synchronized'])
   expect(wrong({ clockSource: 'hpet', swappiness: 60 })).toEqual([
     'clock source slow: hpet',
     'swapping slow: swappiness 60',
@@ -54,5 +54,5 @@ test('directories that lose records, or are slow, or refuse them', () => {
 })
 
 test('what can not be seen is no trouble', () => {
-  expect(wrong({ isClockSynced: null })).toEqual(['time of day unknown: not to be seen here'])
+  expect(wrong({ isClockSynced: null })).toEqual(['time of day unknown: cannot be determined here'])
 })

@@ -67,17 +67,17 @@ describe('JSON', () => {
 
   test.each([
     ['{"value":"a","value":"b"}', "a record has 'value' twice"],
-    ['{"Value":"a"}', "'Value' is no part of a record"],
-    ['{"value":"a","headers":[{"key":"a","vlaue":"b"}]}', "'vlaue' is no part of a header"],
-    ['{"value":"a","headers":[{"key":{"base64":"/w=="}}]}', "a header's 'key' is no text"],
+    ['{"Value":"a"}', "'Value' is not a field of a record"],
+    ['{"value":"a","headers":[{"key":"a","vlaue":"b"}]}', "'vlaue' is not a field of a header"],
+    ['{"value":"a","headers":[{"key":{"base64":"/w=="}}]}', "a header's 'key' is not a string"],
     ['{"value":"\\ud800"}', 'half of a surrogate pair'],
-    ['{"value":{"base64":"QUJDR"}}', 'cut short'],
-    ['{"value":{"base64":"QU JD"}}', 'no base64'],
-    ['{"value":"a","timestamp":9007199254740993}', "'timestamp' is no number"],
-    ['{"value":"a","partition":"1"}', "'partition' is no number"],
+    ['{"value":{"base64":"QUJDR"}}', 'is truncated'],
+    ['{"value":{"base64":"QU JD"}}', 'not valid base64'],
+    ['{"value":"a","timestamp":9007199254740993}', "'timestamp' is not a number"],
+    ['{"value":"a","partition":"1"}', "'partition' is not a partition number"],
     ['{"value":"a"}{"value":"b"}', 'the end of the line is expected at byte 14'],
     ['{"value":"a', `'"' is expected before the line ends`],
-    ['[{"value":"a"}]', 'it is no JSON object'],
+    ['[{"value":"a"}]', 'it is not a JSON object'],
   ])('%s is refused', (line, words) => expect(() => read(line)).toThrow(words))
 
   test('other encodings, and depth, are refused', () => {

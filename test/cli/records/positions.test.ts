@@ -34,7 +34,7 @@ test('the records before a damaged batch are shown, and it is not', () => {
   })
   expect(() => readBatches(damaged, [])).toThrow('its checksum is wrong')
   damaged.writeInt32BE(-12, 8)
-  expect(() => readBatches(damaged, [])).toThrow('0 is no length of a batch')
+  expect(() => readBatches(damaged, [])).toThrow('0 is not a valid batch length')
 })
 
 test("a header's name that is not UTF-8 keeps its bytes, and a time beyond all dates its number", () => {
@@ -62,12 +62,12 @@ const bounds = (logStart: number, end: number, start = 0) => ({
 
 test.each<[Origin, number, number | null, string[]]>([
   ['from', 15, 15, []],
-  ['from', 4, 10, ['offsets 4 to 9 are deleted: going on at 10']],
+  ['from', 4, 10, ['offsets 4 to 9 are deleted: resuming at 10']],
   ['from', 25, null, ['it ends at offset 20: waiting for offset 25']],
   ['added', 20, 10, []],
   [{ committed: 20 }, 10, 20, []],
-  [{ committed: 7 }, 20, 10, ['offsets 7 to 9 are deleted: going on at 10']],
-  [{ committed: 30 }, 10, 10, ['the committed offset 30 is past the end, 20: going on at 10']],
+  [{ committed: 7 }, 20, 10, ['offsets 7 to 9 are deleted: resuming at 10']],
+  [{ committed: 30 }, 10, 10, ['the committed offset 30 is past the end, 20: resuming at 10']],
 ])('in offsets 10 to 19, %j with --from %i may commit %s', (origin, start, committable, said) => {
   const { position, notices } = located(origin, start)
   expect([position.committable, notices]).toEqual([committable, said])
@@ -81,7 +81,7 @@ test('records that go while they are read are named, and an end that is gone is 
   position.truncate(15, 2)
   expect([position.offset, position.lastEpoch, position.isDone]).toEqual([15, 2, true])
   expect(notices).toEqual([
-    'offsets 10 to 11 are deleted: going on at 12',
-    'the log was truncated to offset 15, after it was read up to 18: going on there',
+    'offsets 10 to 11 are deleted: resuming at 12',
+    'the log was truncated to offset 15, after it was read up to 18: resuming there',
   ])
 })

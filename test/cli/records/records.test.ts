@@ -54,7 +54,7 @@ test('keys decide the partition, as with Kafka, and a line without one is refuse
   await millrace('topic create orders --partitions 3')
   const input = ['a:1\nb:2\na:3\nnothing\nc:4\n']
   expect(await millrace('produce orders --key-separator :', { input })).toEqual([
-    ...['exit 1', 'orders: 3 records written', "! millrace: line 4: it has no ':' behind a key"],
+    ...['exit 1', 'orders: 3 records written', "! millrace: line 4: it has no ':' after a key"],
   ])
   const [exit, ...records] = await millrace('consume orders --until-end --show partition,key')
   expect(exit).toBe('exit 0')
@@ -91,7 +91,7 @@ test('a topic is copied by JSON, whatever its records hold', async () => {
     lines.map((line) => JSON.parse(line)),
   )
   expect(await millrace('produce copy --json', { input: ['{"key":"k"}\n'] })).toEqual([
-    ...['exit 1', 'copy: 0 records written', "! millrace: line 1: it has no 'value'; null is one"],
+    ...['exit 1', 'copy: 0 records written', "! millrace: line 1: it has no 'value'; use null for a tombstone"],
   ])
 })
 
@@ -119,13 +119,13 @@ test('a group goes on where it was, and its members share the partitions', async
 test('what is not there, or too long, is said by name', async () => {
   expect(await millrace('consume numbers:0,7')).toEqual(['exit 1', '! millrace: numbers has no partition 7'])
   expect((await millrace('produce long', { input: ['x'.repeat(2_000_000)] })).at(-1)).toMatch(
-    /^! millrace: long takes no record of 2\d{6} bytes: its max.message.bytes is the limit \(MESSAGE_TOO_LARGE\)$/,
+    /^! millrace: long rejects a record of 2\d{6} bytes: it exceeds max.message.bytes \(MESSAGE_TOO_LARGE\)$/,
   )
   expect(await millrace('consume nothing --until-end')).toEqual([
     ...['exit 1', '! millrace: there is no topic nothing (UNKNOWN_TOPIC_OR_PARTITION)'],
   ])
   expect(await run('produce numbers', '127.0.0.1:1')).toEqual([
-    ...['exit 1', '! millrace: cannot connect to 127.0.0.1:1: nobody listens there'],
+    ...['exit 1', '! millrace: cannot connect to 127.0.0.1:1: connection refused'],
   ])
 })
 
