@@ -1,10 +1,13 @@
-// The settings that may change while brokers run: in a file like any other, and then by Kafka's tools. Pure data.
+// Lists the dynamic settings: those that Kafka's tools may change while brokers run. Pure data.
 import { KAFKA_KEYS } from './kafka-keys.ts'
 import { replicationRates } from './replication-rates.ts'
 import { topicConfigs } from './topic-configs.ts'
 import type { KeyFacts } from './values.ts'
 
-/** By name. They do no more than give topics a default, but for the rates of replication and the expiration of producers. */
+/**
+ * The dynamic settings by name. All are topic defaults, except for the replication throttles and the expiration of
+ * producer ids.
+ */
 export const changeableDefaults: ReadonlyMap<string, KeyFacts> = new Map<string, KeyFacts>([
   ...[...topicConfigs.values()].flatMap(({ synonyms }) =>
     synonyms.flatMap(({ name }) => {

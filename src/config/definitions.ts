@@ -1,4 +1,4 @@
-// What millrace acts on: Kafka's settings by Kafka's names, and its own, which begin with `millrace.`.
+// Defines the settings that millrace acts on: Kafka's by Kafka's names, and its own, which begin with `millrace.`.
 //
 // Pure data. Kafka's facts (type, bounds, default) come from kafka-keys.ts; a default stands here only where ours differs.
 import { KAFKA_KEYS } from './kafka-keys.ts'

@@ -1,6 +1,7 @@
-// The broker's settings as DescribeConfigs answers them.
+// Describes the broker's settings for DescribeConfigs.
 //
-// Pure. Values are texts, as Kafka's are. Only defaults of topics can be altered while the broker runs.
+// Pure. Values are texts, as Kafka's are. Only the settings in changeable-defaults.ts can be altered while the broker
+// runs.
 import { changeableDefaults } from './changeable-defaults.ts'
 import type { SettingName } from './definitions.ts'
 import { DEFINITIONS } from './definitions.ts'
@@ -12,7 +13,7 @@ import type { KeyFacts, ValueType } from './values.ts'
 
 export interface DescribedSetting {
   readonly name: string
-  /** Null: not set and without a default, or not to be shown. */
+  /** The value is null if the setting is sensitive, or is unset and has no default. */
   readonly value: string | null
   readonly type: ValueType
   readonly isDefault: boolean
@@ -21,7 +22,7 @@ export interface DescribedSetting {
   readonly documentation: string
 }
 
-/** What follows from other settings, or from the machine, where it is not given: told as it is in force. */
+/** Unless they are set, these follow from other settings or from the machine. Their effective values are reported. */
 const RESOLVED: ReadonlySet<string> = new Set<SettingName>([
   'millrace.shards',
   'millrace.arena.bytes',
@@ -32,7 +33,7 @@ const RESOLVED: ReadonlySet<string> = new Set<SettingName>([
   'transaction.state.log.min.isr',
 ])
 
-/** Kafka's settings that do no more than give topics a default. */
+/** These settings of Kafka only give topics a default. */
 const TOPIC_DEFAULTS = [...topicConfigs.values()].flatMap(({ synonyms, documentation }) =>
   synonyms.flatMap(({ name }) => {
     if (DEFINITIONS.has(name)) return []
@@ -63,7 +64,7 @@ export function describeSettings(settings: Settings): DescribedSetting[] {
 }
 
 function valueInForce(settings: Settings, name: string): string | undefined {
-  // One setting with two names: whichever is written counts for both.
+  // These are two names of one setting, so whichever is set counts for both.
   if (name === 'node.id' || name === 'broker.id') return String(settings['node.id'])
   return RESOLVED.has(name) ? String(settings[name as SettingName]) : undefined
 }

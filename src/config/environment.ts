@@ -1,7 +1,7 @@
-// Settings from environment variables, by the rule of Apache Kafka's container image: KAFKA_LOG_RETENTION_MS is
+// Reads settings from environment variables, by the rule of Apache Kafka's container image: KAFKA_LOG_RETENTION_MS is
 // log.retention.ms.
 //
-// The command reads them. A broker in somebody else's process does not, for its variables are that program's.
+// Only the command reads them. An embedded broker does not, since the variables belong to its host program.
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { DEFINITIONS } from './definitions.ts'
@@ -10,18 +10,18 @@ import { topicConfigs } from './topic-configs.ts'
 
 export type Environment = Readonly<Record<string, string | undefined>>
 
-/** Variables for the JVM and its logs. */
-const OF_JAVA = /^KAFKA_(VERSION|HOME|(\w+_)?OPTS|JMX_\w+|(TOOLS_)?LOG4J_\w+)$/
+/** These variables configure the JVM and its logging. */
+const JAVA_VARIABLE = /^KAFKA_(VERSION|HOME|(\w+_)?OPTS|JMX_\w+|(TOOLS_)?LOG4J_\w+)$/
 
-/** Settings that say the same by several names. Whoever gives one of them has decided. */
-const SAME: readonly (readonly string[])[] = [
+/** Each group has synonyms of one setting. If one of them is set, variables for the others are ignored. */
+const SYNONYMS: readonly (readonly string[])[] = [
   ['log.dirs', 'log.dir'],
   ['node.id', 'broker.id'],
   ['inter.broker.listener.name', 'security.inter.broker.protocol'],
   ...Array.from(topicConfigs.values(), ({ synonyms }) => synonyms.map(({ name }) => name)),
 ]
 
-/** Adds what `given`, the file and the options, leaves open. */
+/** Adds the variables that the file and the options, which are in `given`, do not override. */
 export function addEnvironment(
   given: Map<string, Given>,
   environment: Environment,
@@ -29,7 +29,7 @@ export function addEnvironment(
   notes: string[],
 ): void {
   const added = readEnvironment(environment, warnings).filter((entry) => {
-    const names = SAME.find((group) => group.includes(entry.key)) ?? [entry.key]
+    const names = SYNONYMS.find((group) => group.includes(entry.key)) ?? [entry.key]
     const stronger = names.map((name) => given.get(name)).find((other) => other !== undefined)
     if (stronger !== undefined) warnings.push(`${quote(entry)} is overruled by ${quote(stronger)}`)
     return stronger === undefined && !isDataElsewhere(entry, warnings)
@@ -47,7 +47,7 @@ export function addEnvironment(
 function readEnvironment(environment: Environment, warnings: string[]): Given[] {
   return Object.entries(environment).flatMap(([source, text = '']) => {
     const [, name] = /^KAFKA_(?:CFG_)?(\w+)$/.exec(source) ?? []
-    if (name === undefined || OF_JAVA.test(source)) return []
+    if (name === undefined || JAVA_VARIABLE.test(source)) return []
     const key = keyOf(name)
     if (text.trim() === '' && key !== 'log.cleanup.policy') return []
     if (factsOf(key) !== undefined) return [{ key, text, source }]
@@ -66,12 +66,14 @@ function variableOf(key: string): string {
   return `KAFKA_${key.replaceAll('.', '_').toUpperCase()}`
 }
 
-/** As the image does it: a container is reached by addresses that are not its own. */
+/**
+ * The listeners bind every interface, as in the image, since a container is reached by addresses that are not its own.
+ */
 function listenersFor({ text, source }: Given): Given {
   return { key: 'listeners', text: text.replace(/:\/\/[^,]*:/g, '://0.0.0.0:'), source }
 }
 
-/** Earlier versions did not read the variable, and had their records in the default directory. There they stay. */
+/** Earlier versions ignored the variable, and kept their data in the default directory. That directory stays in use. */
 function isDataElsewhere(entry: Given, warnings: string[]): boolean {
   if (entry.key !== 'log.dirs' && entry.key !== 'log.dir') return false
   const hasData = (directory: string) => existsSync(resolve(directory.trim(), 'meta.properties'))

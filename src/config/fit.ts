@@ -1,23 +1,23 @@
-// How many shards there are and how much memory they may take, where the operator does not say: as many as there are cores for,
-// and as much as the process may use.
+// Chooses the number of shards and their memory, unless they are set, from the cores and the memory that the process
+// may use.
 //
-// Pure. Under load a shard fills its arena; what it takes beside that was measured.
+// Pure. Under load a shard fills its arena. Its memory besides the arena was measured.
 import type { Machine } from '../lib/machine.ts'
 import { DEFINITIONS, type Values } from './definitions.ts'
 import { arenaBytesFor, LIMITS } from './limits.ts'
-import type { Report } from './resolve.ts'
+import type { Report } from './report.ts'
 
 /**
- * For the kernel's threads, the disks' and the control thread's. On two cores one shard serves more than two do, for a
- * quarter less CPU.
+ * One core is left for the kernel's threads, the disk threads and the control thread. On two cores one shard serves
+ * more than two do, for a quarter less CPU.
  */
 const CORES_LEFT = 1
 const MIB = 2 ** 20
-/** An idle process was seen to take 54 MB, and 18 MB more for each shard. */
+/** An idle process was measured at 54 MB, plus 18 MB for each shard. */
 const PROCESS_BYTES = 64 * MIB
 const SHARD_BYTES = 32 * MIB
 
-/** Limits of what a shard keeps for clients, as parts of the shard's share of memory. */
+/** These limits of a shard default to at most these fractions of its share of the memory. */
 const PARTS = {
   'millrace.shard.request.bytes.max': 1 / 2,
   'millrace.shard.group.bytes.max': 1 / 4,
@@ -28,35 +28,35 @@ type Fitted = Pick<Values, keyof typeof PARTS | 'millrace.arena.bytes' | 'socket
   'millrace.shards': number
 }
 
-/** `journalBytes`: of each shard, whose arena is not smaller. */
+/** `journalBytes` is the journal size of each shard. A shard's arena is never smaller. */
 export function fitToMachine(values: Values, journalBytes: number, machine: Machine, report: Report): Fitted {
-  const isOpen = (key: keyof Values) => !report.isGiven(key)
+  const isUnset = (key: keyof Values) => !report.isGiven(key)
   const requestBytes = values['socket.request.max.bytes']
-  const arenaGiven = isOpen('millrace.arena.bytes') ? null : values['millrace.arena.bytes']
+  const arenaGiven = isUnset('millrace.arena.bytes') ? null : values['millrace.arena.bytes']
   const arenaWanted = arenaGiven ?? Math.max(values['millrace.arena.bytes'], arenaBytesFor(requestBytes, journalBytes))
   const shards = values['millrace.shards'] ?? shardsWithin(machine, arenaWanted)
   const threads = Math.max(shards, (values['log.dirs'] ?? values['log.dir']).length)
 
   const { memoryBytes = Number.POSITIVE_INFINITY } = machine
   const memoryEach = (memoryBytes - PROCESS_BYTES) / threads
-  const arenaLeast = arenaBytesFor(isOpen('socket.request.max.bytes') ? 0 : requestBytes, journalBytes)
+  const arenaLeast = arenaBytesFor(isUnset('socket.request.max.bytes') ? 0 : requestBytes, journalBytes)
   const arenaFitting = Math.floor((memoryEach - SHARD_BYTES) / LIMITS.arenaBlockBytes) * LIMITS.arenaBlockBytes
   const arenaMax = Math.min(arenaWanted, DEFINITIONS.get('millrace.arena.bytes')!.max!)
   const arenaBytes = arenaGiven ?? Math.min(Math.max(arenaLeast, arenaFitting), arenaMax)
-  const isSmaller = arenaGiven === null && isOpen('socket.request.max.bytes')
+  const isSmaller = arenaGiven === null && isUnset('socket.request.max.bytes')
 
-  const words = `${count(threads, 'shard')} with ${megabytes(arenaBytes)} each for requests and recent batches`
+  const summary = `${count(threads, 'shard')} with ${megabytes(arenaBytes)} each for requests and recent batches`
   const bytesMax = PROCESS_BYTES + threads * (SHARD_BYTES + arenaBytes)
   if (bytesMax > memoryBytes) {
     report.warn(
-      `${words} may need ${megabytes(bytesMax)}, and the process may use ${megabytes(memoryBytes)}: under load the ` +
+      `${summary} may need ${megabytes(bytesMax)}, and the process may use ${megabytes(memoryBytes)}: under load the ` +
         'kernel may end it. Fewer millrace.shards or smaller millrace.arena.bytes need less',
     )
   }
-  report.note(`${words}: the process may use ${allowed(machine)}`)
+  report.note(`${summary}: the process may use ${allowed(machine)}`)
 
   const partOf = (key: keyof typeof PARTS) =>
-    isOpen(key) ? Math.min(values[key], Math.max(MIB, Math.floor(memoryEach * PARTS[key]))) : values[key]
+    isUnset(key) ? Math.min(values[key], Math.max(MIB, Math.floor(memoryEach * PARTS[key]))) : values[key]
   return {
     'millrace.shards': shards,
     'millrace.arena.bytes': arenaBytes,
@@ -67,7 +67,7 @@ export function fitToMachine(values: Values, journalBytes: number, machine: Mach
   }
 }
 
-/** One at least. */
+/** Returns at least 1. */
 function shardsWithin(machine: Machine, arenaBytes: number): number {
   const { coreCount, memoryBytes = Number.POSITIVE_INFINITY, descriptors = Number.POSITIVE_INFINITY } = machine
   const byMemory = (memoryBytes - PROCESS_BYTES) / (SHARD_BYTES + arenaBytes)

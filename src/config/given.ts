@@ -1,4 +1,4 @@
-// A setting as somebody wrote it, and how it is shown in messages.
+// Holds a setting as it was written, and quotes it for messages.
 //
 // Pure.
 import { DEFINITIONS } from './definitions.ts'
@@ -15,10 +15,10 @@ export interface Given {
 
 export const KNOWN_NAMES = new KnownNames([...DEFINITIONS.keys(), ...Object.keys(KAFKA_KEYS)])
 
-/** The longest text that is shown of a key or a value. */
+/** A message shows at most this many characters of a key or a value. */
 const SHOWN_MAX = 200
 
-/** One line, without secrets. */
+/** Quotes a setting on one line, and hides secrets. */
 export function quote({ key, text, source }: Given): string {
   const type = factsOf(key)?.type
   const isSecret = type === undefined ? /password|secret|credential|token|jaas/i.test(key) : type === 'PASSWORD'

@@ -4,7 +4,7 @@
 // docs/settings.md shows this list.
 
 export interface HarmlessSettings {
-  /** A name that ends with `*` stands for all that begin so. */
+  /** A name that ends with `*` matches every name with that prefix. */
   readonly names: readonly string[]
   readonly reason: string
 }

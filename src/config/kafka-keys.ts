@@ -1,7 +1,7 @@
-// The broker settings that Apache Kafka 4.3.1 knows: facts read from its KafkaConfig.configDef, no more than that.
+// Lists the broker settings of Apache Kafka 4.3.1, with the facts from its KafkaConfig.configDef.
 //
-// Pure data. What millrace acts on, and with which default of its own, is in definitions.ts. `default: null` is Kafka's
-// null or a value it demands; `update` is how Kafka itself changes the value at run time (absent: only by a restart).
+// Pure data. definitions.ts has the settings that millrace acts on, with its own defaults. `default: null` is Kafka's
+// null, or a required value. `update` says how Kafka changes the value at run time; without it, only a restart does.
 import type { KeyFacts } from './values.ts'
 
 export const KAFKA_KEYS = {

@@ -1,135 +1,169 @@
-// The bounds of every queue, table and budget that are no setting of the operator's, and how they hang together.
+// Defines the bounds of every queue, table and budget that has no setting, and the relations between them.
 //
-// Constant. What a client or a peer can make the broker hold is bounded here or by a setting; the relations are checked
-// at start, so that no combination of settings starts a broker that wedges later.
+// Whatever a client or another broker can make this one hold is bounded here or by a setting. The relations are checked
+// at the start, so that no combination of settings starts a broker that deadlocks later.
 import { assert } from '../lib/assert.ts'
-import type { Settings } from './settings.ts'
 
 const KIB = 1024
 const MIB = 1024 * KIB
 
-/** With up to so many threads, rings have their full length. */
+/** With up to this many threads, rings have their full length. */
 const THREADS_USUAL = 17
 
 export const LIMITS = {
-  /** Bytes of an arena block: what a receive fills; a longer frame gets a run of blocks. */
+  /** The size of an arena block, which one receive fills. A longer frame gets several contiguous blocks. */
   arenaBlockBytes: MIB,
-  /** What decoding one request may make: a decoder charges count × size before it allocates. */
+  /** The memory that decoding one request may allocate. A decoder charges count × size before it allocates. */
   requestDecodeBytesMax: 32 * MIB,
-  /** The same for the first request of a connection, of which nothing is known: a fetch of 50,000 partitions has room. */
+  /** The same limit for a connection's first request, whose sender is unknown. A fetch of 50,000 partitions fits. */
   firstRequestDecodeBytesMax: 8 * MIB,
-  /** A first request that is longer must be of an API that is served before it gets memory. */
+  /** A longer first request gets memory only if its API is supported. */
   firstFrameBytesMax: 64 * KIB,
-  /** What a request in flight takes at least. */
+  /** The minimum that a request in flight is charged. */
   requestBytesMin: KIB,
-  /** What a shard's arena keeps at most for records that other brokers send it to follow. */
+  /** The most that a shard's arena reserves for records that it fetches as a follower. */
   replicationBytesMax: 32 * MIB,
-  /** How long a request that no block can hold waits for memory. */
+  /** The longest wait for memory of a request that is larger than a block. */
   longRequestWaitMsMax: 10_000,
-  /** While memory is short: how long a client may read nothing of answers that hold some. */
+  /** While memory is short, a client that reads nothing of its responses for this long is evicted. */
   slowReaderMs: 1000,
-  /** Rows of one flush that may be for that. */
+  /** The rows of one flush that evictions may take. */
   evictionsMax: 256,
-  /** How long a fetch waits at most, whatever it asks for: till then it keeps its connection's other requests waiting. */
+  /** The longest wait of a fetch, whatever it requests, since it holds up its connection's other responses. */
   fetchWaitMsMax: 60_000,
-  /** How long a fetch by newer metadata than ours waits until we have it. */
+  /** The longest wait of a fetch for metadata that its client already has. */
   newerMetadataWaitMsMax: 500,
-  /** How long a batch waits for its log to be led here. Producers pause as long after a refusal. */
+  /**
+   * The longest wait of a batch for this broker to become its leader. A producer's backoff after an error is as long.
+   */
   electionWaitMsMax: 100,
-  /** How long who asks for the end of a log waits for a sync, be the disk full or slow. */
+  /** The longest wait of a ListOffsets for an fsync, when the disk is full or slow. */
   commitWaitMsMax: 1000,
-  /** What the partitions of a shard's fetch sessions take. */
+  /** The memory for the partitions of a shard's fetch sessions. */
   fetchSessionBytesMax: 128 * MIB,
-  /** Calls that a shard keeps for the next requests. */
+  /** The number of calls that a shard pools for later requests. */
   callsKeptMax: 4096,
-  /** What such calls keep of the requests that they served, Produce and Fetch each. */
+  /** The memory that pooled calls may keep, for Produce and for Fetch each. */
   callBytesKeptMax: 64 * MIB,
-  /** Addresses that have connections at a time. */
+  /** The number of client addresses that have connections at one time. */
   addressesMax: 65536,
-  /** Rows of the reactor's tables: what one tick can bring and send. */
+  /** The rows of the reactor's tables, which bound what one tick receives and sends. */
   reactorEventRowsMax: 65536,
   reactorSendRowsMax: 16384,
-  /** Connections of one shard. */
+  /** The connections of one shard. */
   shardConnectionsMax: 65536,
-  /** Slots of the ring between two threads; powers of two. See `ringSlotsWithin`. */
+  /** The slots of the ring between two threads, as powers of two. See `ringSlotsWithin`. */
   ringSlots: 4096,
   ringSlotsMin: 256,
-  /** The part of a ring that requests under way may take: their answers and cancels fit beside the peer's. */
+  /**
+   * Requests in flight take at most 1/n of a ring, so that their responses and cancels fit beside those of the other
+   * side.
+   */
   ringCreditShare: 4,
-  /** Segment files that a shard keeps open, if descriptors allow it. */
+  /** The segment files that a shard keeps open, if there are enough file descriptors. */
   segmentFilesOpenMax: 1024,
   segmentFilesOpenMin: 16,
-  /** Sockets of ours, epoll, journals, indexes, Node's own: what is open beside segments and connections. */
+  /**
+   * The file descriptors for all but segments and client connections: listeners, epoll, journals, indexes, and Node's.
+   */
   processDescriptors: 128,
   shardDescriptors: 64,
-  /** Known topics whose names are recognised without decoding them anew. */
+  /** The number of topic names that are recognized without decoding them again. */
   internedNamesMax: 131072,
-  /** Batches in memory that make a partition drain to its segment. */
+  /** A partition with this many bytes in memory is drained to its segment. */
   drainBytes: MIB,
-  /** A log that is being read keeps so many of its newest bytes in memory: as much as a consumer fetches by default. */
+  /**
+   * A log that is being read keeps this many of its newest bytes in memory, which is a consumer's default fetch size.
+   */
   followedBytes: MIB,
-  /** A reader counts until so many bytes of its log were written to segments after its last fetch. */
+  /** A reader counts as active until this many bytes of its log were written to segments after its last fetch. */
   readerBytes: 64 * MIB,
-  /** A shorter write to a segment goes through the page cache, where it joins the next ones. A longer one is written in pieces. */
+  /**
+   * A shorter write to a segment goes through the page cache, where it joins the next ones. A longer one bypasses it,
+   * in pieces.
+   */
   uncachedBytesMin: 128 * KIB,
   uncachedPieceBytes: 2 * MIB,
-  /** The index files of an active segment may lack the entries of so many of its synced bytes. */
+  /** The index files of an active segment may lack the entries for this many of its fsynced bytes. */
   unindexedBytes: 512 * KIB,
-  /** A shard syncs and checkpoints after so much was written straight to segments, or so long: a start walks no more. */
+  /**
+   * A shard checkpoints after this many bytes were written straight to segments, or after this time. That bounds the
+   * scan at a start.
+   */
   directCheckpointBytes: 256 * MIB,
   /**
-   * The same for topics of `millrace.durability=os`. Their producers wait longer while the disk is busy, so a burst stays in the page cache.
-   * After a kill the start syncs what was not: at 400 MB/s that takes five seconds.
+   * The same limit for topics with `millrace.durability=os`. It is larger, so that a burst stays in the page cache and
+   * does not delay producers. After a kill, the start fsyncs these bytes, which takes five seconds at 400 MB/s.
    */
   cachedCheckpointBytes: 2048 * MIB,
   directCheckpointMs: 60_000,
-  /** So many partitions may move to another shard before the load is measured again. As many begin together on one shard. */
+  /**
+   * This many partitions may move to another shard before the load is measured again. As many start together on one
+   * shard.
+   */
   partitionsMovedMax: 64,
-  /** Partitions of groups that metrics show the lag of: two series each. */
+  /** The number of group partitions whose lag the metrics show, with two series each. */
   groupLagsMax: 2048,
-  /** Partitions that metrics show the offsets of: three series each. */
+  /** The number of partitions whose offsets the metrics show, with three series each. */
   partitionOffsetsMax: 1024,
-  /** A journal has so many files until it grows, and the batches in memory never span more. So many are kept free for what comes. */
+  /**
+   * A journal has this many files until it grows, and the batches in memory never span more. Some are kept free for new
+   * writes.
+   */
   journalFiles: 4,
   journalFilesFree: 2,
-  /** Unless it is set, a journal may grow to so many times its size. */
+  /** Unless its size is set, a journal may grow to this many times its size. */
   journalGrowthMax: 8,
-  /** A busy journal grows by so much for each segment that a checkpoint syncs. A start replays up to as much for each. */
+  /**
+   * A busy journal grows by this much for each segment that a checkpoint fsyncs. A start replays up to as much for
+   * each.
+   */
   journalBytesASegment: 128 * KIB,
-  /** A log with more in memory is drained when a journal file is cleared; one with less may be carried forward. */
+  /** When a journal file is cleared, a log with more in memory is drained. One with less may be carried forward. */
   stragglerBytesMax: 64 * KIB,
-  /** Carried bytes of one group: what an append waits for beside it. */
+  /** The carried bytes in one journal write, which bound the delay for the appends beside them. */
   carryGroupBytes: 256 * KIB,
-  /** So often a log is carried; then it is drained, so many of them a checkpoint, that nothing is carried for ever. */
+  /**
+   * A log is drained after it was carried this often, so that nothing is carried for ever. A checkpoint drains a
+   * bounded number of those.
+   */
   carriesMax: 16,
   agedDrainsMax: 256,
-  /** Logs that one checkpoint carries and drains to clear a journal file; what is left is the next one's. */
+  /**
+   * The logs that one checkpoint carries and drains to clear a journal file. The rest is left to the next checkpoint.
+   */
   checkpointCarriesMax: 8192,
   checkpointDrainsMax: 512,
-  /** Segments that are not synced: so many have a checkpoint begin. */
+  /** A checkpoint begins when this many segments are not fsynced. */
   checkpointSegmentsMax: 1024,
-  /** A compressed batch whose records take more, uncompressed, is opened by another thread than the shard's. */
+  /** A compressed batch whose uncompressed records are larger is decompressed off the shard's thread. */
   openedHereBytesMax: 16 * KIB,
-  /** What the records of a compressed batch may come to where the broker opens it itself. */
+  /** The largest uncompressed size of a batch that the broker decompresses. */
   openedBatchBytesMax: 128 * MIB,
-  /** Jobs under way for appends that are opened first, batches of one, and what one brings back before it stops. */
+  /** The bounds of recompression: jobs in flight, batches in a job, and the output after which a job returns. */
   recodingJobsMax: 2,
   recodingBatchesMax: 256,
   recodedBytesMax: 4 * MIB,
-  /** Checks of transactions that no batch waits for: they keep later batches behind one that was refused for now. */
+  /** The number of idle transaction verifications, which keep later batches behind one that got a retriable error. */
   transactionChecksRestingMax: 10_000,
-  /** Threads of a shard that sync segments side by side. */
+  /** The threads of a shard that fsync segments in parallel. */
   segmentSyncThreads: 4,
-  /** Rows of a checkpoint are encoded and written in pieces of this. */
+  /** The rows of a checkpoint are encoded and written in pieces of this size. */
   checkpointPieceBytes: 64 * KIB,
-  /** What a journal group takes beside its batches at most: header and one entry. */
+  /** The most that a journal write takes besides its batches: its header and one entry. */
   journalGroupOverheadBytes: 112,
-  /** Writes and syncs under way in one disk queue. */
+  /** The writes and fsyncs in flight in one disk queue. */
   diskTicketsMax: 64,
 } as const
 
-/** Asserts that the constants fit each other; answers with what is wrong with settings that don't fit them. */
-export function assertLimits(settings: Settings): string[] {
+type LimitedSetting =
+  | 'millrace.arena.bytes'
+  | 'millrace.journal.bytes'
+  | 'socket.request.max.bytes'
+  | 'message.max.bytes'
+
+/** Asserts that the constants fit each other. Returns the problems of settings that don't fit them. */
+export function assertLimits(settings: Readonly<Record<LimitedSetting, number>>): string[] {
   assert((LIMITS.ringSlots & (LIMITS.ringSlots - 1)) === 0, 'ring slots are a power of two')
   assert(LIMITS.ringCreditShare >= 4, 'requests, answers and cancels of both sides fit a ring')
   assert(LIMITS.firstFrameBytesMax < LIMITS.arenaBlockBytes, 'a first frame fits a block')
@@ -175,28 +209,31 @@ export function journalFileBytes(journalBytes: number): number {
   return journalBytes / LIMITS.journalFiles
 }
 
-/** Two groups fit a file. */
+/** Two journal writes fit into a file. */
 export function journalGroupBytesMax(journalBytes: number): number {
   return journalFileBytes(journalBytes) / 2
 }
 
-/** The longest batch that goes by way of such a journal. A topic that takes longer ones goes past it: see storage/write/direct-writes.ts. */
+/**
+ * Returns the longest batch that such a journal takes. A topic that allows longer ones bypasses it: see
+ * storage/write/direct-writes.ts.
+ */
 export function journalBatchBytesMax(journalBytes: number): number {
   return journalGroupBytesMax(journalBytes) - LIMITS.journalGroupOverheadBytes
 }
 
-/** The least journal that takes such a batch. */
+/** Returns the smallest journal that takes such a batch. */
 export function journalBytesFor(batchBytes: number): number {
   const bytes = 2 * LIMITS.journalFiles * (batchBytes + LIMITS.journalGroupOverheadBytes)
   return roundUp(bytes, LIMITS.journalFiles * LIMITS.arenaBlockBytes)
 }
 
-/** The least arena that takes such a request beside others, and a file of such a journal. */
+/** Returns the smallest arena that holds such a request beside others, and a file of such a journal. */
 export function arenaBytesFor(requestBytes: number, journalBytes: number): number {
   return roundUp(Math.max(2 * requestBytes, journalBytes), LIMITS.arenaBlockBytes)
 }
 
-/** What an arena keeps for records that other brokers send. An answer with half of it leaves room for the next one. */
+/** Returns the arena's reserve for fetched records. A response takes half of it, which leaves room for the next one. */
 export function replicationBytes(arenaBytes: number): number {
   return roundUp(Math.min(arenaBytes / 8, LIMITS.replicationBytesMax), LIMITS.arenaBlockBytes)
 }
@@ -212,13 +249,16 @@ export function ringSlotsWithin(threads: number): number {
   return slots
 }
 
-/** Segment files that each shard keeps open: half of the descriptors that are left is for them, the other for connections. */
+/**
+ * Returns how many segment files each shard keeps open. They get half of the spare file descriptors, and connections
+ * the other half.
+ */
 export function segmentFilesWithin(descriptors: number, shards: number): number {
   const share = Math.floor(descriptorsLeft(descriptors, shards) / 2 / shards)
   return Math.min(Math.max(share, LIMITS.segmentFilesOpenMin), LIMITS.segmentFilesOpenMax)
 }
 
-/** With very few descriptors a quarter, since segments are opened when they are needed. */
+/** Connections get at least a quarter of the file descriptors, since segments can be closed and opened on demand. */
 export function connectionsWithin(descriptors: number, shards: number): number {
   const left = descriptorsLeft(descriptors, shards) - shards * segmentFilesWithin(descriptors, shards)
   return Math.max(left, Math.floor(descriptors / 4))
@@ -228,24 +268,24 @@ function descriptorsLeft(descriptors: number, shards: number): number {
   return descriptors - LIMITS.processDescriptors - shards * LIMITS.shardDescriptors
 }
 
-/** Deltas of a checkpoint may weigh as much as their base, or this, before a new base is written. */
+/** The deltas of a checkpoint may grow to the size of their base, or to this, before a new base is written. */
 export function checkpointDeltaBytes(journalBytes: number): number {
   return journalBytes / 256
 }
 
 /**
- * Room that is kept on the disk of the log directory: the journals of all shards may have to go on to segments, and that
- * takes checkpoints, indexes and directories.
+ * Returns the disk space that is reserved in a log directory. The journals of all shards may have to be drained to
+ * segments, which also takes checkpoints, indexes and directories.
  */
 export function diskReserveBytes(journalBytes: number, shards: number): number {
   return (journalBytes * shards * 5) / 4
 }
 
-/** What is carried forward into the journal's head so that one of its files can be written again. */
+/** The bounds on what is carried forward to the journal's head, so that one of its files can be reused. */
 export interface CarryBounds {
-  /** For one file: a quarter of it, so that carrying never fills what it frees. */
+  /** The limit for one file is a quarter of it, so that carrying never fills what it frees. */
   bytesMax: number
-  /** In one group, and so of one log. */
+  /** The limit for one journal write, and therefore for one log. */
   groupBytesMax: number
   logBytesMax: number
 }
@@ -256,9 +296,8 @@ export function carryBounds(journalBytes: number): CarryBounds {
   return { bytesMax, groupBytesMax, logBytesMax: Math.min(LIMITS.stragglerBytesMax, groupBytesMax) }
 }
 
-/** When batches go from memory to their segment, and how. */
+/** The bounds that decide when and how batches are drained from memory to their segment. See `LIMITS`. */
 export interface DrainBounds {
-  /** A log with so much in memory is drained. */
   drainBytes: number
   followedBytes: number
   readerBytes: number
@@ -266,7 +305,7 @@ export interface DrainBounds {
   unindexedBytes: number
 }
 
-/** A small journal has all of them smaller. */
+/** A small journal scales all bounds down. */
 export function drainBounds(journalBytes: number): DrainBounds {
   return {
     drainBytes: Math.min(LIMITS.drainBytes, journalBytes / 8),
@@ -277,13 +316,13 @@ export function drainBounds(journalBytes: number): DrainBounds {
   }
 }
 
-/** How a durable log is written that bypasses the journal: see storage/write/journal-bypass.ts. */
+/** The bounds for a durable log that bypasses the journal: see storage/write/journal-bypass.ts. */
 export interface StreamBounds {
-  /** Written and not synced, of one log: then it is synced though nobody waits for it. */
+  /** A log with this many unsynced bytes is fsynced, even if no producer waits for it. */
   pausedBytesMax: number
-  /** The same: then its writes wait. */
+  /** With this many unsynced bytes, a log's writes wait. */
   unsyncedBytesMax: number
-  /** Synced, of one log, until the journal is told. */
+  /** After this many fsynced bytes of a log, a journal entry records its offset. */
   untoldBytesMax: number
 }
 

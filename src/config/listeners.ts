@@ -1,15 +1,16 @@
-// Listeners as Kafka writes them: NAME://host:port, IPv6 in brackets, an empty host for every interface.
+// Parses and formats listeners as Kafka writes them: NAME://host:port, IPv6 in brackets, and an empty host for every
+// interface.
 //
 // Pure. Names are upper case within millrace, whatever case they were written in, as in Kafka.
 
-/** How bytes travel on a listener. TLS and SASL are not there yet. */
+/** The security protocol of a listener. TLS and SASL are not supported yet. */
 export type SecurityProtocol = 'PLAINTEXT'
 
 export interface Endpoint {
   readonly name: string
-  /** A name or a numeric address without brackets. Empty: every interface. */
+  /** A host name, or an address without brackets. It is empty for every interface. */
   readonly host: string
-  /** 0: any free port. In an advertised listener 0 stands for the port that its listener was bound to. */
+  /** Port 0 binds any free port. In an advertised listener it stands for the port that was bound. */
   readonly port: number
 }
 
@@ -39,12 +40,12 @@ export function isLoopback(host: string): boolean {
   return /^127(\.[0-9]{1,3}){3}$/.test(host) || host === '::1' || host.toLowerCase() === 'localhost'
 }
 
-/** The addresses that mean every interface: good to listen on, useless to be told to clients. */
+/** Recognizes the addresses that mean every interface. They can be bound, but not advertised. */
 export function isWildcard(host: string): boolean {
   return host === '' || host === '0.0.0.0' || /^[0:]+$/.test(host)
 }
 
-/** Two listeners may share a port number only if one is on an IPv4 and the other on an IPv6 address; 0 is no number. */
+/** Two listeners may share a port only if one is on an IPv4 and the other on an IPv6 address. Port 0 never clashes. */
 export function clash(one: Endpoint, other: Endpoint): boolean {
   if (one.port !== other.port || one.port === 0) return false
   const isPair = (a: string, b: string) => /^[0-9.]+$/.test(a) && b.includes(':')

@@ -1,4 +1,4 @@
-// Which key was meant: the nearest known name to one that is not known.
+// Suggests the nearest known name for an unknown key.
 //
 // Pure. A settings file may have thousands of keys that are not known, so most names are ruled out without a comparison.
 
@@ -18,8 +18,9 @@ export class KnownNames {
   }
 
   /**
-   * The known name that `key` is most likely a slip of, or undefined if none is near. Near is: the same but for case and
-   * for `_` or `-` in place of dots; a topic's name of a broker's setting (`log.` left out); or a few typing errors.
+   * Returns the known name that `key` is most likely a typo of, or undefined if none is near. A name is near if it
+   * differs only in case and in `_` or `-` for dots, if it is the topic's form of a broker setting (without `log.`), or
+   * if a few edits lead to it.
    */
   likelyMeant(key: string): string | undefined {
     const written = plain(key)
@@ -27,15 +28,15 @@ export class KnownNames {
     if (same !== undefined) return same
     const letters = lettersOf(written)
     let nearest: string | undefined
-    let least = slipsAllowed(written) + 1
+    let least = editsAllowed(written) + 1
     for (const known of this.#names) {
       if (Math.abs(known.plain.length - written.length) >= least) continue
-      // A slip takes away one letter at most, and brings one.
+      // One edit removes at most one letter, and adds at most one.
       if (bitCount(known.letters ^ letters) > 2 * (least - 1)) continue
-      const slips = editDistance(written, known.plain, least - 1)
-      if (slips < least) {
+      const edits = editDistance(written, known.plain, least - 1)
+      if (edits < least) {
         nearest = known.name
-        least = slips
+        least = edits
       }
     }
     return nearest
@@ -46,11 +47,11 @@ function plain(name: string): string {
   return name.trim().toLowerCase().replace(/[_-]/g, '.')
 }
 
-function slipsAllowed(name: string): number {
+function editsAllowed(name: string): number {
   return name.length < 8 ? 1 : name.length < 16 ? 2 : 3
 }
 
-/** A bit for each letter that occurs; what is no letter shares the bits that are left. */
+/** Returns a bit for each letter that occurs. Other characters share the remaining bits. */
 function lettersOf(name: string): number {
   let letters = 0
   for (let at = 0; at < name.length; at++) letters |= 1 << (name.charCodeAt(at) & 31)
@@ -63,7 +64,7 @@ function bitCount(bits: number): number {
   return count
 }
 
-/** The last three rows of the table below; known names are shorter. */
+/** These are the last three rows of the distance table. Known names are shorter than a row. */
 const ROWS: readonly [Uint8Array, Uint8Array, Uint8Array] = [
   new Uint8Array(256),
   new Uint8Array(256),
@@ -71,8 +72,9 @@ const ROWS: readonly [Uint8Array, Uint8Array, Uint8Array] = [
 ]
 
 /**
- * How many insertions, deletions, replacements and swaps of neighbours lead from one text to the other, or `most` + 1 if more
- * than `most` do. Only cells that far from the diagonal are looked at, and only as far as the texts are near.
+ * Counts the insertions, deletions, replacements and swaps of neighbours from one text to the other. Returns `most` + 1
+ * if there are more than `most`. It computes only the cells within `most` of the diagonal, and stops once the texts are
+ * too far apart.
  */
 export function editDistance(from: string, to: string, most: number): number {
   if (Math.abs(from.length - to.length) > most) return most + 1

@@ -1,15 +1,15 @@
-// Checks the arguments of the library's calls. An option that nobody reads would be lost without a word, and so would a record
-// under another name than `value`. So both are refused, with what is expected.
+// Validates the arguments of the library's calls. An unknown option would be ignored silently, and a record with a
+// misspelled `value` would lose its data. So both throw an error that says what is expected.
 import { KnownNames } from './names.ts'
 
 export type OptionKind = 'string' | 'number' | 'boolean' | 'object'
 
-/** The options of a call by name, each with what it may be; null if the call checks that. */
+/** The options of a call by name, each with its allowed types; null if the call checks that itself. */
 export type OptionKinds = Readonly<Record<string, readonly OptionKind[] | null>>
 
 /**
- * Throws a TypeError for what is no object, for an option that the call does not have, and for a value of another kind. An
- * undefined one is not given. `mayHaveOthers`: somebody adds options of their own, so only what looks like a slip is refused.
+ * Throws a TypeError for a non-object, an unknown option, or a value of another type. An undefined option counts as not
+ * given. With `mayHaveOthers` a third party adds options, so only likely typos are rejected.
  */
 export function checkOptions(call: string, given: unknown, kinds: OptionKinds, mayHaveOthers = false): void {
   const names = Object.keys(kinds)
@@ -31,8 +31,8 @@ export function checkOptions(call: string, given: unknown, kinds: OptionKinds, m
 }
 
 /**
- * Throws a TypeError for what is not `what`, an object with these fields, though it has no value. Without one it may delete what
- * its key stands for; so a slip in the name of `value` would, too.
+ * Validates an object without a value, and throws a TypeError unless it has only these fields. Such a record is a
+ * tombstone, so a typo in the name of `value` would delete its key.
  */
 export function checkValueless(what: string, given: unknown, fields: readonly string[]): void {
   const expected = `${what} is an object with ${fields.join(', ')}`
@@ -43,7 +43,7 @@ export function checkValueless(what: string, given: unknown, fields: readonly st
   }
 }
 
-/** An object with names, of whatever realm: neither bytes, a list or a map, nor a promise or a date, which have none. */
+/** Recognizes a plain object of any realm. Bytes, lists, maps, promises and dates are not. */
 function isNamed(value: unknown): value is object {
   if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value) || Symbol.iterator in value) return false
   for (const _ in value) return true

@@ -1,15 +1,18 @@
-// Java's .properties format, as java.util.Properties reads it: comments, three separators, continued lines, escapes.
+// Parses Java's .properties format as java.util.Properties does: comments, three separators, continued lines and
+// escapes.
 //
-// Pure. Pairs come in the order they stand, repeated keys included: which of them counts is the reader's decision.
+// Pure. Pairs are returned in the file's order, repeated keys included. The caller decides which of them counts.
 
 export interface Property {
   readonly key: string
   readonly value: string
-  /** Where its logical line starts, counted from 1. */
+  /** The number of the line on which it starts, counted from 1. */
   readonly line: number
 }
 
-/** Text that is no .properties file. Java has one such case: a `\u` without four hexadecimal digits after it. */
+/**
+ * The text is not a valid .properties file. Java knows one such case: a `\u` without four hexadecimal digits after it.
+ */
 export class PropertiesError extends Error {
   override name = 'PropertiesError'
   readonly line: number

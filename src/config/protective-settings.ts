@@ -1,11 +1,12 @@
-// Apache Kafka's settings that protect data in a way that millrace cannot: a node refuses to run with them, unless they are off.
+// Lists Apache Kafka's settings that protect data in a way that millrace cannot. A node refuses to run with them,
+// unless they are off.
 //
-// Pure. Each function returns the words that follow "key=value", or null if the value may be ignored.
+// Pure. Each function returns the error text that follows "key=value", or null if the value may be ignored.
 import { changeableDefaults } from './changeable-defaults.ts'
 import { factsOf, type Given, withoutListener } from './given.ts'
 import { canonicalText, parseValue } from './values.ts'
 
-/** By name, why a value other than Kafka's default is refused. */
+/** By name, the reason why any value but Kafka's default is rejected. */
 export const PROTECTIVE_SETTINGS: ReadonlyMap<string, string> = new Map([
   [
     'authorizer.class.name',
@@ -25,24 +26,28 @@ const CONNECTION_LIMITS = /^max\.connection(s|s\.per\.ip|s\.per\.ip\.overrides|\
 const VARIABLE = /\$\{[^}:]+:[^}]*\}/
 const UNRESOLVED = 'names a variable of config.providers, which millrace cannot resolve: write the value itself'
 
-/** Judges a setting of Kafka's that millrace does not act on, in a file, an option or the environment. */
+/** Validates a setting of Kafka's that millrace does not act on, from a file, an option or the environment. */
 export function ignoredSettingRefusal(key: string, text: string): string | null {
-  if (shutsOut(key, text)) return 'keeps clients out of one listener, and millrace has limits only for all listeners'
-  const words = PROTECTIVE_SETTINGS.get(key)
-  if (words === undefined) return null
+  if (blocksClients(key, text))
+    return 'keeps clients out of one listener, and millrace has limits only for all listeners'
+  const reason = PROTECTIVE_SETTINGS.get(key)
+  if (reason === undefined) return null
   const { type, default: byDefault } = factsOf(key)!
-  return canonicalText(text, type) === (byDefault ?? '') ? null : words
+  return canonicalText(text, type) === (byDefault ?? '') ? null : reason
 }
 
-/** Judges a setting that millrace acts on. Taken as it is written, `log.dirs=${env:DATA}` would begin an empty cluster. */
+/**
+ * Rejects a variable in a setting that millrace acts on. Taken literally, `log.dirs=${env:DATA}` would start an empty
+ * cluster.
+ */
 export function variableRefusal(text: string, given: ReadonlyMap<string, Given>): string | null {
   const hasProviders = (given.get('config.providers')?.text.trim() ?? '') !== ''
   return hasProviders && VARIABLE.test(text) ? UNRESOLVED : null
 }
 
 /**
- * Judges a setting of brokers that is stored in the metadata, or is about to be. Kafka lets it win over the file, and millrace does so
- * only for `changeableDefaults`. `inFile` is the node's own value.
+ * Validates a broker setting that is stored in the metadata, or is about to be. In Kafka it overrides the file, but in
+ * millrace only `changeableDefaults` do. `inFile` is the value in the node's file.
  */
 export function storedSettingRefusal(key: string, text: string, inFile: string | undefined): string | null {
   if (changeableDefaults.has(key)) return VARIABLE.test(text) ? UNRESOLVED : null
@@ -50,13 +55,13 @@ export function storedSettingRefusal(key: string, text: string, inFile: string |
   // Kafka ignores these too.
   if (facts?.update === undefined || 'problem' in parseValue(text, facts)) return null
   if (canonicalText(text, facts.type) === inFile) return null
-  const decidesAccess = key === 'listeners' || key === 'listener.security.protocol.map' || shutsOut(key, text)
+  const decidesAccess = key === 'listeners' || key === 'listener.security.protocol.map' || blocksClients(key, text)
   if (decidesAccess && key === withoutListener(key)) {
     return "decides who may connect, and millrace reads it only from a node's file, which does not say the same"
   }
   return ignoredSettingRefusal(key, text)
 }
 
-function shutsOut(key: string, text: string): boolean {
+function blocksClients(key: string, text: string): boolean {
   return CONNECTION_LIMITS.test(withoutListener(key)) && /(^|:)\s*\+?0+\s*(,|$)/.test(text)
 }

@@ -1,2 +1,2 @@
-/** Kafka's class that sends consumers to a replica in their rack: see api/replica-selector.ts. */
+/** This class of Kafka's sends consumers to a replica in their rack (KIP-392): see api/replica-selector.ts. */
 export const RACK_AWARE_SELECTOR = 'org.apache.kafka.common.replica.RackAwareReplicaSelector'

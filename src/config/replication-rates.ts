@@ -1,4 +1,5 @@
-// The settings that hold replication back. Only the metadata has them, because operators set them while a partition moves. Pure data.
+// Defines the replication throttles (KIP-73). They exist only as dynamic settings, since operators set them for a
+// reassignment. Pure data.
 import type { KeyFacts } from './values.ts'
 
 const facts: KeyFacts = { type: 'LONG', default: '9223372036854775807', min: 0, update: 'per-broker' }

@@ -1,11 +1,11 @@
-// The node's place in a cluster: its roles, and the controllers that it goes by. Kafka's rules.
+// Resolves a node's roles and its controller quorum, by Kafka's rules.
 //
 // Pure. A node that names no controller at all is a single node, and needs none of this.
 import { isNameOf } from '../lib/host-name.ts'
 import type { Machine } from '../lib/machine.ts'
 import type { Values } from './definitions.ts'
 import { formatEndpoint, isLoopback, isWildcard } from './listeners.ts'
-import type { Report } from './resolve.ts'
+import type { Report } from './report.ts'
 import { type ResolvedListeners, warnOfExposure } from './resolve-listeners.ts'
 
 export type ProcessRole = 'broker' | 'controller'
@@ -20,9 +20,9 @@ export interface StaticVoter extends Address {
 }
 
 export interface ClusterSettings {
-  /** From `controller.quorum.voters`. Empty: the metadata log says who votes. */
+  /** The voters of `controller.quorum.voters`. It is empty for a dynamic quorum. */
   readonly voters: readonly StaticVoter[]
-  /** From `controller.quorum.bootstrap.servers`: whom to ask for the leader. */
+  /** The servers of `controller.quorum.bootstrap.servers`, which are asked for the leader. */
   readonly bootstrap: readonly Address[]
   /** The node is a broker and the only controller that its settings name. It starts as a single node does, and brokers may join it. */
   readonly isSoleController: boolean
@@ -36,7 +36,7 @@ export function resolveRoles(values: Values, report: Report): readonly ProcessRo
   return roles
 }
 
-/** Returns null for a single node. `canServeOthers`: the caller can run a node that other nodes connect to. */
+/** Returns null for a single node. `canServeOthers` says that the caller can run a node that other nodes connect to. */
 export function resolveCluster(
   values: Values,
   nodeId: number,
@@ -48,8 +48,8 @@ export function resolveCluster(
 ): ClusterSettings | null {
   const voters = parseVoters(values, report)
   const bootstrap = parseServers(values, report)
-  const isOwn = (server: Address) => isOwnController(server, listeners, machine)
-  if (roles.length === 2 && voters.every(({ id }) => id === nodeId) && bootstrap.every(isOwn)) {
+  const isLocal = (server: Address) => isLocalController(server, listeners, machine)
+  if (roles.length === 2 && voters.every(({ id }) => id === nodeId) && bootstrap.every(isLocal)) {
     const isNamed = voters.length + bootstrap.length > 0
     if (isNamed && canServeOthers && listeners.controllers.length > 0) {
       requireHeartbeats(values, report)
@@ -62,7 +62,7 @@ export function resolveCluster(
     return null
   }
   requireControllers(values, voters, bootstrap, report)
-  requireOwnPlace(voters, nodeId, roles.includes('controller'), report)
+  requireMatchingRole(voters, nodeId, roles.includes('controller'), report)
   if (listeners.controllerNames.length === 0) {
     report.problem(
       'controller.listener.names',
@@ -102,14 +102,14 @@ function parseAddress(text: string): Address | undefined {
   return port === undefined ? undefined : { host: bracketed ?? host, port: Number(port) }
 }
 
-/** Only what is certain counts: hosts of one cluster have the same ports, and no name is looked up here. */
-function isOwnController({ host, port }: Address, listeners: ResolvedListeners, machine: Machine): boolean {
+/** Only a certain match counts, because the hosts of a cluster have the same ports, and no name is resolved here. */
+function isLocalController({ host, port }: Address, listeners: ResolvedListeners, machine: Machine): boolean {
   const advertised = listeners.advertised.filter(({ name }) => listeners.controllerNames.includes(name))
-  const isOwnHost = (own: string) =>
-    isSameHost(own, host) ||
-    (isWildcard(own) && (isLoopback(host) || isWildcard(host))) ||
-    (!isLoopback(own) && isNameOf(host, machine.hostName))
-  return [...listeners.controllers, ...advertised].some((own) => own.port === port && isOwnHost(own.host))
+  const isLocalHost = (local: string) =>
+    isSameHost(local, host) ||
+    (isWildcard(local) && (isLoopback(host) || isWildcard(host))) ||
+    (!isLoopback(local) && isNameOf(host, machine.hostName))
+  return [...listeners.controllers, ...advertised].some((local) => local.port === port && isLocalHost(local.host))
 }
 
 function isSameHost(a: string, b: string): boolean {
@@ -136,7 +136,7 @@ function requireControllers(
       'must not be set beside controller.quorum.voters: with the one the metadata log says who votes, with the other the settings do',
     )
   }
-  // What was written and can't be read is a problem already.
+  // A value that could not be parsed was reported already.
   if (values['controller.quorum.voters'].length + values['controller.quorum.bootstrap.servers'].length > 0) return
   report.problem(
     'process.roles',
@@ -144,31 +144,41 @@ function requireControllers(
   )
 }
 
-/** With static voters the settings say who is a controller, twice: here and in process.roles. */
-function requireOwnPlace(voters: readonly StaticVoter[], nodeId: number, isController: boolean, report: Report): void {
+/**
+ * With static voters, two settings say whether a node is a controller: the voters and process.roles. They must agree.
+ */
+function requireMatchingRole(
+  voters: readonly StaticVoter[],
+  nodeId: number,
+  isController: boolean,
+  report: Report,
+): void {
   if (voters.length === 0) return
   const isNamed = voters.some(({ id }) => id === nodeId)
   if (isController && !isNamed) {
-    report.problem('controller.quorum.voters', `does not name node.id=${nodeId}, which has the role of a controller`)
+    report.problem('controller.quorum.voters', `does not name node.id=${nodeId}, which has the controller role`)
   }
   if (!isController && isNamed) {
-    report.problem('controller.quorum.voters', `names node.id=${nodeId}, which has not the role of a controller`)
+    report.problem('controller.quorum.voters', `names node.id=${nodeId}, which does not have the controller role`)
   }
 }
 
-/** The other brokers would connect to themselves, and take what they find there for this broker. */
+/**
+ * Rejects a loopback address in a cluster of several hosts. The other brokers would connect to themselves, and take
+ * that for this broker.
+ */
 function requireReachable(
   controllers: readonly Address[],
   { advertised, interBrokerName }: ResolvedListeners,
   machine: Machine,
   report: Report,
 ): void {
-  const own = advertised.find(({ name }) => name === interBrokerName)
+  const local = advertised.find(({ name }) => name === interBrokerName)
   const elsewhere = controllers.find(({ host }) => !isLoopback(host) && !isNameOf(host, machine.hostName))
-  if (own === undefined || !isLoopback(own.host) || elsewhere === undefined) return
+  if (local === undefined || !isLoopback(local.host) || elsewhere === undefined) return
   report.problem(
     report.isGiven('advertised.listeners') ? 'advertised.listeners' : 'listeners',
-    `would tell the other nodes to connect to ${own.host}, which is each node itself, and ${elsewhere.host} is another ` +
+    `would tell the other nodes to connect to ${local.host}, which is each node itself, and ${elsewhere.host} is another ` +
       'host: set advertised.listeners to an address that the others can reach',
   )
 }
@@ -179,7 +189,7 @@ function requireHeartbeats(values: Values, report: Report): void {
   if (values['broker.session.timeout.ms'] <= intervalMs) {
     report.problem(
       'broker.session.timeout.ms',
-      `is not above broker.heartbeat.interval.ms=${intervalMs}: a broker would be given up between two heartbeats`,
+      `is not above broker.heartbeat.interval.ms=${intervalMs}: a broker would be fenced between two heartbeats`,
     )
   }
 }

@@ -1,13 +1,13 @@
-// The data directories: log.dirs, or else log.dir, and metadata.log.dir, as absolute paths.
+// Resolves log.dirs, or else log.dir, and metadata.log.dir to absolute paths.
 //
-// Looks whether directories are there, but only for names beyond ASCII.
+// It touches the disk only for names beyond ASCII, to see which spelling exists.
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import type { Values } from './definitions.ts'
-import type { Report } from './resolve.ts'
+import type { Report } from './report.ts'
 
 /** Quotation marks, `~` and `${…}` mean something to a shell; U+FFFD stands for what was typed in another encoding. */
-const LIKELY_SLIP = /^["'~]|\$\{|\uFFFD/
+const LIKELY_MISTAKE = /^["'~]|\$\{|\uFFFD/
 
 export function resolveDirectories(values: Values, report: Report): string[] {
   const key = values['log.dirs'] === null ? 'log.dir' : 'log.dirs'
@@ -25,11 +25,11 @@ export function resolveMetadataDirectory(values: Values, report: Report): string
 
 function resolveDirectory(name: string, key: string, report: Report): string {
   const directory = resolve(name)
-  if (LIKELY_SLIP.test(name)) report.warn(`${key} is taken as it is written: the data is in ${directory}`)
+  if (LIKELY_MISTAKE.test(name)) report.warn(`${key} is taken as it is written: the data is in ${directory}`)
   return directoryInUse(directory, key, report)
 }
 
-/** The directory by that name, or the one that was made for it when its accents were stored as other bytes. */
+/** Returns the directory of that name, or an existing one whose name has the same accents in another encoding. */
 function directoryInUse(directory: string, key: string, report: Report): string {
   if (/^[\0-\x7f]*$/.test(directory) || existsSync(directory)) return directory
   const used = otherSpellings(directory).find((name) => existsSync(name))

@@ -1,11 +1,12 @@
-// Listeners, what is advertised of them, and which of them are for controllers and for other brokers: Kafka's rules.
+// Resolves the listeners, the advertised listeners, and which of them are for controllers and for other brokers, by
+// Kafka's rules.
 //
 // Pure.
 import type { Machine } from '../lib/machine.ts'
 import type { Values } from './definitions.ts'
 import type { Endpoint, Listener, SecurityProtocol } from './listeners.ts'
 import { clash, formatEndpoint, isLoopback, isWildcard, parseEndpoint } from './listeners.ts'
-import type { Report } from './resolve.ts'
+import type { Report } from './report.ts'
 import type { ProcessRole } from './resolve-cluster.ts'
 
 export interface ResolvedListeners {
@@ -29,7 +30,7 @@ export function resolveListeners(
   const controllers = all.filter(({ name }) => controllerNames.includes(name))
   const brokers = all.filter(({ name }) => !controllerNames.includes(name))
 
-  requireOfRoles(all, controllerNames, roles, report)
+  requireListenersOfRoles(all, controllerNames, roles, report)
   for (const [index, listener] of all.entries()) {
     const other = all.slice(0, index).find((earlier) => clash(earlier, listener))
     if (other) report.problem('listeners', `gives ${other.name} and ${listener.name} the same port`)
@@ -48,8 +49,11 @@ export function resolveListeners(
   }
 }
 
-/** Each role has its listeners, and no other. A broker names the one of its controllers, and does not have it. */
-function requireOfRoles(
+/**
+ * A node has the listeners of its roles, and no others. A node that is only a broker names the controller listener, but
+ * does not open it.
+ */
+function requireListenersOfRoles(
   all: readonly Listener[],
   controllerNames: readonly string[],
   roles: readonly ProcessRole[],
@@ -136,7 +140,7 @@ function parseListeners(
   return listeners
 }
 
-/** What is not advertised of its own is advertised as it listens; where that is every interface, by the host's name. */
+/** By default a listener is advertised as it is bound. An empty host is advertised as the machine's name. */
 function resolveAdvertised(
   values: Values,
   listeners: readonly Listener[],

@@ -1,6 +1,8 @@
-// From single values to settings that agree: aliases, units and fallbacks, roles and quorum, directories, retention.
+// Resolves single values into consistent settings: aliases, units and fallbacks, roles and quorum, directories and
+// retention.
 //
-// Pure, but for the directories. Every disagreement is reported, not only the first.
+// It is pure, except for the directories. It reports every problem, not only the first.
+
 import type { Machine } from '../lib/machine.ts'
 import type { Values } from './definitions.ts'
 import { fitToMachine } from './fit.ts'
@@ -8,6 +10,7 @@ import { journalBytesFor, LIMITS } from './limits.ts'
 import type { Endpoint, Listener, SecurityProtocol } from './listeners.ts'
 import { isLoopback, parseEndpoint } from './listeners.ts'
 import { RACK_AWARE_SELECTOR } from './replica-selector.ts'
+import type { Report } from './report.ts'
 import { type ClusterSettings, type ProcessRole, resolveCluster, resolveRoles } from './resolve-cluster.ts'
 import { resolveDirectories, resolveMetadataDirectory } from './resolve-directories.ts'
 import { resolveListeners } from './resolve-listeners.ts'
@@ -19,12 +22,12 @@ export interface Resolved {
   readonly 'advertised.listeners': readonly Listener[]
   readonly 'listener.security.protocol.map': Readonly<Record<string, SecurityProtocol>>
   readonly 'inter.broker.listener.name': string
-  /** Absolute paths. */
+  /** The paths are absolute. */
   readonly 'log.dirs': readonly string[]
-  /** An absolute path. Null stands for the first of `log.dirs`. */
+  /** The path is absolute. Null stands for the first of `log.dirs`. */
   readonly 'metadata.log.dir': string | null
   readonly 'log.roll.ms': number
-  /** -1: for ever. */
+  /** -1 means for ever. */
   readonly 'log.retention.ms': number
   readonly 'millrace.shards': number
   readonly 'millrace.journal.bytes.max': number
@@ -33,18 +36,9 @@ export interface Resolved {
   readonly 'max.connections.per.ip.overrides': readonly { readonly host: string; readonly count: number }[]
 }
 
-export interface Report {
-  /** `key` is wrong, in the words that follow "key=value (source)". */
-  problem(key: keyof Values, words: string): void
-  warn(line: string): void
-  /** Says which value was chosen where the operator set none, and why. */
-  note(line: string): void
-  isGiven(key: keyof Values): boolean
-}
-
-/** What several settings come to together. */
+/** These values are derived from several settings. */
 export interface Derived {
-  /** Null: this is a single node, which no other can join. */
+  /** This is null for a single node, which no other can join. */
   readonly cluster: ClusterSettings | null
 }
 
@@ -106,12 +100,12 @@ export type ReplicaCount =
   | 'transaction.state.log.replication.factor'
   | 'transaction.state.log.min.isr'
 
-/** Kafka's default is for a cluster. */
+/** Kafka's default assumes a cluster, so a single node defaults to 1. */
 function replicasOf(key: ReplicaCount, values: Values, cluster: ClusterSettings | null, report: Report): number {
   return cluster === null && !report.isGiven(key) ? 1 : values[key]
 }
 
-/** Where the operator does not say, what fits the messages that may come: they are set for Kafka, which has neither. */
+/** Unless it is set, the journal grows to fit `message.max.bytes`, since settings written for Kafka name no journal. */
 function resolveJournalBytes(values: Values, report: Report): number {
   const bytes = values['millrace.journal.bytes']
   if (report.isGiven('millrace.journal.bytes')) return bytes
@@ -148,7 +142,7 @@ function resolveHttp(values: Values, report: Report): Resolved['millrace.http.li
   return { host, port }
 }
 
-/** It travels in a header. A short one could be guessed: nothing else slows down who tries. */
+/** The token is sent in an HTTP header. A short one could be guessed, since attempts are not throttled. */
 function resolveToken(values: Values, report: Report): string | null {
   const key = 'millrace.http.token'
   const token = values[key]
@@ -158,7 +152,7 @@ function resolveToken(values: Values, report: Report): string | null {
   return token
 }
 
-/** `host:count`, the host perhaps an IPv6 address, in brackets or not. */
+/** Parses a list of `host:count`. The host may be an IPv6 address, with or without brackets. */
 function resolveOverrides(values: Values, report: Report): { host: string; count: number }[] {
   const key = 'max.connections.per.ip.overrides'
   const entries = values[key].split(',').filter((entry) => entry.trim() !== '')

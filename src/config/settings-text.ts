@@ -1,6 +1,6 @@
-// From the bytes of a settings file to its text, in whichever encoding the file was saved.
+// Decodes the bytes of a settings file, in whichever encoding it was saved.
 //
-// Pure. Editors save UTF-8, some with a mark. Java reads ISO-8859-1. Windows PowerShell writes UTF-16.
+// Pure. Editors save UTF-8, some with a byte order mark. Java reads ISO-8859-1. Windows PowerShell writes UTF-16.
 import { isUtf8 } from 'node:buffer'
 import { PropertiesError } from './properties.ts'
 
@@ -18,11 +18,14 @@ export function decodeSettings(bytes: Buffer): SettingsText {
     const line = text.slice(0, zeroAt).split(/\r\n|\r|\n/).length
     throw new PropertiesError(line, 'has zero bytes, as in UTF-32 or where a part is UTF-16: save the file as UTF-8')
   }
-  // Where files were joined a mark stands before a later line.
+  // If files were concatenated, a byte order mark precedes a later line.
   return { text: text.replace(/^\uFEFF/gm, ''), latinLines }
 }
 
-/** Null if it is not UTF-16. Without a mark the first character tells: a settings file begins with ASCII. */
+/**
+ * Returns null if the bytes are not UTF-16. Without a byte order mark the first character tells, since a settings file
+ * begins with ASCII.
+ */
 function decodeUtf16(bytes: Buffer): SettingsText | null {
   if (bytes.length < 2) return null
   const [first, second] = bytes
@@ -34,7 +37,10 @@ function decodeUtf16(bytes: Buffer): SettingsText | null {
   return { text, latinLines: [] }
 }
 
-/** Line by line: files that several editors wrote have comments in one encoding and values in another. */
+/**
+ * Each line is decoded by itself, since a file that several editors wrote may have comments in one encoding and values
+ * in another.
+ */
 function decodeLines(bytes: Buffer): SettingsText {
   if (isUtf8(bytes)) return { text: bytes.toString(), latinLines: [] }
   const latinLines: number[] = []

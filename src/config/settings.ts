@@ -1,7 +1,8 @@
-// Settings: Kafka's names and ours, read from a .properties file and from overrides, checked, resolved and frozen.
+// Loads the settings from a .properties file, overrides and the environment. They are validated, resolved and frozen.
 //
-// Read once at start by the main thread; plain data, so that it can be posted to the shards. `settings['num.partitions']`
-// is a value of its type; settings that depend on each other are resolved (log.dirs from log.dir, log.roll.ms from hours).
+// The main thread reads them once, at the start. They are plain data, so that they can be posted to the shards.
+// `settings['num.partitions']` is a value of its type, and dependent settings are resolved (log.dirs from log.dir,
+// log.roll.ms from hours).
 import { type Machine, thisMachine } from '../lib/machine.ts'
 import type { Definition, SettingName, Values } from './definitions.ts'
 import { DEFINITIONS } from './definitions.ts'
@@ -10,7 +11,8 @@ import { factsOf, type Given, KNOWN_NAMES, quote } from './given.ts'
 import { assertLimits } from './limits.ts'
 import type { Listener } from './listeners.ts'
 import { ignoredSettingRefusal, variableRefusal } from './protective-settings.ts'
-import type { Derived, Report, Resolved } from './resolve.ts'
+import type { Report } from './report.ts'
+import type { Derived, Resolved } from './resolve.ts'
 import { resolveSettings } from './resolve.ts'
 import { readSettingsFile } from './settings-file.ts'
 import { topicConfigs } from './topic-configs.ts'
@@ -20,24 +22,24 @@ import { canonicalText, parseValue } from './values.ts'
 export type Settings = Omit<Values, keyof Resolved> &
   Resolved &
   Derived & {
-    /** The settings that were written, as they are understood; without secrets and names that neither Kafka nor we know. */
+    /** The settings that were written, in canonical form, without secrets and unknown names. */
     readonly given: Readonly<Record<string, string>>
   }
 
 export interface SettingsSources {
-  /** A .properties file, Kafka's server.properties as a rule. */
+  /** A .properties file, usually Kafka's server.properties. */
   readonly file?: string
-  /** `key=value` each; they win over the file, and a later one over an earlier one. */
+  /** Each is `key=value`. They override the file, and a later one overrides an earlier one. */
   readonly overrides: readonly string[]
-  /** `KAFKA_…` variables, for what neither file nor overrides say. */
+  /** The `KAFKA_…` variables, which the file and the overrides take precedence over. */
   readonly environment?: Environment
   /** The caller cannot serve other nodes, so a node that names only its own controller is a single node. */
   readonly isSingleNode?: boolean
 }
 
-/** What the operator wrote does not hold: one line for each thing that is wrong. */
+/** The settings are invalid. The message has one line for each problem. */
 export class SettingsError extends Error {
-  /** That of its class. */
+  /** The name of the error's class. */
   override name = 'SettingsError'
   /** Each is a sentence that names its setting. */
   readonly problems: readonly string[]
@@ -48,7 +50,7 @@ export class SettingsError extends Error {
   }
 }
 
-/** So many lines are said of what is wrong or ignored; of more, only how many there are. */
+/** At most this many problems or warnings are listed. The rest are only counted. */
 const LINES_MAX = 100
 
 export function loadSettings(
@@ -78,25 +80,25 @@ export function loadSettings(
     const unresolved = definition || TOPIC_DEFAULTS.has(entry.key) ? variableRefusal(entry.text, given) : null
     if (unresolved !== null) problems.push(`${quote(entry)} ${unresolved}`)
     else if (definition) take(entry, definition, written, problems)
-    else judgeOther(entry, problems, warnings, ignored)
+    else validateOther(entry, problems, warnings, ignored)
   }
   if (ignored.length > 0) warnings.push(`settings of Kafka that have no effect here: ${ignored.join(', ')}`)
 
   const report: Report = {
-    problem: (key, words) => problems.push(`${quote(given.get(key) ?? byDefault(key))} ${words}`),
+    problem: (key, reason) => problems.push(`${quote(given.get(key) ?? byDefault(key))} ${reason}`),
     warn: (line) => warningsOfWhole.push(line),
     note: (line) => notes.push(line),
     isGiven: (key) => given.has(key),
   }
-  // Values that did not parse have their default here, so that the rest is still judged.
+  // Values that did not parse have their default here, so that the rest is still validated.
   const resolved = resolveSettings(written as unknown as Values, machine, sources.isSingleNode !== true, report)
   const settings: Settings = { ...resolved, given: textsOf(Array.from(given.values(), ({ key, text }) => [key, text])) }
   problems.push(...assertLimits(settings))
-  if (problems.length > 0) throw new SettingsError(cut(problems))
-  return { settings: deepFreeze(settings), warnings: [...cut(warnings), ...cut(warningsOfWhole)], notes }
+  if (problems.length > 0) throw new SettingsError(limited(problems))
+  return { settings: deepFreeze(settings), warnings: [...limited(warnings), ...limited(warningsOfWhole)], notes }
 }
 
-/** Throws if the settings are of a cluster's node. `caller`: what can run none. */
+/** Throws if the settings describe a node of a cluster, which `caller` cannot run. */
 export function requireLoneNode({ cluster }: Settings, caller: string): void {
   if (cluster === null) return
   throw new SettingsError([
@@ -105,12 +107,12 @@ export function requireLoneNode({ cluster }: Settings, caller: string): void {
   ])
 }
 
-/** The listeners that clients and brokers connect to: all but the controllers' own. */
+/** Returns the listeners that clients and brokers connect to: all but the controller listeners. */
 export function brokerListeners(settings: Settings): readonly Listener[] {
   return settings.listeners.filter(({ name }) => !settings['controller.listener.names'].includes(name))
 }
 
-function cut(lines: readonly string[]): string[] {
+function limited(lines: readonly string[]): string[] {
   if (lines.length <= LINES_MAX) return [...lines]
   return [...lines.slice(0, LINES_MAX), `${lines.length - LINES_MAX} more like these are not shown`]
 }
@@ -125,7 +127,7 @@ function take(entry: Given, definition: Definition, written: Record<string, Valu
   else written[definition.name] = parsed.value
 }
 
-/** As they are understood, without secrets and what nobody knows. */
+/** Returns the values in canonical form, without secrets and unknown keys. */
 function textsOf(entries: Iterable<readonly [key: string, text: string]>): Record<string, string> {
   const texts: Record<string, string> = {}
   for (const [key, text] of entries) {
@@ -135,11 +137,14 @@ function textsOf(entries: Iterable<readonly [key: string, text: string]>): Recor
   return texts
 }
 
-/** Kafka's settings that are defaults of topics: kept in `given` for them. */
+/** These settings of Kafka are topic defaults. Topics read them from `given`. */
 const TOPIC_DEFAULTS = new Set([...topicConfigs.values()].flatMap(({ synonyms }) => synonyms.map(({ name }) => name)))
 
-/** Judges a key that we don't act on: Kafka's own, a slip, or somebody else's. Kafka's harmless ones are added to `ignored`. */
-function judgeOther(entry: Given, problems: string[], warnings: string[], ignored: string[]): void {
+/**
+ * Validates a key that millrace does not act on: one of Kafka's, a typo, or a plugin's. Kafka's harmless ones are added
+ * to `ignored`.
+ */
+function validateOther(entry: Given, problems: string[], warnings: string[], ignored: string[]): void {
   const facts = factsOf(entry.key)
   if (facts) {
     const parsed = entry.text.trim() === '' && facts.default === null ? undefined : parseValue(entry.text, facts)

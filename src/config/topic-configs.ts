@@ -1,6 +1,6 @@
-// What a topic may be configured with: Kafka's names, types, defaults and bounds, and for each the server properties
-// that give its default (`log.retention.ms` for `retention.ms`). What is ours begins with `millrace.`. Pure data; read
-// by the controller (validation), by DescribeConfigs, and by a partition's log through `topicSettings`.
+// Defines the topic configs: Kafka's names, types, defaults and bounds, and for each the broker settings that give its
+// default (`log.retention.ms` for `retention.ms`). millrace's own begin with `millrace.`. Pure data; the controller
+// validates by it, DescribeConfigs reports it, and a partition's log reads it through `topicSettings`.
 import { codecNamed } from '../model/codec.ts'
 import { atLeast, between, type ConfigType, eachOf, listOf, oneOf, type Rule, refusalOf } from './config-value.ts'
 import { canonicalText } from './values.ts'
@@ -10,21 +10,21 @@ export interface TopicConfig {
   readonly type: ConfigType
   readonly default: string
   readonly rule: Rule | null
-  /** Server properties that set the default, the first that is set wins. */
+  /** The broker settings that give the default. The first that is set wins. */
   readonly synonyms: readonly Synonym[]
   readonly documentation: string
 }
 
 export interface Synonym {
   readonly name: string
-  /** What one of the property's unit is in the topic config's own: 3,600,000 for hours. */
+  /** The factor from the setting's unit to the topic config's: 3,600,000 for hours. */
   readonly factor: number
 }
 
-/** What a string of a metadata record can hold. */
+/** A string in a metadata record holds at most this many bytes. */
 const VALUE_BYTES_MAX = 32_767
 const LONG_MAX = '9223372036854775807'
-/** Each is asked for its offsets. */
+/** The number is limited because the committed offsets of each group are fetched. */
 const HOLD_GROUPS_MAX = 16
 const minutes = 60_000
 const hours = 3_600_000
@@ -321,7 +321,10 @@ function define(name: string, type: ConfigType, value: string, rule: Rule | null
   })
 }
 
-/** Why this set of topic configs can't be: an unknown name, a value of the wrong kind, or two that contradict. Or null. */
+/**
+ * Returns why these topic configs are invalid: an unknown name, a bad value, or two that conflict. It is null if they
+ * are valid.
+ */
 export function topicConfigsRefusal(configs: ReadonlyMap<string, string | null>): string | null {
   for (const [name, value] of configs) {
     const definition = topicConfigs.get(name)
@@ -330,10 +333,10 @@ export function topicConfigsRefusal(configs: ReadonlyMap<string, string | null>)
     if (Buffer.byteLength(value) > VALUE_BYTES_MAX) {
       return `The configuration value cannot be added because it exceeds the maximum value size of ${VALUE_BYTES_MAX} bytes.`
     }
-    const refusal = refusalOf(name, definition.type, definition.rule, value)
-    if (refusal !== null) return refusal
+    const error = refusalOf(name, definition.type, definition.rule, value)
+    if (error !== null) return error
   }
-  // Kafka's words, for a cluster without tiered storage.
+  // This is Kafka's message for a cluster without tiered storage.
   if (configs.get('remote.storage.enable')?.trim().toLowerCase() === 'true') {
     return 'Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.'
   }
@@ -347,17 +350,17 @@ export function topicConfigsRefusal(configs: ReadonlyMap<string, string | null>)
 
 export type ConfigSource = 'topic' | 'server' | 'default'
 
-/** The value of a server property that was set (not defaulted), as it is understood, or undefined. */
+/** Returns the canonical value of a broker setting that was set explicitly, or undefined. */
 export type ServerProperty = (name: string) => string | undefined
 
-/** The value in force for a topic: its own, else the server's, else the default. */
+/** Returns the effective value for a topic: the topic's, else the broker's, else the default. */
 export function effectiveTopicConfig(
   definition: TopicConfig,
   own: ReadonlyMap<string, string> | undefined,
   server: ServerProperty,
 ): { value: string; source: ConfigSource } {
   const value = own?.get(definition.name)
-  // Stored as it was typed, by Apache Kafka too.
+  // The value is stored as it was typed, by Apache Kafka too.
   if (value !== undefined) return { value: canonicalText(value, definition.type), source: 'topic' }
   for (const synonym of definition.synonyms) {
     const set = server(synonym.name)
@@ -367,32 +370,32 @@ export function effectiveTopicConfig(
 }
 
 function inTopicUnit(value: string, { factor }: Synonym, { name }: TopicConfig): string {
-  // Any negative time of the server's is no limit, in hours too; a topic says that by -1.
+  // Any negative retention of the broker, in hours too, means no limit. A topic says that with -1.
   if (name === 'retention.ms' && Number(value) < 0) return '-1'
   return factor === 1 ? value : String(Number(value) * factor)
 }
 
-/** Of what is kept for groups alone. */
+/** The limits on records that are retained only for consumer groups. */
 export interface HoldLimits {
   readonly bytes: number
   readonly ms: number
 }
 
-/** What a partition's log needs to know, parsed. Times and sizes beyond 2^53 mean "never" and come as Infinity. */
+/** The parsed configs that a partition's log needs. Times and sizes beyond 2^53 mean "never", and become Infinity. */
 export interface TopicSettings {
-  /** Compressed batches are opened when they are appended. */
+  /** Compressed batches are decompressed and validated when they are appended. */
   readonly checksRecords: boolean
   readonly cleanupPolicy: { readonly compact: boolean; readonly delete: boolean }
-  /** That batches are kept in; null for that of their producers. */
+  /** The codec that batches are stored in; null for that of their producer. */
   readonly codec: number | null
-  /** For `codec`; its default if undefined. */
+  /** The level for `codec`; undefined for the codec's default. */
   readonly compressionLevel: number | undefined
-  /** Of a compacted topic: how long tombstones stay. */
+  /** The time for which a compacted topic keeps tombstones. */
   readonly deleteRetentionMs: number
   readonly durable: boolean
-  /** Of a topic that is not durable: synced after so many records, before the last of them is answered. */
+  /** A topic that is not durable is fsynced after this many records, before the last of them is acknowledged. */
   readonly flushMessages: number
-  /** Likewise: synced so long after a write at the latest. */
+  /** Such a topic is also fsynced at most this long after a write. */
   readonly flushMs: number
   readonly indexIntervalBytes: number
   readonly maxCompactionLagMs: number
@@ -409,7 +412,7 @@ export interface TopicSettings {
   readonly segmentBytes: number
   readonly segmentIndexBytes: number
   readonly segmentJitterMs: number
-  /** For a compacted topic max.compaction.lag.ms, if that is less: the active segment is not compacted. */
+  /** In a compacted topic this is capped by max.compaction.lag.ms, since the active segment is not compacted. */
   readonly segmentMs: number
 }
 
@@ -425,7 +428,7 @@ export function topicSettings(own: ReadonlyMap<string, string> | undefined, serv
   const compressionType = text('compression.type')
   const hasLevel = topicConfigs.has(`compression.${compressionType}.level`)
   return {
-    // Compaction keeps the last record of each key: one without a key could never be dropped, or found.
+    // Compaction needs a key in every record, so a compacted topic is always validated in full.
     checksRecords: compact || text('millrace.records.check') === 'full',
     cleanupPolicy: { compact, delete: policies.includes('delete') },
     codec: codecNamed(compressionType),

@@ -1,10 +1,12 @@
-// From a setting's text to its value, by Kafka's types and with the leniency of Kafka's own parser.
+// Parses a setting's text by Kafka's types, and as leniently as Kafka's parser.
 //
-// Pure. A text that does not fit is answered with what is wrong with it, as the end of the sentence "<key>=<text> …".
+// Pure. An invalid text yields its problem, as the end of the sentence "<key>=<text> …".
 
 export type ValueType = 'BOOLEAN' | 'STRING' | 'INT' | 'SHORT' | 'LONG' | 'DOUBLE' | 'LIST' | 'CLASS' | 'PASSWORD'
 
-/** What is known of a key: its type, its default as text, and the bounds of its value (of its members, if a list). */
+/**
+ * The facts of a key: its type, its default as text, and the bounds of its value, or of its members if it is a list.
+ */
 export interface KeyFacts {
   readonly type: ValueType
   readonly default: string | null
@@ -50,7 +52,9 @@ export function parseValue(text: string, facts: KeyFacts): Parsed {
   }
 }
 
-/** The text of a value as it is understood: ` 7000 ` is `7000`, `True` is `true`. What is no value of its type stays. */
+/**
+ * Returns the canonical text of a value: ` 7000 ` is `7000`, and `True` is `true`. An invalid value is only trimmed.
+ */
 export function canonicalText(text: string, type: ValueType): string {
   const trimmed = text.trim()
   switch (type) {
@@ -72,7 +76,7 @@ export function canonicalText(text: string, type: ValueType): string {
   }
 }
 
-/** As Java writes it: 1 is `1.0`, 0.0001 is `1.0E-4`. */
+/** Formats a number as Java does: 1 is `1.0`, and 0.0001 is `1.0E-4`. */
 function javaDouble(value: number): string {
   const size = Math.abs(value)
   const isPlain = size === 0 || (size >= 1e-3 && size < 1e7)
@@ -88,12 +92,12 @@ function parseBoolean(text: string): Parsed {
   return { problem: 'is neither true nor false' }
 }
 
-/** The longest number of 64 bits has 19 digits; leading zeros are allowed, but not without end. */
+/** The longest number of 64 bits has 19 digits. A bounded number of leading zeros is allowed. */
 const INTEGER = /^[+-]?[0-9]{1,40}$/
 const DOUBLE = /^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?$/
 const INTEGER_BITS = { SHORT: 16n, INT: 32n, LONG: 64n } as const
 
-/** A LONG beyond 2^53 becomes 2^53 - 1: as a bound both mean that there is none. */
+/** A LONG beyond 2^53 becomes 2^53 - 1. As a limit, both mean that there is none. */
 function parseInteger(text: string, facts: KeyFacts): Parsed {
   const type = facts.type as keyof typeof INTEGER_BITS
   if (!INTEGER.test(text)) return { problem: `is not a whole number (${type})` }

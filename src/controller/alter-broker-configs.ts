@@ -1,5 +1,6 @@
-// The rules of AlterConfigs and IncrementalAlterConfigs for brokers, one of them or all. While brokers run, the defaults of topics may
-// change. Everything else is read when a broker starts: what Apache Kafka's tools had stored of it can only be taken away. Pure.
+// Decides AlterConfigs and IncrementalAlterConfigs for one broker or for all (KIP-226). Only topic defaults are
+// dynamic. A broker reads every other setting at its start, so a value that Apache Kafka's tools stored for one can
+// only be deleted. Pure.
 import { changeableDefaults } from '../config/changeable-defaults.ts'
 import { parseValue } from '../config/values.ts'
 import { RESOURCE_BROKER, type ResourceConfigs } from '../metadata/configs.ts'
@@ -19,7 +20,7 @@ export function alterBrokerConfigs(
   return { records: validateOnly ? [] : [...records, ...clearedBy(state, records)], answer }
 }
 
-/** Adds the records of what changes, or says why not. */
+/** Adds the records of the changes, or returns the error. */
 function alter(
   state: ControllerState,
   { name: resourceName, changes }: ConfigChanges,
@@ -34,15 +35,15 @@ function alter(
   }
   const changed = [...configRecords(RESOURCE_BROKER, resourceName, before, after)]
   for (const { name, value } of changed) {
-    const refusal = valueRefusal(name, value) ?? inSyncMinRefusal(state, resourceName, name, value)
+    const refusal = validateValue(name, value) ?? validateMinIsr(state, resourceName, name, value)
     if (refusal !== null) return refusal
   }
   records.push(...changed)
   return null
 }
 
-/** Whoever asks has made sure that no other settings are given a value. */
-function valueRefusal(name: string, value: string | null): ApiError | null {
+/** The caller has already rejected values for all other settings. */
+function validateValue(name: string, value: string | null): ApiError | null {
   const facts = changeableDefaults.get(name)
   if (value === null || facts === undefined) return null
   const parsed = parseValue(value, facts)
@@ -51,15 +52,15 @@ function valueRefusal(name: string, value: string | null): ApiError | null {
   return { error: ErrorCode.InvalidConfig, message }
 }
 
-/** With eligible leader replicas all brokers of a cluster go by one value. */
-function inSyncMinRefusal(
+/** With eligible leader replicas (KIP-966), all brokers must use one `min.insync.replicas`. */
+function validateMinIsr(
   state: ControllerState,
   resourceName: string,
   name: string,
   value: string | null,
 ): ApiError | null {
   if (name !== IN_SYNC_MIN || !isElrEnabled(state) || (state.settings.cluster ?? null) === null) return null
-  const refused = (message: string): ApiError => ({ error: ErrorCode.InvalidConfig, message })
-  if (resourceName !== '') return refused(`Broker-level ${IN_SYNC_MIN} cannot be altered while ELR is enabled.`)
-  return value === null ? refused(`Cluster-level ${IN_SYNC_MIN} cannot be removed while ELR is enabled.`) : null
+  const invalid = (message: string): ApiError => ({ error: ErrorCode.InvalidConfig, message })
+  if (resourceName !== '') return invalid(`Broker-level ${IN_SYNC_MIN} cannot be altered while ELR is enabled.`)
+  return value === null ? invalid(`Cluster-level ${IN_SYNC_MIN} cannot be removed while ELR is enabled.`) : null
 }

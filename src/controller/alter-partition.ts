@@ -1,7 +1,7 @@
-// AlterPartition: a leader says who is in sync now. Pure.
+// Decides AlterPartition, by which a leader changes its ISR (KIP-497). Pure.
 //
-// The answer NOT_CONTROLLER means that the leader knows more than this controller, which must have lost its office. Only
-// INELIGIBLE_REPLICA proves to the leader that an earlier try of the same change was not carried out either.
+// NOT_CONTROLLER means that the leader knows a later epoch than this controller, which is therefore no longer active.
+// Only INELIGIBLE_REPLICA proves to the leader that an earlier attempt at the same change was not applied either.
 import type { PartitionImage, TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { AnsweredPartition, AnsweredTopic, AskedPartition } from '../wire/generated/56-alter-partition.ts'
@@ -12,7 +12,7 @@ import { changePartition, RECOVERED, RECOVERING } from './partition-change.ts'
 import { circumstancesOf, onlineElection } from './partition-updates.ts'
 import type { ControllerState, Outcome } from './state.ts'
 
-/** In a BrokerState: the leader does not know it. */
+/** The leader sends this broker epoch for a replica if it does not know the real one. */
 const ANY_EPOCH = -1
 
 export function alterPartition(
@@ -21,60 +21,62 @@ export function alterPartition(
 ): Outcome<ResultOf<'alter-partition'>> {
   const refusal = brokerEpochRefusal(state, brokerId, brokerEpoch)
   if (refusal !== null) return { records: [], answer: { refusal } }
-  const answered: AnsweredTopic[] = []
+  const responses: AnsweredTopic[] = []
   function* changes(): Generator<readonly PartitionChangeRecord[], void> {
     for (const { topicId, partitions } of topics) {
       const records: PartitionChangeRecord[] = []
       const topic = state.image.topics.byId(topicId)
-      const alterOne = (asked: AskedPartition) =>
-        topic === undefined ? refused(asked, ErrorCode.UnknownTopicId) : alter(state, brokerId, topic, asked, records)
-      answered.push({ topicId, partitions: partitions.map(alterOne) })
+      const alterOne = (request: AskedPartition) =>
+        topic === undefined
+          ? rejected(request, ErrorCode.UnknownTopicId)
+          : alter(state, brokerId, topic, request, records)
+      responses.push({ topicId, partitions: partitions.map(alterOne) })
       yield records
     }
   }
-  return { records: changes(), answer: { refusal: null, topics: answered } }
+  return { records: changes(), answer: { refusal: null, topics: responses } }
 }
 
 function alter(
   state: ControllerState,
   brokerId: number,
   topic: TopicImage,
-  asked: AskedPartition,
+  request: AskedPartition,
   records: PartitionChangeRecord[],
 ): AnsweredPartition {
-  const before = topic.partitions[asked.partitionIndex]
-  if (before === undefined) return refused(asked, ErrorCode.UnknownTopicOrPartition)
-  const error = errorOf(state, brokerId, before, asked)
-  if (error !== null) return refused(asked, error)
+  const before = topic.partitions[request.partitionIndex]
+  if (before === undefined) return rejected(request, ErrorCode.UnknownTopicOrPartition)
+  const error = errorOf(state, brokerId, before, request)
+  if (error !== null) return rejected(request, error)
   const record = changePartition(
     topic.topicId,
-    asked.partitionIndex,
+    request.partitionIndex,
     before,
     {
-      isr: asked.newIsrWithEpochs.map((member) => member.brokerId),
-      leaderRecoveryState: asked.leaderRecoveryState,
+      isr: request.newIsrWithEpochs.map((member) => member.brokerId),
+      leaderRecoveryState: request.leaderRecoveryState,
       election: onlineElection(state, topic),
     },
     circumstancesOf(state, topic, before),
   )
   if (record !== null) records.push(record)
   const isElected = record !== null && record.leader >= 0
-  // The change ended a reassignment that takes the leadership away.
+  // The change completed a reassignment that moves the leadership to another broker.
   if (record !== null && record.leader > -2 && record.leader !== brokerId) {
-    return refused(asked, ErrorCode.NewLeaderElected)
+    return rejected(request, ErrorCode.NewLeaderElected)
   }
   return {
-    partitionIndex: asked.partitionIndex,
+    partitionIndex: request.partitionIndex,
     errorCode: ErrorCode.None,
     leaderId: before.leader,
     leaderEpoch: before.leaderEpoch + (isElected ? 1 : 0),
     isr: [...(record?.isr ?? before.isr)],
-    leaderRecoveryState: asked.leaderRecoveryState,
+    leaderRecoveryState: request.leaderRecoveryState,
     partitionEpoch: before.partitionEpoch + (record === null ? 0 : 1),
   }
 }
 
-/** Epochs first: a leader of the past may ask for anything. */
+/** The epochs are checked first, since a stale leader may request anything. */
 function errorOf(
   state: ControllerState,
   brokerId: number,
@@ -91,7 +93,7 @@ function errorOf(
   }
   if (!isr.includes(brokerId)) return ErrorCode.InvalidRequest
   if (leaderRecoveryState !== RECOVERED && leaderRecoveryState !== RECOVERING) return ErrorCode.InvalidRequest
-  // A leader that recovers from an unclean election has nobody beside it until it has.
+  // A leader that recovers from an unclean election is alone in the ISR until it has recovered (KIP-704).
   if (leaderRecoveryState === RECOVERING && (isr.length > 1 || before.leaderRecoveryState === RECOVERED)) {
     return ErrorCode.InvalidRequest
   }
@@ -103,7 +105,7 @@ function errorOf(
   return isEligible ? null : ErrorCode.IneligibleReplica
 }
 
-function refused({ partitionIndex }: AskedPartition, errorCode: ErrorCode): AnsweredPartition {
+function rejected({ partitionIndex }: AskedPartition, errorCode: ErrorCode): AnsweredPartition {
   return {
     partitionIndex,
     errorCode,

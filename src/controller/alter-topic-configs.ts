@@ -1,5 +1,5 @@
-// The rules of AlterConfigs and IncrementalAlterConfigs for topics: what a topic's own configs come to, held as a whole
-// against what configs may be. Pure. One topic's refusal spoils no other, and changes nothing of the topic.
+// Decides AlterConfigs and IncrementalAlterConfigs for topics. A topic's resulting configs are validated as a whole. An
+// error leaves that topic unchanged, and does not affect the others. Pure.
 import { topicConfigs, topicConfigsRefusal } from '../config/topic-configs.ts'
 import { RESOURCE_TOPIC, type ResourceConfigs } from '../metadata/configs.ts'
 import { ErrorCode } from '../model/error-codes.ts'
@@ -19,7 +19,7 @@ export function alterTopicConfigs(
   return { records: validateOnly ? [] : [...records, ...clearedBy(state, records)], answer }
 }
 
-/** Adds the records of what changes, or says why not. */
+/** Adds the records of the changes, or returns the error. */
 function alter(
   state: ControllerState,
   { name, changes }: ConfigChanges,
@@ -33,35 +33,35 @@ function alter(
     if (refusal !== null) return refusal
   }
   const refusal =
-    nameRefusal(name) ?? configsRefusal(after) ?? internalRefusal(name, after) ?? existenceRefusal(state, name)
+    validateName(name) ?? validateConfigs(after) ?? validateInternalTopic(name, after) ?? validateExistence(state, name)
   if (refusal !== null) return refusal
   records.push(...configRecords(RESOURCE_TOPIC, name, before, after))
   return null
 }
 
-function nameRefusal(name: string): ApiError | null {
+function validateName(name: string): ApiError | null {
   if (name === '') return { error: ErrorCode.InvalidRequest, message: 'Default topic resources are not allowed.' }
   const message = topicNameRefusal(name)
   return message === null ? null : { error: ErrorCode.InvalidTopicException, message }
 }
 
-function configsRefusal(configs: ResourceConfigs): ApiError | null {
+function validateConfigs(configs: ResourceConfigs): ApiError | null {
   const message = topicConfigsRefusal(configs)
   return message === null ? null : { error: ErrorCode.InvalidConfig, message }
 }
 
-/** What the cluster answers for by its own topics survives a power cut, and it reads them itself. */
-function internalRefusal(name: string, configs: ResourceConfigs): ApiError | null {
+/** An internal topic must survive a power cut, and no consumer group may hold back its retention. */
+function validateInternalTopic(name: string, configs: ResourceConfigs): ApiError | null {
   if (!isInternalTopic(name)) return null
-  const refused = (why: string): ApiError => ({
+  const invalid = (why: string): ApiError => ({
     error: ErrorCode.InvalidConfig,
     message: `The internal topic '${name}' ${why}.`,
   })
-  if (configs.get('millrace.durability')?.trim() === 'os') return refused('is durable')
-  return configs.get('millrace.retention.hold.groups')?.trim() ? refused('waits for no group') : null
+  if (configs.get('millrace.durability')?.trim() === 'os') return invalid('is durable')
+  return configs.get('millrace.retention.hold.groups')?.trim() ? invalid('waits for no group') : null
 }
 
-function existenceRefusal(state: ControllerState, name: string): ApiError | null {
+function validateExistence(state: ControllerState, name: string): ApiError | null {
   if (state.image.topics.byName(name) !== undefined) return null
   return { error: ErrorCode.UnknownTopicOrPartition, message: `The topic '${name}' does not exist.` }
 }

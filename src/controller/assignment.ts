@@ -1,5 +1,5 @@
-// The replicas of new partitions: checked when given by hand, placed when not. Pure. Shared by CreateTopics and
-// CreatePartitions.
+// Assigns replicas to new partitions, for CreateTopics and CreatePartitions. It validates a manual assignment, and
+// otherwise places the replicas. Pure.
 import type { BrokerImage } from '../metadata/brokers.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { NO_BROKER } from '../model/ids.ts'
@@ -11,7 +11,7 @@ import { isActiveBroker } from './partition-updates.ts'
 import { placePartitions } from './placement.ts'
 import type { ControllerState } from './state.ts'
 
-/** The replicas of each new partition, or why there can't be any. */
+/** The replicas of each new partition, or the error. */
 export type Assignment = readonly (readonly number[])[] | ApiError
 
 export function isRefusal(value: Assignment | ApiError | object): value is ApiError {
@@ -39,12 +39,12 @@ export function automaticAssignment(
   return placePartitions(usable, start, count, replicationFactor)
 }
 
-/** Whether one of its log directories takes new partitions. */
+/** A broker is open if at least one of its log directories is not cordoned. */
 function isOpen({ logDirs, cordonedLogDirs }: BrokerImage): boolean {
   return logDirs.length === 0 || logDirs.some((directory) => !cordonedLogDirs?.includes(directory))
 }
 
-/** Why partition `partition` can't have these replicas, or null. `replicationFactor`: of those before it, if any. */
+/** Validates the replicas of `partition`. `replicationFactor` is that of the partitions before it, if there are any. */
 export function manualAssignmentRefusal(
   state: ControllerState,
   partition: number,
@@ -61,31 +61,31 @@ export function manualAssignmentRefusal(
   }
 }
 
-/** Why no partition can have these replicas, or null. */
+/** Validates a replica list, for any partition. */
 export function replicasRefusal(
   state: ControllerState,
   replicas: readonly number[],
   replicationFactor?: number,
 ): ApiError | null {
-  const refused = (message: string): ApiError => ({ error: ErrorCode.InvalidReplicaAssignment, message })
+  const invalid = (message: string): ApiError => ({ error: ErrorCode.InvalidReplicaAssignment, message })
   const given = 'The manual partition assignment includes'
-  if (replicas.length === 0) return refused(`${given} an empty replica list.`)
+  if (replicas.length === 0) return invalid(`${given} an empty replica list.`)
   const seen = new Set<number>()
   for (const id of replicas) {
     if (state.image.brokers.get(id) === undefined) {
-      return refused(`${given} broker ${id}, but no such broker is registered.`)
+      return invalid(`${given} broker ${id}, but no such broker is registered.`)
     }
-    if (seen.has(id)) return refused(`${given} the broker ${id} more than once.`)
+    if (seen.has(id)) return invalid(`${given} the broker ${id} more than once.`)
     seen.add(id)
   }
   if (replicationFactor === undefined || replicas.length === replicationFactor) return null
-  return refused(
+  return invalid(
     `${given} a partition with ${replicas.length} replica(s), but this is not consistent with previous partitions, ` +
       `which have ${replicationFactor} replica(s).`,
   )
 }
 
-/** A new partition: led by the first replica that can, in sync with all that are alive. */
+/** The ISR of a new partition has all its active replicas, and the first of them leads. */
 export function newPartition(
   state: ControllerState,
   topicId: Uuid,

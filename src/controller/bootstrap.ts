@@ -1,4 +1,5 @@
-// The first command of each term: it gives a new cluster its features, and finishes what the last controller left undone. Pure.
+// Decides the first command of each controller epoch. It gives a new cluster its features, and finishes what the
+// previous controller left undone. Pure.
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 import type { CommandOf } from './commands.ts'
 import { commonInSyncMin, ELR_FEATURE, isElrEnabled } from './eligible-replicas.ts'
@@ -9,8 +10,8 @@ import { skipLostProducerIds } from './producer-ids.ts'
 import { type ControllerState, type Outcome, PAUSE } from './state.ts'
 
 /**
- * The last controller may have stopped within a transaction: nobody has seen its records, and nobody will. Or it
- * has unfenced a broker, and not yet had it lead all that it can.
+ * The previous controller may have stopped within a metadata transaction, which is then aborted. Or it has unfenced a
+ * broker without yet electing it for all leaderless partitions.
  */
 export function bootstrap(state: ControllerState, command: CommandOf<'bootstrap'>): Outcome<null> {
   function* changes(): Generator<readonly AnyMetadataRecord[], void> {
@@ -18,14 +19,14 @@ export function bootstrap(state: ControllerState, command: CommandOf<'bootstrap'
     if (command.isRescued) yield* fenceLostNodes(state)
     yield* updatePartitions(state, {}, isLeaderless)
   }
-  // On a lone node partitions get their leader by a command of their own.
+  // On a lone node, a separate command elects the leaders.
   const isLone = (state.settings.cluster ?? null) === null
   return { records: isLone ? firstRecords(state, command) : changes(), answer: null }
 }
 
 /**
- * The brokers of the lost controllers leave every ISR before this node's broker registers again. Else this one would leave first, and its
- * partitions would wait for nodes that never come back.
+ * The brokers of the lost controllers leave every ISR before this node's broker registers again. Otherwise this broker
+ * would leave first, and its partitions would wait for nodes that never come back.
  */
 function* fenceLostNodes(state: ControllerState): Generator<readonly AnyMetadataRecord[], void> {
   const { image, sessions, settings } = state
@@ -33,7 +34,7 @@ function* fenceLostNodes(state: ControllerState): Generator<readonly AnyMetadata
     if (id === settings.cluster!.nodeId || !image.brokers.isAlive(id)) continue
     sessions.end(id)
     yield* fence(state, id)
-    // The next broker leaves the ISR as it is by then.
+    // The next broker must see the ISRs without this one.
     yield PAUSE
   }
 }
@@ -46,7 +47,7 @@ function firstRecords(state: ControllerState, command: CommandOf<'bootstrap'>): 
   }
   const isNew = !image.features.has(VERSION_FEATURE)
   const given = isNew ? (command.records ?? []) : []
-  // A formatted directory names all levels itself.
+  // A formatted directory names all feature levels itself.
   const isUnformatted =
     isNew && !given.some((each) => each.type === 'FeatureLevelRecord' && each.name === VERSION_FEATURE)
   if (isUnformatted) {
@@ -64,7 +65,7 @@ function firstRecords(state: ControllerState, command: CommandOf<'bootstrap'>): 
   return [...records, ...skipLostProducerIds(state, command)]
 }
 
-/** This node begins a cluster with the metadata that it had alone: only the controller of a lone node never registers. */
+/** Recognizes a former lone node that now starts a cluster: only a lone node's controller never registers. */
 function hasServedAlone({ image: { brokers, controllers }, settings }: ControllerState): boolean {
   return controllers.size === 0 && brokers.count === 1 && brokers.get(settings.cluster!.nodeId) !== undefined
 }

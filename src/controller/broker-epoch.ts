@@ -1,9 +1,9 @@
-// Refuses a broker that has been replaced by a later incarnation. Pure.
+// Fences requests of a broker that a later incarnation has replaced (KIP-380). Pure.
 import { ErrorCode } from '../model/error-codes.ts'
 import type { ApiError } from './commands.ts'
 import type { ControllerState } from './state.ts'
 
-/** Null if the broker is registered with this epoch. */
+/** Returns null if the broker is registered with this epoch. */
 export function brokerEpochRefusal({ image }: ControllerState, brokerId: number, brokerEpoch: number): ApiError | null {
   const epoch = image.brokers.get(brokerId)?.epoch
   if (epoch === brokerEpoch) return null

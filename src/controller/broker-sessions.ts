@@ -1,17 +1,17 @@
-// Remembers when each broker was last heard of, and how far it has applied the metadata. Pure; a part of one term's controller: it is
-// in no log, and the next controller begins anew.
+// Tracks each broker's last heartbeat, and how far it has applied the metadata. Pure. Sessions are not in the metadata
+// log, so each new active controller starts them afresh.
 import type { MetadataImage } from '../metadata/image.ts'
 
 interface Session {
-  /** A later incarnation has another, and so another session. */
+  /** A later incarnation has another epoch, and so another session. */
   readonly brokerEpoch: number
-  /** Null until its first heartbeat. */
+  /** The time of the last heartbeat; null before the first. */
   heardMs: number | null
   /** The last metadata offset that the broker has applied; -1 before its first heartbeat. */
   metadataOffset: number
   /** The broker may be unfenced when it has applied this offset, which has its registration. */
   readonly registeredOffset: number
-  /** In a controlled shutdown: the offset at which its last leadership had moved; null otherwise. */
+  /** During a controlled shutdown, the offset at which the broker's last leadership moved away; otherwise null. */
   shutdownOffset: number | null
 }
 
@@ -19,7 +19,7 @@ export class BrokerSessions {
   readonly #timeoutMs: number
   readonly #sessions = new Map<number, Session>()
 
-  /** Each broker that is not fenced gets a whole session from `nowMs` on. */
+  /** Each unfenced broker gets a full session from `nowMs` on. */
   constructor(timeoutMs: number, { brokers, offset }: MetadataImage, nowMs: number) {
     this.#timeoutMs = timeoutMs
     for (const { id, epoch, fenced } of brokers.all()) {
@@ -31,7 +31,7 @@ export class BrokerSessions {
     return this.#sessions.get(brokerId)
   }
 
-  /** The broker has registered, with the record at `offset`. It has no session yet: another incarnation may come at once. */
+  /** Notes the registration at `offset`. The broker has no session yet, so another incarnation may register at once. */
   register(brokerId: number, brokerEpoch: number, offset: number): void {
     const before = this.#sessions.get(brokerId)
     this.#begin(brokerId, brokerEpoch, offset, before?.brokerEpoch === brokerEpoch ? before.heardMs : null)
@@ -47,7 +47,9 @@ export class BrokerSessions {
     session.metadataOffset = metadataOffset
   }
 
-  /** Everything that the broker led has moved with the record at `offset`; null: it does not shut down, or is fenced. */
+  /**
+   * All leaderships of the broker have moved away by `offset`. Null means that it is not shutting down, or is fenced.
+   */
   setShutdown(brokerId: number, offset: number | null): void {
     const session = this.#sessions.get(brokerId)!
     session.shutdownOffset = offset === null ? null : (session.shutdownOffset ?? offset)
@@ -59,15 +61,15 @@ export class BrokerSessions {
   }
 
   /**
-   * The controller has stood still for `ms`. Heartbeats of that time may still wait to be read, so it counts for no session. All other time
-   * counts: a controller that is always late must still find out that a broker is dead.
+   * Extends all sessions after the controller stalled for `ms`, since heartbeats of that time may still be unread. All
+   * other time counts: a controller that is always late must still detect a dead broker.
    */
   prolong(ms: number, nowMs: number): void {
     for (const session of this.#sessions.values())
       if (session.heardMs !== null) session.heardMs = Math.min(session.heardMs + ms, nowMs)
   }
 
-  /** When the next session ends, of a broker that is fenced or not. */
+  /** Returns when the next session expires, whether its broker is fenced or not. */
   nextEndMs(): number {
     let nextMs = Infinity
     for (const { heardMs } of this.#sessions.values()) {
@@ -76,7 +78,7 @@ export class BrokerSessions {
     return nextMs
   }
 
-  /** Ends one session that is over. Returns its broker, or null if there is none. */
+  /** Ends one expired session. Returns its broker, or null if there is none. */
   endOne(nowMs: number): number | null {
     for (const [brokerId, { heardMs }] of this.#sessions) {
       if (heardMs === null || this.isValid(brokerId, nowMs)) continue
@@ -92,7 +94,7 @@ export class BrokerSessions {
     session.shutdownOffset = null
   }
 
-  /** Of the brokers that serve, and go on serving, the offset that the slowest has applied. */
+  /** Returns the lowest offset applied by a broker that is neither fenced nor shutting down. */
   lowestActiveOffset({ brokers }: MetadataImage): number {
     let lowest = Infinity
     for (const { id, fenced } of brokers.all()) {

@@ -1,4 +1,4 @@
-// What the controller can be asked, and what it answers. Plain data; pure.
+// Defines the controller's commands and their results. Plain data.
 import type { ErrorCode } from '../model/error-codes.ts'
 import type { Uuid } from '../model/uuid.ts'
 import type { AlterPartitionRequest, AnsweredTopic } from '../wire/generated/56-alter-partition.ts'
@@ -8,7 +8,7 @@ import type { AnsweredDirectory, AssignReplicasToDirsRequest } from '../wire/gen
 import type { BrokerEndpoint, BrokerFeature } from '../wire/generated/metadata-records.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 
-/** A refusal is an answer: Kafka's code and the sentence for it. `null` means it was done. */
+/** An error is a value: Kafka's error code and a message. In a result, null means success. */
 export interface ApiError {
   readonly error: ErrorCode
   readonly message: string
@@ -16,11 +16,11 @@ export interface ApiError {
 
 export interface NewTopic {
   readonly name: string
-  /** Drawn by whoever sends the command: the machine has no randomness. Used only if the topic is created. */
+  /** The sender draws the id, since the machine has no randomness. It is used only if the topic is created. */
   readonly topicId: Uuid
-  /** -1: the server's default, or as many as `assignments` has. */
+  /** -1 stands for the broker's default, or for as many as `assignments` has. */
   readonly partitionCount: number
-  /** -1: the server's default, or as in `assignments`. */
+  /** -1 stands for the broker's default, or for the length of the lists in `assignments`. */
   readonly replicationFactor: number
   readonly assignments: readonly { readonly partition: number; readonly replicas: readonly number[] }[]
   readonly configs: readonly { readonly name: string; readonly value: string | null }[]
@@ -33,12 +33,12 @@ export type CreatedTopic =
       readonly topicId: Uuid
       readonly partitionCount: number
       readonly replicationFactor: number
-      /** The topic's own configs as they are set now. */
+      /** The configs that are set on the topic itself. */
       readonly configs: ReadonlyMap<string, string>
     }
   | { readonly name: string; readonly refusal: ApiError }
 
-/** By name or by id, the other is null. */
+/** Names a topic by name or by id. The other field is null. */
 export interface TopicReference {
   readonly name: string | null
   readonly topicId: Uuid | null
@@ -50,13 +50,13 @@ export interface DeletedTopic extends TopicReference {
 
 export interface MorePartitions {
   readonly name: string
-  /** How many there are to be. */
+  /** The total number of partitions afterwards. */
   readonly count: number
   /** Replicas of each new partition, or null to have them placed. */
   readonly assignments: readonly (readonly number[])[] | null
 }
 
-/** A list's items are appended and subtracted; `value` means nothing to a deletion. */
+/** `append` and `subtract` work on the items of a list. `delete` ignores `value`. */
 export interface ConfigChange {
   readonly name: string
   readonly operation: 'set' | 'delete' | 'append' | 'subtract'
@@ -64,7 +64,7 @@ export interface ConfigChange {
 }
 
 export interface ConfigChanges {
-  /** Of what is configured. */
+  /** The name of the resource. */
   readonly name: string
   readonly changes: readonly ConfigChange[]
 }
@@ -76,25 +76,25 @@ export interface Registration {
   readonly features: readonly BrokerFeature[]
   readonly rack: string | null
   readonly logDirs: readonly Uuid[]
-  /** The rest comes from brokers of a cluster only. */
+  /** Only the brokers of a cluster send this field and those below. */
   readonly clusterId?: string
   readonly isMigratingZkBroker?: boolean
-  /** The epoch of its last registration, if its last stop lost nothing. Null: it can't tell. */
+  /** The epoch of the broker's last registration, if its last stop lost nothing (KIP-966); null if it can't tell. */
   readonly previousBrokerEpoch?: number | null
-  /** The same if it lost something, but only of `unprovenTopics`: there it may lack records that it acknowledged. */
+  /** The same epoch if the broker may lack acknowledged records, but only in `unprovenTopics`. */
   readonly incompleteBrokerEpoch?: number
   readonly unprovenTopics?: readonly Uuid[]
-  /** Incarnations since then that have acknowledged nothing. */
+  /** The incarnations since that epoch that have acknowledged nothing. */
   readonly idleRuns?: readonly Uuid[]
 }
 
-type Refusable<Done> = (Done & { readonly refusal: null }) | { readonly refusal: ApiError }
+type ResultOrError<Done> = (Done & { readonly refusal: null }) | { readonly refusal: ApiError }
 
 export interface Commands {
-  /** The first in each term. */
+  /** This is the first command of each controller epoch. */
   bootstrap: {
     command: {
-      /** A new cluster gets these, or as little as it needs. */
+      /** A new cluster begins with these records, or else with the few that it needs. */
       readonly records?: readonly AnyMetadataRecord[]
       /** See broker/directories/producer-id-mark.ts. */
       readonly producerIdMark?: number
@@ -103,12 +103,16 @@ export interface Commands {
     }
     answer: null
   }
-  'register-broker': { command: Registration; answer: Refusable<{ readonly brokerEpoch: number }> }
+  'register-broker': { command: Registration; answer: ResultOrError<{ readonly brokerEpoch: number }> }
   heartbeat: {
     command: BrokerHeartbeatRequest
-    answer: Refusable<{ readonly isCaughtUp: boolean; readonly isFenced: boolean; readonly shouldShutDown: boolean }>
+    answer: ResultOrError<{
+      readonly isCaughtUp: boolean
+      readonly isFenced: boolean
+      readonly shouldShutDown: boolean
+    }>
   }
-  /** Its machine says that no process listens any more. Another incarnation may register at once. */
+  /** The broker's host has refused a connection, so the process is gone. Another incarnation may register at once. */
   'broker-died': {
     command: { readonly brokerId: number; readonly brokerEpoch: number }
     answer: { readonly refusal: ApiError | null }
@@ -118,15 +122,15 @@ export interface Commands {
     command: ControllerRegistrationRequest
     answer: { readonly refusal: ApiError | null }
   }
-  'alter-partition': { command: AlterPartitionRequest; answer: Refusable<{ readonly topics: AnsweredTopic[] }> }
-  /** A lone broker leads from now on what it can. Each partition that it leads gets a new leader epoch. */
+  'alter-partition': { command: AlterPartitionRequest; answer: ResultOrError<{ readonly topics: AnsweredTopic[] }> }
+  /** A lone broker becomes the leader wherever it can. Each partition that it leads gets a new leader epoch. */
   'renew-leaderships': { command: { readonly brokerId: number }; answer: null }
-  /** Clients are sent to a lone broker from now on. */
+  /** Unfences a lone broker, so that clients are sent to it. */
   'unfence-broker': {
     command: { readonly brokerId: number; readonly brokerEpoch: number }
     answer: { readonly refusal: ApiError | null }
   }
-  /** Of the broker's log directories only these are left: new partitions go there. */
+  /** Only these log directories of the broker still work, so new partitions go there. */
   'change-log-dirs': {
     command: { readonly brokerId: number; readonly brokerEpoch: number; readonly logDirs: readonly Uuid[] }
     answer: { readonly refusal: ApiError | null }
@@ -143,7 +147,7 @@ export interface Commands {
   'alter-topic-configs': {
     command: {
       readonly topics: readonly ConfigChanges[]
-      /** The topics are to have what is named and nothing else. */
+      /** The changes replace all configs of each topic, as AlterConfigs does. */
       readonly isWhole: boolean
       readonly validateOnly: boolean
     }
@@ -151,9 +155,9 @@ export interface Commands {
   }
   'alter-broker-configs': {
     command: {
-      /** By a broker's id, or by the empty name for all brokers. */
+      /** Each is named by a broker's id, or by the empty name for all brokers. */
       readonly brokers: readonly ConfigChanges[]
-      /** The metadata is to have what is named and nothing else. */
+      /** The changes replace all stored configs of each resource, as AlterConfigs does. */
       readonly isWhole: boolean
       readonly validateOnly: boolean
     }
@@ -161,12 +165,12 @@ export interface Commands {
   }
   'allocate-producer-ids': {
     command: { readonly brokerId: number; readonly brokerEpoch: number }
-    answer: Refusable<{ readonly first: number; readonly count: number }>
+    answer: ResultOrError<{ readonly first: number; readonly count: number }>
   }
   'elect-leaders': {
     command: {
       readonly election: 'preferred' | 'unclean'
-      /** Null: all there are. */
+      /** Null stands for all partitions. */
       readonly partitions: readonly { readonly topic: string; readonly partitions: readonly number[] }[] | null
     }
     answer: readonly {
@@ -178,7 +182,7 @@ export interface Commands {
     command: {
       readonly topics: readonly {
         readonly name: string
-        /** No replicas: what is under way is called off. */
+        /** Null as `replicas` cancels the reassignment in progress. */
         readonly partitions: readonly { readonly partition: number; readonly replicas: readonly number[] | null }[]
       }[]
       readonly allowReplicationFactorChange: boolean
@@ -190,13 +194,13 @@ export interface Commands {
   }
   'assign-directories': {
     command: AssignReplicasToDirsRequest
-    answer: Refusable<{ readonly directories: AnsweredDirectory[] }>
+    answer: ResultOrError<{ readonly directories: AnsweredDirectory[] }>
   }
   'update-features': {
     command: {
       readonly updates: readonly FeatureUpdate[]
       readonly validateOnly: boolean
-      /** The controllers that must support the new levels, too. */
+      /** These controllers must support the new levels too. */
       readonly voterIds: readonly number[]
     }
     answer: { readonly refusal: ApiError | null }
@@ -206,7 +210,7 @@ export interface Commands {
 export interface FeatureUpdate {
   readonly name: string
   readonly level: number
-  /** A downgrade must be asked for as such. An unsafe one may lose metadata. */
+  /** A downgrade must be requested as such. An unsafe one may lose metadata. */
   readonly direction: 'upgrade' | 'safe-downgrade' | 'unsafe-downgrade' | 'unknown'
 }
 

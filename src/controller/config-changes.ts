@@ -1,4 +1,4 @@
-// What changes of configs come to: those of a topic or of a broker. Pure.
+// Applies config changes of a topic or a broker, and turns them into records. Pure.
 import { listOf } from '../config/config-value.ts'
 import type { ResourceConfigs } from '../metadata/configs.ts'
 import { ErrorCode } from '../model/error-codes.ts'
@@ -10,7 +10,7 @@ interface Definition {
   readonly default: string | null
 }
 
-/** Makes one change to `configs`, or says why not. `definition`: of the config, if it is known. */
+/** Applies one change to `configs`, or returns the error. `definition` is undefined for an unknown config. */
 export function applyChange(
   { name, operation, value }: ConfigChange,
   configs: Map<string, string>,
@@ -39,7 +39,7 @@ export function applyChange(
   }
 }
 
-/** The records that make `after` of `before`. */
+/** Yields the records that turn `before` into `after`. */
 export function* configRecords(
   resourceType: number,
   resourceName: string,

@@ -1,12 +1,14 @@
-// The controller: commands in, records and an answer out. Pure: no clock, no randomness, no I/O. The control thread owns it, and its
-// driver (control-plane.ts) has the records written before it hands out the answer.
+// The controller turns commands into metadata records and a result (KIP-631). Pure: no clock, no randomness, no I/O.
+// The control thread owns it, and its driver (control-plane.ts) hands out the result only after the records are
+// committed.
 //
-// There is one object for each term in office. It begins with a copy of what is committed, and its image runs ahead of that: a command
-// sees the effect of every command before it, so that many can share one sync. What a lost office leaves undone is dropped with the
-// object.
+// There is one object for each epoch in which this node is the active controller. It begins with a copy of the
+// committed metadata, and its image runs ahead of that: a command sees the effect of every command before it, so that
+// many can share one fsync. When the node stops being active, uncommitted changes are dropped with the object.
 //
-// Invariants: the records of a command, or of each of its parts (state.ts), are visible all together or not at all: they are one batch,
-//             or a transaction. `nextOffset` is the offset that the next record gets. Nothing else is decided between two parts.
+// Invariants: the records of a command, or of each of its parts (state.ts), become visible together or not at all, as
+// one batch or one transaction. `nextOffset` is the offset of the next record. Nothing else is decided between two
+// parts.
 import { assert } from '../lib/assert.ts'
 import { type ImageCopy, MetadataImage } from '../metadata/image.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
@@ -77,11 +79,11 @@ export class Controller implements ControllerState {
   #nextOffset: number
   #balanceMs: number
   #uncleanElectionMs: number
-  /** The command whose parts are not all made. */
+  /** The command that still has parts to make. */
   #unfinished: { readonly parts: Parts; readonly onDecided: Outcome<unknown>['onDecided'] } | null = null
 
   /**
-   * Takes office as the quorum's leader in `epoch`. `committed` has everything before `nextOffset`. The first command must be
+   * Becomes the active controller of `epoch`. `committed` has everything before `nextOffset`. The first command must be
    * `bootstrap`.
    */
   constructor(settings: ControllerSettings, epoch: number, committed: ImageCopy, nextOffset: number, nowMs: number) {
@@ -106,7 +108,7 @@ export class Controller implements ControllerState {
     return this.#collisionKeys.get(collisionKey(name))
   }
 
-  /** The last command has more records than were returned so far. `goOn` must make them before anything else is decided. */
+  /** The last command has more parts. `nextPart` must make them all before anything else is decided. */
   get isUnfinished(): boolean {
     return this.#unfinished !== null
   }
@@ -117,11 +119,11 @@ export class Controller implements ControllerState {
     return { records: this.#begin(outcome), answer: outcome.answer }
   }
 
-  /** Makes the next part of what is unfinished. */
+  /** Makes the next part of the unfinished command. */
   goOn(): readonly AnyMetadataRecord[] {
     const unfinished = this.#unfinished!
     const { parts, onDecided } = unfinished
-    // A rule that throws is not asked again.
+    // A rule that throws is not called again.
     this.#unfinished = null
     const records: AnyMetadataRecord[] = []
     let next = parts.next()
@@ -134,9 +136,12 @@ export class Controller implements ControllerState {
     return this.#finish(records, onDecided)
   }
 
-  /** Does one thing that time has made due, or the first part of it. Call it again until it returns no records and is not unfinished. */
+  /**
+   * Does one task that is due, or its first part. The driver calls it until it returns no records and nothing is
+   * unfinished.
+   */
   expire(nowMs: number): readonly AnyMetadataRecord[] {
-    // One broker at a time: the next one is judged by what has become of its partitions.
+    // Brokers are fenced one at a time, since each fencing changes the partitions that the next one sees.
     for (let id = this.sessions.endOne(nowMs); id !== null; id = this.sessions.endOne(nowMs)) {
       const records = this.#begin({ records: fence(this, id), answer: null })
       if (records.length > 0 || this.isUnfinished) return records
@@ -152,7 +157,7 @@ export class Controller implements ControllerState {
     return this.#append(records)
   }
 
-  /** When `expire` has something to do. Infinity: never, as for a lone node, which needs no timer. */
+  /** Returns when `expire` next has work. It is Infinity on a lone node, which needs no timer. */
   nextDeadlineMs(): number {
     return Math.min(this.sessions.nextEndMs(), this.#balanceMs, this.#uncleanElectionMs)
   }

@@ -1,4 +1,4 @@
-// CreatePartitions' rules: a topic only grows. Pure. One topic's refusal spoils no other.
+// Decides CreatePartitions: a topic only grows. One topic's error does not affect the others. Pure.
 
 import type { TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
@@ -33,7 +33,10 @@ export function createPartitions(
 
 const repeated: ApiError = { error: ErrorCode.InvalidRequest, message: 'Duplicate topic name.' }
 
-/** Adds the new partitions' records, or says why not. `countBefore`: of the topics before this one. */
+/**
+ * Adds the new partitions' records, or returns the error. `countBefore` is the number that earlier topics of the
+ * request got.
+ */
 function grow(
   state: ControllerState,
   request: MorePartitions,
@@ -48,15 +51,15 @@ function grow(
       message: 'This server does not host this topic-partition.',
     }
   }
-  // What it keeps is found by how many there are.
+  // Groups and transactional ids are hashed to these partitions, so their number must not change.
   if (isInternalTopic(request.name)) {
     return { error: ErrorCode.InvalidTopicException, message: `The partitions of ${request.name} stay as they are.` }
   }
   const existing = topic.partitions.length
-  const refused = (message: string): ApiError => ({ error: ErrorCode.InvalidPartitions, message })
-  if (request.count === existing) return refused(`Topic already has ${existing} partition(s).`)
+  const invalid = (message: string): ApiError => ({ error: ErrorCode.InvalidPartitions, message })
+  if (request.count === existing) return invalid(`Topic already has ${existing} partition(s).`)
   if (request.count < existing) {
-    return refused(
+    return invalid(
       `The topic ${request.name} currently has ${existing} partition(s); ${request.count} would not be an increase.`,
     )
   }

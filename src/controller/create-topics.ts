@@ -1,4 +1,5 @@
-// CreateTopics' rules: names, counts, assignments and configs. Pure. One topic's refusal spoils no other.
+// Decides CreateTopics: names, partition counts, assignments and configs. One topic's error does not affect the others.
+// Pure.
 import { topicConfigsRefusal } from '../config/topic-configs.ts'
 import { RESOURCE_TOPIC } from '../metadata/configs.ts'
 import { ErrorCode } from '../model/error-codes.ts'
@@ -11,7 +12,7 @@ import { clearedBy } from './eligible-replicas.ts'
 import type { ControllerState, Outcome } from './state.ts'
 import { collisionKey, topicNameRefusal } from './topic-names.ts'
 
-/** In a request: take the default. */
+/** A request asks for the broker's default with this value. */
 const DEFAULT = -1
 
 export function createTopics(
@@ -24,13 +25,13 @@ export function createTopics(
   const directories = new DirectoryChoice(state)
   const plan: Plan = { records: [], created: new Map(), firstPosition, partitionCount: 0, directories }
   const answer: CreatedTopic[] = []
-  /** A topic that is there is complete. */
+  /** Each topic is one part, so a topic that is visible is complete. */
   function* changes(): Generator<readonly MetadataRecord[], void> {
     for (const topic of topics) {
       const times = occurrences.get(topic.name)
       if (times === 1) answer.push(createTopic(state, topic, plan))
       else if (times !== undefined) answer.push(repeated(topic.name))
-      // A name that stands several times is answered once.
+      // A name that the request repeats gets one response.
       if (times !== 1) occurrences.delete(topic.name)
       const records = plan.records.splice(0)
       if (!validateOnly) yield records
@@ -39,13 +40,13 @@ export function createTopics(
   return { records: changes(), answer }
 }
 
-/** What the topics of this command before the one looked at come to. */
+/** Accumulates what the earlier topics of this command have added. */
 interface Plan {
-  /** Of the topic that is looked at. */
+  /** The records of the current topic. */
   readonly records: MetadataRecord[]
-  /** Placement goes on behind the partitions that there were before the command. */
+  /** Placement continues after the partitions that existed before the command. */
   readonly firstPosition: number
-  /** Names by collision key. */
+  /** The names of the created topics, by collision key. */
   readonly created: Map<string, string>
   partitionCount: number
   readonly directories: DirectoryChoice
@@ -54,7 +55,7 @@ interface Plan {
 function createTopic(state: ControllerState, topic: NewTopic, plan: Plan): CreatedTopic {
   const { name, topicId } = topic
   const configs = new Map(topic.configs.map((each) => [each.name, each.value]))
-  const refusal = nameRefusal(state, name, plan) ?? configsRefusal(configs)
+  const refusal = validateName(state, name, plan) ?? validateConfigs(configs)
   if (refusal !== null) return { name, refusal }
   const assignment = assignmentOf(state, topic, plan)
   if (isRefusal(assignment)) return { name, refusal: assignment }
@@ -79,11 +80,14 @@ function createTopic(state: ControllerState, topic: NewTopic, plan: Plan): Creat
   }
 }
 
-function nameRefusal(state: ControllerState, name: string, plan: Plan): ApiError | null {
+function validateName(state: ControllerState, name: string, plan: Plan): ApiError | null {
   const message = topicNameRefusal(name)
   if (message !== null) return { error: ErrorCode.InvalidTopicException, message }
   if (name === METADATA_TOPIC) {
-    return { error: ErrorCode.TopicAuthorizationFailed, message: `Topic '${name}' is the cluster's own.` }
+    return {
+      error: ErrorCode.TopicAuthorizationFailed,
+      message: `Topic '${name}' is reserved for the cluster's metadata.`,
+    }
   }
   if (state.image.topics.byName(name) !== undefined) {
     return { error: ErrorCode.TopicAlreadyExists, message: `Topic '${name}' already exists.` }
@@ -94,7 +98,7 @@ function nameRefusal(state: ControllerState, name: string, plan: Plan): ApiError
   return { error: ErrorCode.InvalidTopicException, message: collision }
 }
 
-function configsRefusal(configs: ReadonlyMap<string, string | null>): ApiError | null {
+function validateConfigs(configs: ReadonlyMap<string, string | null>): ApiError | null {
   const message = topicConfigsRefusal(configs)
   return message === null ? null : { error: ErrorCode.InvalidConfig, message }
 }

@@ -1,4 +1,4 @@
-// DeleteTopics' rules: which topics may go. Pure.
+// Decides DeleteTopics. Pure.
 
 import type { TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
@@ -6,7 +6,7 @@ import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
 import type { ApiError, CommandOf, DeletedTopic, ResultOf, TopicReference } from './commands.ts'
 import type { ControllerState, Outcome } from './state.ts'
 
-/** A topic that one request means more than once, by name or by id, stays: whoever wrote that list may have meant another. */
+/** A topic that the request names twice, by name or by id, is not deleted: its author may have meant another one. */
 export function deleteTopics(
   state: ControllerState,
   { topics }: CommandOf<'delete-topics'>,
@@ -23,7 +23,7 @@ export function deleteTopics(
   }
   const records: MetadataRecord[] = []
   const answer = Array.from(distinct.values(), ({ reference, isRepeated }): DeletedTopic => {
-    const refusal = formRefusal(state, reference, isRepeated)
+    const refusal = validateReference(state, reference, isRepeated)
     if (refusal !== null) return { ...reference, refusal }
     const topic = topicOf(state, reference)
     if (topic === undefined) return { ...reference, refusal: unknownTopic(reference) }
@@ -37,8 +37,12 @@ export function deleteTopics(
   return { records, answer }
 }
 
-/** Refuses a request that is wrong whatever topics there are. */
-function formRefusal(state: ControllerState, { name, topicId }: TopicReference, isRepeated: boolean): ApiError | null {
+/** Rejects a reference that is invalid whichever topics exist. */
+function validateReference(
+  state: ControllerState,
+  { name, topicId }: TopicReference,
+  isRepeated: boolean,
+): ApiError | null {
   if (!state.settings.deleteTopicEnable) {
     return { error: ErrorCode.TopicDeletionDisabled, message: 'Topic deletion is disabled.' }
   }

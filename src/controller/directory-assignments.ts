@@ -1,4 +1,4 @@
-// AssignReplicasToDirs: a broker says in which log directories its replicas lie. Pure.
+// Decides AssignReplicasToDirs, by which a broker reports the log directory of each replica (KIP-858). Pure.
 import type { PartitionImage, TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { Uuid } from '../model/uuid.ts'
@@ -17,26 +17,26 @@ export function assignDirectories(
   if (refusal !== null) return { records: [], answer: { refusal } }
   const { brokers, topics } = state.image
   const records: PartitionChangeRecord[] = []
-  /** By topic, the partitions that lie in a directory which has failed. */
+  /** The partitions in a failed directory, by topic. */
   const lost = new Map<TopicImage, Set<number>>()
   const assign = (topic: TopicImage | undefined, partitionId: number, directory: Uuid): ErrorCode => {
     if (topic === undefined) return ErrorCode.UnknownTopicId
     const partition = topic.partitions[partitionId]
     if (partition === undefined) return ErrorCode.UnknownTopicOrPartition
     if (!partition.replicas.includes(brokerId)) return ErrorCode.NotLeaderOrFollower
-    // A replica that leaves a directory which is gone begins empty, so it is not eligible to lead any more.
+    // A replica that leaves a lost directory begins empty, so it is no longer eligible to lead.
     const before = partition.directories[partition.replicas.indexOf(brokerId)]
     const isEmpty = !brokers.hasDirectory(brokerId, before) && brokers.hasDirectory(brokerId, directory)
-    const wish = { placed: { brokerId, directory }, ...(isEmpty && { uncleanBroker: brokerId }) }
+    const change = { placed: { brokerId, directory }, ...(isEmpty && { uncleanBroker: brokerId }) }
     const circumstances = circumstancesOf(state, topic, partition)
-    const record = changePartition(topic.topicId, partitionId, partition, wish, circumstances)
+    const record = changePartition(topic.topicId, partitionId, partition, change, circumstances)
     if (record !== null) records.push(record)
     if (!brokers.hasDirectory(brokerId, directory)) {
       lost.set(topic, (lost.get(topic) ?? new Set()).add(partitionId))
     }
     return ErrorCode.None
   }
-  const answered = directories.map(({ id, topics: inDirectory }) => ({
+  const responses = directories.map(({ id, topics: inDirectory }) => ({
     id,
     topics: inDirectory.map(({ topicId, partitions }) => ({
       topicId,
@@ -49,5 +49,5 @@ export function assignDirectories(
   const isLost = (_: PartitionImage, topic: TopicImage, partitionId: number) =>
     lost.get(topic)?.has(partitionId) === true
   if (lost.size > 0) for (const part of updatePartitions(state, { leaving: brokerId }, isLost)) records.push(...part)
-  return { records, answer: { refusal: null, directories: answered } }
+  return { records, answer: { refusal: null, directories: responses } }
 }

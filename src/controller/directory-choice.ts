@@ -1,11 +1,11 @@
-// Chooses the log directory of each new replica: of the broker's directories the one with the fewest replicas, as Kafka's brokers choose.
-// Pure. One for each command: it counts what the command adds.
+// Chooses the log directory of each new replica: the broker's directory with the fewest replicas, as Kafka's brokers
+// do. Pure. Each command has its own instance, which counts the replicas that the command adds.
 import { type Uuid, ZERO_UUID } from '../model/uuid.ts'
 import type { ControllerState } from './state.ts'
 
 export class DirectoryChoice {
   readonly #state: Pick<ControllerState, 'image'>
-  /** Replicas by directory. Null until a broker has a choice. */
+  /** The number of replicas by directory. It is null until a broker has several to choose from. */
   #counts: Map<Uuid, number> | null = null
 
   constructor(state: Pick<ControllerState, 'image'>) {

@@ -1,5 +1,5 @@
-// Elects leaders that nobody has lost: because somebody asks for it (ElectLeaders), to bring leaderships back to the preferred
-// replicas, and for partitions without a leader whose topics allow an unclean election. Pure.
+// Holds the leader elections that no broker's failure causes: for ElectLeaders (KIP-460), for
+// `auto.leader.rebalance.enable`, and for leaderless partitions whose topics allow an unclean election. Pure.
 import type { PartitionImage, TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { NO_BROKER } from '../model/ids.ts'
@@ -9,7 +9,7 @@ import { changePartition, type Election } from './partition-change.ts'
 import { alike, circumstancesOf, isLeaderless, onlineElection } from './partition-updates.ts'
 import type { ControllerState, Outcome } from './state.ts'
 
-/** So many partitions change at once when leaders are balanced; the others follow in the next step. */
+/** At most this many partitions change in one step. The others follow in the next. */
 const ELECTIONS_MAX = 1000
 
 export function electLeaders(
@@ -26,7 +26,7 @@ export function electLeaders(
     for (const { topic, partitions: ids } of partitions ?? all()) {
       const records: PartitionChangeRecord[] = []
       const results = electIn(state, topic, ids, election, records)
-      // A caller that asks for all partitions is told only of those that needed an election.
+      // A request for all partitions reports only those that needed an election.
       answer.push({ topic, partitions: partitions === null ? results.filter(isNeeded) : results })
       yield records
     }
@@ -75,7 +75,7 @@ function electOne(
   const isLed = state.image.brokers.serves(leader, directories[replicas.indexOf(leader)])
   if (isLed && (election === 'unclean' || leader === replicas[0])) return notNeeded
   const record = elect()
-  // On a lone node the partition is left to its leader, whose log directory may come back with the next start.
+  // On a lone node the partition keeps its leader, whose log directory may come back with the next start.
   const isLone = (state.settings.cluster ?? null) === null
   if (record === null || (isLone && record.leader === NO_BROKER)) {
     return election === 'preferred'
@@ -85,7 +85,7 @@ function electOne(
   return record
 }
 
-/** Brings leaderships back to the first replicas, where these are in sync. */
+/** Elects the preferred leaders, where they are in the ISR. */
 export function balanceLeaders(state: ControllerState): PartitionChangeRecord[] {
   return electWhere(state, 'preferred', ({ leader, replicas }) => leader !== replicas[0])
 }
@@ -94,7 +94,7 @@ export function electUncleanLeaders(state: ControllerState): PartitionChangeReco
   return electWhere(state, 'unclean', isLeaderless)
 }
 
-/** Whether more may be left to elect than these. */
+/** A full step may have left partitions for the next one. */
 export function isFull(records: readonly PartitionChangeRecord[]): boolean {
   return records.length === ELECTIONS_MAX
 }

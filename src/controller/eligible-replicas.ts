@@ -1,7 +1,8 @@
-// Eligible leader replicas (KIP-966) as a feature of the cluster: whether they are kept, and when they are forgotten. Pure.
+// Manages eligible leader replicas (ELR, KIP-966) as a feature of the cluster: whether they are tracked, and when they
+// are cleared. Pure.
 //
-// Invariant: the controller never goes by a higher `min.insync.replicas` than a leader. It would take a replica for eligible while the
-//            leader commits without it.
+// Invariant: the controller never uses a higher `min.insync.replicas` than a leader does. Otherwise it would count a
+// replica as eligible while the leader commits without it.
 import { RESOURCE_BROKER, RESOURCE_TOPIC } from '../metadata/configs.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import type { ConfigRecord, MetadataRecord, PartitionChangeRecord } from '../wire/generated/metadata-records.ts'
@@ -15,7 +16,7 @@ export function isElrEnabled({ image }: Pick<ControllerState, 'image'>): boolean
   return (image.features.get(ELR_FEATURE) ?? 0) > 0
 }
 
-/** Who is eligible rests on the `min.insync.replicas` of that time: another one makes a topic, or all of them, begin anew. */
+/** Eligibility depends on `min.insync.replicas`, so a change of it clears the ELR of one topic or of all. */
 export function* clearedBy(state: ControllerState, records: Iterable<MetadataRecord>): Generator<MetadataRecord> {
   if (!isElrEnabled(state)) return
   const { topics } = state.image
@@ -39,10 +40,10 @@ function* keptWhileOffline({ topicId, partitions }: TopicImage): Generator<Parti
 }
 
 /**
- * With eligible leader replicas a cluster has one `min.insync.replicas` for all brokers, and none of a broker's own.
+ * With ELR, a cluster has one `min.insync.replicas` for all brokers, and none for a single broker.
  *
- * The default of 1 gets no record: no leader goes by less, and the record would override the files of brokers that ask for more. Such a
- * broker sets the value itself: see broker/in-sync-min.ts.
+ * The default of 1 gets no record: no leader uses less, and the record would override the files of brokers that set
+ * more. Such a broker stores its value itself: see broker/in-sync-min.ts.
  */
 export function* commonInSyncMin({ image: { configs }, settings }: ControllerState): Generator<ConfigRecord> {
   const cluster = settings.cluster ?? null
@@ -52,8 +53,8 @@ export function* commonInSyncMin({ image: { configs }, settings }: ControllerSta
   if (Number(value) > 1 && !configs.of(RESOURCE_BROKER, '')?.has(IN_SYNC_MIN)) {
     yield { ...setting, resourceName: '', value }
   }
-  for (const { type, name: resourceName, configs: own } of configs.all()) {
-    if (type !== RESOURCE_BROKER || resourceName === '' || !own.has(IN_SYNC_MIN)) continue
+  for (const { type, name: resourceName, configs: stored } of configs.all()) {
+    if (type !== RESOURCE_BROKER || resourceName === '' || !stored.has(IN_SYNC_MIN)) continue
     yield { ...setting, resourceName, value: null }
   }
 }

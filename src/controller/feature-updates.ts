@@ -1,4 +1,5 @@
-// UpdateFeatures: raises and lowers the levels that the cluster has agreed on. Pure. All updates of a request are made, or none.
+// Decides UpdateFeatures, which raises and lowers finalized feature levels (KIP-584). All updates of a request are
+// applied, or none. Pure.
 import { ErrorCode } from '../model/error-codes.ts'
 import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
 import type { ApiError, CommandOf, FeatureUpdate, ResultOf } from './commands.ts'
@@ -6,7 +7,9 @@ import { commonInSyncMin, ELR_FEATURE } from './eligible-replicas.ts'
 import { registeredFeatures } from './features.ts'
 import type { ControllerState, Outcome } from './state.ts'
 
-/** The levels of metadata.version that brought new records or fields: a downgrade below one of them might lose some. */
+/**
+ * These levels of metadata.version brought new records or fields, so a downgrade below one of them might lose metadata.
+ */
 const VERSIONS_WITH_NEW_RECORDS = [30]
 
 export function updateFeatures(
@@ -15,10 +18,10 @@ export function updateFeatures(
 ): Outcome<ResultOf<'update-features'>> {
   const records: MetadataRecord[] = []
   for (const update of updates) {
-    const refusal = updateRefusal(state, update, voterIds)
+    const refusal = validateUpdate(state, update, voterIds)
     if (refusal !== null) return { records: [], answer: { refusal } }
     const { name, level } = update
-    // The quorum keeps this one in records of its own: see api/57-update-features.ts.
+    // The quorum keeps this level in its own control records: see api/57-update-features.ts.
     if (name === 'kraft.version') continue
     if (name === ELR_FEATURE && level > 0) records.unshift(...commonInSyncMin(state))
     records.push({ type: 'FeatureLevelRecord', name, featureLevel: level })
@@ -26,28 +29,28 @@ export function updateFeatures(
   return { records: validateOnly ? [] : records, answer: { refusal: null } }
 }
 
-function updateRefusal(
+function validateUpdate(
   state: ControllerState,
   { name, level, direction }: FeatureUpdate,
   voterIds: readonly number[],
 ): ApiError | null {
-  const refused = (why: string): ApiError => ({
+  const invalid = (why: string): ApiError => ({
     error: ErrorCode.InvalidUpdateVersion,
     message: `Invalid update version ${level} for feature ${name}. ${why}`,
   })
-  if (direction === 'unknown') return refused('The controller does not support the given upgrade type.')
-  if (level < 0) return refused('A feature version cannot be less than 0.')
-  if (!registeredFeatures.some((each) => each.name === name)) return refused(`Feature ${name} not found.`)
-  const lacking = whoLacks(state, name, level, voterIds)
-  if (lacking !== null) return refused(lacking)
+  if (direction === 'unknown') return invalid('The controller does not support the given upgrade type.')
+  if (level < 0) return invalid('A feature version cannot be less than 0.')
+  if (!registeredFeatures.some((each) => each.name === name)) return invalid(`Feature ${name} not found.`)
+  const unsupported = unsupportedReason(state, name, level, voterIds)
+  if (unsupported !== null) return invalid(unsupported)
   const current = name === 'kraft.version' ? (state.settings.kraftVersion ?? 0) : (state.image.features.get(name) ?? 0)
   if (level < current && direction === 'upgrade') {
-    return refused(
+    return invalid(
       "Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade.",
     )
   }
-  if (level > current && direction !== 'upgrade') return refused("Can't downgrade to a newer version.")
-  if (name === 'kraft.version' && level < current) return refused('The version of the quorum itself never falls.')
+  if (level > current && direction !== 'upgrade') return invalid("Can't downgrade to a newer version.")
+  if (name === 'kraft.version' && level < current) return invalid('kraft.version cannot be downgraded.')
   if (name !== 'metadata.version' || level >= current) return null
   if (!VERSIONS_WITH_NEW_RECORDS.some((version) => version > level && version <= current)) return null
   const why =
@@ -64,20 +67,20 @@ interface Range {
   readonly maxSupportedVersion: number
 }
 
-/** Says which node does not support the level; null if all do. */
-function whoLacks(
+/** Returns a sentence that names a node which does not support the level, or null if all do. */
+function unsupportedReason(
   { image, settings }: ControllerState,
   name: string,
   level: number,
   voterIds: readonly number[],
 ): string | null {
   const self = settings.cluster?.nodeId
-  const own = registeredFeatures.map((each) => ({
+  const local = registeredFeatures.map((each) => ({
     name: each.name,
     minSupportedVersion: each.minVersion,
     maxSupportedVersion: each.maxVersion,
   }))
-  const nodes: [who: string, features: readonly Range[]][] = [[`Local controller ${self ?? ''}`.trim(), own]]
+  const nodes: [who: string, features: readonly Range[]][] = [[`Local controller ${self ?? ''}`.trim(), local]]
   for (const { id, features } of image.brokers.all()) nodes.push([`Broker ${id}`, features])
   for (const [id, { features }] of image.controllers) if (id !== self) nodes.push([`Controller ${id}`, features])
   for (const [who, features] of nodes) {
@@ -88,6 +91,8 @@ function whoLacks(
     if (level >= min && level <= max) continue
     return max === 0 ? `${who} does not support this feature.` : `${who} only supports versions ${min}-${max}`
   }
-  const silent = voterIds.find((id) => id !== self && !image.controllers.has(id))
-  return silent === undefined ? null : `controller ${silent} has not registered, and may not support this feature`
+  const unregistered = voterIds.find((id) => id !== self && !image.controllers.has(id))
+  return unregistered === undefined
+    ? null
+    : `controller ${unregistered} has not registered, and may not support this feature`
 }

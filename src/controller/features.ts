@@ -1,4 +1,4 @@
-// Features and their levels: which formats and behaviours the cluster has agreed on. Pure.
+// Lists the features and the levels that millrace supports (KIP-584). Pure.
 import type { BrokerFeature } from '../wire/generated/metadata-records.ts'
 import { ELR_FEATURE } from './eligible-replicas.ts'
 
@@ -9,16 +9,16 @@ export interface SupportedFeature {
 }
 
 export const VERSION_FEATURE = 'metadata.version'
-/** 4.0-IV3: what our records are written for. */
+/** Our records are written for this level, 4.0-IV3. */
 export const METADATA_VERSION = 25
-/** 4.3-IV0: the last one of which we read all records. */
+/** 4.3-IV0 is the last level of which we read all records. */
 export const METADATA_VERSION_MAX = 30
 
-/** From level 2 on every transaction has an epoch of its own, and clients need not name its partitions. */
+/** From level 2 on, every transaction bumps the epoch, and clients need not add its partitions (KIP-890). */
 export const TRANSACTION_FEATURE = 'transaction.version'
 export const TRANSACTION_VERSION = 2
 
-/** What this node can be asked to finalize. Each served protocol that has a feature adds its own (group.version …). */
+/** This node can finalize these features. Each protocol that has a feature adds it here once it is served. */
 export const supportedFeatures: readonly SupportedFeature[] = [
   { name: VERSION_FEATURE, minVersion: METADATA_VERSION, maxVersion: METADATA_VERSION_MAX },
   { name: TRANSACTION_FEATURE, minVersion: 0, maxVersion: TRANSACTION_VERSION },
@@ -26,22 +26,22 @@ export const supportedFeatures: readonly SupportedFeature[] = [
 ]
 
 /**
- * These features switch on kinds of groups that millrace's brokers do not serve, so they do not register for them. A controller's whole
- * part in them is to keep their levels, for brokers of Apache Kafka.
+ * These features enable kinds of groups that millrace's brokers do not serve, so the brokers do not register for them.
+ * A controller only stores their levels, for brokers of Apache Kafka.
  */
 export const GROUP_FEATURES: readonly string[] = ['group.version', 'share.version', 'streams.version']
 
-/** The features that clients are not told of, with their highest levels. */
+/** Clients are not told of these features. The values are their highest levels. */
 const keptFeatures: ReadonlyMap<string, number> = new Map(GROUP_FEATURES.map((name) => [name, 1]))
 
-/** The features that a controller registers for. A broker registers for all but `GROUP_FEATURES`. */
+/** A controller registers for these features. A broker registers for all but `GROUP_FEATURES`. */
 export const registeredFeatures: readonly SupportedFeature[] = [
   ...supportedFeatures,
   ...Array.from(keptFeatures, ([name, maxVersion]) => ({ name, minVersion: 0, maxVersion })),
   { name: 'kraft.version', minVersion: 0, maxVersion: 1 },
 ]
 
-/** Whether a registration is of Apache Kafka, whose nodes support older metadata than any release of millrace. */
+/** Recognizes a node of Apache Kafka: it supports older metadata than any release of millrace. */
 export function isKafkaRegistration(features: readonly BrokerFeature[]): boolean {
   return features.some(
     ({ name, minSupportedVersion }) => name === VERSION_FEATURE && minSupportedVersion < METADATA_VERSION,
@@ -52,12 +52,12 @@ export function namesFeature(features: readonly BrokerFeature[], feature: string
   return features.some(({ name, maxSupportedVersion }) => name === feature && maxSupportedVersion > 0)
 }
 
-/** What clients may rely on. */
+/** Returns the finalized features that clients may rely on. */
 export function servedFeatures(features: ReadonlyMap<string, number>): [name: string, level: number][] {
   return [...features].filter(([name, level]) => level > 0 && supportedFeatures.some((each) => each.name === name))
 }
 
-/** Levels of the log that this node can't honour: it must not start on it. Null if it can. */
+/** Returns why this node must not start with the log's feature levels, or null if it supports them all. */
 export function featuresRefusal(features: ReadonlyMap<string, number>): string | null {
   for (const [name, level] of features) {
     if (level <= (keptFeatures.get(name) ?? -1)) continue

@@ -1,4 +1,5 @@
-// BrokerHeartbeat, and what follows from silence: brokers are unfenced, fenced, and shut down in order. Pure.
+// Decides BrokerHeartbeat and the expiry of sessions: brokers are unfenced, fenced, and led through a controlled
+// shutdown. Pure.
 import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
 import { brokerEpochRefusal } from './broker-epoch.ts'
 import type { CommandOf, ResultOf } from './commands.ts'
@@ -7,14 +8,14 @@ import type { ControllerState, Outcome } from './state.ts'
 
 type Heartbeat = CommandOf<'heartbeat'>
 type Changes = Generator<readonly MetadataRecord[], void>
-/** `stopped`: fenced, and free to end its process. */
+/** A `stopped` broker is fenced, and may end its process. */
 type Phase = 'fenced' | 'serving' | 'stopping' | 'stopped'
 
-/** In BrokerRegistrationChangeRecord. */
+/** These are the values of a BrokerRegistrationChangeRecord. */
 const FENCE = 1
 const UNFENCE = -1
 const SHUTS_DOWN = 1
-/** The first metadata.version that can say which log directories are cordoned. */
+/** This is the first metadata.version that can say which log directories are cordoned. */
 const CORDONED_DIRECTORIES_VERSION = 30
 
 export function heartbeat(state: ControllerState, request: Heartbeat, nowMs: number): Outcome<ResultOf<'heartbeat'>> {
@@ -24,7 +25,7 @@ export function heartbeat(state: ControllerState, request: Heartbeat, nowMs: num
   const { sessions } = state
   const before = phaseOf(state, brokerId)
   const lost = lostDirectories(state, request)
-  // What lay in a directory that has failed moves first; the broker's wish waits for its next heartbeat.
+  // The partitions of a failed directory move first. The state that the broker wants waits for its next heartbeat.
   const after = lost.length > 0 ? before : nextPhase(state, request, before)
   sessions.hear(brokerId, currentMetadataOffset, nowMs)
   const answer = {
@@ -69,7 +70,7 @@ function nextPhase(state: ControllerState, request: Heartbeat, phase: Phase): Ph
       if (!wantShutDown) return 'serving'
       return leadsAny(state, brokerId) ? 'stopping' : 'stopped'
     default: {
-      // Until then a broker may still send clients to this one.
+      // Until all brokers know the new leaders, one of them may still send clients to this broker.
       const isKnown = session.shutdownOffset! <= state.sessions.lowestActiveOffset(state.image)
       return !leadsAny(state, brokerId) && isKnown ? 'stopped' : 'stopping'
     }
@@ -84,8 +85,8 @@ function leadsAny({ image }: ControllerState, brokerId: number): boolean {
 }
 
 /**
- * If the controller's term ends in between, the next one goes on: with `bootstrap` for a broker that serves, else with the broker's next
- * heartbeat, or for want of one.
+ * If this controller fails over in between, the next one continues: in `bootstrap` for an unfenced broker, and
+ * otherwise at the broker's next heartbeat or at the expiry of its session.
  */
 function* moveTo(state: ControllerState, brokerId: number, phase: Phase): Changes {
   switch (phase) {
@@ -105,7 +106,10 @@ function* moveTo(state: ControllerState, brokerId: number, phase: Phase): Change
   }
 }
 
-/** Somebody has made sure that the broker's process is gone: nobody waits for its session to end. */
+/**
+ * The caller has made sure that the broker's process is gone, so it is fenced without waiting for its session to
+ * expire.
+ */
 export function brokerDied(
   state: ControllerState,
   { brokerId, brokerEpoch }: CommandOf<'broker-died'>,
@@ -116,7 +120,10 @@ export function brokerDied(
   return { records: fence(state, brokerId), answer: { refusal: null } }
 }
 
-/** A fenced broker can still be in an ISR, where a reassignment was called off and nobody else was left. */
+/**
+ * A broker that is fenced already can still be in an ISR, if a reassignment was cancelled and no other replica was
+ * left.
+ */
 export function* fence(state: ControllerState, brokerId: number): Changes {
   yield* updatePartitions(state, { leaving: brokerId }, ({ isr }) => isr.includes(brokerId))
   if (!state.image.brokers.get(brokerId)!.fenced) yield [registrationChange(state, brokerId, { fenced: FENCE })]

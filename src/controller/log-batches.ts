@@ -1,7 +1,7 @@
-// How the records of one command stand in the log, so that they are visible all together or not at all. Pure.
+// Wraps a command's records so that they become visible together or not at all. Pure.
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 
-/** Up to this many records are one batch of the log; more become a transaction. */
+/** Up to this many records are one batch of the log. More become a metadata transaction (KIP-868). */
 const RECORDS_PER_BATCH_MAX = 10_000
 
 export function asWhole(records: readonly AnyMetadataRecord[]): readonly AnyMetadataRecord[] {

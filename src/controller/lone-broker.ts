@@ -1,4 +1,5 @@
-// The only broker of a lone node comes and leads. Nobody else can lead meanwhile, so its partitions change once: before it opens them. Pure.
+// Registers, unfences and elects the only broker of a lone node. No other broker can lead meanwhile, so each partition
+// changes only once, before the broker opens it. Pure.
 //
 // Invariant: a broker's epoch is the offset of its registration's record, so a later incarnation has a higher one.
 import type { TopicImage } from '../metadata/topics.ts'
@@ -9,7 +10,7 @@ import type { CommandOf, ResultOf } from './commands.ts'
 import { noChange } from './partition-change.ts'
 import type { ControllerState, Outcome, Parts } from './state.ts'
 
-/** In BrokerRegistrationChangeRecord. */
+/** This is the value of a BrokerRegistrationChangeRecord. */
 const UNFENCED = -1
 
 export function registerLoneBroker(
@@ -67,9 +68,9 @@ export function changeLogDirs(
 }
 
 /**
- * The broker leads every partition that it led in its last life, or that had no leader while it was away, if it is in
- * sync, was eligible when it went, or is the last known leader (KIP-966). The new leader epoch lets clients notice that what they
- * read before may have been lost (KIP-320).
+ * The broker leads every partition that its last incarnation led, or that had no leader meanwhile, if it is in the ISR
+ * or the ELR, or is the last known leader (KIP-966). The new leader epoch lets clients detect that records they had
+ * read may have been truncated (KIP-320).
  */
 export function renewLeaderships(
   { image }: ControllerState,

@@ -1,36 +1,35 @@
-// Decides what becomes of a partition when its replicas change: who leads it, who is in sync, and who may lead later. Every record
-// that changes a partition is made here. Pure.
+// Decides a partition's leader, ISR and ELR after a change. Every PartitionChangeRecord is made here. Pure.
 //
-// Eligible leader replicas (ELR, KIP-966) were in sync when the ISR fell below `min.insync.replicas`. Nothing was acknowledged
-// since they left, so they have everything that was. With that feature the ISR may become empty; without it the last member stays
-// in it, and the partition has no leader until that member is back.
+// Eligible leader replicas (ELR, KIP-966) were in the ISR when it fell below `min.insync.replicas`. Nothing has been
+// committed since they left, so they have every committed record. With that feature the ISR may become empty. Without
+// it the last member stays in the ISR, and the partition has no leader until that member is back.
 import { isSameList, type PartitionImage } from '../metadata/topics.ts'
 import { NO_BROKER } from '../model/ids.ts'
 import { type Uuid, ZERO_UUID } from '../model/uuid.ts'
 import type { PartitionChangeRecord } from '../wire/generated/metadata-records.ts'
 
-/** `preferred` goes back to the first replica. `unclean` takes any replica at last: acknowledged records may be lost. */
+/** `preferred` tries the first replica. `unclean` falls back to any replica, and may lose acknowledged records. */
 export type Election = 'online' | 'preferred' | 'unclean'
 
-/** What is to change. Everything that is left out stays as it is. */
+/** The requested change. A field that is left out stays as it is. */
 export interface Wish {
   readonly isr?: readonly number[]
   readonly replicas?: readonly number[]
   readonly adding?: readonly number[]
   readonly removing?: readonly number[]
   readonly leaderRecoveryState?: number
-  /** This broker stopped without having written everything: it may lack records that it acknowledged. */
+  /** This broker had an unclean shutdown, so it may lack records that it acknowledged. */
   readonly uncleanBroker?: number
   readonly placed?: { readonly brokerId: number; readonly directory: Uuid }
   readonly election?: Election
 }
 
-/** What the partition's topic and the cluster allow. */
+/** The rules that the partition's topic and the cluster set. */
 export interface Circumstances {
   readonly isElrEnabled: boolean
   readonly inSyncMin: number
   canLead(brokerId: number): boolean
-  /** Where a new replica on this broker lies. */
+  /** Returns the log directory for a new replica on this broker. */
   directoryFor(brokerId: number): Uuid
 }
 
@@ -41,7 +40,7 @@ const RECOVERY_STATE_UNCHANGED = -1
 
 type Assignment = Pick<PartitionImage, 'replicas' | 'addingReplicas' | 'removingReplicas' | 'isr'>
 
-/** A record that leaves everything as it is, to put changes into. */
+/** Returns a record that changes nothing, for the caller to fill in. */
 export function noChange(topicId: Uuid, partitionId: number): PartitionChangeRecord {
   return {
     type: 'PartitionChangeRecord',
@@ -59,18 +58,18 @@ export function noChange(topicId: Uuid, partitionId: number): PartitionChangeRec
   }
 }
 
-/** Null if nothing changes. */
+/** Returns null if nothing changes. */
 export function changePartition(
   topicId: Uuid,
   partitionId: number,
   before: PartitionImage,
-  wish: Wish,
+  change: Wish,
   circumstances: Circumstances,
 ): PartitionChangeRecord | null {
   const { isElrEnabled, inSyncMin } = circumstances
-  const assigned = assignmentAfter(before, wish)
-  const eligible = eligibleAfter(before, assigned, wish, circumstances)
-  const elected = elect(before, assigned, eligible, wish.election ?? 'online', circumstances)
+  const assigned = assignmentAfter(before, change)
+  const eligible = eligibleAfter(before, assigned, change, circumstances)
+  const elected = elect(before, assigned, eligible, change.election ?? 'online', circumstances)
   const isElected = elected.leader !== before.leader
   const isAlone = isElected && (elected.isUnclean || eligible.includes(elected.leader))
 
@@ -78,16 +77,16 @@ export function changePartition(
   const isIsrKept = isSameList(isr, before.isr) || (isr.length === 0 && !isElrEnabled)
   const isElrOver = !isElrEnabled || (isElected && elected.isUnclean) || isr.length >= inSyncMin
   const elr = isElrOver ? [] : eligible.filter((id) => !isAlone || id !== elected.leader)
-  // Whoever was removed must notice that it is no replica any more.
-  const isNewTerm = isElected || before.replicas.some((id) => !assigned.replicas.includes(id))
-  const recoveryState = recoveryStateAfter(before, wish, isElected && elected.isUnclean)
-  const directories = directoriesAfter(before, assigned.replicas, wish, circumstances)
+  // The leader epoch is bumped for a removed replica too, so that it notices the removal.
+  const isNewEpoch = isElected || before.replicas.some((id) => !assigned.replicas.includes(id))
+  const recoveryState = recoveryStateAfter(before, change, isElected && elected.isUnclean)
+  const directories = directoriesAfter(before, assigned.replicas, change, circumstances)
   const record: PartitionChangeRecord = {
     type: 'PartitionChangeRecord',
     partitionId,
     topicId,
     isr: isIsrKept ? null : [...isr],
-    leader: isNewTerm ? elected.leader : LEADER_UNCHANGED,
+    leader: isNewEpoch ? elected.leader : LEADER_UNCHANGED,
     replicas: changed(before.replicas, assigned.replicas),
     removingReplicas: changed(before.removingReplicas, assigned.removingReplicas),
     addingReplicas: changed(before.addingReplicas, assigned.addingReplicas),
@@ -95,35 +94,35 @@ export function changePartition(
     directories: changed(directoriesOf(before), directories),
     eligibleLeaderReplicas: changed(before.eligibleLeaderReplicas, elr),
     lastKnownElr:
-      isElrEnabled && isNewTerm ? changed(before.lastKnownElr, lastKnownAfter(before, elected.leader)) : null,
+      isElrEnabled && isNewEpoch ? changed(before.lastKnownElr, lastKnownAfter(before, elected.leader)) : null,
   }
   return changesNothing(record) ? null : record
 }
 
 /**
- * A reassignment ends when every new replica is in sync: the old ones leave in the same step. One that leaves fewer replicas than
- * before waits for all that stay, since the ISR would shrink for nothing.
+ * A reassignment completes when every added replica is in the ISR, and the removed ones leave in the same step. One
+ * that lowers the replication factor waits for all remaining replicas, so that the ISR does not shrink needlessly.
  */
-function assignmentAfter(before: PartitionImage, wish: Wish): Assignment {
-  const asked: Assignment = {
-    replicas: wish.replicas ?? before.replicas,
-    addingReplicas: wish.adding ?? before.addingReplicas,
-    removingReplicas: wish.removing ?? before.removingReplicas,
-    isr: wish.isr ?? before.isr,
+function assignmentAfter(before: PartitionImage, change: Wish): Assignment {
+  const requested: Assignment = {
+    replicas: change.replicas ?? before.replicas,
+    addingReplicas: change.adding ?? before.addingReplicas,
+    removingReplicas: change.removing ?? before.removingReplicas,
+    isr: change.isr ?? before.isr,
   }
-  const { replicas, addingReplicas, removingReplicas, isr } = asked
-  if (addingReplicas.length + removingReplicas.length === 0) return asked
+  const { replicas, addingReplicas, removingReplicas, isr } = requested
+  if (addingReplicas.length + removingReplicas.length === 0) return requested
   const stays = (id: number) => !removingReplicas.includes(id)
   const staying = replicas.filter(stays)
   const inSync = isr.filter(stays)
   const awaited = addingReplicas.length < removingReplicas.length ? [...addingReplicas, ...staying] : addingReplicas
   const isDone = inSync.length > 0 && staying.length > 0 && awaited.every((id) => inSync.includes(id))
-  return isDone ? { replicas: staying, addingReplicas: [], removingReplicas: [], isr: inSync } : asked
+  return isDone ? { replicas: staying, addingReplicas: [], removingReplicas: [], isr: inSync } : requested
 }
 
 /**
- * Who has left the ISR since it is too small, and has everything that was acknowledged. By rising id. When the feature is switched off,
- * those of before may still lead once.
+ * Returns, by rising id, the replicas that have left the ISR since it fell below its minimum. After the feature is
+ * disabled, the existing ones may still be elected once.
  */
 function eligibleAfter(
   before: PartitionImage,
@@ -133,12 +132,12 @@ function eligibleAfter(
 ): readonly number[] {
   if (isElrEnabled && isr.length >= inSyncMin) return []
   const left = new Set([...before.eligibleLeaderReplicas, ...(isElrEnabled ? before.isr : [])])
-  // One that was moved away has deleted its log.
+  // A replica that was reassigned away has deleted its log.
   const isEligible = (id: number) => replicas.includes(id) && !isr.includes(id) && id !== uncleanBroker
   return [...left].filter(isEligible).sort((a, b) => a - b)
 }
 
-/** The leader stays if it can, but in an election of the preferred one. */
+/** The leader stays if it can, except in a preferred election. */
 function elect(
   before: PartitionImage,
   { replicas, isr }: Assignment,
@@ -152,18 +151,18 @@ function elect(
   if (clean !== undefined) return { leader: clean, isUnclean: false }
   const [lastLeader, ...others] = before.lastKnownElr
   const isKnown = isElrEnabled && hasAll.length === 0 && lastLeader !== undefined && others.length === 0
-  // It may have been moved away since.
+  // The last known leader may have been reassigned away since.
   if (isKnown && replicas.includes(lastLeader) && canLead(lastLeader)) return { leader: lastLeader, isUnclean: true }
   const any = election === 'unclean' ? replicas.find(canLead) : undefined
   return any === undefined ? { leader: NO_BROKER, isUnclean: false } : { leader: any, isUnclean: true }
 }
 
-function recoveryStateAfter(before: PartitionImage, wish: Wish, isUnclean: boolean): number {
-  const state = wish.leaderRecoveryState ?? before.leaderRecoveryState
+function recoveryStateAfter(before: PartitionImage, change: Wish, isUnclean: boolean): number {
+  const state = change.leaderRecoveryState ?? before.leaderRecoveryState
   return isUnclean && state === before.leaderRecoveryState ? RECOVERING : state
 }
 
-/** While there is no leader, the last one is remembered. */
+/** While a partition has no leader, it remembers the last one. */
 function lastKnownAfter(before: PartitionImage, leader: number): readonly number[] {
   if (leader !== NO_BROKER) return []
   return before.lastKnownElr.length === 0 ? [before.leader] : before.lastKnownElr
@@ -182,7 +181,7 @@ function directoriesAfter(
   })
 }
 
-/** Older metadata has none. */
+/** Older metadata has no directories. */
 function directoriesOf({ replicas, directories }: PartitionImage): readonly Uuid[] {
   return directories.length > 0 ? directories : replicas.map(() => ZERO_UUID)
 }

@@ -1,4 +1,4 @@
-// Updates every partition that a broker's coming or going concerns. Pure.
+// Updates the partitions that are affected when a broker is fenced, is unfenced or shuts down. Pure.
 import { RESOURCE_BROKER } from '../metadata/configs.ts'
 import type { PartitionImage, TopicImage } from '../metadata/topics.ts'
 import { NO_BROKER } from '../model/ids.ts'
@@ -9,16 +9,16 @@ import { IN_SYNC_MIN, isElrEnabled } from './eligible-replicas.ts'
 import { type Circumstances, changePartition, type Election, type Wish } from './partition-change.ts'
 import { type ControllerState, PART_RECORDS, PAUSE } from './state.ts'
 
-/** A walk pauses after so many partitions. */
-const LOOKED_AT_A_TURN = 10_000
+/** A scan yields the thread after this many partitions. */
+const SCANNED_PER_TURN = 10_000
 
-/** The records that make it so are on their way: the image does not show it yet. */
+/** A change of a broker's state whose records the image does not have yet. */
 export interface BrokerMove {
-  /** It leaves every ISR, and leads no more. */
+  /** This broker leaves every ISR, and gives up its leaderships. */
   readonly leaving?: number
-  /** It may lead again. */
+  /** This broker may lead again. */
   readonly returning?: number
-  /** Of these topics the one that leaves may lack records that it acknowledged: it is not eligible to lead them either. */
+  /** In these topics the leaving broker may lack records that it acknowledged, so it leaves their ELR too. */
   lacksRecords?(topic: TopicImage): boolean
 }
 
@@ -28,29 +28,31 @@ export function isLeaderless({ leader }: PartitionImage): boolean {
 
 type Choice = (partition: PartitionImage, topic: TopicImage, partitionId: number) => boolean
 
-/** `concerns` chooses the partitions. In parts: each partition is right by itself. */
+/**
+ * Updates the partitions that `concerns` selects. It works in parts, since each partition's change is valid by itself.
+ */
 export function* updatePartitions(
   state: ControllerState,
-  move: BrokerMove,
+  transition: BrokerMove,
   concerns: Choice,
 ): Generator<readonly PartitionChangeRecord[], void> {
-  const { leaving, returning } = move
+  const { leaving, returning } = transition
   const isActive = (id: number) => id !== leaving && (id === returning || isActiveBroker(state, id))
   let part: PartitionChangeRecord[] = []
-  let lookedAt = 0
+  let scanned = 0
   for (const topic of state.image.topics.all()) {
-    const isUnclean = leaving !== undefined && move.lacksRecords?.(topic) === true
+    const isUnclean = leaving !== undefined && transition.lacksRecords?.(topic) === true
     const update = alike((partition) => {
-      const wish: Wish = {
+      const change: Wish = {
         isr: partition.isr.filter((id) => id !== leaving),
         election: onlineElection(state, topic),
         ...(isUnclean && { uncleanBroker: leaving }),
       }
-      return changePartition(topic.topicId, 0, partition, wish, circumstancesOf(state, topic, partition, isActive))
+      return changePartition(topic.topicId, 0, partition, change, circumstancesOf(state, topic, partition, isActive))
     })
     const { partitions } = topic
     for (let partitionId = 0; partitionId < partitions.length; partitionId++) {
-      if (++lookedAt % LOOKED_AT_A_TURN === 0) yield PAUSE
+      if (++scanned % SCANNED_PER_TURN === 0) yield PAUSE
       const partition = partitions[partitionId]!
       const record = concerns(partition, topic, partitionId) ? update(partition, partitionId) : null
       if (record !== null) part.push(record)
@@ -62,7 +64,7 @@ export function* updatePartitions(
   yield part
 }
 
-/** A topic's partitions that are in one state change alike: `change` is asked once for all of them. */
+/** A topic's partitions in the same state change alike, so `change` is called once for all of them. */
 export function alike(
   change: (partition: PartitionImage) => PartitionChangeRecord | null,
 ): (partition: PartitionImage, partitionId: number) => PartitionChangeRecord | null {
@@ -77,7 +79,7 @@ export function alike(
   }
 }
 
-/** Whether the broker may lead, and join an ISR. */
+/** An active broker may lead, and may join an ISR. */
 export function isActiveBroker({ image }: ControllerState, brokerId: number): boolean {
   const broker = image.brokers.get(brokerId)
   return broker !== undefined && !broker.fenced && !broker.inControlledShutdown
@@ -99,21 +101,21 @@ export function circumstancesOf(
   }
 }
 
-/** How a partition of this topic gets a leader when the last one is gone. */
+/** Returns the kind of election that follows when a partition of this topic loses its leader. */
 export function onlineElection(state: ControllerState, topic: TopicImage): Election {
   const isUnclean = effectiveConfig(state, topic, 'unclean.leader.election.enable')
   const isDefault = state.settings.cluster?.isUncleanElectionDefault ?? false
   return (isUnclean === undefined ? isDefault : isUnclean.trim().toLowerCase() === 'true') ? 'unclean' : 'online'
 }
 
-/** No partition can ask for more replicas in sync than the topic has. */
+/** The effective `min.insync.replicas` is at most the replication factor. */
 function inSyncMinOf(state: ControllerState, topic: TopicImage): number {
   const config = effectiveConfig(state, topic, IN_SYNC_MIN)
   const inSyncMin = config === undefined ? (state.settings.cluster?.inSyncMinDefault ?? 1) : Number(config)
   return Math.min(inSyncMin, topic.partitions[0]!.replicas.length)
 }
 
-/** As the metadata has it, of the topic, of this controller's node, or of all nodes. */
+/** Looks the config up in the metadata: for the topic, then for this controller's node, then for all nodes. */
 function effectiveConfig({ image, settings }: ControllerState, topic: TopicImage, name: string): string | undefined {
   const { configs } = image
   return (

@@ -1,4 +1,5 @@
-// Where the replicas of new partitions go. Pure and deterministic: the same brokers and start give the same placement.
+// Places the replicas of new partitions, aware of racks. Pure and deterministic: the same brokers and start give the
+// same placement.
 //
 // As in Apache Kafka, a partition's replicas are in as many racks as there are, and a fenced broker gets one only where its rack has no
 // other left. Leaders rotate over the brokers that serve. Each further round shifts the followers, so that the partitions of a lost
@@ -10,15 +11,15 @@ export interface PlacementBroker {
   readonly fenced: boolean
 }
 
-/** Brokers of one rack by rising id: those that serve, and the others. */
+/** The brokers of one rack, by rising id. */
 interface Rack {
   readonly serving: readonly number[]
   readonly fenced: readonly number[]
 }
 
 /**
- * Replicas, the preferred leader first, of partitions `start`, `start + 1` … Needs a broker that serves, and
- * 1 <= replicationFactor <= brokers.
+ * Returns the replicas of the partitions `start`, `start + 1` …, with the preferred leader first. It needs an unfenced
+ * broker, and 1 <= replicationFactor <= brokers.
  */
 export function placePartitions(
   brokers: readonly PlacementBroker[],
@@ -46,7 +47,7 @@ function racksOf(brokers: readonly PlacementBroker[]): readonly Rack[] {
   })
 }
 
-/** One leader of each rack in turn, until all are used. */
+/** Takes one leader from each rack in turn, until all are used. */
 function rotationOf(racks: readonly Rack[]): readonly { readonly leader: number; readonly rack: number }[] {
   const rounds = Math.max(...racks.map(({ serving }) => serving.length))
   return Array.from({ length: rounds }, (_, round) =>
@@ -54,12 +55,18 @@ function rotationOf(racks: readonly Rack[]): readonly { readonly leader: number;
   ).flat()
 }
 
-/** One broker of each rack in turn; the leader's own rack comes last. */
-function followersOf(racks: readonly Rack[], own: number, leader: number, shift: number, count: number): number[] {
-  const at = racks[own]!.serving.indexOf(leader)
-  const others = rotated([...racks.slice(own + 1), ...racks.slice(0, own)], shift)
+/** Takes one broker from each rack in turn. The leader's rack comes last. */
+function followersOf(
+  racks: readonly Rack[],
+  leaderRack: number,
+  leader: number,
+  shift: number,
+  count: number,
+): number[] {
+  const at = racks[leaderRack]!.serving.indexOf(leader)
+  const others = rotated([...racks.slice(leaderRack + 1), ...racks.slice(0, leaderRack)], shift)
   const queues = others.map(({ serving, fenced }) => [...rotated(serving, at + shift), ...rotated(fenced, at + shift)])
-  const { serving, fenced } = racks[own]!
+  const { serving, fenced } = racks[leaderRack]!
   const neighbours = [...serving.slice(at + 1), ...serving.slice(0, at)]
   queues.push([...rotated(neighbours, shift), ...rotated(fenced, shift)])
   const followers: number[] = []

@@ -1,7 +1,7 @@
 // Hands out producer ids one by one from blocks that the controller allocates. Owned by one thread.
 //
-// Invariants: no id is handed out twice; at most one allocation is under way, and whoever comes meanwhile shares it. The
-//             rest of a block is lost with the process: ids are many.
+// Invariants: no id is handed out twice. At most one allocation is in flight, and all callers meanwhile share it. The
+// rest of a block is lost with the process, since ids are plentiful.
 import type { ApiError, ResultOf } from './commands.ts'
 
 export type Allocate = () => Promise<ResultOf<'allocate-producer-ids'>>

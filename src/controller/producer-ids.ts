@@ -1,4 +1,4 @@
-// Producer ids in blocks, so that handing one out seldom costs a write. Pure.
+// Allocates producer ids in blocks, so that handing one out seldom costs a write (KIP-730). Pure.
 import { assert } from '../lib/assert.ts'
 import type { ProducerIdsRecord } from '../wire/generated/metadata-records.ts'
 import { brokerEpochRefusal } from './broker-epoch.ts'
@@ -6,10 +6,13 @@ import type { CommandOf, ResultOf } from './commands.ts'
 import type { ControllerState, Outcome } from './state.ts'
 
 export const PRODUCER_ID_BLOCK_SIZE = 1000
-/** So many ids are skipped after a loss of metadata, because other controllers may have allocated more than this one has heard of. */
+/**
+ * This many ids are skipped after a loss of metadata, because other controllers may have allocated more than this one
+ * knows.
+ */
 export const PRODUCER_ID_GAP = 100_000_000
 
-/** Metadata that knows of fewer ids than the mark is an older copy. */
+/** Metadata that has allocated fewer ids than the mark says is an older copy. */
 export function skipLostProducerIds(
   { image }: ControllerState,
   { producerIdMark = 0, isRescued = false }: CommandOf<'bootstrap'>,

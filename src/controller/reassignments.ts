@@ -1,8 +1,8 @@
-// AlterPartitionReassignments: a partition moves to other replicas, or the move is called off. Pure. One partition's refusal spoils no
-// other.
+// Decides AlterPartitionReassignments, which starts or cancels a reassignment (KIP-455). One partition's error does not
+// affect the others. Pure.
 //
-// A move has two steps. First the new replicas are added. When all of them are in sync, the old ones leave in the same step
-// (partition-change.ts).
+// A reassignment has two steps. First the new replicas are added. When all of them are in the ISR, the old ones leave
+// in the same step (partition-change.ts).
 import type { PartitionImage, TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { PartitionChangeRecord } from '../wire/generated/metadata-records.ts'
@@ -29,15 +29,15 @@ export function alterReassignments(
     if (topic === undefined) return missing(`Unable to find a topic named ${name}.`)
     const partition = topic.partitions[partitionId]
     if (partition === undefined) return missing(`Unable to find partition ${name}:${partitionId}.`)
-    const wish =
+    const change =
       replicas === null
-        ? wishToCancel(state, topic, partitionId, partition)
+        ? cancellation(state, topic, partitionId, partition)
         : (replicasRefusal(state, replicas) ??
-          (allowReplicationFactorChange ? null : factorRefusal(partition, replicas)) ??
-          wishToMove(partition, replicas))
-    if ('error' in wish) return wish
+          (allowReplicationFactorChange ? null : validateReplicationFactor(partition, replicas)) ??
+          reassignment(partition, replicas))
+    if ('error' in change) return change
     const circumstances = circumstancesOf(state, topic, partition, undefined, directories)
-    const record = changePartition(topic.topicId, partitionId, partition, wish, circumstances)
+    const record = changePartition(topic.topicId, partitionId, partition, change, circumstances)
     if (record !== null) records.push(record)
     return null
   }
@@ -59,18 +59,18 @@ export function isReassigned({ addingReplicas, removingReplicas }: PartitionImag
   return addingReplicas.length + removingReplicas.length > 0
 }
 
-function wishToMove({ replicas, addingReplicas }: PartitionImage, target: readonly number[]): Wish {
+function reassignment({ replicas, addingReplicas }: PartitionImage, target: readonly number[]): Wish {
   const removing = replicas.filter((id) => !target.includes(id)).sort((a, b) => a - b)
   const adding = target.filter((id) => !replicas.includes(id)).sort((a, b) => a - b)
   return {
     replicas: [...target, ...removing],
     removing,
-    // A move that adds nobody still waits for those that the last one added, and that stay.
+    // A reassignment that adds no replica still waits for those that the previous one added and that stay.
     adding: adding.length > 0 ? adding : addingReplicas.filter((id) => target.includes(id)),
   }
 }
 
-function wishToCancel(
+function cancellation(
   state: ControllerState,
   topic: TopicImage,
   partitionId: number,
@@ -85,17 +85,20 @@ function wishToCancel(
   const election = onlineElection(state, topic)
   const back = { replicas, adding: [], removing: [], election }
   if (isr.length > 0) return { ...back, isr }
-  const refused = (message: string): ApiError => ({ error: ErrorCode.InvalidReplicaAssignment, message })
+  const invalid = (message: string): ApiError => ({ error: ErrorCode.InvalidReplicaAssignment, message })
   const [first] = replicas
-  if (first === undefined) return refused('Invalid replica assignment: addingReplicas contains all replicas.')
+  if (first === undefined) return invalid('Invalid replica assignment: addingReplicas contains all replicas.')
   if (election === 'unclean') return { ...back, isr: [first] }
-  return refused(
+  return invalid(
     `Unable to revert partition assignment for ${topic.name}:${partitionId} because it would require an unclean leader election.`,
   )
 }
 
-/** Without the replicas that leave in a move under way. */
-function factorRefusal({ replicas, removingReplicas }: PartitionImage, target: readonly number[]): ApiError | null {
+/** The current replication factor does not count replicas that a reassignment in progress removes. */
+function validateReplicationFactor(
+  { replicas, removingReplicas }: PartitionImage,
+  target: readonly number[],
+): ApiError | null {
   const factor = replicas.filter((id) => !removingReplicas.includes(id)).length
   if (factor === target.length) return null
   const message = `The replication factor is changed from ${factor} to ${target.length}`

@@ -1,4 +1,4 @@
-// BrokerRegistration, ControllerRegistration and UnregisterBroker: who belongs to the cluster. Pure.
+// Decides BrokerRegistration, ControllerRegistration and UnregisterBroker. Pure.
 //
 // Invariant: a broker's epoch is the offset of its registration's first record, so a later incarnation has a higher one.
 import type { BrokerImage } from '../metadata/brokers.ts'
@@ -20,7 +20,7 @@ export function registerBroker(
 ): Outcome<ResultOf<'register-broker'>> {
   const cluster = state.settings.cluster ?? null
   if (cluster === null) return registerLoneBroker(state, registration)
-  const refusal = registrationRefusal(state, registration, cluster, nowMs)
+  const refusal = validateRegistration(state, registration, cluster, nowMs)
   if (refusal !== null) return { records: [], answer: { refusal } }
   const { brokerId, incarnationId } = registration
   const before = state.image.brokers.get(brokerId)
@@ -52,7 +52,10 @@ export function registerBroker(
   }
 }
 
-/** Says of which topics a broker may lack records that it acknowledged. `before`: its last registration. */
+/**
+ * Returns a test for the topics in which a broker may lack records that it acknowledged. `before` is its last
+ * registration.
+ */
 function lossOf(
   { previousBrokerEpoch = null, incompleteBrokerEpoch, unprovenTopics = [], idleRuns = [] }: Registration,
   before: BrokerImage | undefined,
@@ -67,7 +70,7 @@ function lossOf(
   return ({ topicId }) => unproven.has(topicId)
 }
 
-/** A new incarnation leads nothing. */
+/** A new incarnation leaves every ISR, and so leads nothing. */
 function afterStop(
   state: ControllerState,
   brokerId: number,
@@ -84,12 +87,12 @@ function afterStop(
   )
 }
 
-/** In sync, or eligible to lead when nobody is. */
+/** Selects the partitions that have the broker in the ISR or the ELR. */
 function isEligible(brokerId: number): (partition: PartitionImage) => boolean {
   return ({ isr, eligibleLeaderReplicas }) => isr.includes(brokerId) || eligibleLeaderReplicas.includes(brokerId)
 }
 
-function registrationRefusal(
+function validateRegistration(
   state: ControllerState,
   registration: Registration,
   cluster: ClusterSettings,
@@ -111,26 +114,26 @@ function registrationRefusal(
     return { error: ErrorCode.BrokerIdNotRegistered, message }
   }
   return (
-    directoriesRefusal(state, registration) ??
-    featuresRefusal(state, registration) ??
-    groupsRefusal(state, registration)
+    validateDirectories(state, registration) ??
+    validateFeatures(state, registration) ??
+    validateGroupFeatures(state, registration)
   )
 }
 
-function directoriesRefusal({ image }: ControllerState, { brokerId, logDirs }: Registration): ApiError | null {
-  const refused = (message: string): ApiError => ({ error: ErrorCode.InvalidRegistration, message })
-  if (logDirs.length === 0) return refused('No directories specified in request')
-  if (logDirs.some(isReserved)) return refused('Reserved directory ID in request')
-  if (new Set(logDirs).size !== logDirs.length) return refused('Duplicate directory ID in request')
+function validateDirectories({ image }: ControllerState, { brokerId, logDirs }: Registration): ApiError | null {
+  const invalid = (message: string): ApiError => ({ error: ErrorCode.InvalidRegistration, message })
+  if (logDirs.length === 0) return invalid('No directories specified in request')
+  if (logDirs.some(isReserved)) return invalid('Reserved directory ID in request')
+  if (new Set(logDirs).size !== logDirs.length) return invalid('Duplicate directory ID in request')
   for (const { id, logDirs: taken } of image.brokers.all()) {
     const directory = id === brokerId ? undefined : logDirs.find((each) => taken.includes(each))
-    if (directory !== undefined) return refused(`Broker ${id} is already registered with directory ${directory}`)
+    if (directory !== undefined) return invalid(`Broker ${id} is already registered with directory ${directory}`)
   }
   return null
 }
 
-/** A broker must understand everything that the cluster has agreed on. A feature that it does not name it has at level 0. */
-function featuresRefusal({ image, settings }: ControllerState, { features }: Registration): ApiError | null {
+/** A broker must support every finalized feature level. A feature that it does not name counts as level 0. */
+function validateFeatures({ image, settings }: ControllerState, { features }: Registration): ApiError | null {
   if (!features.some(({ name }) => name === 'metadata.version')) {
     const message = "Request features do not contain 'metadata.version'"
     return { error: ErrorCode.InvalidRegistration, message }
@@ -152,14 +155,14 @@ function featuresRefusal({ image, settings }: ControllerState, { features }: Reg
 }
 
 /**
- * Any broker may coordinate any group. So while a kind of groups is switched on, either all brokers serve it, or none does and the level is
- * only kept.
+ * Any broker may coordinate any group. So while a kind of group is enabled, either all brokers serve it, or none does
+ * and the level is only stored.
  */
-function groupsRefusal({ image }: ControllerState, registration: Registration): ApiError | null {
+function validateGroupFeatures({ image }: ControllerState, registration: Registration): ApiError | null {
   const others = [...image.brokers.all()].filter(({ id }) => id !== registration.brokerId)
   for (const name of GROUP_FEATURES) {
     if (!image.features.has(name)) continue
-    // Earlier releases of millrace register for it without serving it.
+    // Earlier releases of millrace register for the feature without serving it.
     const serves = ({ features }: Pick<Registration, 'features'>) =>
       isKafkaRegistration(features) && namesFeature(features, name)
     const conflicts = (other: BrokerImage) =>
@@ -183,7 +186,7 @@ export function unregisterBroker(
     return { records: [], answer: { refusal: { error: ErrorCode.BrokerIdNotRegistered, message } } }
   }
   if ((state.settings.cluster ?? null) === null && !broker.fenced) {
-    const message = `Broker ${brokerId} is this node, which serves`
+    const message = `Broker ${brokerId} is this node, and it is running`
     return { records: [], answer: { refusal: { error: ErrorCode.InvalidRequest, message } } }
   }
   function* changes(): Generator<readonly MetadataRecord[], void> {

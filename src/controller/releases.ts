@@ -1,4 +1,4 @@
-// Releases of Apache Kafka by the level of metadata.version that they brought, as far as millrace speaks them. Pure.
+// Maps the releases of Apache Kafka that millrace supports to their levels of metadata.version. Pure.
 import { METADATA_VERSION, METADATA_VERSION_MAX } from './features.ts'
 
 const RELEASES: readonly (readonly [level: number, name: string])[] = [
@@ -12,7 +12,10 @@ const RELEASES: readonly (readonly [level: number, name: string])[] = [
 
 const served = RELEASES.filter(([level]) => level >= METADATA_VERSION && level <= METADATA_VERSION_MAX)
 
-/** The level of `4.1-IV0`, or of the last one of `4.1`; undefined for a release that millrace does not speak. */
+/**
+ * Returns the level of `4.1-IV0`, or the last level of `4.1`. It is undefined for a release that millrace does not
+ * support.
+ */
 export function levelOfRelease(name: string): number | undefined {
   const [, release] = /^(\d+\.\d+)(?:\.\d+)?$/.exec(name) ?? []
   return served.findLast(([, each]) => each === name || each.startsWith(`${release}-`))?.[0]

@@ -1,4 +1,4 @@
-// What the controller's rules read, and what they come to. Pure.
+// Defines the state that the controller's rules read, and the outcome that they return. Pure.
 import type { MetadataImage } from '../metadata/image.ts'
 import type { Uuid } from '../model/uuid.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
@@ -8,64 +8,67 @@ export interface ControllerSettings {
   readonly partitionCountDefault: number
   readonly replicationFactorDefault: number
   readonly deleteTopicEnable: boolean
-  /** More than this in one command are refused before any memory is taken for them. */
+  /** A command with more partitions is rejected before any memory is allocated for them. */
   readonly partitionsPerCommandMax: number
-  /** 1 if the quorum knows its voters by their directories (KIP-853). Else, or left out: 0. */
+  /** The level of kraft.version: 1 for a dynamic quorum (KIP-853), and otherwise 0 or left out. */
   readonly kraftVersion?: number
-  /** Null or left out: this node is the whole cluster. Nobody else registers, and nothing is ever due. */
+  /** On a lone node this is null or left out. No other broker registers there, and no timer is needed. */
   readonly cluster?: ClusterSettings | null
 }
 
 export interface ClusterSettings {
   readonly clusterId: string
-  /** This controller's. */
+  /** The id of this controller. */
   readonly nodeId: number
-  /** The broker in this controller's process. Any other run of its node has ended. Left out: the node is no broker. */
+  /**
+   * The incarnation of the broker in this controller's process, if there is one. Any other run of this node has ended.
+   */
   readonly incarnationId?: Uuid
-  /** A broker that is silent for longer is fenced. */
+  /** A broker that sends no heartbeat for this long is fenced. */
   readonly sessionTimeoutMs: number
-  /** How often leaderships go back to the preferred replicas; Infinity: never. */
+  /** The interval between preferred leader elections; Infinity if they are disabled. */
   readonly balanceIntervalMs: number
-  /** How often partitions without a leader are looked at, of topics that allow an unclean election. */
+  /** The interval between unclean elections for leaderless partitions, in topics that allow them. */
   readonly uncleanElectionIntervalMs: number
-  /** For topics, unless the metadata has others. */
+  /** These defaults apply to a topic unless the metadata has other values. */
   readonly inSyncMinDefault: number
   readonly isUncleanElectionDefault: boolean
 }
 
-/** What a command reads to decide. It changes nothing but the sessions: its records do. */
+/** A rule reads this state. It changes only the sessions directly; all else changes through its records. */
 export interface ControllerState {
   readonly image: MetadataImage
   readonly settings: ControllerSettings
   readonly sessions: BrokerSessions
   readonly nextOffset: number
-  /** The existing topic whose name differs from this one at most in '.' and '_'. */
+  /** Returns the existing topic whose name differs from this one at most in '.' and '_'. */
   collidingTopic(name: string): string | undefined
 }
 
 /**
- * The records of a command that changes many partitions, a part at a time. Each part is visible all at once. Between two parts this term
- * may end, so what is there by then must be right by itself, and the next controller must be able to finish it. A part is made when it is
- * asked for. Small parts are joined, so a part finds all before it in the image only after a `PAUSE`.
+ * The records of a command that changes many partitions, a part at a time. Each part becomes visible at once. The
+ * controller may fail over between two parts, so each prefix must be valid by itself, and the next controller must be
+ * able to finish the work. Parts are made lazily. Small parts are joined, so a part finds its predecessors in the image
+ * only after a `PAUSE`.
  */
 export type Parts = Iterator<readonly AnyMetadataRecord[]>
 
-/** A part has about so many records: the threads that decide and apply them have other work, too. */
+/** A part has about this many records, because the threads that decide and apply them have other work too. */
 export const PART_RECORDS = 500
 
-/** A part without records. A long walk that changes little yields it, and the thread turns to its other work. */
+/** A long scan that changes little yields this empty part, so that the thread can turn to its other work. */
 export const PAUSE: readonly never[] = []
 
-export interface Outcome<Answer> {
-  /** Those of a list are visible all together or not at all. */
+export interface Outcome<Result> {
+  /** The records of an array become visible together or not at all. */
   readonly records: readonly AnyMetadataRecord[] | Parts
-  /** It is complete when all parts are made. */
-  readonly answer: Answer
-  /** Told where the last record stands, if there are any, once all are made. */
+  /** The result is complete once all parts are made. */
+  readonly answer: Result
+  /** This is called with the offset of the last record, once all records are made. */
   readonly onDecided?: (lastOffset: number) => void
 }
 
-/** An outcome whose records are there. */
-export interface Decision<Answer> extends Pick<Outcome<Answer>, 'answer'> {
+/** An outcome whose records have been made. */
+export interface Decision<Result> extends Pick<Outcome<Result>, 'answer'> {
   readonly records: readonly AnyMetadataRecord[]
 }

@@ -1,17 +1,17 @@
-// What a topic may be called. Pure.
+// Validates topic names. Pure.
 import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../model/ids.ts'
 
 const NAME_LENGTH_MAX = 249
 const LEGAL = /^[a-zA-Z0-9._-]+$/
 
-/** Topics that the cluster keeps for itself: shown as internal in Metadata. */
+/** Metadata responses mark these topics as internal. */
 const internalTopics = new Set([OFFSETS_TOPIC, TRANSACTIONS_TOPIC, '__share_group_state'])
 
 export function isInternalTopic(name: string): boolean {
   return internalTopics.has(name)
 }
 
-/** Null if the name is legal, otherwise the sentence that a client is told. */
+/** Returns null if the name is legal, and otherwise the error message for the client. */
 export function topicNameRefusal(name: string): string | null {
   if (name === '') return 'Topic name is invalid: the empty string is not allowed'
   if (name === '.' || name === '..') return `Topic name is invalid: '${name}' is not allowed`

@@ -1,12 +1,12 @@
-// The write side of the engine: records into batches, batches into the arena, one message each to the shard that owns the
-// partition, and its answer.
+// The write side of the engine. It puts records into batches and batches into the arena, sends one message for each to
+// the partition's shard, and handles the response.
 //
-// Owner: the calling thread. A partition has one open batch at most. It is sealed when it has `batchBytes`, after `lingerMs`,
-// when someone awaits one of its records, by a flush, or when too many others are open; then its bytes are placed in the
-// arena and lent to the shard, which appends them where they lie. With no room in the arena the batch stays, full, until
-// the shards have given some back: that is the back-pressure, and `append` says so.
+// Owner: the calling thread. A partition has at most one open batch. The batch is sealed when it has `batchBytes`,
+// after `lingerMs`, when one of its records is awaited, by a flush, or when too many others are open. Its bytes are
+// then placed in the arena and lent to the shard, which appends them in place. If the arena is full, the batch waits
+// until the shards release memory: that is the back-pressure, which `append` reports.
 //
-// Memory: the arena, and the batches that are open: OPEN_BATCHES_MAX of about `batchBytes`.
+// Memory: the arena, and up to OPEN_BATCHES_MAX open batches of about `batchBytes`.
 
 import { errorOfRecords, isOfRecords } from '../api/record-errors.ts'
 import type { Crc32c } from '../lib/crc32c.ts'
@@ -26,35 +26,35 @@ import { FlushGroup } from './flush-group.ts'
 import type { RecordInput } from './records.ts'
 
 const OPEN_BATCHES_MAX = 64
-/** How often room is looked for while there is none: other threads give back what they were lent without a word. */
+/** A full arena is polled at this interval, since other threads release memory without a message. */
 const ROOM_RETRY_MS = 1
-/** How often they are asked to. */
+/** After this many polls, the shards are asked to drain. */
 const RELIEVE_RETRIES = 5
-/** Records of a batch that share a reading of the clock, if they have no time of their own. */
-const RECORDS_A_READING = 16
-/** A writer that a single long record has made this much longer than a batch is not kept. */
+/** This many records without a timestamp share one reading of the clock. */
+const RECORDS_PER_CLOCK_READ = 16
+/** A writer is not pooled if a long record has grown it to this many times the batch size. */
 const WRITER_KEPT_FACTOR = 4
-/** A program waits for its promise as long as it likes. */
+/** An append has no timeout. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1
 
-/** What partitions of one log have in common. */
+/** The state that the partitions of one topic share. */
 export interface AppendLog {
-  /** What a flush of now waits for. */
+  /** The batches that the next flush waits for. */
   group: FlushGroup
   readonly acks: number
   readonly batchBytesMax: number
 }
 
-/** A partition as appends know it. */
+/** The append state of one partition. */
 export interface AppendTarget {
   readonly log: AppendLog
   readonly route: PartitionRoute
-  /** For messages: topic and number. */
+  /** The topic and the partition's number, for messages. */
   readonly name: string
-  /** Where the partition ends, as far as answers have said. */
+  /** The end offset of the last acknowledged batch. */
   acknowledgedOffset: number
   open: OpenBatch | null
-  /** Resolves when the records that are awaited and found no room have their places; null if there are none. */
+  /** Resolves when the awaited records that found no room are in batches; null if there are none. */
   turn: Promise<void> | null
 }
 
@@ -70,7 +70,7 @@ export interface OpenBatch {
 export interface AppendsOptions {
   peer: CallingPeer
   crc32c: Crc32c
-  /** What a batch is sealed at. */
+  /** A batch is sealed at this size. */
   batchBytes: number
   lingerMs: number
   metadataVersion: () => number
@@ -81,14 +81,13 @@ export class Appends {
   readonly #options: AppendsOptions
   readonly #request = new ProduceMessage()
   readonly answer = new ProduceAnswer()
-  // Arrays, since batches come and go all the time: a Set takes a new table every so often, to which the old one points, and
-  // what was open by then is kept with it until the next full collection.
-  /** Oldest first. */
+  // These are arrays because batches come and go all the time. A Set would keep allocating new tables, each referenced
+  // by the old one, which keeps finished batches alive until the next full collection. `#open` has the oldest first.
   readonly #open: OpenBatch[] = []
   readonly #sent: SentBatch[] = []
   readonly #sentPool: Pool<SentBatch> = new Pool(() => new SentBatch(this))
   readonly #writers: Pool<BatchWriter>
-  /** A batch that is full found none. */
+  /** A full batch has found no room in the arena. */
   #isShortOfRoom = false
   #roomWaiters: (() => void)[] = []
   #roomRetries = 0
@@ -103,7 +102,7 @@ export class Appends {
     this.#writers = new Pool(() => new BatchWriter(options.crc32c), OPEN_BATCHES_MAX)
   }
 
-  /** False, and nothing has changed, when there is no room for the record now: `room` says when there is. */
+  /** Returns false, and changes nothing, if there is no room for the record now. `room` resolves when there is. */
   append(target: AppendTarget, record: RecordInput): boolean {
     const batch = this.#put(target, record, false)
     if (batch === null) return false
@@ -111,7 +110,7 @@ export class Appends {
     return true
   }
 
-  /** The same for one of several records that are awaited together. */
+  /** Appends one of several records that are awaited together, as `append` does. */
   appendOf(awaited: AwaitedAppend, target: AppendTarget, record: RecordInput): boolean {
     const batch = this.#put(target, record, true)
     if (batch === null) return false
@@ -120,7 +119,7 @@ export class Appends {
     return true
   }
 
-  /** The same for a record that is awaited: the offset that it gets; null where there is no room. */
+  /** Appends an awaited record. Returns a promise of its offset, or null if there is no room. */
   appendAwaited(target: AppendTarget, record: RecordInput): Promise<number> | null {
     const batch = this.#put(target, record, true)
     if (batch === null) return null
@@ -129,7 +128,7 @@ export class Appends {
     return offset
   }
 
-  /** Resolves when a record is likely to find room: at once, as a rule. */
+  /** Resolves when a record is likely to find room, which is usually at once. */
   room(): Promise<void> {
     if (this.#failure !== null) return Promise.reject(this.#failure)
     if (!this.#isShortOfRoom) return Promise.resolve()
@@ -138,13 +137,16 @@ export class Appends {
     })
   }
 
-  /** Hands over all that is open of the log; or, null, of all logs. What finds no room now follows when there is. */
+  /**
+   * Sends the open batches of `log`, or of all logs for null. A batch that finds no room now is sent when there is
+   * some.
+   */
   sealAll(log: AppendLog | null): void {
     for (const batch of this.#open.slice()) if (log === null || batch.target.log === log) this.seal(batch)
     this.#options.peer.publish()
   }
 
-  /** Resolves when all that the log was given is as safe as it promises; what was refused of it rejects. */
+  /** Resolves when all records given to the log are as durable as it promises. Rejects if one of them was rejected. */
   async flush(log: AppendLog): Promise<void> {
     if (this.#failure !== null) throw this.#failure
     const { group } = log
@@ -153,19 +155,19 @@ export class Appends {
     await group.done()
   }
 
-  /** Takes no more, and hands over what it has: resolves when all of it is answered. */
+  /** Accepts no more records, sends the open batches, and resolves when all have their responses. */
   async settle(reason: EngineError): Promise<void> {
     this.#failure ??= reason
     this.sealAll(null)
     if (this.#open.length + this.#sent.length > 0) await new Promise<void>((resolve) => (this.#onSettled = resolve))
   }
 
-  /** Something came from the shards. */
+  /** Messages came from the shards, which may have released memory. */
   onTick(): void {
     if (this.#isShortOfRoom) this.#retry()
   }
 
-  /** Nothing is answered any more. */
+  /** Rejects everything that is pending, since no more responses will come. */
   fail(reason: EngineError): void {
     this.#failure ??= reason
     for (const { group, awaited } of [...this.#open, ...this.#sent]) {
@@ -175,12 +177,12 @@ export class Appends {
     for (const { target } of this.#open) target.open = null
     this.#open.length = 0
     this.#sent.length = 0
-    // It would keep the process.
+    // The timer would keep the process alive.
     clearTimeout(this.#lingering as NodeJS.Timeout)
     this.#endRoom()
   }
 
-  /** Hands the batch over, for `publish`; false when there is no room for it now: it follows when there is. */
+  /** Queues the batch for `publish`. Returns false if there is no room for it now; it is then sent when there is. */
   seal(batch: OpenBatch): boolean {
     const { peer, metadataVersion } = this.#options
     const { target, writer } = batch
@@ -215,7 +217,7 @@ export class Appends {
     return true
   }
 
-  onAnswered(sent: SentBatch, error: number, baseOffset: number): void {
+  onResponded(sent: SentBatch, error: number, baseOffset: number): void {
     const { target, group, awaited, recordCount } = sent
     const last = this.#sent.pop()!
     if (last !== sent) {
@@ -227,11 +229,11 @@ export class Appends {
       group!.leave(null)
       awaited?.resolve(baseOffset)
     } else {
-      // Records that were refused for what they are: they are still held.
+      // The shard has not released a batch that it rejected for its records.
       if (isOfRecords(error)) this.#options.peer.arena.release(sent.block)
-      const refusal = appendError(isOfRecords(error) ? errorOfRecords(error) : error, target.name)
-      group!.leave(refusal)
-      awaited?.reject(refusal)
+      const failure = appendError(isOfRecords(error) ? errorOfRecords(error) : error, target.name)
+      group!.leave(failure)
+      awaited?.reject(failure)
     }
     sent.group = null
     sent.awaited = null
@@ -239,7 +241,7 @@ export class Appends {
     if (this.#onSettled !== null && this.#open.length + this.#sent.length === 0) this.#onSettled()
   }
 
-  /** The batch that the record is in now; null, and nothing has changed, when there is no room. */
+  /** Returns the batch that now has the record. Returns null, and changes nothing, if there is no room. */
   #put(target: AppendTarget, record: RecordInput, isAwaited: boolean): OpenBatch | null {
     if (this.#failure !== null) throw this.#failure
     let batch = target.open
@@ -256,14 +258,14 @@ export class Appends {
     if (batch.writer.byteLength >= this.#options.batchBytes) this.#sealSoon(batch)
   }
 
-  /** The batch leaves with others that are full by the end of this turn of the event loop. */
+  /** The batch is published with the others that fill up in this turn of the event loop. */
   #sealSoon(batch: OpenBatch): boolean {
     if (!this.seal(batch)) return false
     this.#options.peer.publishSoon()
     return true
   }
 
-  /** Null when too many are open and the oldest finds no room. */
+  /** Returns null if too many batches are open and the oldest finds no room. */
   #begin(target: AppendTarget, isAwaited: boolean): OpenBatch | null {
     if (this.#open.length >= OPEN_BATCHES_MAX && !this.#sealSoon(this.#open[0]!)) return null
     const writer = this.#writers.take()
@@ -272,17 +274,17 @@ export class Appends {
     batch.group.join()
     this.#open.push(batch)
     target.open = batch
-    // A batch that is awaited leaves with this turn.
+    // An awaited batch is sent at the end of this turn anyway.
     if (!isAwaited) this.#linger()
     return batch
   }
 
-  /** False if the record has no place beside those that are in the batch. Throws for one that has no place anywhere. */
+  /** Returns false if the record does not fit into this batch. Throws if it would fit into none. */
   #add(batch: OpenBatch, record: RecordInput): boolean {
     const { writer, target } = batch
     try {
-      // A reading of the clock takes as long as the record.
-      if (writer.recordCount % RECORDS_A_READING === 0) writer.nowMs = this.#options.wallMs()
+      // A reading of the clock takes as long as encoding the record.
+      if (writer.recordCount % RECORDS_PER_CLOCK_READ === 0) writer.nowMs = this.#options.wallMs()
       if (writer.add(record)) return true
       if (writer.recordCount > 0) return false
       const { batchBytesMax } = target.log
@@ -306,13 +308,14 @@ export class Appends {
     if (writer.capacityBytes <= this.#options.batchBytes * WRITER_KEPT_FACTOR) this.#writers.give(writer)
   }
 
-  /** For a batch with a record that is awaited: it leaves with this turn. */
+  /** Returns the batch's awaited records, and has the batch sent at the end of this turn. */
   #awaitedOf(batch: OpenBatch): AwaitedRecords {
     if (batch.awaited !== null) return batch.awaited
     batch.awaited = new AwaitedRecords()
     if (!this.#isSealingAwaited) {
       this.#isSealingAwaited = true
-      // Behind what this turn goes on to append: those whose records were answered together come back together.
+      // The seal comes after this turn's further appends, since callers that were acknowledged together append together
+      // again.
       nextTick(this.#sealAwaited)
     }
     return batch.awaited
@@ -360,7 +363,7 @@ export class Appends {
   }
 }
 
-/** A batch on its way: lent to the shard until it answers. Pooled. */
+/** A batch in flight, which is lent to the shard until its response. The objects are pooled. */
 class SentBatch implements Asker {
   readonly #owner: Appends
   target!: AppendTarget
@@ -368,7 +371,7 @@ class SentBatch implements Asker {
   awaited: AwaitedRecords | null = null
   recordCount = 0
   block = 0
-  /** Among those that are on their way. */
+  /** The batch's index in `#sent`. */
   index = 0
 
   constructor(owner: Appends) {
@@ -377,6 +380,6 @@ class SentBatch implements Asker {
 
   onAnswer(words: Int32Array, at: number): void {
     const { error, baseOffset } = this.#owner.answer.read(words, at)
-    this.#owner.onAnswered(this, error, baseOffset)
+    this.#owner.onResponded(this, error, baseOffset)
   }
 }

@@ -1,6 +1,6 @@
-// Records that are awaited together, and may take several batches.
+// Tracks records that are awaited together, and may span several batches.
 //
-// Owner: the calling thread. It joins each batch that takes one of its records, and is told once of each.
+// Owner: the calling thread. It joins each batch that takes one of its records, and is notified once by each.
 import type { EngineError } from './errors.ts'
 
 export class AwaitedAppend {
@@ -14,20 +14,20 @@ export class AwaitedAppend {
     this.#pending++
   }
 
-  /** `offset`: of its last record in the batch. */
+  /** `offset` is that of its last record in the batch. */
   readonly onAppended = (offset: number): void => {
     this.#offset = Math.max(this.#offset, offset)
     this.#leave()
   }
 
-  readonly onRefused = (reason: EngineError): void => {
+  readonly onRejected = (reason: EngineError): void => {
     this.#failure ??= reason
     this.#leave()
   }
 
   /**
-   * All its records are in batches. Resolves to the offset of the last, once all are as safe as their topic promises. No promise
-   * is there before: nobody would hear it reject.
+   * The caller calls this once all records are in batches. It resolves to the offset of the last, when all are as
+   * durable as their topic promises. The promise is not created earlier, since its rejection would be unhandled.
    */
   settled(): Promise<number> {
     return new Promise((resolve, reject) => {

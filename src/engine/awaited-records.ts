@@ -1,35 +1,35 @@
-// The records of one batch that somebody awaits. One pass settles them when the batch is answered.
+// Holds the awaited records of one batch. One pass settles them when the batch gets its response.
 //
-// Owner: the calling thread. A promise and its two functions are what JavaScript itself makes for a record that is awaited. Beside
-// them a record costs no object here: one function takes those of all promises, and one list has them.
+// Owner: the calling thread. An awaited record costs its promise and the promise's two functions, and no other object:
+// one executor serves all promises, and one list holds their functions.
 import type { AwaitedAppend } from './awaited-append.ts'
 import type { EngineError } from './errors.ts'
 
 type Resolve = (offset: number) => void
 type Reject = (reason: EngineError) => void
 
-/** Entries a record: its place in the batch, who is told its offset, who is told why it has none. */
+/** Each record has three entries: its index in the batch, its resolve function and its reject function. */
 const ENTRIES = 3
 
 export class AwaitedRecords {
   readonly #list: (number | Resolve | Reject)[] = []
-  /** The last record was one of these. Null if it has a promise of its own. */
+  /** The append that the last record belongs to; null if that record has its own promise. */
   #last: AwaitedAppend | null = null
 
-  /** The offset that the record will have. `index`: its place in the batch. */
+  /** Returns a promise of the offset of the record at `index` in the batch. */
   offsetOf(index: number): Promise<number> {
     this.#last = null
     this.#list.push(index)
     return new Promise(this.#keep)
   }
 
-  /** The same for records that are awaited together: `append` is told of the last one in this batch. */
+  /** Adds a record of those that are awaited together. `append` is notified of its last one in this batch. */
   join(append: AwaitedAppend, index: number): void {
     if (this.#last === append) this.#list[this.#list.length - ENTRIES] = index
     else {
       this.#last = append
       append.join()
-      this.#list.push(index, append.onAppended, append.onRefused)
+      this.#list.push(index, append.onAppended, append.onRejected)
     }
   }
 

@@ -1,12 +1,12 @@
-// Encodes records into an uncompressed record batch (format 2), one after the other, in memory of its own. Hot: a record
-// costs no allocation here.
+// Encodes records into an uncompressed record batch (format 2), in private memory. Hot: a record costs no allocation
+// here.
 //
-// Owner: the calling thread; used again for the next batch. The memory is the thread's own and not the arena's: a copy of
-// 100 bytes into shared memory costs 2.5 times as much (V8 copies it by relaxed atomics, byte by byte where it is not
-// aligned), and the copy of the whole batch into the arena, aligned, is 14 GB/s.
+// Owner: the calling thread, which reuses the writer for the next batch. The memory is not the arena's, because a copy
+// of 100 bytes into shared memory costs 2.5 times as much (V8 uses relaxed atomics, byte by byte where it is not
+// aligned). The aligned copy of the whole batch into the arena runs at 14 GB/s.
 //
-// Text is written as if all of it was ASCII, so that its length need not be asked for first; where that turns out wrong
-// the record is written once more, with the length that was found.
+// Text is written as if it were ASCII, so that its length need not be measured first. If that turns out wrong, the
+// record is written again with the exact length.
 import { isUint8Array } from 'node:util/types'
 import { checkValueless } from '../config/options.ts'
 import { assert } from '../lib/assert.ts'
@@ -26,12 +26,14 @@ type Field = Uint8Array | string | null | undefined
 const RECORD_FIELDS = ['key', 'value', 'headers', 'timestamp']
 const HEADER_FIELDS = ['key', 'value']
 const CAPACITY_MIN = 4096
-/** Room behind a record: text that is longer than it was taken for does not stop exactly at its guessed length. */
+/**
+ * This room is kept after a record, since text that is longer than guessed does not stop exactly at the guessed length.
+ */
 const SLACK_BYTES = 4
-/** Up to here a loop beats a call. */
+/** Up to this length a loop is faster than a call. */
 const SHORT_BYTES = 24
 const NULL = -1
-/** From `#put`, in place of a new position. */
+/** `#put` returns these in place of a position. */
 const IS_FULL = -1
 const IS_LONGER = -2
 
@@ -62,17 +64,20 @@ export class BatchWriter {
     return this.#header.recordCount
   }
 
-  /** What the batch takes so far. */
+  /** The size of the batch so far. */
   get byteLength(): number {
     return this.#position
   }
 
-  /** What the writer holds of the process's memory. */
+  /** The memory that the writer holds. */
   get capacityBytes(): number {
     return this.#bytes.length
   }
 
-  /** False, and nothing has changed, if the record would make the batch too long. Throws TypeError for what is no record. */
+  /**
+   * Returns false, and changes nothing, if the record would make the batch too long. Throws a TypeError for an invalid
+   * record.
+   */
   add(record: RecordInput): boolean {
     if (record === null || record?.value === undefined) checkValueless('a record', record, RECORD_FIELDS)
     const { key, value, headers, timestamp } = record
@@ -98,7 +103,10 @@ export class BatchWriter {
     return true
   }
 
-  /** The whole batch, with a base offset of 0; the writer's memory, until the next `begin`. No record may be added after. */
+  /**
+   * Returns the whole batch, with a base offset of 0. The bytes are valid until the next `begin`, and no record may be
+   * added.
+   */
   finish(): Uint8Array {
     assert(this.#header.recordCount > 0, 'a batch has a record')
     const length = this.#position
@@ -110,7 +118,7 @@ export class BatchWriter {
     return this.#bytes.subarray(0, length)
   }
 
-  /** Writes the record behind the others: where it ends, or IS_FULL, or IS_LONGER if a text is longer than it was said. */
+  /** Writes the next record. Returns its end, or IS_FULL, or IS_LONGER if a text is longer than guessed. */
   #put(
     key: Field,
     keyBytes: number,
@@ -161,7 +169,7 @@ export class BatchWriter {
   }
 }
 
-/** Of text the least that it can be: one byte for each of its UTF-16 units. */
+/** The guess for text is its minimum: one byte for each UTF-16 unit. */
 function guessedLength(field: Field): number {
   if (field === null || field === undefined) return NULL
   if (typeof field === 'string' || isUint8Array(field)) return field.length
@@ -196,7 +204,7 @@ function putHeaders(bytes: Buffer, start: number, headers: readonly RecordHeader
   return at
 }
 
-/** Where the field ends, or -1 for text that is not `length` bytes long. */
+/** Returns where the field ends, or -1 for text that is not `length` bytes long. */
 function putField(bytes: Buffer, at: number, field: Field, length: number): number {
   if (length <= 0) return at
   if (typeof field !== 'string') {
@@ -215,7 +223,8 @@ function putField(bytes: Buffer, at: number, field: Field, length: number): numb
   return bytes.write(field, at) === length ? at + length : -1
 }
 
-// Signed numbers as the format has them: zigzag, seven bits a byte. A position is handed on, so that no object is made.
+// Varints are zigzag-encoded, seven bits a byte. These functions pass a position along, so that they allocate no
+// object.
 
 function varintLength(value: number): number {
   const zigzag = ((value << 1) ^ (value >> 31)) >>> 0
@@ -253,7 +262,7 @@ function putVarlong(bytes: Uint8Array, start: number, value: number): number {
   return at
 }
 
-/** Exact for differences of timestamps below 2^52, some 140,000 years. */
+/** The result is exact for timestamp deltas below 2^52, some 140,000 years. */
 function zigzagOf(value: number): number {
   return value >= 0 ? value * 2 : -value * 2 - 1
 }

@@ -1,8 +1,9 @@
-// The calling thread as a peer of the shards: an arena that they map, a ring to and from each, and a bell by which they
-// have it look at what came. It speaks the same messages as a shard (shard/messages/), and is asked nothing.
+// Connects the calling thread to the shards as if it were one of them. It has an arena that they map, a ring to and
+// from each, and a doorbell. It sends the same messages as a shard (shard/cross-shard/messages/), and serves no
+// requests.
 //
-// Owner: the calling thread. Nothing here blocks. What came is handled when the bell rings, and whenever something is sent;
-// nobody else's code runs inside, only promises are settled.
+// Owner: the calling thread. Nothing here blocks. Responses are handled when the doorbell rings, and whenever something
+// is sent. No user code runs inside: only promises are settled.
 
 import { setImmediate } from '../lib/timers.ts'
 import { Arena, ArenaView } from '../memory/arena.ts'
@@ -25,19 +26,19 @@ import { WatchCancel, WatchMessage } from '../shard/cross-shard/messages/watch.t
 import { ShardChannels } from '../shard/cross-shard/shard-channels.ts'
 import type { SharedMemory } from '../shard/shared-memory.ts'
 
-/** Waking a thread costs as much as filling a batch: messages that lend so many bytes between them share it. */
+/** Waking a thread costs as much as filling a batch, so messages share one wake-up until they lend this many bytes. */
 const GATHERED_BYTES = 512 << 10
-/** The least that a reactor without sockets takes. */
+/** This is the minimum for a reactor without sockets. */
 const EVENT_ROWS = 128
 
 export interface CallingPeerOptions {
   native: Native
   shared: SharedMemory
-  /** Of the newest metadata applied here. */
+  /** Returns the version of the newest metadata applied on this thread. */
   metadataVersion: () => number
-  /** Something came, and was handled. */
+  /** This is called after messages were handled. */
   onTick: () => void
-  /** A broken invariant. */
+  /** This reports a broken invariant. */
   onFailure: (error: Error) => void
 }
 
@@ -46,7 +47,7 @@ interface ReadableMessage {
 }
 
 export class CallingPeer {
-  /** The calling thread's number among the peers. */
+  /** The calling thread's number, which follows those of the shards. */
   readonly own: number
   readonly arena: Arena
   readonly arenas: readonly ArenaView[]
@@ -57,7 +58,7 @@ export class CallingPeer {
   readonly #doorbells: Int32Array
   readonly #sleep: SleepFlags
   readonly #reactor: Reactor
-  /** Rejecters of what waits for an answer. */
+  /** The reject functions of the requests in flight. */
   readonly #waiting = new Set<(reason: Error) => void>()
   #gatheredBytes = 0
   #isPublishing = false
@@ -90,21 +91,26 @@ export class CallingPeer {
     this.#sleep.fallAsleep(this.own)
   }
 
-  /** A copy of `bytes` that others may be lent: its offset in the arena, held once; -1 when there is no room now. */
+  /**
+   * Copies `bytes` into the arena, held once, to be lent to a shard. Returns their offset, or -1 if there is no room
+   * now.
+   */
   place(bytes: Uint8Array): number {
     const offset = this.#pieces.put(bytes)
     if (offset >= 0) this.#gatheredBytes += bytes.length
     return offset
   }
 
-  /** Sends a request, and handles what has come. It leaves by `publish`, or with others when they lend GATHERED_BYTES. */
+  /**
+   * Queues a request, and handles pending responses. The request leaves at `publish`, or once GATHERED_BYTES are lent.
+   */
   send(shard: number, request: Message): void {
     this.peers.ask(shard, request)
     this.peers.poll()
     if (this.#gatheredBytes >= GATHERED_BYTES) this.publish()
   }
 
-  /** Requests that were sent leave at the end of this turn of the event loop. */
+  /** Publishes the queued requests at the end of this turn of the event loop. */
   publishSoon(): void {
     if (this.#isPublishing || this.#gatheredBytes === 0) return
     this.#isPublishing = true
@@ -114,13 +120,13 @@ export class CallingPeer {
     })
   }
 
-  /** What was sent leaves now. */
+  /** Publishes the queued requests now. */
   publish(): void {
     this.#gatheredBytes = 0
     this.peers.publish()
   }
 
-  /** Asks a question about a partition; the answer is read into `answer`. */
+  /** Sends a request about a partition, and reads the response into the given message. */
   request<Answer extends ReadableMessage>(shard: number, request: Request, answer: Answer): Promise<Answer> {
     return new Promise((resolve, reject) => {
       if (this.#failure !== null) throw this.#failure
@@ -133,8 +139,8 @@ export class CallingPeer {
   }
 
   /**
-   * Resolves when the partition's high watermark is another than this, or it is gone; also when it is `cancel`led. For
-   * somebody who has read all up to there.
+   * Resolves when the partition's high watermark differs from this one, when the partition is gone, or on `cancel`. It
+   * is for a reader that has read up to there.
    */
   watch(shard: number, handle: number, highWatermark: number): { changed: Promise<unknown>; cancel: () => void } {
     const { peers } = this
@@ -170,14 +176,14 @@ export class CallingPeer {
     this.publish()
   }
 
-  /** Nothing is answered any more: what waits, and what is asked from now on, rejects. */
+  /** Rejects every request in flight, and every later one. */
   fail(reason: Error): void {
     this.#failure ??= reason
     for (const reject of this.#waiting) reject(reason)
     this.#waiting.clear()
   }
 
-  /** Once the shards are silent. */
+  /** The shards must have stopped. */
   close(): void {
     this.#reactor.close()
   }
@@ -213,7 +219,7 @@ export class CallingPeer {
   }
 }
 
-/** A reactor is where a thread is woken; this one has nothing else to do. */
+/** This reactor only wakes the thread, so it has no room for sockets. */
 function tablesWithoutSockets(arenas: readonly ArenaView[], own: number, arena: Arena) {
   return {
     arenas: arenas.map(({ bytes }) => bytes),

@@ -1,7 +1,8 @@
-// The log engine in somebody else's process: partitions without sockets.
+// The engine is the log without sockets, embedded in another program.
 //
-// Thread: the caller's, which is the control thread and a peer of the shards (calling-peer.ts). Shards are threads of their
-// own, as a broker's are, or all of it is in the caller's. The engine never ends its host.
+// The caller's thread is the control thread, and exchanges messages with the shards (calling-peer.ts). Shards are
+// worker threads, as a broker's are, unless everything runs on the caller's thread. The engine never ends its host
+// process.
 
 import { EventEmitter } from 'node:events'
 import { resolve } from 'node:path'
@@ -42,7 +43,7 @@ const BATCH_BYTES = 64 << 10
 const BATCH_BYTES_MIN = 1 << 10
 const SHARDS_MAX = 1024
 const PARTITIONS_MAX = 100_000
-/** What lies between 2^31 bytes and the arena's own words. */
+/** An arena and its header must stay below 2^31 bytes. */
 const MEMORY_BYTES_LIMIT = 2_146_435_072
 
 const ENGINE_OPTIONS: Record<keyof EngineOptions, readonly OptionKind[] | null> = {
@@ -59,41 +60,48 @@ const TOPIC_OPTIONS: Record<keyof TopicOptions, readonly OptionKind[] | null> = 
   config: ['object'],
 }
 
-/** How an engine is opened. Only `dir` must be given. */
+/** The options of `Engine.open`. Only `dir` is required. */
 export interface EngineOptions {
   /**
-   * Where the data is; made if it is not there. The same as a broker's `log.dirs`: either may open what the other closed. Beside
-   * the records it has a journal of 64 MiB for each shard, written full when it is made (`millrace.journal.bytes`).
+   * The data directory, which is created if needed. It has the layout of a broker's `log.dirs`, so either may open what
+   * the other closed. Besides the records it has a preallocated journal of 64 MiB for each shard
+   * (`millrace.journal.bytes`).
    */
   readonly dir: string
   /**
-   * Threads that own the partitions, between them; 1 if not given. 0: no thread but the caller's, for tests and small
-   * tools. How many there are may change from one opening to the next.
+   * The number of worker threads that share the partitions; 1 by default. With 0 everything runs on the caller's
+   * thread, for tests and small tools. The number may change from one opening to the next.
    */
   readonly shards?: number
-  /** Memory for records that were appended and not yet written; 64 MiB if not given. When it is used up, `append` says so. */
+  /**
+   * The memory for records that are appended but not yet written; 64 MiB by default. When it is used up, `append`
+   * returns false.
+   */
   readonly memoryBytes?: number
-  /** The size at which a batch of a partition is handed over: 64 KiB if not given. */
+  /** The size at which a partition's batch is sent; 64 KiB by default. */
   readonly batchBytes?: number
-  /** How long a batch waits for more records at most: 1 if not given; 0 for the end of this turn of the event loop. */
+  /**
+   * The longest time that a batch waits for more records; 1 by default. With 0 it waits for the end of this turn of the
+   * event loop.
+   */
   readonly lingerMs?: number
-  /** A broker's settings, by Kafka's names, as in server.properties. `millrace.log.level` is `error` if not set. */
+  /** Broker settings by Kafka's names, as in server.properties. `millrace.log.level` is `error` by default. */
   readonly settings?: Readonly<Record<string, string | number | boolean>>
 }
 
-/** What a topic is made with, or must have. */
+/** The options that a new topic is created with, or that an existing topic must match. */
 export interface TopicOptions {
-  /** How many partitions: 1 if the topic is made now. A topic that is there must have as many. */
+  /** The number of partitions; 1 for a new topic by default. An existing topic must have as many. */
   readonly partitions?: number
-  /** `durable` if the topic is made now. A topic that is there must have the same. */
+  /** The durability; `durable` for a new topic by default. An existing topic must have the same. */
   readonly durability?: Durability
-  /** Other configs of the topic, by Kafka's names, for when it is made: `retention.ms`, `cleanup.policy` … */
+  /** Other configs of a new topic, by Kafka's names: `retention.ms`, `cleanup.policy` … */
   readonly config?: Readonly<Record<string, string | number | boolean>>
 }
 
-/** What an engine emits, and what listeners get. */
+/** The events of an engine, with their arguments. */
 export interface EngineEvents {
-  /** Its directory has failed: a `LogDirectoryError`. Once, and only if someone listens. */
+  /** The directory has failed. The `LogDirectoryError` is emitted once, and only if there is a listener. */
   error: [EngineError]
 }
 
@@ -136,8 +144,8 @@ export class Engine extends EventEmitter<EngineEvents> {
   }
 
   /**
-   * Opens the directory, and recovers what a process that was killed has left. Rejects with a `DirectoryInUseError` if it
-   * is open already, a `LogDirectoryError` if it can't be, a `SettingsError` that names every setting that is wrong.
+   * Opens the directory, and recovers it after a crash. Rejects with a `DirectoryInUseError` if it is open already, a
+   * `LogDirectoryError` if it can't be opened, or a `SettingsError` that names every invalid setting.
    */
   static async open(options: EngineOptions): Promise<Engine> {
     checkOptions('Engine.open', options, ENGINE_OPTIONS)
@@ -150,22 +158,22 @@ export class Engine extends EventEmitter<EngineEvents> {
     const { settings } = loadSettings({ overrides: overrides(options, shards), isSingleNode: true })
     requireLoneNode(settings, 'Engine.open')
     const native = loadNative()
-    // Not by its text: a path may have a comma.
+    // The path does not go through the settings' parser, since it may contain a comma.
     const engine = new Engine({ ...settings, 'log.dirs': [resolve(options.dir)] }, native)
     await engine.#start(memoryBytes - (memoryBytes % LIMITS.arenaBlockBytes), batchBytes, lingerMs, shards)
     return engine
   }
 
   /**
-   * The topic of this name, made if it is not there. Rejects with an `InvalidTopicError` if it can't be made so, or is there
-   * with other partitions or another durability than the options name.
+   * Returns the topic of this name, and creates it if needed. Rejects with an `InvalidTopicError` if it can't be
+   * created, or if it exists with other partitions or another durability than the options name.
    */
   async topic(name: string, options: TopicOptions = {}): Promise<TopicLog> {
     this.#check()
     if (typeof name !== 'string') throw new TypeError('the name of a topic is a string')
     checkOptions('engine.topic', options, TOPIC_OPTIONS)
     if (options.partitions !== undefined) checkWholeNumber('partitions', options.partitions, 1, PARTITIONS_MAX)
-    if (isInternalTopic(name)) throw new InvalidTopicError(`${name} is the cluster's own`)
+    if (isInternalTopic(name)) throw new InvalidTopicError(`${name} is an internal topic`)
     if (this.#routes.topicByName(name) === undefined) await this.#create(name, options)
     const route = this.#routes.topicByName(name)
     if (route === undefined) throw new TopicNotFoundError(`${name} was deleted`)
@@ -180,7 +188,7 @@ export class Engine extends EventEmitter<EngineEvents> {
     return log
   }
 
-  /** The names of the topics that are there. */
+  /** Returns the names of all topics but the internal ones. */
   topics(): string[] {
     return [...this.#routes.topics()].filter(({ isInternal }) => !isInternal).map(({ image }) => image.name)
   }
@@ -201,16 +209,16 @@ export class Engine extends EventEmitter<EngineEvents> {
   }
 
   /**
-   * Ends the engine in order: what was appended is written, as safe as its topic promises and more; then everything is let
-   * go. Calls that come meanwhile reject with an `EngineClosedError`. Safe to call twice, and after a failure. Rejects with a
-   * `LogDirectoryError` if the directory fails while it is closed: the next opening recovers what was answered.
+   * Writes and fsyncs all appended records, and then releases the directory. Calls in the meantime reject with an
+   * `EngineClosedError`. It is safe to call this twice, and after a failure. Rejects with a `LogDirectoryError` if the
+   * directory fails meanwhile; the next opening then recovers all acknowledged records.
    */
   close(): Promise<void> {
     this.#closed ??= this.#close()
     return this.#closed
   }
 
-  /** Closes it, at the end of a block with `await using engine = await Engine.open(…)`. */
+  /** Closes the engine at the end of a block with `await using engine = await Engine.open(…)`. */
   [asyncDispose](): Promise<void> {
     return this.close()
   }
@@ -218,7 +226,7 @@ export class Engine extends EventEmitter<EngineEvents> {
   async #start(arenaBytes: number, batchBytes: number, lingerMs: number, shards: number): Promise<void> {
     this.#memoryBytes = arenaBytes
     const log = createLog({ level: this.#settings['millrace.log.level'], thread: 'main' })
-    // The stand-in has no bell that rings in another thread.
+    // The stand-in has no doorbell between threads.
     const where = shards === 0 || this.#native.kind === 'stand-in' ? 'here' : 'workers'
     this.#routes = new Routes(where === 'here' ? 1 : shards)
     this.#image.listen({
@@ -254,16 +262,16 @@ export class Engine extends EventEmitter<EngineEvents> {
     this.#broker.failed.then((error) => this.#fail(error))
   }
 
-  /** One for each topic: its open batches are where its order is kept. */
+  /** Each topic has one `TopicLog`, because its open batches keep the order of its records. */
   #logOf(route: TopicRoute): TopicLog {
     const known = this.#logs.get(route)
     if (known !== undefined) return known
     const { given } = this.#settings
-    const own = this.#image.configs.ofTopic(route.image.name)
+    const configs = this.#image.configs.ofTopic(route.image.name)
     const server = (property: string) => given[property]
-    const { maxMessageBytes } = topicSettings(own, server)
-    const { value: durability } = effectiveTopicConfig(topicConfigs.get('millrace.durability')!, own, server)
-    // A batch takes memory in one piece, which must be found again after others were there.
+    const { maxMessageBytes } = topicSettings(configs, server)
+    const { value: durability } = effectiveTopicConfig(topicConfigs.get('millrace.durability')!, configs, server)
+    // A batch needs contiguous memory, which a fragmented arena must still have.
     const batchBytesMax = Math.min(maxMessageBytes, this.#memoryBytes / 2)
     const log = new TopicLog(this.#context, route, durability === 'os' ? 'os' : 'durable', batchBytesMax)
     this.#logs.set(route, log)
@@ -297,7 +305,7 @@ export class Engine extends EventEmitter<EngineEvents> {
     const { appends, reads } = this.#context
     const closing = new EngineClosedError()
     this.#failure ??= closing
-    // Shards answer all that was asked of them; only who waits for more to come is told that there is no more.
+    // The shards respond to all requests in flight. Only readers that wait for new records are rejected.
     if (!this.#hasFailed) await Promise.race([appends.settle(closing), this.#broker.failed])
     await reads.settle(closing)
     appends.fail(closing)
@@ -323,7 +331,7 @@ export class Engine extends EventEmitter<EngineEvents> {
     this.#failure ??= failure
     this.#context.appends.fail(failure)
     this.#peer.fail(failure)
-    // Not from within a tick; and an `error` that nobody listens to would end the host.
+    // The event is emitted outside the tick. Without a listener, an `error` event would end the host process.
     setImmediate(() => {
       if (this.listenerCount('error') > 0) this.emit('error', failure)
     })

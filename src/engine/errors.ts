@@ -1,12 +1,12 @@
-// What the engine throws and rejects with. All of them are `EngineError`; `name` and `code` tell them apart, also where two
-// copies of this package meet.
+// Defines the engine's errors. All extend `EngineError`. `name` and `code` tell them apart, also across two copies of
+// this package.
 import { ErrorCode } from '../model/error-codes.ts'
 
-/** What the engine throws and rejects with; each kind has a class of its own. */
+/** The base class of all errors of the engine. */
 export class EngineError extends Error {
-  /** That of its class. */
+  /** The name of the error's class. */
   override name = 'EngineError'
-  /** The kind, in capitals, as Node's own errors have it. */
+  /** The kind of error, in capitals, as in Node's errors. */
   readonly code: string = 'ERR_ENGINE'
 }
 
@@ -21,8 +21,8 @@ export class EngineClosedError extends EngineError {
 }
 
 /**
- * The directory can't be opened, or it failed while it was open: a write or a sync that did not succeed, for one. Then this
- * is what the one `error` event carries and what every later call rejects with; `close`, and open again.
+ * The directory can't be opened, or it failed while it was open, for example in a write or an fsync. In that case the
+ * `error` event carries this error, and every later call rejects with it. Close the engine, and open it again.
  */
 export class LogDirectoryError extends EngineError {
   override name = 'LogDirectoryError'
@@ -34,13 +34,13 @@ export class DirectoryInUseError extends LogDirectoryError {
   override name = 'DirectoryInUseError'
 }
 
-/** There is no topic of that name (any more), or it has no such partition. */
+/** The topic or the partition does not exist, or was deleted. */
 export class TopicNotFoundError extends EngineError {
   override name = 'TopicNotFoundError'
   override readonly code = 'ERR_TOPIC_NOT_FOUND'
 }
 
-/** The topic can't be made so: its name, its partitions or a config. Or it is there already, and is another one. */
+/** The topic's name, partition count or a config is invalid. Or the topic exists, and does not match the options. */
 export class InvalidTopicError extends EngineError {
   override name = 'InvalidTopicError'
   override readonly code = 'ERR_INVALID_TOPIC'
@@ -58,19 +58,19 @@ export class RecordTooLargeError extends EngineError {
   override readonly code = 'ERR_RECORD_TOO_LARGE'
 }
 
-/** Records that the log did not take: without a key in a compacted topic, or dated outside of what the topic takes. */
+/** The log rejected records: they have no key in a compacted topic, or a timestamp outside the topic's limits. */
 export class AppendRefusedError extends EngineError {
   override name = 'AppendRefusedError'
   override readonly code = 'ERR_APPEND_REFUSED'
 }
 
-/** `appendDurable` was called of a topic whose durability is `os`: nothing syncs its records. */
+/** `appendDurable` was called on a topic whose durability is `os`, whose appends do not wait for an fsync. */
 export class NotDurableError extends EngineError {
   override name = 'NotDurableError'
   override readonly code = 'ERR_NOT_DURABLE'
 }
 
-/** No room is left on the disk but what is kept for records that were taken: try again when there is some. */
+/** The disk is full, apart from the reserve for acknowledged records. Retry when there is room. */
 export class DiskFullError extends EngineError {
   override name = 'DiskFullError'
   override readonly code = 'ERR_DISK_FULL'
@@ -84,12 +84,12 @@ export class LogReadError extends EngineError {
 
 const NAMES = new Map<number, string>(Object.entries(ErrorCode).map(([name, code]) => [code, name]))
 
-/** What became of an append. */
+/** Converts the error code of an append. */
 export function appendError(code: number, partition: string): EngineError {
   switch (code) {
     case ErrorCode.UnknownTopicOrPartition:
     case ErrorCode.NotLeaderOrFollower:
-      return new TopicNotFoundError(`${partition} is not there any more`)
+      return new TopicNotFoundError(`${partition} no longer exists`)
     case ErrorCode.MessageTooLarge:
       return new RecordTooLargeError(`${partition} takes no batch of this length`)
     case ErrorCode.InvalidTimestamp:
@@ -99,17 +99,17 @@ export function appendError(code: number, partition: string): EngineError {
     case ErrorCode.InvalidRecord:
       return new AppendRefusedError(`${partition} is compacted and takes no record without a key`)
   }
-  return new AppendRefusedError(`${partition} refused an append: ${NAMES.get(code) ?? code}`)
+  return new AppendRefusedError(`${partition} rejected an append: ${NAMES.get(code) ?? code}`)
 }
 
-/** What became of a read. */
+/** Converts the error code of a read. */
 export function readError(code: number, partition: string, offset: number): EngineError {
   switch (code) {
     case ErrorCode.OffsetOutOfRange:
       return new OffsetOutOfRangeError(`${partition} has no offset ${offset}`)
     case ErrorCode.UnknownTopicOrPartition:
     case ErrorCode.NotLeaderOrFollower:
-      return new TopicNotFoundError(`${partition} is not there any more`)
+      return new TopicNotFoundError(`${partition} no longer exists`)
   }
   return new LogReadError(`${partition} could not be read at ${offset}: ${NAMES.get(code) ?? code}`)
 }

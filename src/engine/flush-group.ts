@@ -1,6 +1,6 @@
-// The batches that were begun between two flushes of a log, and how they went: what a flush waits for.
+// Counts the batches that were begun between two flushes of a log. The second flush waits for them.
 //
-// Owner: the calling thread. A batch joins when it is begun and leaves when it is answered, or never will be.
+// Owner: the calling thread. A batch joins when it is begun, and leaves when it gets its response or fails.
 import type { EngineError } from './errors.ts'
 
 export class FlushGroup {
@@ -12,13 +12,13 @@ export class FlushGroup {
     this.#pending++
   }
 
-  /** `failure`: the first one is what the flush rejects with. */
+  /** The flush rejects with the first `failure`. */
   leave(failure: EngineError | null): void {
     this.#failure ??= failure
     if (--this.#pending === 0) this.#onDone?.()
   }
 
-  /** Resolves when none is left; nothing joins after this is called. */
+  /** Resolves when no batch is left. Nothing joins after this call. */
   async done(): Promise<void> {
     if (this.#pending > 0) await new Promise<void>((resolve) => (this.#onDone = resolve))
     if (this.#failure !== null) throw this.#failure

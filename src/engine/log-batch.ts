@@ -1,7 +1,7 @@
-// A record batch that was read, in memory of its own: checked, opened, and its records made into objects when asked for.
+// Validates and decompresses a record batch that was read, and makes objects of its records on demand.
 //
-// Thread: the calling one. Bytes from a disk are hostile: lengths are checked before they are believed, the CRC before the
-// records.
+// It runs on the calling thread. Bytes from a disk are hostile, so lengths and the CRC are checked before the records
+// are read.
 import { decompressedBatch } from '../compression/record-batches.ts'
 import type { Native } from '../native/contract.ts'
 import {
@@ -22,17 +22,17 @@ import { RecordCursor } from '../wire/record-cursor.ts'
 import { LogReadError } from './errors.ts'
 import type { LogHeader, LogRecord } from './records.ts'
 
-/** What a compressed batch may become. */
-const OPENED_BYTES_MAX = 256 << 20
+/** A batch may decompress to at most this size. */
+const DECOMPRESSED_BYTES_MAX = 256 << 20
 const NO_HEADERS: readonly LogHeader[] = Object.freeze([])
 
-/** Records that were appended together, in the order of their offsets: iterate over it. */
+/** Records that were appended together. Iterating yields them in the order of their offsets. */
 export class LogBatch implements Iterable<LogRecord> {
-  /** Of the first record that may be in here: what was asked for, or the batch's own. */
+  /** The first offset that the batch may yield: the requested offset, or the batch's base offset if that is higher. */
   readonly firstOffset: number
-  /** Where the next batch begins. */
+  /** The offset at which the next batch begins. */
   readonly nextOffset: number
-  /** As the batch was appended: those before `firstOffset` are counted too. */
+  /** The number of records as appended, including those before `firstOffset`. */
   readonly recordCount: number
   readonly #bytes: Buffer
   readonly #view: DataView
@@ -46,7 +46,10 @@ export class LogBatch implements Iterable<LogRecord> {
     this.recordCount = batchRecordCount(view, 0)
   }
 
-  /** All records from `firstOffset` on. Their keys and values share memory with the batch, which nobody else writes. */
+  /**
+   * Returns all records from `firstOffset` on. Their keys and values share the batch's memory, which nothing else
+   * writes.
+   */
   records(): LogRecord[] {
     const bytes = this.#bytes
     const view = this.#view
@@ -68,15 +71,15 @@ export class LogBatch implements Iterable<LogRecord> {
     return records
   }
 
-  /** Over `records()`. */
+  /** Iterates over `records()`. */
   [Symbol.iterator](): Iterator<LogRecord> {
     return this.records()[Symbol.iterator]()
   }
 }
 
 /**
- * The batches of `bytes`, which holds whole ones, that have records from `offset` on, and where what comes next begins.
- * Markers of transactions are left out. Throws LogReadError where the bytes are not what was appended.
+ * Returns the batches in `bytes` that have records from `offset` on, and the next offset to read. `bytes` must hold
+ * whole batches. Transaction markers are left out. Throws a LogReadError for a corrupt batch.
  */
 export function batchesOf(
   bytes: Buffer,
@@ -92,21 +95,21 @@ export function batchesOf(
     const isWhole = length >= BATCH_HEADER_BYTES && at + length <= bytes.length
     const batch = bytes.subarray(at, at + length)
     if (!isWhole || !isBatchIntact(batch, crc32c)) {
-      throw new LogReadError(`${partition}: a batch from offset ${offset} on is damaged`)
+      throw new LogReadError(`${partition}: a batch from offset ${offset} on is corrupt`)
     }
     const isWanted = batchLastOffset(view, at) >= offset && !batchIsControl(view, at)
-    if (isWanted) batches.push(opened(batch, offset, partition))
+    if (isWanted) batches.push(decompressed(batch, offset, partition))
     nextOffset = Math.max(nextOffset, batchLastOffset(view, at) + 1)
     at += length
   }
   return { batches, nextOffset }
 }
 
-function opened(batch: Buffer, offset: number, partition: string): LogBatch {
+function decompressed(batch: Buffer, offset: number, partition: string): LogBatch {
   const view = new DataView(batch.buffer, batch.byteOffset, batch.length)
   if (batchCompression(view, 0) === 0) return new LogBatch(batch, view, offset)
   try {
-    const plain = Buffer.from(decompressedBatch(batch, OPENED_BYTES_MAX).buffer)
+    const plain = Buffer.from(decompressedBatch(batch, DECOMPRESSED_BYTES_MAX).buffer)
     return new LogBatch(plain, new DataView(plain.buffer), offset)
   } catch (error) {
     throw new LogReadError(`${partition}: ${(error as Error).message}`, { cause: error })

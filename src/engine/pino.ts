@@ -1,7 +1,7 @@
 // A transport for pino: each log line is a record of a topic.
 //
-// Thread: pino's worker for the transport, which has the whole engine (`shards: 0`): the program that logs does nothing of
-// it. A line's text goes as it is, without its end of line.
+// It runs on pino's transport worker, with the whole engine (`shards: 0`), so the program that logs does none of the
+// work. A line is stored as it is, without its newline.
 import { Writable } from 'node:stream'
 import { StringDecoder } from 'node:string_decoder'
 import { checkOptions, type OptionKind } from '../config/options.ts'
@@ -9,18 +9,18 @@ import { Engine, type EngineOptions } from './engine.ts'
 import { RecordTooLargeError } from './errors.ts'
 import type { Durability, TopicLog } from './topic-log.ts'
 
-/** Of a line that is too long for a record. */
+/** This much of a line is kept if it is too long for a record. */
 const SHOWN_CHARACTERS = 1000
 
-/** What `options` of the transport may be. */
+/** The `options` of the transport. */
 export interface PinoTransportOptions extends Pick<EngineOptions, 'dir' | 'settings'> {
-  /** The topic's name; made if it is not there. */
+  /** The topic's name. The topic is created if needed. */
   readonly topic: string
-  /** The partition that lines go to: 0 if not given. */
+  /** The partition that lines go to; 0 by default. */
   readonly partition?: number
-  /** Of the topic if it is made now: `os` if not given. */
+  /** The durability of a new topic; `os` by default. */
   readonly durability?: Durability
-  /** Threads of the engine beside the transport's own: none if not given. */
+  /** The engine's worker threads besides the transport's; none by default. */
   readonly shards?: number
 }
 
@@ -34,7 +34,7 @@ const OPTIONS: Record<keyof PinoTransportOptions, readonly OptionKind[] | null> 
 }
 
 /**
- * What `pino.transport` wants of its target: a stream of lines.
+ * Returns the stream of lines that `pino.transport` expects of its target.
  *
  * ```ts
  * import { pino } from 'pino'
@@ -44,11 +44,11 @@ const OPTIONS: Record<keyof PinoTransportOptions, readonly OptionKind[] | null> 
  * logger.info('a record of the topic')
  * ```
  *
- * A line that is too long for a record is told of in a short one. The stream ends when all its lines are as safe as the
- * topic's durability promises, and the engine is closed.
+ * A line that is too long for a record is replaced by a short notice. The stream ends when all its lines are as durable as the
+ * topic promises, and the engine is closed.
  */
 export default async function pinoTransport(options: PinoTransportOptions): Promise<Writable> {
-  // Pino adds some for itself.
+  // Pino adds options of its own, so unknown ones are allowed.
   checkOptions('the transport', options, OPTIONS, true)
   const { dir, topic, partition = 0, durability, shards = 0, settings = {} } = options
   const engine = await Engine.open({ dir, shards, settings })
@@ -68,7 +68,7 @@ class LineStream extends Writable {
   readonly #log: TopicLog
   readonly #partition: number
   readonly #decoder = new StringDecoder('utf8')
-  /** The beginning of a line whose end has not come. */
+  /** The start of a line whose newline has not come yet. */
   #rest = ''
 
   constructor(engine: Engine, log: TopicLog, partition: number) {

@@ -1,5 +1,5 @@
-// The read side of the engine: what a shard answers to a fetch is a table of where the bytes lie, in arenas and in segment
-// files; they are copied out, and the holds given back at once.
+// The read side of the engine. A shard responds to a fetch with a table of slices, in arenas and in segment files. The
+// bytes are copied out, and the holds are released at once.
 //
 // Owner: the calling thread.
 import { read as readDescriptor } from 'node:fs'
@@ -7,6 +7,7 @@ import { promisify } from 'node:util'
 import { fromWords } from '../lib/int64.ts'
 import { releaseSlices, SLICE_MEMORY, SLICE_ROW_WORDS } from '../memory/slices.ts'
 import { ErrorCode } from '../model/error-codes.ts'
+import { EARLIEST, LATEST } from '../model/offset-marks.ts'
 import { FetchAnswer, FetchMessage } from '../shard/cross-shard/messages/fetch.ts'
 import { ListOffsetsAnswer, ListOffsetsMessage } from '../shard/cross-shard/messages/list-offsets.ts'
 import type { PartitionRoute } from '../storage/routes.ts'
@@ -14,33 +15,32 @@ import type { CallingPeer } from './calling-peer.ts'
 import { type EngineError, LogReadError, readError } from './errors.ts'
 
 const NO_EPOCH = -1
-/** Marks that LIST_OFFSETS takes for a timestamp. */
-const LATEST = -1
-const EARLIEST = -2
 
-/** A partition as reads know it. */
+/** A partition to read from. */
 export interface ReadTarget {
   readonly route: PartitionRoute
   readonly name: string
 }
 
 export interface Fetched {
-  /** Whole batches, the first of which holds the offset; none at the end, or when the shard had no memory to answer. */
+  /**
+   * Whole batches, the first of which holds the offset. It is empty at the log's end, or if the shard had no memory for
+   * a response.
+   */
   readonly bytes: Buffer
-  /** Where what may be read ends. */
   readonly highWatermark: number
 }
 
 export class Reads {
   readonly #peer: CallingPeer
-  readonly #underWay = new Set<Promise<unknown>>()
+  readonly #inFlight = new Set<Promise<unknown>>()
   #failure: EngineError | null = null
 
   constructor(peer: CallingPeer) {
     this.#peer = peer
   }
 
-  /** About `bytesMax` bytes from the batch that holds `offset` on; a single batch may be longer. */
+  /** Fetches about `bytesMax` bytes from the batch that holds `offset` on. A single batch may be longer. */
   fetch(target: ReadTarget, offset: number, bytesMax: number): Promise<Fetched> {
     return this.#track(() => this.#fetch(target, offset, bytesMax))
   }
@@ -53,12 +53,14 @@ export class Reads {
     return this.#offsetFor(target, LATEST)
   }
 
-  /** Of the first record with this timestamp or a later one; -1 if there is none. */
+  /** Returns the offset of the first record with this timestamp or a later one, or -1. */
   offsetAt(target: ReadTarget, timestampMs: number): Promise<number> {
     return this.#offsetFor(target, timestampMs)
   }
 
-  /** Resolves when records may be read beyond `highWatermark`, or the partition is gone, or the signal says to stop. */
+  /**
+   * Resolves when records may be read beyond `highWatermark`, when the partition is gone, or when the signal aborts.
+   */
   async grown({ route }: ReadTarget, highWatermark: number, signal: AbortSignal | undefined): Promise<void> {
     if (signal?.aborted) return
     if (this.#failure !== null) throw this.#failure
@@ -71,10 +73,10 @@ export class Reads {
     }
   }
 
-  /** Reads no more: resolves when what was asked for before is read. */
+  /** Rejects new reads, and resolves when those in flight are done. */
   async settle(reason: EngineError): Promise<void> {
     this.#failure ??= reason
-    await Promise.allSettled(this.#underWay)
+    await Promise.allSettled(this.#inFlight)
   }
 
   async #fetch({ route, name }: ReadTarget, offset: number, bytesMax: number): Promise<Fetched> {
@@ -84,10 +86,10 @@ export class Reads {
     request.bytesMax = bytesMax
     request.currentLeaderEpoch = request.lastFetchedEpoch = NO_EPOCH
     request.takesZstd = true
-    const answer = await this.#peer.request(route.shard, request, new FetchAnswer())
-    if (answer.error !== ErrorCode.None) throw readError(answer.error, name, offset)
-    const { highWatermark, tableOffset, rows, byteLength } = answer
-    // Its own memory: what is read may be kept.
+    const response = await this.#peer.request(route.shard, request, new FetchAnswer())
+    if (response.error !== ErrorCode.None) throw readError(response.error, name, offset)
+    const { highWatermark, tableOffset, rows, byteLength } = response
+    // The bytes get memory of their own, since the caller may keep them.
     const bytes = Buffer.allocUnsafeSlow(byteLength)
     if (rows === 0) return { bytes, highWatermark }
     const { arenas, holds } = this.#peer
@@ -124,16 +126,16 @@ export class Reads {
     request.handle = route.handle
     request.timestamp = timestamp
     request.currentLeaderEpoch = NO_EPOCH
-    const answer = await this.#track(() => this.#peer.request(route.shard, request, new ListOffsetsAnswer()))
-    if (answer.error !== ErrorCode.None) throw readError(answer.error, name, timestamp)
-    return answer.offset
+    const response = await this.#track(() => this.#peer.request(route.shard, request, new ListOffsetsAnswer()))
+    if (response.error !== ErrorCode.None) throw readError(response.error, name, timestamp)
+    return response.offset
   }
 
   #track<Result>(begin: () => Promise<Result>): Promise<Result> {
     if (this.#failure !== null) return Promise.reject(this.#failure)
     const work = begin()
-    this.#underWay.add(work)
-    const forget = () => this.#underWay.delete(work)
+    this.#inFlight.add(work)
+    const forget = () => this.#inFlight.delete(work)
     work.then(forget, forget)
     return work
   }

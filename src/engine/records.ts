@@ -1,43 +1,46 @@
-// What a program gives to be appended, and what it gets to read. Plain data of the calling thread.
+// Defines the records that a program appends and reads. Plain data of the calling thread.
 
-/** A header of a record: a name, and bytes, text (as UTF-8) or nothing. Names may repeat; their order is kept. */
+/** A record header. Keys may repeat, and the order is kept. */
 export interface RecordHeader {
-  /** Its name. */
+  /** The header's name. */
   readonly key: string
   /** Text is written as UTF-8. */
   readonly value: Uint8Array | string | null
 }
 
-/** A record to append. Its bytes are copied before the call returns: they may be used again at once. */
+/** A record to append. Its bytes are copied before the call returns, so they may be reused at once. */
 export interface RecordInput {
-  /** What compaction goes by; text is written as UTF-8. Null, the default, for none. */
+  /** The key, by which compaction works. Text is written as UTF-8. The default is null. */
   readonly key?: Uint8Array | string | null | undefined
-  /** Null, the default, for none: in a compacted topic that deletes what the key stood for. */
+  /** The value. The default is null, which in a compacted topic is a tombstone for the key. */
   readonly value?: Uint8Array | string | null | undefined
-  /** In this order; none if not given. */
+  /** The headers, in order; none by default. */
   readonly headers?: readonly RecordHeader[] | undefined
-  /** Milliseconds since 1970; the time of the call if not given, which may be read up to `lingerMs` before it. */
+  /**
+   * The timestamp in milliseconds since 1970. The default is the time of the call, which may be read up to `lingerMs`
+   * earlier.
+   */
   readonly timestamp?: number | undefined
 }
 
 /** A header of a record that was read. */
 export interface LogHeader {
-  /** Its name. */
+  /** The header's name. */
   readonly key: string
-  /** Null for none. */
+  /** The header's value, or null. */
   readonly value: Buffer | null
 }
 
 /** A record that was read. */
 export interface LogRecord {
-  /** Its place in the partition. */
+  /** The record's offset in its partition. */
   readonly offset: number
-  /** Milliseconds since 1970, or -1 for none. */
+  /** The timestamp in milliseconds since 1970, or -1 for none. */
   readonly timestamp: number
-  /** Null for none. */
+  /** The key, or null. */
   readonly key: Buffer | null
-  /** Null for none: in a compacted topic, that the key was deleted. */
+  /** The value, or null. In a compacted topic, null is a tombstone for the key. */
   readonly value: Buffer | null
-  /** As they were given; empty for none. */
+  /** The headers, in the order in which they were appended. */
   readonly headers: readonly LogHeader[]
 }

@@ -16,8 +16,8 @@ import type { LogRecord, RecordInput } from './records.ts'
 import { checkWholeNumber } from './whole-number.ts'
 
 /**
- * What a topic promises of a record that `flush` or an awaited append has answered: `durable`, that it is on stable storage
- * and survives a power cut; `os`, that the operating system has it and it survives the process.
+ * The promise for a record that `flush` or an awaited append has acknowledged. With `durable` it is fsynced, and
+ * survives a power cut. With `os` it is in the page cache, and survives a crash of the process.
  */
 export type Durability = 'durable' | 'os'
 
@@ -29,25 +29,25 @@ export type ReadFrom =
       readonly time: number
     }
 
-/** Where a partition begins and ends. */
+/** The offset range of a partition. */
 export interface PartitionEnds {
-  /** The offset of its first record. */
+  /** The log start offset. */
   readonly start: number
   /** The offset that the next record will get. */
   readonly end: number
 }
 
-/** What of a partition is read, and how much at a time. */
+/** The options of `read`. */
 export interface ReadOptions {
-  /** The partition's first record if not given. */
+  /** Where to begin; the partition's first record by default. */
   readonly from?: ReadFrom | undefined
-  /** About how many bytes are read at a time, and so held: 1 MiB if not given. A single batch may be longer. */
+  /** About how many bytes are read and held at a time; 1 MiB by default. A single batch may be longer. */
   readonly bytesMax?: number | undefined
 }
 
-/** Where to begin to follow a partition, and when to stop. */
+/** The options of `tail`. */
 export interface TailOptions extends ReadOptions {
-  /** The partition's end if not given: only records that come from now on. */
+  /** Where to begin. The default is the partition's end, which yields only new records. */
   readonly from?: ReadFrom | undefined
   /** Ends the iteration when it aborts. */
   readonly signal?: AbortSignal | undefined
@@ -58,7 +58,7 @@ export interface LogContext {
   readonly appends: Appends
   readonly reads: Reads
   readonly crc32c: Native['crc32c']
-  /** Throws what ended the engine. */
+  /** Throws the error that ended the engine, if there is one. */
   check(): void
 }
 
@@ -66,14 +66,14 @@ const READ_OPTIONS = { from: ['number', 'object'], bytesMax: null } as const
 const TAIL_OPTIONS = { ...READ_OPTIONS, signal: null } as const
 const READ_BYTES = 1 << 20
 const READ_BYTES_MAX = 1 << 30
-/** A shard that has no memory for an answer is asked again. */
+/** A fetch is retried after this backoff if the shard had no memory for the response. */
 const MEMORY_RETRY_MS = 5
 
 /** A topic of an open engine; `Engine.topic` makes it. It needs no closing. */
 export class TopicLog {
   /** The topic's name. */
   readonly name: string
-  /** What the topic promises of its records; it was made with it. */
+  /** The topic's durability, which was set at its creation. */
   readonly durability: Durability
   readonly #context: LogContext
   readonly #route: TopicRoute
@@ -87,11 +87,11 @@ export class TopicLog {
     this.#route = route
     this.name = route.image.name
     this.durability = durability
-    // The broker's own words: acks=all waits for the sync, acks=1 for the write.
+    // With acks=all the shard responds after the fsync, and with acks=1 after the write.
     this.#log = { group: new FlushGroup(), acks: durability === 'os' ? 1 : -1, batchBytesMax }
   }
 
-  /** How many partitions the topic has; they are numbered from 0. */
+  /** The number of partitions. They are numbered from 0. */
   get partitions(): number {
     return this.#route.partitions.length
   }
@@ -101,15 +101,15 @@ export class TopicLog {
    * later, or by `flush`. Records of one partition keep their order.
    *
    * Returns false when there is no room: the record was not taken. Then await `engine.ready()` and append it again; the
-   * call itself never waits. Throws a `RecordTooLargeError`, a `TypeError` for what is no record, or what ended the engine.
+   * call itself never waits. Throws a `RecordTooLargeError`, a `TypeError` for an invalid record, or the error that ended the engine.
    */
   append(partition: number, record: RecordInput): boolean {
     return this.#context.appends.append(this.#targets[partition] ?? this.#targetOf(partition), record)
   }
 
   /**
-   * Resolves when every record that was appended before the call is as safe as the topic's durability promises. Rejects if
-   * the log has refused one of them (`AppendRefusedError`) or has failed; such a record is told of once.
+   * Resolves when every record that was appended before the call is as durable as the topic promises. Rejects if the
+   * log has rejected one of them (`AppendRefusedError`) or has failed. Each rejected record is reported once.
    */
   flush(): Promise<void> {
     const flushed = this.#context.appends.flush(this.#log)
@@ -119,16 +119,15 @@ export class TopicLog {
   }
 
   /**
-   * Appends a record and resolves to its offset when it is synced to stable storage. Those that are awaited at the same
-   * time share a sync, and records of a partition that are appended so keep their order. Rejects with a `NotDurableError` in a
-   * topic whose durability is `os`.
+   * Appends a record, and resolves to its offset once it is fsynced. Concurrent calls share an fsync, and the records
+   * of a partition keep their order. Rejects with a `NotDurableError` in a topic whose durability is `os`.
    */
   appendDurable(partition: number, record: RecordInput): Promise<number> {
     try {
       if (this.durability === 'os') {
         throw new NotDurableError(`${this.name} is a topic of durability os: nothing syncs it`)
       }
-      // One promise and no more: it is what a record costs beside its sync.
+      // A record costs one promise and nothing more, besides its fsync.
       const target = this.#targetOf(partition)
       const offset = target.turn === null ? this.#context.appends.appendAwaited(target, record) : null
       return offset ?? this.#appendInTurn(target, record)
@@ -137,7 +136,7 @@ export class TopicLog {
     }
   }
 
-  /** Behind those that wait for room already. */
+  /** Appends after the records that already wait for room. */
   async #appendInTurn(target: AppendTarget, record: RecordInput): Promise<number> {
     const { appends } = this.#context
     const before = target.turn
@@ -161,9 +160,8 @@ export class TopicLog {
   }
 
   /**
-   * Appends records in their order, waiting for room where there is none, and resolves to the offset of the last when all
-   * of them are as safe as the topic's durability promises. Other appends may come in between, where it waits; while there
-   * is room it does not let go of the thread. Of no records it is -1.
+   * Appends records in order, waiting for room if needed. Resolves to the offset of the last, or -1 for no records,
+   * when all are as durable as the topic promises. Other appends may come in between only while it waits for room.
    */
   async appendMany(partition: number, records: Iterable<RecordInput>): Promise<number> {
     const { appends } = this.#context
@@ -173,7 +171,7 @@ export class TopicLog {
     return awaited.settled()
   }
 
-  /** Where the partition begins and ends. */
+  /** Returns the partition's start and end offsets. */
   async offsets(partition: number): Promise<PartitionEnds> {
     const { reads } = this.#context
     const target = this.#targetOf(partition)
@@ -182,14 +180,14 @@ export class TopicLog {
   }
 
   /**
-   * The partition's records, batch by batch, up to its end as it was when the iteration began: all that was answered by
+   * The partition's records, batch by batch, up to its end as it was when the iteration began: all that was acknowledged by
    * then is there. About `bytesMax` bytes are held at a time, and nothing is read ahead.
    *
    * ```ts
    * for await (const batch of log.read(0)) for (const { offset, value } of batch) console.log(offset, `${value}`)
    * ```
    *
-   * Throws an `OffsetOutOfRangeError` if `from` is not in the log, a `LogReadError` for damage.
+   * Throws an `OffsetOutOfRangeError` if `from` is not in the log, a `LogReadError` for corrupt records.
    */
   async *read(partition: number, options: ReadOptions = {}): AsyncGenerator<LogBatch, void, undefined> {
     checkOptions('log.read', options, READ_OPTIONS)
@@ -197,7 +195,7 @@ export class TopicLog {
     const target = this.#targetOf(partition)
     const end = await this.#endOf(target)
     let offset = await this.#begin(target, options.from, () => this.#context.reads.startOffset(target))
-    // Beyond the end is an error, which a fetch tells.
+    // The fetch throws the error for an offset beyond the end.
     if (offset > end) await this.#context.reads.fetch(target, offset, bytesMax)
     while (offset < end) {
       const { batches, nextOffset } = await this.#fetch(target, offset, bytesMax, undefined)
@@ -207,8 +205,8 @@ export class TopicLog {
   }
 
   /**
-   * The partition's records one by one, and then those that come, as they come: it ends only by `break`, by its signal, or
-   * with the error that ends the engine.
+   * Yields the partition's records one by one, and then new ones as they come. It ends only by `break`, by its signal,
+   * or with the error that ends the engine.
    */
   async *tail(partition: number, options: TailOptions = {}): AsyncGenerator<LogRecord, void, undefined> {
     checkOptions('log.tail', options, TAIL_OPTIONS)
@@ -229,7 +227,7 @@ export class TopicLog {
     }
   }
 
-  /** What lies at `offset`; at the end it waits until something does. Nothing when the signal aborts. */
+  /** Fetches from `offset`, and waits for records at the log's end. It returns none if the signal aborts. */
   async #fetch(target: AppendTarget, offset: number, bytesMax: number, signal: AbortSignal | undefined) {
     const { reads, crc32c } = this.#context
     for (;;) {
@@ -241,8 +239,8 @@ export class TopicLog {
   }
 
   /**
-   * The end as of this call. What was answered before may be read, even if it is not yet below the high watermark: reading waits for
-   * it. What is answered meanwhile comes after the end.
+   * Returns the end offset as of this call. It includes acknowledged records that are not yet below the high watermark,
+   * for which a read then waits. Records acknowledged meanwhile come after the end.
    */
   async #endOf(target: AppendTarget): Promise<number> {
     const { acknowledgedOffset } = target

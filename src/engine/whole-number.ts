@@ -1,4 +1,4 @@
-// Numbers that a program gives: what is none, or too small or large, is refused before anything is done with it.
+// Validates a numeric option from a program before it is used.
 
 /** Throws a RangeError that names the option. */
 export function checkWholeNumber(name: string, value: number, least: number, most: number): void {

@@ -1,11 +1,11 @@
-// Tells one start of the machine from another.
+// Reads the boot id, which tells one boot of the machine from another.
 import { readFileSync } from 'node:fs'
 
 const PATH = '/proc/sys/kernel/random/boot_id'
 
 let known: string | null = null
 
-/** Of the kernel that runs now; '' where no kernel says it. It does not change while the process runs. */
+/** Returns the running kernel's boot id, or '' if it has none. The id does not change while the process runs. */
 export function bootId(): string {
   known ??= read()
   return known

@@ -1,26 +1,26 @@
-// Reads how much of the machine this process's cgroups leave to it: they limit containers and services.
+// Reads the cgroup limits of this process, by which containers and services are confined.
 //
-// A group may use what all groups above it allow, so the smallest limit on the way up counts. Version 1 has a tree for each
-// kind of limit, version 2 has one for all; a machine may have both.
+// A cgroup may use only what all cgroups above it allow, so the smallest limit on the way up counts. Version 1 has a
+// hierarchy for each controller, and version 2 has one for all. A machine may have both.
 import { readFileSync } from 'node:fs'
 
 export interface CgroupLimits {
-  /** In CPUs' time, perhaps a part of one; Infinity for no limit. */
+  /** The CPU quota in cores, perhaps a fraction; Infinity for no limit. */
   readonly cpus: number
   readonly memoryBytes: number
 }
 
-/** A tree of groups, as far as it can be seen from here. */
+/** A mounted cgroup hierarchy, as far as this process can see it. */
 interface Mount {
   readonly point: string
-  /** The group that the mount begins with. */
+  /** The cgroup at the root of the mount. */
   readonly root: string
   readonly isUnified: boolean
-  /** With the controllers, in version 1. */
+  /** The mount options, which name the controllers in version 1. */
   readonly options: readonly string[]
 }
 
-/** `read` resolves to the text of a file, or null if it can't be read. */
+/** `read` returns the text of a file, or null if it can't be read. */
 export function cgroupLimits(read: (path: string) => string | null = readText): CgroupLimits {
   const mounts = (read('/proc/self/mountinfo') ?? '').split('\n').flatMap(cgroupMount)
   const groups = (read('/proc/self/cgroup') ?? '').split('\n').flatMap((line) => {
@@ -38,14 +38,14 @@ export function cgroupLimits(read: (path: string) => string | null = readText): 
       ...groups.map((group) => quotaIn(read(`${group}/cpu.max`))),
       ...numbers('cpu.cfs_quota_us').map((quota, group) => (quota === NONE ? NONE : quota / periods[group]!)),
     ),
-    // Beyond `high` the kernel ends nobody, but holds everybody up.
+    // Beyond `high` the kernel does not kill the process, but throttles it.
     memoryBytes: Math.min(...['memory.max', 'memory.high', 'memory.limit_in_bytes'].flatMap(numbers)),
   }
 }
 
 const NONE = Number.POSITIVE_INFINITY
 
-/** No limit is `max`, or -1. */
+/** The files say `max` or -1 for no limit. */
 function numberIn(text: string | null): number {
   return /^\d+\s*$/.test(text ?? '') ? Number(text) : NONE
 }
@@ -64,7 +64,10 @@ function cgroupMount(line: string): Mount[] {
   return [{ root: root!, point: point!, isUnified: type === 'cgroup2', options: options.split(',') }]
 }
 
-/** The directories of the group and of all above it. Of a group outside of the mount only the mount's own can be seen. */
+/**
+ * Returns the directories of the cgroup and of all its parents. For a cgroup outside the mount, only the mount's root
+ * is visible.
+ */
 function withParents({ root, point }: Mount, path: string): string[] {
   const names = path.split('/').filter(Boolean)
   const rootNames = root.split('/').filter(Boolean)

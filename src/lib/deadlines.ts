@@ -1,15 +1,15 @@
-// A binary heap of deadlines. An item knows its place in it, so that leaving early costs O(log n) and no garbage.
+// A binary heap of deadlines. An item knows its index in it, so that an early removal costs O(log n) and no garbage.
 
 export interface Timed {
   deadlineMs: number
-  /** Where it stands in the heap; -1 while it is in none. */
+  /** The item's index in the heap; -1 while it is in none. */
   heapIndex: number
 }
 
 export class Deadlines<Item extends Timed> {
   readonly #heap: Item[] = []
 
-  /** The earliest deadline, or Infinity. */
+  /** Returns the earliest deadline, or Infinity. */
   nextMs(): number {
     return this.#heap.length === 0 ? Number.POSITIVE_INFINITY : this.#heap[0]!.deadlineMs
   }
@@ -36,7 +36,7 @@ export class Deadlines<Item extends Timed> {
     this.#sink(last)
   }
 
-  /** Takes out the earliest item that is due, or undefined. */
+  /** Removes and returns the earliest item that is due, if there is one. */
   popDue(nowMs: number): Item | undefined {
     const first = this.#heap[0]
     if (first === undefined || first.deadlineMs > nowMs) return undefined

@@ -1,7 +1,7 @@
-// How many files and sockets this process may have open. Node has raised the soft limit to the hard one before we run.
+// Reads the limit of open file descriptors. Node has raised the soft limit to the hard one before this runs.
 import { readFileSync } from 'node:fs'
 
-/** Infinity where the system does not say. */
+/** Returns Infinity if the system does not say. */
 export function descriptorLimit(): number {
   try {
     return parseDescriptorLimit(readFileSync('/proc/self/limits', 'utf8'))

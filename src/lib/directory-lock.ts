@@ -1,9 +1,9 @@
-// Keeps everybody else out of a data directory: other brokers and engines, of this machine's containers too, and Apache
-// Kafka.
+// Locks a data directory against other brokers and engines, also those in other containers, and against Apache Kafka.
 //
-// Two locks. One is Kafka's own, on the file `.lock`, which whoever mounts the directory sees. It takes the add-on, and a file
-// system that knows locks. The other is a listening socket in Linux's abstract namespace, named for the directory's device and
-// inode: of one network namespace, but without conditions. Both are gone with the process, however it ends.
+// There are two locks. One is Kafka's, on the file `.lock`, which every process that mounts the directory sees. It
+// needs the add-on, and a file system with locks. The other is a listening socket in Linux's abstract namespace, named
+// for the directory's device and inode. It always works, but only within one network namespace. Both are released when
+// the process ends, however it ends.
 import { closeSync, openSync } from 'node:fs'
 import { createServer, type Server } from 'node:net'
 import { DiskError } from './env.ts'
@@ -17,12 +17,12 @@ export class DirectoryInUseError extends Error {
 export type LockFile = (descriptor: number) => void
 
 const HELD_BY_ANOTHER = ['EAGAIN', 'EACCES']
-/** Of file systems without locks. */
+/** Errors from a file system without locks. */
 const NOT_POSSIBLE = ['ENOSYS', 'EINVAL', 'ENOLCK', 'ENOTSUP']
-/** Of who may only read there. */
+/** Errors from a directory that this process cannot write to. */
 const NOT_WRITABLE = ['EROFS', 'EACCES']
 
-/** Resolves to what gives the lock back. Rejects with a DirectoryInUseError, or a DiskError. */
+/** Resolves to a function that releases the lock. Rejects with a DirectoryInUseError or a DiskError. */
 export async function lockDirectory(path: string, lockFile: LockFile): Promise<() => void> {
   const server = await lockName(path)
   try {
@@ -47,14 +47,16 @@ async function lockName(path: string): Promise<Server> {
     server.once('error', (error: NodeJS.ErrnoException) => {
       reject(error.code === 'EADDRINUSE' ? inUse(path) : error)
     })
-    // Else the workers of a node:cluster would share it.
+    // Without `exclusive`, the workers of a node:cluster would share the socket.
     server.listen({ path: `\0millrace-directory-${dev}-${ino}`, exclusive: true }, resolve)
   })
   server.unref()
   return server
 }
 
-/** The descriptor is Node's own, which closes it with the thread that opened it. Null where there is no such lock. */
+/**
+ * Returns null if the file cannot be locked here. Node opens the descriptor, so it also closes it when the thread ends.
+ */
 function lockPath(path: string, lockFile: LockFile): number | null {
   const file = `${path}/.lock`
   let descriptor: number | null = null

@@ -1,15 +1,19 @@
-// The threads of a broker sync each log directory in turns. The control thread and the shards all create files there.
+// Serializes the fsyncs of each log directory across threads, since the control thread and the shards all create files
+// there.
 //
-// The kernel reports a failed sync once, and the next sync of that directory would say that all is well. So one thread syncs at a
+// The kernel reports a failed fsync once, and the next fsync of that directory would succeed. So one thread fsyncs at a
 // time, and a failure keeps the turn for ever. Every other directory and file has one owner: see patient-disk.ts.
 //
 // Each thread has an object of its own over the same shared memory.
 import { type Clock, DiskError } from './env.ts'
 import { errnoName, errnoOf } from './errno.ts'
 
-/** A directory's first word is FREE, the number + 1 of the thread that syncs it, or the negative errno of its failed sync. */
+/**
+ * A directory's first word is FREE, the number + 1 of the thread that fsyncs it, or the negative errno of its failed
+ * fsync.
+ */
 const TURN = 0
-/** The second word counts the syncs that have succeeded. It wraps around. */
+/** The second word counts the successful fsyncs. It wraps around. */
 const SYNCS = 1
 const WORDS = 2
 const FREE = 0
@@ -33,8 +37,8 @@ export class DirectoryTurns {
   }
 
   /**
-   * Resolves when a sync of `path` that began after this call has succeeded, in any thread. Rejects without a try once a sync of
-   * `path` has failed. A path that is no log directory is synced at once.
+   * Resolves when an fsync of `path` that began after this call has succeeded, on any thread. Once one has failed, it
+   * rejects without trying. A path that is not a log directory is fsynced at once.
    */
   async sync(path: string, syncDirectory: (path: string) => Promise<void>): Promise<void> {
     const words = this.#wordsByPath.get(path)
@@ -44,8 +48,8 @@ export class DirectoryTurns {
       const turn = Atomics.compareExchange(words, TURN, FREE, this.#holder)
       if (turn === FREE) break
       if (turn < 0) throw new DiskError('fsync', path, errnoName(-turn))
-      // The first finished sync may have begun before this call. The second began later, so it serves this call too.
-      // A busy thread therefore starves no other thread.
+      // The first finished fsync may have begun before this call. The second began later, so it covers this call too. A
+      // busy thread therefore starves no other thread.
       if (((Atomics.load(words, SYNCS) - syncsBefore) | 0) >= 2) return
       await this.#clock.sleep(WAIT_MS)
     }
@@ -59,7 +63,7 @@ export class DirectoryTurns {
     Atomics.store(words, TURN, FREE)
   }
 
-  /** Nobody learns the result of a sync whose thread has ended, so that sync counts as failed. */
+  /** The result of an fsync is lost when its thread ends, so that fsync counts as failed. */
   onThreadEnded(thread: number): void {
     for (const words of this.#wordsByPath.values()) {
       Atomics.compareExchange(words, TURN, thread + 1, -errnoOf('ECANCELED'))
@@ -67,7 +71,7 @@ export class DirectoryTurns {
   }
 }
 
-/** A directory that could not be opened was not synced, and may be tried again. */
+/** A directory that could not be opened was not fsynced, so it may be retried. */
 function turnAfter(error: unknown): number {
   if (!(error instanceof DiskError)) return -errnoOf('EIO')
   return error.operation === 'open' ? FREE : -errnoOf(error.code)

@@ -1,22 +1,22 @@
-// A disk as it would be after what is done to it here, though nothing is: for whoever wants to know what a start would do to
-// a data directory, from the code that a start runs.
+// Simulates changes on top of a real disk without making them. It shows what a start would do to a data directory, by
+// the same code that a start runs.
 //
-// Names come and go and files are cut, for those who look through it. Bytes that are written are forgotten: nobody reads
-// back what a start writes.
+// Readers of this disk see files created, removed and truncated. Written bytes are dropped, since a start never reads
+// them back.
 import { type Disk, DiskError, type DiskFile, type OpenMode } from './env.ts'
 import { dirname } from './paths.ts'
 
-/** A file that was cut. */
+/** A truncation of a file. */
 export interface Cut {
   readonly path: string
-  /** Its size before. */
+  /** The file's size before. */
   readonly from: number
   readonly to: number
 }
 
 export class DryRunDisk implements Disk {
   readonly #disk: Disk
-  readonly #cuts = new Map<string, Cut>()
+  readonly #truncations = new Map<string, Cut>()
   readonly #made = new Set<string>()
   readonly #removed = new Set<string>()
 
@@ -24,18 +24,18 @@ export class DryRunDisk implements Disk {
     this.#disk = disk
   }
 
-  /** In the directory, the latest of each file. */
+  /** Returns the latest truncation of each file in the directory. */
   cutsIn(directory: string): Cut[] {
-    return [...this.#cuts.values()].filter(({ path }) => dirname(path) === directory)
+    return [...this.#truncations.values()].filter(({ path }) => dirname(path) === directory)
   }
 
   removedIn(directory: string): string[] {
     return [...this.#removed].filter((path) => dirname(path) === directory)
   }
 
-  /** What was done so far is forgotten. */
+  /** Forgets all changes so far. */
   reset(): void {
-    this.#cuts.clear()
+    this.#truncations.clear()
     this.#made.clear()
     this.#removed.clear()
   }
@@ -44,7 +44,7 @@ export class DryRunDisk implements Disk {
     if (mode === 'read' && !(await this.exists(path))) throw new DiskError('open', path, 'ENOENT')
     const isThere = !this.#made.has(path) && (await this.exists(path))
     if (!isThere) this.#made.add(path)
-    return new DryRunFile(path, isThere ? await this.#disk.open(path, 'read') : null, this.#cuts)
+    return new DryRunFile(path, isThere ? await this.#disk.open(path, 'read') : null, this.#truncations)
   }
 
   async list(path: string): Promise<string[]> {
@@ -59,7 +59,7 @@ export class DryRunDisk implements Disk {
 
   async sizeOf(path: string): Promise<number> {
     if (this.#made.has(path)) return 0
-    return this.#removed.has(path) ? -1 : (this.#cuts.get(path)?.to ?? this.#disk.sizeOf(path))
+    return this.#removed.has(path) ? -1 : (this.#truncations.get(path)?.to ?? this.#disk.sizeOf(path))
   }
 
   freeBytes(path: string): Promise<number> {
@@ -67,7 +67,7 @@ export class DryRunDisk implements Disk {
   }
 
   async makeDirectory(): Promise<void> {
-    // Its files say that it is there.
+    // A directory exists by its files.
   }
 
   async rename(from: string, to: string): Promise<void> {
@@ -87,14 +87,14 @@ export class DryRunDisk implements Disk {
 
 class DryRunFile implements DiskFile {
   readonly path: string
-  /** Null for one that is only here. */
+  /** This is null for a file that exists only in the dry run. */
   readonly #file: DiskFile | null
-  readonly #cuts: Map<string, Cut>
+  readonly #truncations: Map<string, Cut>
 
-  constructor(path: string, file: DiskFile | null, cuts: Map<string, Cut>) {
+  constructor(path: string, file: DiskFile | null, truncations: Map<string, Cut>) {
     this.path = path
     this.#file = file
-    this.#cuts = cuts
+    this.#truncations = truncations
   }
 
   get descriptor(): number {
@@ -102,7 +102,7 @@ class DryRunFile implements DiskFile {
   }
 
   async size(): Promise<number> {
-    return this.#cuts.get(this.path)?.to ?? (await this.#file?.size()) ?? 0
+    return this.#truncations.get(this.path)?.to ?? (await this.#file?.size()) ?? 0
   }
 
   async modifiedMs(): Promise<number> {
@@ -115,17 +115,17 @@ class DryRunFile implements DiskFile {
   }
 
   async write(): Promise<void> {
-    // Forgotten.
+    // The bytes are dropped.
   }
 
   async sync(): Promise<void> {
-    // As durable as it was.
+    // Nothing was written.
   }
 
   async truncate(to: number): Promise<void> {
     if (this.#file === null) return
-    const from = this.#cuts.get(this.path)?.from ?? (await this.#file.size())
-    if (to < from) this.#cuts.set(this.path, { path: this.path, from, to })
+    const from = this.#truncations.get(this.path)?.from ?? (await this.#file.size())
+    if (to < from) this.#truncations.set(this.path, { path: this.path, from, to })
   }
 
   async close(): Promise<void> {

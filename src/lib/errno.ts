@@ -1,8 +1,8 @@
-// Errors of the system: as numbers for the add-on and for shared memory, and as the names that Node's own errors have.
+// Converts errnos between numbers, for the add-on and shared memory, and the names that Node's errors have.
 import { constants } from 'node:os'
 import { getSystemErrorName } from 'node:util'
 
-/** EIO, ENOSPC … */
+/** Returns EIO, ENOSPC and so on. */
 export function errnoName(errno: number): string {
   return getSystemErrorName(-errno)
 }

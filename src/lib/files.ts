@@ -1,11 +1,12 @@
-// Small whole files: checkpoints, properties, states. Replaced in one step, so that a crash leaves the old or the new.
+// Reads and writes small whole files, such as checkpoints and properties. A file is replaced atomically, so that a
+// crash leaves the old or the new one.
 
 import { type Disk, DiskError } from './env.ts'
 import { dirname } from './paths.ts'
 
 const SMALL_FILE_BYTES_MAX = 16 * 1024 * 1024
 
-/** Null if there is none. */
+/** Returns null if the file does not exist. */
 export async function readSmallFile(disk: Disk, path: string, bytesMax = SMALL_FILE_BYTES_MAX): Promise<string | null> {
   if (!(await disk.exists(path))) return null
   const file = await disk.open(path, 'read')
@@ -19,7 +20,7 @@ export async function readSmallFile(disk: Disk, path: string, bytesMax = SMALL_F
   }
 }
 
-/** Durable, name and content, when it resolves. */
+/** The name and the content are durable when the promise resolves. */
 export async function replaceSmallFile(disk: Disk, path: string, content: string): Promise<void> {
   const next = `${path}.tmp`
   const file = await disk.open(next, 'write')

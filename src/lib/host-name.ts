@@ -1,5 +1,5 @@
-// The name by which others find this machine, as Java's getCanonicalHostName has it: with its domain. In a Kubernetes pod the short name
-// means nothing to the others.
+// Finds this machine's name with its domain, as Java's getCanonicalHostName does. In a Kubernetes pod, others cannot
+// resolve the short name.
 import { execFileSync } from 'node:child_process'
 import { hostname } from 'node:os'
 
@@ -7,7 +7,7 @@ const MS_MAX = 2000
 
 let known: string | null = null
 
-/** Found once a process. It may ask a name server. */
+/** The name is looked up once in a process, which may query a name server. */
 export function canonicalHostName(): string {
   known ??= fullNameOf(hostname(), () =>
     execFileSync('hostname', ['-f'], { encoding: 'utf8', timeout: MS_MAX, stdio: ['ignore', 'pipe', 'ignore'] }),
@@ -15,18 +15,18 @@ export function canonicalHostName(): string {
   return known
 }
 
-/** `askResolver` may throw, where there is no such command or no name server. */
-export function fullNameOf(shortName: string, askResolver: () => string): string {
+/** `resolveName` may throw, where the command or a name server is missing. */
+export function fullNameOf(shortName: string, resolveName: () => string): string {
   try {
-    const found = askResolver().trim()
-    // Where /etc/hosts names the machine beside localhost, that is the answer, and each machine's own name.
+    const found = resolveName().trim()
+    // If /etc/hosts lists the machine beside localhost, the result is localhost, which names every machine.
     return found.startsWith(`${shortName}.`) ? found : shortName
   } catch {
     return shortName
   }
 }
 
-/** Whether `name` is this machine's, with its domain or without. */
+/** Says whether `name` is this machine's, with or without its domain. */
 export function isNameOf(name: string, hostName: string): boolean {
   return name === hostName || name === hostName.split('.', 1)[0]
 }

@@ -1,8 +1,9 @@
-// 64-bit integers as JS numbers, without BigInt: exact between -2^53 and 2^53, the nearest double beyond. Who needs a field
-// to be exact asks Number.isSafeInteger before using it: one from the wire or the disk may be anything.
+// Handles 64-bit integers as JS numbers, without BigInt. They are exact between -2^53 and 2^53, and the nearest double
+// beyond. Code that needs an exact field checks Number.isSafeInteger first, since a value from the wire or the disk may
+// be anything.
 //
-// Three forms: a big-endian field of a DataView, as the protocol has it, a little-endian one, as our own files have it, and
-// a pair of words of an Int32Array, low word first, as our own tables have it.
+// There are three forms: a big-endian field of a DataView, as in the protocol; a little-endian one, as in millrace's
+// files; and a pair of words of an Int32Array, low word first, as in shared tables.
 
 export const TWO_32 = 4294967296
 
@@ -19,7 +20,6 @@ export function setInt64(view: DataView, at: number, value: number): void {
   view.setUint32(at + 4, value)
 }
 
-/** As our own files have it. */
 export function getInt64Little(view: DataView, at: number): number {
   return view.getInt32(at + 4, true) * TWO_32 + view.getUint32(at, true)
 }

@@ -1,9 +1,12 @@
-// IP addresses as bytes, 4 or 16 of them, and as text. Pure.
+// Converts IP addresses between text and their 4 or 16 bytes. Pure.
 import { isIPv4, isIPv6 } from 'node:net'
 
 const GROUPS = 8
 
-/** Null for a text that is no address. The zone of an IPv6 address is left out: it means nothing on another machine. */
+/**
+ * Returns null for a text that is not an address. The zone of an IPv6 address is dropped, since it means nothing on
+ * another machine.
+ */
 export function addressToBytes(text: string): Uint8Array | null {
   if (isIPv4(text)) return Uint8Array.from(text.split('.'), Number)
   const [address = ''] = text.split('%')
@@ -19,7 +22,7 @@ export function addressToBytes(text: string): Uint8Array | null {
   return Uint8Array.from(groups.flatMap((group) => [Number.parseInt(group, 16) >> 8, Number.parseInt(group, 16) & 255]))
 }
 
-/** Null if it is neither 4 nor 16 bytes. IPv6 as Java writes it: all groups, without `::`. */
+/** Returns null unless there are 4 or 16 bytes. IPv6 is written as Java does: all groups, without `::`. */
 export function addressFromBytes(bytes: Uint8Array): string | null {
   if (bytes.length === 4) return bytes.join('.')
   if (bytes.length !== 2 * GROUPS) return null

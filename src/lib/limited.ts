@@ -1,4 +1,4 @@
-// Work of which only so much may be under way at a time.
+// Limits how many asynchronous tasks run at a time.
 import { Queue } from './queue.ts'
 
 /** Runs `action` on every item, `limit` at once. Rejects with the first failure; nothing new is begun after it. */
@@ -26,24 +26,24 @@ export async function forEachLimited<Item>(
   await Promise.all(runners)
 }
 
-/** Begins so much at a time; the rest waits, first come, first served. */
+/** Runs at most `limit` tasks at a time. The others wait in the order of their arrival. */
 export class Limited {
   readonly #limit: number
   readonly #waiting = new Queue<() => void>()
-  #underWay = 0
+  #running = 0
 
   constructor(limit: number) {
     this.#limit = limit
   }
 
   async run<Result>(action: () => Promise<Result>): Promise<Result> {
-    if (this.#underWay < this.#limit) this.#underWay++
+    if (this.#running < this.#limit) this.#running++
     else await new Promise<void>((resolve) => this.#waiting.push(resolve))
     try {
       return await action()
     } finally {
       const next = this.#waiting.shift()
-      if (next === undefined) this.#underWay--
+      if (next === undefined) this.#running--
       else next()
     }
   }

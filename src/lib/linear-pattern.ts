@@ -1,43 +1,43 @@
-// Patterns that strangers send. Kafka takes those of Google's RE2, which match in a time that grows with the text alone, and so do we.
+// Compiles regular expressions from clients. As in Kafka they have RE2's syntax, and match in time linear in the text.
 //
-// What is left to bound is the pattern, which may be longer than it looks: counts repeat what they stand behind, and a class that matches
-// either case is made character by character.
+// The pattern must still be bounded, and it may be longer than it looks: a count repeats what precedes it, and a
+// case-insensitive class is expanded character by character.
 import { createRequire } from 'node:module'
 
 export interface LinearPattern {
-  /** The whole text, not a part of it. */
+  /** Matches the whole text, not a part of it. */
   matches(text: string): boolean
-  /** What a character may cost at worst. */
+  /** The size of the compiled program, which bounds the cost of one character. */
   readonly size: number
 }
 
 interface Library {
-  /** Throws if it is no pattern. */
+  /** Throws for an invalid pattern. */
   compile(text: string): { matches(text: string): boolean; programSize(): number }
 }
 
 const CHARACTERS_MAX = 500
-/** Some milliseconds to compile. */
+/** A pattern of this expanded length takes a few milliseconds to compile. */
 const WRITTEN_OUT_MAX = 5000
 const CLASS_OF_EITHER_CASE = 1000
 
 const COUNT = /(.)\{(\d+),?(\d*)\}/gsu
 const EITHER_CASE = /\(\?[a-zA-Z]*i/
-/** A range that ends above ASCII, or a class of Unicode. */
+/** Matches a range that ends above ASCII, or a Unicode class. */
 const LARGE_CLASS = /-[^\0-\x7f]|-\\|\\[pP]/gu
 
-/** The coordinators of a thread are asked for the same one after the other. */
+/** The last pattern is cached, since all coordinators of a thread get the same one in a row. */
 let last: { readonly text: string; readonly pattern: LinearPattern | null } | undefined
 let library: Library | undefined
 
-/** Null: it is no pattern, or a larger one than any name needs. */
+/** Returns null for an invalid pattern, or for one that is larger than any name needs. */
 export function linearPattern(text: string): LinearPattern | null {
   const isSmall = text.length <= CHARACTERS_MAX && lengthWrittenOut(text) <= WRITTEN_OUT_MAX
   if (last?.text !== text) last = { text, pattern: isSmall ? compile(text) : null }
   return last.pattern
 }
 
-/** Or more: it takes each group to be within the others. */
+/** Returns an upper bound of the expanded length: it assumes that all groups are nested. */
 function lengthWrittenOut(text: string): number {
   let length = text.length
   let groupsRepeated = 1

@@ -1,5 +1,5 @@
-// A list that is filled and emptied again and again. It keeps its memory, where an array gives it up whenever its length
-// becomes 0 and takes new memory at the next push. What was in it stays referenced until it is written over.
+// A list for filling and emptying repeatedly. It keeps its memory, whereas an array frees it whenever its length
+// becomes 0, and allocates again at the next push. Old items stay referenced until they are overwritten.
 
 export class List<Item> {
   readonly #items: Item[] = []
@@ -17,14 +17,14 @@ export class List<Item> {
     this.count = 0
   }
 
-  /** Empties it, and gives its memory up if it was filled beyond `keptMax`. */
+  /** Empties the list, and frees its memory if it was filled beyond `keptMax`. */
   clearAndKeep(keptMax: number): void {
     if (this.count > keptMax) this.#items.length = 0
     this.count = 0
   }
 }
 
-/** Takes the first `count` items out of an array; where there is nothing to take it costs nothing. */
+/** Removes the first `count` items of an array. It allocates nothing if `count` is 0. */
 export function removeFirst(items: unknown[], count: number): void {
   if (count > 0) items.splice(0, count)
 }

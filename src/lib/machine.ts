@@ -7,20 +7,20 @@ import { canonicalHostName } from './host-name.ts'
 export interface Machine {
   readonly hostName: string
   readonly coreCount: number
-  /** Not given, or Infinity: as much as is wanted. */
+  /** The memory limit. Undefined or Infinity means none. */
   readonly memoryBytes?: number
-  /** Files and sockets that may be open; the same. */
+  /** The limit of file descriptors. Undefined or Infinity means none. */
   readonly descriptors?: number
 }
 
 export function thisMachine(): Machine {
   const limits = cgroupLimits()
   return {
-    // Only asked for where a listener has no host.
+    // The name is looked up only if a listener has no host.
     get hostName() {
       return canonicalHostName()
     },
-    // Node goes by the affinity.
+    // Node's count follows the CPU affinity.
     coreCount: Math.min(availableParallelism(), Math.ceil(limits.cpus)),
     memoryBytes: Math.min(totalmem(), limits.memoryBytes),
     descriptors: descriptorLimit(),

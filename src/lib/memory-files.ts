@@ -1,14 +1,14 @@
-// File systems whose files are only memory, as /dev/shm: a container has 64 MB of that, unless it is told otherwise.
+// Checks in-memory file systems such as /dev/shm, of which a container has 64 MB by default.
 import { statfsSync } from 'node:fs'
 
 const TMPFS = 0x01021994
 const RAMFS = 0x858458f6
 
-/** The advice for when they are full. */
+/** Errors give this advice when such a file system is full. */
 export const MORE_MEMORY_FILES =
   'a container gets more with --shm-size (in Compose shm_size, in Kubernetes an emptyDir with medium: Memory)'
 
-/** Throws if fewer bytes are free there, in words that say what mends it. */
+/** Throws, with advice, if fewer bytes are free there. */
 export function requireMemoryFiles(path: string, bytes: number): void {
   const { bsize, blocks, bavail } = statfsSync(path)
   if (bavail * bsize >= bytes) return
@@ -19,7 +19,7 @@ export function requireMemoryFiles(path: string, bytes: number): void {
   )
 }
 
-/** False also where it can't be told. */
+/** Returns false also if the file system is unknown. */
 export function isOnlyMemory(path: string): boolean {
   try {
     return [TMPFS, RAMFS].includes(statfsSync(path).type)

@@ -1,9 +1,9 @@
-// Tells whether a path lies on a filesystem that the machine is set up to mount, and has not mounted. What is written there lands on
-// the parent's disk, and is hidden by the mount later.
+// Tells whether a path lies on a file system that /etc/fstab lists but that is not mounted. Data written there would
+// land on the parent's disk, and be hidden by the mount later.
 import { readFileSync, realpathSync } from 'node:fs'
 import { resolve } from 'node:path'
 
-/** Returns the mount point, or null. Null also where the machine does not say, as in most containers. */
+/** Returns the mount point, or null. It is null also if the machine does not say, as in most containers. */
 export function missingMountOf(
   path: string,
   fstab = textOf('/etc/fstab'),

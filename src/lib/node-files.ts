@@ -1,4 +1,4 @@
-// Node's calls for files, as promises.
+// Wraps Node's file calls in promises.
 //
 // A host may terminate any thread of ours. Node 20 aborts the whole process if the thread is in a call of `node:fs/promises`.
 // Node's calls with callbacks are safe.

@@ -3,7 +3,7 @@
 export class OffsetPromises {
   #waiting: { offset: number; resolve: () => void }[] = []
 
-  /** Resolves once `reach` is told of `offset` or more. */
+  /** Resolves once `reach` is called with `offset` or more. */
   wait(offset: number): Promise<void> {
     return new Promise((resolve) => this.#waiting.push({ offset, resolve }))
   }

@@ -1,4 +1,5 @@
-// Paths as text, for code that a simulator runs too and so can't ask node:path. Linux only: '/' separates.
+// Handles paths as text, for code that a simulator runs too and that therefore can't import node:path. The separator is
+// '/'.
 
 export function join(...parts: readonly string[]): string {
   return parts.join('/')

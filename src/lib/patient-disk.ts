@@ -1,18 +1,18 @@
-// A disk on which whatever finds no room waits for it: a disk that is full holds work up, and breaks none. Whatever finds no
-// descriptor has another file closed for it.
+// A disk that retries on ENOSPC, so that a full disk delays work but fails none. On EMFILE it has an idle file closed
+// and retries.
 //
-// Owned by the thread that made it. Only what can be tried again is: the same bytes to the same place, a name that was not
-// made, a file that was not opened. A sync that fails is never tried again, whatever it says.
+// The thread that made it owns it. It retries only what is safe to repeat: a write of the same bytes to the same place,
+// or a name or an open that failed. A failed fsync is never retried, whatever its errno.
 import { type Clock, type Disk, DiskError, type DiskFile, type Env, type OpenMode } from './env.ts'
 
 const NO_ROOM = new Set(['ENOSPC', 'EDQUOT'])
 const WAIT_MS = 50
-/** This process, or the whole system, has no descriptor left: no file was opened. */
+/** The process or the system has no file descriptor left, so nothing was opened. */
 const NO_DESCRIPTOR = new Set(['EMFILE', 'ENFILE'])
 const DESCRIPTOR_WAIT_MS = 5
 const DESCRIPTOR_WAIT_MS_MAX = 10_000
 
-/** Something could not be begun, and nothing that was there is lost: so it is not with a sync, whatever it says. */
+/** Recognizes a full disk that has lost nothing. That is never certain after a failed fsync, whatever its errno. */
 export function isWithoutRoom(error: unknown): boolean {
   return error instanceof DiskError && NO_ROOM.has(error.code) && !error.operation.endsWith('sync')
 }
@@ -20,17 +20,19 @@ export function isWithoutRoom(error: unknown): boolean {
 export class PatientDisk implements Disk {
   readonly #disk: Disk
   readonly #clock: Clock
-  /** While it is false, no room is a failure as any other: at a start and at a stop, which somebody waits for. */
+  /**
+   * While this is false, ENOSPC is an error like any other. That is so during a start and a stop, which must not hang.
+   */
   isPatient = false
-  /** Closes a file that nobody uses at the moment; false if there is none. */
+  /** Closes a file that is not in use. Resolves to false if there is none. */
   closeIdleFile: () => Promise<boolean> = async () => false
   #waiting = 0
   /**
-   * By path: the last sync, if it is under way or has failed. The kernel takes what it could not write for written from then
-   * on, and the next sync, of whoever else comes to it, would say that all is well: so they go one after the other.
+   * By path, the last fsync, if it is in flight or has failed. After a failure the kernel marks the pages as clean, and
+   * another caller's fsync would succeed. So the fsyncs of one path are serialized.
    */
   readonly #syncs = new Map<string, Promise<void>>()
-  /** The directories whose last sync has not begun. It serves whoever asks meanwhile. */
+  /** The directories whose latest fsync has not begun yet. That fsync covers every caller until then. */
   readonly #unbegun = new Set<string>()
   #hasFailed = false
 
@@ -84,12 +86,15 @@ export class PatientDisk implements Disk {
     })
   }
 
-  /** Every later sync fails without a try. Its owner has failed, perhaps by a sync of another thread, and must not say that all is well. */
+  /**
+   * Makes every later fsync fail without trying. The disk's owner has failed, perhaps by another thread's fsync, and
+   * must not report success.
+   */
   fail(): void {
     this.#hasFailed = true
   }
 
-  /** The sync fails without a try if an earlier one of the same path has failed. */
+  /** The fsync fails without trying if an earlier one of the same path has failed. */
   syncInTurn(path: string, sync: () => Promise<void>): Promise<void> {
     const turn = (this.#syncs.get(path) ?? Promise.resolve()).then(() => {
       if (this.#hasFailed) throw new DiskError('sync', path, 'ECANCELED')
@@ -116,7 +121,7 @@ export class PatientDisk implements Disk {
     }
   }
 
-  /** Tries again once there is a descriptor. It fails if others have taken them all for so long. */
+  /** Retries until a file descriptor is free, for at most DESCRIPTOR_WAIT_MS_MAX. */
   async #whenDescriptor<Result>(action: () => Promise<Result>): Promise<Result> {
     for (let waitedMs = 0; ; ) {
       try {

@@ -1,4 +1,4 @@
-// Objects used again instead of made again: what lives for one batch or one request, on a path that must not allocate.
+// Reuses objects that live for one batch or one request, on paths that must not allocate.
 
 export class Pool<Item> {
   /** The first `#count` are free. The list never gets shorter: V8 would shrink it, and allocate it again for the next burst. */
@@ -7,7 +7,7 @@ export class Pool<Item> {
   readonly #make: () => Item
   readonly #keptMax: number
 
-  /** `keptMax`: what a flood has made beyond that is left to the collector. */
+  /** Free items beyond `keptMax`, which a burst has created, are left to the garbage collector. */
   constructor(make: () => Item, keptMax = Number.POSITIVE_INFINITY) {
     this.#make = make
     this.#keptMax = keptMax
@@ -20,7 +20,7 @@ export class Pool<Item> {
     return item
   }
 
-  /** The item must be as good as new: whoever gives it back has cleared what it points to. */
+  /** The caller must have cleared the item's references. */
   give(item: Item): void {
     if (this.#count < this.#keptMax) this.#free[this.#count++] = item
   }

@@ -1,12 +1,12 @@
-// Keeps the process alive while a broker has work to do. Nothing else of a broker does: neither its sockets nor its threads.
+// Keeps the process alive while a broker has work to do. Neither the broker's sockets nor its threads do.
 //
-// It is a port and not a timer, for tests may have put timers of their own in place of Node's.
+// It uses a port and not a timer, because a test may have replaced Node's timers with fake ones.
 import { MessageChannel } from 'node:worker_threads'
 
 export class ProcessHold {
   #channel: MessageChannel | null = null
 
-  /** Safe to call twice. */
+  /** It is safe to call this twice. */
   take(): void {
     this.#channel ??= new MessageChannel()
     this.#channel.port1.ref()

@@ -1,10 +1,10 @@
-// First in, first out, however many wait: an array moves all that are left at each `shift` once they are very many.
+// A FIFO queue with amortized O(1) removal. A large array moves all remaining items at each `shift`.
 
-/** Before so many are taken out nothing is moved. */
+/** The array is not compacted before this many items are removed. */
 const TAKEN_MIN = 1024
 
 export class Queue<Item> {
-  /** Those before `#first` are taken out. */
+  /** The items before `#first` are removed. */
   readonly #items: (Item | undefined)[] = []
   #first = 0
 

@@ -1,4 +1,4 @@
-// The machine's own clock, chance and files (see env.ts).
+// Implements `Env` with the machine's clock, randomness and files (see env.ts).
 import { randomBytes, randomFillSync } from 'node:crypto'
 import { constants } from 'node:fs'
 import type { DirectoryTurns } from './directory-turns.ts'
@@ -8,7 +8,7 @@ import { attempt, codeOf, diskError, RealFile } from './real-file.ts'
 import { setTimeout } from './timers.ts'
 
 const { O_RDWR, O_CREAT, O_DIRECT } = constants
-// Tried one after the other until one opens: a filesystem without O_DIRECT answers EINVAL.
+// The flags are tried in order until one opens. A file system without O_DIRECT returns EINVAL.
 const FLAGS: Record<OpenMode, (string | number)[]> = {
   read: ['r'],
   write: ['r+', O_RDWR | O_CREAT],
@@ -20,20 +20,20 @@ export function realEnv(): Env {
   return { clock: realClock, random: realRandom, disk: realDisk }
 }
 
-/** This disk syncs log directories in turns with the broker's other threads. */
+/** This disk fsyncs log directories in turns with the broker's other threads. */
 export function realEnvInTurns(turns: DirectoryTurns): Env {
   const syncDirectory = (path: string) => turns.sync(path, realDisk.syncDirectory)
   return { ...realEnv(), disk: { ...realDisk, syncDirectory } }
 }
 
-/** Node's, also while a test has put another in its place: see timers.ts. */
+/** This clock stays Node's while a test fakes the time: see timers.ts. */
 export const realClock: Clock = {
   nowMs: performance.now.bind(performance),
   wallMs: Date.now,
   sleep: (ms) => new Promise((resolve) => setTimeout(resolve, ms).unref()),
 }
 
-/** Many at a time: one takes as long as all of these. */
+/** Numbers are drawn in bulk, since one call costs as much for one as for all of these. */
 const drawn = new Uint32Array(1024)
 let drawnLeft = 0
 
@@ -70,7 +70,7 @@ export const realDisk: Disk = {
       return (await stat(path)).size
     } catch (error) {
       const code = codeOf(error)
-      // Beneath a file there is nothing.
+      // A path beneath a file does not exist.
       if (code === 'ENOENT' || code === 'ENOTDIR') return -1
       throw diskError('stat', path, error)
     }
@@ -98,7 +98,7 @@ export const realDisk: Disk = {
   },
 }
 
-/** Asked to make parents too, Node calls whatever fails ENOENT: a full disk, for one. */
+/** With `recursive`, Node reports every failure as ENOENT, also a full disk. So the plain call comes first. */
 async function makeWithParents(path: string): Promise<void> {
   try {
     await mkdir(path)

@@ -1,4 +1,4 @@
-// An open file of the machine's own disk (see env.ts).
+// Implements `DiskFile` with a real file descriptor (see env.ts).
 //
 // Owner: the thread that opened it. Node closes the descriptor when that thread ends.
 // Invariant: no call uses the descriptor once it is closed, since the kernel gives its number to the next file.
@@ -7,10 +7,10 @@ import { close, fdatasync, fstat, ftruncate, read, write } from './node-files.ts
 
 export class RealFile implements DiskFile {
   readonly path: string
-  /** -1 once the file is closed. */
+  /** The descriptor is -1 once the file is closed. */
   descriptor: number
-  #callsUnderWay = 0
-  /** `close` waits for the calls under way. */
+  #callsInFlight = 0
+  /** `close` waits for the calls in flight. */
   #onIdle: (() => void) | null = null
   #closed: Promise<void> | null = null
 
@@ -63,7 +63,7 @@ export class RealFile implements DiskFile {
   }
 
   async #close(): Promise<void> {
-    while (this.#callsUnderWay > 0) await new Promise<void>((resolve) => (this.#onIdle = resolve))
+    while (this.#callsInFlight > 0) await new Promise<void>((resolve) => (this.#onIdle = resolve))
     const { descriptor } = this
     this.descriptor = -1
     await attempt('close', this.path, () => close(descriptor))
@@ -71,11 +71,11 @@ export class RealFile implements DiskFile {
 
   async #call<Result>(operation: string, action: () => Promise<Result>): Promise<Result> {
     if (this.descriptor < 0) throw new DiskError(operation, this.path, 'EBADF')
-    this.#callsUnderWay++
+    this.#callsInFlight++
     try {
       return await attempt(operation, this.path, action)
     } finally {
-      if (--this.#callsUnderWay === 0) this.#onIdle?.()
+      if (--this.#callsInFlight === 0) this.#onIdle?.()
     }
   }
 }
@@ -93,7 +93,7 @@ export function diskError(operation: string, path: string, error: unknown): Disk
   return new DiskError(operation, path, codeOf(error) ?? String(error), error)
 }
 
-/** The error may be of another realm than this module: it is asked for its code, not for its class. */
+/** The error may come from another realm than this module, so it is recognized by its code, not its class. */
 export function codeOf(error: unknown): string | undefined {
   return (error as NodeJS.ErrnoException).code
 }

@@ -1,8 +1,8 @@
-// Node's flags for threads that load a program from a file.
+// Chooses Node's flags for worker threads that load a program from a file.
 
 /**
- * Spread into a worker's options. Threads begin with the process's own flags; but one of a program that was given as text
- * (`node --input-type=module --eval …`) lets no thread load a file, so theirs have none.
+ * This is spread into a worker's options. Workers inherit the flags of the process. But `--input-type`, as in `node
+ * --input-type=module --eval …`, keeps a worker from loading a file, so such a process passes no flags on.
  */
 export const threadFlags: { readonly execArgv?: string[] } = process.execArgv.some((flag) =>
   flag.startsWith('--input-type'),

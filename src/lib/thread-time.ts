@@ -1,7 +1,7 @@
-// How long threads of this process have run on a core, and waited for one, as Linux counts it.
+// Reads from Linux how long a thread of this process has run on a core, and waited for one.
 import { readFileSync, readlinkSync } from 'node:fs'
 
-/** The calling thread's number in the kernel; null where there is none. */
+/** Returns the calling thread's id in the kernel, or null if it is unknown. */
 export function kernelThreadId(): number | null {
   try {
     return Number(readlinkSync('/proc/thread-self').split('/').at(-1))
@@ -10,14 +10,14 @@ export function kernelThreadId(): number | null {
   }
 }
 
-/** Since the thread began. */
+/** Both times count from the thread's start. */
 export interface ThreadTime {
   readonly ranMs: number
-  /** It was ready to run, and others had the cores. */
+  /** The time in which the thread was runnable while others had the cores. */
   readonly waitedMs: number
 }
 
-/** Null if the thread is no more, or the kernel does not say. */
+/** Returns null if the thread has ended, or the kernel does not say. */
 export function threadTimeOf(threadId: number): ThreadTime | null {
   try {
     const [ran, waited] = readFileSync(`/proc/self/task/${threadId}/schedstat`, 'latin1').split(' ')

@@ -1,9 +1,9 @@
-// Node's timers as they were when this module was loaded. Tests put others in their place, whose time stands still, while a
-// broker or an engine runs in their process.
+// Keeps Node's timers as they were when this module was loaded. A test may install fake timers while a broker or an
+// engine runs in its process.
 export const { clearImmediate, clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } = globalThis
 export const { nextTick } = process
 
-/** Resolves when everything else that the thread's loop had to do has had its turn. */
+/** Resolves in the next turn of the event loop, after pending I/O. */
 export function nextTurn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve))
 }

@@ -1,4 +1,4 @@
-// Lets one task at a time work on each key, in the order in which the tasks came. A task must not ask for its own key again.
+// An asynchronous lock for each key: tasks run one at a time, in the order of their arrival. It is not reentrant.
 //
 // Owner: the thread that made it. A key without a task takes no memory.
 
@@ -10,7 +10,7 @@ export class Turns<Key extends object> {
     return this.#last.has(key)
   }
 
-  /** Resolves when it is the caller's turn. The caller calls the result when it is done. */
+  /** Resolves when it is the caller's turn, to a function that ends the turn. */
   async begin(key: Key): Promise<() => void> {
     const before = this.#last.get(key)
     let end = (): void => undefined
@@ -34,7 +34,7 @@ export class Turns<Key extends object> {
     }
   }
 
-  /** Resolves when every task is done that came before. */
+  /** Resolves when all earlier tasks are done. */
   async whenIdle(key: Key): Promise<void> {
     await this.#last.get(key)
   }

@@ -1,19 +1,19 @@
-// Threads for work that takes long: there from the first task on, none once nothing has come for a while. One that dies takes
-// its task with it, whose promise rejects.
+// Runs long tasks on worker threads, which start with the first task and end when they are idle. If a thread dies, its
+// task's promise rejects.
 //
-// Thread: the one that made it, which is its only client.
+// The thread that made the pool is its only client.
 import type { Piscina } from 'piscina'
 import { threadFlags } from './thread-flags.ts'
 
 const IDLE_MS = 5000
 
 export interface WorkerPoolOptions {
-  /** The module that has the tasks, as seen from any folder of `dist`: this file may be a part of another. */
+  /** The module with the tasks, relative to any folder of `dist`, since this file may be bundled into another. */
   program: string
   threadsMax: number
-  /** Of a thread; not given: what Node allows. */
+  /** The heap limit of a thread. The default is Node's. */
   heapMegabytesMax?: number
-  /** Of a thread that had nothing to do: nobody else hears of it. */
+  /** This reports the death of an idle thread, which no task would. */
   onDeath: (error: Error) => void
 }
 
@@ -25,12 +25,12 @@ export class WorkerPool {
     this.#options = options
   }
 
-  /** Loads what the pool needs, which takes the calling thread a moment. Not called: the first task does. */
+  /** Loads the library now, which blocks the calling thread for a moment. Otherwise the first task loads it. */
   async load(): Promise<void> {
     await import('piscina')
   }
 
-  /** Without a name: what the program exports by default. */
+  /** Without a name in `options`, it runs the module's default export. */
   async run<Result>(task: unknown, options: Parameters<Piscina['run']>[1]): Promise<Result> {
     this.#threads ??= this.#start()
     return (await this.#threads).run(task, options)

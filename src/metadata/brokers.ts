@@ -1,6 +1,6 @@
-// Registered brokers in the metadata image. Part of MetadataImage: see image.ts for who may change it and when.
+// Holds the registered brokers of the metadata image. image.ts says who may change it and when.
 //
-// Invariant: a record that names another epoch than the broker's registration is a contradiction, not a change.
+// Invariant: a record with another epoch than the broker's registration is corrupt, and is never applied.
 
 import { isUnplaced, LOST } from '../model/directory-ids.ts'
 import type { Uuid } from '../model/uuid.ts'
@@ -14,7 +14,7 @@ import { MetadataError } from './metadata-error.ts'
 
 export interface BrokerImage {
   readonly id: number
-  /** The offset of the record that registered it: a broker that registers again has a higher one. */
+  /** The offset of the registration's record, so a broker that registers again has a higher epoch. */
   readonly epoch: number
   readonly incarnationId: Uuid
   readonly endPoints: readonly BrokerEndpoint[]
@@ -42,22 +42,24 @@ export class BrokersImage {
     return this.brokers.values()
   }
 
-  /** Where clients of this listener reach the broker, or undefined if it has no such listener. */
+  /** Returns where clients of this listener reach the broker, or undefined if it has no such listener. */
   endPoint(id: number, listenerName: string): BrokerEndpoint | undefined {
     return this.brokers.get(id)?.endPoints.find((each) => each.name === listenerName)
   }
 
-  /** Registered and not fenced: may lead, and is shown to clients. */
+  /** A broker is alive if it is registered and not fenced. It may then lead, and is shown to clients. */
   isAlive(id: number): boolean {
     return this.brokers.get(id)?.fenced === false
   }
 
-  /** Whether it serves what lies in this directory of its own. */
+  /** A broker serves a replica if it is alive and the replica's directory is online. */
   serves(id: number, directory: Uuid | undefined): boolean {
     return this.isAlive(id) && this.hasDirectory(id, directory)
   }
 
-  /** Whether this directory of its own works. One that does not say which directories it has is taken to have all. */
+  /**
+   * Says whether this directory of the broker is online. A broker that registers no directories is taken to have all.
+   */
   hasDirectory(id: number, directory: Uuid | undefined): boolean {
     const broker = this.brokers.get(id)
     if (broker === undefined) return false
@@ -80,7 +82,7 @@ export class BrokersImage {
     })
   }
 
-  /** As another image has it. */
+  /** Copies a broker from another image. */
   add(broker: BrokerImage): void {
     this.brokers.set(broker.id, { ...broker })
   }
@@ -106,7 +108,7 @@ export class BrokersImage {
     const broker = this.brokers.get(id)
     if (broker === undefined) throw new MetadataError(`no broker is registered as ${id}`)
     if (broker.epoch !== epoch) {
-      throw new MetadataError(`broker ${id} has the epoch ${broker.epoch}, but a record speaks of ${epoch}`)
+      throw new MetadataError(`broker ${id} has the epoch ${broker.epoch}, but a record has ${epoch}`)
     }
     return broker
   }

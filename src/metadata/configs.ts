@@ -1,8 +1,8 @@
-// Dynamic configs per resource in the metadata image: what AlterConfigs and CreateTopics set. Part of MetadataImage: see
-// image.ts for who may change it and when.
+// Holds the dynamic configs of the metadata image, which AlterConfigs and CreateTopics set. image.ts says who may
+// change it and when.
 import type { ConfigRecord } from '../wire/generated/metadata-records.ts'
 
-/** Kafka's numbers for what can be configured. */
+/** These are Kafka's numbers for the types of config resource. */
 export const RESOURCE_TOPIC = 2
 export const RESOURCE_BROKER = 4
 export const RESOURCE_CLIENT_METRICS = 16
@@ -12,7 +12,7 @@ export type ResourceConfigs = ReadonlyMap<string, string>
 
 export interface ConfiguredResource {
   readonly type: number
-  /** A topic's name, a broker's id; the empty name is the default of all brokers. */
+  /** A topic's name or a broker's id. The empty name stands for the defaults of all brokers. */
   readonly name: string
   readonly configs: ResourceConfigs
 }
@@ -20,7 +20,7 @@ export interface ConfiguredResource {
 export class ConfigsImage {
   private readonly resources = new Map<string, ConfiguredResource & { configs: Map<string, string> }>()
 
-  /** Undefined if nothing is set. */
+  /** Returns undefined if nothing is set. */
   of(type: number, name: string): ResourceConfigs | undefined {
     return this.resources.get(keyOf(type, name))?.configs
   }
@@ -48,7 +48,7 @@ export class ConfigsImage {
     resource.configs.set(record.name, record.value)
   }
 
-  /** As another image has it. */
+  /** Copies a resource from another image. */
   add({ type, name, configs }: ConfiguredResource): void {
     this.resources.set(keyOf(type, name), { type, name, configs: new Map(configs) })
   }

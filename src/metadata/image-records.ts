@@ -1,4 +1,4 @@
-// An image as the records that build it anew: what a snapshot holds. Pure.
+// Turns an image into the records that rebuild it, for a snapshot. Pure.
 import { assert } from '../lib/assert.ts'
 import { ZERO_UUID } from '../model/uuid.ts'
 import type { RegisterBrokerRecord } from '../wire/generated/metadata-records.ts'
@@ -6,7 +6,7 @@ import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 import type { BrokerImage } from './brokers.ts'
 import type { MetadataImage } from './image.ts'
 
-/** Walk it without awaiting: it reads the image as it goes. */
+/** The caller must iterate without awaiting, since the generator reads the live image. */
 export function* imageRecords(image: MetadataImage): Generator<AnyMetadataRecord> {
   assert(!image.inTransaction, 'half a metadata transaction is never copied')
   for (const [name, featureLevel] of image.features) yield { type: 'FeatureLevelRecord', name, featureLevel }
@@ -42,7 +42,7 @@ export function* imageRecords(image: MetadataImage): Generator<AnyMetadataRecord
   }
 }
 
-/** The registration as it is now, with what has changed since it was made. */
+/** Returns the registration with all later changes merged in. */
 export function brokerRecord(broker: BrokerImage): RegisterBrokerRecord {
   const { id, epoch, endPoints, features, logDirs, cordonedLogDirs } = broker
   return {

@@ -1,12 +1,12 @@
-// What the cluster's metadata is, as of one offset of the metadata log. Built by applying its records in order; pure.
+// The image is the cluster's metadata as of one offset of the metadata log. It is built by applying records in order.
+// Pure.
 //
-// Owned by the thread that holds it: control and every shard have one each and apply the same batches, which come by
-// message. It is changed in place, because a copy of the path to a changed partition on each of N threads buys nothing
-// when all readers of one image are on its own thread: a batch is applied between two ticks as a whole, so whoever reads
-// without awaiting sees one version. After an await, look up again: objects held over it may be outdated or deleted.
+// The control thread and every shard each own an image, and apply the same batches. An image is changed in place, since
+// all its readers are on its own thread: a batch is applied whole between two ticks, so code that reads without
+// awaiting sees one version. After an await it must look objects up again, as they may be outdated or deleted.
 //
-// Invariants: `offset` never goes back. Records between BeginTransactionRecord and EndTransactionRecord become visible
-//             with the latter, all at once, or never. Listeners are told after the last record of a batch is applied.
+// Invariants: `offset` never goes back. The records between BeginTransactionRecord and EndTransactionRecord become
+// visible with the latter, all at once, or never. Listeners are notified after the last record of a batch is applied.
 
 import { assert } from '../lib/assert.ts'
 import { type AboutPartition, alikeRecord } from '../wire/alike-records.ts'
@@ -18,26 +18,26 @@ import { type ImageListener, Notices } from './listener.ts'
 import { MetadataError } from './metadata-error.ts'
 import { type TopicImage, TopicsImage } from './topics.ts'
 
-/** Committed records as they are handed from thread to thread: plain data, fit for postMessage. */
+/** Committed records as they pass between threads. This is plain data, fit for postMessage. */
 export interface MetadataBatch {
-  /** Of the last record. */
+  /** The offset of the last record. */
   readonly offset: number
   readonly epoch: number
   readonly records: readonly AnyMetadataRecord[]
   /**
-   * A record that is here stands for so many more, which say the same of the next partitions. Only the start of a lone node reads its log
-   * in this way, and nothing but its image needs those records.
+   * A record in this map stands for that many more, which say the same of the following partitions. Only the start of a
+   * lone node reads its log in this way, and only its image needs those records.
    */
   readonly repeats?: ReadonlyMap<AnyMetadataRecord, number>
-  /** The same records as one batch of the log, if its bytes are at hand. Nobody changes them. */
+  /** The same records as one batch of the log, if its bytes are at hand. They must not be changed. */
   readonly bytes?: Uint8Array
-  /** More follows before the image has everything up to `offset`. */
+  /** More batches follow before the image has everything up to `offset`. */
   readonly isPart?: boolean
 }
 
 /**
- * An image as plain data, fit for postMessage: what another thread starts from, and a controller its term. Partitions in one
- * state are one object, also after that, so it is small. Records that are of no use here are left out.
+ * An image as plain data, fit for postMessage. Another thread starts from it, and so does a new active controller.
+ * Partitions in the same state share one object, so the copy is small. Kept records are left out.
  */
 export interface ImageCopy {
   readonly version: number
@@ -49,7 +49,7 @@ export interface ImageCopy {
   readonly controllers: ReadonlyMap<number, RegisterControllerRecord>
   readonly configs: readonly ConfiguredResource[]
   readonly topics: readonly TopicImage[]
-  /** The records so far of a transaction that has not ended; null outside of one. */
+  /** The records of an open transaction so far; null outside of one. */
   readonly transaction: readonly AnyMetadataRecord[] | null
 }
 
@@ -57,14 +57,14 @@ export class MetadataImage {
   readonly topics = new TopicsImage()
   readonly brokers = new BrokersImage()
   readonly configs = new ConfigsImage()
-  /** Finalized feature levels by name; a level of 0 is not kept. */
+  /** The finalized feature levels by name. A level of 0 is not stored. */
   readonly features: ReadonlyMap<string, number>
   /** The latest registration of each controller, by id. */
   readonly controllers: ReadonlyMap<number, RegisterControllerRecord>
   private readonly registeredControllers = new Map<number, RegisterControllerRecord>()
   private readonly featureLevels = new Map<string, number>()
   private readonly notices = new Notices()
-  /** Held back until their transaction ends; null outside of one. */
+  /** These records are held back until their transaction ends. It is null outside of one. */
   private transaction: AnyMetadataRecord[] | null = null
   private keptRecords: KeptRecord[] = []
   private batchCount = 0
@@ -82,7 +82,7 @@ export class MetadataImage {
     return this.batchCount
   }
 
-  /** Of the last record applied; -1 before the first. */
+  /** The offset of the last applied record; -1 before the first. */
   get offset(): number {
     return this.appliedOffset
   }
@@ -92,17 +92,17 @@ export class MetadataImage {
     return this.appliedEpoch
   }
 
-  /** The first producer id that no block handed out holds. */
+  /** The first producer id that no allocated block contains. */
   get nextProducerId(): number {
     return this.producerIdsFrom
   }
 
-  /** What is of no use here, in its order. */
+  /** The records that millrace stores for Apache Kafka without interpreting them, in the log's order. */
   get kept(): readonly KeptRecord[] {
     return this.keptRecords
   }
 
-  /** In place of those before: a snapshot has all of them. */
+  /** Replaces all kept records, since a snapshot has all of them. */
   replaceKept(records: Iterable<KeptRecord>): void {
     this.keptRecords = [...records]
   }
@@ -115,7 +115,7 @@ export class MetadataImage {
     this.notices.add(listener)
   }
 
-  /** To be posted at once: it refers to what may change. */
+  /** The copy must be posted at once, because it shares objects that may change. */
   copy(): ImageCopy {
     const { version, offset, epoch, nextProducerId, features, brokers, controllers, configs, topics, transaction } =
       this
@@ -133,7 +133,7 @@ export class MetadataImage {
     }
   }
 
-  /** An image of which nothing was applied yet goes on from `copy`. Listeners are told of topics and partitions. */
+  /** Starts an empty image from `copy`. Listeners are notified of its topics and partitions. */
   begin(copy: ImageCopy): void {
     assert(this.appliedOffset < 0, 'an image begins once')
     for (const [name, level] of copy.features) this.featureLevels.set(name, level)
@@ -165,7 +165,7 @@ export class MetadataImage {
     this.notices.deliver(this.appliedOffset)
   }
 
-  /** `record` was just applied. */
+  /** Applies `record`, which was just applied, to the next `count` partitions too. */
   private repeat(record: AboutPartition, count: number): void {
     const end = record.partitionId + 1 + count
     const isSeen = this.transaction !== null || this.notices.areHeard

@@ -1,21 +1,21 @@
-// Who wants to know what changed in a metadata image: a shard opens and drops its logs from this. Pure; owned by the
-// image's thread.
+// Notifies listeners of changes in a metadata image. A shard opens and drops its logs by these notices. Pure; owned by
+// the image's thread.
 //
-// Invariant: a batch's notices come in the order of its records, after the last of them is applied, so that a listener
-//            that looks into the image sees one version (a new topic's configs, for instance, are there already).
+// Invariant: a batch's notices come in the order of its records, after the last record is applied. So a listener that
+// reads the image sees one version: a new topic's configs, for instance, are there already.
 import type { TopicImage } from './topics.ts'
 
-/** What is not of interest is left out. */
+/** A listener implements only the methods that it needs. */
 export interface ImageListener {
   topicCreated?(topic: TopicImage): void
   /** The topic is no longer in the image. */
   topicDeleted?(topic: TopicImage): void
   partitionAdded?(topic: TopicImage, partition: number): void
-  /** Leader, ISR, replicas or directories. */
+  /** The leader, the ISR, the replicas or the directories have changed. */
   partitionChanged?(topic: TopicImage, partition: number): void
-  /** May come several times for one resource. */
+  /** This may be called several times for one resource. */
   configsChanged?(resourceType: number, resourceName: string): void
-  /** Once a batch, after the others: the image has everything up to this offset. */
+  /** This is called once for each batch, after the others. The image has everything up to this offset. */
   batchApplied?(offset: number): void
 }
 
@@ -23,10 +23,10 @@ type Notice = (listener: ImageListener) => void
 
 const KINDS = ['topicCreated', 'topicDeleted', 'partitionAdded', 'partitionChanged', 'configsChanged'] as const
 
-/** Collects a batch's notices and delivers them; what nobody listens to, neither. */
+/** Collects a batch's notices and delivers them. A kind that nobody listens to costs nothing. */
 export class Notices {
   private readonly listeners: ImageListener[] = []
-  /** What any of them listens to. */
+  /** The kinds of notice that at least one listener implements. */
   private readonly heard = new Set<(typeof KINDS)[number]>()
   private pending: Notice[] = []
 
@@ -61,7 +61,7 @@ export class Notices {
     this.pending.push((listener) => listener.configsChanged?.(resourceType, resourceName))
   }
 
-  /** As if each of the topics had just been created. */
+  /** Notifies the listeners as if each topic had just been created. */
   deliverAll(topics: Iterable<TopicImage>, offset: number): void {
     for (const topic of topics) for (const listener of this.listeners) deliverTopic(listener, topic)
     this.deliver(offset)

@@ -1,4 +1,4 @@
-/** A record of the metadata log that contradicts those before it: the log is damaged or was written by something else. */
+/** A record of the metadata log contradicts those before it: the log is corrupt, or something else has written it. */
 export class MetadataError extends Error {
   override name = 'MetadataError'
 }

@@ -14,24 +14,27 @@ export class OffsetWaiter {
     this.#clock = clock
     image.listen({
       batchApplied: () => {
-        for (const look of this.#waiting) look()
+        for (const check of this.#waiting) check()
       },
     })
   }
 
-  /** Resolves when the image has every record before `end`, or after `waitMsMax`: this node may be cut off from the controllers. */
+  /**
+   * Resolves when the image has every record before `end`, or after `waitMsMax`, since this node may be unable to reach
+   * the controllers.
+   */
   async reached(end: Promise<number>, waitMsMax: number): Promise<void> {
-    const timeUp = this.#clock.sleep(waitMsMax)
-    const endOffset = await Promise.race([end, timeUp.then(() => 0)])
-    let look = () => {}
+    const timeout = this.#clock.sleep(waitMsMax)
+    const endOffset = await Promise.race([end, timeout.then(() => 0)])
+    let check = () => {}
     const arrived = new Promise<void>((resolve) => {
-      look = () => {
+      check = () => {
         if (this.#image.offset + 1 >= endOffset) resolve()
       }
     })
-    look()
-    this.#waiting.add(look)
-    await Promise.race([arrived, timeUp])
-    this.#waiting.delete(look)
+    check()
+    this.#waiting.add(check)
+    await Promise.race([arrived, timeout])
+    this.#waiting.delete(check)
   }
 }

@@ -1,5 +1,5 @@
-// Finds metadata that protects data in a way that millrace cannot: ACLs, tiered topics, and some stored settings of brokers. Apache Kafka
-// has written it. A node refuses to run on it. Pure.
+// Finds metadata from Apache Kafka that protects data in a way that millrace cannot enforce: ACLs, tiered topics, and
+// some stored broker settings. A node refuses to run on such metadata. Pure.
 import { quote } from '../config/given.ts'
 import { storedSettingRefusal } from '../config/protective-settings.ts'
 import type { Settings } from '../config/settings.ts'
@@ -12,24 +12,27 @@ export type JudgedSettings = Pick<Settings, 'node.id' | 'given' | 'millrace.meta
 const TIERED = 'remote.storage.enable'
 const NAMED_MAX = 5
 
-/** Whether `protectionsRefusal` may change with this record. The end of a transaction makes all its records count. */
+/**
+ * Says whether the record may change the result of `validateProtections`. The end of a transaction applies all its
+ * records.
+ */
 export function mayProtect(record: AnyMetadataRecord): boolean {
   if (record.type === 'ConfigRecord') return record.resourceType === RESOURCE_BROKER || record.name === TIERED
   return record.type === 'KeptRecord' || record.type === 'EndTransactionRecord'
 }
 
-/** Says why the node must not run on this metadata, and how to go on. Null if it may. */
+/** Returns why the node must not run on this metadata, and what to do about it; null if it may run. */
 export function protectionsRefusal(image: MetadataImage, settings: JudgedSettings): string | null {
   const ignored = settings['millrace.metadata.ignore']
-  const refusals = [
-    ...(ignored.includes('acls') ? [] : aclRefusals(image)),
-    ...(ignored.includes('tiering') ? [] : tieringRefusals(image)),
-    ...storedRefusals(image, settings),
+  const errors = [
+    ...(ignored.includes('acls') ? [] : aclErrors(image)),
+    ...(ignored.includes('tiering') ? [] : tieringErrors(image)),
+    ...storedSettingErrors(image, settings),
   ]
-  return refusals.length === 0 ? null : refusals.join('. Also, ')
+  return errors.length === 0 ? null : errors.join('. Also, ')
 }
 
-/** The settings that the metadata has for a broker. Its own win over those for all brokers. */
+/** Returns the settings that the metadata has for a broker. Those for this broker override those for all brokers. */
 export function storedSettingsOf({ configs }: MetadataImage, nodeId: number): ReadonlyMap<string, string> {
   return new Map(['', `${nodeId}`].flatMap((name) => [...(configs.of(RESOURCE_BROKER, name) ?? [])]))
 }
@@ -40,7 +43,7 @@ export function tieredTopics({ configs }: MetadataImage): string[] {
     .map(({ name }) => name)
 }
 
-function aclRefusals({ kept }: MetadataImage): string[] {
+function aclErrors({ kept }: MetadataImage): string[] {
   const count = aclCount(kept)
   if (count === 0) return []
   return [
@@ -49,7 +52,7 @@ function aclRefusals({ kept }: MetadataImage): string[] {
   ]
 }
 
-function tieringRefusals(image: MetadataImage): string[] {
+function tieringErrors(image: MetadataImage): string[] {
   const topics = tieredTopics(image)
   if (topics.length === 0) return []
   const more = topics.length > NAMED_MAX ? ` and ${topics.length - NAMED_MAX} more` : ''
@@ -60,10 +63,10 @@ function tieringRefusals(image: MetadataImage): string[] {
   ]
 }
 
-function storedRefusals(image: MetadataImage, { given, 'node.id': nodeId }: JudgedSettings): string[] {
+function storedSettingErrors(image: MetadataImage, { given, 'node.id': nodeId }: JudgedSettings): string[] {
   return [...storedSettingsOf(image, nodeId)].flatMap(([key, text]) => {
-    const words = storedSettingRefusal(key, text, given[key])
-    if (words === null) return []
-    return `${quote({ key, text, source: 'stored in the metadata' })} ${words}. kafka-configs.sh --delete-config removes it`
+    const message = storedSettingRefusal(key, text, given[key])
+    if (message === null) return []
+    return `${quote({ key, text, source: 'stored in the metadata' })} ${message}. kafka-configs.sh --delete-config removes it`
   })
 }

@@ -1,7 +1,9 @@
-// Takes in a snapshot while the image is in use. A node gets one when it was away for longer than the quorum keeps its log. Pure.
+// Loads a snapshot into an image that is in use. A node gets one when it was down for longer than the quorum retains
+// its log. Pure.
 //
-// The snapshot becomes ordinary batches that have only the differences. So every thread applies them like any other batch, and a
-// listener hears nothing of what stayed as it was. Between two of them some topics are as before, others as they are now.
+// The snapshot becomes ordinary batches that have only the differences. So every thread applies them like any other
+// batch, and listeners hear nothing of what is unchanged. Between two batches some topics have the old state, and
+// others the new.
 import type { Uuid } from '../model/uuid.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 import { RESOURCE_TOPIC } from './configs.ts'
@@ -11,20 +13,20 @@ import { isSamePartition, partitionState } from './topics.ts'
 
 /** The whole state as of an offset. */
 export interface MetadataSnapshot extends Pick<MetadataBatch, 'offset' | 'epoch'> {
-  /** Each walk may decode the records anew: as objects they take many times the memory of their bytes. */
+  /** Each iteration may decode the records again, since as objects they take many times the memory of their bytes. */
   readonly records: Iterable<AnyMetadataRecord>
   /** The same records without those of partitions. */
   readonly outline: readonly AnyMetadataRecord[]
 }
 
-/** Whoever applies the difference has other work, too: so many records at a time. */
+/** A batch has at most this many records, because the threads that apply it have other work too. */
 const PART_RECORDS = 500
-/** To compare so many takes as long. */
+/** Comparing this many records takes about as long as applying a batch. */
 const COMPARED_RECORDS = 5000
 
 /**
- * `snapshot` takes the place of everything in the image. Yields the batches that do the same to the images of the other threads. The
- * image has each of them already, and nothing else changes it before the last.
+ * Replaces the contents of the image with `snapshot`. Yields the batches that do the same to the images of the other
+ * threads. Each is applied to `image` before it is yielded, and nothing else may change the image before the last.
  */
 export function* takeSnapshot(image: MetadataImage, snapshot: MetadataSnapshot): Generator<MetadataBatch, void> {
   const { offset, epoch } = snapshot
@@ -43,7 +45,7 @@ export function* takeSnapshot(image: MetadataImage, snapshot: MetadataSnapshot):
   yield last
 }
 
-/** Null: it is time for a pause. */
+/** Yields null when the thread should turn to its other work. */
 function* differences(
   image: MetadataImage,
   { records, outline }: MetadataSnapshot,
@@ -58,44 +60,44 @@ function* differences(
     yield { type: 'RemoveTopicRecord', topicId }
   }
   const isDeletedTopic = (type: number, name: string) => type === RESOURCE_TOPIC && deleted.has(name)
-  yield* whatIsGone(image, outline, isDeletedTopic)
+  yield* removals(image, outline, isDeletedTopic)
   let compared = 0
   for (const record of records) {
     if (++compared % COMPARED_RECORDS === 0) yield null
-    // A new topic may have the name of a deleted one, which took its configs along.
+    // A new topic may have the name of a deleted one, whose configs were deleted with it.
     const isNew = record.type === 'ConfigRecord' && isDeletedTopic(record.resourceType, record.resourceName)
     if (isNew || !isInImage(image, record)) yield record
   }
 }
 
-/** Everything that the image has and the snapshot lacks, apart from topics. */
-function* whatIsGone(
+/** Yields the removal of everything that the image has and the snapshot lacks, apart from topics. */
+function* removals(
   image: MetadataImage,
   outline: readonly AnyMetadataRecord[],
   isDeletedTopic: (type: number, name: string) => boolean,
 ): Generator<AnyMetadataRecord> {
-  const there = new Set<string>()
+  const present = new Set<string>()
   for (const record of outline) {
-    if (record.type === 'ConfigRecord') there.add(configKey(record.resourceType, record.resourceName, record.name))
-    else if (record.type === 'RegisterBrokerRecord') there.add(`broker ${record.brokerId}`)
-    else if (record.type === 'FeatureLevelRecord') there.add(`feature ${record.name}`)
+    if (record.type === 'ConfigRecord') present.add(configKey(record.resourceType, record.resourceName, record.name))
+    else if (record.type === 'RegisterBrokerRecord') present.add(`broker ${record.brokerId}`)
+    else if (record.type === 'FeatureLevelRecord') present.add(`feature ${record.name}`)
   }
   for (const name of image.features.keys()) {
-    if (!there.has(`feature ${name}`)) yield { type: 'FeatureLevelRecord', name, featureLevel: 0 }
+    if (!present.has(`feature ${name}`)) yield { type: 'FeatureLevelRecord', name, featureLevel: 0 }
   }
   for (const { id, epoch } of image.brokers.all()) {
-    if (!there.has(`broker ${id}`)) yield { type: 'UnregisterBrokerRecord', brokerId: id, brokerEpoch: epoch }
+    if (!present.has(`broker ${id}`)) yield { type: 'UnregisterBrokerRecord', brokerId: id, brokerEpoch: epoch }
   }
   for (const { type, name: resourceName, configs } of image.configs.all()) {
     if (isDeletedTopic(type, resourceName)) continue
     for (const name of configs.keys()) {
-      if (there.has(configKey(type, resourceName, name))) continue
+      if (present.has(configKey(type, resourceName, name))) continue
       yield { type: 'ConfigRecord', resourceType: type, resourceName, name, value: null }
     }
   }
 }
 
-/** Whether the record would change nothing. */
+/** Says whether the record would change nothing. */
 function isInImage(image: MetadataImage, record: AnyMetadataRecord): boolean {
   switch (record.type) {
     case 'TopicRecord':
@@ -117,7 +119,7 @@ function isInImage(image: MetadataImage, record: AnyMetadataRecord): boolean {
     case 'ProducerIdsRecord':
       return image.nextProducerId === record.nextProducerId
     case 'KeptRecord':
-      // They are replaced as a whole.
+      // Kept records are replaced as a whole.
       return true
     default:
       return false

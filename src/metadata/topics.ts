@@ -1,5 +1,4 @@
-// Topics and their partitions in the metadata image, by name and by id. Part of MetadataImage: see image.ts for who may
-// change it and when.
+// Holds the topics and partitions of the metadata image, by name and by id. image.ts says who may change it and when.
 //
 // Invariants: a topic's partitions are numbered 0..n-1 without a hole; a name and an id lead to the same object.
 
@@ -8,12 +7,12 @@ import type { AboutPartition } from '../wire/alike-records.ts'
 import type { PartitionChangeRecord, PartitionRecord, TopicRecord } from '../wire/generated/metadata-records.ts'
 import { MetadataError } from './metadata-error.ts'
 
-/** Never changed, but replaced: partitions in the same state share one. */
+/** A partition's state is immutable, so partitions in the same state share one object. */
 export interface PartitionImage {
   readonly leader: number
   readonly leaderEpoch: number
   readonly partitionEpoch: number
-  /** 1 while a leader elected uncleanly recovers, else 0. */
+  /** This is 1 while a leader recovers from an unclean election, and otherwise 0 (KIP-704). */
   readonly leaderRecoveryState: number
   readonly replicas: readonly number[]
   readonly isr: readonly number[]
@@ -36,22 +35,25 @@ interface MutableTopicImage extends TopicImage {
 }
 
 const NONE: readonly number[] = Object.freeze([])
-/** In a PartitionChangeRecord: the leader stays, and so does its epoch. */
+/** With this value a PartitionChangeRecord keeps the leader and its epoch. */
 const LEADER_UNCHANGED = -2
 const RECOVERY_STATE_UNCHANGED = -1
-/** A power of two. */
+/** This must be a power of two. */
 const STATE_SLOTS = 4096
-/** Replicas are placed in turns, so the first partitions of a copied topic have most of its states. Any other state only takes memory twice. */
+/**
+ * Replicas are placed round-robin, so the first partitions of a copied topic have most of its states. A state that is
+ * missed only takes its memory twice.
+ */
 const SAMPLED_PARTITIONS = 32
 
 export class TopicsImage {
   private readonly names = new Map<string, MutableTopicImage>()
   private readonly ids = new Map<Uuid, MutableTopicImage>()
-  /** States by their hash, the latest of each slot: a partition that comes into the same state shares the object. */
+  /** The latest state of each hash slot. A partition that reaches the same state shares the object. */
   private readonly recentStates: PartitionImage[] = []
-  /** By state, the last change of it and the state after: partitions in one state mostly change alike. */
+  /** The last change of each state, and its result. Partitions in one state mostly change alike. */
   private readonly lastChanges = new WeakMap<PartitionImage, [PartitionChangeRecord, PartitionImage]>()
-  /** The state that the last change found. */
+  /** The state that the last change was applied to. */
   private lastChanged: PartitionImage | null = null
   private partitionTotal = 0
 
@@ -71,7 +73,7 @@ export class TopicsImage {
     return this.ids.get(topicId)
   }
 
-  /** In the order they were created. */
+  /** Returns the topics in the order of their creation. */
   all(): IterableIterator<TopicImage> {
     return this.names.values()
   }
@@ -86,7 +88,7 @@ export class TopicsImage {
     return topic
   }
 
-  /** As another image has it. */
+  /** Copies a topic from another image. */
   addCopy({ name, topicId, partitions }: TopicImage): TopicImage {
     const topic: MutableTopicImage = { name, topicId, partitions: [...partitions] }
     this.names.set(name, topic)
@@ -104,7 +106,7 @@ export class TopicsImage {
     return topic
   }
 
-  /** A new partition, or the whole of a known one anew. */
+  /** Adds a partition, or replaces the whole state of an existing one. */
   putPartition(record: PartitionRecord): TopicImage {
     const topic = this.known(record.topicId)
     if (!(record.partitionId >= 0 && record.partitionId <= topic.partitions.length)) {
@@ -117,7 +119,10 @@ export class TopicsImage {
     return topic
   }
 
-  /** What the record names changes; every change counts the partition epoch up, and a leader's the leader epoch. */
+  /**
+   * Applies the fields that the record sets. Every change bumps the partition epoch, and an election bumps the leader
+   * epoch.
+   */
   changePartition(record: PartitionChangeRecord): TopicImage {
     const topic = this.known(record.topicId)
     const partition = topic.partitions[record.partitionId]
@@ -134,8 +139,9 @@ export class TopicsImage {
   }
 
   /**
-   * Gives the partitions behind that of `record`, up to before `end`, the state that `record` has just given its own. Returns the first
-   * partition that is left: a change does the same only to partitions that were in the same state.
+   * Gives the partitions after that of `record`, up to before `end`, the state that `record` has just produced. Returns
+   * the first partition that is left, since a change has the same result only for partitions that were in the same
+   * state.
    */
   repeat(record: AboutPartition, end: number): number {
     const { partitions } = this.known(record.topicId)
@@ -148,7 +154,7 @@ export class TopicsImage {
     return next
   }
 
-  /** Of the topic, or of all if it has no name. Answers with the partitions that had any. */
+  /** Clears the ELR of one topic, or of all for the empty name. Yields the partitions that had one. */
   *clearEligibleReplicas(name: string): Generator<[TopicImage, number]> {
     const topic = this.names.get(name)
     if (name !== '' && topic === undefined) throw new MetadataError(`no topic has the name ${name}`)
@@ -178,7 +184,6 @@ export class TopicsImage {
   }
 }
 
-/** As the record has it. */
 export function partitionState(record: PartitionRecord): PartitionImage {
   return {
     leader: record.leader,
@@ -213,7 +218,7 @@ function changed(partition: PartitionImage, record: PartitionChangeRecord): Part
   }
 }
 
-/** Whether the records do the same to their partitions. */
+/** Says whether two records make the same change to their partitions. */
 export function isSameChange(one: PartitionChangeRecord, other: PartitionChangeRecord): boolean {
   return (
     one.leader === other.leader &&

@@ -1,17 +1,18 @@
-// Ids that name no log directory, as metadata has them for replicas. Apache Kafka keeps the first hundred numbers for such use.
+// Defines the reserved directory ids that metadata may have for a replica (KIP-858). Apache Kafka reserves the first
+// hundred numbers.
 import { type Uuid, ZERO_UUID } from './uuid.ts'
 
-/** The broker chooses, and has not said which. */
+/** The broker chooses the directory, and has not reported it yet. */
 export const UNASSIGNED: Uuid = 'AAAAAAAAAAAAAAAAAAAAAQ'
-/** One that has failed, before anybody knew which it was. */
+/** The replica is in an unknown directory that has failed. */
 export const LOST: Uuid = 'AAAAAAAAAAAAAAAAAAAAAg'
 
-/** Whether it is left to the broker where the replica lies. Older metadata has no directories, or zeros. */
+/** Says whether the broker still has to place the replica. Older metadata has no directories, or zeros. */
 export function isUnplaced(directory: Uuid | undefined): boolean {
   return directory === undefined || directory === ZERO_UUID || directory === UNASSIGNED
 }
 
-/** One of the hundred lowest numbers: no log directory has such an id. */
+/** Recognizes the hundred lowest ids, which no log directory has. */
 export function isReserved(directory: Uuid): boolean {
   return /^A{20}[A-Y][AQgw]$/.test(directory)
 }

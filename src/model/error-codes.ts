@@ -1,4 +1,4 @@
-// Kafka's error codes, their names and whether a client may try again.
+// Lists Kafka's error codes, their names, and which of them are retriable.
 
 export const ErrorCode = {
   UnknownServerError: -1,
@@ -140,7 +140,7 @@ export const ErrorCode = {
 
 export type ErrorCode = (typeof ErrorCode)[keyof typeof ErrorCode]
 
-/** Those after which the same request may succeed. */
+/** After these errors the same request may succeed. */
 const retriable: ReadonlySet<number> = new Set<number>([
   ErrorCode.CorruptMessage,
   ErrorCode.UnknownTopicOrPartition,
@@ -176,12 +176,12 @@ const retriable: ReadonlySet<number> = new Set<number>([
   ErrorCode.ShareSessionLimitReached,
 ])
 
-/** UnknownTopicOrPartition → UNKNOWN_TOPIC_OR_PARTITION. */
+/** The names are derived from the keys: UnknownTopicOrPartition → UNKNOWN_TOPIC_OR_PARTITION. */
 const names: ReadonlyMap<number, string> = new Map(
   Object.entries(ErrorCode).map(([name, code]) => [code, name.replace(/(?<=.)[A-Z]/g, '_$&').toUpperCase()]),
 )
 
-/** Kafka's name for a code; of one we don't know its number. */
+/** Returns Kafka's name for a code. An unknown code is named by its number. */
 export function errorName(code: number): string {
   return names.get(code) ?? `ERROR_${code}`
 }

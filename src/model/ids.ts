@@ -1,17 +1,17 @@
-// Numbers that must not be mixed up. Branded: plain numbers at run time, distinct to the compiler; each cast is a
-// statement that the value was checked. Pure.
+// Defines numbers that must not be mixed up. They are branded: plain numbers at run time, but distinct to the compiler.
+// Each cast states that the value was checked. Pure.
 
 declare const brand: unique symbol
 type Branded<Name extends string> = number & { readonly [brand]: Name }
 
-/** Position of a record in a partition. An exact integer in [0, 2^53). */
+/** The position of a record in a partition, an exact integer in [0, 2^53). */
 export type Offset = Branded<'Offset'>
 export type BrokerId = Branded<'BrokerId'>
 
 export const offset = (value: number): Offset => value as Offset
 export const brokerId = (value: number): BrokerId => value as BrokerId
 
-/** What Kafka writes where there is no broker: no leader, controller unknown. */
+/** Kafka writes this where there is no broker, such as for a partition without a leader. */
 export const NO_BROKER = -1
 export const NO_EPOCH = -1
 
@@ -19,7 +19,7 @@ export const NO_EPOCH = -1
 export const METADATA_TOPIC = '__cluster_metadata'
 export const METADATA_PARTITION = 0
 
-/** Committed offsets and groups; each partition is one coordinator's. */
+/** This topic has committed offsets and group metadata. Each partition is the log of one group coordinator. */
 export const OFFSETS_TOPIC = '__consumer_offsets'
-/** Each partition is the log of one coordinator of transactions. */
+/** Each partition of this topic is the log of one transaction coordinator. */
 export const TRANSACTIONS_TOPIC = '__transaction_state'

@@ -1,5 +1,6 @@
-// Marks below zero that ListOffsets takes for a timestamp: Kafka's, and four of ours. Who asks by one of ours finds it again as
-// the answer's timestamp; a broker that does not know it takes it for a time, and answers with a record's.
+// Defines the negative timestamps that have a special meaning in ListOffsets: Kafka's, and four of millrace's. millrace
+// echoes one of its marks as the response's timestamp. A broker that does not know the mark takes it for a time, and
+// returns a record's timestamp.
 export const LATEST = -1
 export const EARLIEST = -2
 export const MAX_TIMESTAMP = -3
@@ -7,18 +8,22 @@ export const EARLIEST_LOCAL = -4
 export const LATEST_TIERED = -5
 export const EARLIEST_PENDING_UPLOAD = -6
 
-/** Before it everything survives a power cut of the leader. */
+/** Asks for the offset before which everything survives a power cut of the leader. */
 export const DURABLE = -1001
-/** As `REPLICA_SYNCED`, between nodes of which one is of an earlier version: only leaders respond, with `timestampOfLoss`. */
+/**
+ * This stands in for `REPLICA_SYNCED` when one node is of an earlier version. Only leaders respond, with
+ * `timestampOfLoss`.
+ */
 export const SYNCED = -1003
 /** Any replica fsyncs all that it has acknowledged. The response also tells of a loss: see `timestampOfLossAge`. */
 export const REPLICA_SYNCED = -1004
-/** Where the next record goes, whether or not consumers may read up to there. */
+/** Asks for the log end offset, whether or not consumers may read up to there. */
 export const LOG_END_TIMESTAMP = -1002
 
 /**
- * The timestamp of an answer to `SYNCED`. `lossMs`: when the leader started after the last power cut that may have taken records which it had
- * acknowledged; below zero if there was none. Of other brokers' answers none is below `SYNCED`.
+ * Returns the timestamp of a response to `SYNCED`. `lossMs` is when the leader started after the last power cut that
+ * may have lost acknowledged records, or negative if there was none. No other broker returns a timestamp below
+ * `SYNCED`.
  */
 export function timestampOfLoss(lossMs: number): number {
   return lossMs < 0 ? SYNCED : -lossMs

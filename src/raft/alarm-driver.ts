@@ -1,4 +1,4 @@
-// Rings once, at the earliest time that it was set to. Control thread.
+// A timer that fires once, at the earliest time that it was set to. Control thread.
 import type { Clock } from '../lib/env.ts'
 
 export class Alarm {
@@ -11,12 +11,12 @@ export class Alarm {
     this.#onRing = onRing
   }
 
-  /** Whoever wants it later is woken too early, and sets it again. */
+  /** A caller that wants a later time is woken too early, and sets the alarm again. */
   set(atMs: number): void {
     if (atMs >= this.#atMs) return
     this.#atMs = atMs
     this.#clock.sleep(Math.max(0, Math.ceil(atMs - this.#clock.nowMs()))).then(() => {
-      // It was cleared meanwhile, or set anew.
+      // The alarm was cleared or set again meanwhile.
       if (this.#atMs !== atMs) return
       this.clear()
       this.#onRing()

@@ -1,7 +1,7 @@
-// The connections that this node opens to others of its quorum: one to each, which stays open. Control thread.
+// Holds this node's connections to the other nodes of its quorum, one to each. Control thread.
 //
-// A request is sent once, in the highest version that both sides speak. Whoever asked hears of a failure, and tries again when it is
-// time (in-flight-requests.ts).
+// A request is sent once, in the highest version that both sides support. The machine hears of a failure, and retries
+// after a backoff (in-flight-requests.ts).
 import type { ClientApi } from '../client/apis.ts'
 import type { Client } from '../client/client.ts'
 import { type Address, ConnectionError } from '../client/connection.ts'
@@ -17,9 +17,9 @@ import { sentApiOf } from './messages/quorum-apis.ts'
 import { batchesIn } from './store/record-batches.ts'
 import { MetadataDecoder } from './store/record-codec.ts'
 
-/** The first version of Vote that can ask for a promise. */
+/** This is the first version of Vote with pre-vote (KIP-996). */
 const PRE_VOTE_VERSION = 2
-/** These say who leads, or that it is not known yet. */
+/** These errors are part of finding the leader, so they are not logged. */
 const ORDINARY_ERRORS: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.None,
   ErrorCode.NotLeaderOrFollower,
@@ -36,12 +36,15 @@ export type ConnectToPeer = (address: Address, clientId: string, timeoutMs: numb
 export interface QuorumConnectionsOptions {
   readonly cluster: Cluster
   readonly nodeId: number
-  /** For a connection, and for each answer. */
+  /** The timeout for connecting, and for each response. */
   readonly timeoutMs: number
   readonly crc32c: Crc32c
   readonly connect: ConnectToPeer
-  /** Something for the node's log. It may come often. `isMissing`: the other node cannot be reached, or is too slow. */
-  onProblem(what: string, isMissing: boolean): void
+  /**
+   * Reports a line for the node's log, and may be called often. `isMissing` means that the other node is unreachable or
+   * too slow.
+   */
+  onProblem(problem: string, isMissing: boolean): void
 }
 
 interface Link {
@@ -50,20 +53,20 @@ interface Link {
 }
 
 export interface PeerAnswer {
-  /** Null if none came, or if no leader may send what it has. */
+  /** Null if no response came, or if it has batches that no leader may send. */
   readonly answer: QuorumResponse | null
-  /** No process listens any more at the node's address. */
+  /** The connection was refused, so no process listens at the node's address. */
   readonly isDead: boolean
 }
 
 export class QuorumConnections {
   readonly #options: QuorumConnectionsOptions
-  /** By node. */
+  /** The connections by node id. */
   readonly #links = new Map<number, Link>()
   readonly #decoder = new MetadataDecoder()
-  /** By node: why its last request failed, if it did. */
+  /** By node id, why the last request failed, if it did. */
   readonly #problems = new Map<number, string>()
-  #underWayCount = 0
+  #inFlightCount = 0
   #isClosed = false
   #onIdle: (() => void)[] = []
 
@@ -71,27 +74,22 @@ export class QuorumConnections {
     this.#options = options
   }
 
-  /** Why the last requests to other nodes failed. */
+  /** The reasons why the last requests to other nodes failed. */
   get problems(): string[] {
     return [...new Set(this.#problems.values())]
   }
 
-  /** Never rejects. */
+  /** The promise never rejects. */
   async ask(peer: Peer, request: QuorumRequest): Promise<PeerAnswer> {
-    this.#underWayCount++
+    this.#inFlightCount++
     const link = this.#linkTo(peer)
     try {
-      if (link === null) throw new ConnectionError(`nobody knows where node ${peer.id} listens`)
+      if (link === null) throw new ConnectionError(`the address of node ${peer.id} is unknown`)
       const answer = await this.#request(await link.client, request)
-      // A voter that is looked for at a bootstrap server is mostly not there.
+      // A voter that is searched for at a bootstrap server is usually not there.
       const isSearched = peer.id < 0 && answer.error === ErrorCode.InvalidVoterKey
       if (ORDINARY_ERRORS.has(answer.error) || isSearched) this.#problems.delete(peer.id)
-      else
-        this.#onProblem(
-          peer,
-          `${nameOf(peer, link)} refuses a request of the quorum: ${this.#whyRefused(answer)}`,
-          false,
-        )
+      else this.#onProblem(peer, `${nameOf(peer, link)} rejects a quorum request: ${this.#errorText(answer)}`, false)
       return { answer: answer.type === 'fetch' ? this.#withBatches(answer as FetchedRecords) : answer, isDead: false }
     } catch (error) {
       if (link !== null) this.#drop(peer.id, link)
@@ -99,17 +97,20 @@ export class QuorumConnections {
         const why = (error as Error).message
         this.#onProblem(
           peer,
-          `${nameOf(peer, link)} does not answer the quorum: ${why}`,
+          `${nameOf(peer, link)} does not respond to quorum requests: ${why}`,
           error instanceof ConnectionError,
         )
       }
       return { answer: null, isDead: error instanceof ConnectionError && error.isRefused }
     } finally {
-      if (--this.#underWayCount === 0) for (const resolve of this.#onIdle.splice(0)) resolve()
+      if (--this.#inFlightCount === 0) for (const resolve of this.#onIdle.splice(0)) resolve()
     }
   }
 
-  /** Which levels of kraft.version a node supports that shall vote; null if it can't be reached where it says that it listens. */
+  /**
+   * Returns the levels of kraft.version that a new voter supports, or null if it is unreachable at its advertised
+   * address.
+   */
   async kraftVersionsOf({ id, endpoints }: Voter): Promise<KraftVersions | null> {
     const { cluster, nodeId, timeoutMs, connect } = this.#options
     const address = endpoints.find(({ name }) => name === cluster.listenerName)
@@ -124,9 +125,9 @@ export class QuorumConnections {
     }
   }
 
-  /** Resolves when no request waits for its answer. */
+  /** Resolves when no request is in flight. */
   idle(): Promise<void> {
-    return this.#underWayCount === 0 ? Promise.resolve() : new Promise((resolve) => this.#onIdle.push(resolve))
+    return this.#inFlightCount === 0 ? Promise.resolve() : new Promise((resolve) => this.#onIdle.push(resolve))
   }
 
   close(): void {
@@ -134,12 +135,12 @@ export class QuorumConnections {
     for (const [id, link] of this.#links) this.#drop(id, link)
   }
 
-  #onProblem({ id }: Peer, what: string, isMissing: boolean): void {
-    this.#problems.set(id, what)
-    this.#options.onProblem(what, isMissing)
+  #onProblem({ id }: Peer, problem: string, isMissing: boolean): void {
+    this.#problems.set(id, problem)
+    this.#options.onProblem(problem, isMissing)
   }
 
-  #whyRefused(answer: QuorumResponse): string {
+  #errorText(answer: QuorumResponse): string {
     const name = errorName(answer.error)
     if (answer.error !== ErrorCode.InconsistentClusterId)
       return (answer.type === 'change-voters' ? answer.message : null) ?? name
@@ -149,18 +150,18 @@ export class QuorumConnections {
   #request(client: PeerClient, request: QuorumRequest): Promise<QuorumResponse> {
     const { cluster } = this.#options
     const { api, writeRequest, readAnswer } = sentApiOf(request)
-    const spoken: ClientApi<QuorumRequest, QuorumResponse> = {
+    const codec: ClientApi<QuorumRequest, QuorumResponse> = {
       ...api,
       write: (writer, version, body) => writeRequest(writer, version, body, cluster),
       read: (reader, version) => readAnswer(reader, version, cluster),
     }
-    if (request.type === 'vote' && request.isPreVote && client.versionOf(spoken) < PRE_VOTE_VERSION) {
-      return Promise.resolve(cannotPromise(request.epoch))
+    if (request.type === 'vote' && request.isPreVote && client.versionOf(codec) < PRE_VOTE_VERSION) {
+      return Promise.resolve(preVoteUnsupported(request.epoch))
     }
-    return client.request(spoken, request)
+    return client.request(codec, request)
   }
 
-  /** Throws if a batch is not as it should be. */
+  /** Throws if a batch is corrupt. */
   #withBatches(answer: FetchedRecords): QuorumResponse {
     return { ...answer, batches: batchesIn(answer.records, this.#options.crc32c, this.#decoder) }
   }
@@ -189,13 +190,13 @@ export class QuorumConnections {
   }
 }
 
-/** A bootstrap address has an id below 0, which means nothing to an operator. */
+/** A bootstrap server has a negative id, which means nothing to an operator. */
 function nameOf({ id }: Peer, link: Link | null): string {
   return id >= 0 || link === null ? `node ${id}` : `the controller at ${formatAddress(link.address)}`
 }
 
-/** An old node is taken to promise its vote: it will be asked for it. */
-function cannotPromise(epoch: number): QuorumResponse {
+/** A node too old for pre-vote counts as granting it, and is then asked for its real vote. */
+function preVoteUnsupported(epoch: number): QuorumResponse {
   const standing = { error: ErrorCode.UnsupportedVersion, epoch, leaderId: NO_BROKER, leaderEndpoints: [] }
   return { type: 'vote', ...standing, isGranted: false }
 }

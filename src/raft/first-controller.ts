@@ -1,21 +1,22 @@
 // Decides whether a node whose log names no voters is the first controller of its cluster. Control thread, at start.
 //
-// Invariant: a node begins a quorum only on evidence from its own disk. Two that begin one under the same cluster id have two histories,
-//            which cannot be merged. A directory that was formatted without voters is meant to join others.
+// Invariant: a node starts a quorum only on evidence from its own disk. Two nodes that each start one under the same
+// cluster id have two histories, which cannot be merged. A directory that was formatted without voters is meant to join
+// others.
 import type { Disk } from '../lib/env.ts'
 import { replaceSmallFile } from '../lib/files.ts'
 import { join } from '../lib/paths.ts'
+import type { ClusterPlace } from './cluster-place.ts'
 import { isSameReplica, type ReplicaKey } from './machine/replicas.ts'
-import type { ClusterPlace } from './quorum-start.ts'
 import { LogDirectoryError } from './store/log-directory.ts'
 import { namesVoters, type RecoveredMetadata, SINGLE_NODE } from './store/recovery.ts'
 
-/** The operator does this with a node whose history is not the cluster's. */
+/** These are the operator's steps for a node whose history differs from the cluster's. */
 export const HOW_TO_REJOIN =
   'To join the others, copy its records out, move its log directories away, and format it with --no-initial-controllers ' +
   '(docs/cluster.md, "Nodes that ran apart")'
 
-/** Throws if the node has a history of its own and must not go on with it under these settings. */
+/** Throws if the node has a history of its own that it must not continue under these settings. */
 export function becomesFirstVoter(recovered: RecoveredMetadata, self: ReplicaKey, cluster: ClusterPlace): boolean {
   const hasOwnHistory = wasOnlyVoter(recovered, self)
   if (hasOwnHistory) requireController(recovered, cluster)
@@ -28,7 +29,7 @@ export function becomesFirstVoter(recovered: RecoveredMetadata, self: ReplicaKey
   return cluster.staticVoters === null && (hasOwnHistory || isNew)
 }
 
-/** Leaves the evidence that a formatted node runs without other controllers because its settings name none. */
+/** Records that a formatted node runs without other controllers because its settings name none. */
 export async function markSingleNode(
   disk: Disk,
   recovered: RecoveredMetadata,
@@ -55,20 +56,25 @@ function wasOnlyVoter({ persisted, voterIds, snapshot, batches }: RecoveredMetad
   return registered.length > 0 && registered.every((id) => id === self.id)
 }
 
-/** As a follower of other controllers it would truncate its metadata log, and its partitions would be strays. */
+/**
+ * As a follower of other controllers, the node would truncate its metadata log, and its partitions would become strays.
+ */
 function requireController({ log }: RecoveredMetadata, { isVoter }: ClusterPlace): void {
   if (isVoter) return
   throw new LogDirectoryError(
-    `${log.directory} is of a node that was the only controller, so no other controller knows its topics. Nothing was changed. ` +
-      `To go on with them, give it the role of a controller in process.roles. ${HOW_TO_REJOIN}`,
+    `${log.directory} belongs to a node that was the only controller, so no other controller knows its topics. Nothing was changed. ` +
+      `To keep them, add controller to its process.roles. ${HOW_TO_REJOIN}`,
   )
 }
 
-/** The others have nothing of the log, and as a majority they would begin another one: the cluster would lose its topics. */
+/**
+ * The other voters have nothing of the log. As a majority they would start a new one, and the cluster would lose its
+ * topics.
+ */
 function requireNoOthers({ log }: RecoveredMetadata, self: ReplicaKey, { staticVoters }: ClusterPlace): void {
   if (staticVoters?.every(({ id }) => id === self.id) ?? true) return
   throw new LogDirectoryError(
-    `${log.directory} is of a node that was the only controller. Controllers in controller.quorum.voters could begin without its ` +
+    `${log.directory} belongs to a node that was the only controller. Controllers in controller.quorum.voters could begin without its ` +
       'metadata: name them in controller.quorum.bootstrap.servers instead, and they join this one',
   )
 }
@@ -77,10 +83,10 @@ function requireNoOthers({ log }: RecoveredMetadata, self: ReplicaKey, { staticV
 function requireAloneByChoice({ log, isFormatted, isMarkedSingle }: RecoveredMetadata, cluster: ClusterPlace): void {
   const { bootstrap, endpoints, staticVoters, isSoleController } = cluster
   if (!isFormatted || isMarkedSingle || isSoleController || staticVoters !== null) return
-  if (!bootstrap.every(({ port }) => endpoints.some((own) => own.port === port))) return
+  if (!bootstrap.every(({ port }) => endpoints.some((local) => local.port === port))) return
   throw new LogDirectoryError(
     `${log.directory} was formatted to join a cluster, but this node has run alone: its topics are its own, and cannot be merged ` +
-      'with those of other nodes. Nothing was changed. If the cluster shall begin with this node, run `millrace cluster rescue` ' +
+      'with those of other nodes. Nothing was changed. To start the cluster from this node, run `millrace cluster rescue` ' +
       `here, and on no other node. ${HOW_TO_REJOIN}`,
   )
 }

@@ -1,7 +1,7 @@
-// Hands committed batches over, in order, each once. Control thread.
+// Hands committed batches to the node, in order, each once. Control thread.
 //
-// Batches that this node proposed, or found at its start, are still in memory. Those that a leader sent are read from the log again
-// when they are committed: so memory is bounded, however much a leader sends that nobody commits.
+// Batches that this node proposed, or found at its start, are still in memory. Those that a leader sent are read from
+// the log again when they are committed. So memory stays bounded, however many uncommitted records a leader sends.
 import { nextTurn } from '../lib/timers.ts'
 import type { MetadataBatch } from '../metadata/image.ts'
 import { batchBaseOffset, batchBytes, batchLastOffset } from '../wire/record-batch.ts'
@@ -9,18 +9,18 @@ import type { MetadataLog } from './store/metadata-log.ts'
 import type { MetadataDecoder } from './store/record-codec.ts'
 import type { FoundBatch } from './store/recovery.ts'
 
-/** One turn of the loop decodes so much, unless a batch is longer. */
+/** One turn of the event loop decodes this many bytes, unless a batch is longer. */
 const READ_BYTES_MAX = 64 << 10
-/** One turn hands over so many records, unless a batch has more. */
+/** One turn hands over this many records, unless a batch has more. */
 const RECORDS_A_TURN = 1000
 
 export class Handover {
-  /** Everything before this was handed over. */
+  /** Everything before this offset was handed over. */
   endOffset: number
   readonly #log: MetadataLog
   readonly #decoder: MetadataDecoder
   readonly #onBatch: (batch: MetadataBatch) => void
-  /** By rising offset. */
+  /** The batches in memory, by rising offset. */
   #kept: FoundBatch[] = []
 
   constructor(log: MetadataLog, decoder: MetadataDecoder, endOffset: number, onBatch: (batch: MetadataBatch) => void) {
@@ -30,27 +30,27 @@ export class Handover {
     this.#onBatch = onBatch
   }
 
-  /** The batch is in the log, or on its way there. */
+  /** Keeps a batch that is in the log, or is being written to it. */
   keep(baseOffset: number, batch: MetadataBatch): void {
     this.#kept.push({ baseOffset, batch })
   }
 
-  /** Everything before `to` is committed. */
+  /** Hands over everything before `to`, which is committed. */
   async commit(to: number): Promise<void> {
     for (;;) {
       await this.#handKept(to)
-      // A leader may have sent what is between.
+      // Batches in between came from a leader, and are only in the log.
       const readTo = Math.min(to, this.#kept[0]?.baseOffset ?? to)
       if (this.endOffset >= readTo || !(await this.#handRead(readTo))) return
     }
   }
 
-  /** Records from `offset` on are gone. */
+  /** Drops the batches from `offset` on. */
   truncateTo(offset: number): void {
     this.#kept = this.#kept.filter(({ baseOffset }) => baseOffset < offset)
   }
 
-  /** A snapshot took the place of everything before `offset`. */
+  /** A snapshot has replaced everything before `offset`. */
   restartAt(offset: number): void {
     this.#kept = []
     this.endOffset = offset

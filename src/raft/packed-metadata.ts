@@ -1,15 +1,15 @@
-// Metadata on its way from the control thread to the shards: as bytes, like in the log. To copy its records to each shard as objects
-// would take the control thread several times as long, for each of them.
+// Packs metadata for the shards as bytes, as in the log. Posting the records as objects would cost the control thread
+// several times as much, for each shard.
 import type { MetadataBatch } from '../metadata/image.ts'
 import { MetadataDecoder, MetadataEncoder } from './store/record-codec.ts'
 
-/** Plain data, fit for postMessage. */
+/** This is plain data, fit for postMessage. */
 export interface PackedMetadata extends Pick<MetadataBatch, 'offset' | 'epoch' | 'isPart'> {
   /** A batch of the log, whose checksum may be missing; null if there is no record. */
   readonly records: Uint8Array | null
 }
 
-/** Only this process reads it. */
+/** Only this process reads the bytes, so they need no checksum. */
 const encoder = new MetadataEncoder(() => 0)
 const decoder = new MetadataDecoder()
 
@@ -19,7 +19,7 @@ export function packMetadata({ records, bytes, ...batch }: MetadataBatch): Packe
   if (bytes !== undefined) return { ...batch, records: new Uint8Array(bytes) }
   encoder.begin(0, batch.epoch)
   for (const record of records) encoder.add(record, 0)
-  // The encoder's memory is used again, and larger.
+  // The encoder's buffer is reused, and is larger than the batch.
   return { ...batch, records: encoder.finish().slice() }
 }
 

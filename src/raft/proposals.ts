@@ -1,14 +1,17 @@
-// Keeps what this node proposes while it leads: commands that wait for the next batch, and callers that wait for a commit. Pure.
+// Queues a leader's proposals: commands that wait for the next batch, and callers that wait for a commit. Pure.
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 import type { MetadataEncoder } from './store/record-codec.ts'
 
-/** More records of a command are divided between batches. */
+/** A command with more records is split between batches. */
 const COMMAND_RECORDS_MAX = 10_000
-/** A batch takes no further command once it has this many records or bytes: whoever applies it has other work, too. */
+/**
+ * A batch takes no further command once it has this many records or bytes, because the threads that apply it have other
+ * work too.
+ */
 export const BATCH_RECORDS_MAX = 1000
 const BATCH_BYTES_MAX = 8 * 1024 * 1024
 
-/** The node does not lead, or its term ended before the records were committed: they may be there or not. */
+/** The node does not lead, or its term ended before the records were committed. They may still be committed later. */
 export class NotLeaderError extends Error {
   override name = 'NotLeaderError'
 }
@@ -18,25 +21,28 @@ interface Caller {
   reject(error: Error): void
 }
 
-/** Records that must not be divided between batches. */
+/** These records must not be split between batches. */
 interface Command {
   readonly records: readonly AnyMetadataRecord[]
-  /** Null if more of the same call follows. */
+  /** The caller is null if more records of the same call follow. */
   readonly caller: Caller | null
 }
 
 export class Proposals {
   readonly #queue: Command[] = []
-  /** By rising offset: each is answered when everything before it is committed. */
+  /** The callers by rising offset. Each is resolved when everything before its offset is committed. */
   readonly #callers: (Caller & { readonly endOffset: number })[] = []
-  /** Records in the queue. */
+  /** The number of records in the queue. */
   queuedCount = 0
 
   get hasQueued(): boolean {
     return this.#queue.length > 0
   }
 
-  /** Resolves when the records, and all before them, are committed. None: waits for those before, the log's up to `logEnd`. */
+  /**
+   * Resolves when the records, and all before them, are committed. Without records it waits for the queue and the log
+   * up to `logEnd`.
+   */
   add(records: readonly AnyMetadataRecord[], logEnd: number): Promise<void> {
     return new Promise((resolve, reject) => {
       const caller = { resolve, reject }
@@ -53,7 +59,7 @@ export class Proposals {
     })
   }
 
-  /** Encodes as many whole commands as fit a batch; the first in any case. */
+  /** Encodes as many whole commands as fit into a batch, and at least one. */
   take(encoder: MetadataEncoder, baseOffset: number, epoch: number, wallMs: number): AnyMetadataRecord[] {
     const queue = this.#queue
     const records: AnyMetadataRecord[] = []
@@ -76,7 +82,7 @@ export class Proposals {
     return records
   }
 
-  /** Everything before `to` is committed, and handed over. */
+  /** Resolves the callers up to `to`. Everything before it is committed and handed over. */
   commit(to: number): void {
     const callers = this.#callers
     let count = 0
@@ -84,7 +90,7 @@ export class Proposals {
     for (const { resolve } of callers.splice(0, count)) resolve()
   }
 
-  /** Nothing of it will be answered with a commit. */
+  /** Rejects every caller that waits. */
   reject(error: Error): void {
     this.queuedCount = 0
     for (const { reject } of this.#callers.splice(0)) reject(error)

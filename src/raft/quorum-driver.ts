@@ -1,15 +1,16 @@
-// Drives the quorum on one node: steps through events, and carries out what the machine (quorum-machine.ts) asks for, in order. A node
-// that is alone is a quorum, too: it has no timers and no connections.
+// Drives the quorum on one node: it feeds events to the machine (quorum-machine.ts), and carries out the effects in
+// order. A lone node is a quorum too, without timers and connections.
 //
-//   proposals.ts      what is to be written while this node leads
-//   quorum-store.ts   the disk, and what is handed over from there
+//   proposals.ts            the records that a leader has to write
+//   quorum-store.ts         the disk, and the handover of committed batches
 //   connections-driver.ts   requests to the other nodes
 //
-// Owned by the control thread. All that comes of an event is carried out before the next; only writes of the log go on behind.
+// The control thread owns the driver. All effects of an event are carried out before the next event. Only writes of the
+// log complete in the background.
 //
-// Invariants: `onCommitted` gets every batch exactly once, in offset order, and only after it is committed; the promise of an append
-//             resolves after that. The first failure of the disk is final: every append, then and later, rejects with it, and
-//             `failed` resolves to it. Nothing is tried again.
+// Invariants: `onCommitted` gets every batch exactly once, in offset order, and only after it is committed. The promise
+// of an append resolves after that. The first disk error is final: every append, then and later, rejects with it, and
+// `failed` resolves to it. Nothing is retried.
 import { Client } from '../client/client.ts'
 import type { Crc32c } from '../lib/crc32c.ts'
 import type { Env } from '../lib/env.ts'
@@ -20,6 +21,7 @@ import { ErrorCode } from '../model/error-codes.ts'
 import { NO_BROKER } from '../model/ids.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 import { Alarm } from './alarm-driver.ts'
+import type { ClusterPlace } from './cluster-place.ts'
 import { type ConnectToPeer, QuorumConnections } from './connections-driver.ts'
 import { markSingleNode } from './first-controller.ts'
 import type { QuorumEffect, QuorumEvent } from './machine/quorum-border.ts'
@@ -45,7 +47,7 @@ import type { SnapshotId } from './machine/snapshot-id.ts'
 import { VoterSearch } from './machine/voter-search.ts'
 import type { FetchedRecords } from './messages/fetch.ts'
 import { BATCH_RECORDS_MAX, NotLeaderError, Proposals } from './proposals.ts'
-import { bootstrapPeers, type ClusterPlace, controllerListener, machineAt, QUORUM_TIMES } from './quorum-start.ts'
+import { bootstrapPeers, controllerListener, machineAt, QUORUM_TIMES } from './quorum-start.ts'
 import { LocalSnapshots } from './store/local-snapshots.ts'
 import { makeSnapshot, type SnapshotTask } from './store/make-snapshot.ts'
 import { QuorumStore } from './store/quorum-store.ts'
@@ -53,17 +55,17 @@ import type { BatchContent } from './store/record-batches.ts'
 import { MetadataEncoder } from './store/record-codec.ts'
 import { namesVoters, type RecoveredMetadata, recoverMetadata } from './store/recovery.ts'
 
-/** The nodes of a cluster start one after the other. Whoever is missing later is missed again. */
+/** The nodes of a cluster start one after the other, so an unreachable node is not logged for this long. */
 const START_MS = 10_000
 const OBSOLETE_VOTERS =
   'the metadata log names the controllers, so controller.quorum.voters has no effect any more: ' +
   'name some of them in controller.quorum.bootstrap.servers instead'
-/** While so many records are on their way to the disk, no further batch joins them. */
+/** While this many records wait for an fsync, no further batch is appended. */
 const UNSYNCED_RECORDS_MAX = 10_000
-/** A leader that stops waits so long for the others to hear of it. */
+/** A stopping leader waits this long for the responses to EndQuorumEpoch. */
 const RESIGNATION_MS = 1000
 
-/** `leaderId`: -1 while nobody is known to lead. */
+/** `leaderId` is -1 while the leader is unknown. */
 export interface QuorumLeader {
   readonly epoch: number
   readonly leaderId: number
@@ -76,39 +78,45 @@ export interface QuorumDriverOptions {
   readonly self: ReplicaKey
   readonly clusterId: string
   readonly crc32c: Crc32c
-  /** Null: the node is a quorum of its own. */
+  /** This is null on a lone node, which is a quorum of its own. */
   readonly cluster: ClusterPlace | null
-  /** In offset order, each once. If it throws, the node fails. */
+  /** Gets each batch once, in offset order. If it throws, the node fails. */
   onCommitted(batch: MetadataBatch): void
   /**
-   * A snapshot is the whole state as of its offset, in place of all before. One may come at any time. If this function returns a promise,
-   * nothing else is handed over until the promise resolves. At the start nobody waits for the promise.
+   * A snapshot is the whole state as of its offset, and replaces all before. One may come at any time. If this function
+   * returns a promise, nothing else is handed over until it resolves, except at the start.
    */
   onSnapshot(snapshot: MetadataSnapshot): unknown
-  /** This node leads when it is said so here: everything before its term is handed over, and `endOffset` is where the term begins. */
+  /**
+   * This node leads only once this names it. Everything before its term is then handed over, and `endOffset` is where
+   * the term begins.
+   */
   onLeader(leader: QuorumLeader): void
-  /** Sees what the disk has before the quorum writes to it. If it rejects, the start does. */
+  /** Inspects the recovered metadata before the quorum writes to the disk. If it rejects, so does the start. */
   onRecovered?(recovered: RecoveredMetadata): Promise<void>
-  /** Called once, when this node first has handed over all that the leader has committed. If it throws, the node fails. */
+  /**
+   * This is called once, when this node has first handed over all that the leader has committed. If it throws, the node
+   * fails.
+   */
   onCurrent?(): void
-  /** Something for the node's log. It may come often. */
+  /** Reports a line for the node's log, and may be called often. */
   onProblem?(what: string): void
-  /** Not given: over a socket. */
+  /** The default opens a socket. */
   readonly connect?: ConnectToPeer
   readonly times?: QuorumTimes
   readonly segmentBytesMax?: number
-  /** A snapshot is made after so much log. */
+  /** A snapshot is made after this many bytes of log. */
   readonly snapshotLogBytes?: number
-  /** Makes snapshots on another thread. Not given: on this one, in small steps. */
+  /** Makes snapshots on another thread. By default they are made on this one, in small steps. */
   makeSnapshot?(task: SnapshotTask): Promise<boolean>
 }
 
-interface Asked {
+interface PendingResponse {
   resolve(answer: QuorumResponse): void
   reject(error: Error): void
 }
 
-/** Something that is done between events, and may be one itself. */
+/** A task runs between events, and may return an event itself. */
 type Task = () => Promise<QuorumEvent | null>
 
 export class QuorumDriver {
@@ -118,20 +126,20 @@ export class QuorumDriver {
   readonly #machine: QuorumMachine
   readonly #store: QuorumStore
   readonly #snapshots: LocalSnapshots
-  readonly #peers: QuorumConnections
+  readonly #connections: QuorumConnections
   readonly #search: VoterSearch
   readonly #encoder: MetadataEncoder
   readonly #proposals = new Proposals()
   readonly #alarm: Alarm
   readonly #events: (QuorumEvent | Task)[] = []
-  /** Requests of other nodes that have no answer yet, by ticket. */
-  readonly #asked = new Map<number, Asked>()
+  /** The requests of other nodes that have no response yet, by ticket. */
+  readonly #pending = new Map<number, PendingResponse>()
   #lastTicket = 0
-  /** The log's writer has synced what the machine has not heard of. */
+  /** The log's writer has fsynced records that the machine has not heard of. */
   #hasSynced = false
-  /** This node's term: announced when everything before its first command is committed. */
+  /** This node's term, until it is announced. That happens when everything before its first command is committed. */
   #term: QuorumLeader | null = null
-  /** Where its first command will stand. */
+  /** The offset that the term's first command will get. */
   #termFrom = 0
   /** The snapshot that is being made. */
   #snapshotting: Promise<void> = Promise.resolve()
@@ -176,7 +184,7 @@ export class QuorumDriver {
     const patientUntilMs = env.clock.nowMs() + START_MS
     this.#alarm = new Alarm(env.clock, () => this.#push({ type: 'time' }))
     this.#search = new VoterSearch(self, cluster?.endpoints ?? [], bootstrapPeers(cluster?.bootstrap ?? []))
-    this.#peers = new QuorumConnections({
+    this.#connections = new QuorumConnections({
       cluster: { clusterId, listenerName: controllerListener(cluster) },
       nodeId: self.id,
       timeoutMs: times.requestTimeoutMs,
@@ -189,8 +197,8 @@ export class QuorumDriver {
   }
 
   /**
-   * A node that is alone has started when it leads and all that the log held is handed over. In a cluster it has started when it takes
-   * part: `onLeader` and `onCommitted` say more.
+   * A lone node has started when it leads and the whole log is handed over. A node of a cluster has started when it
+   * takes part in the quorum; `onLeader` and `onCommitted` tell the rest.
    */
   static async start(options: QuorumDriverOptions): Promise<QuorumDriver> {
     const { env, logDirectory, crc32c, self, cluster, segmentBytesMax, times = QUORUM_TIMES } = options
@@ -227,9 +235,9 @@ export class QuorumDriver {
   }
 
   /**
-   * Resolves when the records, and all appended before them, are committed and handed over. Up to 10,000 records are one batch;
-   * more must be a metadata transaction, as they may be cut apart by a crash. None: waits for those before. Rejects with a
-   * NotLeaderError if this node does not lead in `epoch`, or not until then.
+   * Resolves when the records, and all appended before them, are committed and handed over. Up to 10,000 records are
+   * one batch. More must be a metadata transaction, since a crash may separate them. Without records it waits for the
+   * earlier ones. It rejects with a NotLeaderError if this node does not lead in `epoch` until then.
    */
   append(epoch: number, records: readonly AnyMetadataRecord[]): Promise<void> {
     if (this.#failure !== null) return Promise.reject(this.#failure)
@@ -242,36 +250,36 @@ export class QuorumDriver {
     return committed
   }
 
-  /** The level of the feature: 1 if records name the voters. */
+  /** The level of kraft.version, which is 1 for a dynamic quorum. */
   get kraftVersion(): number {
     return this.#machine.hasDynamicVoters ? DYNAMIC_VOTERS : STATIC_VOTERS
   }
 
-  /** Answers another node's request. Rejects if this node stops before there is an answer. */
+  /** Handles another node's request. Rejects if this node stops before it has a response. */
   ask(request: QuorumRequest): Promise<QuorumResponse> {
     const { role, hasDynamicVoters } = this.#machine
     const isNewVoter = request.type === 'change-voters' && request.change === 'add' && role === 'leader'
-    // A quorum that takes no new voters connects to nobody for them.
+    // A static quorum takes no new voters, so it does not connect to them.
     return isNewVoter && hasDynamicVoters && this.#options.cluster !== null
-      ? this.#askForVoter(request)
-      : this.#ask((ticket) => ({ type: 'request', ticket, request }))
+      ? this.#handleAddVoter(request)
+      : this.#handle((ticket) => ({ type: 'request', ticket, request }))
   }
 
-  /** Has the log name the voters, whom the settings have named until now: kraft.version 1. `isTrial`: only says whether it could. */
+  /** Upgrades to a dynamic quorum, kraft.version 1. `isTrial` only validates. */
   async nameVoters(isTrial: boolean): Promise<ChangeVotersAnswer> {
-    return (await this.#ask((ticket) => ({ type: 'name-voters', ticket, isTrial }))) as ChangeVotersAnswer
+    return (await this.#handle((ticket) => ({ type: 'name-voters', ticket, isTrial }))) as ChangeVotersAnswer
   }
 
-  /** Adds to `words` why this node hears no leader, if it hears none and knows why. */
-  explain(words: string): string {
-    return [words, ...(this.#machine.isLeaderHeard ? [] : this.#peers.problems)].join('; ')
+  /** Appends to `message` why this node hears no leader, if it hears none and knows why. */
+  explain(message: string): string {
+    return [message, ...(this.#machine.isLeaderHeard ? [] : this.#connections.problems)].join('; ')
   }
 
   describe(): QuorumDescription {
     return describeQuorum(this.#machine, this.#options.self, this.#options.env.clock)
   }
 
-  /** A leader resigns first, and the others hear of it. Who is alone waits for what was appended. */
+  /** A leader resigns first, and tells the other voters. A lone node waits for what was appended. */
   async close(): Promise<void> {
     const { cluster, env } = this.#options
     if (this.#machine.role === 'leader' && !this.#isStopped) {
@@ -279,7 +287,7 @@ export class QuorumDriver {
       else {
         this.#push({ type: 'resign' })
         await this.#running
-        await Promise.race([this.#peers.idle(), env.clock.sleep(RESIGNATION_MS)])
+        await Promise.race([this.#connections.idle(), env.clock.sleep(RESIGNATION_MS)])
       }
     }
     await this.#snapshotting
@@ -287,7 +295,7 @@ export class QuorumDriver {
     await this.halt()
   }
 
-  /** Stops as a crash would: nobody hears of it. */
+  /** Stops as a crash would, without telling the other nodes. */
   async halt(): Promise<void> {
     this.#stop(new Error('the node stops'))
     await this.#running
@@ -295,20 +303,20 @@ export class QuorumDriver {
     await this.#store.close()
   }
 
-  #ask(eventOf: (ticket: number) => QuorumEvent): Promise<QuorumResponse> {
+  #handle(eventOf: (ticket: number) => QuorumEvent): Promise<QuorumResponse> {
     if (this.#isStopped) return Promise.reject(new Error('the node stops'))
     const ticket = ++this.#lastTicket
     return new Promise((resolve, reject) => {
-      this.#asked.set(ticket, { resolve, reject })
+      this.#pending.set(ticket, { resolve, reject })
       this.#push(eventOf(ticket))
     })
   }
 
-  /** The others must reach a voter, and it must know how voters change. */
-  async #askForVoter(request: ChangeVotersRequest): Promise<QuorumResponse> {
+  /** A new voter must be reachable, and must support a dynamic quorum. */
+  async #handleAddVoter(request: ChangeVotersRequest): Promise<QuorumResponse> {
     const { voter } = request
     const isKnown = this.#machine.voters.some(({ id }) => id === voter.id)
-    const versions = isKnown ? OWN_KRAFT_VERSIONS : await this.#peers.kraftVersionsOf(voter)
+    const versions = isKnown ? OWN_KRAFT_VERSIONS : await this.#connections.kraftVersionsOf(voter)
     if (versions === null) {
       const { epoch, leaderId } = this.#machine
       const message = `New voter ${voter.id} is not ready to receive requests`
@@ -316,7 +324,7 @@ export class QuorumDriver {
       return { type: 'change-voters', ...standing, message }
     }
     const checked = { ...request, voter: withKraftVersions(voter, versions) }
-    return this.#ask((ticket) => ({ type: 'request', ticket, request: checked }))
+    return this.#handle((ticket) => ({ type: 'request', ticket, request: checked }))
   }
 
   async #start(): Promise<void> {
@@ -349,7 +357,7 @@ export class QuorumDriver {
       for (let next = this.#next(); next !== null; next = this.#next()) {
         const event = typeof next === 'function' ? await next() : next
         if (event !== null) await this.#step(event)
-        // Many batches may have gathered during a sync. To encode all of them in one turn would hold up heartbeats.
+        // Many batches may have queued up during an fsync. Encoding all of them in one turn would delay heartbeats.
         if (event?.type === 'propose' && this.#proposals.queuedCount >= BATCH_RECORDS_MAX) await nextTurn()
       }
       if (!this.#isStopped) this.#alarm.set(this.#machine.nextDeadlineMs())
@@ -369,8 +377,8 @@ export class QuorumDriver {
   }
 
   /**
-   * The next batch of commands, once the one before it is on disk: so those that come meanwhile share it. Full batches share a sync
-   * instead.
+   * Proposes the next batch once the one before it is on disk, so that the commands in between share one batch. Full
+   * batches share an fsync instead.
    */
   #propose(): QuorumEvent | null {
     const { role, epoch, endOffset } = this.#machine
@@ -379,7 +387,7 @@ export class QuorumDriver {
     const isFull = this.#proposals.queuedCount >= BATCH_RECORDS_MAX
     if (!writer.isIdle && !(isFull && endOffset - writer.syncedEnd < UNSYNCED_RECORDS_MAX)) return null
     const records = this.#proposals.take(this.#encoder, endOffset, epoch, this.#options.env.clock.wallMs())
-    // The encoder's memory is used again before these are written.
+    // The encoder's buffer is reused before these bytes are written.
     const content: BatchContent = { bytes: this.#encoder.finish().slice(), records }
     return { type: 'propose', epoch, recordCount: records.length, content }
   }
@@ -409,7 +417,7 @@ export class QuorumDriver {
     }
   }
 
-  /** Returns nothing if it is done at once, or goes on behind. */
+  /** Returns undefined if the effect is done at once, or completes in the background. */
   #carryOut(effect: QuorumEffect): Promise<void> | undefined {
     const store = this.#store
     switch (effect.type) {
@@ -419,7 +427,7 @@ export class QuorumDriver {
         this.#send(effect.to, effect.ticket, effect.request)
         return undefined
       case 'answer':
-        return this.#answer(effect.ticket, effect.answer)
+        return this.#respond(effect.ticket, effect.answer)
       case 'answer-snapshot':
         return store.readSnapshot(effect).then((answer) => this.#resolve(effect.ticket, answer))
       case 'append':
@@ -464,21 +472,21 @@ export class QuorumDriver {
 
   #onLeader({ epoch, leaderId, endpoints }: QuorumLeader): void {
     const { self, onLeader } = this.#options
-    const isOwn = leaderId === self.id
-    this.#term = isOwn && this.#machine.role === 'leader' ? { epoch, leaderId, endpoints } : null
+    const isSelf = leaderId === self.id
+    this.#term = isSelf && this.#machine.role === 'leader' ? { epoch, leaderId, endpoints } : null
     if (this.#term !== null) return
     this.#proposals.reject(notLeading(epoch))
-    onLeader({ epoch, leaderId: isOwn ? NO_BROKER : leaderId, endpoints: isOwn ? [] : endpoints })
+    onLeader({ epoch, leaderId: isSelf ? NO_BROKER : leaderId, endpoints: isSelf ? [] : endpoints })
   }
 
   async #send(peer: Peer, ticket: number, request: QuorumRequest): Promise<void> {
     const target = this.#search.targetOf(peer, request)
-    const { answer, isDead } = await this.#peers.ask(target, request)
+    const { answer, isDead } = await this.#connections.ask(target, request)
     this.#search.onAnswer(peer, target, request, answer, this.#machine.voters)
     if (!this.#isStopped) this.#push({ type: 'answer', from: peer.id, ticket, answer, isDead })
   }
 
-  #answer(ticket: number, answer: QuorumResponse): Promise<void> | undefined {
+  #respond(ticket: number, answer: QuorumResponse): Promise<void> | undefined {
     if (answer.type !== 'fetch' || answer.recordsFrom < 0) {
       const records = new Uint8Array()
       this.#resolve(ticket, answer.type === 'fetch' ? { ...answer, records } : answer)
@@ -488,8 +496,8 @@ export class QuorumDriver {
   }
 
   #resolve(ticket: number, answer: QuorumResponse | FetchedRecords): void {
-    this.#asked.get(ticket)?.resolve(answer)
-    this.#asked.delete(ticket)
+    this.#pending.get(ticket)?.resolve(answer)
+    this.#pending.delete(ticket)
   }
 
   // ---- Snapshots
@@ -497,12 +505,12 @@ export class QuorumDriver {
   async #takeSnapshot(id: SnapshotId): Promise<void> {
     const { refusal, voters } = await this.#store.takeSnapshot(id)
     if (refusal !== null) {
-      this.#options.onProblem?.(`the leader's snapshot cannot be taken: ${refusal}`)
+      this.#options.onProblem?.(`the leader's snapshot cannot be loaded: ${refusal}`)
       this.#events.unshift({ type: 'snapshot-refused' })
       return
     }
     this.#snapshots.restartAt(id.endOffset)
-    // Before anything else: the machine must not go on with a log that is gone.
+    // This event goes first, because the machine must not continue with a log that is gone.
     this.#events.unshift({ type: 'snapshot-taken', id, voters })
   }
 
@@ -517,14 +525,14 @@ export class QuorumDriver {
 
   async #adoptSnapshot(id: SnapshotId): Promise<QuorumEvent | null> {
     const { log, writer } = this.#store
-    // The leader's snapshot may have come in between.
+    // The leader's snapshot may have been loaded meanwhile.
     if (id.endOffset < log.startOffset) return null
     await writer.idle()
     await this.#snapshots.adopt(id)
     return { type: 'snapshot-made', id, startOffset: log.startOffset }
   }
 
-  // ---- The end
+  // ---- Stopping
 
   #fail(error: Error): void {
     if (this.#failure !== null) return
@@ -536,10 +544,10 @@ export class QuorumDriver {
   #stop(reason: Error): void {
     this.#isStopped = true
     this.#alarm.clear()
-    this.#peers.close()
+    this.#connections.close()
     this.#proposals.reject(this.#failure ?? notLeading(this.epoch))
-    for (const { reject } of this.#asked.values()) reject(reason)
-    this.#asked.clear()
+    for (const { reject } of this.#pending.values()) reject(reason)
+    this.#pending.clear()
   }
 }
 

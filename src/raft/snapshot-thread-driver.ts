@@ -1,4 +1,4 @@
-// Makes a snapshot of the metadata on a thread of its own: it reads and writes files only. See lib/worker-pool.ts.
+// Makes a snapshot of the metadata on a worker thread, which only reads and writes files. See lib/worker-pool.ts.
 import { realDisk } from '../lib/real-env.ts'
 import { loadNative } from '../native/load.ts'
 import { makeSnapshot, type SnapshotTask } from './store/make-snapshot.ts'

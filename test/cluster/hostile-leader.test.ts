@@ -121,7 +121,7 @@ test('a damaged snapshot is asked for again, and the log stays until there is a 
   await node.start({ cluster: { staticVoters: null, bootstrap: endpoints, endpoints: [], isVoter: false } })
   await quorum.until(() => node.names.includes('b'))
   expect(node.names).toEqual(['x', 'y', 'b'])
-  expect(node.problems).toContainEqual(expect.stringContaining('snapshot cannot be taken'))
+  expect(node.problems).toContainEqual(expect.stringContaining('snapshot cannot be loaded'))
   await node.kill()
   await port.close()
 })

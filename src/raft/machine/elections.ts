@@ -1,7 +1,8 @@
-// Votes, given and asked for. Pure.
+// Requests and grants votes. Pure.
 //
-// A voter that hears no leader asks first whether it would be elected. That changes nothing at the others, so a node that was cut
-// off disturbs nobody when it comes back. With promises of a majority it begins an epoch and asks for votes.
+// A voter that hears no leader first holds a pre-vote (KIP-996). That changes nothing at the other nodes, so a node
+// that returns from a network partition disturbs nobody. Once a majority grants the pre-vote, it bumps the epoch and
+// requests real votes.
 import { ErrorCode } from '../../model/error-codes.ts'
 import { NO_BROKER } from '../../model/ids.ts'
 import type { VoteAnswer, VoteRequest } from './quorum-messages.ts'
@@ -18,12 +19,12 @@ export class Elections {
     this.#node = node
   }
 
-  /** Asks for promises in the epoch of now. */
+  /** Starts a pre-vote in the current epoch. */
   prospect(): Standing {
     return this.#stand('prospective')
   }
 
-  /** Begins an epoch, and votes for itself in it. */
+  /** Bumps the epoch, and votes for this node. */
   candidate(): Standing {
     const node = this.#node
     const { id: votedId, directoryId: votedDirectoryId } = node.self
@@ -32,12 +33,12 @@ export class Elections {
     return this.#stand('candidate')
   }
 
-  /** Asks the voters that have not answered yet. */
+  /** Sends Vote to the voters that have not responded yet. */
   run(role: Standing): Outcome {
     const { self, log, epoch, otherVoters, nowMs } = this.#node
     const majority = majorityOf(log.voters.length)
     if (role.granting.size >= majority) return 'elected'
-    // A candidate that was refused waits for the rest of its time, or two of them would stand against each other for ever.
+    // A rejected candidate waits out its timeout. Otherwise two candidates could split the vote for ever.
     const isHopeless = role.type === 'prospective' && role.refusing.size > log.voters.length - majority
     if (isHopeless || nowMs >= role.deadlineMs) return 'lost'
     const { lastEpoch, endOffset } = log
@@ -51,27 +52,27 @@ export class Elections {
 
   onAnswer(role: Role, from: number, { error, isGranted }: VoteAnswer): void {
     if (role.type !== 'prospective' && role.type !== 'candidate') return
-    // An old version has no promises. It will be asked for its vote.
-    const isPromised = role.type === 'prospective' && error === ErrorCode.UnsupportedVersion
-    if (isGranted || isPromised) role.granting.add(from)
+    // A voter too old for pre-vote counts as granting it, and is then asked for its real vote.
+    const isPreVoteUnsupported = role.type === 'prospective' && error === ErrorCode.UnsupportedVersion
+    if (isGranted || isPreVoteUnsupported) role.granting.add(from)
     else if (error === ErrorCode.None) role.refusing.add(from)
   }
 
-  /** The request is of this node's epoch. */
+  /** Decides a vote. The request has this node's epoch. */
   grants(role: Role, { candidate, lastEpoch, endOffset, isPreVote }: VoteRequest): boolean {
     const { log, election } = this.#node
-    const hasAll = lastEpoch > log.lastEpoch || (lastEpoch === log.lastEpoch && endOffset >= log.endOffset)
+    const isUpToDate = lastEpoch > log.lastEpoch || (lastEpoch === log.lastEpoch && endOffset >= log.endOffset)
     if (role.type === 'leader') return false
-    if (isPreVote) return hasAll && !(role.type === 'follower' && role.hasFetched)
+    if (isPreVote) return isUpToDate && !(role.type === 'follower' && role.hasFetched)
     if (role.type !== 'unattached' && role.type !== 'prospective') return false
     const { votedId: id, votedDirectoryId: directoryId, leaderId } = election
     if (id !== NO_BROKER) return isSameReplica(candidate, { id, directoryId })
-    return hasAll && leaderId === NO_BROKER
+    return isUpToDate && leaderId === NO_BROKER
   }
 
   #stand(type: Standing['type']): Standing {
     const node = this.#node
-    // Answers to what was asked before say nothing of this election.
+    // Responses to earlier requests say nothing about this election.
     node.requests.forget()
     return { type, deadlineMs: node.electionDeadlineMs(), granting: new Set([node.self.id]), refusing: new Set() }
   }

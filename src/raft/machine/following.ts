@@ -1,4 +1,4 @@
-// A follower asks its leader for records, and has them on disk before it asks for the next. Pure.
+// A follower fetches from its leader, and fsyncs the records before it fetches more. Pure.
 import { ErrorCode } from '../../model/error-codes.ts'
 import type {
   ChangeVotersRequest,
@@ -16,9 +16,9 @@ const SNAPSHOT_PIECE_BYTES_MAX = 1 << 20
 
 export class Following {
   readonly #node: QuorumNode
-  /** The driver puts a snapshot in place of the log. */
+  /** The driver is replacing the log with a snapshot. */
   #isTakingSnapshot = false
-  /** An operator who takes a vote away means it: the node does not ask for another until it is started anew. */
+  /** A voter that an operator has removed does not join again by itself until it is restarted. */
   #hadVote = false
 
   constructor(node: QuorumNode) {
@@ -44,12 +44,12 @@ export class Following {
     const { snapshot } = role
     if (this.#isTakingSnapshot || node.isWriting) return
     const leader = { id: node.leaderId, endpoints: node.leaderEndpoints }
-    // The leader does not answer. Another node may know a new one.
+    // The leader does not respond. Another node may know a new one.
     if (node.requests.isPausing(leader.id, node.nowMs)) {
       this.askAnybody()
       return
     }
-    const change = role.hasFetched && node.nowMs >= role.updateAtMs ? this.#ownChange(role) : null
+    const change = role.hasFetched && node.nowMs >= role.updateAtMs ? this.#neededChange(role) : null
     if (change !== null) {
       role.updateAtMs = node.nowMs + node.options.times.fetchTimeoutMs
       node.send(leader, { type: 'change-voters', ...change, epoch: node.epoch, isAnsweredAtOnce: true })
@@ -63,7 +63,7 @@ export class Following {
     node.send(leader, { type: 'fetch-snapshot', epoch, replica, id, position, bytesMax: SNAPSHOT_PIECE_BYTES_MAX })
   }
 
-  /** Whoever is asked for records says who leads. */
+  /** Sends a fetch to any node, since every response names the leader. */
   askAnybody(): void {
     const node = this.#node
     if (this.#isTakingSnapshot || node.isWriting) return
@@ -77,21 +77,21 @@ export class Following {
   onFetched(role: Follower, answer: FetchAnswer): void {
     role.deadlineMs = this.#node.silenceDeadlineMs()
     role.hasFetched = true
-    // The request said so, and the leader remembers it.
+    // The request's offset showed that, and the leader remembers it.
     role.hasAll = role.highWatermark > 0 && this.#node.log.endOffset >= role.highWatermark
     if (answer.diverging !== null) {
-      this.#cut(answer.diverging.epoch, answer.diverging.endOffset)
+      this.#truncate(answer.diverging.epoch, answer.diverging.endOffset)
       return
     }
     if (answer.snapshot !== null) {
       this.#beginSnapshot(role, answer.snapshot)
       return
     }
-    // What this node asks for itself may be another thing now.
+    // The voter set has changed, so this node may need another change for itself.
     if (answer.batches.some(({ voters }) => voters !== null)) role.updateAtMs = 0
-    const misfit = answer.batches.findIndex((batch) => !this.#append(batch))
-    // The leader would send the same again.
-    if (misfit === 0) this.#node.requests.pause(this.#node.leaderId, this.#node.nowMs)
+    const rejected = answer.batches.findIndex((batch) => !this.#append(batch))
+    // An immediate retry would get the same batches.
+    if (rejected === 0) this.#node.requests.pause(this.#node.leaderId, this.#node.nowMs)
     role.highWatermark = answer.highWatermark
     this.advance(role)
   }
@@ -99,7 +99,7 @@ export class Following {
   onSnapshotFetched(role: Follower, { id, position, size, bytes }: FetchSnapshotAnswer): void {
     role.deadlineMs = this.#node.silenceDeadlineMs()
     const { snapshot } = role
-    // The leader has a newer one meanwhile, or none: it says so to the next fetch.
+    // The leader has a newer snapshot meanwhile, or none. The next fetch finds that out.
     if (
       snapshot === null ||
       snapshot.id.endOffset !== id.endOffset ||
@@ -130,32 +130,32 @@ export class Following {
     this.#isTakingSnapshot = false
   }
 
-  /** Commits records that a majority has, once they are on this disk, too. */
+  /** Commits the records that a majority has, once they are on this disk too. */
   advance({ highWatermark }: Follower): void {
     this.#node.commit(Math.min(highWatermark, this.#node.syncedEnd))
   }
 
-  /** The leader has taken note of this node, or is too old to. */
+  /** The leader has accepted this node's UpdateRaftVoter, or is too old to know that API. */
   onIntroduced(role: Follower, error: ErrorCode): void {
     role.isIntroduced ||= error === ErrorCode.None || error === ErrorCode.UnsupportedVersion
   }
 
-  /** What this node asks of the leader for itself; null if nothing. */
-  #ownChange({ isIntroduced, hasAll }: Follower): Pick<ChangeVotersRequest, 'change' | 'voter'> | null {
+  /** Returns the voter change that this node needs for itself, or null. */
+  #neededChange({ isIntroduced, hasAll }: Follower): Pick<ChangeVotersRequest, 'change' | 'voter'> | null {
     const { log, self, options } = this.#node
     const { endpoints } = options
     const voter = { ...self, endpoints }
-    const own = log.voters.find((each) => isSameReplica(each, self))
-    this.#hadVote ||= own !== undefined
-    if (own !== undefined) {
-      // Another version of millrace may have run here.
-      const isOtherwise = own.kraftVersions !== undefined || !isSameEndpoints(own.endpoints, endpoints)
-      return (log.hasDynamicVoters ? isOtherwise : !isIntroduced) ? { change: 'update', voter } : null
+    const local = log.voters.find((each) => isSameReplica(each, self))
+    this.#hadVote ||= local !== undefined
+    if (local !== undefined) {
+      // Another version of millrace may have registered this voter.
+      const isOutdated = local.kraftVersions !== undefined || !isSameEndpoints(local.endpoints, endpoints)
+      return (log.hasDynamicVoters ? isOutdated : !isIntroduced) ? { change: 'update', voter } : null
     }
     if (!options.joinsByItself || !log.hasDynamicVoters || this.#hadVote || !hasAll) return null
     const before = log.voters.find(({ id }) => id === self.id)
     if (before === undefined) return { change: 'add', voter }
-    // It had this node's address, so it runs no more: its disk was replaced.
+    // The old voter had this node's address, so it no longer runs: its disk was replaced.
     return isSameEndpoints(before.endpoints, endpoints) ? { change: 'remove', voter: before } : null
   }
 
@@ -166,13 +166,16 @@ export class Following {
     return { type: 'fetch', epoch, replica: self, offset, lastEpoch, highWatermark, waitMs }
   }
 
-  /** The logs differ behind `endOffset`, where the leader's records of `epoch` end, or earlier. */
-  #cut(epoch: number, endOffset: number): void {
+  /** Truncates a log that diverges at or before `endOffset`, where the leader's records of `epoch` end. */
+  #truncate(epoch: number, endOffset: number): void {
     const node = this.#node
-    const own = node.log.endOf(epoch)
-    const to = Math.min(own.epoch === epoch ? Math.min(own.endOffset, endOffset) : own.endOffset, node.log.endOffset)
+    const local = node.log.endOf(epoch)
+    const to = Math.min(
+      local.epoch === epoch ? Math.min(local.endOffset, endOffset) : local.endOffset,
+      node.log.endOffset,
+    )
     if (to < node.committedTo) {
-      node.fail(`the leader wants records cut from ${to} on, but they are committed up to ${node.committedTo}`)
+      node.fail(`the leader wants the log truncated to ${to}, but it is committed up to ${node.committedTo}`)
       return
     }
     node.log.truncateTo(to)
@@ -185,7 +188,10 @@ export class Following {
     this.#node.effects.push({ type: 'begin-snapshot', id })
   }
 
-  /** Takes a batch of a fetch that was asked for in this epoch: a later one is of a leader that nobody here knows yet. */
+  /**
+   * Appends a fetched batch. A batch of a later epoch than the fetch is rejected, since this node does not know its
+   * leader yet.
+   */
   #append(batch: LogBatch): boolean {
     const { log, epoch, effects } = this.#node
     if (batch.baseOffset !== log.endOffset || batch.epoch < log.lastEpoch || batch.epoch > epoch) return false

@@ -1,4 +1,4 @@
-// One request at a time to each node, a pause after one that failed, and a limit on how long an answer is waited for. Pure.
+// Allows one request in flight to each node, with a timeout, and a backoff after a failure. Pure.
 
 export interface RequestTimes {
   readonly requestTimeoutMs: number
@@ -6,7 +6,7 @@ export interface RequestTimes {
 }
 
 interface Row {
-  /** The request under way has it; 0 if there is none. */
+  /** The ticket of the request in flight; 0 if there is none. */
   ticket: number
   sentAtMs: number
   retryAtMs: number
@@ -21,54 +21,54 @@ export class InFlightRequests {
     this.#times = times
   }
 
-  /** Whether the node may be asked something now. */
+  /** Says whether a request may be sent to the node now. */
   isFree(id: number, nowMs: number): boolean {
     const row = this.#rows.get(id)
     if (row === undefined) return true
     return row.ticket === 0 && nowMs >= row.retryAtMs
   }
 
-  /** Its last request failed a moment ago. */
+  /** Says whether the node's last request failed within the backoff. */
   isPausing(id: number, nowMs: number): boolean {
     const row = this.#rows.get(id)
     return row !== undefined && row.ticket === 0 && nowMs < row.retryAtMs
   }
 
-  /** Returns the ticket that the answer brings back. */
+  /** Returns the ticket that comes back with the response. */
   begin(id: number, nowMs: number): number {
     const ticket = ++this.#lastTicket
     this.#rows.set(id, { ticket, sentAtMs: nowMs, retryAtMs: 0 })
     return ticket
   }
 
-  /** Returns false if nobody waits for this answer any more. */
-  end(id: number, ticket: number, isAnswered: boolean, nowMs: number): boolean {
+  /** Returns false if the response is no longer expected. */
+  end(id: number, ticket: number, hasSucceeded: boolean, nowMs: number): boolean {
     const row = this.#rows.get(id)
     if (row === undefined || row.ticket !== ticket) return false
-    if (isAnswered) row.ticket = 0
+    if (hasSucceeded) row.ticket = 0
     else this.#fail(row, nowMs)
     return true
   }
 
-  /** The node's last answer was of no use. */
+  /** Starts a backoff, because the node's last response was of no use. */
   pause(id: number, nowMs: number): void {
     const row = this.#rows.get(id)
     if (row !== undefined) this.#fail(row, nowMs)
   }
 
-  /** Answers to what was asked before count no more. */
+  /** From now on, responses to earlier requests are ignored. */
   forget(): void {
     this.#rows.clear()
   }
 
-  /** Gives up what was not answered in time. */
+  /** Fails the requests that have timed out. */
   expire(nowMs: number): void {
     for (const row of this.#rows.values()) {
       if (row.ticket !== 0 && nowMs >= row.sentAtMs + this.#times.requestTimeoutMs) this.#fail(row, nowMs)
     }
   }
 
-  /** When a node that is not free now may be free. */
+  /** Returns when the next timeout or backoff ends. */
   nextDeadlineMs(nowMs: number): number {
     let next = Number.POSITIVE_INFINITY
     for (const { ticket, sentAtMs, retryAtMs } of this.#rows.values()) {

@@ -1,4 +1,4 @@
-// A leader answers fetches, commits what a majority has, and makes sure that the voters know it. Pure.
+// A leader serves fetches, commits what a majority has, and makes sure that the voters know it. Pure.
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { ChangeVotersRequest, FetchRequest, FetchSnapshotRequest } from './quorum-messages.ts'
 import type { QuorumNode } from './quorum-node.ts'
@@ -16,7 +16,7 @@ export class Leading {
     this.#changes = new VoterChanges(node)
   }
 
-  /** The first record of a term says that it began. */
+  /** The first record of a term is a LeaderChange record. */
   begin(granting: ReadonlySet<number>): Leader {
     const node = this.#node
     const { self, log, options, nowMs } = node
@@ -36,7 +36,7 @@ export class Leading {
     return { type: 'leader', term: new Term({ self, epochStart: baseOffset, fetchTimeoutMs, nowMs }) }
   }
 
-  /** Returns false if the term ends: a majority is silent, or this node is no voter any more. */
+  /** Returns false if the leader must resign: a majority has stopped fetching, or this node is no longer a voter. */
   run({ term }: Leader): boolean {
     const node = this.#node
     const { self, options, epoch, nowMs, log, otherVoters } = node
@@ -74,8 +74,8 @@ export class Leading {
     }
     term.fetched(replica, offset, log.endOffset, nowMs)
     this.advance(term)
-    const isNews = offset < log.endOffset || request.highWatermark < this.#highWatermark(term)
-    if (isNews || request.waitMs <= 0) this.#answer(term, ticket, request)
+    const hasNews = offset < log.endOffset || request.highWatermark < this.#highWatermark(term)
+    if (hasNews || request.waitMs <= 0) this.#answer(term, ticket, request)
     else term.wait(ticket, request, node.committedTo, options.times.fetchWaitMsMax, nowMs)
   }
 
@@ -95,7 +95,7 @@ export class Leading {
     this.answerWaiting(term)
   }
 
-  /** A replica has more on its disk, this one included. */
+  /** Advances the high watermark after a replica, perhaps this one, has more on its disk. */
   advance(term: Term): void {
     const { log, syncedEnd } = this.#node
     const end = term.committedEnd(log.voters, syncedEnd)
@@ -112,7 +112,7 @@ export class Leading {
     }
   }
 
-  /** The term is over: who waits must ask somebody else. */
+  /** Ends the term. Waiting requests get NOT_LEADER_OR_FOLLOWER. */
   end({ term }: Leader): void {
     for (const { ticket } of term.takeAll()) this.refuse(ticket, ErrorCode.NotLeaderOrFollower)
     this.#changes.onTermEnded()
@@ -123,15 +123,15 @@ export class Leading {
     this.#node.reply(ticket, { type: 'fetch', ...this.#node.standing(error), ...nothing })
   }
 
-  /** Null if a record names them already, and this node where it listens, or if they are those of the settings. */
+  /** Returns null if the quorum is static, or if a record already names the voters with this node's current address. */
   #votersToName(): readonly Voter[] | null {
     const { log, self, options } = this.#node
     const { endpoints } = options
     if (!log.hasDynamicVoters) return null
-    const own = log.voters.find((voter) => isSameReplica(voter, self))
-    const isMoved = own !== undefined && !isSameEndpoints(own.endpoints, endpoints)
+    const local = log.voters.find((voter) => isSameReplica(voter, self))
+    const isMoved = local !== undefined && !isSameEndpoints(local.endpoints, endpoints)
     if (log.namesVoters && !isMoved) return null
-    return log.voters.map((voter) => (voter === own ? { ...self, endpoints } : voter))
+    return log.voters.map((voter) => (voter === local ? { ...self, endpoints } : voter))
   }
 
   #answer(term: Term, ticket: number, { offset, lastEpoch }: FetchRequest): void {
@@ -149,7 +149,7 @@ export class Leading {
     })
   }
 
-  /** A new leader does not know it until a record of its own epoch is committed. */
+  /** A new leader does not know the high watermark until a record of its own epoch is committed. */
   #highWatermark({ epochStart }: Term): number {
     const { committedTo } = this.#node
     return committedTo > epochStart ? committedTo : -1

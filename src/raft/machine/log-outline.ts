@@ -1,19 +1,20 @@
 // The metadata log as the quorum's machine sees it: where it begins and ends, which epoch wrote what, and who votes. Pure.
 //
-// Invariant: it is ahead of the disk. What it has was handed to the driver, which writes in the same order.
+// Invariant: the outline is ahead of the disk. All that it has was handed to the driver, which writes in the same
+// order.
 import { assert } from '../../lib/assert.ts'
 import { type EpochEnd, LeaderEpochs } from '../../replication/leader-epochs.ts'
 import type { LogBatch } from './quorum-messages.ts'
 import type { Voter } from './replicas.ts'
 import type { SnapshotId } from './snapshot-id.ts'
 
-/** How a follower's log, which ends with `lastEpoch` at `offset`, goes on. */
+/** Says how a follower continues whose log ends with `lastEpoch` at `offset`. */
 export type Continuation =
   | { readonly type: 'records' }
   | { readonly type: 'diverging'; readonly end: EpochEnd }
   | { readonly type: 'snapshot'; readonly id: SnapshotId }
 
-/** These vote from `offset` on. */
+/** These nodes are the voters from `offset` on. */
 export interface VoterSet {
   readonly offset: number
   readonly voters: readonly Voter[]
@@ -24,13 +25,13 @@ export interface LogState {
   readonly endOffset: number
   /** Pairs of an epoch and its first offset. */
   readonly epochs: readonly (readonly [number, number])[]
-  /** The latest. Null if there is none with records. */
+  /** The latest snapshot; null if there is none with records. */
   readonly snapshot: SnapshotId | null
-  /** The sets that the log names, by rising offset. */
+  /** The voter sets that the log names, by rising offset. */
   readonly voterSets: readonly VoterSet[]
-  /** The voters are those of a record, not of the settings: the feature kraft.version is 1. */
+  /** The voters come from records, not from the settings: kraft.version is 1. */
   readonly hasDynamicVoters: boolean
-  /** They are, but the record is still to be written: the next leader does it. */
+  /** The quorum is dynamic, but the next leader still has to write its voters record. */
   readonly isUnnamed?: boolean
 }
 
@@ -39,13 +40,13 @@ export class LogOutline {
   endOffset: number
   snapshot: SnapshotId | null
   readonly #epochs: LeaderEpochs
-  /** By rising offset. The first is that of the settings, or of a snapshot. */
+  /** The voter sets by rising offset. The first comes from the settings, or from a snapshot. */
   readonly #voterSets: VoterSet[]
   #isDynamic: boolean
   /** The snapshot has no voters yet. */
   #isUnnamed: boolean
 
-  /** `voters` vote until the log says otherwise. */
+  /** `voters` are the voters until the log says otherwise. */
   constructor(voters: readonly Voter[], state: LogState) {
     this.startOffset = state.startOffset
     this.endOffset = state.endOffset
@@ -56,27 +57,27 @@ export class LogOutline {
     this.#isUnnamed = state.isUnnamed ?? false
   }
 
-  /** The last record bears it. */
+  /** The epoch of the last record. */
   get lastEpoch(): number {
     return Math.max(this.#epochs.latest(), this.snapshot?.epoch ?? 0, 0)
   }
 
-  /** The newest set counts, be it committed or not. */
+  /** The newest voter set counts, whether it is committed or not. */
   get voters(): readonly Voter[] {
     return this.#voterSets.at(-1)!.voters
   }
 
-  /** Voters are added and removed by records of the log. Else they are those of the settings. */
+  /** In a dynamic quorum, records of the log add and remove voters (KIP-853). Otherwise the settings name them. */
   get hasDynamicVoters(): boolean {
     return this.#isDynamic || this.#voterSets.length > 1
   }
 
-  /** A record names the voters, and whoever follows this log gets it. */
+  /** A record names the voters, so every follower of this log learns them. */
   get namesVoters(): boolean {
     return this.#voterSets.length > 1 || (this.#isDynamic && this.snapshot !== null && !this.#isUnnamed)
   }
 
-  /** Where the newest set stands. */
+  /** The offset of the newest voter set. */
   get votersOffset(): number {
     return this.#voterSets.at(-1)!.offset
   }
@@ -89,14 +90,14 @@ export class LogOutline {
     if (voters !== null) this.#voterSets.push({ offset: baseOffset, voters })
   }
 
-  /** Records from `offset` on go. */
+  /** Removes the records from `offset` on. */
   truncateTo(offset: number): void {
     this.#epochs.truncateFrom(offset)
     this.endOffset = offset
     while (this.votersOffset >= offset) this.#voterSets.pop()
   }
 
-  /** The snapshot stands for all records before its end. Those behind it stay. */
+  /** The snapshot covers all records before its end. Later records stay. */
   noteSnapshot(id: SnapshotId, startOffset: number): void {
     this.snapshot = id
     if (startOffset <= this.startOffset) return
@@ -104,7 +105,7 @@ export class LogOutline {
     this.#epochs.truncateBefore(startOffset)
   }
 
-  /** The snapshot took the place of the whole log. */
+  /** Truncates fully: the snapshot has replaced the whole log. */
   restartFrom(id: SnapshotId, voters: readonly Voter[] | null): void {
     this.#epochs.truncateFrom(0)
     this.snapshot = id
@@ -118,16 +119,16 @@ export class LogOutline {
 
   continuationOf(offset: number, lastEpoch: number): Continuation {
     const { snapshot, startOffset } = this
-    // A snapshot is shorter than all the records that it stands for.
+    // A snapshot is shorter than all the records that it covers.
     if (snapshot !== null && (offset === 0 || offset < startOffset)) return { type: 'snapshot', id: snapshot }
     if (snapshot !== null && offset === snapshot.endOffset && lastEpoch === snapshot.epoch) return { type: 'records' }
-    // Where an epoch ended that the log does not have any more is not known.
+    // The end of an epoch that the log no longer has is unknown.
     if (snapshot !== null && lastEpoch < this.#epochs.at(startOffset)) return { type: 'snapshot', id: snapshot }
     const end = this.endOf(lastEpoch)
     return end.epoch === lastEpoch && end.endOffset >= offset ? { type: 'records' } : { type: 'diverging', end }
   }
 
-  /** The largest epoch up to `epoch` that has records here, and where it ends. */
+  /** Returns the largest epoch up to `epoch` that has records here, and its end offset. */
   endOf(epoch: number): EpochEnd {
     return this.#epochs.endOf(epoch, this.endOffset) ?? { epoch: this.lastEpoch, endOffset: this.endOffset }
   }

@@ -1,28 +1,28 @@
-// Events and effects: they pass between the quorum's machine and its driver.
+// Defines the events and effects that pass between the quorum's machine and its driver.
 //
-// The driver carries effects out in order, each to its end before the next: so a vote is on disk before it is answered. Only
-// `append` goes on behind: the driver writes what it gets in order, syncs it, and then says `synced`.
+// The driver carries effects out in order, each to its end before the next, so a vote is on disk before its response is
+// sent. Only `append` completes in the background: the driver writes and fsyncs in order, and then sends `synced`.
 
 import type { Uuid } from '../../model/uuid.ts'
 import type { FetchSnapshotRequest, LogBatch, QuorumRequest, QuorumResponse, Standing } from './quorum-messages.ts'
 import type { Endpoint, Peer, ReplicaKey, Voter } from './replicas.ts'
 import type { SnapshotId } from './snapshot-id.ts'
 
-/** It must survive a restart: Kafka's `quorum-state`. */
+/** This state must survive a restart. It is Kafka's `quorum-state`. */
 export interface ElectionState {
   readonly leaderEpoch: number
-  /** -1 while unknown. */
+  /** The id is -1 while the leader is unknown. */
   readonly leaderId: number
-  /** -1 if no vote was given in this epoch. */
+  /** The id is -1 if no vote was granted in this epoch. */
   readonly votedId: number
   readonly votedDirectoryId: Uuid
 }
 
 export type QuorumEvent =
   | { readonly type: 'time' }
-  /** `ticket` comes back with the answer. */
+  /** Another node's request. `ticket` comes back with the response. */
   | { readonly type: 'request'; readonly ticket: number; readonly request: QuorumRequest }
-  /** The answer to a `send`; null if none came. `isDead`: the node's machine says that no process listens there. */
+  /** The response to a `send`; null if none came. `isDead` means that the connection was refused. */
   | {
       readonly type: 'answer'
       readonly from: number
@@ -30,26 +30,26 @@ export type QuorumEvent =
       readonly answer: QuorumResponse | null
       readonly isDead: boolean
     }
-  /** An operator wants the log to name the voters from now on. `isTrial`: only whether it could. The answer is as of a voter's change. */
+  /** An operator upgrades to a dynamic quorum. `isTrial` only validates. The response is that of a voter change. */
   | { readonly type: 'name-voters'; readonly ticket: number; readonly isTrial: boolean }
-  /** This node leads, and has more records: they were given offsets from the log's end on. */
+  /** The leader has new records, which were given offsets from the log's end on. */
   | { readonly type: 'propose'; readonly epoch: number; readonly recordCount: number; readonly content: unknown }
   /** Everything before `endOffset` is on this node's disk. */
   | { readonly type: 'synced'; readonly endOffset: number }
-  /** This node made a snapshot of what is committed. The log begins at `startOffset` now. */
+  /** This node made a snapshot of committed records. The log now begins at `startOffset`. */
   | { readonly type: 'snapshot-made'; readonly id: SnapshotId; readonly startOffset: number }
-  /** The leader's snapshot took the place of the log. `voters`: whom it names. */
+  /** The leader's snapshot has replaced the log. `voters` are those that it names. */
   | { readonly type: 'snapshot-taken'; readonly id: SnapshotId; readonly voters: readonly Voter[] | null }
-  /** The leader's snapshot was not whole: it is asked for again. */
+  /** The leader's snapshot was incomplete, so it is fetched again. */
   | { readonly type: 'snapshot-refused' }
-  /** The node stops: whoever leads hands over first. */
+  /** The node is stopping. A leader resigns first. */
   | { readonly type: 'resign' }
 
 export type QuorumEffect =
   | { readonly type: 'persist'; readonly state: ElectionState }
   | { readonly type: 'send'; readonly to: Peer; readonly ticket: number; readonly request: QuorumRequest }
   | { readonly type: 'answer'; readonly ticket: number; readonly answer: QuorumResponse }
-  /** A piece of a snapshot: the driver has the file, if it is still there. */
+  /** The driver responds with a piece of the snapshot's file, if it still has the file. */
   | {
       readonly type: 'answer-snapshot'
       readonly ticket: number
@@ -57,7 +57,7 @@ export type QuorumEffect =
       readonly standing: Standing
     }
   | { readonly type: 'append'; readonly batch: LogBatch }
-  /** The first batch of the epoch. It also names the voters if no record does, or not as they are: `named`. */
+  /** The first batch of the epoch. It also names the voters, in `named`, if no record does or if they are outdated. */
   | {
       readonly type: 'append-leader-change'
       readonly epoch: number
@@ -73,22 +73,22 @@ export type QuorumEffect =
       readonly baseOffset: number
       readonly endOffset: number
       readonly voters: readonly Voter[]
-      /** Until now the settings have named them. */
+      /** Until now the settings have named the voters. */
       readonly isFirst: boolean
     }
   | { readonly type: 'truncate'; readonly to: number }
   | { readonly type: 'begin-snapshot'; readonly id: SnapshotId }
   | { readonly type: 'write-snapshot'; readonly position: number; readonly bytes: Uint8Array }
-  /** It is whole: `snapshot-taken` follows. */
+  /** The snapshot is complete. `snapshot-taken` follows. */
   | { readonly type: 'take-snapshot'; readonly id: SnapshotId }
   /** Everything before `to` is committed. */
   | { readonly type: 'commit'; readonly to: number }
-  /** This node knows a leader, or none. If it led before, records that it proposed and are not committed may be lost. */
+  /** The leader has changed, or is unknown. If this node led before, its uncommitted records may be lost. */
   | {
       readonly type: 'leader'
       readonly epoch: number
       readonly leaderId: number
       readonly endpoints: readonly Endpoint[]
     }
-  /** The node must stop: going on would lose what was committed. */
+  /** The node must stop, because continuing would lose committed records. */
   | { readonly type: 'fail'; readonly reason: string }

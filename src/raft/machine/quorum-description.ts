@@ -4,22 +4,22 @@ import type { QuorumMachine } from './quorum-machine.ts'
 import { isSameReplica, type ReplicaKey, type Voter } from './replicas.ts'
 import type { ReplicaProgress } from './term.ts'
 
-/** An observer that has asked for nothing for so long is gone. */
+/** An observer that has not fetched for this long is no longer listed. */
 const OBSERVER_MS_MAX = 5 * 60 * 1000
 
 export interface DescribedReplica extends ReplicaKey {
-  /** -1 if it is not known: only the leader knows it. */
+  /** The offset is -1 if it is unknown. Only the leader knows it. */
   readonly endOffset: number
-  /** Time of day of its last fetch, and when it last had everything; -1 if it is not known. */
+  /** The wall-clock times of the last fetch, and of when the replica was last caught up; -1 if unknown. */
   readonly fetchedAtMs: number
   readonly caughtUpAtMs: number
 }
 
 export interface QuorumDescription {
   readonly leaderId: number
-  /** False while `leaderId` is only the last leader that this node knew. */
+  /** This is false while `leaderId` is only the last leader that this node knew. */
   readonly isLeaderHeard: boolean
-  /** This node has a vote. */
+  /** This node is a voter. */
   readonly isVoter: boolean
   readonly epoch: number
   readonly highWatermark: number

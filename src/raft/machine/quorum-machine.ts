@@ -1,16 +1,18 @@
-// The quorum of the metadata log: who leads, in which epoch, and up to where the log is committed. Pure.
+// The Raft machine of the metadata log (KIP-595) decides who leads, in which epoch, and up to where the log is
+// committed. Pure.
 //
 //   unattached ──► prospective ──► candidate ──► leader ──► resigned ──► unattached
 //        └─────────── any of them, told of a leader ──► follower ──► prospective
 //
 //   elections.ts   votes
-//   leading.ts     fetches answered, records committed
+//   leading.ts     fetches served, records committed
 //   following.ts   records fetched
 //
-// Invariants: the epoch never goes back, and at most one candidate gets this node's vote in it, also after a restart.
-//             The high watermark never goes back. A majority moves it that holds a record of the leader's own epoch: an older
-//             record may be replaced though a majority has it (Raft §5.4.2).
-//             A node that led in an epoch and was started anew never leads in that epoch again: it may have lost records.
+// Invariants:
+// - The epoch never goes back, and at most one candidate gets this node's vote in it, also across a restart.
+// - The high watermark never goes back. It moves only when a majority has a record of the leader's own epoch, since an
+// older record may be replaced although a majority has it (Raft §5.4.2).
+// - A node that led in an epoch and was restarted never leads in that epoch again, since it may have lost records.
 import { ErrorCode } from '../../model/error-codes.ts'
 import { NO_BROKER } from '../../model/ids.ts'
 import { Elections } from './elections.ts'
@@ -31,7 +33,10 @@ import { type Endpoint, isSameReplica, type ReplicaKey, type Voter } from './rep
 import type { Role } from './roles.ts'
 import type { ReplicaProgress } from './term.ts'
 
-/** The first voter that stands for a dead leader waits for this part of a turn at most, so that the others have noticed, too. */
+/**
+ * After a leader's death the first candidate waits at most this fraction of its turn, so that the others have noticed
+ * too.
+ */
 const FIRST_TURN = 0.3
 
 export class QuorumMachine {
@@ -61,7 +66,9 @@ export class QuorumMachine {
     return this.#node.leaderId
   }
 
-  /** This node leads, or its leader answers. `leaderId` stays for the whole epoch, also when that node is long dead. */
+  /**
+   * This node leads, or its leader responds. `leaderId` stays for the whole epoch, also when that node is long dead.
+   */
   get isLeaderHeard(): boolean {
     return this.#role.type === 'leader' || (this.#role.type === 'follower' && this.#role.hasFetched)
   }
@@ -70,7 +77,7 @@ export class QuorumMachine {
     return this.#node.committedTo
   }
 
-  /** The high watermark that the leader has told this follower; 0 or less if it has told none. */
+  /** The high watermark that this follower has from the leader; 0 or less if it has none. */
   get leaderHighWatermark(): number {
     return this.#role.type === 'follower' ? this.#role.highWatermark : 0
   }
@@ -79,17 +86,17 @@ export class QuorumMachine {
     return this.#node.log.endOffset
   }
 
-  /** Records name the voters: the feature kraft.version is 1. */
+  /** Records name the voters: kraft.version is 1. */
   get hasDynamicVoters(): boolean {
     return this.#node.log.hasDynamicVoters
   }
 
-  /** By the newest set in the log, be it committed or not. */
+  /** The newest voter set in the log, whether it is committed or not. */
   get voters(): readonly Voter[] {
     return this.#node.log.voters
   }
 
-  /** Once, before the first event. */
+  /** The driver calls this once, before the first event. */
   start(nowMs: number, effects: QuorumEffect[]): void {
     this.#begin(nowMs, effects)
     const { leaderId, self, isOnlyVoter } = this.#node
@@ -107,14 +114,14 @@ export class QuorumMachine {
         this.#onRequest(event.ticket, event.request)
         break
       case 'answer':
-        // A node that refuses will refuse again: it is not asked again at once.
+        // A node that returned an error would return it again, so an error starts a backoff too.
         if (!this.#node.requests.end(event.from, event.ticket, event.answer?.error === ErrorCode.None, nowMs)) break
         if (event.answer !== null) this.#onAnswer(event.from, event.answer)
         else if (event.isDead) this.#onDead(event.from)
         break
       case 'name-voters':
         if (this.#role.type === 'leader') this.#leading.onNameVoters(this.#role, event.ticket, event.isTrial)
-        else this.#refuseVoters(event.ticket, ErrorCode.NotLeaderOrFollower)
+        else this.#rejectVoterChange(event.ticket, ErrorCode.NotLeaderOrFollower)
         break
       case 'propose':
         if (this.#role.type === 'leader' && event.epoch === this.epoch) {
@@ -142,12 +149,12 @@ export class QuorumMachine {
     this.#proceed()
   }
 
-  /** How far the replicas are that have asked this node for records; none if it does not lead. */
+  /** Returns the progress of the replicas that have fetched from this leader. It is empty on any other node. */
   replicas(): readonly ReplicaProgress[] {
     return this.#role.type === 'leader' ? [...this.#role.term.replicas()] : []
   }
 
-  /** When a `time` event is due. It may come to nothing. */
+  /** Returns when the next `time` event is due. That event may find nothing to do. */
   nextDeadlineMs(): number {
     const { isStopping, requests, log, nowMs } = this.#node
     const role = this.#role
@@ -161,7 +168,7 @@ export class QuorumMachine {
     this.#node.requests.expire(nowMs)
   }
 
-  /** Does what is due, in each role that comes of it. */
+  /** Does what is due, in each role that results. */
   #proceed(): void {
     let before: Role
     do {
@@ -198,9 +205,9 @@ export class QuorumMachine {
         if (!this.#leading.run(role)) this.#resign()
         break
       case 'resigned':
-        // In a new epoch nobody is told any more that this node leads.
+        // In a new epoch this node no longer names itself as the leader.
         if (nowMs >= role.deadlineMs) this.#detach(this.epoch + 1)
-        else this.#tellOfResignation(role.preferred, role.told)
+        else this.#sendEndEpoch(role.preferred, role.told)
         break
     }
   }
@@ -229,7 +236,7 @@ export class QuorumMachine {
     this.#node.announce()
   }
 
-  #tellOfResignation(preferred: readonly ReplicaKey[], told: ReadonlySet<number>): void {
+  #sendEndEpoch(preferred: readonly ReplicaKey[], told: ReadonlySet<number>): void {
     const { self, epoch, options, otherVoters } = this.#node
     const { endpoints: leaderEndpoints } = options
     for (const voter of otherVoters) {
@@ -238,7 +245,7 @@ export class QuorumMachine {
     }
   }
 
-  /** Somebody knows a higher epoch, but not who leads in it. */
+  /** Enters a higher epoch whose leader is unknown. */
   #detach(epoch: number): void {
     this.#leave()
     this.#node.enterEpoch(epoch)
@@ -267,7 +274,7 @@ export class QuorumMachine {
     if (role.type === 'leader') this.#leading.advance(role.term)
   }
 
-  // ---- What others ask
+  // ---- Requests of other nodes
 
   #onRequest(ticket: number, request: QuorumRequest): void {
     const role = this.#role
@@ -288,7 +295,7 @@ export class QuorumMachine {
       case 'fetch-snapshot': {
         const error = this.#leaderError(request.epoch)
         if (role.type === 'leader' && error === ErrorCode.None) this.#leading.onFetchSnapshot(role, ticket, request)
-        else this.#refuseSnapshot(ticket, error, request.id)
+        else this.#rejectSnapshotFetch(ticket, error, request.id)
         return
       }
       case 'change-voters':
@@ -303,10 +310,10 @@ export class QuorumMachine {
       this.#leading.onChangeVoters(this.#role, ticket, request)
       return
     }
-    this.#refuseVoters(ticket, error)
+    this.#rejectVoterChange(ticket, error)
   }
 
-  #refuseVoters(ticket: number, error: ErrorCode): void {
+  #rejectVoterChange(ticket: number, error: ErrorCode): void {
     const message = 'This node does not lead the quorum.'
     this.#node.reply(ticket, { type: 'change-voters', ...this.#node.standing(error), message })
   }
@@ -314,85 +321,85 @@ export class QuorumMachine {
   #onVote(ticket: number, request: VoteRequest): void {
     const node = this.#node
     const { epoch, lastEpoch, endOffset, isPreVote, candidate, voter } = request
-    const answer = (error: ErrorCode, isGranted = false) =>
+    const respond = (error: ErrorCode, isGranted = false) =>
       node.reply(ticket, { type: 'vote', ...node.standing(error), isGranted })
     const isPossible = endOffset >= 0 && lastEpoch >= 0 && (isPreVote ? lastEpoch <= epoch : lastEpoch < epoch)
     if (!isPossible || candidate.id < 0) {
-      answer(ErrorCode.InvalidRequest)
+      respond(ErrorCode.InvalidRequest)
       return
     }
     if (epoch < node.epoch) {
-      answer(ErrorCode.FencedLeaderEpoch)
+      respond(ErrorCode.FencedLeaderEpoch)
       return
     }
     if (epoch > node.epoch) this.#detach(epoch)
     if (voter !== null && !isSameReplica(voter, node.self)) {
-      answer(ErrorCode.InvalidVoterKey)
+      respond(ErrorCode.InvalidVoterKey)
       return
     }
     const isGranted = this.#elections.grants(this.#role, request)
     if (isGranted && !isPreVote && node.election.votedId === NO_BROKER) {
       node.persist({ ...node.election, votedId: candidate.id, votedDirectoryId: candidate.directoryId })
-      // The candidate gets the time to win.
+      // The election timeout starts again, so that the candidate has time to win.
       this.#role = this.#unattached()
     }
-    answer(ErrorCode.None, isGranted)
+    respond(ErrorCode.None, isGranted)
   }
 
-  /** Somebody leads, or does not any more. */
+  /** Handles BeginQuorumEpoch and EndQuorumEpoch. */
   #onEpoch(ticket: number, request: BeginEpochRequest | EndEpochRequest): void {
     const node = this.#node
     const { type, epoch, leaderId, leaderEndpoints } = request
-    const answer = (error: ErrorCode) => node.reply(ticket, { type, ...node.standing(error) })
+    const respond = (error: ErrorCode) => node.reply(ticket, { type, ...node.standing(error) })
     if (leaderId < 0) {
-      answer(ErrorCode.InvalidRequest)
+      respond(ErrorCode.InvalidRequest)
       return
     }
     if (epoch < node.epoch) {
-      answer(ErrorCode.FencedLeaderEpoch)
+      respond(ErrorCode.FencedLeaderEpoch)
       return
     }
     this.#learn(epoch, leaderId, leaderEndpoints)
     if (request.type === 'begin-epoch') {
       const isMeant = request.voter === null || isSameReplica(request.voter, node.self)
-      answer(isMeant ? ErrorCode.None : ErrorCode.InvalidVoterKey)
+      respond(isMeant ? ErrorCode.None : ErrorCode.InvalidVoterKey)
       return
     }
     const role = this.#role
     if (role.type === 'follower' && leaderId === this.leaderId) {
       const rank = request.preferred.findIndex((each) => isSameReplica(each, node.self))
       const { electionTimeoutMs } = node.options.times
-      // The one that has most of the log stands at once, the others only if it fails.
+      // The voter with the longest log starts an election at once, and the others only if it fails.
       const ranks = Math.max(1, request.preferred.length)
       role.deadlineMs = node.nowMs + (electionTimeoutMs * (rank < 0 ? ranks : rank)) / ranks
       role.hasFetched = false
     }
-    answer(ErrorCode.None)
+    respond(ErrorCode.None)
   }
 
-  /** Why this node does not answer as the leader of `epoch`. */
+  /** Returns the error if this node is not the leader of `epoch`. */
   #leaderError(epoch: number): ErrorCode {
     if (epoch < this.epoch) return ErrorCode.FencedLeaderEpoch
     if (epoch > this.epoch) return ErrorCode.UnknownLeaderEpoch
     return this.#role.type === 'leader' ? ErrorCode.None : ErrorCode.NotLeaderOrFollower
   }
 
-  #refuseSnapshot(ticket: number, error: ErrorCode, id: FetchSnapshotAnswer['id']): void {
+  #rejectSnapshotFetch(ticket: number, error: ErrorCode, id: FetchSnapshotAnswer['id']): void {
     const nothing = { size: 0, position: 0, bytes: new Uint8Array() }
     this.#node.reply(ticket, { type: 'fetch-snapshot', ...this.#node.standing(error), id, ...nothing })
   }
 
-  // ---- What others answer
+  // ---- Responses of other nodes
 
-  #onAnswer(from: number, answer: QuorumResponse): void {
-    const { error, epoch, leaderId, leaderEndpoints } = answer
-    // The answer to a question of an earlier epoch.
+  #onAnswer(from: number, response: QuorumResponse): void {
+    const { error, epoch, leaderId, leaderEndpoints } = response
+    // The response belongs to a request of an earlier epoch.
     if (epoch < this.epoch || error === ErrorCode.UnknownLeaderEpoch) return
     this.#learn(epoch, leaderId, leaderEndpoints)
     const role = this.#role
-    switch (answer.type) {
+    switch (response.type) {
       case 'vote':
-        this.#elections.onAnswer(role, from, answer)
+        this.#elections.onAnswer(role, from, response)
         return
       case 'begin-epoch':
         return
@@ -404,16 +411,16 @@ export class QuorumMachine {
         return
       case 'fetch':
         if (role.type === 'follower' && from === this.leaderId && error === ErrorCode.None) {
-          this.#following.onFetched(role, answer)
+          this.#following.onFetched(role, response)
         }
         return
       case 'fetch-snapshot':
-        if (role.type === 'follower' && from === this.leaderId) this.#following.onSnapshotFetched(role, answer)
+        if (role.type === 'follower' && from === this.leaderId) this.#following.onSnapshotFetched(role, response)
         return
     }
   }
 
-  /** Takes over what somebody knows of the leader, if it is news. */
+  /** Adopts another node's knowledge of the leader, if it is newer. */
   #learn(epoch: number, leaderId: number, endpoints: readonly Endpoint[]): void {
     const node = this.#node
     if (epoch < this.epoch) return
@@ -431,8 +438,8 @@ export class QuorumMachine {
   }
 
   /**
-   * Old versions do not say where the leader listens. Where the settings name the voters, they are reached there: a node may know itself by a
-   * name that the others do not.
+   * Old versions do not say where the leader listens. Static voters are reached at the address in the settings, since a
+   * node may know itself by a name that the others cannot resolve.
    */
   #endpointsOf(leaderId: number, endpoints: readonly Endpoint[]): readonly Endpoint[] {
     const { log } = this.#node
@@ -440,13 +447,13 @@ export class QuorumMachine {
     return endpoints.length === 0 || (!log.hasDynamicVoters && known.length > 0) ? known : endpoints
   }
 
-  /** No process listens where the node was: it will not lead again in this epoch, so nobody needs to wait for it. */
+  /** No process listens at the node's address. It will not lead again in this epoch, so nobody needs to wait for it. */
   #onDead(id: number): void {
     const role = this.#role
     if (role.type !== 'follower' || id !== this.leaderId) return
     const { nowMs, options, self, otherVoters } = this.#node
     role.hasFetched = false
-    // Two that stand at once would refuse each other, and wait for a second or two.
+    // Two simultaneous candidates would reject each other, and then wait for a second or two.
     const before = otherVoters.filter((voter) => voter.id !== id && voter.id < self.id).length
     role.deadlineMs = Math.min(
       role.deadlineMs,

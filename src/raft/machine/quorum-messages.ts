@@ -1,12 +1,12 @@
-// The nodes of the quorum ask each other these questions, whatever version of the protocol carries them. Plain data; the driver has
-// the bytes.
+// Defines the quorum's requests and responses, apart from the protocol version that carries them. Plain data; the
+// driver has the bytes.
 //
-//   vote            A voter that hears no leader asks for votes; first for promises, which bind nobody (pre-vote).
+//   vote            A voter that hears no leader asks for votes; first in a pre-vote, which binds nobody.
 //   begin-epoch     A new leader says that it leads.
 //   end-epoch       A leader says that it leads no more, and who should follow it.
-//   fetch           Followers ask the leader for records. The offset says what they have on disk.
+//   fetch           Followers fetch records from the leader. The offset says what they have on disk.
 //   fetch-snapshot  The same for a snapshot, by its position in the file.
-//   change-voters   A voter shall come or go, or listens elsewhere.
+//   change-voters   A voter is added or removed, or has a new address.
 
 import type { ErrorCode } from '../../model/error-codes.ts'
 import type { EpochEnd } from '../../replication/leader-epochs.ts'
@@ -15,10 +15,10 @@ import type { SnapshotId } from './snapshot-id.ts'
 
 export interface VoteRequest {
   readonly type: 'vote'
-  /** The one to be elected in; of a pre-vote the epoch of now. */
+  /** The epoch to be elected in. For a pre-vote it is the current epoch. */
   readonly epoch: number
   readonly candidate: ReplicaKey
-  /** Whom it asks; null if an old version does not say. */
+  /** The voter that the request is meant for; null in old versions. */
   readonly voter: ReplicaKey | null
   /** The epoch of the candidate's last record, and where its log ends. */
   readonly lastEpoch: number
@@ -39,7 +39,7 @@ export interface EndEpochRequest {
   readonly epoch: number
   readonly leaderId: number
   readonly leaderEndpoints: readonly Endpoint[]
-  /** The voters that have most of the log first. */
+  /** The preferred successors, the longest log first. */
   readonly preferred: readonly ReplicaKey[]
 }
 
@@ -47,10 +47,10 @@ export interface FetchRequest {
   readonly type: 'fetch'
   readonly epoch: number
   readonly replica: ReplicaKey
-  /** The replica has everything before this on disk. */
+  /** The replica has everything before this offset on disk. */
   readonly offset: number
   readonly lastEpoch: number
-  /** The replica knows that everything before this is committed; Infinity if it does not say. */
+  /** The high watermark that the replica knows; Infinity if it does not say. */
   readonly highWatermark: number
   readonly waitMs: number
 }
@@ -61,17 +61,17 @@ export interface FetchSnapshotRequest {
   readonly replica: ReplicaKey
   readonly id: SnapshotId
   readonly position: number
-  /** The piece may not be longer. */
+  /** The maximum size of the piece. */
   readonly bytesMax: number
 }
 
 export interface ChangeVotersRequest {
   readonly type: 'change-voters'
   readonly change: 'add' | 'remove' | 'update'
-  /** The leader's, as far as the voter knows that moved. Tools do not say it. */
+  /** The leader's epoch, as the voter that updates itself knows it. Tools do not send it. */
   readonly epoch?: number
   readonly voter: Voter
-  /** Else it is answered when the change is committed. */
+  /** If this is false, the response waits until the change is committed. */
   readonly isAnsweredAtOnce: boolean
 }
 
@@ -83,23 +83,23 @@ export type QuorumRequest =
   | FetchSnapshotRequest
   | ChangeVotersRequest
 
-/** Every answer says what its sender knows of the leader. */
+/** Every response carries an error code, and what its sender knows of the leader. */
 export interface Standing {
   readonly error: ErrorCode
   readonly epoch: number
-  /** NO_BROKER while it is not known. */
+  /** The id is NO_BROKER while the leader is unknown. */
   readonly leaderId: number
   readonly leaderEndpoints: readonly Endpoint[]
 }
 
-/** Records of the log that were written, or fetched, at once. */
+/** One batch of the metadata log. */
 export interface LogBatch {
   readonly epoch: number
   readonly baseOffset: number
   readonly endOffset: number
-  /** If one of its records says who votes from now on. */
+  /** The new voter set, if the batch has a voters record. */
   readonly voters: readonly Voter[] | null
-  /** The driver's. */
+  /** Only the driver reads this. */
   readonly content: unknown
 }
 
@@ -114,13 +114,13 @@ export interface EpochAnswer extends Standing {
 
 export interface FetchAnswer extends Standing {
   readonly type: 'fetch'
-  /** -1 while the leader does not know it. */
+  /** The offset is -1 while the leader does not know it. */
   readonly highWatermark: number
-  /** Where the follower's log and the leader's begin to differ. */
+  /** The point at which the follower's log and the leader's diverge. */
   readonly diverging: EpochEnd | null
-  /** The log does not begin as early as the follower's ends: it must take this snapshot first. */
+  /** The leader's log begins after the follower's ends, so the follower must fetch this snapshot first. */
   readonly snapshot: SnapshotId | null
-  /** A leader's answer has none: `recordsFrom` says which its driver adds. */
+  /** The leader's machine leaves this empty. Its driver adds the batches from `recordsFrom` on. */
   readonly batches: readonly LogBatch[]
   readonly recordsFrom: number
 }
@@ -135,7 +135,7 @@ export interface FetchSnapshotAnswer extends Standing {
 
 export interface ChangeVotersAnswer extends Standing {
   readonly type: 'change-voters'
-  /** Why it was refused. */
+  /** The error message. */
   readonly message: string | null
 }
 

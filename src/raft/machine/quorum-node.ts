@@ -1,7 +1,8 @@
-// Every part of the quorum's machine works with this: the node's place in the quorum, its log, and the turn's effects. Pure.
+// Holds the state that all parts of the quorum's machine share: the election state, the log, and the current step's
+// effects. Pure.
 //
-// Invariant: an effect is never taken back. What is persisted counts from the moment when its effect is there, since the driver
-//            has it on disk before it carries out the next.
+// Invariant: an effect is never taken back. Persisted state counts from the moment its effect is queued, since the
+// driver has it on disk before it carries out the next effect.
 import { ErrorCode } from '../../model/error-codes.ts'
 import { NO_BROKER } from '../../model/ids.ts'
 import { ZERO_UUID } from '../../model/uuid.ts'
@@ -11,33 +12,35 @@ import type { ElectionState, QuorumEffect } from './quorum-border.ts'
 import type { QuorumRequest, QuorumResponse, Standing } from './quorum-messages.ts'
 import { type Endpoint, isSameReplica, type Peer, type ReplicaKey, type Voter } from './replicas.ts'
 
-/** The part of the fetch timeout by which followers differ. */
+/** The followers' fetch timeouts have a jitter of this fraction. */
 const SILENCE_SPREAD = 0.1
 
 export interface QuorumTimes extends RequestTimes {
-  /** A voter waits for a leader at least so long, and at most twice as long. */
+  /** A voter waits for a leader at least this long, and at most twice as long. */
   readonly electionTimeoutMs: number
-  /** A follower that has heard nothing of its leader for so long looks for another. */
+  /** A follower that has not heard from its leader for this long looks for another. */
   readonly fetchTimeoutMs: number
-  /** A leader lets a fetch wait for so long at most. */
+  /** A leader holds a fetch for at most this long. */
   readonly fetchWaitMsMax: number
-  /** When a leader's process is gone, its followers stand one after the other, by rising id, with so long between them. */
+  /**
+   * When a leader's process is gone, its followers start elections one after the other, by rising id, this far apart.
+   */
   readonly deadLeaderMs: number
 }
 
 export interface QuorumOptions {
   readonly self: ReplicaKey
-  /** Where this node listens. */
+  /** The addresses at which this node listens. */
   readonly endpoints: readonly Endpoint[]
   readonly log: LogOutline
-  /** Null on a new node. */
+  /** The stored election state; null on a new node. */
   readonly persisted: ElectionState | null
-  /** Whom to ask for the leader, beside the voters. */
+  /** The servers that are asked for the leader, besides the voters. */
   readonly bootstrap: readonly Peer[]
   readonly times: QuorumTimes
-  /** It asks the leader for a vote when it has none. */
+  /** A node that is no voter asks the leader to add it (`controller.quorum.auto.join.enable`). */
   readonly joinsByItself?: boolean
-  /** From 0 to 1, each time anew. */
+  /** Returns a new random number from 0 to 1. */
   readonly chance: () => number
 }
 
@@ -48,11 +51,11 @@ export class QuorumNode {
   readonly requests: InFlightRequests
   election: ElectionState
   leaderEndpoints: readonly Endpoint[] = []
-  /** Everything before this is on this node's disk. */
+  /** Everything before this offset is on this node's disk. */
   syncedEnd: number
-  /** Everything before this is committed. */
+  /** Everything before this offset is committed. */
   committedTo: number
-  /** It stands for no office any more. */
+  /** A stopping node starts no election. */
   isStopping = false
   nowMs = 0
   effects: QuorumEffect[] = []
@@ -65,7 +68,7 @@ export class QuorumNode {
     this.requests = new InFlightRequests(options.times)
     this.syncedEnd = log.endOffset
     this.committedTo = log.snapshot?.endOffset ?? 0
-    // A lost quorum-state must not let an epoch come twice: the log knows it too.
+    // A lost quorum-state must not let an epoch repeat, so the log's last epoch counts too.
     this.election = persisted !== null && persisted.leaderEpoch >= log.lastEpoch ? persisted : inEpoch(log.lastEpoch)
   }
 
@@ -89,18 +92,18 @@ export class QuorumNode {
     return this.log.voters.filter((voter) => !isSameReplica(voter, this.self))
   }
 
-  /** The log has what no disk has yet. */
+  /** The log has records that are not fsynced yet. */
   get isWriting(): boolean {
     return this.syncedEnd < this.log.endOffset
   }
 
-  /** A random time from now, so that voters do not stand against each other again and again. */
+  /** The deadline is random, so that voters do not split the vote again and again. */
   electionDeadlineMs(): number {
     const { times, chance } = this.options
     return this.nowMs + times.electionTimeoutMs * (1 + chance())
   }
 
-  /** A leader is given up then, unless it is heard before. Followers that were answered together do not all stand at once. */
+  /** A follower gives its leader up at this time. The jitter keeps followers from all starting an election at once. */
   silenceDeadlineMs(): number {
     const { times, chance } = this.options
     return this.nowMs + times.fetchTimeoutMs * (1 + SILENCE_SPREAD * chance())
@@ -111,7 +114,7 @@ export class QuorumNode {
     this.effects.push({ type: 'persist', state })
   }
 
-  /** A higher epoch, of which nothing is known. */
+  /** Enters a higher epoch, without a leader or a vote. */
   enterEpoch(epoch: number): void {
     this.leaderEndpoints = []
     this.persist(inEpoch(epoch))
@@ -123,7 +126,7 @@ export class QuorumNode {
     this.effects.push({ type: 'commit', to })
   }
 
-  /** Unless the node has not answered the last request yet. */
+  /** Does nothing while a request to that node is in flight or backing off. */
   send(to: Peer, request: QuorumRequest): void {
     if (!this.requests.isFree(to.id, this.nowMs)) return
     this.effects.push({ type: 'send', to, ticket: this.requests.begin(to.id, this.nowMs), request })
@@ -137,7 +140,7 @@ export class QuorumNode {
     return { error, epoch: this.epoch, leaderId: this.leaderId, leaderEndpoints: this.leaderEndpoints }
   }
 
-  /** Says who leads, or that nobody is known to. */
+  /** Tells the driver who leads, or that the leader is unknown. */
   announce(): void {
     const { epoch, leaderId, leaderEndpoints: endpoints } = this
     this.effects.push({ type: 'leader', epoch, leaderId, endpoints })

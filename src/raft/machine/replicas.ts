@@ -1,10 +1,10 @@
 // The replicas of the metadata log, which of them vote, and where they listen. Plain data.
 import { type Uuid, ZERO_UUID } from '../../model/uuid.ts'
 
-/** A node, and its metadata log: after its disk was replaced it is another replica. */
+/** Identifies a node's copy of the metadata log. After its disk is replaced, the node is another replica (KIP-853). */
 export interface ReplicaKey {
   readonly id: number
-  /** ZERO_UUID if it is not known: quorums with static voters have none. */
+  /** The id is ZERO_UUID if it is unknown, as in a static quorum. */
   readonly directoryId: Uuid
 }
 
@@ -14,7 +14,10 @@ export interface Endpoint {
   readonly port: number
 }
 
-/** Levels of the feature kraft.version: 0 if the settings name the voters, 1 if records do, so that voters can come and go. */
+/**
+ * A range of levels of kraft.version. At 0 the settings name the voters. At 1 records do, so that voters can be added
+ * and removed.
+ */
 export interface KraftVersions {
   readonly min: number
   readonly max: number
@@ -26,7 +29,7 @@ export const OWN_KRAFT_VERSIONS: KraftVersions = { min: STATIC_VOTERS, max: DYNA
 
 export interface Voter extends ReplicaKey {
   readonly endpoints: readonly Endpoint[]
-  /** Those that it supports, if they are not this node's. */
+  /** The levels that the voter supports, if they differ from this node's. */
   readonly kraftVersions?: KraftVersions
 }
 
@@ -34,19 +37,21 @@ export function supportsKraftVersion({ kraftVersions = OWN_KRAFT_VERSIONS }: Vot
   return level >= kraftVersions.min && level <= kraftVersions.max
 }
 
-/** The voter with these versions, which are left out if they are this node's. */
+/** Returns the voter with these versions, which are left out if they equal this node's. */
 export function withKraftVersions({ id, directoryId, endpoints }: Voter, { min, max }: KraftVersions): Voter {
-  const isOwn = min === OWN_KRAFT_VERSIONS.min && max === OWN_KRAFT_VERSIONS.max
-  return { id, directoryId, endpoints, ...(isOwn ? {} : { kraftVersions: { min, max } }) }
+  const isSameAsLocal = min === OWN_KRAFT_VERSIONS.min && max === OWN_KRAFT_VERSIONS.max
+  return { id, directoryId, endpoints, ...(isSameAsLocal ? {} : { kraftVersions: { min, max } }) }
 }
 
-/** Somebody to ask: a voter, or an address from the settings whose node is not known yet. That one has an id below -1. */
+/**
+ * The target of a request: a voter, or a bootstrap server whose node is not known yet. The latter has an id below -1.
+ */
 export interface Peer {
   readonly id: number
   readonly endpoints: readonly Endpoint[]
 }
 
-/** A missing directory id is that of any directory. */
+/** A missing directory id matches any directory. */
 export function isSameReplica(a: ReplicaKey, b: ReplicaKey): boolean {
   return (
     a.id === b.id && (a.directoryId === b.directoryId || a.directoryId === ZERO_UUID || b.directoryId === ZERO_UUID)
@@ -65,7 +70,7 @@ export function majorityOf(voterCount: number): number {
   return Math.floor(voterCount / 2) + 1
 }
 
-/** The highest offset that a majority's logs reach. */
+/** Returns the highest offset that the logs of a majority reach. */
 export function majorityEnd(ends: readonly number[]): number {
   return ends.toSorted((a, b) => b - a)[majorityOf(ends.length) - 1]!
 }

@@ -1,15 +1,16 @@
-// The roles that a node can have in the quorum, and what it knows in each. Plain data; quorum-machine.ts says who becomes what.
+// Defines the roles that a node can have in the quorum, and its state in each. Plain data; quorum-machine.ts has the
+// transitions.
 import type { ReplicaKey } from './replicas.ts'
 import type { SnapshotId } from './snapshot-id.ts'
 import type { Term } from './term.ts'
 
-/** Knows no leader, or none that answers. */
+/** The node knows no leader, or none that responds. */
 export interface Unattached {
   readonly type: 'unattached'
   readonly deadlineMs: number
 }
 
-/** `prospective`: asks whether it would be elected, which binds nobody. `candidate`: asks for votes. */
+/** A `prospective` holds a pre-vote, which binds nobody. A `candidate` requests real votes. */
 export interface Standing {
   readonly type: 'prospective' | 'candidate'
   readonly deadlineMs: number
@@ -20,17 +21,20 @@ export interface Standing {
 export interface Follower {
   readonly type: 'follower'
   deadlineMs: number
-  /** The leader has answered a fetch. So it is alive, and who stands against it gets no promise. */
+  /** The leader has responded to a fetch. So it is alive, and this follower rejects pre-votes. */
   hasFetched: boolean
   /** At its last fetch this node had everything that it knew to be committed. */
   hasAll: boolean
-  /** The leader's snapshot that is on its way here. */
+  /** The leader's snapshot that is being fetched. */
   snapshot: { readonly id: SnapshotId; position: number } | null
-  /** The leader says that everything before this is committed. */
+  /** The leader's high watermark. */
   highWatermark: number
-  /** Not before this it is told again where this node listens. */
+  /** The earliest time for the next request to add or update this voter. */
   updateAtMs: number
-  /** It knows this node's directory and versions, which the settings do not have. It needs them to name the voters in the log. */
+  /**
+   * The leader knows this node's directory id and versions, which the settings lack. It needs them to upgrade to a
+   * dynamic quorum.
+   */
   isIntroduced: boolean
 }
 
@@ -39,7 +43,7 @@ export interface Leader {
   readonly term: Term
 }
 
-/** Led, and tells the voters that it does not any more. */
+/** The node has led, and sends EndQuorumEpoch to the voters. */
 export interface Resigned {
   readonly type: 'resigned'
   readonly deadlineMs: number

@@ -1,8 +1,8 @@
 // Names a snapshot of the metadata log (KIP-630). Plain data.
 
 export interface SnapshotId {
-  /** All records below this are in it. */
+  /** The snapshot covers all records below this offset. */
   readonly endOffset: number
-  /** The last record in it bears it. */
+  /** The epoch of the last record that it covers. */
   readonly epoch: number
 }

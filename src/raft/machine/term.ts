@@ -1,30 +1,30 @@
-// A leader's term: how far each replica is, which voters are heard, and the fetches that wait for news. Pure.
+// Holds a leader's state for one term: the progress of each replica, and the fetches that wait for records. Pure.
 import type { FetchRequest } from './quorum-messages.ts'
 import { isSameReplica, majorityEnd, majorityOf, type ReplicaKey, type Voter } from './replicas.ts'
 
-/** A leader that a majority has not asked for records for 1.5 fetch timeouts resigns: another may lead already. */
+/** A leader resigns when a majority has not fetched for 1.5 fetch timeouts, since another node may lead already. */
 const QUORUM_FETCH_TIMEOUTS = 1.5
-/** A follower that has asked for nothing for so long a part of its fetch timeout is told that there is a leader. */
-const VOICELESS_FETCH_TIMEOUTS = 0.5
+/** A voter that has not fetched for this fraction of its fetch timeout is sent BeginQuorumEpoch. */
+const BEGIN_EPOCH_FETCH_TIMEOUTS = 0.5
 
 export interface ReplicaProgress extends ReplicaKey {
-  /** Everything before this is on its disk. */
+  /** Everything before this offset is on the replica's disk. */
   endOffset: number
   fetchedAtMs: number
-  /** When it last had all that there was. */
+  /** The last time at which the replica had the whole log. */
   caughtUpAtMs: number
-  /** Where the log ended at its last fetch. */
+  /** The leader's log end offset at the replica's last fetch. */
   endBefore: number
 }
 
-/** Whoever speaks the protocol can name itself: only so many are remembered. */
+/** Any client can claim to be a replica, so only this many are remembered. */
 const REPLICAS_MAX = 10_000
 
 interface WaitingFetch {
   readonly ticket: number
   readonly request: FetchRequest
   readonly deadlineMs: number
-  /** The high watermark when it began to wait. */
+  /** The high watermark when the fetch began to wait. */
   readonly seen: number
 }
 
@@ -39,10 +39,10 @@ export class Term {
   readonly epochStart: number
   readonly #self: ReplicaKey
   readonly #fetchTimeoutMs: number
-  /** By node: it has one replica of the log. */
+  /** The progress by node id, since a node has one replica of the log. */
   readonly #replicas = new Map<number, ReplicaProgress>()
   readonly #startedAtMs: number
-  /** When each voter was told of the leader. */
+  /** The time of the last BeginQuorumEpoch to each voter. */
   readonly #toldAtMs = new Map<number, number>()
   #waiting: WaitingFetch[] = []
 
@@ -53,10 +53,10 @@ export class Term {
     this.#startedAtMs = nowMs
   }
 
-  /** The replica asks for what begins at `offset`, in a log that ends at `logEnd`. */
+  /** Notes a fetch from `offset`, while the leader's log ends at `logEnd`. */
   fetched(replica: ReplicaKey, offset: number, logEnd: number, nowMs: number): void {
     const progress = this.#progressOf(replica)
-    // It had everything that there was at its last fetch.
+    // The replica is caught up now, or has everything that the log had at its last fetch.
     if (offset >= logEnd) progress.caughtUpAtMs = nowMs
     else if (offset >= progress.endBefore && progress.fetchedAtMs > 0) progress.caughtUpAtMs = progress.fetchedAtMs
     progress.endOffset = offset
@@ -64,12 +64,12 @@ export class Term {
     progress.fetchedAtMs = nowMs
   }
 
-  /** The replica lives, and its log says nothing: it takes a snapshot, or must cut. */
+  /** Notes that the replica is alive, without its offset: it fetches a snapshot, or must truncate. */
   heard(replica: ReplicaKey, nowMs: number): void {
     this.#progressOf(replica).fetchedAtMs = nowMs
   }
 
-  /** Before this, a majority has everything. The leader's own disk counts like any other. */
+  /** Returns the offset up to which a majority has the log. The leader's own disk counts like any other. */
   committedEnd(voters: readonly Voter[], syncedEnd: number): number {
     return majorityEnd(
       voters.map((voter) => {
@@ -80,13 +80,15 @@ export class Term {
     )
   }
 
-  /** Whether the replica has had all of the log since `sinceMs`. */
+  /** Says whether the replica was caught up at some time after `sinceMs`. */
   wasCaughtUp(replica: ReplicaKey, sinceMs: number): boolean {
     const progress = this.#replicas.get(replica.id)
     return progress !== undefined && isSameReplica(progress, replica) && progress.caughtUpAtMs > Math.max(0, sinceMs)
   }
 
-  /** Only a record of this term makes those before it safe: they might still be replaced though a majority has them. */
+  /**
+   * Only a record of this term makes the earlier ones safe, which might still be replaced although a majority has them.
+   */
   proves(end: number): boolean {
     return end > this.epochStart
   }
@@ -95,28 +97,28 @@ export class Term {
     return nowMs >= this.#quorumDeadlineMs(voters)
   }
 
-  /** Voters that may not know that there is a leader. They are told once in a while. */
+  /** Returns the voters that may not know the leader, and notes that they are told now. */
   takeVoiceless(voters: readonly Voter[], nowMs: number): Voter[] {
-    const pauseMs = this.#fetchTimeoutMs * VOICELESS_FETCH_TIMEOUTS
-    const isDue = (atMs: number | undefined) => atMs === undefined || atMs + pauseMs <= nowMs
-    const voiceless = voters.filter(
+    const intervalMs = this.#fetchTimeoutMs * BEGIN_EPOCH_FETCH_TIMEOUTS
+    const isDue = (atMs: number | undefined) => atMs === undefined || atMs + intervalMs <= nowMs
+    const silent = voters.filter(
       ({ id }) => isDue(this.#replicas.get(id)?.fetchedAtMs) && isDue(this.#toldAtMs.get(id)),
     )
-    for (const { id } of voiceless) this.#toldAtMs.set(id, nowMs)
-    return voiceless
+    for (const { id } of silent) this.#toldAtMs.set(id, nowMs)
+    return silent
   }
 
   wait(ticket: number, request: FetchRequest, seen: number, waitMsMax: number, nowMs: number): void {
     this.#waiting.push({ ticket, request, deadlineMs: nowMs + Math.min(request.waitMs, waitMsMax), seen })
   }
 
-  /** The fetches that there is news for, or whose time is up. */
+  /** Removes and returns the fetches that have new records or a new high watermark, or whose wait is over. */
   takeAnswerable(logEnd: number, highWatermark: number, nowMs: number): WaitingFetch[] {
-    const isAnswerable = ({ request, deadlineMs, seen }: WaitingFetch) =>
+    const isReady = ({ request, deadlineMs, seen }: WaitingFetch) =>
       request.offset < logEnd || seen < highWatermark || deadlineMs <= nowMs
-    const answerable = this.#waiting.filter(isAnswerable)
-    if (answerable.length > 0) this.#waiting = this.#waiting.filter((each) => !isAnswerable(each))
-    return answerable
+    const ready = this.#waiting.filter(isReady)
+    if (ready.length > 0) this.#waiting = this.#waiting.filter((each) => !isReady(each))
+    return ready
   }
 
   takeAll(): WaitingFetch[] {
@@ -125,7 +127,7 @@ export class Term {
     return all
   }
 
-  /** The replica that has most of the log first. */
+  /** Sorts the voters, the longest log first. */
   byProgress(voters: readonly Voter[]): readonly ReplicaKey[] {
     const endOf = ({ id }: ReplicaKey) => this.#replicas.get(id)?.endOffset ?? 0
     return voters.toSorted((a, b) => endOf(b) - endOf(a))
@@ -136,18 +138,18 @@ export class Term {
   }
 
   nextDeadlineMs(voters: readonly Voter[]): number {
-    const pauseMs = this.#fetchTimeoutMs * VOICELESS_FETCH_TIMEOUTS
+    const intervalMs = this.#fetchTimeoutMs * BEGIN_EPOCH_FETCH_TIMEOUTS
     let next = this.#quorumDeadlineMs(voters)
     for (const { deadlineMs } of this.#waiting) next = Math.min(next, deadlineMs)
     for (const { id } of voters) {
       if (id === this.#self.id) continue
       const heardAtMs = Math.max(this.#replicas.get(id)?.fetchedAtMs ?? 0, this.#toldAtMs.get(id) ?? 0)
-      next = Math.min(next, heardAtMs + pauseMs)
+      next = Math.min(next, heardAtMs + intervalMs)
     }
     return next
   }
 
-  /** Till when a majority must have been heard again. */
+  /** Returns the time by which a majority must have fetched again. */
   #quorumDeadlineMs(voters: readonly Voter[]): number {
     const needed = majorityOf(voters.length) - (voters.some((voter) => isSameReplica(voter, this.#self)) ? 1 : 0)
     if (needed === 0) return Number.POSITIVE_INFINITY
@@ -158,7 +160,7 @@ export class Term {
     return heard[needed - 1]! + this.#fetchTimeoutMs * QUORUM_FETCH_TIMEOUTS
   }
 
-  /** A replica with another directory is another log: what the one before had does not count for it. */
+  /** A replica with another directory id is another log, so the progress of its predecessor does not count. */
   #progressOf(replica: ReplicaKey): ReplicaProgress {
     const known = this.#replicas.get(replica.id)
     if (known !== undefined && isSameReplica(known, replica)) return known

@@ -1,7 +1,8 @@
-// Looks for a voter among the bootstrap servers when it does not respond at the address that the log has of it. Pure.
+// Searches the bootstrap servers for a voter that does not respond at its address in the log. Pure.
 //
-// Only a leader can write a voter's new address into the log, so without this nobody would be elected after a majority has moved.
-// Invariant: only Vote and BeginQuorumEpoch go elsewhere. They name the voter by id and directory, and any other node refuses them.
+// Only a leader can write a voter's new address into the log, so without this no leader would be elected after a
+// majority has moved. Invariant: only Vote and BeginQuorumEpoch are redirected. They name the voter by id and
+// directory, and any other node rejects them.
 import { ErrorCode } from '../../model/error-codes.ts'
 import { ZERO_UUID } from '../../model/uuid.ts'
 import type { QuorumRequest, QuorumResponse } from './quorum-messages.ts'
@@ -11,10 +12,10 @@ export class VoterSearch {
   readonly #self: ReplicaKey
   readonly #endpoints: readonly Endpoint[]
   readonly #bootstrap: readonly Peer[]
-  /** A voter that is being looked for has the bootstrap server that is tried now. */
+  /** For each voter that is being searched for, the bootstrap server that is tried now. */
   readonly #tried = new Map<number, Peer>()
 
-  /** `endpoints`: where this node listens now. */
+  /** `endpoints` are where this node listens now. */
   constructor(self: ReplicaKey, endpoints: readonly Endpoint[], bootstrap: readonly Peer[]) {
     this.#self = self
     this.#endpoints = endpoints
@@ -26,7 +27,7 @@ export class VoterSearch {
     return namesItsVoter(request) ? (this.#tried.get(peer.id) ?? peer) : peer
   }
 
-  /** `answer` is null if none came. After the last bootstrap server the address in the log is tried again. */
+  /** The response is null if none came. After the last bootstrap server, the address in the log is tried again. */
   onAnswer(
     peer: Peer,
     target: Peer,

@@ -1,9 +1,9 @@
-// Where each batch of a segment of the metadata log lies in its file. Control thread.
+// Indexes the file position of each batch in a segment of the metadata log. Control thread.
 import { assert } from '../../lib/assert.ts'
 
 export class BatchPositions {
   readonly baseOffset: number
-  /** Where the last batch ends in the file. */
+  /** The position at which the last batch ends. */
   byteLength = 0
   readonly #offsets: number[] = []
   readonly #positions: number[] = []
@@ -12,20 +12,22 @@ export class BatchPositions {
     this.baseOffset = baseOffset
   }
 
-  /** A batch that begins with `offset` stands behind those before it. */
+  /** Adds the next batch, which begins with `offset`. */
   add(offset: number, byteLength: number): void {
     this.#offsets.push(offset)
     this.#positions.push(this.byteLength)
     this.byteLength += byteLength
   }
 
-  /** How much of the file is behind the batches before `offset`. */
+  /** Returns the bytes from the batch that holds `offset` to the end of the file. */
   bytesFrom(offset: number): number {
     const first = lastUpTo(this.#offsets, offset)
     return this.byteLength - (this.#positions[first] ?? 0)
   }
 
-  /** The stretch from the batch that holds `offset` on: whole batches of `bytesMax` together, but one at least. */
+  /**
+   * Returns the range of whole batches from the one that holds `offset` on: at most `bytesMax`, but at least one batch.
+   */
   stretchFrom(offset: number, bytesMax: number): { from: number; to: number } {
     const first = lastUpTo(this.#offsets, offset)
     const from = this.#positions[first]!
@@ -38,7 +40,7 @@ export class BatchPositions {
   truncateTo(offset: number): boolean {
     const count = this.#offsets.findIndex((each) => each >= offset)
     if (count < 0) return false
-    assert(this.#offsets[count] === offset, 'a log is cut where a batch begins')
+    assert(this.#offsets[count] === offset, 'a log is truncated where a batch begins')
     this.byteLength = this.#positions[count]!
     this.#offsets.length = count
     this.#positions.length = count
@@ -46,7 +48,7 @@ export class BatchPositions {
   }
 }
 
-/** The index of the last of the rising numbers that is not above `limit`, or 0. */
+/** Returns the index of the last of the rising numbers that is not above `limit`, or 0. */
 function lastUpTo(numbers: readonly number[], limit: number): number {
   let low = 0
   let high = numbers.length - 1

@@ -1,5 +1,5 @@
-// Kafka's `bootstrap.checkpoint`: the first records of a new cluster, as its directories were formatted. The first controller that leads
-// puts them into the log; later ones find them there.
+// Reads and writes Kafka's `bootstrap.checkpoint`, which has the first records of a newly formatted cluster. The first
+// active controller appends them to the log.
 import type { Crc32c } from '../../lib/crc32c.ts'
 import type { Disk } from '../../lib/env.ts'
 import { join } from '../../lib/paths.ts'
@@ -9,7 +9,7 @@ import { readSnapshot, writeSnapshotFile } from './snapshot.ts'
 
 export const BOOTSTRAP_CHECKPOINT = 'bootstrap.checkpoint'
 
-/** None if the directory was not formatted, but made by a start. */
+/** Returns no records if the directory was created by a start, not formatted. */
 export async function readBootstrapCheckpoint(
   disk: Disk,
   logDirectory: string,
@@ -22,7 +22,7 @@ export async function readBootstrapCheckpoint(
   return records
 }
 
-/** Durable when it resolves. */
+/** The file is durable when the promise resolves. */
 export async function writeBootstrapCheckpoint(
   disk: Disk,
   logDirectory: string,

@@ -1,4 +1,4 @@
-// Control batches: what the quorum says of itself, in its log and in its snapshots. Control thread; the encoder's memory is used again.
+// Encodes the quorum's control batches, for its log and its snapshots. Control thread; the encoder's buffer is reused.
 import type { Crc32c } from '../../lib/crc32c.ts'
 import {
   readVotersRecord,
@@ -20,7 +20,7 @@ import {
   withKraftVersions,
 } from '../machine/replicas.ts'
 
-/** Where a control batch stands, and when it was written. */
+/** The offset, epoch and timestamp of a control batch. */
 export interface BatchStart {
   readonly baseOffset: number
   readonly epoch: number
@@ -41,7 +41,7 @@ export class ControlEncoder {
     this.#builder = new RecordBatchBuilder(crc32c)
   }
 
-  /** `named`: the voters, if the log does not name them yet, or not as they are. */
+  /** `named` has the voters if the log does not name them yet, or names outdated ones. */
   leaderChange(start: BatchStart, change: LeaderChange, named: readonly Voter[] | null): Uint8Array {
     const keyOf = ({ id: voterId, directoryId: voterDirectoryId }: ReplicaKey) => ({ voterId, voterDirectoryId })
     const { leaderId, voters, granting } = change
@@ -52,7 +52,7 @@ export class ControlEncoder {
     return this.#finish()
   }
 
-  /** `isFirst`: the settings have named them before. */
+  /** `isFirst` means that the quorum was static until now. */
   voters(start: BatchStart, voters: readonly Voter[], isFirst: boolean): Uint8Array {
     this.#begin(start)
     if (isFirst) this.#addVoters(start, voters)
@@ -60,7 +60,7 @@ export class ControlEncoder {
     return this.#finish()
   }
 
-  /** `voters`: null if they are those of the settings. */
+  /** `voters` is null in a static quorum. */
   snapshotHeader(start: BatchStart, voters: readonly Voter[] | null): Uint8Array {
     const header = { version: 0, lastContainedLogTimestamp: start.wallMs }
     this.#begin(start)
@@ -104,13 +104,13 @@ export class ControlEncoder {
     this.#add(ControlType.KRaftVoters, start, (writer) => writeVotersRecord(writer, 0, record))
   }
 
-  /** A copy: what is written behind the encoder's back must not change. */
+  /** Returns a copy, because the batch is written in the background while the buffer is reused. */
   #finish(): Uint8Array {
     return this.#builder.finish().slice()
   }
 }
 
-/** The voters that a record of type KRaftVoters names. */
+/** Reads the voters of a KRaftVoters record. */
 export function readVoters(reader: Reader): readonly Voter[] {
   const version = reader.view.getInt16(reader.position)
   return readVotersRecord(reader, version).voters.map((voter) => {

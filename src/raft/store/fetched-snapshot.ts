@@ -1,8 +1,8 @@
-// The leader's snapshot, on its way here, and then in place of this node's log. Control thread.
+// Receives the leader's snapshot, and replaces this node's log with it (KIP-630). Control thread.
 //
-//   <name>.fetched   pieces of it
-//   <name>.taking    it is whole, and the log gives way to it: from here on there is no way back
-//   <name>           it is a snapshot like others, and the log goes on where it ends
+//   <name>.fetched   the pieces that have been fetched
+//   <name>.taking    it is complete, and the log is being deleted: this cannot be undone
+//   <name>           it is an ordinary snapshot, and the log continues at its end
 //
 // A start finishes what a crash has interrupted.
 import type { Crc32c } from '../../lib/crc32c.ts'
@@ -37,14 +37,14 @@ export class FetchedSnapshot {
     await this.#file?.write(bytes, position)
   }
 
-  /** Throws before anything is changed if the snapshot is not whole. */
+  /** Throws before anything is changed if the snapshot is incomplete. */
   async load(id: SnapshotId, crc32c: Crc32c, decoder: MetadataDecoder): Promise<MetadataSnapshot> {
     await this.#file?.sync()
     await this.close()
     return loadSnapshot(this.#disk, join(this.#directory, snapshotName(id) + FETCHED), id, crc32c, decoder)
   }
 
-  /** Puts it in place of the log. */
+  /** Replaces the log with the snapshot. */
   async take(id: SnapshotId, log: MetadataLog): Promise<void> {
     const path = join(this.#directory, snapshotName(id))
     await this.#disk.rename(path + FETCHED, path + TAKING)
@@ -61,7 +61,7 @@ export class FetchedSnapshot {
   }
 }
 
-/** At a start, before anything is read. */
+/** A start calls this before it reads anything. */
 export async function finishTaking(disk: Disk, directory: string): Promise<void> {
   if (!(await disk.exists(directory))) return
   const names = await disk.list(directory)

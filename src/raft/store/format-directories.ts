@@ -1,11 +1,11 @@
-// Formats the log directories of a cluster's node before its first start, into the files that Apache Kafka's tool makes:
+// Formats the log directories of a cluster's node before its first start, with the files that kafka-storage.sh makes:
 //
-//   meta.properties                             whose directory it is
+//   meta.properties                             the ids of the cluster, the node and the directory
 //   bootstrap.checkpoint                        the first records of the cluster: features and users
 //   __cluster_metadata-0/0…0-0…0.checkpoint     the first voters, if records name them; in the directory of the metadata only
 //
-// Nothing is written before everything is checked. meta.properties comes last: without it a directory is not formatted, and can be
-// formatted again.
+// Nothing is written before everything is validated. meta.properties comes last: without it a directory counts as
+// unformatted, and can be formatted again.
 import type { Crc32c } from '../../lib/crc32c.ts'
 import type { Disk, Env } from '../../lib/env.ts'
 import { METADATA_PARTITION, METADATA_TOPIC } from '../../model/ids.ts'
@@ -25,26 +25,26 @@ import { locateMetadata } from './metadata-location.ts'
 import { metadataDirectory } from './metadata-log.ts'
 import { snapshotName, writeSnapshot } from './snapshot.ts'
 
-/** A snapshot of nothing: the log begins behind it. */
+/** The id of an empty snapshot, after which the log begins. */
 const BEFORE_ALL: SnapshotId = { endOffset: 0, epoch: 0 }
 
 export interface Formatting {
   readonly clusterId: string
   readonly nodeId: number
-  /** `log.dirs` and `metadata.log.dir`. */
+  /** The paths of `log.dirs` and `metadata.log.dir`. */
   readonly paths: readonly string[]
   readonly metadataLogDir?: string | null
   readonly records: readonly AnyMetadataRecord[]
-  /** Null: the settings of each node name them. */
+  /** This is null for a static quorum. */
   readonly voters: readonly Voter[] | null
-  /** Directories that are formatted stay as they are, and are no error. */
+  /** Directories that are already formatted stay as they are, and are not an error. */
   readonly keepsFormatted: boolean
 }
 
 export interface FormattedDirectory {
   readonly path: string
   readonly directoryId: Uuid
-  /** It was formatted before. */
+  /** The directory was formatted before. */
   readonly isKept: boolean
 }
 
@@ -57,11 +57,11 @@ export async function formatDirectories(
   const metadataPath = await locateMetadata(env.disk, formatting.paths, formatting.metadataLogDir ?? null)
   const directories: FormattedDirectory[] = []
   for (const path of new Set([metadataPath, ...formatting.paths])) {
-    const own = path === metadataPath ? voters?.find(({ id }) => id === nodeId) : undefined
+    const self = path === metadataPath ? voters?.find(({ id }) => id === nodeId) : undefined
     const known = await formattedBefore(env.disk, path, formatting)
     if (known !== null) directories.push({ path, directoryId: known, isKept: true })
     else {
-      const directoryId = own?.directoryId ?? randomUuid((count) => env.random.bytes(count))
+      const directoryId = self?.directoryId ?? randomUuid((count) => env.random.bytes(count))
       directories.push({ path, directoryId, isKept: false })
     }
   }
@@ -76,7 +76,7 @@ export async function formatDirectories(
   return directories
 }
 
-/** The id of a directory that is formatted; null if it is not. */
+/** Returns the id of a formatted directory, or null. */
 async function formattedBefore(
   disk: Disk,
   path: string,
@@ -97,7 +97,7 @@ async function formattedBefore(
   return known.directoryId
 }
 
-/** What a formatting leaves that did not come to its end. */
+/** Returns the files that an interrupted format leaves. */
 async function unfinishedFiles(disk: Disk, path: string): Promise<string[]> {
   const metadata = metadataDirectory(path)
   const files = (await disk.exists(metadata)) ? await disk.list(metadata) : []

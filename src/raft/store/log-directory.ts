@@ -1,7 +1,7 @@
-// Reads and writes what a log directory says of itself: Kafka's `meta.properties`. A new directory gets one, so that `millrace start` needs
-// no format step; one that holds data but no meta.properties, or another node's, is refused.
+// Reads and writes a log directory's `meta.properties`. A new directory gets one, so that `millrace start` needs no
+// format step. A directory that holds data without the file, or with another node's, is rejected.
 //
-// Control thread, at start.
+// The control thread runs this at the start.
 
 import type { Disk, Env } from '../../lib/env.ts'
 import { readSmallFile, replaceSmallFile } from '../../lib/files.ts'
@@ -10,7 +10,7 @@ import { isUuid, randomUuid, type Uuid } from '../../model/uuid.ts'
 
 const META_PROPERTIES = 'meta.properties'
 const VERSION = '1'
-/** A new file system leaves this in its root, and so does a start that came no further. */
+/** A new file system leaves the first of these in its root, and an interrupted start leaves the others. */
 const HARMLESS = new Set(['lost+found', '.lock', `${META_PROPERTIES}.tmp`])
 
 export interface LogDirectory {
@@ -20,19 +20,19 @@ export interface LogDirectory {
   readonly directoryId: Uuid
 }
 
-/** The directory can't be this node's; the message says what is wrong and where. */
+/** The directory can't be this node's. The message says what is wrong and where. */
 export class LogDirectoryError extends Error {
   override name = 'LogDirectoryError'
 }
 
-/** Before it is locked, and before it is opened. */
+/** Creates the directory, before it is locked and opened. */
 export async function makeLogDirectory(disk: Disk, path: string): Promise<void> {
   if (await disk.exists(path)) return
   await disk.makeDirectory(path)
   await disk.syncDirectory(dirname(path))
 }
 
-/** `clusterId`: of the node's other directories; null if this is the first. */
+/** `clusterId` is that of the node's other directories, or null for the first. */
 export async function openLogDirectory(
   env: Env,
   path: string,
@@ -57,21 +57,21 @@ export async function openLogDirectory(
   return created
 }
 
-/** A directory without meta.properties must have nothing but what is `harmless`: else whose data would that be? */
+/** A directory without meta.properties may hold only `harmless` files, since the owner of any other data is unknown. */
 export async function requireEmpty(disk: Disk, path: string, harmless: readonly string[] = []): Promise<void> {
   const found = (await disk.list(path)).find((name) => !HARMLESS.has(name) && !harmless.includes(name))
   if (found === undefined) return
   throw new LogDirectoryError(`${path} has no ${META_PROPERTIES}, but is not empty: it holds ${found}`)
 }
 
-/** Durable when it resolves. */
+/** The file is durable when the promise resolves. */
 export async function writeLogDirectory(disk: Disk, directory: LogDirectory): Promise<void> {
   const { path, clusterId, nodeId, directoryId } = directory
   const lines = [`version=${VERSION}`, `cluster.id=${clusterId}`, `node.id=${nodeId}`, `directory.id=${directoryId}`]
   await replaceSmallFile(disk, join(path, META_PROPERTIES), `${lines.join('\n')}\n`)
 }
 
-/** Whoever's it is; null if it does not say. */
+/** Returns the ids in the directory, whichever node it belongs to; null if it has no meta.properties. */
 export async function readLogDirectory(disk: Disk, path: string): Promise<LogDirectory | null> {
   const file = join(path, META_PROPERTIES)
   const text = await readSmallFile(disk, file)
@@ -91,8 +91,9 @@ export async function readLogDirectory(disk: Disk, path: string): Promise<LogDir
     throw new LogDirectoryError(`${file} has version ${required('version')}, but only ${VERSION} is known`)
   }
   const nodeId = Number(required('node.id'))
-  if (!Number.isSafeInteger(nodeId)) throw new LogDirectoryError(`${file}: node.id ${required('node.id')} is no number`)
+  if (!Number.isSafeInteger(nodeId))
+    throw new LogDirectoryError(`${file}: node.id ${required('node.id')} is not a number`)
   const directoryId = required('directory.id')
-  if (!isUuid(directoryId)) throw new LogDirectoryError(`${file}: directory.id ${directoryId} is no id`)
+  if (!isUuid(directoryId)) throw new LogDirectoryError(`${file}: directory.id ${directoryId} is not a valid id`)
   return { path, clusterId: required('cluster.id'), nodeId, directoryId }
 }

@@ -1,11 +1,11 @@
-// Walks a segment of the metadata log at start, batch by batch, and tells a torn tail from damage.
+// Scans a segment of the metadata log at a start, batch by batch, and tells a torn tail from corruption.
 //
-// Each batch is written and synced before the next is begun. So whatever stands before a valid batch was once whole on
-// disk: if it is not now, it is damage, and cutting there would lose what was acknowledged. Only an invalid batch with
-// nothing valid behind it may be the one that a crash interrupted. Of batches that were written together each may be: for them
-// "behind" means behind all of them (written-together.ts).
+// Each batch is written and fsynced before the next is begun. So whatever precedes a valid batch was once whole on
+// disk: if it is invalid now, it is corrupt, and truncating there would lose acknowledged records. Only an invalid
+// batch with nothing valid after it may be one that a crash interrupted. Any of several batches that were written
+// together may be torn, so for them "after" means after all of them (written-together.ts).
 //
-// Control thread. Memory: a window, grown to the largest batch.
+// The control thread runs this. Its memory is one window, which grows to the largest batch.
 import type { Crc32c } from '../../lib/crc32c.ts'
 import type { DiskFile } from '../../lib/env.ts'
 import {
@@ -23,11 +23,11 @@ import {
 } from '../../wire/record-batch.ts'
 
 const WINDOW_BYTES = 1024 * 1024
-/** A disk writes so much whole or not at all. */
+/** A disk writes a sector whole or not at all. */
 const SECTOR_BYTES = 512
 const BASE_OFFSET_BYTES = 8
 
-/** The log holds something else than was written. Names file and position; never repaired by cutting. */
+/** The log differs from what was written. The error names file and position, and is never repaired by truncation. */
 export class DamagedLogError extends Error {
   override name = 'DamagedLogError'
   readonly file: string
@@ -44,17 +44,17 @@ export interface ScanState {
   /** The offset that the next batch must have. */
   nextOffset: number
   lastEpoch: number
-  /** No batch can have a later one: the epoch is on disk in quorum-state before any batch bears it. */
+  /** No batch can have a later epoch, since quorum-state has each epoch on disk before any batch does. */
   readonly epochMax: number
-  /** Batches from here on are not looked at. */
+  /** The scan stops at this offset. */
   readonly endMax?: number
-  /** How much is looked at between two turns of the thread's loop. */
+  /** The bytes that are scanned in one turn of the event loop. */
   readonly windowBytes?: number
 }
 
 export type OnBatch = (bytes: Uint8Array, view: DataView, at: number) => void
 
-/** Returns where the valid batches end; moves `state` along. */
+/** Returns the position at which the valid batches end, and advances `state`. */
 export async function scanSegment(file: DiskFile, state: ScanState, crc32c: Crc32c, onBatch: OnBatch): Promise<number> {
   const size = await file.size()
   const window = new Window(file, size, state.windowBytes)
@@ -79,7 +79,7 @@ export async function scanSegment(file: DiskFile, state: ScanState, crc32c: Crc3
   return position
 }
 
-/** The position of a whole batch at or behind `from` that begins with `offsetMin` or later, or -1. */
+/** Returns the position of an intact batch at or after `from` that begins with `offsetMin` or later, or -1. */
 export async function findLaterBatch(file: DiskFile, from: number, offsetMin: number, crc32c: Crc32c): Promise<number> {
   const size = await file.size()
   const window = new Window(file, size)
@@ -95,8 +95,9 @@ export async function findLaterBatch(file: DiskFile, from: number, offsetMin: nu
 }
 
 /**
- * The CRC does not cover base offset and leader epoch. With the CRC right and the length as well, which lies between the
- * two, a torn write can only have lost the first bytes of the offset, and only if a sector ends within it.
+ * The CRC does not cover the base offset and the leader epoch. If the CRC is right, and so is the length, which lies
+ * between those two, then a torn write can only have lost the first bytes of the offset, and only if a sector ends
+ * within it.
  */
 function contradictionOf(view: DataView, at: number, state: ScanState): string | null {
   const offset = batchBaseOffset(view, at)
@@ -129,7 +130,7 @@ class Window {
     this.fileSize = fileSize
   }
 
-  /** Has `length` bytes from `position` in `bytes`; returns their index there, or -1 if the file is too short. */
+  /** Loads `length` bytes from `position` into `bytes`. Returns their index there, or -1 if the file is too short. */
   async show(position: number, length: number): Promise<number> {
     if (position + length > this.fileSize) return -1
     if (position < this.from || position + length > this.from + this.filled) {

@@ -1,9 +1,9 @@
-// Writes the batches of the metadata log behind the quorum's machine, in order. Those that come while a sync is under way are written
-// and synced together after it. Control thread.
+// Writes the batches of the metadata log in the background, in order. Those that arrive during an fsync are written and
+// fsynced together after it. Control thread.
 import type { MetadataLog } from './metadata-log.ts'
 
-/** Several batches that are written at once may not be longer together. */
-const GROUP_BYTES_MAX = 8 << 20
+/** One write of several batches has at most this many bytes. */
+const WRITE_BYTES_MAX = 8 << 20
 
 export interface LogWriterEvents {
   /** Everything before `syncedEnd` is durable. */
@@ -13,7 +13,7 @@ export interface LogWriterEvents {
 }
 
 export class LogWriter {
-  /** Everything before this is durable. */
+  /** Everything before this offset is durable. */
   syncedEnd: number
   readonly #log: MetadataLog
   readonly #events: LogWriterEvents
@@ -33,7 +33,7 @@ export class LogWriter {
     return this.#state === 'idle' && this.#waiting.length === 0
   }
 
-  /** A whole batch, which goes on where the last one ends. Its bytes must not change until it is synced. */
+  /** The batch must continue where the last one ends. Its bytes must not change until it is fsynced. */
   append(batch: Uint8Array): void {
     this.#waiting.push(batch)
     this.#running ??= this.#run()
@@ -51,7 +51,7 @@ export class LogWriter {
   }
 
   async #run(): Promise<void> {
-    // Batches that come in the same turn are written together.
+    // Batches that arrive in the same turn are written together.
     await null
     try {
       while (this.#waiting.length > 0) {
@@ -80,16 +80,16 @@ export class LogWriter {
     const waiting = this.#waiting
     let count = 1
     let length = waiting[0]!.length
-    while (count < waiting.length && length + waiting[count]!.length <= GROUP_BYTES_MAX)
+    while (count < waiting.length && length + waiting[count]!.length <= WRITE_BYTES_MAX)
       length += waiting[count++]!.length
     const batches = waiting.splice(0, count)
     if (count === 1) return batches[0]!
-    const group = new Uint8Array(length)
+    const joined = new Uint8Array(length)
     let at = 0
     for (const batch of batches) {
-      group.set(batch, at)
+      joined.set(batch, at)
       at += batch.length
     }
-    return group
+    return joined
   }
 }

@@ -1,5 +1,5 @@
-// Makes a snapshot of what is committed from what never changes: the snapshot before it, and the log behind that. So it can be made on
-// any thread, or between turns of this one's loop.
+// Makes a snapshot from files that never change: the previous snapshot, and the committed log after it. So it can run
+// on any thread, or between turns of the control thread's event loop.
 import type { Crc32c } from '../../lib/crc32c.ts'
 import type { Disk } from '../../lib/env.ts'
 import { join } from '../../lib/paths.ts'
@@ -12,18 +12,18 @@ import { segmentsIn } from './metadata-log.ts'
 import { MetadataDecoder } from './record-codec.ts'
 import { listSnapshots, readSnapshot, removeSnapshotParts, snapshotName, writeSnapshot } from './snapshot.ts'
 
-/** One turn of the loop reads and applies so much, unless a batch is longer. */
+/** One turn of the event loop reads and applies this many bytes, unless a batch is longer. */
 const WINDOW_BYTES = 64 << 10
 
 export interface SnapshotTask {
-  /** That of the metadata log. */
+  /** The directory of the metadata log. */
   readonly directory: string
-  /** Everything before its end is committed and on disk, and a batch ends there. */
+  /** Everything before the snapshot's end is committed and on disk, and a batch ends there. */
   readonly id: SnapshotId
   readonly wallMs: number
 }
 
-/** Resolves to false if a metadata transaction is open at the snapshot's end: there can be none. */
+/** Resolves to false, without a snapshot, if a metadata transaction is open at that offset. */
 export async function makeSnapshot(
   disk: Disk,
   crc32c: Crc32c,

@@ -1,7 +1,7 @@
 // Finds the directory of a node that has its metadata log. A node that looked in the wrong one would begin an empty cluster beside the
 // data of the old one.
 //
-// It only reads. Control thread at a start, and commands that work on a stopped node.
+// It only reads. The control thread runs it at a start, and so do commands that work on a stopped node.
 import { type Disk, DiskError } from '../../lib/env.ts'
 import { METADATA_TOPIC } from '../../model/ids.ts'
 import { LogDirectoryError } from './log-directory.ts'
@@ -33,7 +33,10 @@ export function hasMetadataLog(disk: Disk, path: string): Promise<boolean> {
   return unlessFailed(disk.exists(metadataDirectory(path)), false)
 }
 
-/** Throws if a log directory holds a partition. It is called when the metadata is empty, and would have them all deleted. */
+/**
+ * Throws if a log directory holds a partition. It is called when the metadata is empty, which would have them all
+ * deleted.
+ */
 export async function requireNoPartitions(disk: Disk, paths: readonly string[], metadataPath: string): Promise<void> {
   for (const path of paths) {
     const names = await unlessFailed(namesIn(disk, path), [])

@@ -1,9 +1,10 @@
-// The metadata log on disk: `<log.dir>/__cluster_metadata-0` in Apache Kafka's layout, so that its dump tool reads it.
+// Stores the metadata log in `<log.dir>/__cluster_metadata-0`, in Apache Kafka's layout, so that Kafka's dump tool
+// reads it.
 //
-// Owned by the control thread's quorum driver: one change at a time. It may be read meanwhile.
+// The control thread's quorum driver owns it, and makes one change at a time. It may be read meanwhile.
 //
-// Invariants: the log is whole batches without a gap from offset 0, or from below a snapshot's end. What was written is synced
-//             before the next write begins; log-scan.ts rests on this. A failed write or sync is thrown and never tried again.
+// Invariants: the log is whole batches without a gap, from offset 0 or from below a snapshot's end. Each write is
+// fsynced before the next begins; log-scan.ts relies on this. A failed write or fsync is thrown and never retried.
 
 import { assert } from '../../lib/assert.ts'
 import type { Crc32c } from '../../lib/crc32c.ts'
@@ -25,19 +26,19 @@ export interface MetadataLogOptions {
   readonly disk: Disk
   readonly logDirectory: string
   readonly crc32c: Crc32c
-  /** The epoch in quorum-state; Infinity if it is not known. */
+  /** The epoch in quorum-state; Infinity if it is unknown. */
   readonly epochMax: number
-  /** Where a snapshot ends, or 0: batches below it are checked, but not handed over, and may be missing. */
+  /** The end of the snapshot, or 0. Batches below it are validated but not handed over, and may be missing. */
   readonly replayFrom: number
   readonly segmentBytesMax?: number
 }
 
-/** Where the log and the quorum's state lie. */
+/** Returns the directory of the log and of quorum-state. */
 export function metadataDirectory(logDirectory: string): string {
   return join(logDirectory, `${METADATA_TOPIC}-${METADATA_PARTITION}`)
 }
 
-/** By rising offset. */
+/** Lists the segments by rising offset. */
 export async function segmentsIn(disk: Disk, directory: string): Promise<{ baseOffset: number; path: string }[]> {
   const names = (await disk.list(directory)).filter((name) => SEGMENT_NAME.test(name))
   return names.map((name) => ({ baseOffset: Number(name.slice(0, -'.log'.length)), path: join(directory, name) }))
@@ -52,12 +53,12 @@ export class MetadataLog {
   readonly epochs = new LeaderEpochs()
   private readonly replayFrom: number
   private file: DiskFile | null = null
-  /** In order; the last is `file`. */
+  /** The segments in order. The last one is `file`. */
   private readonly segments: BatchPositions[] = []
   private readonly together: WrittenTogether
   /** The latest epoch in Kafka's `leader-epoch-checkpoint`. */
   private storedEpoch = -1
-  /** The last reading of `file`. It ends before the file is closed. */
+  /** The last read of `file`, which must end before the file is closed. */
   private reading: Promise<unknown> = Promise.resolve()
 
   private constructor(options: MetadataLogOptions) {
@@ -70,7 +71,7 @@ export class MetadataLog {
     this.together = new WrittenTogether(options.disk, this.directory, options.crc32c)
   }
 
-  /** Recovers what is there: hands every batch over in order, cuts a torn tail, and has all of it synced. */
+  /** Recovers the log: hands every batch over in order, truncates a torn tail, and fsyncs all of it. */
   static async open(options: MetadataLogOptions, onBatch: OnBatch): Promise<MetadataLog> {
     const log = new MetadataLog(options)
     try {
@@ -92,7 +93,7 @@ export class MetadataLog {
     return this.position.lastEpoch
   }
 
-  /** How much of the log a start would read behind a snapshot that ends at `offset`. */
+  /** Returns how many bytes of log a start would read after a snapshot that ends at `offset`. */
   bytesFrom(offset: number): number {
     const first = this.segments.findLastIndex(({ baseOffset }) => baseOffset <= offset)
     let bytes = 0
@@ -102,7 +103,10 @@ export class MetadataLog {
     return bytes
   }
 
-  /** Whole batches from `endOffset` on, which were checked. They can be read when it resolves, and are durable after `sync`. */
+  /**
+   * Appends whole, validated batches at `endOffset`. They can be read once the promise resolves, and are durable after
+   * `sync`.
+   */
   async write(batches: Uint8Array): Promise<void> {
     const view = new DataView(batches.buffer, batches.byteOffset, batches.byteLength)
     let end = this.endOffset
@@ -119,7 +123,10 @@ export class MetadataLog {
     await this.file.sync()
   }
 
-  /** Kafka's `leader-epoch-checkpoint`, if there is a new epoch. Derived from the log, so a lost one costs nothing. */
+  /**
+   * Writes Kafka's `leader-epoch-checkpoint` if there is a new epoch. The file is derived from the log, so its loss
+   * costs nothing.
+   */
   async storeEpochs(): Promise<void> {
     if (this.storedEpoch !== this.epochs.latest()) await this.writeEpochs()
   }
@@ -129,7 +136,7 @@ export class MetadataLog {
     return this.segments[0]!.baseOffset
   }
 
-  /** Whole batches from the one that holds `offset` on: about `bytesMax`, and one at least. */
+  /** Reads whole batches from the one that holds `offset` on: about `bytesMax`, and at least one. */
   async read(offset: number, bytesMax: number): Promise<Uint8Array> {
     const segment = this.segments.findLast(({ baseOffset }) => baseOffset <= offset)!
     const { from, to } = segment.stretchFrom(offset, bytesMax)
@@ -149,7 +156,10 @@ export class MetadataLog {
     }
   }
 
-  /** Records from `offset` on go; a batch begins there. The newest go first, so that a crash leaves no hole. */
+  /**
+   * Truncates at `offset`, where a batch must begin. The newest segments are deleted first, so that a crash leaves no
+   * hole.
+   */
   async truncateTo(offset: number): Promise<void> {
     while (this.segments.length > 1 && this.newest.baseOffset >= offset) {
       await this.closeFile(this.file)
@@ -167,7 +177,7 @@ export class MetadataLog {
     await this.writeEpochs()
   }
 
-  /** A durable snapshot took the place of the whole log, which goes on at `offset`. */
+  /** Truncates fully, after a durable snapshot has replaced the log. The log continues at `offset`. */
   async restartAt(offset: number, epoch: number): Promise<void> {
     await this.closeFile(this.file)
     this.file = null
@@ -183,14 +193,14 @@ export class MetadataLog {
   }
 
   /**
-   * A durable snapshot stands for everything below `offset`. Segments that end there or earlier go. The next one begins now, so that
-   * this one can go, too, when its time comes.
+   * Deletes the segments that end at or before `offset`, which a durable snapshot covers. It also rolls the active
+   * segment, so that the next snapshot can delete that one.
    */
   async dropBefore(offset: number): Promise<void> {
     if (this.newest.byteLength > 0) await this.roll()
     while (this.segments.length > 1 && this.segments[1]!.baseOffset <= offset) {
       await this.disk.remove(this.pathOf(this.segments.shift()!.baseOffset))
-      // One by one: a later segment must not be gone while an earlier one is still there.
+      // Each deletion is fsynced, so that a later segment is never gone while an earlier one is still there.
       await this.disk.syncDirectory(this.directory)
     }
     this.epochs.truncateBefore(this.startOffset)
@@ -229,7 +239,7 @@ export class MetadataLog {
       this.file = await this.disk.open(path, 'write')
       this.segments.push(new BatchPositions(base))
       await scanSegment(this.file, this.position, this.crc32c, whole)
-      await this.cutTornTail(this.file, index === segments.length - 1, together)
+      await this.truncateTornTail(this.file, index === segments.length - 1, together)
     }
     if (this.file === null) await this.roll()
     if (this.endOffset < this.replayFrom) {
@@ -241,7 +251,7 @@ export class MetadataLog {
     }
   }
 
-  private async cutTornTail(file: DiskFile, isLast: boolean, together: OffsetRange | null): Promise<void> {
+  private async truncateTornTail(file: DiskFile, isLast: boolean, together: OffsetRange | null): Promise<void> {
     const { endOffset } = this
     const { byteLength } = this.newest
     if (byteLength < (await file.size())) {
@@ -254,11 +264,11 @@ export class MetadataLog {
       }
       await file.truncate(byteLength)
     }
-    // Also without a cut: the last process may have died between write and sync, and readers may rely on it from here on.
+    // The fsync is needed without a truncation too: the last process may have died between a write and its fsync.
     await file.sync()
   }
 
-  /** Begins a new segment; all before it is synced. */
+  /** Begins a new segment. Everything before it is already fsynced. */
   private async roll(): Promise<void> {
     const before = this.file
     this.file = await this.disk.open(this.pathOf(this.endOffset), 'new')
@@ -281,7 +291,7 @@ export class MetadataLog {
     this.storedEpoch = this.epochs.latest()
   }
 
-  /** The batch stands behind the others in the newest segment's file. */
+  /** Notes a batch at the end of the newest segment. */
   private noteBatch(view: DataView, at: number): void {
     const epoch = batchLeaderEpoch(view, at)
     this.newest.add(this.endOffset, batchBytes(view, at))

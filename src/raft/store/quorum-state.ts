@@ -1,6 +1,7 @@
-// Kafka's `quorum-state`: the epoch this node has seen and its vote in it, as JSON. On disk before the vote counts.
+// Reads and writes Kafka's `quorum-state`: the epoch that this node has seen and its vote in it, as JSON. A vote is on
+// disk before it counts.
 //
-// Control thread. Both of Kafka's versions are read; version 1 is written.
+// The control thread owns the file. Both of Kafka's versions are read, and version 1 is written.
 
 import type { Disk } from '../../lib/env.ts'
 import { readSmallFile, replaceSmallFile } from '../../lib/files.ts'
@@ -14,7 +15,7 @@ export interface StoredElection extends ElectionState {
   readonly voterIds: readonly number[] | null
 }
 
-/** Null on a new node. */
+/** Returns null on a new node. */
 export async function readQuorumState(disk: Disk, path: string): Promise<StoredElection | null> {
   const text = await readSmallFile(disk, path)
   return text === null ? null : parseQuorumState(path, text)
@@ -26,7 +27,7 @@ export async function writeQuorumState(disk: Disk, path: string, state: Election
   await replaceSmallFile(disk, path, JSON.stringify(data))
 }
 
-/** An unreadable vote is never taken for no vote: a second one in the same epoch would elect two leaders. */
+/** An unreadable vote is never taken for no vote, since a second vote in the same epoch could elect two leaders. */
 export function parseQuorumState(path: string, text: string): StoredElection {
   const data = parseObject(path, text)
   const integer = (name: string): number => {
@@ -38,10 +39,11 @@ export function parseQuorumState(path: string, text: string): StoredElection {
   if (version !== 0 && version !== DATA_VERSION) throw new Error(`${path}: data_version ${version} is not known`)
   const votedDirectoryId = data.votedDirectoryId ?? ZERO_UUID
   if (typeof votedDirectoryId !== 'string' || !isUuid(votedDirectoryId)) {
-    throw new Error(`${path}: votedDirectoryId is no id`)
+    throw new Error(`${path}: votedDirectoryId is not a valid id`)
   }
   const leaderEpoch = integer('leaderEpoch')
-  if (leaderEpoch < 0 || leaderEpoch > 0x7fffffff) throw new Error(`${path}: leaderEpoch ${leaderEpoch} is no epoch`)
+  if (leaderEpoch < 0 || leaderEpoch > 0x7fffffff)
+    throw new Error(`${path}: leaderEpoch ${leaderEpoch} is not a valid epoch`)
   return {
     leaderEpoch,
     leaderId: integer('leaderId'),
@@ -52,7 +54,7 @@ export function parseQuorumState(path: string, text: string): StoredElection {
 }
 
 function voterIdsIn(path: string, voters: unknown): number[] | null {
-  if (!Array.isArray(voters)) throw new Error(`${path}: currentVoters is no list`)
+  if (!Array.isArray(voters)) throw new Error(`${path}: currentVoters is not a list`)
   return voters.length === 0 ? null : voters.map((voter) => Number(voter?.voterId))
 }
 

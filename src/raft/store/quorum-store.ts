@@ -1,5 +1,5 @@
-// Carries out the machine's effects on this node's disk, which has the vote, the log and the snapshots. Hands over what is committed.
-// Control thread; one call at a time.
+// Carries out the machine's effects on this node's disk, which has the vote, the log and the snapshots. It also hands
+// over committed batches. Control thread; one call at a time.
 import type { Crc32c } from '../../lib/crc32c.ts'
 import type { Env } from '../../lib/env.ts'
 import { join } from '../../lib/paths.ts'
@@ -35,9 +35,9 @@ export interface QuorumStoreOptions extends LogWriterEvents {
 }
 
 export interface TakenSnapshot {
-  /** Why it was not taken. */
+  /** The reason why the snapshot was not loaded, or null. */
   readonly refusal: string | null
-  /** The voters that it names; null if they are those of the settings. */
+  /** The voters that the snapshot names; null in a static quorum. */
   readonly voters: readonly Voter[] | null
 }
 
@@ -50,7 +50,7 @@ export class QuorumStore {
   readonly #handover: Handover
   readonly #fetched: FetchedSnapshot
   readonly #served: ServedSnapshots
-  /** Followers ask for the same records one after the other. */
+  /** The last read is cached, since followers fetch the same records one after the other. */
   #lastRead: { readonly offset: number; readonly logEnd: number; readonly bytes: Uint8Array } | null = null
 
   constructor(options: QuorumStoreOptions, { log, snapshot, batches }: RecoveredMetadata) {
@@ -66,7 +66,7 @@ export class QuorumStore {
     if (snapshot !== null) options.onSnapshot(snapshot)
   }
 
-  /** Everything before this was handed over. */
+  /** Everything before this offset was handed over. */
   get handedEnd(): number {
     return this.#handover.endOffset
   }
@@ -103,12 +103,12 @@ export class QuorumStore {
 
   /** Hands over everything before `to`. */
   async commit(to: number): Promise<void> {
-    // The others may have it while it is still on its way to this disk.
+    // A majority may have the records while they are still being written here.
     await this.writer.written()
     await this.#handover.commit(to)
   }
 
-  /** Whole batches from the one that holds `offset` on. */
+  /** Reads whole batches from the one that holds `offset` on. */
   async read(offset: number): Promise<Uint8Array> {
     await this.writer.written()
     const logEnd = this.log.endOffset
@@ -118,7 +118,7 @@ export class QuorumStore {
     return this.#lastRead.bytes
   }
 
-  /** The last reading is of use only while several followers ask for the same. */
+  /** Drops the cached read, which helps only while several followers fetch the same records. */
   forgetRead(): void {
     this.#lastRead = null
   }
@@ -141,7 +141,7 @@ export class QuorumStore {
     return this.#fetched.write(position, bytes)
   }
 
-  /** Puts the leader's snapshot in place of everything here, unless it is not whole. */
+  /** Replaces the log with the leader's snapshot, unless the snapshot is incomplete. */
   async takeSnapshot(id: SnapshotId): Promise<TakenSnapshot> {
     await this.writer.idle()
     this.#decoder.voterSets = []

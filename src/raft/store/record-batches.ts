@@ -1,4 +1,4 @@
-// Divides records as a leader sent them into batches. Each is checked before it may be written. Pure.
+// Splits fetched records into batches, and validates each before it may be written. Pure.
 import type { Crc32c } from '../../lib/crc32c.ts'
 import type { AnyMetadataRecord } from '../../wire/metadata-record.ts'
 import {
@@ -15,14 +15,14 @@ import {
 import type { LogBatch } from '../machine/quorum-messages.ts'
 import type { MetadataDecoder } from './record-codec.ts'
 
-/** A batch's `content`. */
+/** This is the `content` of a `LogBatch`. */
 export interface BatchContent {
   readonly bytes: Uint8Array
-  /** Those that this node proposed; null if a leader sent them: they are read when they are committed. */
+  /** The records, if this node proposed them. Fetched ones are null here, and are read when they are committed. */
   readonly records: readonly AnyMetadataRecord[] | null
 }
 
-/** The last batch may have been cut: it comes again. Throws at what is no batch of this log. */
+/** An incomplete last batch is left out, and is fetched again. Throws at anything that is not a batch of this log. */
 export function batchesIn(records: Uint8Array, crc32c: Crc32c, decoder: MetadataDecoder): LogBatch[] {
   const view = new DataView(records.buffer, records.byteOffset, records.byteLength)
   const batches: LogBatch[] = []
@@ -31,7 +31,7 @@ export function batchesIn(records: Uint8Array, crc32c: Crc32c, decoder: Metadata
     if (length < BATCH_HEADER_BYTES) throw new Error('the leader sent a batch without a header')
     if (at + length > records.length) break
     const bytes = records.subarray(at, at + length)
-    if (!isBatchIntact(bytes, crc32c)) throw new Error('the leader sent a damaged batch')
+    if (!isBatchIntact(bytes, crc32c)) throw new Error('the leader sent a corrupt batch')
     const count = batchRecordCount(view, at)
     if (count < 1 || count !== batchLastOffsetDelta(view, at) + 1 || batchCompression(view, at) !== 0) {
       throw new Error('the leader sent a batch that does not belong to a metadata log')

@@ -1,4 +1,4 @@
-// Batches of the metadata log between bytes and records. Control thread; one encoder, whose memory is used again.
+// Encodes and decodes the batches of the metadata log. An encoder reuses its buffer.
 import type { Crc32c } from '../../lib/crc32c.ts'
 import type { MetadataBatch } from '../../metadata/image.ts'
 import { isSameChange } from '../../metadata/topics.ts'
@@ -21,7 +21,10 @@ import type { VoterSet } from '../machine/log-outline.ts'
 import type { Voter } from '../machine/replicas.ts'
 import { readVoters } from './control-batches.ts'
 
-/** Decoding a record may allocate so many times its bytes, and some. Hostile counts are refused before that. */
+/**
+ * Decoding a record may allocate this many times its bytes, plus a minimum. Larger counts are rejected before they are
+ * allocated.
+ */
 const DECODE_FACTOR = 64
 const DECODE_BYTES_MIN = 4096
 
@@ -60,7 +63,7 @@ export class MetadataEncoder {
     this.builder.add({ timestampMs, value: this.value })
   }
 
-  /** The batch's bytes are the encoder's until the next `begin`. */
+  /** The encoder owns the returned bytes, and reuses them at the next `begin`. */
   finish(): Uint8Array {
     return this.builder.finish()
   }
@@ -75,8 +78,8 @@ export class MetadataDecoder {
   private readonly reader = new Reader()
 
   /**
-   * Decodes a batch whose CRC was checked. Control records move the offset, and may name the voters. `isFolded`: the batch gets
-   * `repeats` in place of the records that these stand for.
+   * Decodes a batch whose CRC was checked. Control records advance the offset, and may name the voters. With
+   * `isFolded`, the batch gets `repeats` in place of the records that these stand for.
    */
   decode(bytes: Uint8Array, view: DataView, at: number, isFolded = false): MetadataBatch {
     const records: AnyMetadataRecord[] = []
@@ -90,7 +93,10 @@ export class MetadataDecoder {
     return repeats === null || repeats.size === 0 ? batch : { ...batch, repeats }
   }
 
-  /** Reads the record at the cursor, and those behind it that say the same of the next partitions. False if the batch has no more. */
+  /**
+   * Reads the record at the cursor, and the following ones that say the same of the next partitions. Returns false at
+   * the batch's end.
+   */
   private readRun(
     bytes: Uint8Array,
     view: DataView,
@@ -114,7 +120,7 @@ export class MetadataDecoder {
     return isMore
   }
 
-  /** Returns who votes from this batch on; null if it does not say. */
+  /** Returns the voter set that this batch names, or null. */
   votersIn(bytes: Uint8Array, view: DataView, at: number): readonly Voter[] | null {
     if (!batchIsControl(view, at)) return null
     let voters: readonly Voter[] | null = null
@@ -145,7 +151,7 @@ export class MetadataDecoder {
     this.voterIds = readLeaderChangeMessage(reader, version).voters.map(({ voterId }) => voterId)
   }
 
-  /** A reader of the value of the record that the cursor is at. */
+  /** Returns a reader for the value of the record at the cursor. */
   private value(bytes: Uint8Array, view: DataView): Reader {
     const { valueOffset, valueLength } = this.cursor
     const end = valueOffset + Math.max(0, valueLength)

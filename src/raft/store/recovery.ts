@@ -1,6 +1,6 @@
-// Reads what the disk has of the metadata: the last vote, the latest snapshot, and the log behind it.
+// Recovers the metadata from disk: the last vote, the latest snapshot, and the log after it.
 //
-// Control thread, at start; and whoever looks at a data directory that no node uses.
+// The control thread runs it at the start, and so do commands that inspect a stopped node.
 import type { Crc32c } from '../../lib/crc32c.ts'
 import type { Disk } from '../../lib/env.ts'
 import { join } from '../../lib/paths.ts'
@@ -34,20 +34,20 @@ export interface FoundBatch {
 }
 
 export interface RecoveredMetadata {
-  /** Null on a new node. */
+  /** The stored election state; null on a new node. */
   readonly persisted: StoredElection | null
   readonly log: MetadataLog
-  /** The latest. Null if there is none with records. */
+  /** The latest snapshot; null if there is none with records. */
   readonly snapshot: MetadataSnapshot | null
-  /** Behind the snapshot, in offset order; not known to be committed. */
+  /** The batches after the snapshot, in offset order. They may be uncommitted. */
   readonly batches: readonly FoundBatch[]
   /** The ids of the quorum's voters; null if nothing names them. */
   readonly voterIds: readonly number[] | null
-  /** The voters as the snapshot names them, or Kafka's formatting; null if they are those of the settings. */
+  /** The voters that the snapshot or the format step names; null in a static quorum. */
   readonly firstVoters: readonly Voter[] | null
-  /** The directory was formatted with voters: they were never those of the settings. */
+  /** The directory was formatted with voters, so the quorum was never static. */
   readonly isFormattedWithVoters: boolean
-  /** Those that the log behind it names. */
+  /** The voter sets that the log after the snapshot names. */
   readonly voterSets: readonly VoterSet[]
   /** An operator gave the directory its cluster id. Otherwise a start made one up. */
   readonly isFormatted: boolean
@@ -55,7 +55,7 @@ export interface RecoveredMetadata {
   readonly isMarkedSingle: boolean
 }
 
-/** The log, or a snapshot, says who votes. The settings have no say then. */
+/** Says whether the log or a snapshot names the voters. The settings are then ignored. */
 export function namesVoters({ firstVoters, voterSets }: RecoveredMetadata): boolean {
   return firstVoters !== null || voterSets.length > 0
 }

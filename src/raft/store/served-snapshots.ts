@@ -1,12 +1,12 @@
-// The snapshots that followers read, piece by piece. One that is being read stays until its last reader is done, also if its name is
-// gone: the file is open. Control thread.
+// Serves snapshots to followers, piece by piece. A snapshot that is being read stays readable after its deletion, since
+// its file is open. Control thread.
 import type { Disk, DiskFile } from '../../lib/env.ts'
 import { join } from '../../lib/paths.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { SnapshotId } from '../machine/snapshot-id.ts'
 import { snapshotName } from './snapshot.ts'
 
-/** Files that are open at once: the one that is read now, and one that a slow follower has not finished. */
+/** This many files stay open: the current snapshot, and one that a slow follower has not finished. */
 const FILES_MAX = 2
 /** The control thread copies a piece in one turn of its loop. */
 const PIECE_BYTES_MAX = 1 << 20
@@ -25,7 +25,7 @@ export interface SnapshotPiece {
 export class ServedSnapshots {
   readonly #disk: Disk
   readonly #directory: string
-  /** The one that was read last is the last. */
+  /** The open files, the most recently read one last. */
   readonly #open: ServedSnapshot[] = []
 
   constructor(disk: Disk, directory: string) {

@@ -1,7 +1,8 @@
-// Snapshots of the metadata: Kafka's `<offset>-<epoch>.checkpoint` beside the log. A snapshot stands for all records
-// below its offset, so the segments below it can go, and a start reads it instead of them.
+// Reads and writes snapshots of the metadata, Kafka's `<offset>-<epoch>.checkpoint` beside the log (KIP-630). A
+// snapshot covers all records below its offset, so the segments below it can be deleted, and a start reads it instead
+// of them.
 //
-// A snapshot is written under another name, synced and renamed: one that has its name is whole.
+// A snapshot is written under another name, fsynced and renamed, so one that has its final name is complete.
 
 import type { Crc32c } from '../../lib/crc32c.ts'
 import type { Disk } from '../../lib/env.ts'
@@ -16,17 +17,17 @@ import { DamagedLogError, scanSegment } from './log-scan.ts'
 import { MetadataDecoder, MetadataEncoder } from './record-codec.ts'
 
 const NAME = /^(\d{20})-(\d{10})\.checkpoint$/
-/** A snapshot that is being written, or that a crash left, ends so. */
+/** This is the suffix of a snapshot that is being written, or that a crash left. */
 const PART = '.part'
 const BATCH_RECORDS_MAX = 1000
-/** One turn of the loop reads so much, unless a batch is longer. */
+/** One turn of the event loop reads this many bytes, unless a batch is longer. */
 const WINDOW_BYTES = 64 << 10
 
 export function snapshotName({ endOffset, epoch }: SnapshotId): string {
   return `${String(endOffset).padStart(20, '0')}-${String(epoch).padStart(10, '0')}.checkpoint`
 }
 
-/** By rising offset. */
+/** Lists the snapshots by rising offset. */
 export async function listSnapshots(disk: Disk, directory: string): Promise<SnapshotId[]> {
   if (!(await disk.exists(directory))) return []
   return (await disk.list(directory)).flatMap((name) => snapshotId(name) ?? [])
@@ -38,8 +39,8 @@ function snapshotId(name: string): SnapshotId | null {
 }
 
 /**
- * Hands the records over in order, a batch at a time, with the batch's bytes. The bytes are good only during the call. Throws a
- * DamagedLogError if the snapshot is not whole. `decoder` learns the voters.
+ * Hands the records over in order, a batch at a time, with the batch's bytes. The bytes are valid only during the call.
+ * Throws a DamagedLogError if the snapshot is incomplete. `decoder` learns the voters.
  */
 export async function readSnapshot(
   disk: Disk,
@@ -64,7 +65,7 @@ export async function readSnapshot(
   }
 }
 
-/** Checks all records, and keeps them as bytes. */
+/** Validates all records, and keeps them as bytes. */
 export async function loadSnapshot(
   disk: Disk,
   path: string,
@@ -87,8 +88,8 @@ function* recordsIn(batches: readonly Uint8Array[]): Generator<AnyMetadataRecord
 }
 
 /**
- * The last one; null if there is none. Kafka's formatting leaves one that ends at 0: it has no metadata, but `decoder` learns the
- * voters from it.
+ * Returns the latest snapshot, or null. The format step leaves one that ends at 0: it has no metadata, but `decoder`
+ * learns the voters from it.
  */
 export async function readLatestSnapshot(
   disk: Disk,
@@ -102,14 +103,16 @@ export async function readLatestSnapshot(
   return latest.endOffset === 0 ? null : snapshot
 }
 
-/** A snapshot holds these. */
 export interface SnapshotContent {
   readonly records: Iterable<AnyMetadataRecord>
-  /** Null if they are those of the settings. */
+  /** This is null in a static quorum. */
   readonly voters: readonly Voter[] | null
 }
 
-/** Durable when it resolves. `records` are read between writes, so they must not change meanwhile. */
+/**
+ * The snapshot is durable when the promise resolves. `records` are read between writes, so they must not change
+ * meanwhile.
+ */
 export async function writeSnapshot(
   disk: Disk,
   directory: string,
@@ -121,7 +124,7 @@ export async function writeSnapshot(
   await writeSnapshotFile(disk, join(directory, snapshotName(id)), id.epoch, content, crc32c, wallMs)
 }
 
-/** The same under any name. */
+/** Writes a snapshot under any name. */
 export async function writeSnapshotFile(
   disk: Disk,
   path: string,
@@ -146,7 +149,7 @@ export async function writeSnapshotFile(
   await disk.syncDirectory(dirname(path))
 }
 
-/** Removes the snapshots that end before `offset`. The one that Kafka's formatting left stays. */
+/** Removes the snapshots that end before `offset`. The one from the format step stays. */
 export async function removeSnapshotsBefore(disk: Disk, directory: string, offset: number): Promise<void> {
   for (const name of await disk.list(directory)) {
     const id = snapshotId(name)

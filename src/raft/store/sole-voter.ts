@@ -1,7 +1,7 @@
-// Has the log of a stopped controller name this controller as the only voter: the others, without whom nobody can lead, are lost for good.
+// Makes a stopped controller the only voter, after the other controllers of its majority are lost for good.
 //
-// What this controller has of the log counts as committed from then on. Records that only the others had are lost. They get no say any
-// more: the record has an epoch of its own, so that whoever comes back with another end of the log cuts it.
+// This controller's log counts as committed from then on, and records that only the others had are lost. The others are
+// fenced: the voters record has a new epoch, so a node that returns with a different log end truncates it.
 import type { Crc32c } from '../../lib/crc32c.ts'
 import type { Env } from '../../lib/env.ts'
 import { join } from '../../lib/paths.ts'
@@ -12,7 +12,7 @@ import { LogDirectoryError } from './log-directory.ts'
 import { writeQuorumState } from './quorum-state.ts'
 import { namesVoters, recoverMetadata } from './recovery.ts'
 
-/** Nobody else uses the directory. Returns how many records of metadata it has. */
+/** No other process may use the directory. Returns the number of metadata records that it has. */
 export async function nameSoleVoter(
   { disk, clock }: Pick<Env, 'disk' | 'clock'>,
   logDirectory: string,
@@ -22,9 +22,9 @@ export async function nameSoleVoter(
   const recovered = await recoverMetadata({ disk, logDirectory, crc32c })
   const { log, persisted, snapshot } = recovered
   try {
-    if (log.endOffset === 0) throw new LogDirectoryError(`${log.directory} has no metadata to go on with`)
+    if (log.endOffset === 0) throw new LogDirectoryError(`${log.directory} has no metadata to continue from`)
     const epoch = 1 + Math.max(persisted?.leaderEpoch ?? 0, log.epochs.latest(), snapshot?.epoch ?? 0)
-    // First: a batch beyond the epoch that was seen would be taken for a torn one.
+    // The epoch is stored first, since recovery rejects a batch of a later epoch than quorum-state has.
     const { id: votedId, directoryId: votedDirectoryId } = self
     const state = { leaderEpoch: epoch, leaderId: NO_BROKER, votedId, votedDirectoryId }
     await writeQuorumState(disk, join(log.directory, 'quorum-state'), state)

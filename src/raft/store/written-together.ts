@@ -1,16 +1,19 @@
-// Batches of the log that are written and synced at once: their offsets, in a small file beside the log.
+// Records the offsets of batches that share one write and one fsync, in a small file beside the log.
 //
-// A scan takes an invalid batch with a valid one behind it for damage, since each is synced before the next is begun
-// (log-scan.ts). Several that are written together may be torn in any place, as long as nothing was written behind them. The file
-// names them before they are begun, so that a start knows which they are.
+// A scan takes an invalid batch before a valid one for corruption, since each is normally fsynced before the next is
+// begun (log-scan.ts). Batches that are written together may be torn anywhere, as long as nothing was written after
+// them. The file names them before the write, so that a start can recognize them.
 //
-// Invariant: the file is durable before the first of them is written. It says nothing of what was written later.
+// Invariant: the file is durable before the first of those batches is written. It says nothing of later writes.
 import type { Crc32c } from '../../lib/crc32c.ts'
 import type { Disk, DiskFile } from '../../lib/env.ts'
 import { join } from '../../lib/paths.ts'
 
 const NAME = 'written-together'
-/** From and to, and the CRC of both. It is within one sector, so a crash leaves the old line, or the new one, or none. */
+/**
+ * The line has both offsets and their CRC. It lies within one sector, so a crash leaves the old line, the new one, or
+ * none.
+ */
 const LINE = /^(\d{16}) (\d{16}) ([0-9a-f]{8})\n$/
 const LINE_BYTES = 43
 const OFFSETS_BYTES = 33
@@ -25,7 +28,7 @@ export class WrittenTogether {
   readonly #directory: string
   readonly #crc32c: Crc32c
   #file: DiskFile | null = null
-  /** The file says this. */
+  /** The range that the file has now. */
   #range: OffsetRange | null = null
 
   constructor(disk: Disk, directory: string, crc32c: Crc32c) {
@@ -34,7 +37,7 @@ export class WrittenTogether {
     this.#crc32c = crc32c
   }
 
-  /** At a start. One that is not readable was not durable, and nothing was written after it. */
+  /** Reads the range at a start. An unreadable line was not durable, so nothing was written after it. */
   async read(): Promise<OffsetRange | null> {
     const path = join(this.#directory, NAME)
     if (!(await this.#disk.exists(path))) return null
@@ -47,9 +50,9 @@ export class WrittenTogether {
     return this.#range
   }
 
-  /** Before batches from `from` to `to` are written. */
+  /** The log calls this before it writes the batches from `from` to `to`. */
   async begin(from: number, to: number, isOne: boolean): Promise<void> {
-    // Batches that were written together before this are the log's end no longer, unless the log was cut.
+    // A single batch needs no entry, unless a truncation has brought it into the last recorded range.
     if (isOne && (this.#range === null || this.#range.to <= from)) return
     const range = isOne ? { from, to: from } : { from, to }
     await this.#write(range)
