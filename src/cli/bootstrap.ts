@@ -1,5 +1,5 @@
-// Which brokers a command speaks to: those of its option; else of MILLRACE_BOOTSTRAP; else of the profile, a client.properties as Kafka's
-// tools take it; else the one that `millrace start` starts.
+// Chooses a command's bootstrap brokers. The first that is set wins: --bootstrap, MILLRACE_BOOTSTRAP, the profile (a client.properties as
+// Kafka's tools take it), and the default address of `millrace start`.
 import { existsSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
@@ -39,7 +39,7 @@ export function parseBootstrap(text: string): Address[] {
     })
 }
 
-/** What the environment and the profile say. Throws if that is no address. */
+/** Returns the brokers that the environment or the profile names. Throws if an address is invalid. */
 export function knownBootstrap(
   environment: NodeJS.ProcessEnv,
   warn: (words: string) => void = () => undefined,

@@ -1,2 +1,2 @@
-// The broker that `millrace start` runs: a program of its own when built, which is loaded while the shards' threads load theirs.
+// The broker that `millrace start` runs. It is bundled as a separate program, which loads while the shard threads load theirs.
 export { startBroker } from '../broker/broker.ts'

@@ -1,7 +1,7 @@
-// The brokers of a cluster, by node id. A connection to one is opened when something is asked of it, and closed with the command.
+// The brokers of a cluster, by node id. A connection to a broker is opened with the first request to it.
 //
-// A command that changes something waits for brokers, and fails with one that does not answer. A view only looks: it has little patience,
-// waits once for a silent broker, and reports what that broker knows as unknown, with the cause.
+// An operation that changes something waits for brokers, and fails if one does not respond. A view only reads: it has a short timeout,
+// waits once for an unresponsive broker, and reports that broker's part as unknown, with the cause.
 import { metadata } from '../client/apis.ts'
 import { type Client, RefusedError } from '../client/client.ts'
 import { type Address, ConnectionError } from '../client/connection.ts'
@@ -11,7 +11,7 @@ import { CLIENT } from './remote.ts'
 
 export const ENDLESS = Number.POSITIVE_INFINITY
 
-/** Stands in for what could not be found out, and gives the cause. */
+/** Stands in for a value that could not be determined, and gives the cause. */
 export interface Unknown {
   readonly unknown: string
 }
@@ -23,14 +23,14 @@ export interface ViewOptions {
 }
 
 export class Brokers {
-  /** Finite for a view. */
+  /** It is finite only for a view. */
   readonly patienceMs: number
   protected readonly client: Client
   /** By node id. */
   protected readonly addresses: ReadonlyMap<number, Address>
   readonly #connections: Connections
   readonly #ownsConnections: boolean
-  /** By node id: the brokers that did not answer. They are not asked again. */
+  /** The brokers that did not respond, by node id. They get no further requests. */
   readonly #failures = new Map<number, ConnectionError>()
 
   protected constructor(client: Client, addresses: ReadonlyMap<number, Address>, options: ViewOptions) {
@@ -45,14 +45,14 @@ export class Brokers {
     return [...this.addresses.keys()]
   }
 
-  /** Rejects with a `ConnectionError` if the broker does not answer. `address` is needed for one that is not among `brokerIds`. */
+  /** Rejects with a `ConnectionError` if the broker does not respond. `address` is needed for one that is not among `brokerIds`. */
   async ask<Response>(
     nodeId: number,
     ask: (broker: Client) => Promise<Response>,
     { address = this.addresses.get(nodeId)!, patienceMs = this.patienceMs } = {},
   ): Promise<Response> {
     if (this.#failures.has(nodeId)) throw this.#failures.get(nodeId)
-    // One broker that is alone is the one we speak to, whatever name it goes by.
+    // The only broker of a cluster is reached at the bootstrap address, whatever it advertises.
     const isAlone = this.addresses.size === 1 && this.addresses.has(nodeId)
     if (isAlone && this.patienceMs === ENDLESS) return ask(this.client)
     try {
@@ -63,18 +63,18 @@ export class Brokers {
     }
   }
 
-  /** For requests that the first broker forwards. Without an active controller it holds them for long, so they have their own connection. */
+  /** Sends requests that the bootstrap broker forwards. It holds them while there is no active controller, so they get a separate connection. */
   askController<Response>(ask: (broker: Client) => Promise<Response>): Promise<Response> {
     return this.#connections.ask(this.client.address, ask, this.patienceMs, 'forwarded')
   }
 
-  /** Asks every broker, and does not wait for one that stands still. Resolves to why some did not answer or refused, by node id. */
+  /** Calls every broker, without waiting for one that hangs. Resolves to why some did not respond or returned an error, by node id. */
   async eachBroker(ask: (broker: Client, nodeId: number) => Promise<void>): Promise<Map<number, string>> {
     const failures = new Map<number, string>()
     const patienceMs = this.patienceMs === ENDLESS ? PATIENCE_MS : this.patienceMs
     const asked = this.brokerIds.map(async (nodeId) => {
       try {
-        // Only the sign of life is hurried: a list may be long.
+        // Only the liveness probe has the short timeout: a long list may take longer.
         await this.ask(nodeId, (broker) => broker.request(metadata, metadataRequest([])), { patienceMs })
         await this.ask(nodeId, (broker) => ask(broker, nodeId), { patienceMs: ENDLESS })
       } catch (error) {
@@ -93,14 +93,14 @@ export class Brokers {
     return this.patienceMs !== ENDLESS && error instanceof ConnectionError
   }
 
-  /** Words the failure of a broker for a view, and throws any other error again. */
+  /** Describes a broker's connection failure for a view. Rethrows any other error. */
   protected silenceOf(nodeId: number, error: unknown): string {
     if (!this.isSilence(error)) throw error
     return failureOf(nodeId, error)
   }
 }
 
-/** Turns a broker's silence or refusal into a value, and throws any other error again. */
+/** Turns a connection failure or an error response into a value. Rethrows any other error. */
 export function unknownOf(error: unknown): Unknown {
   if (error instanceof ConnectionError || error instanceof RefusedError) return { unknown: error.message }
   throw error

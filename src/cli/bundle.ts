@@ -1,5 +1,5 @@
-// `millrace bundle`: what somebody needs who helps from afar, in one file. It holds what other commands say, and no secret: settings that are
-// secret are never shown by them.
+// `millrace bundle`: writes a support bundle, one file with the output of other commands. It has no secrets, because those commands never
+// print secret settings.
 import { closeSync, fstatSync, openSync, readSync, writeFileSync } from 'node:fs'
 import { release } from 'node:os'
 import { gzipSync } from 'node:zlib'
@@ -15,7 +15,7 @@ import { addReplicaCommands } from './replicas/commands.ts'
 import { addStatusCommand } from './status.ts'
 import { addTopicCommands } from './topic.ts'
 
-/** Of a log the end counts. */
+/** Only the end of a longer log file is included. */
 const LOG_BYTES_MAX = 4 << 20
 
 interface BundleOptions extends RemoteOptions {
@@ -83,7 +83,7 @@ function settingsOf(file: string | undefined, overrides: readonly string[]): unk
   }
 }
 
-/** Runs a command. One that fails is part of what there is to see. */
+/** Runs a command and captures its output. A failure is recorded in the bundle, not thrown. */
 async function said(...words: string[]): Promise<Said> {
   const lines: string[] = []
   const errors: string[] = []

@@ -3,7 +3,7 @@ import { ErrorCode } from '../model/error-codes.ts'
 import { type Cluster, inOrder, nameOf, type TopicChoice, type TopicPartition } from './cluster.ts'
 import { refusalOf } from './remote.ts'
 
-/** Each partition once, those that exist. */
+/** Resolves to the chosen partitions that exist, each once, and an error for each that does not. */
 export async function chosenOf(
   cluster: Cluster,
   choices: readonly TopicChoice[],

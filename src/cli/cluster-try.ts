@@ -1,4 +1,4 @@
-// `millrace cluster try`: a cluster on this machine, to look at. Its nodes are on loopback, and its data goes with it.
+// `millrace cluster try`: runs a temporary cluster on loopback, and deletes its data afterwards.
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -13,11 +13,11 @@ import { TriedNode } from './tried-node.ts'
 
 const NODES_MAX = 9
 const FIRST_PORT = 9092
-/** Every topic has so many replicas, and needs so many in sync, if there are enough nodes to lose one. */
+/** The replication factor and min.insync.replicas of topics, if there are enough nodes to lose one. */
 const REPLICAS = 3
 const MIN_IN_SYNC = 2
 const HTTP_LISTENER = 'millrace.http.listener'
-/** From a broker's port to its controller's. */
+/** The distance from a broker's port to the port of its controller. */
 const CONTROLLER_PORTS = 1000
 
 interface TryOptions {
@@ -26,7 +26,7 @@ interface TryOptions {
   readonly override: readonly string[]
 }
 
-/** `program`: the command itself, which runs the nodes. */
+/** `program` is the path of the command's script, which is run for each node. */
 export function addClusterCommands(parent: Command, terminal: Terminal, program: string): void {
   const cluster = parent
     .command('cluster')
@@ -85,7 +85,7 @@ async function tryCluster(options: TryOptions, terminal: Terminal, program: stri
       const lines = [`${nodes.length} nodes serve ${brokers} until Ctrl-C`]
       if (consoles.length > 0) lines.push(`their consoles: ${consoles.map((each) => `http://${each}`).join(' ')}`)
       terminal.writeOut(lines.join('\n'))
-      // One node may well be ended, to see what happens.
+      // The user may kill a node to watch the failover, so the command runs until all have exited.
       await Promise.race([stopped, Promise.all(ended)])
     } else if (isReady !== undefined) throw new Error('a node exited while the cluster was starting')
   } catch (error) {
@@ -97,12 +97,12 @@ async function tryCluster(options: TryOptions, terminal: Terminal, program: stri
   }
 }
 
-/** Each node has a controller, which listens there. */
+/** Every node is a controller too, and listens for the quorum at this address. */
 function controllersOf({ nodes, port }: TryOptions): { id: number; address: string }[] {
   return Array.from({ length: nodes }, (_, i) => ({ id: i + 1, address: `127.0.0.1:${port + CONTROLLER_PORTS + i}` }))
 }
 
-/** Of each node. */
+/** Returns the settings of each node. */
 function settingsOf(options: TryOptions, directory: string): string[][] {
   const { nodes, port, override } = options
   const controllers = controllersOf(options)
@@ -133,7 +133,7 @@ async function consolesOf(settings: readonly (readonly string[])[]): Promise<str
   return settings.map((_, i) => formatAddress({ host: first.host, port: first.port + i }))
 }
 
-/** The metadata names the controllers, so that they can come and go. */
+/** Formats the nodes with a dynamic quorum (KIP-853), so that controllers can be added and removed. */
 async function format(options: TryOptions, settings: readonly (readonly string[])[]): Promise<void> {
   const { formatNode } = await import('./formatting.ts')
   const newId = () => randomUuid((count) => realRandom.bytes(count))

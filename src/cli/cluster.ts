@@ -1,5 +1,5 @@
-// A cluster as a command sees it: a group is asked of its coordinator, a partition of its leader, whichever broker the
-// command was pointed at.
+// Routes admin requests: those about a group go to its coordinator and those about a partition to its leader, whichever broker was the
+// bootstrap broker.
 import { InvalidArgumentError } from 'commander'
 import { deleteRecords, findCoordinator, listOffsets, metadata } from '../client/apis.ts'
 import { type Client, RefusedError, throwIfError } from '../client/client.ts'
@@ -11,15 +11,15 @@ import { Brokers, ENDLESS, metadataRequest, unknownOf, type ViewOptions } from '
 import { PATIENCE_MS } from './connections.ts'
 import { type RemoteOptions, type Result, runRemote, type Terminal } from './remote.ts'
 
-/** Stands for an offset in DeleteRecords. */
+/** In DeleteRecords, this offset stands for the high watermark. */
 const HIGH_WATERMARK = -1
 const GROUP = 0
 const TRANSACTION = 1
-/** Who asks for offsets: a consumer, or a tool that asks each replica for its own. */
+/** The replica ids in ListOffsets: a consumer gets the leader's offsets, and a debugging tool those of any replica. */
 const CONSUMER = -1
 const ANY_REPLICA = -2
 const TIMEOUT_MS = 30_000
-/** A broker answers a request for so many partitions well within a view's patience. */
+/** A broker responds for this many partitions well within a view's timeout. */
 const PARTITIONS_PER_REQUEST = 2000
 
 export interface TopicPartition {
@@ -29,25 +29,25 @@ export interface TopicPartition {
 
 export interface TopicChoice {
   readonly topic: string
-  /** Null: all. */
+  /** Null stands for all partitions. */
   readonly partitions: readonly number[] | null
 }
 
-/** What a partition's leader says of it. */
+/** A partition's part of its leader's response. */
 interface Answered extends TopicPartition {
   readonly errorCode: number
-  /** Why the leader did not answer a view. */
+  /** The reason why the leader did not respond to a view. */
   readonly silence?: string
 }
 
 type Marker = Omit<WritableTxnMarker, 'topics'>
 
 export interface FoundOffset extends Answered {
-  /** -1: there is none. */
+  /** It is -1 if there is no such offset. */
   readonly offset: number
 }
 
-/** What a partition remembers of a producer. */
+/** The producer states that a partition holds. */
 export interface FoundProducers extends Answered {
   readonly producers: readonly ProducerState[]
 }
@@ -82,16 +82,16 @@ export async function usingCluster<Found>(
 }
 
 export class Cluster extends Brokers {
-  /** The client stays the caller's. */
+  /** The caller keeps ownership of the client and the connections. */
   static async around(client: Client, options: ViewOptions = { patienceMs: ENDLESS }): Promise<Cluster> {
     const { brokers } = await client.request(metadata, metadataRequest([]))
     return new Cluster(client, new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }])), options)
   }
 
-  /** Asks every broker as a coordinator. Resolves to a line for each reason why a leader of the internal topic was not heard. */
+  /** Calls every broker as a coordinator of the internal topic. Resolves to a line for each reason why a coordinator was missed. */
   async eachCoordinator(topic: string, ask: (broker: Client, nodeId: number) => Promise<void>): Promise<string[]> {
     const failures = await this.eachBroker(ask)
-    // Leaders are looked up afterwards, so that a broker counts which has become one meanwhile.
+    // Leaders are looked up afterwards, so that a broker that became a coordinator in the meantime counts.
     const leaders = [...((await this.#leadersOf([topic])).get(topic)?.values() ?? [])]
     const offline = leaders.filter((leader) => !this.addresses.has(leader)).length
     const lines = [...new Set(leaders)].flatMap((leader) => failures.get(leader) ?? [])
@@ -106,7 +106,7 @@ export class Cluster extends Brokers {
     return this.#askCoordinator(transactionalId, TRANSACTION, itself)
   }
 
-  /** Rejects with a `RefusedError` if the group has no coordinator, or in a view if that does not answer. */
+  /** Rejects with a `RefusedError` if the group has no coordinator, or in a view if the coordinator does not respond. */
   askGroupCoordinator<Response>(groupId: string, ask: (coordinator: Client) => Promise<Response>): Promise<Response> {
     return this.#askCoordinator(groupId, GROUP, ask)
   }
@@ -124,13 +124,13 @@ export class Cluster extends Brokers {
     })
   }
 
-  /** The partitions of topics, by name: those that exist. */
+  /** Resolves to the partitions of each topic that exists, by topic name. */
   async partitionsOf(topics: Iterable<string>): Promise<ReadonlyMap<string, readonly number[]>> {
     const leaders = await this.#leadersOf(topics)
     return new Map(Array.from(leaders, ([topic, partitions]) => [topic, [...partitions.keys()].sort((a, b) => a - b)]))
   }
 
-  /** By partition: a connection to its leader, or null if it has none or that does not answer a view. Null if there is no such topic. */
+  /** Resolves to a client of each partition's leader (null if it is offline or unreachable), or to null if there is no such topic. */
   async connectToLeaders(topic: string): Promise<ReadonlyMap<number, Client | null> | null> {
     const leaders = (await this.#leadersOf([topic])).get(topic)
     if (leaders === undefined) return null
@@ -141,13 +141,13 @@ export class Cluster extends Brokers {
     return new Map((await Promise.all(connected)).sort(([a], [b]) => a - b))
   }
 
-  /** Of each partition. */
+  /** Resolves to the leader epoch of each partition. */
   async leaderEpochsOf(topic: string): Promise<ReadonlyMap<number, number>> {
     const { topics } = await this.client.request(metadata, metadataRequest([topic]))
     return new Map(topics[0]!.partitions.map(({ partitionIndex, leaderEpoch }) => [partitionIndex, leaderEpoch]))
   }
 
-  /** In the order of `wanted`. `timestamp`: or one of the marks. */
+  /** Resolves to the offsets in the order of `wanted`. `timestamp` is a time, or a special value such as LATEST. */
   offsets(wanted: readonly TopicPartition[], timestamp: number): Promise<FoundOffset[]> {
     const ask = async (leader: Client, partitions: readonly TopicPartition[]) => {
       const { topics } = await leader.request(listOffsets, {
@@ -165,7 +165,7 @@ export class Cluster extends Brokers {
     return this.#askLeaders<FoundOffset>(wanted, { offset: -1 }, ask, timestamp < 0 ? this.patienceMs : ENDLESS)
   }
 
-  /** How many records each replica lacks. Null: unknown. Undefined: the leader answers but does not tell, as that of Apache Kafka. */
+  /** Resolves to a look-up of replica lag in records. It gives null if the lag is unknown, and undefined if the leader is Apache Kafka. */
   async replicaLags(
     wanted: readonly (TopicPartition & { readonly leader: number | null; readonly replicas: readonly number[] })[],
   ): Promise<(partition: TopicPartition, replica: number) => number | null | undefined> {
@@ -195,7 +195,7 @@ export class Cluster extends Brokers {
     }
   }
 
-  /** Deletes what is before `offset`, or everything; finds where each partition begins then, in the order of `wanted`. */
+  /** Deletes the records before `offset`, or all. Resolves to the new log start offsets, in the order of `wanted`. */
   deleteRecords(wanted: readonly TopicPartition[], offset: number | 'everything'): Promise<FoundOffset[]> {
     const before = offset === 'everything' ? HIGH_WATERMARK : offset
     return this.#askLeaders<FoundOffset>(wanted, { offset: -1 }, async (leader, partitions) => {
@@ -214,7 +214,7 @@ export class Cluster extends Brokers {
     })
   }
 
-  /** The producers that partitions remember, in the order of `wanted`. */
+  /** Resolves to the producer states of the partitions (KIP-664), in the order of `wanted`. */
   producers(wanted: readonly TopicPartition[]): Promise<FoundProducers[]> {
     return this.#askLeaders<FoundProducers>(wanted, { producers: [] }, async (leader, partitions) => {
       const { topics } = await leader.request(describeProducersApi, { topics: namedTopics(partitions) })
@@ -226,7 +226,7 @@ export class Cluster extends Brokers {
     })
   }
 
-  /** Ends a transaction in one partition, whatever its coordinator thinks of it. Resolves to the leader's error. */
+  /** Writes a transaction marker to one partition, bypassing the coordinator. Resolves to the leader's error code. */
   async writeMarker({ topic, partition }: TopicPartition, marker: Marker): Promise<number> {
     const [answer] = await this.#askLeaders<Answered>([{ topic, partition }], {}, async (leader, partitions) => {
       const markers = [{ ...marker, topics: namedTopics(partitions) }]
@@ -236,7 +236,7 @@ export class Cluster extends Brokers {
     return answer!.errorCode
   }
 
-  /** Each partition of its leader, once; those that cannot be asked are an error of their own, and `nothing` is said of them. */
+  /** Sends each partition to its leader once. A partition without a reachable leader gets an error code and the values of `nothing`. */
   async #askLeaders<Found extends Answered>(
     wanted: readonly TopicPartition[],
     nothing: Omit<Found, keyof Answered>,
@@ -274,7 +274,7 @@ export class Cluster extends Brokers {
     return wanted.map((each) => found.get(nameOf(each))!)
   }
 
-  /** By topic and partition; a topic that does not exist is left out. */
+  /** Resolves to the leaders by topic and partition. A topic that does not exist is left out. */
   async #leadersOf(names: Iterable<string>): Promise<Map<string, Map<number, number>>> {
     const { topics } = await this.client.request(metadata, metadataRequest([...names]))
     return new Map(
@@ -288,7 +288,7 @@ export class Cluster extends Brokers {
   }
 }
 
-/** Why a partition's leader has not given what was asked; null if it has. */
+/** Returns why a partition's leader gave no result, or null if it gave one. */
 export function causeOf({ errorCode, silence }: Answered): string | null {
   if (errorCode === ErrorCode.None) return null
   if (errorCode === ErrorCode.UnknownTopicOrPartition) return 'there is no such partition'
@@ -305,7 +305,7 @@ function* partsOf<Partition>(partitions: readonly Partition[]): Generator<Partit
   }
 }
 
-/** Of `topic` or `topic:partition,...`. */
+/** Parses `topic` or `topic:partition,...`. */
 export function parseTopicChoice(text: string): TopicChoice {
   const [, topic, partitions] = /^([^:]+)(?::(\d{1,9}(?:,\d{1,9})*))?$/.exec(text) ?? []
   if (topic === undefined) throw new InvalidArgumentError('It is not topic or topic:partition,...')
@@ -317,7 +317,7 @@ export function parseOffset(text: string): number {
   return Number(text)
 }
 
-/** As it is said to people, and unique. */
+/** The name is unique, so it serves both in messages and as a key. */
 export function nameOf({ topic, partition }: TopicPartition): string {
   return `${topic}-${partition}`
 }

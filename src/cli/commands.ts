@@ -1,4 +1,4 @@
-// Every command but `millrace start`.
+// Registers every command except `millrace start`.
 import type { Command } from 'commander'
 import { addBundleCommand } from './bundle.ts'
 import { addClusterCommands } from './cluster-try.ts'
@@ -17,7 +17,7 @@ import { addStatusCommand } from './status.ts'
 import { addTopicCommands } from './topic.ts'
 import { addTransactionCommands } from './transactions/commands.ts'
 
-/** `program`: the command's own file, which runs nodes of a cluster that is tried. */
+/** `program` is the path of the command's script, which `cluster try` runs for each node. */
 export function addCommands(command: Command, terminal: Terminal, program: string): void {
   addProduceCommand(command, terminal)
   addConsumeCommand(command, terminal)

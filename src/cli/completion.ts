@@ -1,4 +1,4 @@
-// `millrace completion`: a script that has a shell complete commands and options. It is made from the commands themselves.
+// `millrace completion`: generates a shell completion script from the definitions of the commands.
 import { Argument, type Command } from 'commander'
 import type { Terminal } from './remote.ts'
 
@@ -29,13 +29,13 @@ function placesOf(command: Command, path: readonly string[] = []): Place[] {
   return [own, ...command.commands.flatMap((each) => placesOf(each, [...path, each.name()]))]
 }
 
-/** Names of commands and options have no character that a shell reads as another. */
+/** No quoting is needed: the names of commands and options have no shell metacharacters. */
 function bashScript(root: Command, shell: string): string {
   const cases = placesOf(root).map(({ path, commands, options }) => {
     const words = [...commands.map((each) => each.name()), ...options, '--help']
     return `      '${path}') offered='${words.join(' ')}' ;;`
   })
-  // What follows a command is no command, but its arguments: then the longest beginning that is one counts.
+  // Arguments may follow a command, so the longest prefix of the typed words that names a command is used.
   // In zsh, `path` and `words` are special variables.
   return `${shell === 'zsh' ? ZSH_LOADING : ''}_millrace() {
   local typed='' offered='' at

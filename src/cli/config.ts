@@ -1,5 +1,4 @@
-// `millrace config`: what topics and brokers are configured with, and where each value comes from; setting and deleting
-// what is a topic's own.
+// `millrace config`: describes, sets and deletes the configs of topics and brokers.
 import { type Command, Option } from 'commander'
 import { describeConfigs, incrementalAlterConfigs } from '../client/apis.ts'
 import type { Client } from '../client/client.ts'
@@ -15,10 +14,10 @@ import {
 } from './remote.ts'
 import { table } from './table.ts'
 
-/** Kafka's numbers for kinds of resources. */
+/** Kafka's config resource types. */
 const TOPIC = 2
 const BROKER = 4
-/** Kafka's numbers for where a value comes from. */
+/** The names of Kafka's config sources. */
 export const SOURCES: Readonly<Record<number, string>> = {
   1: 'topic',
   2: 'broker',
@@ -31,11 +30,11 @@ export const SOURCES: Readonly<Record<number, string>> = {
 }
 const DEFAULT = 5
 
-/** Kafka's numbers for operations. */
+/** The operations of IncrementalAlterConfigs. */
 const SET = 0
 const DELETE = 1
 
-/** One of them. */
+/** Exactly one of the two is set. */
 interface Resource {
   readonly topic?: string
   readonly broker?: string

@@ -1,4 +1,4 @@
-// Opens a command's connection to a broker, whose name may be slow to resolve. Commands also work without the add-on.
+// Opens an admin connection to a broker whose name may be slow to resolve. It falls back to Node's resolver without the add-on.
 import { isIP, Socket } from 'node:net'
 import { Client, type ClientOptions, DEFAULT_OPTIONS } from '../client/client.ts'
 import { type Address, Connection } from '../client/connection.ts'
@@ -7,7 +7,7 @@ import type { ResolveName } from '../native/contract.ts'
 
 let loaded: Promise<ResolveName | null> | undefined
 
-/** As `Client.connect`. */
+/** Works like `Client.connect`. */
 export async function connectTo(address: Address, options: ClientOptions): Promise<Client> {
   const { host, port } = address
   if (isIP(host) !== 0) return Client.connect(address, options)

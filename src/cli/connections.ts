@@ -1,14 +1,14 @@
-// Connections to brokers, by address: opened when they are needed, and opened anew when they have ended.
+// A pool of connections to brokers, by address. A connection is opened on first use, and reopened after it has closed.
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Client, ClientOptions } from '../client/client.ts'
 import { type Address, ConnectionError } from '../client/connection.ts'
 import { formatAddress } from '../config/listeners.ts'
 import { connectTo } from './connect.ts'
 
-/** Brokers describe their state in milliseconds. A view reports one that takes longer than this as silent, and goes on without it. */
+/** Brokers describe their state in milliseconds. A view reports one that takes longer than this as unreachable, and continues without it. */
 export const PATIENCE_MS = 2000
 
-/** The next bootstrap address is tried when the one before has failed, or has been silent for so long. */
+/** The next bootstrap address is tried when the previous one has failed, or has not responded for this long. */
 const HEAD_START_MS = 150
 
 interface Pooled {
@@ -26,8 +26,8 @@ export class Connections {
   }
 
   /**
-   * Rejects with a `ConnectionError`, and ends the connection, if connecting and `ask` together take longer than `patienceMs`. Responses
-   * come in the order of their requests, so requests that may wait for long take a `lane` of their own.
+   * Rejects with a `ConnectionError`, and closes the connection, if connecting and `send` together take longer than `timeoutMs`. Responses
+   * come in the order of their requests, so requests that may block take a separate `lane`.
    */
   ask<Response>(
     address: Address,
@@ -39,7 +39,7 @@ export class Connections {
     return within(patienceMs, address, ending, client.then(ask))
   }
 
-  /** Ends the lane's connections. Their requests reject with `reason`. */
+  /** Closes the lane's connections. Their requests reject with `reason`. */
   closeLane(lane: string, reason: string): void {
     for (const each of this.#pooled.values()) if (each.lane === lane) each.ending.abort(new ConnectionError(reason))
   }
@@ -61,7 +61,7 @@ export class Connections {
   }
 }
 
-/** Connects to the first address that answers. A silent one does not hold up the others. */
+/** Connects to the first address that responds. One that hangs does not hold up the others. */
 export async function connectToAny(
   addresses: readonly Address[],
   options: ClientOptions,
@@ -86,7 +86,7 @@ export async function connectToAny(
   return chosen
 }
 
-/** Aborts `ending` when the patience is over. Everything that waits on its connection then fails for that reason. */
+/** Aborts `ending` at the timeout. Every request in flight on its connection then fails with that reason. */
 async function within<Response>(
   patienceMs: number,
   address: Address,

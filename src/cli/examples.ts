@@ -1,7 +1,7 @@
-// The examples that `--help` ends with, of every command. `orders` is a topic, `readers` a group, `checkout-7` a transactional id.
+// The examples at the end of each command's `--help`. `orders` is a topic, `readers` a group, and `checkout-7` a transactional id.
 import type { Command } from 'commander'
 
-/** By the command's words; those of `millrace` itself have none. */
+/** The key is the command's path below `millrace`. */
 const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   '': ['millrace start', "echo 'a kettle' | millrace produce orders", 'millrace consume orders --from beginning'],
   start: [
@@ -90,7 +90,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   ],
 }
 
-/** Throws if a command has none. */
+/** Throws if a command has no example. */
 export function addExamples(command: Command, words: readonly string[] = []): void {
   const path = words.join(' ')
   const examples = EXAMPLES[path]

@@ -1,4 +1,4 @@
-// `millrace feature`: the levels that a cluster has agreed on, as Apache Kafka's `kafka-features` shows and sets them.
+// `millrace feature`: shows and updates the cluster's feature levels (KIP-584), like Apache Kafka's `kafka-features`.
 import { type Command, InvalidArgumentError } from 'commander'
 import { type Client, SOFTWARE, throwIfError } from '../client/client.ts'
 import { apiVersionsApi } from '../wire/generated/18-api-versions.ts'
@@ -6,7 +6,7 @@ import { updateFeaturesApi } from '../wire/generated/57-update-features.ts'
 import { type RemoteOptions, type Result, refusalOf, remote, runRemote, type Terminal } from './remote.ts'
 import { table } from './table.ts'
 
-/** Kafka's numbers for the type of an update. */
+/** The upgrade types of UpdateFeatures. */
 const UPGRADE = 1
 const SAFE_DOWNGRADE = 2
 const TIMEOUT_MS = 30_000

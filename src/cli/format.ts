@@ -1,7 +1,7 @@
 // `millrace format`: prepares the log directories of a cluster's node before its first start, with the options of Apache Kafka's
-// `kafka-storage format`. A node that is a cluster of its own needs none of this.
+// `kafka-storage format`. A single node needs no formatting.
 //
-// Exit code 0: all directories are formatted. 1: nothing was written, and why is on stderr.
+// Exit code 0: all directories are formatted. 1: nothing was written, and the reason is on stderr.
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { SettingsError } from '../config/settings.ts'
 import type { Terminal } from './remote.ts'
@@ -12,7 +12,7 @@ interface FormatOptions {
   readonly config?: string
   readonly override: readonly string[]
   readonly standalone?: boolean
-  /** False: `--no-initial-controllers`. */
+  /** It is false with `--no-initial-controllers`. */
   readonly initialControllers?: string | false
   readonly releaseVersion?: string
   readonly feature: readonly string[]
@@ -50,7 +50,7 @@ export function addFormatCommand(parent: Command, terminal: Terminal): void {
     .action((options: FormatOptions) => format(options, terminal))
 }
 
-/** It becomes a line of a file, and a field of every request between nodes. */
+/** The id is written to meta.properties and sent in requests between nodes, so its characters are restricted. */
 function parseClusterId(text: string): string {
   if (!/^[\w-]{1,64}$/.test(text)) {
     throw new InvalidArgumentError('It must be 1 to 64 letters, digits, "_" or "-".')
@@ -64,7 +64,7 @@ async function format(options: FormatOptions, terminal: Terminal): Promise<void>
     terminal.setExitCode(1)
   }
   try {
-    // Loaded here, so that the other commands do without the add-on.
+    // It is loaded lazily, so that the other commands do not need the add-on.
     const { formatNode } = await import('./formatting.ts')
     const { config: file, override: overrides } = options
     const sources = { ...(file !== undefined && { file }), overrides, environment: process.env }
@@ -72,7 +72,7 @@ async function format(options: FormatOptions, terminal: Terminal): Promise<void>
       terminal.writeOut(`${isKept ? 'kept' : 'formatted'} ${path}: directory ${directoryId}`)
     }
   } catch (error) {
-    // Its class may be another copy: what was loaded is a program of its own.
+    // `instanceof` would fail: the loaded module is bundled separately, with its own copy of the class.
     const { message, problems = [message] } = error as Error & Partial<Pick<SettingsError, 'problems'>>
     for (const problem of problems) fail(problem)
   }

@@ -1,4 +1,4 @@
-// What the options of `millrace format` come to: the first voters of a cluster, its first features and users.
+// Turns the options of `millrace format` into a cluster's initial voters, feature levels and SCRAM credentials.
 import { loadSettings, type Settings, type SettingsSources } from '../config/settings.ts'
 import { ELR_FEATURE } from '../controller/eligible-replicas.ts'
 import {
@@ -33,7 +33,7 @@ const KRAFT = 'kraft.version'
 
 type RandomBytes = (count: number) => Uint8Array
 
-/** Throws if nothing was written: the message says why. */
+/** Throws, with the reason, if nothing was written. */
 export async function formatNode(
   sources: SettingsSources,
   options: FormattingOptions,
@@ -57,7 +57,7 @@ function formattingOf(options: FormattingOptions, settings: Settings, random: Ra
   }
 }
 
-/** Null if the settings name them, or if the node asks those that are there. */
+/** Returns null if the quorum is static, or if the node joins an existing quorum. */
 function votersOf(
   { standalone, initialControllers }: FormattingOptions,
   settings: Settings,
@@ -89,7 +89,7 @@ function soleVoter(settings: Settings, random: RandomBytes): Voter {
   return { id: settings['node.id'], directoryId: randomUuid(random), endpoints: [ownController(settings)] }
 }
 
-/** Where the others reach this node's controller. */
+/** Returns the endpoint at which other nodes reach this node's controller. */
 export function ownController(settings: Settings): Endpoint {
   const name = listenerName(settings)
   const own = [...settings['advertised.listeners'], ...settings.listeners].find((each) => each.name === name)
@@ -126,7 +126,7 @@ function parseVoters(text: string, settings: Settings): readonly Voter[] {
   return voters
 }
 
-/** Levels of 0 need no record. */
+/** A feature at level 0 needs no record. */
 function featureRecords(
   { releaseVersion, feature = [] }: FormattingOptions,
   hasDynamicVoters: boolean,
@@ -178,7 +178,7 @@ function scramRecords(random: RandomBytes, texts: readonly string[] = []): reado
     try {
       return scramRecord(parseScramCredential(text, random))
     } catch (error) {
-      // The text has a password, and stays out of the message.
+      // The text contains a password, so it stays out of the message.
       throw new Error(`--add-scram, number ${index + 1}: ${(error as Error).message}`)
     }
   })

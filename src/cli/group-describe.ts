@@ -15,7 +15,7 @@ import { table } from './table.ts'
 import { silencesOf, UNKNOWN, unknownLines } from './unknown-offsets.ts'
 
 const CONSUMER = 'consumer'
-/** What a group that is not there is said to be, by brokers that have no error for it. */
+/** Older versions of DescribeGroups report an unknown group in this state, without an error. */
 const DEAD = 'Dead'
 const NONE = '-'
 
@@ -24,19 +24,19 @@ export interface GroupMember {
   readonly instanceId: string | null
   readonly host: string
   readonly clientId: string
-  /** Null: it can't be known. */
+  /** It is null if the assignment cannot be decoded. */
   readonly assignment: readonly AssignedTopic[] | null
 }
 
 export interface Position extends TopicPartition {
-  /** Null: nothing is committed. */
+  /** It is null if the group has no committed offset. */
   readonly currentOffset: number | null
-  /** Null: the partition can't be asked. */
+  /** It is null if the partition's leader gave no offset. */
   readonly logEndOffset: number | null
   readonly lag: number | null
-  /** Why the partition can't be asked. */
+  /** The reason why the leader gave no offset. */
   readonly problem?: string
-  /** The topic keeps for the group what it has not read. */
+  /** The topic's retention keeps the records that the group has not consumed (millrace.retention.hold.groups). */
   readonly isWaitedFor: boolean
   readonly member: GroupMember | null
 }
@@ -48,7 +48,7 @@ export interface DescribedGroupOffsets {
   readonly protocol: string
   readonly members: readonly GroupMember[]
   readonly offsets: readonly Position[]
-  /** The partitions whose end could not be found. */
+  /** The partitions whose end offset is unknown. */
   readonly unknown: readonly FoundOffset[]
 }
 
@@ -73,7 +73,7 @@ export async function describeGroupsOf(
   }
 }
 
-/** Throws a `RefusedError`, also if the group is not there. */
+/** Throws a `RefusedError`, also if the group does not exist. */
 export async function describeGroup(cluster: Cluster, groupId: string): Promise<DescribedGroupOffsets> {
   const { group, committed } = await cluster.askGroupCoordinator(groupId, async (coordinator) => {
     const group = await describedBy(coordinator, groupId)
@@ -124,7 +124,7 @@ export async function describeGroup(cluster: Cluster, groupId: string): Promise<
   }
 }
 
-/** Those of `topics` whose retention waits for the group: none on a broker that does not know of it. */
+/** Resolves to those of `topics` that have a retention hold for the group. Apache Kafka has none. */
 async function topicsThatWait(client: Client, groupId: string, topics: ReadonlySet<string>): Promise<Set<string>> {
   if (topics.size === 0) return new Set()
   const configurationKeys = ['millrace.retention.hold.groups']
@@ -149,7 +149,7 @@ export async function describedBy(coordinator: Client, groupId: string): Promise
   return groups[0]!
 }
 
-/** What the group has committed, of every topic. Throws a `RefusedError`. */
+/** Resolves to the group's committed offsets in all topics. Throws a `RefusedError`. */
 export async function committedBy(
   coordinator: Client,
   groupId: string,

@@ -3,7 +3,7 @@ import { throwIfError } from '../client/client.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { refusalOf } from './remote.ts'
 
-/** What the protocol has no words for. */
+/** Group responses carry no error message, so these are used. */
 const WORDS: Readonly<Record<number, string>> = {
   [ErrorCode.GroupIdNotFound]: 'there is no such group',
   [ErrorCode.NonEmptyGroup]: 'it has members',
@@ -12,12 +12,12 @@ const WORDS: Readonly<Record<number, string>> = {
   [ErrorCode.UnknownMemberId]: 'it has members',
 }
 
-/** As `refusalOf`, with words for what groups are refused for. */
+/** Works like `errorLines`, with the messages for group errors. */
 export function groupRefusalOf(subject: string, code: number): string[] {
   return refusalOf(subject, code, WORDS[code] ?? null)
 }
 
-/** Throws a `RefusedError` in words. */
+/** Throws a `RefusedError` with the message for a group error. */
 export function throwIfGroupRefused(code: number): void {
   throwIfError(code, WORDS[code])
 }

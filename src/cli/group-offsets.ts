@@ -1,4 +1,4 @@
-// `millrace group reset-offsets` and `delete-offsets`: where a group reads on, changed while nobody reads.
+// Resets and deletes the committed offsets of a group, which must not be consuming them.
 import { offsetCommit, offsetDelete } from '../client/apis.ts'
 import { RefusedError } from '../client/client.ts'
 import { ErrorCode } from '../model/error-codes.ts'
@@ -11,11 +11,11 @@ import { groupRefusalOf, throwIfGroupRefused } from './group-errors.ts'
 import type { Result } from './remote.ts'
 import { table } from './table.ts'
 
-/** `timestamp`: or one of ListOffsets' marks. */
+/** `timestamp` is a time, or a special value of ListOffsets such as EARLIEST. */
 export type NewOffset = { readonly timestamp: number } | { readonly offset: number } | { readonly shift: number }
 
 interface Move extends TopicPartition {
-  /** Null: nothing is committed. */
+  /** It is null if the group has no committed offset. */
   readonly currentOffset: number | null
   readonly newOffset: number
 }
@@ -29,7 +29,7 @@ export async function resetOffsets(
 ): Promise<Result> {
   const coordinator = await cluster.coordinatorOf(groupId)
   const { groupState: state, errorCode } = await describedBy(coordinator, groupId)
-  // One that is not there is made by its first commit.
+  // A group that does not exist is created by its first commit.
   if (errorCode !== ErrorCode.GroupIdNotFound) throwIfGroupRefused(errorCode)
   if (state !== 'Empty' && state !== 'Dead') {
     const words = `${groupId}: the group is ${state}: its offsets can be reset when all of its members have left`
@@ -105,7 +105,7 @@ export async function deleteOffsets(
   }
 }
 
-/** Never before the oldest record nor after the newest. */
+/** Computes the new offsets, clamped to the range from the log start offset to the high watermark. */
 async function planOf(
   cluster: Cluster,
   partitions: readonly Omit<Move, 'newOffset'>[],
@@ -129,7 +129,7 @@ async function planOf(
   return { moves, refusals }
 }
 
-/** Null: there is nothing to go from. When no record is that late, the next that comes will be. */
+/** Returns null if there is no committed offset to shift. A time after the last record yields the end offset. */
 function wantedOf(to: NewOffset, current: number | null, timed: number, end: number): number | null {
   if ('offset' in to) return to.offset
   if ('shift' in to) return current === null ? null : current + to.shift

@@ -1,4 +1,4 @@
-// `millrace group`: what groups there are, who is in them and how far they have read, and moving or deleting that.
+// `millrace group`: lists, describes, watches and deletes consumer groups, and changes their committed offsets.
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { deleteGroups, listGroups } from '../client/apis.ts'
 import { throwIfError } from '../client/client.ts'

@@ -1,12 +1,12 @@
-// SIGHUP, which a terminal sends as it closes.
+// Handles SIGHUP, which a terminal sends as it closes.
 import { closeSync, readFileSync } from 'node:fs'
 import { constants } from 'node:os'
 import { basename } from 'node:path'
 import { isatty } from 'node:tty'
 
 /**
- * Whether the process was started to outlive its terminal. Node forgets that the signal was ignored, so two traces tell: a shell
- * names `nohup` in `_`, and a script that `nohup` runs ignores the signal itself.
+ * Returns whether the process was started to outlive its terminal. Node resets an ignored SIGHUP, so two traces are checked: a shell
+ * puts `nohup` in `_`, and a parent script that `nohup` runs ignores the signal itself.
  */
 export function isHangupIgnored(environment = process.env, parentStatus = statusOf(process.ppid)): boolean {
   if (basename(environment._ ?? '') === 'nohup') return true
@@ -26,7 +26,7 @@ const terminals = [0, 1, 2].filter((descriptor) => isatty(descriptor))
 
 /**
  * Lets the process exit after its terminal has closed: Node restores the settings of open terminals, and aborts if it cannot.
- * Only once no other thread opens files, since one would get the descriptor of stderr.
+ * Call it only when no other thread opens files any more, since a new file would get the file descriptor of stderr.
  */
 export function closeLostTerminals(): void {
   for (const descriptor of terminals) if (!isatty(descriptor)) closeSync(descriptor)

@@ -1,6 +1,6 @@
-// `millrace log`: what lies on the disk of a node that is not running. Nothing is changed.
+// `millrace log`: dumps and checks the files of a stopped node, without changing them.
 //
-// Exit code 0: all is whole, or what is not the next start makes whole without a loss. 1: something is damaged.
+// Exit code 0: everything is intact, or the next start recovers it without loss. 1: something is corrupt.
 import { stat } from 'node:fs/promises'
 import type { Command } from 'commander'
 import { lockDirectory } from '../lib/directory-lock.ts'
@@ -44,7 +44,7 @@ export function addLogCommands(parent: Command, terminal: Terminal): void {
     )
 }
 
-/** What can't be read is told in a line. */
+/** Reports a failure as one line on stderr. */
 async function offline(terminal: Terminal, action: () => Promise<void>): Promise<void> {
   try {
     await action()
@@ -54,12 +54,12 @@ async function offline(terminal: Terminal, action: () => Promise<void>): Promise
   }
 }
 
-// What reads the files is loaded when it is asked for: the other commands do without the add-on.
+// The readers of files are loaded lazily, so that the other commands do not need the add-on.
 
 async function runDump(paths: readonly string[], { records = false, json = false }: DumpOptions, terminal: Terminal) {
   const [{ dump }, { loadNative }] = await Promise.all([import('./offline/dump.ts'), import('../native/load.ts')])
   const emit = (row: Row) => terminal.writeOut(json ? JSON.stringify(row) : textOf(row))
-  // Where a person reads the lines, these show how far the dump is.
+  // On a terminal the dumped lines show the progress themselves.
   await readingFiles(terminal.streams?.isShown ? {} : terminal, paths, async (disk) => {
     const context = { disk, crc32c: loadNative().crc32c, withRecords: records, emit }
     for (const path of paths) {
@@ -70,7 +70,7 @@ async function runDump(paths: readonly string[], { records = false, json = false
   })
 }
 
-/** Shows how much of the files is read. */
+/** Shows how many bytes of the files have been read. */
 async function readingFiles(
   terminal: Pick<Terminal, 'progress'>,
   paths: readonly string[],
@@ -86,7 +86,7 @@ async function readingFiles(
   )
 }
 
-/** Without slashes at its end. */
+/** Removes trailing slashes. */
 function withoutEnd(directory: string): string {
   return directory.replace(/(?<=.)\/+$/, '')
 }
@@ -124,7 +124,7 @@ async function runCheck(
   }
 }
 
-/** `name: value` for each, as Kafka's dump tool writes them. Text stays on its line, whatever is in it. */
+/** Formats each field as `name: value`, like Kafka's dump tool. Values are escaped, so a row stays on one line. */
 function textOf(row: Row): string {
   return Object.entries(row)
     .map(([name, value]) => `${name}: ${typeof value === 'string' && name === 'text' ? value : JSON.stringify(value)}`)

@@ -10,7 +10,7 @@ import { ProgressLine } from './progress.ts'
 import type { Terminal } from './remote.ts'
 import { collect } from './repeated-option.ts'
 
-// The same relative to src/cli and to dist/cli.
+// The relative path is the same from src/cli and from dist/cli.
 const { version } = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8')) as {
   version: string
 }
@@ -28,7 +28,7 @@ command
 
 const progress = process.stderr.isTTY ? new ProgressLine(process.stderr) : undefined
 
-/** A command that has to clean up before it ends sets this. */
+/** A command that must clean up before it exits sets this. */
 let stopCommand: (() => void) | null = null
 let isInterrupted = false
 
@@ -46,7 +46,7 @@ const terminal: Terminal = {
     process.exitCode = code
   },
   streams: {
-    // Not before it is wanted: a command that has the input open does not end by itself.
+    // Stdin is opened lazily: a process that has it open does not exit by itself.
     get input() {
       return process.stdin
     },
@@ -69,7 +69,7 @@ const terminal: Terminal = {
 }
 addCommands(command, terminal, fileURLToPath(import.meta.url))
 
-// Whoever reads the output has seen enough: `millrace log dump … | head`.
+// EPIPE means that the reader has seen enough, as in `millrace log dump … | head`.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') {
     terminal.writeError(`millrace: the output cannot be written: ${error.message}`)
@@ -80,14 +80,14 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
 })
 
 await command.parseAsync()
-// A command that was stopped does not wait for a reader that takes no more.
+// An interrupted command does not wait for a reader that has stopped reading.
 if (isInterrupted && process.stdout.writableLength > 0) process.exit()
 
 async function runStart(file: string | undefined, { override = [] }: { override?: string[] }): Promise<void> {
   // To save memory, V8 runs full collections on threads that make little garbage. Records wait for each of them. The flag counts for
   // threads that start after it is set.
   setFlagsFromString('--no-memory-reducer')
-  // Loaded here, so that the other commands do without.
+  // These are loaded lazily, because the other commands do not need them.
   const [{ startWorkers }, { createLog }, { start }] = await Promise.all([
     import('../broker/threads/shard-handle.ts'),
     import('../observe/log.ts'),
@@ -101,7 +101,7 @@ async function runStart(file: string | undefined, { override = [] }: { override?
       version,
       createLog,
       startBroker: async (settings, log) => {
-        // They load their program while this thread loads its own.
+        // The workers load their program while this thread loads the broker.
         const workers = startWorkers(settings)
         return (await import('./broker.ts')).startBroker(settings, log, workers)
       },
@@ -109,7 +109,7 @@ async function runStart(file: string | undefined, { override = [] }: { override?
       onSignal: (listener) => {
         process.on('SIGINT', listener)
         process.on('SIGTERM', listener)
-        // Without a listener it would end the process.
+        // Without a listener SIGHUP would kill the process.
         process.on('SIGHUP', isHangupIgnored() ? () => undefined : listener)
       },
       writeOut: terminal.writeOut,

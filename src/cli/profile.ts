@@ -1,6 +1,6 @@
 // The profile: a client.properties as Kafka's tools take it. The commands use its brokers, and no other setting.
 //
-// A slip in it must not send a command to the default broker in silence, for that may be another cluster.
+// A typo in it must not silently send a command to the default broker, which may belong to another cluster.
 import { type Given, quote } from '../config/given.ts'
 import { KnownNames } from '../config/names.ts'
 import { readSettingsFile } from '../config/settings-file.ts'
@@ -8,10 +8,10 @@ import { readSettingsFile } from '../config/settings-file.ts'
 const BROKERS = 'bootstrap.servers'
 const PROTOCOL = 'security.protocol'
 const KNOWN_NAMES = new KnownNames([BROKERS, PROTOCOL])
-/** Other clients and frameworks have such names for the brokers. */
+/** Other clients and frameworks use such names for the bootstrap brokers. */
 const OTHER_NAMES = /bootstrap|broker.?list|^brokers?$|^servers?$/i
 
-/** Returns the line that names the brokers, or null if none does. Throws if the file cannot be followed. */
+/** Returns the line that names the brokers, or null if none does. Throws if the file is invalid or asks for something unsupported. */
 export function brokersOfProfile(file: string, warn: (words: string) => void): Given | null {
   const problems: string[] = []
   const settings = readSettingsFile(file, problems, [])

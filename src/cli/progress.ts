@@ -1,23 +1,23 @@
-// How far long work is, in the last line of a terminal: what is done, how fast, and how long the rest takes. The line is written over again
-// and again, and gone when the work ends. Short work never shows one.
+// Shows the progress of long work in the last line of a terminal: the amount done, the rate and the time left. The line is overwritten
+// in place, and cleared when the work ends. Short work never shows one.
 import type { Terminal } from './remote.ts'
 
 const INTERVAL_MS = 500
-/** The rate is that of the last looks, so that it follows what goes on now. */
+/** The rate is computed over this many recent samples, so that it follows changes. */
 const LOOKS = 20
 const CLEAR_LINE = '\r\x1b[K'
 const MEGABYTE = 1e6
 
 export interface Amount {
   readonly done: number
-  /** Null: nobody knows. */
+  /** It is null if the total is unknown. */
   readonly total: number | null
   readonly unit: 'records' | 'partitions' | 'bytes'
-  /** Stands at the end of the line. */
+  /** Text for the end of the line. */
   readonly detail?: string
 }
 
-/** Other output to the terminal has to call `clear` first. The next look writes the line again. */
+/** Other output to the terminal must call `clear` first. The next sample draws the line again. */
 export class ProgressLine {
   readonly #terminal: { readonly columns?: number; write(text: string): unknown }
   #isShown = false
@@ -27,7 +27,7 @@ export class ProgressLine {
   }
 
   show(text: string): void {
-    // A line that wraps could not be written over.
+    // A line that wraps cannot be overwritten.
     this.#terminal.write(`${CLEAR_LINE}${text.slice(0, (this.#terminal.columns || 80) - 1)}`)
     this.#isShown = true
   }
@@ -38,7 +38,7 @@ export class ProgressLine {
   }
 }
 
-/** Does the work, and shows how far it is if somebody sees that. `look` is called now and then; null: nothing is known yet. */
+/** Runs the work, and shows its progress on a terminal. `sample` is called periodically, and returns null while nothing is known. */
 export async function showingProgress<Found>(
   { progress }: Pick<Terminal, 'progress'>,
   look: () => Amount | null,
@@ -67,7 +67,7 @@ function rateOf(looks: readonly (readonly [atMs: number, done: number])[]): numb
   return lastMs === firstMs ? 0 : Math.max(0, (last - first) / ((lastMs - firstMs) / 1000))
 }
 
-/** `1,200 of 5,000 records, 300/s, 13 s left`. */
+/** Returns text such as `1,200 of 5,000 records, 300/s, 13 s left`. */
 export function progressText({ done, total, unit, detail }: Amount, perSecond: number): string {
   const isBytes = unit === 'bytes'
   const count = (amount: number) => Math.round(isBytes ? amount / MEGABYTE : amount).toLocaleString('en')
@@ -86,7 +86,7 @@ function rateText(perSecond: number): string {
   return perSecond.toLocaleString('en', { maximumSignificantDigits: perSecond < 10 ? 1 : 3 })
 }
 
-/** Rounded up. */
+/** The duration is rounded up. */
 export function durationText(seconds: number): string {
   if (seconds === Number.POSITIVE_INFINITY) return 'never'
   if (seconds < 60) return `${Math.ceil(seconds)} s`

@@ -12,29 +12,29 @@ import type { ProgressLine } from './progress.ts'
 
 export const CLIENT = { clientId: 'millrace-cli' }
 
-/** What a command needs of its process. */
+/** The parts of the process that a command uses. */
 export interface Terminal {
   writeOut(line: string): void
   writeError(line: string): void
   setExitCode(code: number): void
-  /** For commands that read or write records. */
+  /** The streams for commands that read or write records. */
   readonly streams?: RecordStreams
-  /** For long work; undefined if nobody sees it. */
+  /** It is undefined unless stderr is a terminal. */
   readonly progress?: ProgressLine
 }
 
 export interface RecordStreams {
   readonly input: Readable
-  /** How much of the input is read; null if nobody knows how long it is. */
+  /** Returns how many bytes of the input have been read, or null if its length is unknown. */
   inputRead?(): { readonly done: number; readonly total: number } | null
   readonly output: Writable
-  /** A person reads the output. */
+  /** The output is a terminal. */
   readonly isShown: boolean
-  /** Ctrl-C, or another request to end. */
+  /** Registers the handler of SIGINT and SIGTERM. */
   onInterrupt(stop: () => void): void
 }
 
-/** What was given can't be used. */
+/** The user's arguments or input are invalid. */
 export class InputError extends Error {
   override name = 'InputError'
 }
@@ -42,15 +42,15 @@ export class InputError extends Error {
 export interface RemoteOptions {
   readonly bootstrap: readonly Address[]
   readonly json?: boolean
-  /** How long a broker may take to accept the connection. Not given: as long as for any response. */
+  /** The connect timeout. It defaults to the client's request timeout. */
   readonly patienceMs?: number
 }
 
-/** What a command found out: as data for programs, as text for people. */
+/** The output of a command: as JSON for programs, and as text for people. */
 export interface Result {
   readonly json: unknown
   readonly text: string
-  /** What the broker refused of a request of several parts. */
+  /** A line for each part of the request that failed. */
   readonly refusals?: readonly string[]
 }
 
@@ -63,7 +63,7 @@ export interface NamedValue {
   readonly value: string
 }
 
-/** For an option or argument of configs that may be repeated. */
+/** Parses and collects a repeatable `name=value` option or argument. */
 export function collectConfig(text: string, earlier: readonly NamedValue[] = []): NamedValue[] {
   const at = text.indexOf('=')
   if (at < 1) throw new InvalidArgumentError('It is not name=value.')
@@ -89,7 +89,7 @@ export function runRemote(
   })
 }
 
-/** What the broker refuses, or that it can't be reached, is no failure of the command. */
+/** Reports error responses, connection failures and invalid input as a line on stderr. Any other error is a bug, and is rethrown. */
 export async function tellingRefusals(terminal: Terminal, action: () => Promise<void>): Promise<void> {
   try {
     await action()
@@ -101,14 +101,14 @@ export async function tellingRefusals(terminal: Terminal, action: () => Promise<
   }
 }
 
-/** `subject: words (ERROR_NAME)`, or nothing if it was not refused. */
+/** Returns the line `subject: message (ERROR_NAME)`, or no line if the code is not an error. */
 export function refusalOf(subject: string, code: number, words: string | null): string[] {
   if (code === 0) return []
   const said = words ?? (code === ErrorCode.UnknownTopicOrPartition ? 'there is no such topic or partition' : null)
   return [said === null ? `${subject}: ${errorName(code)}` : `${subject}: ${said} (${errorName(code)})`]
 }
 
-/** Asks about each of them once; what the broker refuses of one is no reason not to ask about the others. */
+/** Runs the action once for each name. An error response for one name does not stop the others. */
 export async function forEachNamed<Answer>(
   names: readonly string[],
   ask: (name: string) => Promise<Answer>,

@@ -1,4 +1,4 @@
-/** Gathers the values of an option that may be repeated, as commander calls it. */
+/** Collects the values of a repeatable option. */
 export function collect(value: string, earlier: readonly string[] = []): string[] {
   return [...earlier, value]
 }

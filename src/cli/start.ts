@@ -1,13 +1,13 @@
-// `millrace start`: from settings to a running broker, and from a signal to its end.
+// `millrace start`: loads the settings, starts the broker, and shuts it down at a signal.
 //
-// Owns the process's signals and exit code: 0 after a shutdown that was asked for, 1 after anything else. On stdout there
-// is one line, once clients can connect; all else goes to stderr.
+// This file owns the process's signals and exit code: 0 after a requested shutdown, 1 otherwise. Stdout gets one line, when clients can
+// connect. Everything else goes to stderr.
 import type { Broker } from '../broker/broker.ts'
 import { formatEndpoint } from '../config/listeners.ts'
 import { loadSettings, type Settings, SettingsError, type SettingsSources } from '../config/settings.ts'
 import type { Log, LogOptions } from '../observe/log.ts'
 
-/** What `start` needs of the process and of the broker. */
+/** The parts of the process and of the broker that `start` uses. */
 export interface Host {
   readonly version: string
   createLog(options: LogOptions): Log
@@ -57,10 +57,10 @@ function load(sources: SettingsSources, host: Host): ReturnType<typeof loadSetti
   }
 }
 
-/** Under `npm start` one Ctrl-C is two signals: the terminal's, and npm's that passes it on. */
+/** Under `npm start` one Ctrl-C arrives twice: from the terminal, and forwarded by npm. */
 const SAME_SIGNAL_MS = 500
 
-/** Resolves at the first signal, also one that comes while the broker starts; a second one ends the process as it is. */
+/** Resolves at the first signal, even during startup. A second signal exits at once. */
 function onceAsked(host: Host, log: Log): Promise<void> {
   return new Promise((resolve) => {
     let askedAtMs: number | undefined

@@ -1,6 +1,6 @@
-// `millrace status`: prints the health of the cluster (health/).
+// `millrace status`: prints the health of the cluster, which client/admin/health/ determines.
 //
-// Exit code 0: nothing is wrong. 1: something is wrong or unknown, or the cluster could not be asked.
+// Exit code 0: nothing is wrong. 1: something is wrong or unknown, or the cluster is unreachable.
 import { type Command, InvalidArgumentError } from 'commander'
 import { usingCluster } from './cluster.ts'
 import { PATIENCE_MS } from './connections.ts'

@@ -1,4 +1,4 @@
-// Rows as people read them: columns as wide as their widest cell, numbers to the right, the last column as it comes.
+// Formats text tables. A column is as wide as its widest cell, numbers are right-aligned, and lines have no trailing blanks.
 export type Cell = string | number
 
 export function table(titles: readonly string[], rows: readonly (readonly Cell[])[]): string {
@@ -22,7 +22,7 @@ function shown(cell: Cell): string {
   return shownText(String(cell))
 }
 
-/** What comes from clients may not steer the terminal. */
+/** Escapes control characters, so that text from clients cannot control the terminal. */
 export function shownText(text: string): string {
   return text.replace(/\p{Cc}/gu, (control) => `\\x${control.charCodeAt(0).toString(16).padStart(2, '0')}`)
 }

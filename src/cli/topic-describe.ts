@@ -1,4 +1,4 @@
-// `millrace topic describe`: for each partition its leader, its replicas, its offsets, and what each replica lacks.
+// `millrace topic describe`: shows each partition's leader, replicas, ISR and offsets, and the lag of its replicas.
 import { metadata } from '../client/apis.ts'
 import type { Client } from '../client/client.ts'
 import { DURABLE, LATEST, LOG_END_TIMESTAMP } from '../model/offset-marks.ts'
@@ -64,23 +64,23 @@ export async function describeTopics(client: Client, names: readonly string[]): 
   }
 }
 
-/** `2: 1520` if replica 2 lacks so many records, `2: ?` if that is unknown. */
+/** Returns `2: 1520` if replica 2 is that many records behind, and `2: ?` if its lag is unknown. */
 function behind(lags: readonly ReplicaLag[]): string {
   return lags.map(({ replica, records }) => `${replica}: ${records ?? '?'}`).join(', ')
 }
 
 interface ReplicaLag {
   readonly replica: number
-  /** Null: its broker or the leader does not say. */
+  /** It is null if its broker or the leader did not respond. */
   readonly records: number | null
 }
 
-/** Null: its leader could not be asked, or is no millrace broker. */
+/** An offset is null if the leader did not respond, or is not a millrace broker. */
 interface PartitionOffsets {
   readonly durableOffset: number | null
   readonly highWatermark: number | null
   readonly logEndOffset: number | null
-  /** Why its leader could not be asked. */
+  /** The reason why the leader gave no offsets. */
   readonly problem?: string
 }
 
@@ -89,7 +89,7 @@ async function offsetsIn(
   topics: readonly MetadataResponseTopic[],
 ): Promise<{
   offsetsOf(topic: string, partition: number): PartitionOffsets
-  /** Only replicas that lack records are listed. */
+  /** Lists only the replicas that lag. */
   lagsOf(topic: string, partition: MetadataResponsePartition): ReplicaLag[]
   ends: readonly FoundOffset[]
 }> {
@@ -122,7 +122,7 @@ async function offsetsIn(
   return { offsetsOf, lagsOf, ends: [...latest.values()] }
 }
 
-/** By name, and by partition within; every topic, if none is named. */
+/** Resolves to the named topics, or all if none is named. Topics are sorted by name, and their partitions by index. */
 export async function topicsOf(client: Client, names: readonly string[]): Promise<MetadataResponseTopic[]> {
   const { topics } = await client.request(metadata, {
     topics: names.length === 0 ? null : names.map((name) => ({ name, topicId: ZERO_UUID })),

@@ -1,11 +1,11 @@
-// `millrace topic delete-records`: partitions lose what is before an offset, for good.
+// `millrace topic delete-records`: permanently deletes the records of partitions before an offset.
 import { ErrorCode } from '../model/error-codes.ts'
 import { type Cluster, type FoundOffset, inOrder, nameOf, type TopicChoice } from './cluster.ts'
 import { type Amount, showingProgress } from './progress.ts'
 import { type Result, refusalOf, type Terminal } from './remote.ts'
 import { table } from './table.ts'
 
-/** A leader answers when all replicas have done it. */
+/** The partitions of one request. A leader responds only when all replicas have deleted the records. */
 const AT_ONCE = 100
 
 export async function deleteRecordsOf(

@@ -1,4 +1,4 @@
-// `millrace topic`: what topics there are, and making, changing and deleting them or what is in them.
+// `millrace topic`: lists, describes, creates, alters and deletes topics, and deletes their records.
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { createPartitions, createTopics, deleteTopics } from '../client/apis.ts'
 import type { Client } from '../client/client.ts'
@@ -19,7 +19,7 @@ import { describeTopics, topicsOf } from './topic-describe.ts'
 import { deleteRecordsOf } from './topic-records.ts'
 
 const TIMEOUT_MS = 30_000
-/** The broker's own defaults: num.partitions and default.replication.factor. */
+/** This value selects the broker's num.partitions or default.replication.factor. */
 const BROKER_DEFAULT = -1
 
 interface NewTopic {

@@ -1,11 +1,11 @@
-// A node that this command started: a process of its own, which ends when the command does, however that ends.
+// A node that `cluster try` started: a child process that exits with the command, even if that is killed.
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 
 const STOP_MS_MAX = 10_000
 
-/** Ends the process as SIGTERM does when its standard input closes: so also if its parent was killed. */
+/** This preload sends the node SIGTERM when its stdin closes, which also happens if the parent is killed. */
 const ENDS_WITH_PARENT = `data:text/javascript,${encodeURIComponent(
   `import { isMainThread } from 'node:worker_threads'
   if (isMainThread) process.stdin.resume().once('end', () => process.kill(process.pid, 'SIGTERM'))`,
@@ -14,16 +14,16 @@ const ENDS_WITH_PARENT = `data:text/javascript,${encodeURIComponent(
 export class TriedNode {
   /** Resolves when clients can connect. */
   readonly ready: Promise<unknown>
-  /** Resolves to its exit code; null if a signal ended it. */
+  /** Resolves to the exit code, or to null if a signal killed the node. */
   readonly ended: Promise<number | null>
   readonly #child: ChildProcess
 
-  /** `program`: the command itself. `onLine` gets what the node has to say. */
+  /** `program` is the path of the command's script. `onLine` gets each line of the node's stderr. */
   constructor(program: string, settings: readonly string[], onLine: (line: string) => void) {
     const overrides = settings.flatMap((setting) => ['-o', setting])
     const child = spawn(process.execPath, ['--import', ENDS_WITH_PARENT, program, 'start', ...overrides], {
       stdio: ['pipe', 'pipe', 'pipe'],
-      // In a group of its own: a terminal sends Ctrl-C to the command alone.
+      // The node gets a separate process group, so that a terminal sends Ctrl-C only to the command.
       detached: true,
     })
     this.#child = child

@@ -1,10 +1,10 @@
-// How views show the partitions whose offsets could not be found out. Pure.
+// Describes, for views, the partitions whose offsets could not be determined. Pure.
 import { causeOf, type FoundOffset, nameOf } from './cluster.ts'
 
 export const UNKNOWN = 'unknown'
 const NAMED_MAX = 5
 
-/** One line for each cause, such as `the offsets of logs-0, logs-1 are unknown: offline, without a leader`. */
+/** Returns one line for each cause, such as `the offsets of logs-0, logs-1 are unknown: offline, without a leader`. */
 export function unknownLines(found: readonly FoundOffset[]): string[] {
   const byCause = new Map<string, Set<string>>()
   for (const each of found) {
@@ -17,7 +17,7 @@ export function unknownLines(found: readonly FoundOffset[]): string[] {
   })
 }
 
-/** A command that could not reach a broker exits with 1. An offline partition alone is a finding, and no failure. */
+/** A command that could not reach a broker exits with 1. An offline partition alone is a finding, not a failure. */
 export function silencesOf(found: readonly FoundOffset[]): string[] {
   return [...new Set(found.flatMap(({ silence }) => silence ?? []))]
 }

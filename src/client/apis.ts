@@ -1,4 +1,4 @@
-// The APIs that the client speaks: each with the writer of its request and the reader of its answer.
+// The public APIs of the client, each with the encoder of its request and the decoder of its response.
 import { ProduceResponse, produceApi, readProduceResponse, writeProduceRequest } from '../wire/generated/00-produce.ts'
 import { FetchResponse, fetchApi, readFetchResponse, writeFetchRequest } from '../wire/generated/01-fetch.ts'
 import { listOffsetsApi } from '../wire/generated/02-list-offsets.ts'
@@ -28,7 +28,7 @@ import type { Reader } from '../wire/reader.ts'
 import type { Writer } from '../wire/writer.ts'
 
 /**
- * An API as a client sees it: `Client.request` speaks the highest version that broker and client share. Requests and answers
+ * An API as a client sees it: `Client.request` uses the highest version that broker and client share. Requests and responses
  * have the names and fields of Kafka's protocol.
  */
 export interface ClientApi<Request, Response> extends Api {
@@ -38,11 +38,11 @@ export interface ClientApi<Request, Response> extends Api {
   read(reader: Reader, version: number): Response
 }
 
-/** What `fetch` is answered with. */
+/** The result of `fetch`. */
 export interface FetchAnswer {
-  /** The whole answer. */
+  /** The bytes of the whole response. */
   readonly bytes: Uint8Array
-  /** Where in `bytes` each partition's records lie. */
+  /** The decoded response, which locates each partition's records in `bytes`. */
   readonly response: FetchResponse
 }
 
@@ -55,7 +55,7 @@ function clientApi<Request, Response>(
   return { ...api, ...versions }
 }
 
-/** The last versions with topics by name. */
+/** Later versions identify topics by id (KIP-516). */
 const BY_NAME: Versions = { maxVersion: 12 }
 
 /** Appends record batches to partitions: `produceRecords` makes such a request. */
@@ -67,7 +67,7 @@ export const produce = clientApi(
   },
   BY_NAME,
 )
-/** Record batches from an offset on: `fetchRecords` makes such a request. The answer says where in `bytes` its records lie. */
+/** Fetches record batches from an offset on: `fetchRecords` makes such a request. */
 export const fetch = clientApi(
   {
     ...fetchApi,
@@ -79,19 +79,19 @@ export const fetch = clientApi(
   },
   BY_NAME,
 )
-/** Where partitions begin and end, or the offset for a time. */
+/** Looks up the earliest or latest offset of partitions, or the offset for a timestamp. */
 export const listOffsets = clientApi(listOffsetsApi)
-/** Topics, their partitions, and who leads them. */
+/** Describes brokers and topics, with the leader, replicas and ISR of each partition. */
 export const metadata = clientApi(metadataApi)
-/** Makes topics. */
+/** Creates topics. */
 export const createTopics = clientApi(createTopicsApi)
 /** Deletes topics and their records. */
 export const deleteTopics = clientApi(deleteTopicsApi)
-/** An id for a producer whose batches are written once, however often they are sent. */
+/** Allocates a producer id and epoch for an idempotent or transactional producer. */
 export const initProducerId = clientApi(initProducerIdApi)
 /** Deletes the records of partitions before an offset. */
 export const deleteRecords = clientApi(deleteRecordsApi)
-/** Configs of topics and brokers, and where their values come from. */
+/** Describes the configs of topics and brokers, with the source of each value. */
 export const describeConfigs = clientApi(describeConfigsApi)
 /** Sets and deletes single configs. */
 export const incrementalAlterConfigs = clientApi(incrementalAlterConfigsApi)
@@ -101,32 +101,32 @@ export const createPartitions = clientApi(createPartitionsApi)
 export const offsetCommit = clientApi(offsetCommitApi, {
   maxVersion: 9,
 })
-/** The offsets that groups have committed, by groups, and within them by topic names. */
+/** Fetches the committed offsets of groups, by topic names. */
 export const offsetFetch = clientApi(offsetFetchApi, {
   minVersion: 8,
   maxVersion: 9,
 })
-/** Which broker coordinates groups; of several keys. */
+/** Finds the coordinators of groups or transactional ids. */
 export const findCoordinator = clientApi(findCoordinatorApi, {
   minVersion: 4,
 })
-/** Makes its sender a member of a group; answered when the members of the next generation are known. */
+/** Joins a group. The response comes when the members of the next generation are known. */
 export const joinGroup = clientApi(joinGroupApi)
-/** What a member is to do in the generation. The leader of the group says so for all. */
+/** Gets a member's assignment. The group leader sends the assignments of all members. */
 export const syncGroup = clientApi(syncGroupApi)
-/** Keeps a member in its group, and tells it of a new generation. */
+/** Keeps a member in its group, and tells it of a rebalance. */
 export const heartbeat = clientApi(heartbeatApi)
-/** Ends memberships. */
+/** Removes members from a group. */
 export const leaveGroup = clientApi(leaveGroupApi)
-/** Groups, their members and what each is assigned. */
+/** Describes groups, with their members and assignments. */
 export const describeGroups = clientApi(describeGroupsApi)
-/** The groups that a broker coordinates, by state and type. */
+/** Lists the groups that a broker coordinates, by state and type. */
 export const listGroups = clientApi(listGroupsApi, { minVersion: 5 })
 /** Deletes groups that have no members, and their offsets. */
 export const deleteGroups = clientApi(deleteGroupsApi)
 /** Deletes a group's committed offsets. */
 export const offsetDelete = clientApi(offsetDeleteApi)
-/** The controllers: who leads them, and how far each is with the metadata. */
+/** Describes the metadata quorum: its leader, and the log end offset of each voter and observer. */
 export const describeQuorum = clientApi(describeQuorumApi)
-/** The cluster's id and its brokers. */
+/** Describes the cluster's id and brokers. */
 export const describeCluster = clientApi(describeClusterApi)

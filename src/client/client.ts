@@ -1,5 +1,5 @@
-// A small client of the protocol, for the command and for tests: one connection to one broker, versions negotiated, no
-// retries, no groups.
+// A small Kafka client for the command and for tests. It has one connection to one broker and negotiates versions. It neither retries nor
+// joins groups.
 import { checkOptions } from '../config/options.ts'
 import { ErrorCode, errorName } from '../model/error-codes.ts'
 import { DecodeError } from '../wire/errors.ts'
@@ -18,9 +18,9 @@ export const SOFTWARE = { clientSoftwareName: 'millrace', clientSoftwareVersion:
 /** @internal */
 export const DEFAULT_OPTIONS = { clientId: 'millrace', timeoutMs: 30_000 }
 
-/** The broker answered, and the answer is no. */
+/** The broker responded with an error code. */
 export class RefusedError extends Error {
-  /** That of its class. */
+  /** The name of the class. */
   override name = 'RefusedError'
   /** The protocol's error code. */
   readonly code: number
@@ -35,18 +35,18 @@ export function throwIfError(code: number, words?: string | null): void {
   if (code !== ErrorCode.None) throw new RefusedError(code, words)
 }
 
-/** How to speak to a broker. */
+/** The options of a connection to a broker. */
 export interface ClientOptions {
-  /** The name that the broker's log has for this client: `millrace` if not given. */
+  /** The client id, which the broker's log shows. The default is `millrace`. */
   readonly clientId?: string
-  /** How long to wait for the connection, and for each answer: 30 seconds if not given. */
+  /** The timeout for connecting, and for each response. The default is 30 seconds. */
   readonly timeoutMs?: number
-  /** Aborting it ends the connection, also while it is being opened. */
+  /** Aborting it closes the connection, also while it is being opened. */
   readonly signal?: AbortSignal
 }
 
 /**
- * One connection to one broker, for tests and tools: versions are negotiated, nothing is tried again, there are no groups.
+ * One connection to one broker, for tests and tools. It negotiates versions. It neither retries nor joins groups.
  *
  * ```ts
  * import { Broker } from 'millrace'
@@ -66,14 +66,14 @@ export interface ClientOptions {
  * ```
  */
 export class Client {
-  /** @internal Where it was connected to. */
+  /** @internal The address that the client connected to. */
   readonly address: Address
   readonly #connection: Connection
-  /** By API key. */
+  /** The versions that the broker supports, by API key. */
   readonly #served: ReadonlyMap<number, { minVersion: number; maxVersion: number }>
   readonly #features: ApiVersionsResponse['supportedFeatures']
 
-  /** Resolves when the broker has said which versions it speaks. Rejects with a `ConnectionError`. */
+  /** Resolves when the API versions have been negotiated. Rejects with a `ConnectionError`. */
   static async connect(address: Address, options: ClientOptions = {}): Promise<Client> {
     if (address?.port === undefined)
       throw new TypeError('Client.connect takes an address: an object with host and port')
@@ -104,7 +104,7 @@ export class Client {
     return this.#connection.ended
   }
 
-  /** The version of the API that is spoken here. Throws a `RefusedError` if there is none in common. */
+  /** Returns the negotiated version of the API. Throws a `RefusedError` if there is none in common. */
   versionOf({ key, name, minVersion, maxVersion }: ClientApi<never, unknown>): number {
     const served = this.#served.get(key)
     if (served === undefined) throw new RefusedError(ErrorCode.UnsupportedVersion, `the broker does not serve ${name}`)
@@ -123,8 +123,8 @@ export class Client {
   }
 
   /**
-   * Asks, in the highest version that both sides know. What the answer refuses is for the caller to see, in its error codes.
-   * Rejects with a `ConnectionError` if there is no answer in time, and so does every request after it.
+   * Sends a request in the highest version that both sides support. The caller must check the error codes of the response.
+   * Rejects with a `ConnectionError` on a timeout, and so does every later request.
    */
   async request<Request, Response>(api: ClientApi<Request, Response>, request: Request): Promise<Response> {
     const version = this.versionOf(api)
@@ -132,13 +132,13 @@ export class Client {
     return decoded(api, () => api.read(answer, version))
   }
 
-  /** Ends the connection; requests that wait for an answer reject. */
+  /** Closes the connection. Requests in flight reject. */
   close(): void {
     this.#connection.close()
   }
 }
 
-/** A broker that does not know our version says so in version 0, and names its own. */
+/** A broker that does not support our version of ApiVersions responds in version 0, and lists the versions that it supports. */
 async function negotiate(connection: Connection): Promise<ApiVersionsResponse> {
   let version: number = apiVersionsApi.maxVersion
   for (;;) {

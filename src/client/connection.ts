@@ -1,17 +1,16 @@
-// One connection to a broker: requests out, answers back in the same order.
+// One connection to a broker. Responses arrive in the order of their requests.
 //
-// Nothing is tried again and nothing is hidden: a request that is not answered in time ends the connection, since the
-// answers behind it could no longer be told apart. What comes from the broker is bounded and checked like what comes
-// from a client.
+// Nothing is retried. A request that times out closes the connection, because later responses could no longer be matched with their
+// requests. A broker's responses are bounded and validated like a client's requests.
 import { connect, type Socket } from 'node:net'
 import type { Reader } from '../wire/reader.ts'
 import { answerReader, Frames, requestFrame, type WriteBody } from './frames.ts'
 
 /** The broker can't be reached, or the connection has ended. */
 export class ConnectionError extends Error {
-  /** That of its class. */
+  /** The name of the class. */
   override name = 'ConnectionError'
-  /** No process listens there, says the machine that was asked. */
+  /** The host refused the connection (ECONNREFUSED): no process listens on the port. */
   readonly isRefused: boolean
 
   /** @internal */
@@ -21,7 +20,7 @@ export class ConnectionError extends Error {
   }
 }
 
-/** Where a broker listens. */
+/** The address of a broker's listener. */
 export interface Address {
   /** A name or an IP address. */
   readonly host: string
@@ -84,7 +83,7 @@ export class Connection {
     socket.on('close', () => this.#end(new ConnectionError('the broker closed the connection')))
   }
 
-  /** Resolves to a reader that stands at the answer's body. `writeBody` writes the request's. */
+  /** Resolves to a reader positioned at the body of the response. `writeBody` writes the body of the request. */
   request(apiKey: number, apiVersion: number, writeBody: WriteBody): Promise<Reader> {
     const correlationId = this.#correlationId++ | 0
     return new Promise((resolve, reject) => {
@@ -128,7 +127,7 @@ export class Connection {
   }
 }
 
-/** A name may stand for several addresses: then each of them was tried, and each must have refused. */
+/** A name may resolve to several addresses. Then all were tried, and each must have refused the connection. */
 function isRefusal(error: unknown): boolean {
   const { errors = [error] } = error as Partial<AggregateError>
   return errors.every(({ code }: NodeJS.ErrnoException) => code === 'ECONNREFUSED')

@@ -1,9 +1,9 @@
-// What the leader of a group of consumers gave to a member: partitions, in the consumers' own protocol. The broker only
-// hands the bytes on, so they may be anything.
+// Decodes the assignment that a consumer group's leader gave to a member, in the consumer protocol. The broker passes these bytes on
+// unchecked, so they may be anything.
 import { DecodeError } from '../wire/errors.ts'
 import { Reader } from '../wire/reader.ts'
 
-/** What the names and numbers may take in memory, for each byte of them. */
+/** The decoded names and numbers may take this many bytes of memory for each encoded byte. */
 const DECODED_FACTOR = 32
 
 export interface AssignedTopic {
@@ -11,7 +11,7 @@ export interface AssignedTopic {
   readonly partitions: readonly number[]
 }
 
-/** Null where the bytes are no assignment. */
+/** Returns null if the bytes are not a valid assignment. */
 export function assignedTopicsOf(assignment: Uint8Array): AssignedTopic[] | null {
   const view = new DataView(assignment.buffer, assignment.byteOffset, assignment.length)
   const reader = new Reader()

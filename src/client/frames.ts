@@ -1,16 +1,16 @@
-// Requests and answers as they go over a client's connection: each a frame, a length and then so many bytes.
+// The framing of requests and responses on a client's connection: a 4-byte length, followed by that many bytes.
 import { requestHeaderVersion, responseHeaderVersion } from '../wire/generated/apis.ts'
 import { Reader } from '../wire/reader.ts'
 import { RequestHeader, ResponseHeader, readResponseHeader, writeRequestHeader } from '../wire/request-header.ts'
 import { Writer } from '../wire/writer.ts'
 
 const SIZE_BYTES = 4
-/** Of an answer's frame, and of what it may decode to. */
+/** The limit for a response frame, and for its decoded size. */
 const ANSWER_BYTES_MAX = 256 << 20
 
 export type WriteBody = (writer: Writer) => void
 
-/** A whole request, its length included. */
+/** Encodes a complete request, including its length prefix. */
 export function requestFrame(
   apiKey: number,
   apiVersion: number,
@@ -32,11 +32,11 @@ export function requestFrame(
   return Buffer.from(buffer, byteOffset, length)
 }
 
-/** The answers, or the requests, in a stream of bytes that comes in pieces. */
+/** Splits a byte stream that arrives in chunks into frames. */
 export class Frames {
-  /** Of the frames to come, each without its length. */
+  /** The limit for the following frames, without the length prefix. */
   bytesMax: number
-  /** What has come of frames that are not whole. */
+  /** The received bytes of incomplete frames. */
   #chunks: Buffer[] = []
   #byteLength = 0
 
@@ -44,7 +44,7 @@ export class Frames {
     this.bytesMax = bytesMax
   }
 
-  /** Calls `onFrame` for every frame that is whole now, its length left out. Throws at a length that none can have. */
+  /** Calls `onFrame` for every complete frame, without its length prefix. Throws on an invalid length. */
   take(bytes: Buffer, onFrame: (frame: Buffer) => void): void {
     this.#chunks.push(bytes)
     this.#byteLength += bytes.length
@@ -67,7 +67,7 @@ export class Frames {
   }
 }
 
-/** A reader that stands at an answer's body; throws if the answer is to another question. */
+/** Returns a reader positioned at the body of a response. Throws if the correlation id is not the expected one. */
 export function answerReader(frame: Buffer, apiKey: number, apiVersion: number, asked: number): Reader {
   const reader = new Reader()
   reader.reset(frame, new DataView(frame.buffer, frame.byteOffset, frame.length), 0, frame.length, ANSWER_BYTES_MAX)

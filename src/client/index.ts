@@ -1,4 +1,4 @@
-// What the package exports as `millrace/client`.
+// The exports of `millrace/client`.
 export * as apis from './apis.ts'
 export { Client, type ClientOptions, RefusedError } from './client.ts'
 export { type Address, ConnectionError } from './connection.ts'

@@ -1,4 +1,4 @@
-// Has a socket find its host's addresses in the add-on's table of names, which never waits for a name that has resolved before.
+// Resolves a socket's host through the add-on's name cache, which never waits for a name that has resolved before.
 //
 // Node's own look-ups share two threads, and the process does not exit before they return. A dead node's name would hold up the others.
 import { isIP, type LookupFunction, type Socket } from 'node:net'
@@ -20,7 +20,7 @@ export async function firstLookup(
   }
 }
 
-/** Connects the socket. The function that it returns gives the IP addresses that were tried. */
+/** Connects the socket. The returned function gives the IP addresses that were tried. */
 export function connectByName(
   socket: Socket,
   host: string,

@@ -1,4 +1,4 @@
-// Which partition a key belongs to, as Kafka's Java clients have it: so that all producers agree.
+// Maps a key to a partition like Kafka's Java client, so that all producers agree.
 import { assert } from '../lib/assert.ts'
 
 const SEED = 0x9747b28c
@@ -10,7 +10,7 @@ export function partitionOfKey(key: Uint8Array, partitionCount: number): number 
   return (murmur2(key) & 0x7fff_ffff) % partitionCount
 }
 
-/** MurmurHash2 of 32 bits, with Kafka's seed. */
+/** The 32-bit MurmurHash2, with Kafka's seed. */
 export function murmur2(bytes: Uint8Array): number {
   const { length } = bytes
   const view = new DataView(bytes.buffer, bytes.byteOffset, length)

@@ -1,4 +1,4 @@
-// Produce and Fetch requests for partitions of one topic; what a caller wants otherwise it sets in what it gets.
+// Builds Produce and Fetch requests for partitions of one topic. A caller may change other fields of the returned request.
 import { ProduceRequest } from '../wire/generated/00-produce.ts'
 import { FetchRequest } from '../wire/generated/01-fetch.ts'
 
@@ -6,7 +6,7 @@ const ACKS_ALL = -1
 const ACKS_TIMEOUT_MS = 30_000
 export const FETCH_BYTES_MAX = 16 << 20
 
-/** `batches`: [partition, bytes] pairs. */
+/** `batches` has [partition, bytes] pairs. */
 export function produceRequest(
   topic: string,
   batches: readonly (readonly [number, Uint8Array])[],
@@ -19,7 +19,7 @@ export function produceRequest(
   return request
 }
 
-/** Another topic of the same request. */
+/** Adds another topic to the request. */
 export function addBatches(
   request: ProduceRequest,
   topic: string,
@@ -41,7 +41,7 @@ export interface FetchBounds {
   readonly partitionMaxBytes?: number | undefined
 }
 
-/** Outside of any session; `offsets`: [partition, offset] pairs. */
+/** The request uses no fetch session. `offsets` has [partition, offset] pairs. */
 export function fetchRequest(
   topic: string,
   offsets: readonly (readonly [number, number])[],

@@ -1,4 +1,4 @@
-// Records through the client: a batch in, batches out.
+// Produces and fetches records through the client, encoding and decoding their batches.
 import { isUtf8 } from 'node:buffer'
 import { isUint8Array } from 'node:util/types'
 import { decompressedBatch } from '../compression/record-batches.ts'
@@ -25,48 +25,48 @@ import { type Client, throwIfError } from './client.ts'
 import { FETCH_BYTES_MAX, type FetchBounds, fetchRequest, produceRequest } from './record-requests.ts'
 
 const RECORD_FIELDS = ['key', 'value', 'timestampMs', 'headers']
-/** What the records of a compressed batch may come to. */
+/** The limit for the decompressed records of a batch. */
 const DECOMPRESSED_BYTES_MAX = 256 << 20
 
-/** What a record has beside its value; a key may be there more than once. */
+/** A record header. A record may have several with the same key. */
 export interface RecordHeader {
-  /** Its name. */
+  /** The name of the header. */
   readonly key: string
   /** @internal The name as it is stored, only if that is not UTF-8. */
   readonly keyBytes?: Uint8Array
-  /** Null for none. */
+  /** The value, which may be null. */
   readonly value: Uint8Array | null
 }
 
 /** A record for `produceRecords`. Text is written as UTF-8. */
 export interface RecordToProduce {
-  /** None if not given. */
+  /** The key. The default is null. */
   readonly key?: string | Uint8Array | null
-  /** Null for none. */
+  /** The value. Null makes a tombstone. */
   readonly value: string | Uint8Array | null
-  /** Milliseconds since 1970; now, if not given. */
+  /** The timestamp in milliseconds since 1970. The default is the current time. */
   readonly timestampMs?: number
-  /** None if not given. */
+  /** The headers. The default is none. */
   readonly headers?: readonly RecordHeader[]
 }
 
-/** A record as `fetchRecords` brings it. */
+/** A record that `fetchRecords` returns. */
 export interface FetchedRecord {
-  /** Its place in the partition. */
+  /** The offset in the partition. */
   readonly offset: number
   /** Milliseconds since 1970, or -1 for none. */
   readonly timestampMs: number
-  /** Null for none. */
+  /** The key, or null if the record has none. */
   readonly key: Uint8Array | null
-  /** Null for none. */
+  /** The value, or null for a tombstone. */
   readonly value: Uint8Array | null
-  /** In order; none, as a rule. */
+  /** The headers, in order. */
   readonly headers: readonly RecordHeader[]
 }
 
 /**
  * Appends the records as one batch, with acks=all. Resolves to the offset of the first; rejects with a `RefusedError` if the
- * broker did not take them.
+ * broker rejects them.
  */
 export async function produceRecords(
   client: Client,
@@ -77,7 +77,7 @@ export async function produceRecords(
   return produceBatch(client, topic, partition, batchOf(records))
 }
 
-/** @internal The records as one batch, of an idempotent producer if `options` name one. */
+/** @internal Encodes the records as one batch, for an idempotent producer if `options` name one. */
 export function batchOf(records: readonly RecordToProduce[], options: BatchOptions = {}): Uint8Array {
   const builder = new RecordBatchBuilder(crc32c).begin(options)
   for (const record of records) {
@@ -102,8 +102,8 @@ export async function produceBatch(
 }
 
 /**
- * The records from `offset` up to the partition's present end, 16 MiB at most; none, if none come within `maxWaitMs`. Rejects with a
- * `RefusedError` if the offset or the partition is not there.
+ * Fetches the records from `offset` up to the high watermark, 16 MiB at most. Resolves to none if none arrive within `maxWaitMs`. Rejects
+ * with a `RefusedError` if the offset is out of range or the partition does not exist.
  */
 export async function fetchRecords(
   client: Client,
@@ -136,7 +136,7 @@ async function fetchOnce(client: Client, topic: string, partition: number, offse
   return { records: records.filter((record) => record.offset >= offset), nextOffset, byteLength, highWatermark }
 }
 
-/** @internal The records of the whole batches that lie there, and the offset after them: the last batch may have none. */
+/** @internal Decodes the complete batches in the range. It also returns the next offset, because the last batch may have no records. */
 export function recordsIn(
   bytes: Uint8Array,
   from: number,
@@ -152,7 +152,7 @@ export function recordsIn(
   return { records, nextOffset }
 }
 
-/** @internal The whole batches among fetched bytes. The last batch may be cut short: it comes whole with the next fetch. */
+/** @internal Yields the complete batches among fetched bytes. The last batch may be truncated: the next fetch returns it in full. */
 export function* batchesIn(bytes: Uint8Array): Generator<{ batch: Uint8Array; view: DataView }> {
   const view = viewOf(bytes)
   for (let at = 0; at + BATCH_HEADER_BYTES <= bytes.length; at += batchBytes(view, at)) {

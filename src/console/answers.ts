@@ -1,13 +1,13 @@
-// What the console's page is told: the JSON of each of its answers. Types alone, since the page is compiled without Node.
+// The JSON responses of the console's HTTP API. This file has only types, because the page is compiled without Node.
 import type { Status as ClusterStatus } from '../cli/health/report.ts'
 
-/** Text of a client, or bytes that are none. */
+/** A key, value or header, possibly truncated. */
 export interface ShownBytes {
-  /** The whole length. */
+  /** The full length. */
   readonly bytes: number
-  /** Its beginning, if it is text. */
+  /** The first characters, if the bytes are text. */
   readonly text?: string
-  /** Its beginning, if it is not. */
+  /** The first bytes, if they are not text. */
   readonly hex?: string
 }
 
@@ -15,40 +15,40 @@ export interface Refused {
   readonly error: string
 }
 
-/** What the page may do. */
+/** The permissions of the page's user. */
 export interface Access {
   readonly nodeId: number
-  /** Whether a token is set, without which nothing can be changed. */
+  /** A token is configured. Without one, nothing can be changed. */
   readonly hasToken: boolean
-  /** Whether the request had the token. */
+  /** The request carried the token. */
   readonly mayChange: boolean
 }
 
-/** `lacking` has only the first of these partitions. */
+/** `lacking` holds only the first of the `lackingCount` unhealthy partitions. */
 export interface Status extends ClusterStatus {
   readonly lackingCount: number
 }
 
-/** What the node has done since its start; two of them make a rate. */
+/** The node's counters since its start. Two samples give a rate. */
 export interface Load {
   readonly atMs: number
   readonly connections: number
   readonly writtenBytes: number
   readonly writtenRecords: number
   readonly readBytes: number
-  /** How often something took as long as `bucketEndsMs` says, the last without an end. */
+  /** Latency histograms, with the bucket bounds in `bucketEndsMs`. The last bucket is unbounded. */
   readonly produces: readonly number[]
   readonly syncs: readonly number[]
   readonly bucketEndsMs: readonly (number | null)[]
 }
 
-/** A part of a list, of which there may be more. */
+/** One page of a list. */
 export interface Page<Row> {
   readonly rows: readonly Row[]
-  /** As many fit the search. */
+  /** The number of rows that match the search. */
   readonly found: number
   readonly total: number
-  /** Why rows or values are missing. */
+  /** The reasons why rows or values are missing. */
   readonly problems?: readonly string[]
 }
 
@@ -59,7 +59,7 @@ export interface TopicRow {
   readonly isInternal: boolean
   /** One replica of each partition counts. It is null if a partition's leader does not respond. */
   readonly bytes: number | null
-  /** Partitions without a leader, or with replicas that are not in sync. */
+  /** The number of offline and under-replicated partitions. */
   readonly lacking: number
 }
 
@@ -70,7 +70,7 @@ export interface PartitionRow {
   readonly inSync: readonly number[]
   readonly beginOffset: number | null
   readonly endOffset: number | null
-  /** Of its leader. */
+  /** The size of the leader's replica. */
   readonly bytes: number | null
 }
 
@@ -84,10 +84,10 @@ export interface ConfigRow {
 export interface GroupRow {
   readonly group: string
   readonly state: string
-  /** Null: its coordinator does not say. */
+  /** It is null if the coordinator did not respond. */
   readonly members: number | null
   readonly topics: number | null
-  /** Null: nothing is committed, or the lag is unknown. */
+  /** It is null if the group has no committed offset, or the lag is unknown. */
   readonly lag: number | null
   readonly isLagUnknown: boolean
 }
@@ -97,9 +97,9 @@ export interface GroupAnswer {
   readonly state: string
   readonly protocol: string
   readonly atMs: number
-  /** Null: the end of a partition is unknown, and `problems` says why. */
+  /** It is null if a partition's end offset is unknown, and `problems` says why. */
   readonly lag: number | null
-  /** Sums over its partitions: two answers make rates. They are null with the lag. */
+  /** The sums of the committed offsets and of the end offsets. Two responses give rates. They are null when the lag is. */
   readonly committed: number | null
   readonly written: number | null
   readonly problems: readonly string[]
@@ -111,7 +111,7 @@ export interface GroupAnswer {
     readonly partitions: number | null
   }[]
   readonly memberCount: number
-  /** Unknown lags first, then the greatest. */
+  /** Unknown lags come first, then the largest. */
   readonly offsets: readonly {
     readonly topic: string
     readonly partition: number
@@ -126,7 +126,7 @@ export interface GroupAnswer {
 export interface Message {
   readonly partition: number
   readonly offset: number
-  /** Null: it has none. */
+  /** It is null if the record has no timestamp. */
   readonly timestampMs: number | null
   readonly key: ShownBytes | null
   readonly value: ShownBytes | null
@@ -136,10 +136,10 @@ export interface Message {
 
 export interface Messages {
   readonly messages: readonly Message[]
-  /** Where to go on, for `at`. Null: there are no more. */
+  /** The cursor to pass as `at` in the next request. It is null at the end. */
   readonly next: string | null
   readonly searched: number
-  /** Partitions of the topic that were left out. */
+  /** The number of partitions that were not searched. */
   readonly leftOut: number
   /** Partitions and batches that could not be read. */
   readonly problems: readonly string[]

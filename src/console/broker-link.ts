@@ -1,7 +1,7 @@
-// The console's connections to the cluster: one client of its own broker, and through it the others.
+// The console's connections to the cluster: a client of the local broker, through which it finds the others.
 //
-// Connections stay while the console is asked, since each new client is a line in the broker's log. Which brokers there are, and which of
-// them answer, is found out anew for each request.
+// Connections stay open while the console is in use, because each new client is a line in the broker's log. Which brokers exist, and which
+// of them respond, is determined anew for each request.
 import { ENDLESS } from '../cli/brokers.ts'
 import { Cluster } from '../cli/cluster.ts'
 import { Connections, PATIENCE_MS } from '../cli/connections.ts'

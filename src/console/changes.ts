@@ -1,4 +1,4 @@
-// What can be changed from the console, each as the command does it.
+// The changes that the console can make. They use the same admin operations as the command.
 
 import { deleteConfigs, setConfigs } from '../cli/config.ts'
 import { resetOffsets } from '../cli/group-offsets.ts'

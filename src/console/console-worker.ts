@@ -1,4 +1,4 @@
-// The console's thread: see broker/http/console-thread.ts, which starts and ends it.
+// The entry of the console's thread, which broker/http/console-thread.ts starts and stops.
 import { parentPort, workerData } from 'node:worker_threads'
 import type { ConsoleNode, ConsoleQuestion, ConsoleReply } from '../broker/http/console-thread.ts'
 import { ConsolePages } from './console.ts'

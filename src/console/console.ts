@@ -1,8 +1,8 @@
-// The console: who may ask, what is asked, and the answer.
+// Authenticates and routes the console's HTTP requests.
 //
-//   /console/            the page                     to everybody who may connect
-//   /console/api/…       what it shows, as JSON       with the token, or to all on this machine if the node is open
-//   POST …               changes                      with the token
+//   /console/            the page                     open to anyone who can connect
+//   /console/api/…       its data, as JSON            needs the token, except for direct requests to a loopback listener
+//   POST …               changes                      needs the token
 import type { ConsoleNode } from '../broker/http/console-thread.ts'
 import { statusOf } from '../cli/health/health.ts'
 import { InputError, type Result } from '../cli/remote.ts'
@@ -54,7 +54,7 @@ export class ConsolePages {
     const name = pathname.slice('/console/'.length)
     const mayChange = hasToken(headers, this.#node.token)
     const isDirect = !isProxied(request)
-    // A proxy passes on any name. Without the token its clients get the page, which asks for the token, and nothing else.
+    // A proxy forwards any Host header. Without the token its clients get only the page, which prompts for the token.
     if (isDirect && !mayChange && !isForHost(headers, this.#node.hosts)) {
       return refused(421, 'the console is not served under this name; a proxy must send X-Forwarded-For')
     }

@@ -1,4 +1,4 @@
-// Groups, as the console shows them: a list with the lag of each that is on the page, and one of them with all that it has.
+// The console's group endpoints: a paged list with each group's lag, and the details of one group.
 
 import { unknownOf } from '../cli/brokers.ts'
 import { type Cluster, nameOf, type TopicPartition } from '../cli/cluster.ts'
@@ -14,7 +14,7 @@ import type { Link } from './broker-link.ts'
 import { pageOf } from './listing.ts'
 import type { Query } from './query.ts'
 
-/** Each takes a few requests. */
+/** The size of a page is limited, because each group costs a few requests. */
 const GROUPS_MAX = 50
 const MEMBERS_MAX = 200
 const OFFSETS_MAX = 500
@@ -110,7 +110,7 @@ export async function groupOf({ cluster }: Link, query: Query): Promise<GroupAns
   // A sum without some partitions would look like progress.
   const sumOf = (values: readonly (number | null)[]) =>
     unknown.length > 0 ? null : values.reduce<number>((sum, value) => sum + (value ?? 0), 0)
-  // What is committed nowhere has no lag, and would look as if it had just been read.
+  // A partition without a committed offset has no lag, and would look as if it had just been consumed.
   const read = offsets.filter(({ currentOffset, logEndOffset }) => currentOffset !== null && logEndOffset !== null)
   return {
     ...{ group, state, protocol, atMs },

@@ -1,8 +1,8 @@
-// A part of a list that was searched and sorted. Pure.
+// Searches, sorts and pages a list. Pure.
 import type { Page } from './answers.ts'
 import type { Part } from './query.ts'
 
-/** `sortedBy`: what rows are sorted by; those without a value come last. Equal ones are in the order of their names. */
+/** `sortedBy` gives a row's sort key. Rows without one come last, and ties are ordered by name. */
 export function pageOf<Row>(
   rows: readonly Row[],
   search: string,

@@ -1,4 +1,4 @@
-// What the node has done since its start, read from the memory that its threads count in: nobody is asked.
+// Reads the node's counters and histograms from the memory that its threads share, without any request.
 import type { ConsoleNode } from '../broker/http/console-thread.ts'
 import { COUNTER, TotalCounters } from '../observe/counters.ts'
 import { bucketEndMicros, HISTOGRAM, Histograms, sumOf } from '../observe/histograms.ts'

@@ -1,7 +1,7 @@
-// The messages of a topic, a few at a time: from an offset, a time or either end, those with a key if one is wanted.
+// Browses the messages of a topic a page at a time: from an offset, a time or either end, optionally filtered by key.
 //
-// What one question may read is limited in bytes and in time. The answer says where to go on, so that a search through a large
-// topic is many short questions, and ends when the page is closed.
+// One request scans a limited number of bytes for a limited time. Its response has a cursor, so a search through a large topic is many
+// short requests, and stops when the page is closed.
 import type { FoundOffset } from '../cli/cluster.ts'
 import { unknownLines } from '../cli/unknown-offsets.ts'
 import { fetch } from '../client/apis.ts'
@@ -18,29 +18,29 @@ import { shownBytes } from './shown-bytes.ts'
 
 const MESSAGES_MAX = 100
 const PARTITIONS_MAX = 64
-/** Partitions that are read at a time: each may answer with a whole batch, however long. */
+/** The number of partitions that are fetched at a time. Each may return a whole batch, however long. */
 const AT_ONCE = 8
 const SEARCHED_BYTES_MAX = 16 << 20
 const SEARCHED_MS_MAX = 1000
 const FETCHED_BYTES_MAX = 1 << 20
 const FETCHED_BYTES_MIN = 64 << 10
-/** A compressed batch that comes to more is left out. */
+/** A batch that decompresses to more is skipped. */
 const BATCH_BYTES_MAX = 32 << 20
-/** Records that a search goes back at a time. */
+/** A backward search by key steps back this many records at a time. */
 const STEP_BACK = 2000
 
-/** In a list, and of a message alone. */
+/** The limits for a message in a list, and for a message on its own. */
 const IN_LIST = { bytesMax: 400, headersMax: 8 }
 const ALONE = { bytesMax: 128 << 10, headersMax: 200 }
 type Size = typeof IN_LIST
 
-/** A partition's records from `from` on and before `to` are still to be searched. */
+/** The offsets of a partition that are still to be searched: from `from` up to, but not including, `to`. */
 interface Range {
   readonly partition: number
   readonly leader: Client
   from: number
   to: number
-  /** Found, and not yet given out: in the order of the search. */
+  /** The matches that have not been returned yet, in search order. */
   readonly found: Message[]
 }
 
@@ -50,7 +50,7 @@ interface Search {
   readonly limit: number
   readonly size: Size
   readonly endMs: number
-  /** Of each partition. */
+  /** The limit for each partition. */
   readonly bytesMax: number
   searched: number
   readonly problems: string[]
@@ -79,7 +79,7 @@ export async function messagesOf(link: Link, query: Query): Promise<Messages> {
   return { messages, next: left.length === 0 ? null : left.join(), searched, leftOut, problems }
 }
 
-/** One message, with as much of it as a page can show. */
+/** Resolves to one message, with as much of it as a page can show. */
 export async function messageOf({ cluster }: Link, query: Query): Promise<Message> {
   const topic = query.required('topic')
   const [partition, offset] = [query.count('partition') ?? 0, query.count('offset') ?? 0]
@@ -123,7 +123,7 @@ async function rangesOf(
     const leader = leaders.get(partition) ?? null
     if (leader === null || begin < 0 || end < 0 || timed?.[row]?.errorCode) continue
     const position = earlier?.get(partition)
-    // It was done.
+    // A partition that is missing from the cursor has been searched to its end.
     if (earlier !== null && position === undefined) continue
     const isNewest = start === 'newest'
     const from = isNewest ? begin : Math.max(begin, position ?? firstOf(timed?.[row], end, given))
@@ -134,13 +134,13 @@ async function rangesOf(
   return { ranges: ranges.slice(0, PARTITIONS_MAX), leftOut: Math.max(0, ranges.length - PARTITIONS_MAX), problems }
 }
 
-/** No record may be as late as the time that is wanted. */
+/** A time after the last record yields the end offset. */
 function firstOf(timed: FoundOffset | undefined, end: number, given: number): number {
   if (timed === undefined) return given
   return timed.offset < 0 ? end : timed.offset
 }
 
-/** Of `partition:offset,…`, as an earlier answer had it. Null: there was none. */
+/** Parses the cursor `partition:offset,…` of an earlier response. Returns null if there is none. */
 function positionsOf(text: string): ReadonlyMap<number, number> | null {
   if (text === '') return null
   if (!/^\d{1,10}:\d{1,16}(,\d{1,10}:\d{1,16})*$/.test(text)) throw new BadRequest('at is not partition:offset,…')
@@ -155,7 +155,7 @@ async function readOn(range: Range, search: Search): Promise<void> {
   }
 }
 
-/** Goes back in steps, each of which is read in its order. */
+/** Steps backwards through the range, and reads each step forwards. */
 async function readBack(range: Range, search: Search): Promise<void> {
   const begin = range.from
   let step = search.key === null ? search.limit : STEP_BACK
@@ -168,7 +168,7 @@ async function readBack(range: Range, search: Search): Promise<void> {
     while (part.from < part.to && (partBytes < search.bytesMax || step === 1)) partBytes += await readOnce(part, search)
     bytes += partBytes
     if (part.from < part.to) {
-      // These are too long to be read together: the newest of them alone.
+      // The step has too many bytes, so it is retried with only its newest records.
       step = Math.max(1, step >> 3)
       bytes = 0
       continue
@@ -179,7 +179,7 @@ async function readBack(range: Range, search: Search): Promise<void> {
   range.from = begin
 }
 
-/** Resolves to the bytes that came. */
+/** Resolves to the number of bytes fetched. */
 async function readOnce(range: Range, search: Search): Promise<number> {
   const { topic, key, size, problems } = search
   const { partition, leader, from, to, found } = range
@@ -202,7 +202,7 @@ async function readOnce(range: Range, search: Search): Promise<number> {
     range.from = batchLastOffset(view, at) + 1
     at = next
   }
-  // Nothing is there any more, or not yet.
+  // The fetch returned no batch: the records are gone, or not visible yet.
   if (at === recordsOffset) range.from = to
   return end - recordsOffset
 
@@ -232,7 +232,7 @@ function messageFrom(partition: number, record: FetchedRecord, { bytesMax, heade
   }
 }
 
-/** By time, but never against the order of a partition. Takes them out of `found`. */
+/** Merges the matches by timestamp, keeping each partition's order. It removes them from `found`. */
 function merged(ranges: readonly Range[], isBackwards: boolean, limit: number): Message[] {
   const sign = isBackwards ? -1 : 1
   const messages: Message[] = []
@@ -253,7 +253,7 @@ function timeOf({ found }: Range): number {
   return found[0]!.timestampMs ?? -1
 }
 
-/** Null: this partition is done. */
+/** Returns the partition's part of the cursor, or null if the partition is finished. */
 function positionOf({ partition, from, to, found }: Range, isBackwards: boolean): string | null {
   const [unseen] = found
   if (unseen !== undefined) return `${partition}:${isBackwards ? unseen.offset + 1 : unseen.offset}`

@@ -1,4 +1,4 @@
-// The files that a browser gets, as the build has made them.
+// Serves the built files of the page.
 import { readFileSync } from 'node:fs'
 
 const TYPES: Readonly<Record<string, string>> = {
@@ -10,7 +10,7 @@ const TYPES: Readonly<Record<string, string>> = {
 
 const read = new Map<string, string>()
 
-/** Null: there is no such file. */
+/** Returns null if there is no such file. */
 export function pageFile(name: string): { readonly type: string; readonly text: string } | null {
   const type = Object.hasOwn(TYPES, name) ? TYPES[name] : undefined
   if (type === undefined) return null

@@ -1,7 +1,7 @@
-// What a request asks for, from its query or its body. Each value is bounded; what does not fit is refused in words. Pure.
+// Validates the parameters of a request, from its query string or its body. Every value is bounded. Pure.
 import { isTooDeep } from './page/json-text.ts'
 
-/** The browser asked for something that cannot be. */
+/** A parameter is invalid. The response has status 400. */
 export class BadRequest extends Error {
   override name = 'BadRequest'
 }
@@ -21,7 +21,7 @@ export class Query {
     this.#values = values
   }
 
-  /** Empty if it is not there. */
+  /** Returns an empty string if the parameter is absent. */
   text(name: string): string {
     const text = this.#values.get(name) ?? ''
     if (text.length > TEXT_MAX) throw new BadRequest(`${name} is longer than ${TEXT_MAX} characters`)
@@ -41,7 +41,7 @@ export class Query {
     return chosen
   }
 
-  /** Null if it is not there. */
+  /** Returns null if the parameter is absent. */
   count(name: string): number | null {
     const text = this.text(name)
     if (text === '') return null
@@ -54,7 +54,7 @@ export class Query {
   }
 }
 
-/** The body of a change: an object of texts, numbers and the like. */
+/** The JSON object in the body of a POST request. */
 export class Body {
   readonly #values: Readonly<Record<string, unknown>>
 
@@ -78,14 +78,14 @@ export class Body {
     return value
   }
 
-  /** Null stands for none. */
+  /** Returns null if the field is absent or null. */
   textOrNull(name: string): string | null {
     const value = this.#values[name] ?? null
     if (value !== null && typeof value !== 'string') throw new BadRequest(`${name} is not a string`)
     return value
   }
 
-  /** Null if it is not there. */
+  /** Returns null if the field is absent or null. */
   count(name: string): number | null {
     const value = this.#values[name] ?? null
     if (value !== null && !(Number.isSafeInteger(value) && (value as number) >= 0)) {

@@ -1,4 +1,4 @@
-// Keys, values and headers for the page: their beginning, as text if they are text. Pure.
+// Truncates keys, values and headers for the page, as text if they are text and as hex otherwise. Pure.
 import { isUtf8 } from 'node:buffer'
 import type { ShownBytes } from './answers.ts'
 
@@ -15,7 +15,7 @@ export function shownBytes(bytes: Uint8Array | null, bytesMax: number): ShownByt
   const whole = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   if (!isUtf8(whole) || whole.some(isBinary)) return { bytes: whole.length, hex: whole.toString('hex', 0, bytesMax) }
   let end = Math.min(whole.length, bytesMax)
-  // Not within a character.
+  // The text must not end inside a character.
   while (end > 0 && end < whole.length && (whole[end]! & 0xc0) === 0x80) end--
   return { bytes: whole.length, text: whole.toString('utf8', 0, end) }
 }

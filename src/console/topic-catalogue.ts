@@ -1,4 +1,4 @@
-// All topics of the cluster, as the last look saw them: several views need them, and a page that is searched needs them often.
+// Caches the metadata of all topics for a few seconds. Several views need it, and a search needs it at every keystroke.
 import { metadata } from '../client/apis.ts'
 import { type Client, throwIfError } from '../client/client.ts'
 import { RESOURCE_TOPIC } from '../metadata/configs.ts'
@@ -8,7 +8,7 @@ import type { MetadataResponseTopic } from '../wire/generated/03-metadata.ts'
 import { listConfigResourcesApi } from '../wire/generated/74-list-config-resources.ts'
 
 const KEPT_MS = 4000
-/** Of one answer. A shard does nothing else while it makes it. */
+/** The number of topics in one Metadata request. A shard does nothing else while it builds the response. */
 const TOPICS_MAX = 250
 
 export class TopicCatalogue {
@@ -26,7 +26,7 @@ export class TopicCatalogue {
     return topics
   }
 
-  /** What is there has changed. */
+  /** Invalidates the cache after a change. */
   forget(): void {
     this.#topics = null
   }

@@ -1,4 +1,4 @@
-// Topics and their partitions, as the console shows them.
+// The console's topic endpoints: the list of topics, and the partitions and configs of one.
 
 import { SOURCES } from '../cli/config.ts'
 import { unknownLines } from '../cli/unknown-offsets.ts'
@@ -14,13 +14,13 @@ import type { Query } from './query.ts'
 import { describedTopics, type TopicCatalogue } from './topic-catalogue.ts'
 
 const TOPIC = 2
-/** The control thread of each broker collects them from all shards, so they may be a little older than the rest. */
+/** Sizes are cached for longer, because each broker's control thread must collect them from all shards. */
 const SIZES_KEPT_MS = 20_000
 
 interface Sizes {
-  /** By topic and partition: the bytes of its leader's replica. */
+  /** The size of the leader's replica, by topic and partition. */
   readonly bytes: ReadonlyMap<string, ReadonlyMap<number, number>>
-  /** Why brokers are left out. */
+  /** The reasons why brokers are left out. */
   readonly failures: readonly string[]
 }
 
@@ -56,7 +56,7 @@ export class TopicLists {
     if (this.#sizes !== null && performance.now() - this.#sizesReadAtMs < SIZES_KEPT_MS) return this.#sizes
     this.#sizesReadAtMs = performance.now()
     this.#sizes = sizesOf(link, topics, null).then((sizes) => {
-      // The broker may be back at the next look.
+      // Incomplete sizes are not cached: the broker may be back at the next request.
       if (sizes.failures.length > 0) this.#sizes = null
       return sizes
     })
@@ -81,7 +81,7 @@ function isLacking({ leaderId, replicaNodes, isrNodes }: MetadataResponsePartiti
   return leaderId < 0 || isrNodes.length < replicaNodes.length
 }
 
-/** A part of the topic's partitions. */
+/** Resolves to a page of the topic's partitions. */
 export async function partitionsOf(link: Link, query: Query): Promise<Page<PartitionRow>> {
   const topic = query.required('topic')
   const [described] = await describedTopics(link.client, [topic])
@@ -129,7 +129,7 @@ export async function configsOf({ client }: Link, query: Query): Promise<ConfigR
     .sort((a, b) => (a.name < b.name ? -1 : 1))
 }
 
-/** Each partition's size as its leader has it. `topic`: null for all. A broker that cannot be asked is left out. */
+/** Resolves to each partition's size on its leader, for `topic` or for all if it is null. An unreachable broker is left out. */
 async function sizesOf(
   { cluster }: Link,
   topics: readonly Pick<MetadataResponseTopic, 'name' | 'partitions'>[],

@@ -1,4 +1,4 @@
-// Asks the controllers of a node's cluster about features that protect records.
+// Checks, at the controllers of a node's cluster, the features that protect records.
 import { ConnectionError } from '../../client/connection.ts'
 import type { Settings } from '../../config/settings.ts'
 import { Connections, PATIENCE_MS } from '../connections.ts'
@@ -8,7 +8,7 @@ import type { Finding } from './findings.ts'
 
 const name = 'eligible leader replicas'
 
-/** Controllers are asked, since they tell their features in every version, and run while this node does not. A lone node has no findings. */
+/** Controllers report their features in every version, and run while this node does not. A single node has no findings. */
 export async function clusterFindings({ cluster }: Pick<Settings, 'cluster'>): Promise<Finding[]> {
   if (cluster === null) return []
   const connections = new Connections(CLIENT)

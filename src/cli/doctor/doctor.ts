@@ -1,4 +1,4 @@
-// `millrace doctor`: what of a machine slows a broker down or endangers its records, and the commands that mend it.
+// `millrace doctor`: reports the machine settings that slow a broker down or endanger its data, with the commands that fix them.
 import type { Command } from 'commander'
 import { loadSettings, SettingsError } from '../../config/settings.ts'
 import { thisMachine } from '../../lib/machine.ts'

@@ -1,4 +1,4 @@
-// Looks at the machine that a broker is to run on.
+// Collects facts about the machine that a broker is to run on.
 import { execFileSync } from 'node:child_process'
 import { closeSync, existsSync, fdatasyncSync, openSync, readFileSync, rmSync, statfsSync, writeSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -7,7 +7,7 @@ import type { DirectoryFacts, Facts } from './findings.ts'
 
 const SYNCS = 50
 const SYNCED_BYTES = 4096
-/** A slow disk is known before all of them are done. */
+/** A slow disk is recognized without waiting for all fsyncs. */
 const SYNCING_MS_MAX = 2000
 
 export function factsOf(machine: Machine, directories: readonly string[]): Facts {
@@ -35,7 +35,7 @@ function textOf(file: string): string | null {
   }
 }
 
-/** Null where no systemd knows. */
+/** Returns null without systemd. */
 function isClockSynced(): boolean | null {
   try {
     const said = execFileSync('timedatectl', ['show', '--property=NTPSynchronized', '--value'], {
@@ -49,7 +49,7 @@ function isClockSynced(): boolean | null {
   }
 }
 
-/** A directory that is not there yet is judged by the one it will be made in. */
+/** A directory that does not exist yet is judged by its nearest existing parent. */
 function directoryFacts(path: string): DirectoryFacts {
   let there = path
   while (!existsSync(there)) there = dirname(there)

@@ -1,8 +1,8 @@
-// What a machine's facts mean for a broker. Pure.
+// Judges a machine's facts for running a broker. Pure.
 
-/** Null: it can't be known here. */
+/** A fact is null if it cannot be determined here. */
 export interface Facts {
-  /** The limit that Node raises itself to. */
+  /** The limit on file descriptors that Node raises itself to. */
   readonly descriptorsMax: number | null
   readonly memoryBytes: number
   readonly clockSource: string | null
@@ -19,9 +19,9 @@ export interface DirectoryFacts {
   readonly fileSystem: string | null
   readonly freeBytes: number
   readonly totalBytes: number
-  /** Of writes of 4 KiB, in order; empty if nothing can be written there. */
+  /** The durations of 4 KiB writes with fsync, in order. It is empty if the directory is not writable. */
   readonly syncsMs: readonly number[]
-  /** Why nothing can be written there. */
+  /** The reason why the directory is not writable. */
   readonly problem: string | null
 }
 
@@ -29,20 +29,20 @@ export interface Finding {
   readonly name: string
   readonly found: string
   readonly state: 'good' | 'slow' | 'bad' | 'unknown' | 'advice'
-  /** What follows, where it is not good. */
+  /** The consequence, if the state is not good. */
   readonly why?: string
-  /** The command that mends it. */
+  /** The command that fixes it. */
   readonly mend?: string
 }
 
 const DESCRIPTORS_MIN = 65_536
-/** Fewer end connections soon. */
+/** With fewer file descriptors, the broker soon has to drop connections. */
 const DESCRIPTORS_NEEDED = 4096
 const MEMORY_BYTES_MIN = 1 << 30
 const SYNC_MS_MAX = 5
 const FREE_RATIO_MIN = 0.1
 const SWAPPINESS_MAX = 10
-/** Reading one of the others is a call into the kernel, or beyond. */
+/** Reading any other clock source takes a system call, or an exit to the hypervisor. */
 const FAST_CLOCKS = new Set(['tsc', 'kvm-clock', 'arch_sys_counter', 'hyperv_clocksource_tsc_page'])
 const MEMORY_FILE_SYSTEMS = new Set(['tmpfs', 'ramfs'])
 const REMOTE_FILE_SYSTEMS = new Set(['nfs', 'nfs4', 'cifs', 'smb3', 'fuse.sshfs', '9p', 'overlay'])
@@ -110,7 +110,7 @@ function congestion({ congestionControls }: Facts): Finding {
   const name = 'congestion control'
   if (congestionControls === null) return unknown(name)
   const found = congestionControls.join(', ')
-  // Over loopback the broker asks for it.
+  // The broker selects one of these for loopback connections.
   if (congestionControls.includes('cubic') || congestionControls.includes('reno')) return { name, found, state: 'good' }
   return { name, found, state: 'slow', why: 'Clients on this machine cost twice the CPU.', mend: 'modprobe tcp_cubic' }
 }

@@ -1,4 +1,4 @@
-// Asks a broker about itself. DescribeLogDirs goes through all of its threads, so a response also proves that none of them hangs.
+// Queries each broker about itself. DescribeLogDirs passes through all of its threads, so a response also proves that none of them hangs.
 import { describeConfigs } from '../../client/apis.ts'
 import { type Client, throwIfError } from '../../client/client.ts'
 import { listOf } from '../../config/config-value.ts'
@@ -22,11 +22,11 @@ interface BrokerFacts {
   readonly isController: boolean
   readonly fullDirectories: readonly string[]
   readonly failedDirectories: readonly string[]
-  /** Null: its version does not say. */
+  /** It is null if the broker's version does not report the feature. */
   readonly isElrOn: boolean | null
 }
 
-/** Fenced brokers are asked too: one may live, and know why it is fenced. */
+/** Fenced brokers are queried too: one may be running, and know why it is fenced. */
 export function surveyBrokers(cluster: Cluster, { brokers }: DescribeClusterResponse): Promise<SurveyedBroker[]> {
   const surveyed = brokers
     .toSorted((a, b) => a.brokerId - b.brokerId)
@@ -49,7 +49,7 @@ async function factsOf(broker: Client, node: number): Promise<BrokerFacts> {
     isElrOn(broker),
   ])
   throwIfError(directories.errorCode)
-  // Another node that has taken this one's address refuses the id.
+  // Another node that has taken over this one's address rejects the id.
   const { errorCode, errorMessage, configs } = results[0]!
   throwIfError(errorCode, errorMessage)
   const pathsOf = (found: typeof directories.results) => found.map(({ logDir }) => logDir)

@@ -1,4 +1,4 @@
-// Asks the active controller for the metadata quorum and for reassignments.
+// Queries the active controller for the metadata quorum and for reassignments.
 //
 // A node counts as alive only if it fetches metadata after the first request. So a node that was stopped a moment ago never passes, and
 // no threshold has to be guessed. A live node fetches every half second at least.
@@ -16,7 +16,7 @@ import type { Cluster } from '../cluster.ts'
 import type { Quorum, Replica } from './report.ts'
 
 const POLL_MS = 50
-/** Nodes get this part of the patience to fetch; the rest is for the last response. */
+/** Nodes get this share of the timeout to fetch. The rest is left for the last response. */
 const FETCH_SHARE = 0.75
 
 export interface Controllers {
@@ -79,7 +79,7 @@ function quorumOf(last: PartitionData, first: PartitionData): Quorum {
   return { leader, epoch, voters: currentVoters.map(replicaOf), observers: observers.map(replicaOf) }
 }
 
-/** The leader gives its time of day as its own last fetch, so the clock of this machine does not matter. */
+/** The leader reports its wall clock as its last fetch time, so the clock of this machine does not matter. */
 function leaderTimeMs({ currentVoters }: PartitionData): number {
   return Math.max(...currentVoters.map(({ lastFetchTimestamp }) => lastFetchTimestamp))
 }

@@ -1,4 +1,4 @@
-// Tells a cluster that was formatted without eligible leader replicas (KIP-966) to switch them on.
+// Advises a cluster that was formatted without eligible leader replicas (KIP-966) to enable them.
 import { type Client, SOFTWARE } from '../../client/client.ts'
 import { ELR_FEATURE } from '../../controller/eligible-replicas.ts'
 import { apiVersionsApi } from '../../wire/generated/18-api-versions.ts'
@@ -8,7 +8,7 @@ export const ELR_ADVICE = {
   command: `millrace feature set ${ELR_FEATURE}=1`,
 }
 
-/** Null: the node does not say, because its version is older or it has no metadata yet. */
+/** Resolves to null if the node does not report the feature, because its version is older or it has no metadata yet. */
 export async function isElrOn(node: Client): Promise<boolean | null> {
   const { supportedFeatures, finalizedFeatures } = await node.request(apiVersionsApi, SOFTWARE)
   if (finalizedFeatures.length === 0 || !supportedFeatures.some(({ name }) => name === ELR_FEATURE)) return null

@@ -1,7 +1,7 @@
-// The health of a cluster, for `millrace status` and the console alike.
+// Determines the health of a cluster, for both `millrace status` and the console.
 //
-// Controllers, brokers and transactions are surveyed at the same time, and a silent node is waited for once. So an outage costs the
-// cluster's patience once, however many nodes are silent.
+// Controllers, brokers and transactions are surveyed concurrently, and an unresponsive node is waited for once. So an outage costs one
+// timeout, however many nodes are down.
 import { describeCluster } from '../../client/apis.ts'
 import { type Client, throwIfError } from '../../client/client.ts'
 import type { MetadataResponseTopic } from '../../wire/generated/03-metadata.ts'
@@ -15,7 +15,7 @@ import { surveyTransactions } from './transactions.ts'
 
 const BROKERS = 1
 
-/** `cluster` is a view around `client`. Rejects only if that broker itself does not answer. */
+/** `cluster` is a view around `client`. Rejects only if that broker itself does not respond. */
 export async function statusOf(
   client: Client,
   cluster: Cluster,

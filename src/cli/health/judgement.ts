@@ -1,6 +1,6 @@
-// Decides whether a cluster is well, and words what is not. Pure.
+// Decides whether a cluster is healthy, and describes each problem. Pure.
 //
-// Invariant: a cluster is well only if everything is known. The next node of a rolling upgrade is stopped on that word.
+// Invariant: a cluster is healthy only if everything is known. A rolling upgrade stops the next node on this verdict.
 import type { MetadataResponseTopic } from '../../wire/generated/03-metadata.ts'
 import type { Unknown } from '../brokers.ts'
 import { nameOf } from '../cluster.ts'
@@ -54,7 +54,7 @@ function noControllerProblem({ unknown }: Unknown): string {
   )
 }
 
-/** An observer that is no broker is a controller without a vote. The leader lists it for minutes after it has gone. */
+/** An observer that is not a broker is a controller that is not a voter. The leader still lists it for minutes after it has stopped. */
 function nodeIdsOf(brokers: readonly SurveyedBroker[], quorum: Quorum | null): number[] {
   const observers = quorum?.observers.filter(({ silentMs }) => (silentMs ?? 0) < OBSERVER_SILENT_MS_MAX) ?? []
   const ids = [...brokers, ...(quorum?.voters ?? []), ...observers].map(({ node }) => node)
@@ -139,7 +139,7 @@ function transactionProblems(transactions: Survey['transactions']): string[] {
   return left > 0 ? [...named, `${left} more transactions are stuck`] : named
 }
 
-/** The feature matters with several brokers, and may be switched on when none of them is too old to tell its level. */
+/** The feature matters only with several brokers, and may be enabled only when all of them are new enough to report its level. */
 function adviceFor(brokers: readonly SurveyedBroker[]): string[] {
   const isOff = brokers.length > 1 && brokers.every(({ said }) => !('unknown' in said) && said.isElrOn === false)
   const { why, command } = ELR_ADVICE

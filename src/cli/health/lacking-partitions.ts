@@ -1,15 +1,15 @@
-// Finds the partitions that lack something: a leader, replicas that acks=all needs, or any replica in sync.
+// Finds the partitions that are offline, under min.insync.replicas, or under-replicated.
 import { describeConfigs } from '../../client/apis.ts'
 import type { Client } from '../../client/client.ts'
 import type { MetadataResponseTopic } from '../../wire/generated/03-metadata.ts'
 import type { LackingPartition } from './report.ts'
 
-/** The worst first. */
+/** The worst state comes first. */
 const STATES = ['offline', 'under min ISR', 'under-replicated'] as const
 const TOPIC = 2
 const IN_SYNC_MIN = 'min.insync.replicas'
 
-/** The worst first. */
+/** Resolves to the partitions with the worst state first. */
 export async function lackingPartitions(
   client: Pick<Client, 'request'>,
   topics: readonly MetadataResponseTopic[],
@@ -22,7 +22,7 @@ export async function lackingPartitions(
   const minimums = await inSyncMinimums(client, [...new Set(lacking.map(({ topic }) => topic))])
   return lacking
     .map(({ topic, partitionIndex: partition, leaderId, replicaNodes: replicas, isrNodes: inSync }) => {
-      // A partition with fewer replicas needs all of them.
+      // A partition with fewer replicas than min.insync.replicas needs all of them.
       const isBelow = inSync.length < Math.min(minimums.get(topic) ?? 1, replicas.length)
       const state: LackingPartition['state'] = leaderId < 0 ? 'offline' : isBelow ? 'under min ISR' : 'under-replicated'
       return { topic, partition, state, leader: leaderId < 0 ? null : leaderId, replicas, inSync }
@@ -30,7 +30,7 @@ export async function lackingPartitions(
     .sort((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state))
 }
 
-/** `2 offline, 5 under-replicated`; empty if nothing lacks anything. */
+/** Returns text such as `2 offline, 5 under-replicated`, or an empty string if there are none. */
 export function summaryOf(lacking: readonly LackingPartition[]): string {
   const counts = STATES.map((state) => [lacking.filter((each) => each.state === state).length, state] as const)
   return counts.flatMap(([count, state]) => (count > 0 ? `${count} ${state}` : [])).join(', ')

@@ -1,4 +1,4 @@
-// Finds the partitions that lack a leader or an in-sync replica, and explains the worst of them.
+// Explains why the worst of the unhealthy partitions have no leader or a shrunken ISR.
 import type { Client } from '../../client/client.ts'
 import type { MetadataResponseTopic } from '../../wire/generated/03-metadata.ts'
 import { describeTopicPartitionsApi } from '../../wire/generated/75-describe-topic-partitions.ts'
@@ -7,7 +7,7 @@ import type { Controllers } from './controllers.ts'
 import { lackingPartitions } from './lacking-partitions.ts'
 import type { Broker, LackingPartition } from './report.ts'
 
-/** So many partitions get reasons. */
+/** Only this many partitions get reasons. */
 export const EXPLAINED_MAX = 20
 
 export async function surveyPartitions(
@@ -28,7 +28,7 @@ export async function surveyPartitions(
   return [...(await Promise.all(explained)), ...lacking.slice(EXPLAINED_MAX)]
 }
 
-/** Replicas that a reassignment adds are not missing. */
+/** A replica that a reassignment is still adding does not make its partition under-replicated. */
 function withoutAdding(
   topics: readonly MetadataResponseTopic[],
   reassignments: Controllers['reassignments'],

@@ -5,17 +5,17 @@ export interface Status {
   readonly clusterId: string
   /** True only if `problems` is empty. */
   readonly isWell: boolean
-  /** Everything that is wrong or unknown, with its cause. */
+  /** It is true only if `problems` is empty. */
   readonly problems: readonly string[]
-  /** Advice does not make a cluster ill. */
+  /** Advice does not make a cluster unhealthy. */
   readonly advice: readonly string[]
-  /** Null: no active controller has answered. Brokers and partitions are then as the asked broker last heard of them. */
+  /** It is null if no active controller responded. Brokers and partitions then come from the bootstrap broker's last metadata. */
   readonly quorum: Quorum | null
   readonly nodes: readonly NodeStatus[]
   readonly brokers: readonly Broker[]
   readonly topics: number
   readonly partitionCount: number
-  /** Partitions that are being reassigned. Null: unknown. */
+  /** The number of partitions that are being reassigned, or null if it is unknown. */
   readonly moving: number | null
   readonly lacking: readonly LackingPartition[]
 }
@@ -29,13 +29,13 @@ export interface Quorum {
 
 export interface Replica {
   readonly node: number
-  /** Records of the metadata log that it has not fetched yet. */
+  /** The number of metadata records that the replica has not fetched yet. */
   readonly behind: number
-  /** The time since its last fetch from the active controller. Null: it has never fetched from this one. */
+  /** The time since its last fetch from the active controller, or null if it has never fetched from this one. */
   readonly silentMs: number | null
-  /** It has fetched since the cluster was asked for its status. */
+  /** The replica has fetched since this status check began. */
   readonly isHeard: boolean
-  /** It has had the whole metadata log since then. */
+  /** The replica has reached the end of the metadata log since this status check began. */
   readonly isCaughtUp: boolean
 }
 
@@ -60,7 +60,7 @@ export interface NodeStatus {
   readonly node: number
   readonly roles: readonly ('broker' | 'controller')[]
   readonly state: NodeState
-  /** Records of the metadata log that it lacks. Null: unknown. */
+  /** The number of metadata records that the node is behind, or null if it is unknown. */
   readonly behind: number | null
 }
 
@@ -68,10 +68,10 @@ export interface LackingPartition {
   readonly topic: string
   readonly partition: number
   readonly state: 'offline' | 'under min ISR' | 'under-replicated'
-  /** Null: none. */
+  /** It is null if the partition is offline. */
   readonly leader: number | null
   readonly replicas: readonly number[]
   readonly inSync: readonly number[]
-  /** Why replicas are out of the ISR or do not lead. Only the first partitions have it. */
+  /** The reasons why replicas are out of the ISR or do not lead. Only the first partitions have them. */
   readonly reasons?: readonly string[]
 }

@@ -1,4 +1,4 @@
-// Finds the transactions that only an operator can end. They hold back every read_committed consumer of their partitions.
+// Finds the transactions that only an operator can end (KIP-664). They block every read_committed consumer of their partitions.
 import { TRANSACTIONS_TOPIC } from '../../model/ids.ts'
 import type { MetadataResponseTopic } from '../../wire/generated/03-metadata.ts'
 import { type Unknown, unknownOf } from '../brokers.ts'
@@ -8,7 +8,7 @@ import { openTransactionsIn } from '../transactions/open-transactions.ts'
 
 export interface StuckTransaction extends TopicPartition {
   readonly startOffset: number
-  /** The id whose marker the partition refuses. Null: the transaction hangs, for no coordinator knows it. */
+  /** The id whose marker the partition rejects. It is null for a hanging transaction, which no coordinator knows. */
   readonly transactionalId: string | null
 }
 

@@ -1,7 +1,7 @@
-// `millrace log check`: whether a data directory that no node uses is whole, and what the next start would make of it.
+// `millrace log check`: checks an unused log directory for corruption, and reports what the next start would do with it.
 //
-// The start's own recovery runs, on a disk on which nothing happens (lib/dry-run-disk.ts): so what is said here is what it
-// would do. What it takes for granted, the segments below the synced point, is read as well, from end to end.
+// It runs the real recovery on a disk that discards writes (lib/dry-run-disk.ts), so the report is exactly what a start would do. It also
+// reads in full the fsynced segments, which recovery trusts.
 import { LIMITS } from '../../config/limits.ts'
 import { topicSettings } from '../../config/topic-configs.ts'
 import { type Checkpoint, SHARD_FILE } from '../../journal/checkpoint.ts'
@@ -36,12 +36,12 @@ import { isBatchIntact } from '../../wire/record-batch.ts'
 import { withFile } from './dump-context.ts'
 import { checkSegments } from './segment-check.ts'
 
-/** A longer file is no journal's, and gets no memory. */
+/** A longer file cannot be a journal, so no memory is allocated for it. */
 const JOURNAL_FILE_BYTES_MAX = 1 << 30
 
 /**
- * `whole`; `torn`: the next start cuts what no acknowledged record is in; `stray`: no partition's; `damaged`: what was synced
- * is not there as it was, or an index lies.
+ * `whole`: intact. `torn`: the next start truncates an end that has no acknowledged record. `stray`: it belongs to no partition.
+ * `damaged`: fsynced data is corrupt or missing, or an index is wrong.
  */
 export type Verdict = 'whole' | 'torn' | 'stray' | 'damaged'
 
@@ -77,7 +77,7 @@ class DirectoryCheck {
   readonly #firstDirectory: string
   readonly #metadataLogDir: string
   readonly #deletedTopics = new Set<Uuid>()
-  /** Partitions of which the journal has records, but which metadata does not have. */
+  /** The partitions that have records in the journal but are not in the metadata. */
   readonly #unknown = new Set<string>()
   #directoryId: Uuid = ZERO_UUID
   #nodeId = -1
@@ -85,11 +85,11 @@ class DirectoryCheck {
   readonly #report: (finding: Finding) => void
   readonly #image = new MetadataImage()
   readonly #logs = new PartitionMap<PartitionLog>()
-  /** The same of how far another broker had synced them, if it was the last one here. */
+  /** The recovery points by topic and partition, if another broker implementation used the directory last. */
   #recoveryPoints: ReadonlyMap<string, number> = new Map()
-  /** By topic and partition, where logs begin since records were deleted. */
+  /** The log start offsets that DeleteRecords has set, by topic and partition. */
   #starts: ReadonlyMap<string, number> = new Map()
-  /** The same, how far they are compacted. */
+  /** The offsets up to which logs are compacted, by topic and partition. */
   #cleanOffsets: ReadonlyMap<string, number> = new Map()
 
   constructor({ disk, directory, firstDirectory, metadataLogDir, native, report }: CheckOptions) {
@@ -102,7 +102,7 @@ class DirectoryCheck {
   }
 
   async run(): Promise<void> {
-    // Without it nobody knows which logs there are.
+    // Without the metadata it is unknown which logs should exist.
     if (!(await this.#attempt(METADATA_TOPIC, () => this.#readMetadata()))) return
     let checkpoints: Checkpoint[] = []
     const arena = await this.#arena()
@@ -111,7 +111,7 @@ class DirectoryCheck {
     const isJournalReadable = await this.#attempt('journal', async () => {
       const broker = this.#image.brokers.get(this.#nodeId)
       const { isForeign } = await Incarnations.open(this.#disk, this.#firstDirectory, broker?.incarnationId ?? null)
-      // A start does without them, and so are the segments all there is.
+      // After another broker implementation, a start ignores the journals and checkpoints, and uses only the segments.
       if (isForeign) {
         this.#recoveryPoints = await readRecoveryPoints(this.#disk, this.#directory)
         return null
@@ -150,7 +150,7 @@ class DirectoryCheck {
     await this.#reportStrays()
   }
 
-  /** What is thrown is damage. `action` resolves to what there is to say of something whole; null if it has said it. */
+  /** An exception counts as damage. `action` resolves to the detail of an intact log, or to null if it has reported by itself. */
   async #attempt(log: string, action: () => Promise<string | null>): Promise<boolean> {
     try {
       const detail = await action()
@@ -189,7 +189,7 @@ class DirectoryCheck {
     return `${count} topics with ${partitionCount} partitions, up to offset ${this.#image.offset}`
   }
 
-  /** One that names no directory of its own is in the first. */
+  /** A replica without an assigned directory is in the first one. */
   #isHere(topic: TopicImage, partition: number): boolean {
     const { replicas, directories } = topic.partitions[partition]!
     const replica = replicas.indexOf(this.#nodeId)
@@ -250,7 +250,7 @@ class DirectoryCheck {
     return null
   }
 
-  /** What recovery would cut off: the journal has it, or nobody was told that it is there. */
+  /** Describes what recovery would truncate. Those bytes are in the journal, or were never acknowledged. */
   #tornIn(directory: string): string | null {
     const isSegment = (path: string) => path.endsWith('.log')
     const name = (path: string) => path.slice(directory.length + 1)
@@ -263,7 +263,7 @@ class DirectoryCheck {
     return all.length === 0 ? null : all.join('; ')
   }
 
-  /** The journal has records of it, and it is no log that was checked. */
+  /** Notes a partition that has records in the journal but was not among the checked logs. */
   #noteUnknown(topicId: Uuid, partition: number): void {
     if (this.#deletedTopics.has(topicId)) return
     if (this.#image.topics.byId(topicId)?.partitions[partition] === undefined) {
@@ -297,7 +297,7 @@ class DirectoryCheck {
     }
   }
 
-  /** Room for the longest file of a journal, and for what a checkpoint keeps of logs. */
+  /** The arena has room for the longest journal file, and for the log states of a checkpoint. */
   async #arena(): Promise<Arena> {
     let bytes = 0
     for (const name of await this.#disk.list(this.#directory)) {
@@ -312,7 +312,7 @@ class DirectoryCheck {
 
 const NOTHING_DRAINS = { drainer: { drainTo: async () => undefined } }
 
-/** Replays the journals onto logs whose batches are let go as soon as they are counted in. */
+/** Replays the journals onto the logs, and releases the batches whenever the arena is full. */
 class JournalCheck {
   readonly replay: Replay
   readonly #logs: PartitionMap<PartitionLog>

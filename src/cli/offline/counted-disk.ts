@@ -1,4 +1,4 @@
-// A disk that counts what is read, so that somebody can say how far it is: each byte of a file once, though it be read twice.
+// A disk that counts the bytes read, for a progress line. A byte that is read twice counts once.
 import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Disk, DiskFile } from '../../lib/env.ts'
@@ -9,7 +9,7 @@ export interface CountedDisk extends Disk {
 }
 
 export function countedDisk(): CountedDisk {
-  /** By path: how far the file is read. */
+  /** The furthest position read in each file, by path. */
   const ends = new Map<string, number>()
   const disk: CountedDisk = {
     ...realDisk,

@@ -1,4 +1,4 @@
-// The batches of a segment, of the metadata log or of a snapshot of it; on request with their records.
+// Dumps the batches of a segment, the metadata log or a metadata snapshot, optionally with their records.
 import { decompressedBatch } from '../../compression/record-batches.ts'
 import { forEachBatch } from '../../log/read/segment-walk.ts'
 import { Codec } from '../../model/codec.ts'
@@ -29,7 +29,7 @@ const CODECS = Object.keys(Codec).map((name) => name.toLowerCase())
 const CONTROLS = Object.fromEntries(Object.entries(ControlType).map(([name, type]) => [type, name]))
 const decoder = new MetadataDecoder()
 
-/** Resolves to where and why it ends early; null if it is whole. */
+/** Resolves to a description of the corruption, or to null if the file is intact. */
 export function dumpBatches(context: DumpContext, path: string, isMetadata: boolean): Promise<string | null> {
   return withFile(context.disk, path, async (file) => {
     const size = await file.size()
@@ -52,7 +52,7 @@ export function dumpBatches(context: DumpContext, path: string, isMetadata: bool
   })
 }
 
-/** Of the batch that `view` begins with. */
+/** Describes the batch at the start of `view`. */
 export function batchRow(view: DataView, position: number): Row {
   return {
     position,
@@ -71,7 +71,7 @@ export function batchRow(view: DataView, position: number): Row {
   }
 }
 
-/** A batch that can't be opened says why, in the place of its records. */
+/** For a batch that cannot be decoded, the reason is emitted instead of its records. */
 export function dumpRecords({ emit }: DumpContext, bytes: Uint8Array, view: DataView, isMetadata: boolean): void {
   try {
     if (isMetadata && !batchIsControl(view, 0)) {
@@ -110,7 +110,7 @@ function* recordRows(batch: Uint8Array, header: DataView): Generator<Row> {
   }
 }
 
-/** As text if it is text, else in base64, and then it says so. */
+/** Returns UTF-8 as a string, and other bytes as `{ base64 }`. */
 function shown(bytes: Uint8Array, offset: number, length: number): string | { base64: string } | null {
   if (length < 0) return null
   const part = bytes.subarray(offset, offset + length)

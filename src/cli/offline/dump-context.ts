@@ -1,8 +1,8 @@
-// What the commands share that read the files of a node which is not running.
+// Types and helpers for the commands that read the files of a stopped node.
 import type { Crc32c } from '../../lib/crc32c.ts'
 import type { Disk, DiskFile } from '../../lib/env.ts'
 
-/** One line: names and values. */
+/** The fields of one output line. */
 export type Row = Readonly<Record<string, unknown>>
 
 export interface DumpContext {
@@ -12,7 +12,7 @@ export interface DumpContext {
   readonly emit: (row: Row) => void
 }
 
-/** No longer batch is read, or opened: a length that lies must not cost the memory that it speaks of. */
+/** No longer batch is read or decompressed, so a corrupt length cannot exhaust memory. */
 export const LONGEST_BATCH_BYTES = 256 << 20
 
 export async function withFile<T>(disk: Disk, path: string, action: (file: DiskFile) => Promise<T>): Promise<T> {

@@ -1,4 +1,4 @@
-// A journal file's groups with their entries, and what a checkpoint says of each partition.
+// Dumps a journal file's writes with their entries, and a checkpoint's row for each partition.
 import { partsIn } from '../../journal/checkpoint.ts'
 import { decodeBody, PART_BASE } from '../../journal/checkpoint-part.ts'
 import {
@@ -38,8 +38,8 @@ const KINDS: Readonly<Record<number, string>> = {
 }
 
 /**
- * Every group that is in the file, those of earlier rounds too: their run and sequence say which. What is no group is passed
- * over, since a file that is used again is full of old bytes.
+ * Dumps every journal write in the file, including those of earlier rounds, which their run and sequence tell apart. Other bytes are
+ * skipped, because a reused file is full of old data.
  */
 export function dumpJournal(context: DumpContext, path: string): Promise<null> {
   return withFile(context.disk, path, async (file) => {
@@ -49,7 +49,7 @@ export function dumpJournal(context: DumpContext, path: string): Promise<null> {
   })
 }
 
-/** Resolves to how far it is to where the next one may begin. */
+/** Resolves to the distance to the next position at which a journal write may begin. */
 async function dumpGroup(context: DumpContext, file: DiskFile, position: number, size: number): Promise<number> {
   const head = new Uint8Array(GROUP_HEADER_BYTES)
   await file.read(head, position)
@@ -90,7 +90,7 @@ function isWholeBatch(context: DumpContext, batch: Uint8Array): boolean {
   return batch.length >= BATCH_HEADER_BYTES && isBatchIntact(batch, context.crc32c)
 }
 
-/** A base with every partition, then what changed since. */
+/** A checkpoint file has a base with every partition, followed by deltas. */
 export function dumpCheckpoint({ disk, crc32c, emit }: DumpContext, path: string): Promise<string | null> {
   return withFile(disk, path, async (file) => {
     let parts = 0

@@ -1,4 +1,4 @@
-// `millrace log dump`: what is in the files of a data directory, line by line, by the code that reads them at start.
+// `millrace log dump`: prints the files of a log directory line by line, with the decoders that a start uses.
 import type { Disk } from '../../lib/env.ts'
 import { readSmallFile } from '../../lib/files.ts'
 import { ABORTED_TRANSACTION_BYTES, decodeAbortedTransactions } from '../../log/producers/aborted-transactions.ts'
@@ -10,7 +10,7 @@ import { dumpBatches } from './dump-batches.ts'
 import { type DumpContext, withFile } from './dump-context.ts'
 import { dumpCheckpoint, dumpJournal } from './dump-journal.ts'
 
-/** Resolves to what is wrong with the file; null if it is whole. */
+/** Resolves to what is wrong with the file, or to null if it is intact. */
 type Dump = (context: DumpContext, path: string) => Promise<string | null>
 
 const TEXT_BYTES_MAX = 64 << 20
@@ -19,7 +19,7 @@ const INDEX_ENTRIES_AT_ONCE = 8192
 const OFFSET_ENTRY_BYTES = 8
 const TIME_ENTRY_BYTES = 12
 
-/** By the end of the path; the first that fits. */
+/** The first pattern that matches the end of the path decides. */
 const KINDS: readonly (readonly [RegExp, Dump])[] = [
   [/\b__cluster_metadata-0\/\d{20}\.log$/, (context, path) => dumpBatches(context, path, true)],
   [/\d{20}-\d{10}\.checkpoint$/, (context, path) => dumpBatches(context, path, true)],
@@ -37,7 +37,7 @@ const KINDS: readonly (readonly [RegExp, Dump])[] = [
   ],
 ]
 
-/** A file, or those of a directory that it knows. */
+/** Dumps a file, or the known files of a directory. Resolves to the problems. */
 export async function dump(context: DumpContext, path: string, isDirectory: boolean): Promise<string[]> {
   const names = isDirectory ? await context.disk.list(path) : []
   const known = names.map((name) => `${path}/${name}`).filter((each) => kindOf(each) !== undefined)
@@ -71,7 +71,7 @@ function dumpOffsetIndex({ disk, emit }: DumpContext, path: string): Promise<str
   return forEachPiece(disk, path, OFFSET_ENTRY_BYTES, (bytes) => {
     const index = OffsetIndex.decode(bytes)
     let taken = 0
-    // Kafka keeps room in the index of an active segment: zeros.
+    // Kafka preallocates the index of an active segment with zeros.
     for (; taken < index.count && (taken === 0 || index.positionAt(taken) > index.positionAt(taken - 1)); taken++) {
       emit({ offset: base + index.offsetAt(taken), position: index.positionAt(taken) })
     }
@@ -114,7 +114,7 @@ async function dumpChecksums({ disk, crc32c, emit }: DumpContext, path: string):
   return null
 }
 
-/** Null if it is longer than any that we write. */
+/** Resolves to null if the file is longer than any that a broker writes. */
 function readWhole(disk: Disk, path: string): Promise<Uint8Array | null> {
   return withFile(disk, path, async (file) => {
     const size = await file.size()
@@ -124,7 +124,7 @@ function readWhole(disk: Disk, path: string): Promise<Uint8Array | null> {
   })
 }
 
-/** `onPiece` answers with how many entries made sense: it ends where one does not. */
+/** `onPiece` returns the number of valid entries. Reading stops at the first invalid one. */
 function forEachPiece(
   disk: Disk,
   path: string,

@@ -1,6 +1,6 @@
-// Whether the index files of a sealed segment say what its batches say: fed with the batches in order.
+// Checks the index files of a sealed segment against its batches, which are passed in order.
 //
-// An index that is missing, or ends early, is none that lies: it is made again when it is needed.
+// A missing or short index is not corrupt: it is rebuilt when it is needed.
 import type { OffsetIndex } from '../../log/segment/offset-index.ts'
 import type { BatchMeasures } from '../../log/segment/segment.ts'
 import type { TimeIndex } from '../../log/segment/time-index.ts'
@@ -9,11 +9,11 @@ export class IndexCheck {
   readonly #baseOffset: number
   readonly #offsets: OffsetIndex
   readonly #times: TimeIndex
-  /** Entries that were held against a batch. */
+  /** The number of entries that have been checked against a batch. */
   #offsetEntries = 0
   #timeEntries = 0
   #largestTimestamp = -1
-  /** The first one found. */
+  /** The first fault that was found. */
   fault: string | null = null
 
   constructor(baseOffset: number, offsets: OffsetIndex, times: TimeIndex) {
@@ -29,7 +29,7 @@ export class IndexCheck {
     this.#checkTimes(relativeOffset)
   }
 
-  /** After the last batch, which ends at `bytes`. */
+  /** Call it after the last batch, which ends at `bytes`. */
   end(bytes: number): void {
     if (this.#offsetEntries < this.#offsets.count) {
       this.#fail(`the offset index points to byte ${this.#offsets.positionAt(this.#offsetEntries)} of ${bytes}`)
@@ -37,7 +37,7 @@ export class IndexCheck {
     if (this.#timeEntries < this.#times.count) this.#fail('the time index has entries past the last batch')
   }
 
-  /** An entry points to a batch's start, and leaves out none that holds its offset, or a later one. */
+  /** An entry must point to the start of a batch, and must not skip a batch that holds its offset or a later one. */
   #checkOffsets(position: number, relativeOffset: number): void {
     if (this.#offsetEntries === this.#offsets.count) return
     const indexed = this.#offsets.positionAt(this.#offsetEntries)

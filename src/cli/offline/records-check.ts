@@ -1,4 +1,4 @@
-// Reads the records of one batch as a consumer would, and holds them against the batch's header.
+// Reads the records of one batch as a consumer would, and checks them against the batch header.
 import { CorruptCompressionError, DecompressedTooLongError } from '../../compression/errors.ts'
 import { decompressedBatch } from '../../compression/record-batches.ts'
 import { LIMITS } from '../../config/limits.ts'
@@ -16,7 +16,7 @@ import {
 } from '../../wire/record-batch.ts'
 import { RecordCursor } from '../../wire/record-cursor.ts'
 
-/** Says in words what is wrong with the records of a batch whose CRC is right; null if nothing is. */
+/** Returns what is wrong with the records of a batch that has a valid CRC, or null. */
 export function faultOfRecords(batch: Uint8Array): string | null {
   const header = new DataView(batch.buffer, batch.byteOffset, batch.length)
   const isStamped = (batchAttributes(header, 0) & LOG_APPEND_TIME) !== 0
@@ -24,7 +24,7 @@ export function faultOfRecords(batch: Uint8Array): string | null {
     const isOpen = batchCompression(header, 0) === Codec.None
     const latest = latestTimestamp(isOpen ? batch : decompressedBatch(batch, LIMITS.openedBatchBytesMax))
     if (latest === null) return 'its record offsets do not match its header'
-    // Retention and searches by time go by the header. An emptied batch keeps the time that it had.
+    // Retention and time look-ups use the header. A batch that compaction has emptied keeps its timestamp.
     if (isStamped || batchRecordCount(header, 0) === 0 || latest === batchMaxTimestamp(header, 0)) return null
     return `its latest record has the timestamp ${latest}, its header says ${batchMaxTimestamp(header, 0)}`
   } catch (error) {
@@ -35,7 +35,7 @@ export function faultOfRecords(batch: Uint8Array): string | null {
   }
 }
 
-/** Null if the offset deltas do not rise up to that of the header. Throws for what is no run of records. */
+/** Returns null unless the offset deltas increase and stay within the header's. Throws if the records cannot be decoded. */
 function latestTimestamp(batch: Uint8Array): number | null {
   const view = new DataView(batch.buffer, batch.byteOffset, batch.length)
   const baseTimestamp = batchBaseTimestamp(view, 0)

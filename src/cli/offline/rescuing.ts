@@ -1,4 +1,4 @@
-// What `millrace cluster rescue` does on the disk of a stopped controller.
+// `millrace cluster rescue`: makes a stopped controller the only voter, by appending to its metadata log.
 import { writeRescueNote } from '../../broker/directories/rescue-note.ts'
 import { loadSettings, type SettingsSources } from '../../config/settings.ts'
 import { lockDirectory } from '../../lib/directory-lock.ts'
@@ -15,7 +15,7 @@ export interface Rescued {
   readonly records: number
 }
 
-/** Throws if nothing was changed: the message says why. */
+/** Throws, with the reason, if nothing was changed. */
 export async function rescue(sources: SettingsSources): Promise<Rescued> {
   const { settings } = loadSettings(sources)
   if (!settings['process.roles'].includes('controller'))

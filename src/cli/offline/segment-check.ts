@@ -1,4 +1,4 @@
-// Reads the segments of one log from end to end, as far as a start would believe them: what recovery takes for granted.
+// Reads the segments of one log in full, up to where recovery trusts them without reading.
 import type { Disk, DiskFile } from '../../lib/env.ts'
 import { BatchOrder } from '../../log/batch-order.ts'
 import type { RecoveredLog } from '../../log/partition-log.ts'
@@ -26,11 +26,11 @@ export interface SegmentCheckOptions {
   readonly native: Pick<Native, 'crc32c'>
   /** Compaction leaves gaps between offsets. */
   readonly hasGaps: boolean
-  /** No batch has a later one. */
+  /** No batch may have a later leader epoch. */
   readonly leaderEpochMax: number
 }
 
-/** What is wrong, file by file; nothing if the log is whole. */
+/** Resolves to the faults of each file. There are none if the log is intact. */
 export async function checkSegments(options: SegmentCheckOptions, log: RecoveredLog): Promise<string[]> {
   const faults: string[] = []
   const batches = new Batches(options, log.segments[0]!.baseOffset)
@@ -40,7 +40,7 @@ export async function checkSegments(options: SegmentCheckOptions, log: Recovered
     const indexes = isSealed ? await indexesOf(options.disk, segment) : null
     const fault = await withFile(options.disk, segment.path, (file) => batches.check(file, segment, indexes))
     const name = segment.path.slice(segment.identity.directory.length + 1)
-    // Behind damage offsets can't be told apart from wrong ones.
+    // After a corrupt batch the expected offsets are unknown, so the check stops.
     if (fault !== null) return [...faults, `${name}: ${fault}`]
     if (typeof indexes === 'string') faults.push(`${name}: ${indexes}`)
     else if (indexes?.fault) faults.push(`${name}: ${indexes.fault}`)
@@ -51,7 +51,7 @@ export async function checkSegments(options: SegmentCheckOptions, log: Recovered
   return faults
 }
 
-/** What its batches are held against; or why that can't be. */
+/** Resolves to the checker of the segment's indexes, or to the reason why they cannot be checked. */
 async function indexesOf(disk: Disk, segment: Segment): Promise<IndexCheck | string> {
   const read = async (kind: 'index' | 'timeindex'): Promise<Uint8Array | null> => {
     const path = segment.indexPath(kind)
@@ -69,7 +69,7 @@ async function indexesOf(disk: Disk, segment: Segment): Promise<IndexCheck | str
   return new IndexCheck(segment.baseOffset, OffsetIndex.decode(offsets), TimeIndex.decode(times))
 }
 
-/** The batches of one log, over the ends of its segments. */
+/** Checks the batches of one log, across segment boundaries. */
 class Batches {
   readonly #options: SegmentCheckOptions
   readonly #order: BatchOrder
@@ -83,7 +83,7 @@ class Batches {
     return this.#order.nextOffset
   }
 
-  /** Resolves to where and what it is if a batch is not as it was written. */
+  /** Resolves to the position and the kind of the first corruption, or to null. */
   async check(file: DiskFile, segment: Segment, indexes: IndexCheck | string | null): Promise<string | null> {
     const { drainedBytes } = segment
     const { disk, native } = this.#options

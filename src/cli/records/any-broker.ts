@@ -1,13 +1,13 @@
 // Sends requests that every broker can serve, to the first broker that responds.
 //
-// The brokers take turns, so that one which is cut off from the controllers cannot keep the command on old metadata.
+// The brokers take turns, so that one that has lost the controllers cannot keep the command on stale metadata.
 import type { Client } from '../../client/client.ts'
 import { type Address, ConnectionError } from '../../client/connection.ts'
 import { formatAddress } from '../../config/listeners.ts'
 import type { BrokerConnections } from './broker-connections.ts'
 import { mayPass } from './retries.ts'
 
-/** When a broker is silent for so long, the next one gets the request too. */
+/** When a broker has not responded for this long, the next one gets the request too. */
 const STAGGER_MS = 500
 const REQUEST_MS = 10_000
 
@@ -27,7 +27,7 @@ export class AnyBroker {
     this.#learned.set(nodeId, address)
   }
 
-  /** Rejects when every broker has failed, or with the first error that will not pass. */
+  /** Rejects when every broker has failed, or with the first error that is not retriable. */
   request<Response>(send: (broker: Client, address: Address) => Promise<Response>): Promise<Response> {
     const known = [...this.#bootstrap, ...this.#learned.values()]
     const all = [...new Map(known.map((each) => [formatAddress(each), each])).values()]
@@ -56,7 +56,7 @@ export class AnyBroker {
   }
 }
 
-/** An error that a broker responded with says more than the silence of others. */
+/** An error response says more than the connection failures of other brokers. */
 function summaryOf(failures: readonly Error[]): Error {
   const responded = failures.find((error) => !(error instanceof ConnectionError))
   return responded ?? new ConnectionError(failures.map(({ message }) => message).join('\nmillrace: '))

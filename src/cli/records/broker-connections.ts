@@ -1,6 +1,6 @@
-// The connections of `produce` and `consume`: their deadlines, and their end with the command.
+// The connections of `produce` and `consume`. They have timeouts, and close with the command.
 //
-// A broker responds in order, so requests that may wait there (a fetch, a join) have lanes of their own.
+// A broker responds in order, so requests that may block there (Fetch, JoinGroup) use separate lanes.
 import type { Client } from '../../client/client.ts'
 import { type Address, ConnectionError } from '../../client/connection.ts'
 import { formatAddress } from '../../config/listeners.ts'
@@ -27,7 +27,7 @@ export class BrokerConnections {
       return this.#connections.ask(address, step, ms, lane)
     }
     try {
-      // A broker that hangs is found out by the handshake, sooner than by a request that may wait.
+      // The handshake detects a hanging broker sooner than a request that may block.
       await within(CONNECT_MS, async () => undefined)
       return await within(timeoutMs, send)
     } catch (error) {

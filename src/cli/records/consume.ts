@@ -1,4 +1,4 @@
-// `millrace consume`: records of a topic, one a line.
+// `millrace consume`: prints the records of a topic, one per line.
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { bootstrapped } from '../bootstrap.ts'
 import { parseOffset, parseTopicChoice, type TopicChoice } from '../cluster.ts'
@@ -18,7 +18,7 @@ interface ConsumeOptions extends RemoteOptions, OutputOptions {
   readonly isolationLevel: IsolationLevel
 }
 
-/** After Ctrl-C, the output has so long to take what it was given, and a group's member so long to commit and leave. */
+/** After Ctrl-C, the output has this long to flush, and a group member this long to commit and leave. */
 const FLUSH_MS = 1000
 const LEAVE_MS = 3000
 
@@ -43,7 +43,7 @@ export function addConsumeCommand(parent: Command, terminal: Terminal): void {
         .default('read_committed'),
     )
     .option('--json', 'print each record as a JSON object')
-    // As those know them who come from kafka-console-consumer.
+    // These aliases are for users of kafka-console-consumer.
     .addOption(new Option('--from-beginning').implies({ from: 'beginning' }).hideHelp())
     .addOption(new Option('--max-messages <number>').argParser(parseOffset).hideHelp())
     .action((choice: TopicChoice, options: ConsumeOptions) =>
@@ -79,7 +79,7 @@ async function consume(choice: TopicChoice, options: ConsumeOptions, terminal: T
     const reading = { start, untilEnd, isolation, take: output.take }
     const reader =
       group === undefined ? readerOf(leaders, reading, partitions) : new GroupReading(group, leaders, reading)
-    // Where a person reads the records, these show how far the command is.
+    // On a terminal the records show the progress themselves.
     await showingProgress<unknown>(
       streams.isShown ? {} : terminal,
       () => reader.amount,

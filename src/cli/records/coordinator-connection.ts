@@ -6,7 +6,7 @@ import type { TopicLeaders } from './topic-leaders.ts'
 
 const LANE = 'coordinator'
 const GROUP_KEY = 0
-/** A coordinator responds to a commit within five seconds. One that hangs is given up long before a session ends. */
+/** A coordinator responds to a commit within five seconds. One that hangs is abandoned long before the session times out. */
 const REQUEST_MS = 6000
 
 export class CoordinatorConnection {
@@ -30,7 +30,7 @@ export class CoordinatorConnection {
     }
   }
 
-  /** Gives up the request in flight. */
+  /** Abandons the request in flight. */
   abandon(): void {
     this.#leaders.connections.drop(LANE, 'the request was abandoned')
   }

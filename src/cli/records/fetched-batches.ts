@@ -27,7 +27,7 @@ export interface FetchedBatches {
   readonly leaderEpoch: number
 }
 
-/** Returns null if no batch is whole. It stops before a damaged batch, and throws if that is the first. */
+/** Returns null if no batch is complete. It stops before a corrupt batch, and throws if that is the first. */
 export function readBatches(bytes: Uint8Array, aborted: readonly AbortedTransaction[]): FetchedBatches | null {
   const ahead = aborted.toSorted((a, b) => b.firstOffset - a.firstOffset)
   /** These producers are inside an aborted transaction at the present batch. */

@@ -1,6 +1,6 @@
-// A member of a group of consumers, for one topic: which partitions are its own, and how far they are read.
+// A consumer group member that subscribes to one topic: it joins, sends heartbeats, and fetches and commits offsets.
 //
-// It speaks the classic protocol with the assignor `range`, which consumers of all kinds know. Heartbeats tell it when others come or go.
+// It uses the classic protocol with the `range` assignor, which all clients support. Heartbeat responses announce a rebalance.
 import { heartbeat, joinGroup, leaveGroup, metadata, offsetCommit, offsetFetch, syncGroup } from '../../client/apis.ts'
 import { type Client, throwIfError } from '../../client/client.ts'
 import { assignedTopicsOf } from '../../client/consumer-assignment.ts'
@@ -26,7 +26,7 @@ export class GroupMember {
   readonly #coordinator: CoordinatorConnection
   #memberId = ''
   #generationId = -1
-  /** As the group's leader: the subscribed topics, and how many partitions it has assigned. */
+  /** The subscribed topics and the number of assigned partitions, if this member is the group leader. */
   #assigned: { readonly topics: ReadonlySet<string>; readonly partitionCount: number } | null = null
 
   constructor(group: string, leaders: TopicLeaders) {
@@ -35,7 +35,7 @@ export class GroupMember {
     this.#coordinator = new CoordinatorConnection(group, leaders)
   }
 
-  /** Resolves to its partitions, when every member has come. */
+  /** Resolves to the assigned partitions when the rebalance completes. */
   async join(): Promise<readonly number[]> {
     for (;;) {
       const partitions = await this.#coordinator.request((coordinator) => this.#joinOnce(coordinator), JOIN_MS)
@@ -43,7 +43,7 @@ export class GroupMember {
     }
   }
 
-  /** Gives up a join that waits for other members. */
+  /** Abandons a join that waits for other members. */
   abandonJoin(): void {
     this.#coordinator.abandon()
   }

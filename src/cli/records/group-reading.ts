@@ -1,7 +1,7 @@
-// Reads a topic as a member of a group: its partitions, from their committed offsets, until others come or go; then again.
+// Consumes a topic as a group member: reads the assigned partitions from their committed offsets, and rejoins at each rebalance.
 //
 // Invariant: an offset is committed only after the records before it are written. However the reading ends, the member commits and
-// leaves, so that the others need not wait for its session to end.
+// leaves, so that the others need not wait for its session to time out.
 import { ConnectionError } from '../../client/connection.ts'
 import type { Amount } from '../progress.ts'
 import { GroupMember } from './group-member.ts'
@@ -9,7 +9,7 @@ import { type Reading, RecordReader } from './record-reader.ts'
 import { Failures, mayPass, PATIENCE_MS, pause } from './retries.ts'
 import type { TopicLeaders } from './topic-leaders.ts'
 
-/** A new member waits about so long, and so much is read twice after a crash. */
+/** The heartbeat and commit interval. It bounds the wait of a new member, and what is read twice after a crash. */
 const BEAT_MS = 1000
 
 export class GroupReading {
@@ -20,7 +20,7 @@ export class GroupReading {
   readonly #failures: Failures
   /** Partitions from this number on were added since the command began. */
   readonly #firstAdded: number
-  /** By partition: the group's offsets as this member last saw them. */
+  /** The committed offsets by partition, as this member last saw them. */
   #committed = new Map<number, number>()
   #reader: RecordReader | null = null
 
@@ -64,7 +64,7 @@ export class GroupReading {
       this.#committed = await this.#failures.retry(signal, () => this.#member.committed(partitions))
       this.#reader = new RecordReader(this.#leaders, this.#reading)
       for (const partition of partitions) {
-        // Records that this member has written are not written again because their commit came too late.
+        // Records that this member has printed are not printed again, even if their commit came too late.
         const committed = Math.max(this.#committed.get(partition) ?? -1, written.get(partition) ?? -1)
         this.#reader.add(partition, committed >= 0 ? { committed } : partition >= this.#firstAdded ? 'added' : 'from')
       }
@@ -128,7 +128,7 @@ export class GroupReading {
       .catch((error) => {
         reason = error.message
       })
-    // Without a response, the session's end removes the member.
+    // If LeaveGroup fails, the session timeout removes the member.
     await this.#member.leave().catch(ignorePassing)
     if (this.#uncommitted.size === 0) return
     throw new ConnectionError(

@@ -1,4 +1,4 @@
-// Reads one JSON text (RFC 8259) where it lies, and builds no values but the strings that are asked for.
+// Reads one JSON text (RFC 8259) in place, and builds no values except the strings that the caller requests.
 //
 // `JSON.parse` would round large numbers, drop repeated keys, replace bytes that are not UTF-8, and take gigabytes for a line of
 // brackets. Here a value is checked and handed on as the bytes that were written.
@@ -23,14 +23,14 @@ export class JsonReader {
   #at = 0
   #depth = 0
 
-  /** Every method throws an `InputError` where the text is no JSON. */
+  /** Every method throws an `InputError` if the text is not valid JSON. */
   constructor(bytes: Buffer) {
     if (!isUtf8(bytes)) throw new InputError('it is not UTF-8: save it as UTF-8, or give bytes as {"base64": "…"}')
     this.#bytes = bytes
     this.#latin = bytes.toString('latin1')
   }
 
-  /** The first character of what comes next; empty at the end. */
+  /** Returns the first character of the next token, or an empty string at the end. */
   peek(): string {
     while (BLANKS[this.#bytes[this.#at] ?? 0] === 1) this.#at++
     return this.#latin.charAt(this.#at)

@@ -1,15 +1,15 @@
 // Splits an input into lines of bytes, whatever their encoding: bytes that are not UTF-8 stay as they are.
 //
 // A text file's byte order mark and the CR of its CRLF belong to no line. Text that line feeds cannot split (UTF-16, UTF-32, CR as
-// the line end) is refused. A line with control bytes is binary data, and keeps all its bytes.
+// the line end) is rejected. A line with control bytes is binary data, and keeps all its bytes.
 import { InputError } from '../remote.ts'
 
 const LINE_FEED = 0x0a
 const CARRIAGE_RETURN = 0x0d
-/** This is far more than a broker takes as a record. */
+/** This is far more than a broker accepts as a record. */
 const LINE_BYTES_MAX = 64 << 20
 const UTF8_MARK = Buffer.from([0xef, 0xbb, 0xbf])
-/** The encoding is judged by so many bytes of the first line. */
+/** The encoding is detected from this many bytes of the first line. */
 const HEAD_BYTES = 1024
 /** Text has no control characters but tab, line ends, form feed and escape. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what it looks for
@@ -19,10 +19,10 @@ export class Lines {
   readonly #isRaw: boolean
   #rest: Buffer[] = []
   #restBytes = 0
-  /** The number of the line that was given last, counted from 1. */
+  /** The number of the last line that was yielded, counted from 1. */
   number = 0
 
-  /** With `isRaw`, every byte but the line feed belongs to a line, and no encoding is refused. */
+  /** With `isRaw`, every byte but the line feed belongs to a line, and no encoding is rejected. */
   constructor(isRaw: boolean) {
     this.#isRaw = isRaw
   }

@@ -1,6 +1,6 @@
-// How far `consume` is in one partition. Pure: the reader passes in what the leader says.
+// The position of `consume` in one partition. Pure: the reader passes in the leader's responses.
 //
-// Invariant: every record before `offset` is written, or was not asked for, or the user was told that it is gone.
+// Invariant: every record before `offset` was printed, was not requested, or was reported to the user as gone.
 import type { FetchedRecord } from '../../client/records.ts'
 import type { FetchedBatches } from './fetched-batches.ts'
 import type { Bounds } from './positions.ts'
@@ -36,7 +36,7 @@ export class PartitionPosition {
     return this.offset !== null && Math.max(this.offset, this.#firstShown) >= this.#end
   }
 
-  /** A group that goes on at this offset misses nothing, and gets nothing from before `--from`. */
+  /** A group that resumes at this offset misses nothing, and gets nothing from before `--from`. */
   get committable(): number | null {
     return this.offset !== null && this.offset >= this.#firstShown ? this.offset : null
   }
@@ -77,13 +77,13 @@ export class PartitionPosition {
     this.lastEpoch = epoch
   }
 
-  /** A batch may begin before the position, and end behind the end. */
+  /** A batch may begin before the position, and extend past the end. */
   shownOf({ records }: FetchedBatches): FetchedRecord[] {
     const from = Math.max(this.offset!, this.#firstShown)
     return records.filter(({ offset }) => offset >= from && offset < this.#end)
   }
 
-  /** Moves behind the batches, markers and aborted records included, but not past a record that is not written. */
+  /** Advances past the batches, including markers and aborted records, but not past a record that was not printed. */
   advance({ nextOffset, leaderEpoch }: FetchedBatches, firstUnwritten: FetchedRecord | undefined): void {
     this.offset = Math.max(this.offset!, Math.min(firstUnwritten?.offset ?? nextOffset, this.#end))
     this.lastEpoch = this.offset === nextOffset ? leaderEpoch : NO_EPOCH

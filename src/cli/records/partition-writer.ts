@@ -1,6 +1,6 @@
 // Writes records to one partition in order, with one batch in flight. The records that come meanwhile gather for the next batch.
 //
-// A batch is sent again with the same sequence number, so it is stored once however often its leader changes.
+// A batch is retried with the same sequence number, so it is stored once however often its leader changes.
 import { RefusedError } from '../../client/client.ts'
 import { ConnectionError } from '../../client/connection.ts'
 import { batchOf, produceBatch } from '../../client/records.ts'
@@ -9,9 +9,9 @@ import type { GivenRecord } from './record-json.ts'
 import { Failures } from './retries.ts'
 import type { TopicLeaders } from './topic-leaders.ts'
 
-/** This is half of what a topic takes by default. */
+/** This is half of the default max.message.bytes. */
 const BATCH_BYTES = 512 << 10
-/** A record takes at most so much beside its key and value, and so does a header. */
+/** A record takes at most this much besides its key and value, and so does a header. */
 const RECORD_BYTES = 32
 const SEQUENCES = 2 ** 31
 /** A leader may respond with these after it has appended the batch. */

@@ -1,4 +1,4 @@
-// Where reading a partition begins, and where it ends.
+// Finds the offsets at which consuming a partition begins and ends.
 import { InvalidArgumentError } from 'commander'
 import { listOffsets } from '../../client/apis.ts'
 import type { Client } from '../../client/client.ts'
@@ -18,7 +18,7 @@ export type Start =
   | 'beginning'
   | 'end'
   | { readonly offset: number }
-  /** So many offsets of each partition. */
+  /** The last this many offsets of each partition. */
   | { readonly last: number }
   | { readonly timestampMs: number }
 

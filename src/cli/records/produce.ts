@@ -24,7 +24,7 @@ interface ProduceOptions extends RemoteOptions {
   readonly raw?: boolean
 }
 
-/** Makes a record of a line; null if the line stands for none. */
+/** Turns a line into a record. Returns null for a line that is skipped. */
 type ReadRecord = (line: Buffer) => GivenRecord | null
 
 export function addProduceCommand(parent: Command, terminal: Terminal): void {
@@ -60,7 +60,7 @@ async function produceLines(topic: string, options: ProduceOptions, terminal: Te
       const records = { done: sender.writtenCount, total: null, unit: 'records' } as const
       return read === null ? records : { ...read, unit: 'bytes', detail: progressText(records, 0) }
     }
-    // Who types sees what is written.
+    // A user who types the input needs no progress line.
     const isTyped = (input as { isTTY?: boolean }).isTTY === true
     if (isTyped) terminal.writeError('each line is a record; press Ctrl-D to finish')
     try {
@@ -68,7 +68,7 @@ async function produceLines(topic: string, options: ProduceOptions, terminal: Te
         try {
           await sendLines(input, new Lines(options.raw === true), sender, readerOf(options))
         } finally {
-          // The records before a line that is refused are written.
+          // The records before an invalid line are still produced.
           await sender.end()
         }
       })
@@ -115,7 +115,7 @@ function readerOf(options: ProduceOptions): ReadRecord {
     }
   }
   if (keySeparator === undefined) return (value) => ({ key: null, value, partition, headers: own })
-  // A shell has to be asked for a tab.
+  // A tab is hard to type in a shell, so `\t` stands for it.
   const separator = Buffer.from(keySeparator.replaceAll('\\t', '\t'))
   return (line) => {
     const at = line.indexOf(separator)

@@ -1,9 +1,9 @@
-// Kafka's assignor `range`: the members of a group that read a topic share its partitions as ranges of equal length.
+// Kafka's `range` assignor: the members that subscribe to a topic share its partitions in ranges of equal length.
 import type { AssignedTopic } from '../../client/consumer-assignment.ts'
 import { Writer } from '../../wire/writer.ts'
 
 const VERSION = 0
-/** Neither subscriptions nor assignments say more than the assignor needs. */
+/** Subscriptions and assignments carry no user data. */
 const NO_WORDS = Buffer.alloc(0)
 
 export interface Subscription {
@@ -11,7 +11,7 @@ export interface Subscription {
   readonly topics: readonly string[]
 }
 
-/** By member. `partitions`: by topic; a topic that is not there is nobody's. */
+/** Returns the assignment by member. `partitions` is by topic, and a topic that it lacks is assigned to nobody. */
 export function assignRanges(
   subscriptions: readonly Subscription[],
   partitions: ReadonlyMap<string, readonly number[]>,

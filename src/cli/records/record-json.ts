@@ -1,4 +1,4 @@
-// A record as a line of JSON: `consume --json` writes it, and `produce --json` reads it. Bytes that are no text are {"base64": "…"}.
+// A record as a line of JSON: `consume --json` writes it, and `produce --json` reads it. Bytes that are not UTF-8 are {"base64": "…"}.
 // Any other JSON that is given as a key or a value is stored as it was written.
 import { isUtf8 } from 'node:buffer'
 import type { FetchedRecord, RecordHeader, RecordToProduce } from '../../client/records.ts'

@@ -1,4 +1,4 @@
-// Writes the records that `consume` has read. A record counts as written, and may be committed, only when the output has taken it.
+// Prints the records that `consume` has fetched. A record counts as written, and may be committed, only when the output has accepted it.
 import type { FetchedRecord } from '../../client/records.ts'
 import type { RecordStreams } from '../remote.ts'
 import { recordToJson } from './record-json.ts'
@@ -40,7 +40,7 @@ export class RecordOutput {
     return 0
   }
 
-  /** Stops waiting for a reader that takes no more. */
+  /** Stops waiting for a reader that has stopped reading. */
   abandon(): void {
     for (const end of this.#waits) end(false)
   }

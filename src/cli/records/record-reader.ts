@@ -39,7 +39,7 @@ export class RecordReader {
   readonly #takesAdded: boolean
   /** A partition that got records moves to the end, so that the others come first in the next response. */
   readonly #partitions = new Map<number, Partition>()
-  /** By leader. */
+  /** The request in flight to each leader. */
   readonly #rounds = new Map<number, Promise<void>>()
   readonly #stopping = new AbortController()
   #failure: unknown = null
@@ -61,7 +61,7 @@ export class RecordReader {
     }
   }
 
-  /** By partition: the offset after what is written. */
+  /** The offset after the last written record, by partition. */
   get offsets(): Map<number, number> {
     const offsets = new Map<number, number>()
     for (const { index, position } of this.#partitions.values()) {
@@ -206,7 +206,7 @@ export class RecordReader {
     }
   }
 
-  /** Throws the error if it will not pass. */
+  /** Throws the error if it is not retriable. */
   #backOff(partition: Partition, error: Error): void {
     partition.failures.add(error)
     partition.retryAtMs = performance.now() + partition.failures.backoffMs

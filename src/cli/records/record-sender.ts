@@ -15,7 +15,7 @@ const UNWRITTEN_BYTES_MAX = 16 << 20
 export class RecordSender {
   readonly #leaders: TopicLeaders
   readonly #producer: Producer
-  /** It is aborted with the first failure that does not pass. */
+  /** It is aborted with the first failure that is not retried. */
   readonly #failing: AbortController
   /** By partition. */
   readonly #writers = new Map<number, PartitionWriter>()

@@ -1,4 +1,4 @@
-// Records as lines that people read: the value, and before it what else they asked for, with tabs between.
+// Formats records as lines of text: the fields of `--show` and then the value, separated by tabs.
 import { isUtf8 } from 'node:buffer'
 import type { FetchedRecord } from '../../client/records.ts'
 import { shownText } from '../table.ts'
@@ -12,7 +12,7 @@ const COMMA = Buffer.from(',')
 const EQUALS = Buffer.from('=')
 const NOTHING = Buffer.alloc(0)
 
-/** `isShown`: to a person. Then nothing may steer the terminal; else bytes stay as they are. */
+/** On a terminal (`isShown`) control characters are escaped. Otherwise the bytes are unchanged. */
 export function recordToLine(
   partition: number,
   record: FetchedRecord,

@@ -1,17 +1,17 @@
-// Says which errors are retriable, and how long `produce` and `consume` retry them.
+// Decides which errors are retriable, and how long `produce` and `consume` retry them.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { RefusedError } from '../../client/client.ts'
 import { ConnectionError } from '../../client/connection.ts'
 import { isRetriable } from '../../model/error-codes.ts'
 
-/** A failover takes less, and so does the start of a broker. */
+/** A failover takes less time, and so does the start of a broker. */
 export const PATIENCE_MS = 30_000
-/** An obstacle that lasts so long is named on stderr. */
+/** A failure that lasts this long is reported on stderr. */
 const NOTICE_MS = 3000
 export const BACKOFF_MS = 100
 const BACKOFF_MS_MAX = 1000
 
-/** Writes a line for the user that is no record. */
+/** Writes a notice for the user to stderr. */
 export type Notify = (words: string) => void
 
 export function mayPass(error: unknown): error is Error {
@@ -23,7 +23,7 @@ export function pause(ms: number, signal: AbortSignal): Promise<void> {
   return sleep(ms, undefined, { signal }).catch(() => undefined)
 }
 
-/** The failures in a row of one task, such as writing to a partition. */
+/** The consecutive failures of one task, such as producing to a partition. */
 export class Failures {
   readonly #subject: string
   readonly #notify: Notify
@@ -37,7 +37,7 @@ export class Failures {
     this.#patienceMs = patienceMs
   }
 
-  /** Throws the error if it will not pass, or if the failures have lasted too long. */
+  /** Throws the error if it is not retriable, or if the failures have lasted too long. */
   add(error: unknown): void {
     if (!mayPass(error)) throw error
     this.#firstMs ??= performance.now()

@@ -1,7 +1,7 @@
 // The partitions of a topic and their leaders, kept current while `produce` or `consume` runs.
 //
 // Metadata is refreshed every few seconds, and soon after a failed request. That finds added partitions, and the successor of a
-// leader that hangs: the requests that wait for the old leader are then given up. Invariant: a leader epoch never moves back.
+// leader that hangs: the requests in flight to the old leader are then abandoned. Invariant: a leader epoch never moves back.
 import { metadata } from '../../client/apis.ts'
 import { type Client, RefusedError, throwIfError } from '../../client/client.ts'
 import type { Address } from '../../client/connection.ts'
@@ -14,7 +14,7 @@ import { BrokerConnections } from './broker-connections.ts'
 import { BACKOFF_MS, Failures, mayPass, type Notify, PATIENCE_MS, pause } from './retries.ts'
 
 const REFRESH_MS = 2000
-/** Apache Kafka calls a topic unknown while it creates it. */
+/** Apache Kafka reports a topic as unknown while it creates it. */
 const CREATION_MS = 3000
 export const NO_LEADER = -1
 
@@ -40,7 +40,7 @@ export class TopicLeaders {
   #isStale = true
 
   /**
-   * A producer has the broker create the topic, if it does that by itself, and outlasts any outage while it has nothing to write.
+   * A producer allows automatic topic creation, and outlasts any outage while it has nothing to write.
    * A consumer ends when the topic or all brokers are gone.
    */
   constructor(bootstrap: readonly Address[], topic: string, role: 'producer' | 'consumer', notify: Notify) {
@@ -50,7 +50,7 @@ export class TopicLeaders {
     this.anyBroker = new AnyBroker(this.connections, bootstrap)
   }
 
-  /** Finds the topic. Until `close`, `onLost` is then told if the command cannot go on. */
+  /** Looks the topic up. From then until `close`, `onLost` is called if the command cannot continue. */
   async open(onLost: (error: unknown) => void): Promise<void> {
     const failures = new Failures(this.topic, this.notify)
     const createdByMs = performance.now() + (this.#isProducer ? CREATION_MS : 0)
@@ -93,12 +93,12 @@ export class TopicLeaders {
     }
   }
 
-  /** Gives up the requests that wait for the broker. */
+  /** Abandons the requests in flight to the broker. */
   abandon(leaderId: number): void {
     this.connections.drop(`leader ${leaderId}`, 'it is no longer the leader')
   }
 
-  /** A broker that is alone is reached where it has responded, whatever address it advertises. */
+  /** The only broker of a cluster is reached where it has responded, whatever address it advertises. */
   addressOf(nodeId: number): Address | undefined {
     return this.#addresses.get(nodeId)
   }

@@ -1,7 +1,7 @@
-// `millrace cluster spread`, `remove` and `moves`: replicas come to new brokers, and leave those that go.
+// `millrace cluster spread`, `remove`, `moves` and `rescue`: reassigns partitions, decommissions nodes, and recovers a lost quorum.
 //
-// Exit code 0: everything is as it was asked for, and in sync. 1: something hinders it; what is on stderr. The commands can be called again
-// at any time, and go on.
+// Exit code 0: the assignment is as requested, and all replicas are in sync. 1: something blocks it, and the cause is on stderr. The commands
+// can be run again at any time, and resume.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { Client } from '../../client/client.ts'
@@ -66,14 +66,14 @@ export function addReplicaCommands(cluster: Command, terminal: Terminal): void {
 
 async function rescueNode(file: string, overrides: readonly string[], terminal: Terminal): Promise<void> {
   try {
-    // Loaded here, so that the other commands do without the add-on.
+    // It is loaded lazily, so that the other commands do not need the add-on.
     const { rescue } = await import('../offline/rescuing.ts')
     const { path, node, records } = await rescue({ file, overrides, environment: process.env })
     terminal.writeOut(
       `node ${node} is the only controller now, with ${records} records of metadata in ${path}: start it`,
     )
   } catch (error) {
-    // Its class may be another copy: what was loaded is a program of its own.
+    // `instanceof` would fail: the loaded module is bundled separately, with its own copy of the class.
     const { message, problems = [message] } = error as Error & Partial<Pick<SettingsError, 'problems'>>
     for (const problem of problems) terminal.writeError(`millrace: ${problem}`)
     terminal.setExitCode(1)
@@ -102,7 +102,7 @@ function parseNode(text: string): number {
   return node
 }
 
-/** `leaving`: the node that shall have no replicas; null: none. */
+/** `leaving` is the node that must lose all its replicas, or null. */
 function showingMoves<Found>(
   { bootstrap, atOnce, replicationFactor, json }: Partial<MoveOptions> & Pick<MoveOptions, 'bootstrap' | 'atOnce'>,
   terminal: Terminal,

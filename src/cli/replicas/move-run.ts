@@ -1,5 +1,5 @@
-// Moves replicas until a cluster is as it is wished, some partitions at a time. It keeps nothing in mind: each look at the cluster says
-// what is still to do. So it can end at any time, and the next run goes on; a broker that restarts meanwhile only makes it wait.
+// Reassigns partitions, a few at a time, until the cluster meets the goal. It keeps no state: each poll of the cluster shows what is left
+// to do. So it can be stopped at any time and the next run resumes, and a broker that restarts only makes it wait.
 import type { Client } from '../../client/client.ts'
 import { type Address, ConnectionError } from '../../client/connection.ts'
 import type { Clock } from '../../lib/env.ts'
@@ -13,29 +13,29 @@ import { type Move, planMoves, roomFor, type Wishes } from './plan.ts'
 
 const TIMEOUT_MS = 30_000
 const PAUSE_MS = 500
-/** Between two looks it pauses so many times longer than a look takes, however many partitions there are. */
+/** The wait between polls is this many times as long as a poll, which bounds the load however many partitions there are. */
 const PAUSE_LOOKS = 2
-/** It gives up when something hinders it and nothing has changed for so long. */
+/** The run gives up when it is blocked and has made no progress for this long. */
 const STANDSTILL_MS_MAX = 60_000
 const PREFERRED = 0
-/** Hindrances that are named; of more, only how many there are. */
+/** Only this many obstacles are named. The others are counted. */
 const NAMED_MAX = 10
 
 export interface MoveRunOptions {
   readonly clock: Pick<Clock, 'nowMs' | 'sleep'>
   readonly bootstrap: readonly Address[]
   readonly wishes: Wishes
-  /** Partitions that move at a time. */
+  /** The number of partitions that are reassigned at a time. */
   readonly atOnce: number
-  /** What the user has to know, in words. */
+  /** Prints a line for the user. */
   say(line: string): void
-  /** Null: nothing moves any more. */
+  /** It gets null when no reassignment is left. */
   onProgress(amount: Amount | null): void
 }
 
 export interface Outcome {
   readonly partitions: number
-  /** Why some are not as they should be; none if all are. */
+  /** The reasons why some partitions do not meet the goal. It is empty if all do. */
   readonly hindrances: readonly string[]
 }
 
@@ -46,11 +46,11 @@ interface Look {
   readonly copied: Copied
   readonly hindrances: readonly string[]
   readonly lacksBrokers: boolean
-  /** Whom to ask next: the one that was asked may be stopped meanwhile. */
+  /** The brokers for the next poll: the one that served this poll may be stopped by then. */
   readonly bootstrap: readonly Address[]
 }
 
-/** Resolves when every partition is as it should be and its replicas are in sync, or when nothing goes on any more. */
+/** Resolves when every partition meets the goal with all replicas in sync, or when the run is blocked. */
 export async function moveReplicas(options: MoveRunOptions): Promise<Outcome> {
   const { clock, wishes, onProgress } = options
   let { bootstrap } = options
@@ -81,7 +81,7 @@ export async function moveReplicas(options: MoveRunOptions): Promise<Outcome> {
   }
 }
 
-/** Null if no broker can be reached just now. */
+/** Resolves to null if no broker is reachable at the moment. */
 async function lookPatiently(options: MoveRunOptions, sinceMs: number): Promise<Look | null> {
   try {
     return await withFirst(options.bootstrap, (client) => look(client, options))
@@ -91,7 +91,7 @@ async function lookPatiently(options: MoveRunOptions, sinceMs: number): Promise<
   }
 }
 
-/** Finds what is still to do, and begins as much of it as may go on at a time. */
+/** Finds what is left to do, and starts as many reassignments as may run at a time. */
 async function look(client: Client, { wishes, atOnce, bootstrap }: MoveRunOptions): Promise<Look> {
   const placement = await findPlacement(client)
   const { brokers, partitions } = placement
@@ -125,7 +125,7 @@ function isAsWished(each: FoundPartition, { leaving, replicationFactor }: Wishes
   return !isMoving(each) && replicas.every((id) => inSync.includes(id)) && replicas.length >= (replicationFactor ?? 1)
 }
 
-/** Returns what was refused. */
+/** Resolves to the errors. */
 async function begin(client: Client, moves: readonly Move[]): Promise<string[]> {
   if (moves.length === 0) return []
   const replicasOf = new Map(moves.map((move) => [nameOf(move), [...move.replicas]]))
@@ -148,7 +148,7 @@ async function begin(client: Client, moves: readonly Move[]): Promise<string[]> 
   )
 }
 
-/** Those that serve, and stay; then those that were known before. */
+/** Returns the unfenced brokers that stay, followed by the addresses that were known before. */
 export function addressesBeside(
   leaving: number | null,
   brokers: Placement['brokers'],
@@ -159,7 +159,7 @@ export function addressesBeside(
   return [...others.map(({ host, port }) => ({ host, port })), ...known.filter(isOther)]
 }
 
-/** The first replica of a partition leads it, if it can. The controllers would see to that, too, but minutes later. */
+/** Elects the preferred leaders that are in sync. The controller would do so too, but minutes later. */
 function restoreLeaders(bootstrap: readonly Address[]): Promise<void> {
   return withFirst(bootstrap, async (client) => {
     const { partitions } = await findPlacement(client)
@@ -187,7 +187,7 @@ export async function withFirst<Found>(
   }
 }
 
-/** Two replicas of a partition on one broker would be one. */
+/** Each replica of a partition needs a different broker. */
 function brokersLacking(
   brokers: Placement['brokers'],
   pending: readonly FoundPartition[],

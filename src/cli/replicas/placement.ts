@@ -1,4 +1,4 @@
-// Where the replicas of a running cluster are, and which of them are on their way: what the moving commands go by.
+// Reads the replica assignment of a running cluster, and the reassignments in progress.
 import { describeCluster, metadata } from '../../client/apis.ts'
 import { type Client, throwIfError } from '../../client/client.ts'
 import type { Address } from '../../client/connection.ts'
@@ -11,10 +11,10 @@ const BROKERS = 1
 const TIMEOUT_MS = 30_000
 
 export interface FoundPartition extends PlacedPartition {
-  /** Null: none. */
+  /** It is null if the partition is offline. */
   readonly leader: number | null
   readonly inSync: readonly number[]
-  /** Those that go when the move is done. */
+  /** The replicas that are removed when the reassignment completes. */
   readonly removing: readonly number[]
 }
 
@@ -23,9 +23,9 @@ export const isMoving = ({ adding, removing }: FoundPartition) => adding.length 
 export interface FoundBroker extends PlannedBroker, Address {}
 
 export interface Placement {
-  /** Also those that do not serve. */
+  /** Fenced brokers are included. */
   readonly brokers: readonly FoundBroker[]
-  /** The cluster's own topics first: groups depend on them. */
+  /** Internal topics come first, because groups depend on them. */
   readonly partitions: readonly FoundPartition[]
 }
 
@@ -57,8 +57,8 @@ export async function findPlacement(client: Pick<Client, 'request'>): Promise<Pl
 }
 
 /**
- * The replicas of topics, and which of them come and go. These are two requests: a move that begins or ends in between would leave replicas
- * that go among those that stay. So the metadata counts only if the moves are the same before and after.
+ * Reads the replicas of all topics, and the reassignments. These are two requests: a reassignment that starts or completes in between would
+ * leave removed replicas among those that stay. So the metadata counts only if the reassignments are the same before and after.
  */
 async function findTopics(client: Pick<Client, 'request'>) {
   let before = await findMoves(client)
@@ -75,7 +75,7 @@ async function findTopics(client: Pick<Client, 'request'>) {
   }
 }
 
-/** By the partition's name. */
+/** Resolves to the reassignments by partition name. */
 async function findMoves(client: Pick<Client, 'request'>) {
   const moves = await client.request(listPartitionReassignmentsApi, { timeoutMs: TIMEOUT_MS, topics: null })
   throwIfError(moves.errorCode, moves.errorMessage)
@@ -87,13 +87,13 @@ async function findMoves(client: Pick<Client, 'request'>) {
 }
 
 export interface Copied {
-  /** What the new replicas of the partitions have. */
+  /** The bytes that the adding replicas have copied. */
   readonly bytes: number
-  /** What they will have, as of now. */
+  /** The bytes that they must copy, by the present size of their leaders' logs. */
   readonly bytesMax: number
 }
 
-/** Asks every broker that can be reached how large its replicas are. */
+/** Queries every reachable broker for the size of its replicas. */
 export async function findCopied(cluster: Cluster, moving: readonly FoundPartition[]): Promise<Copied> {
   const sizes = new Map<string, number>()
   const keyOf = (each: TopicPartition, broker: number) => `${broker} ${nameOf(each)}`

@@ -1,9 +1,9 @@
-// Where the replicas of a cluster should be: in as many racks as there are, and evenly over the brokers. Pure and deterministic.
+// Plans a replica assignment: across as many racks as there are, and evenly over the brokers. Pure and deterministic.
 //
-// A replica that is there stays where it is, unless its broker leaves or has far more than others: what moves must be copied. The first
-// replica of each partition leads it, so the first ones are spread evenly, too; that costs no copy.
+// A reassigned replica must be copied, so a replica stays unless its broker leaves or has far more than the others. The first replica is
+// the preferred leader, so the first replicas are balanced too, which costs no copy.
 //
-// Invariant: a plan that was carried out leaves nothing to plan. So a command that was stopped goes on where it was.
+// Invariant: a plan that was carried out leaves nothing to plan. So a command that was stopped resumes where it was.
 
 export interface PlannedBroker {
   readonly id: number
@@ -14,16 +14,16 @@ export interface PlannedBroker {
 export interface PlacedPartition {
   readonly topic: string
   readonly partition: number
-  /** In their order, as they are when the move under way is done. */
+  /** The target replicas in order, as they will be when a reassignment in progress completes. */
   readonly replicas: readonly number[]
-  /** Those of them that are still copied. */
+  /** The target replicas that are still catching up. */
   readonly adding: readonly number[]
 }
 
 export interface Wishes {
-  /** Null: as many as each partition has. */
+  /** Null keeps each partition's replication factor. */
   readonly replicationFactor: number | null
-  /** The broker that shall have no replica. Only its partitions change then. Null: all are spread. */
+  /** The broker that must lose all its replicas. Only its partitions change then. With null, all partitions are balanced. */
   readonly leaving: number | null
 }
 
@@ -53,7 +53,7 @@ export function planMoves(
   )
 }
 
-/** How many brokers a partition's replicas can be on. */
+/** Returns the number of brokers that can take a replica. */
 export function roomFor(brokers: readonly PlannedBroker[], leaving: number | null): number {
   return brokers.filter(({ id, isServing }) => isServing && id !== leaving).length
 }
@@ -62,7 +62,7 @@ class Plan {
   readonly #brokers: ReadonlyMap<number, PlannedBroker>
   readonly #open: readonly PlannedBroker[]
   readonly #wishes: Wishes
-  /** Replicas by broker, as planned so far. */
+  /** The number of replicas by broker, as planned so far. */
   readonly #loads = new Map<number, number>()
 
   constructor(brokers: readonly PlannedBroker[], partitions: readonly PlacedPartition[], wishes: Wishes) {
@@ -72,7 +72,7 @@ class Plan {
     for (const { replicas } of partitions) for (const id of replicas) this.#load(id, 1)
   }
 
-  /** The partition's replicas without those that cannot stay, and with those that it lacks. */
+  /** Returns the partition's replicas, with those that cannot stay removed and missing ones added. */
   complete({ replicas, adding }: PlacedPartition): number[] {
     const { replicationFactor, leaving } = this.#wishes
     const count = replicationFactor ?? replicas.length
@@ -95,7 +95,7 @@ class Plan {
   /** Moves replicas to a rack that has none yet, and from a broker that has more than its share. Returns whether it moved any. */
   even(target: number[]): boolean {
     let hasMoved = false
-    // The first one leads, and moves last.
+    // The preferred leader is moved last.
     for (const id of target.toReversed()) {
       const others = target.filter((each) => each !== id)
       const better = this.#best(others, id)
@@ -110,7 +110,7 @@ class Plan {
     return hasMoved
   }
 
-  /** The broker for one more replica: in a rack that has the fewest of them, and there the one with the fewest in all. */
+  /** Picks the broker for one more replica: in the rack with the fewest of the partition's replicas, the least loaded one. */
   #best(others: readonly number[], except = -1): number | null {
     let best: PlannedBroker | null = null
     for (const broker of this.#open) {
@@ -132,7 +132,7 @@ class Plan {
     return this.#sharers(others, id) * 2 ** 30 + this.#loadOf(id)
   }
 
-  /** How many of the others are in the broker's rack. */
+  /** Counts the other replicas that are in the broker's rack. */
   #sharers(others: readonly number[], id: number): number {
     const rack = this.#brokers.get(id)?.rack ?? null
     if (rack === null) return 0
@@ -153,7 +153,7 @@ class Plan {
   }
 }
 
-/** Each target with its leader first: the broker that leads fewest of the topic, then fewest in all, then the one that leads now. */
+/** Puts each target's preferred leader first: the broker that leads the fewest of the topic, then the fewest overall, then the present one. */
 function orderByLeader(
   untouched: readonly PlacedPartition[],
   touched: readonly PlacedPartition[],

@@ -1,5 +1,5 @@
-// Takes a node out of its cluster: its replicas first, then its vote, then its registration. A node that serves must be stopped before the
-// last step, because it would register again; the command waits for that.
+// Decommissions a node: reassigns its replicas, removes it from the voters, and unregisters it. A running node must be stopped before the
+// last step, because it would register again. The command waits for that.
 import { describeQuorum } from '../../client/apis.ts'
 import { type Client, throwIfError } from '../../client/client.ts'
 import { METADATA_PARTITION, METADATA_TOPIC } from '../../model/ids.ts'
@@ -11,7 +11,7 @@ import { findPlacement, type Placement } from './placement.ts'
 
 const PAUSE_MS = 500
 
-/** `run` has the node as the one that leaves. */
+/** The goal in `options` names the node as leaving. */
 export async function removeNode(node: number, options: MoveRunOptions): Promise<Result> {
   const { placement, voter } = await withFirst(options.bootstrap, async (client) => {
     return { placement: await findPlacement(client), voter: await voterOf(client, node) }

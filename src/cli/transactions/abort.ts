@@ -1,7 +1,7 @@
-// `millrace transaction abort`: ends transactions whose producers do not.
+// `millrace transaction abort`: ends transactions that their producers have left open.
 //
-// An open one is aborted by its coordinator, as if a new producer had started. Where no coordinator ends it, the partition gets a marker from
-// here. If the end of the transaction is certain, that marker says what was decided.
+// An ongoing transaction is aborted by its coordinator, by fencing the producer. Where no coordinator can end it, this command writes the
+// marker to the partition itself (KIP-664). If the coordinator has already decided the outcome, the marker carries that outcome.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { RefusedError, throwIfError } from '../../client/client.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
@@ -58,7 +58,7 @@ async function abort(cluster: Cluster, id: string): Promise<Outcome> {
   return state === COMMITTING ? 'committed' : 'aborted'
 }
 
-/** Starts a producer with the id in place of the one that is there, and waits until the transaction of that one has ended. */
+/** Fences the producer with InitProducerId, and waits until its transaction has been aborted. */
 async function fence(cluster: Cluster, { transactionalId, transactionTimeoutMs }: TransactionState): Promise<void> {
   const coordinator = await cluster.transactionCoordinatorOf(transactionalId)
   const endMs = performance.now() + END_MS_MAX
@@ -73,7 +73,7 @@ async function fence(cluster: Cluster, { transactionalId, transactionTimeoutMs }
   }
 }
 
-/** In one partition, with the epochs that are the newest there. */
+/** Writes the marker to one partition, with the newest producer and coordinator epochs that the partition has seen. */
 async function end(cluster: Cluster, { producer, owner, topic, partition }: OpenTransaction): Promise<Outcome> {
   const isCommit = owner?.transactionState === COMMITTING
   const errorCode = await cluster.writeMarker(

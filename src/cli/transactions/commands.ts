@@ -1,4 +1,4 @@
-// `millrace transaction`: which transactions are open, which of them hold back readers of committed records, and ending them.
+// `millrace transaction`: lists and describes transactions, and aborts those that block read_committed consumers.
 import { type Command, Option } from 'commander'
 import { chosenOf } from '../chosen-partitions.ts'
 import { type Cluster, parseOffset, parseTopicChoice, runInCluster, type TopicChoice } from '../cluster.ts'

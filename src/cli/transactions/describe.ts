@@ -1,4 +1,4 @@
-// `millrace transaction describe`: a transaction, and each partition where it has not ended. A partition that refuses its end says why.
+// `millrace transaction describe`: shows a transaction and each partition that still lacks its marker, with the reason if that is fenced.
 
 import { coordinatorPartition } from '../../api/coordinator-calls.ts'
 import { throwIfError } from '../../client/client.ts'
@@ -18,17 +18,17 @@ interface Described {
   readonly producerId: number
   readonly producerEpoch: number
   readonly timeoutMs: number
-  /** Null: none was begun since its producer has started. */
+  /** It is null if the producer has not begun a transaction since it started. */
   readonly started: string | null
   readonly partitions: readonly (TopicPartition & {
-    /** Null: it has no record there. */
+    /** It is null if the transaction has no record in the partition. */
     readonly startOffset: number | null
-    /** What the partition has that is newer than what the transaction's end has. */
+    /** The partition's newer producer or coordinator epoch, which fences the marker. */
     readonly refusedFor: string | null
   })[]
 }
 
-/** Throws a `RefusedError`, also if the id is not there. */
+/** Throws a `RefusedError`, also if the id does not exist. */
 export async function transactionOf(cluster: Cluster, transactionalId: string): Promise<TransactionState> {
   const coordinator = await cluster.transactionCoordinatorOf(transactionalId)
   const { transactionStates } = await coordinator.request(describeTransactionsApi, {
@@ -39,7 +39,7 @@ export async function transactionOf(cluster: Cluster, transactionalId: string): 
   return transactionStates[0]!
 }
 
-/** Where the transaction has not ended. */
+/** Returns the partitions in which the transaction has not ended. */
 export function partitionsOf({ topics }: TransactionState): TopicPartition[] {
   return topics.flatMap(({ topic, partitions }) => partitions.map((partition) => ({ topic, partition })))
 }
@@ -94,7 +94,7 @@ async function describe(cluster: Cluster, id: string): Promise<Described> {
   }
 }
 
-/** Why the partition refuses the marker that ends the transaction; null if it does not. `epochs`: the leader epochs of the coordinators. */
+/** Returns the epoch that fences the transaction's marker in the partition, or null. `epochs` are the leader epochs of the coordinators. */
 export function markerRefusalOf(
   { producer }: OpenTransaction,
   { transactionalId, transactionState, producerEpoch }: TransactionState,

@@ -1,4 +1,4 @@
-// Open transactions as partitions see them, and whose they are, which only coordinators know.
+// Finds the open transactions of partitions, and matches each with its transactional id, which only the coordinators know (KIP-664).
 import { RefusedError, throwIfError } from '../../client/client.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { TRANSACTIONS_TOPIC } from '../../model/ids.ts'
@@ -11,19 +11,19 @@ import {
 import { type Cluster, type FoundProducers, nameOf, type TopicPartition } from '../cluster.ts'
 import { refusalOf } from '../remote.ts'
 
-/** The transaction is open, or its end is certain and not yet in every partition. */
+/** In these states a transaction is ongoing, or decided with markers still to be written. */
 export const OPEN_STATES = ['Ongoing', 'PrepareCommit', 'PrepareAbort']
 
 export interface OpenTransaction extends TopicPartition {
   readonly startOffset: number
-  /** When the producer wrote its last record there. */
+  /** The timestamp of the producer's last record in the partition. */
   readonly lastRecordMs: number
   readonly producer: ProducerState
-  /** Null: it hangs, for no coordinator will end it there. */
+  /** It is null for a hanging transaction, which no coordinator will end. */
   readonly owner: TransactionState | null
 }
 
-/** Lists the open transactions of these partitions by offset, and why some of them cannot be asked. Throws a `RefusedError` if a coordinator is missing. */
+/** Lists the partitions' open transactions by offset, and the partitions that failed. Throws a `RefusedError` if a coordinator is missing. */
 export async function openTransactionsIn(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
@@ -32,7 +32,7 @@ export async function openTransactionsIn(
   const unowned = openIn(found)
   const owners = await ownersOf(cluster, new Set(unowned.map(({ producer }) => producer.producerId)))
   const open = unowned.map((each) => ({ ...each, owner: owners.find((owner) => isOwnerOf(each, owner)) ?? null }))
-  // Coordinators also do not know a transaction that has ended since the partition was asked.
+  // A transaction that ended after the partition was queried is unknown to the coordinators too, so suspects are checked again.
   const suspects = open.filter(({ owner }) => owner === null).map(({ topic, partition }) => ({ topic, partition }))
   const again = suspects.length === 0 ? [] : await cluster.producers(suspects)
   const stillOpen = new Set(openIn(again).map(keyOf))
@@ -70,7 +70,7 @@ function isOwnerOf(
   )
 }
 
-/** The open transactions of these producers. Throws a `RefusedError` unless every coordinator answers: a missing one may own any. */
+/** Resolves to the producers' open transactions. Throws a `RefusedError` unless every coordinator responds: a missing one may own any. */
 async function ownersOf(cluster: Cluster, producerIds: ReadonlySet<number>): Promise<TransactionState[]> {
   if (producerIds.size === 0) return []
   const { listed, gaps } = await listedTransactions(cluster, { states: OPEN_STATES, producerIds })

@@ -1,4 +1,4 @@
-// `millrace group watch`: the lag of groups as a view that stands still, or as one table after the other where nobody sees it.
+// `millrace group watch`: shows consumer lag. A terminal is redrawn in place, and any other output gets one table after another.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { usingCluster } from '../cluster.ts'
 import { PATIENCE_MS } from '../connections.ts'
@@ -11,7 +11,7 @@ import { type Lag, type Look, lagsOf } from './lag.ts'
 
 const NONE = '-'
 const TITLES = ['GROUP', 'TOPIC', 'PARTITION', 'LAG', 'IN/S', 'OUT/S', 'CAUGHT UP IN', 'CLIENT']
-/** What else is on the screen: titles, a word on what is left out, and the cursor. */
+/** The lines of the screen that are not rows: the headings, the summary and the cursor. */
 const OTHER_LINES = 4
 const LINES_MIN = 5
 const HOME = '\x1b[H'
@@ -44,7 +44,7 @@ export async function watchGroups(
   }
 }
 
-/** A screen has an end; a file has none. */
+/** Only a terminal limits the number of rows. */
 function linesMaxOf({ isShown, output }: RecordStreams): number {
   const { rows = Number.POSITIVE_INFINITY } = output as { rows?: number }
   return isShown ? Math.max(LINES_MIN, rows - OTHER_LINES) : Number.POSITIVE_INFINITY
@@ -72,7 +72,7 @@ function rowOf(each: Lag): Cell[] {
   ]
 }
 
-/** Over what was there before, without a flicker. */
+/** Overwrites the previous screen without flicker. */
 function painted(lines: readonly string[]): string {
   return `${HOME}${lines.map((line) => `${line}${CLEAR_LINE}\n`).join('')}${CLEAR_REST}`
 }

@@ -1,4 +1,4 @@
-// How a group's lag changes between two looks at it. Pure.
+// Computes how consumer lag changes between two samples. Pure.
 import { nameOf } from '../cluster.ts'
 import type { DescribedGroupOffsets, Position } from '../group-describe.ts'
 
@@ -11,19 +11,19 @@ export interface Lag {
   readonly group: string
   readonly topic: string
   readonly partition: number
-  /** Null: nothing is committed, or the partition can't be asked. */
+  /** It is null if there is no committed offset, or the end offset is unknown. */
   readonly lag: number | null
-  /** The partition can't be asked. */
+  /** The partition's end offset is unknown. */
   readonly isUnknown: boolean
-  /** Records a second that came, and that the group read. Null at the first look. */
+  /** The records per second that were produced, and that the group committed. They are null at the first sample. */
   readonly inPerSecond: number | null
   readonly outPerSecond: number | null
-  /** Until the group has caught up, if both go on like this. Infinity: never. Null: not known. */
+  /** The time until the group catches up at these rates: infinite if it never does, and null if it is unknown. */
   readonly catchUpSeconds: number | null
   readonly client: string | null
 }
 
-/** Unknown lags first, then the greatest. */
+/** Unknown lags come first, then the largest. */
 export function lagsOf(now: Look, before: Look | null): Lag[] {
   const earlier = new Map<string, Position>()
   for (const { group, offsets } of before?.groups ?? []) {

@@ -1,9 +1,9 @@
-// Questions to the broker, with the token if there is one. The browser keeps the token until the tab is closed, and only there.
+// Sends requests to the console's API, with the token if there is one. The token is kept only in this tab, until it is closed.
 import type { Refused } from '../answers.ts'
 
 const KEPT_AS = 'millrace.http.token'
 
-/** The broker said no, or is not there; the message is for people. */
+/** The request failed, or the broker is unreachable. The message is shown to the user. */
 export class AskError extends Error {
   readonly status: number
 

@@ -1,4 +1,4 @@
-// What who has the token may change. The broker checks the token and the values; here they are only asked for.
+// The dialogs for changes, which need the token. They only collect the values: the broker validates both.
 import type { ConfigRow } from '../answers.ts'
 import { change } from './api.ts'
 import { openDialog } from './dialog.ts'

@@ -1,4 +1,4 @@
-// The page: which view the address names, and whether its reader has the token.
+// The entry of the page: it routes the URL to a view, and handles the token.
 import type { Access } from '../answers.ts'
 import { AskError, ask, hasToken, keepToken } from './api.ts'
 import { openDialog } from './dialog.ts'
@@ -17,7 +17,7 @@ const VIEWS: Readonly<Record<string, { readonly title: string; readonly show: (p
   groups: { title: 'Groups', show: showGroups },
   group: { title: 'Group', show: showGroup },
 }
-/** The links above that lead to a view, or to what it is a part of. */
+/** The navigation link that is marked for each detail view. */
 const PARENTS: Readonly<Record<string, string>> = { topic: 'topics', group: 'groups' }
 
 const main = document.querySelector('main')!
@@ -61,7 +61,7 @@ async function show(): Promise<void> {
   }
 }
 
-/** Null: nothing may be seen. */
+/** `access` is null if the user may see nothing. */
 function showAccess(access: Access | null): void {
   fill(document.querySelector('#node')!, access === null ? '' : `node ${access.nodeId}`)
   tokenButton.hidden = access !== null && !access.hasToken

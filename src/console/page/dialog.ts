@@ -1,4 +1,4 @@
-// A question that stands in front of the page until it is answered or left.
+// A modal form that stays until it is submitted or cancelled.
 import { AskError } from './api.ts'
 import { button, element, fill } from './dom.ts'
 
@@ -8,7 +8,7 @@ export interface Field {
   readonly value?: string
   readonly type?: 'text' | 'number' | 'password'
   readonly isRequired?: boolean
-  /** To choose from. */
+  /** With choices, the field is a drop-down list. */
   readonly choices?: readonly string[]
 }
 
@@ -18,7 +18,7 @@ export interface DialogOptions {
   readonly fields: readonly Field[]
   readonly doIt: string
   readonly isDangerous?: boolean
-  /** The dialog stays, with the reason, if it rejects. */
+  /** If it rejects, the dialog stays open and shows the reason. */
   onDone(values: Readonly<Record<string, string>>): Promise<void>
 }
 

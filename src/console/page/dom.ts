@@ -1,4 +1,4 @@
-// Elements. All text becomes text nodes: nothing that comes from a client is ever read as HTML.
+// Builds DOM elements. All text becomes text nodes, so nothing that comes from a client is ever parsed as HTML.
 import { visible } from './format.ts'
 
 export type Child = Node | string | number | null
@@ -28,13 +28,13 @@ export function fill(parent: Element, ...children: readonly Child[]): void {
   parent.replaceChildren(...nodesOf(children))
 }
 
-/** Where a link leads within the page. */
+/** Returns the URL fragment of a view. */
 export function linkTo(path: string, values: Readonly<Record<string, string>> = {}): string {
   const query = new URLSearchParams(values).toString()
   return query === '' ? `#/${path}` : `#/${path}?${query}`
 }
 
-/** A list of what is wrong or unknown. It takes no room while it is empty. */
+/** Lists problems. The list takes no room while it is empty. */
 export function problemList(problems: readonly string[] = []): HTMLElement {
   return element('ul', { class: 'ill' }, ...problems.map((problem) => element('li', {}, problem)))
 }

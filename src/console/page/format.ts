@@ -1,12 +1,12 @@
-// Values as people read them. Pure.
+// Formats values for display. Pure.
 
 const whole = new Intl.NumberFormat('en')
 const short = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 })
 const UNITS = ['B', 'kB', 'MB', 'GB', 'TB', 'PB'] as const
 
-/** Stands where there is no value. */
+/** The placeholder for a value that does not exist. */
 export const NONE = '–'
-/** Stands where there is a value, but nobody could tell it. */
+/** The placeholder for a value that exists but could not be determined. */
 export const UNKNOWN = 'unknown'
 
 export function count(value: number | null, missing = NONE): string {
@@ -19,7 +19,7 @@ export function bytes(value: number | null, missing = NONE): string {
   return `${short.format(value / 1000 ** unit)} ${UNITS[unit]}`
 }
 
-/** `1.2 k`, for axes and rates. */
+/** Returns text such as `12 k`, for axes and rates. */
 export function rounded(value: number): string {
   if (value >= 1e9) return `${short.format(value / 1e9)} G`
   if (value >= 1e6) return `${short.format(value / 1e6)} M`
@@ -34,19 +34,19 @@ export function plural(value: number, one: string, many = `${one}s`): string {
   return `${count(value)} ${value === 1 ? one : many}`
 }
 
-/** In the zone of who reads it. */
+/** The time is shown in the browser's time zone. */
 export function time(ms: number | null): string {
   if (ms === null || Number.isNaN(new Date(ms).getTime())) return NONE
   const local = new Date(ms - new Date(ms).getTimezoneOffset() * 60_000)
   return local.toISOString().slice(0, -1).replace('T', ' ')
 }
 
-/** Controls, and marks that turn the direction of text, are shown instead of obeyed. */
+/** Escapes control characters and bidirectional marks, so that they are shown instead of interpreted. */
 export function visible(text: string): string {
   return text.replace(/[\p{Cc}\u061c\u200b\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff]/gu, escaped)
 }
 
-/** The same for text of several lines. */
+/** Works like `visible`, but keeps line feeds and tabs. */
 export function visibleLines(text: string): string {
   return text
     .split('\n')

@@ -1,4 +1,4 @@
-// One group: its lag over time, how far it has read each partition, and its members.
+// The view of one group: its consumer lag over time, its committed offsets, and its members.
 import type { GroupAnswer } from '../answers.ts'
 import { ask } from './api.ts'
 import { resetOffsets } from './changes.ts'
@@ -12,7 +12,7 @@ import { keepLooking, type Place } from './view.ts'
 const LOOK_MS = 5000
 const GROUPS_MAX = 20
 
-/** By name: those looked at last. */
+/** The samples of the most recently viewed groups, by name. */
 const seen = new Map<string, Samples<GroupAnswer>>()
 
 export function showGroup(place: Place): void {

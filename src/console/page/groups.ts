@@ -1,4 +1,4 @@
-// Every group, with the lag of those that are shown.
+// The list of groups, with the consumer lag of those on the page.
 import type { GroupRow, Page } from '../answers.ts'
 import { ask } from './api.ts'
 import { element, fill, linkTo } from './dom.ts'

@@ -1,12 +1,12 @@
-// JSON that comes from strangers: its depth, and its layout for a reader. Pure, and linear in the length of the text.
+// Checks the depth of untrusted JSON, and indents it for display. Pure, and linear in the length of the text.
 
 const DEPTH_MAX = 32
-/** Indentation may make a text so many times as long, or this long. */
+/** Indentation may grow a text by this factor, or up to `LENGTH_ALLOWED`. */
 const GROWTH_MAX = 4
 const LENGTH_ALLOWED = 50_000
 const STRING_OR_SPACE = /("(?:[^"\\]|\\.)*")|\s+/g
 
-/** Looks at brackets only, so it can be asked before the text is parsed. */
+/** It only counts brackets, so it can run before the text is parsed. */
 export function isTooDeep(text: string): boolean {
   let depth = 0
   let isInString = false
@@ -20,7 +20,7 @@ export function isTooDeep(text: string): boolean {
   return false
 }
 
-/** JSON gets a line for each part, unless that changes it (numbers may have more digits than JavaScript keeps) or blows it up. */
+/** Indents JSON, unless that changes it (numbers may have more digits than JavaScript keeps) or makes it too long. */
 export function indented(text: string): string {
   if (!/^\s*[[{]/.test(text) || isTooDeep(text)) return text
   try {

@@ -1,4 +1,4 @@
-// A long list on a page: a field to search, a table, and steps to its parts. The address remembers all of it.
+// A long list with a search field, a sortable table and a pager. Its state is kept in the URL.
 import type { Page } from '../answers.ts'
 import { element, fill, problemList } from './dom.ts'
 import { type Column, pager, type Sorting, table } from './table.ts'
@@ -13,14 +13,14 @@ export interface ListingOptions<Row> {
   readonly columns: readonly Column<Row>[]
   readonly sorting: Sorting
   ask(asked: Readonly<Record<string, string | number>>): Promise<Page<Row>>
-  /** What else the address has to remember. */
+  /** Returns further state to keep in the URL. */
   others?(): Readonly<Record<string, string>>
 }
 
 export interface Listing {
   readonly search: HTMLElement
   readonly element: HTMLElement
-  /** From the first row on, with what is asked for by now. */
+  /** Reloads the list from its first row, with the current filters. */
   readonly begin: () => void
 }
 
@@ -39,7 +39,7 @@ export function listing<Row>(options: ListingOptions<Row>): Listing {
     const query = { search: field.value, sort: sorting.by, order: sorting.isDescending ? 'down' : 'up', offset }
     try {
       const page = await options.ask({ ...query, limit: rowsMax })
-      // An answer that was overtaken.
+      // A newer request has superseded this response.
       if (signal.aborted || mine !== asked) return
       const { by, isDescending } = sorting
       place.remember({

@@ -1,4 +1,4 @@
-// The messages of a topic: where to begin, which key, and what was found, a part at a time.
+// The message browser of a topic: a form for the start position and the key, and the results, a page at a time.
 import type { Message, Messages, ShownBytes } from '../answers.ts'
 import { ask } from './api.ts'
 import { button, element, fill, problemList } from './dom.ts'
@@ -7,7 +7,7 @@ import { indented } from './json-text.ts'
 import type { Place } from './view.ts'
 
 const MESSAGES = 50
-/** Rows that a page keeps. */
+/** The page keeps at most this many rows. */
 const ROWS_MAX = 2000
 const COLUMNS = ['Time', 'Partition', 'Offset', 'Key', 'Value'] as const
 const STARTS = { newest: 'Newest first', oldest: 'Oldest first', offset: 'From offset', time: 'From time' } as const
@@ -66,7 +66,7 @@ export function showMessages(place: Place, section: HTMLElement, topic: string):
   search()
 }
 
-/** One search, which goes on until it has found something, or is stopped. */
+/** One search. It repeats its request until it finds a match or is stopped. */
 class Search {
   readonly #place: Place
   readonly #topic: string
@@ -200,7 +200,7 @@ function long(shown: ShownBytes | null): HTMLElement {
   const pre = element('pre')
   const shownBytes =
     shown.text === undefined ? (shown.hex ?? '').length / 2 : new TextEncoder().encode(shown.text).length
-  // Lines may be lines here, and nothing else may steer.
+  // Line feeds and tabs are kept here. All other control characters are escaped.
   pre.textContent = shown.text === undefined ? dumped(shown.hex ?? '') : visibleLines(indented(shown.text))
   if (shownBytes >= shown.bytes) return pre
   return element(
@@ -215,7 +215,7 @@ function spaced(hex: string): string {
   return hex.replace(/..(?=.)/g, '$& ')
 }
 
-/** As `hexdump -C` has it. */
+/** Formats the bytes like `hexdump -C`. */
 function dumped(hex: string): string {
   const lines: string[] = []
   for (let at = 0; at < hex.length; at += 32) {

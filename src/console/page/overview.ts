@@ -1,4 +1,4 @@
-// Whether all is well, what this broker does, and the nodes of the cluster.
+// The overview: the health of the cluster, the load of this broker, and the nodes.
 import type { LackingPartition, NodeStatus } from '../../cli/health/report.ts'
 import type { Load, Status } from '../answers.ts'
 import { ask } from './api.ts'
@@ -11,10 +11,10 @@ import { table } from './table.ts'
 import { keepLooking, type Place } from './view.ts'
 
 const LOOK_MS = 5000
-/** The last state is not shown for longer than this while the node does not answer. */
+/** The last state is not shown for longer than this while the node does not respond. */
 const ANSWER_MS_MAX = 3000
 
-/** They stay while the page is open, whichever view is shown. */
+/** The samples are kept while the page is open, whichever view is shown. */
 const loads = new Samples<Load>()
 
 export function showOverview(place: Place): void {

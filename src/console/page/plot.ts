@@ -1,4 +1,4 @@
-// Lines over time, with axes and units. The pointer shows the values of a moment.
+// A line chart over time, with axes and units. Hovering shows the values of a sample.
 import { element, fill, svg } from './dom.ts'
 
 export interface Line {
@@ -8,7 +8,7 @@ export interface Line {
 
 export interface PlotOptions {
   readonly title: string
-  /** Of each sample, in order. */
+  /** The time of each sample, in order. */
   readonly timesMs: readonly number[]
   readonly lines: readonly Line[]
   readonly format: (value: number) => string
@@ -24,7 +24,7 @@ export class Plot {
   readonly #legend = element('figcaption')
   readonly #drawing = svg('svg', { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, role: 'img' })
   #options: PlotOptions | null = null
-  /** Null: the last. */
+  /** The sample under the pointer. With null, the last one is shown. */
   #pointed: number | null = null
 
   constructor() {
@@ -106,7 +106,7 @@ export class Plot {
   }
 }
 
-/** Round, so that three or four of them reach the top. */
+/** Returns a round step, three or four of which reach the top. */
 function stepOf(top: number): number {
   if (top <= 0) return 1
   const size = 10 ** Math.floor(Math.log10(top / 3))

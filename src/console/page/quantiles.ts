@@ -1,6 +1,6 @@
-// Quantiles of what fell into buckets between two looks. Pure.
+// Computes quantiles of the difference between two samples of a histogram. Pure.
 
-/** Within a bucket values are taken to be spread evenly. Null: nothing came. `endsMs`: the last has no end. */
+/** Interpolates linearly within a bucket. Returns null if nothing was counted. The last of `endsMs` is unbounded. */
 export function quantileOf(
   part: number,
   before: readonly number[],

@@ -1,11 +1,11 @@
-// What was seen at each look, the last hour of it, for plots. Pure.
+// Keeps the last hour of samples, for plots. Pure.
 const SAMPLES_MAX = 720
 
 export class Samples<Sample extends { readonly atMs: number }> {
   #samples: Sample[] = []
 
   add(sample: Sample): void {
-    // The broker was started anew, and counts from 0.
+    // The broker has restarted, and counts from 0 again.
     if (sample.atMs < (this.#samples.at(-1)?.atMs ?? 0)) this.#samples = []
     this.#samples.push(sample)
     if (this.#samples.length > SAMPLES_MAX) this.#samples.shift()
@@ -19,7 +19,7 @@ export class Samples<Sample extends { readonly atMs: number }> {
     return this.#samples[sample] ?? null
   }
 
-  /** A second, since the sample before. */
+  /** Returns the rate per second since the previous sample. */
   rateAt(sample: number, countOf: (sample: Sample) => number | null): number | null {
     const [before, now] = [this.at(sample - 1), this.at(sample)]
     if (before === null || now === null || now.atMs === before.atMs) return null

@@ -1,4 +1,4 @@
-// Tables: numbers to the right, titles that sort, and parts of long lists.
+// Builds tables with right-aligned numbers and sortable headings, and the pager of long lists.
 import type { Page } from '../answers.ts'
 import { button, type Child, element } from './dom.ts'
 import { count } from './format.ts'
@@ -6,7 +6,7 @@ import { count } from './format.ts'
 export interface Column<Row> {
   readonly title: string
   readonly isNumber?: boolean
-  /** Left out where there is little room. */
+  /** The column is hidden on narrow screens. */
   readonly isMinor?: boolean
   /** The name to sort by. */
   readonly sort?: string
@@ -52,7 +52,7 @@ export function table<Row>(
   )
 }
 
-/** `1–100 of 2,000`, and steps to the other parts. */
+/** Shows a range such as `1–100 of 2,000`, with buttons for the previous and the next page. */
 export function pager(page: Page<unknown>, offset: number, limit: number, goTo: (offset: number) => void): HTMLElement {
   const { found, total, rows } = page
   const range = found === 0 ? 'None' : `${count(offset + 1)}–${count(offset + rows.length)} of ${count(found)}`

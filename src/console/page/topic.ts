@@ -1,4 +1,4 @@
-// One topic: its messages, its partitions, its configs.
+// The view of one topic: its messages, partitions and configs.
 import type { ConfigRow, Page, PartitionRow } from '../answers.ts'
 import { ask } from './api.ts'
 import { alterConfig, deleteTopic } from './changes.ts'

@@ -1,4 +1,4 @@
-// Every topic: searched, sorted, a part at a time.
+// The list of topics, with search, sorting and paging.
 import type { Page, TopicRow } from '../answers.ts'
 import { ask } from './api.ts'
 import { createTopic } from './changes.ts'

@@ -1,22 +1,22 @@
-// What each view is given, and how it keeps itself up to date.
+// The context that each view gets, and the polling that keeps a view current.
 import type { Access } from '../answers.ts'
 
 export interface Place {
   readonly main: HTMLElement
   readonly values: URLSearchParams
-  /** Aborted when another view takes the place. */
+  /** It is aborted when another view replaces this one. */
   readonly signal: AbortSignal
   readonly access: Access
-  /** Remembers in the address what is shown, without a step back. */
+  /** Stores the view's state in the URL, without adding a history entry. */
   remember(values: Readonly<Record<string, string>>): void
-  /** Shows why something is not there; null takes it away. */
+  /** Shows an error above the view. Null clears it. */
   complain(error: unknown): void
 }
 
 const SECOND_LOOK_MS = 1000
 const MS_MAX = 60_000
 
-/** Looks now and then again, while somebody sees it. The first look is repeated soon: two make a rate. */
+/** Polls while the tab is visible, with backoff after failures. The second poll comes early, because two samples give a rate. */
 export function keepLooking(place: Place, intervalMs: number, look: () => Promise<void>): void {
   const { signal } = place
   let timer = 0
