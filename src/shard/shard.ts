@@ -13,6 +13,11 @@ import type { ShardPart } from './shard-part.ts'
 import { ShardParts } from './shard-parts.ts'
 
 export class Shard extends ShardParts {
+  // The hooks of every tick are looked up once. A lookup across a dozen classes in each tick would double the cost of an idle one.
+  readonly #runs = this.parts.flatMap((part) => part.run?.bind(part) ?? [])
+  readonly #deadlines = this.parts.flatMap((part) => part.nextDeadlineMs?.bind(part) ?? [])
+  readonly #resumable = this.parts.filter((part) => 'hasMore' in part)
+
   applyMetadata(batch: MetadataBatch): void {
     this.image.apply(batch)
     for (const part of this.parts) part.onMetadataApplied?.()
@@ -100,7 +105,7 @@ export class Shard extends ShardParts {
 
   /** Does the tick's work, after its requests are decoded and before its responses are sent. */
   work(): void {
-    const { parts, logs, peers } = this
+    const { logs, peers } = this
     const { nowMs } = this.fetches
     peers.poll()
     this.produces.run()
@@ -108,7 +113,9 @@ export class Shard extends ShardParts {
     if (this.options.hasOnlyPeers && !peers.hasMessages()) logs.storage.spareTime.giveBack()
     // Other threads can act on the completed writes while this one runs its other parts.
     peers.publish()
-    for (let i = 0; i < parts.length; i++) parts[i]!.run?.(nowMs, logs.rolls.wallMs)
+    const runs = this.#runs
+    const { wallMs } = logs.rolls
+    for (let i = 0; i < runs.length; i++) runs[i]!(nowMs, wallMs)
     peers.publish()
     this.isTicking = false
   }
@@ -120,15 +127,17 @@ export class Shard extends ShardParts {
 
   /** The latest time at which `work` must run, or Infinity. */
   nextDeadlineMs(): number {
-    const { parts } = this
+    const deadlines = this.#deadlines
     let nextMs = Math.min(this.produces.nextDeadlineMs(), this.logs.storage.nextDeadlineMs())
-    for (let i = 0; i < parts.length; i++) nextMs = Math.min(nextMs, parts[i]!.nextDeadlineMs?.() ?? nextMs)
+    for (let i = 0; i < deadlines.length; i++) nextMs = Math.min(nextMs, deadlines[i]!())
     return nextMs
   }
 
   /** Whether the next tick must follow at once. */
   get hasMore(): boolean {
-    return this.produces.hasQueued || this.peers.hasMessages() || this.peers.hasUnsent() || this.parts.some(hasMore)
+    return (
+      this.produces.hasQueued || this.peers.hasMessages() || this.peers.hasUnsent() || this.#resumable.some(hasMore)
+    )
   }
 
   /** Frees arena memory: drains every tail now, and has the other shards do so too, since their tails may lie in this arena. */
