@@ -126,12 +126,7 @@ export class HandDriven {
     })
     const listeners = [{ name: 'PLAINTEXT', kind: 'broker' }]
     const listenerNames = ['PLAINTEXT']
-    const cold = new ShardRequests(
-      this.#shard,
-      { ...shardSettings, clusterId: 'bench', listeners },
-      allowAll,
-      () => undefined,
-    )
+    const cold = new ShardRequests(this.#shard, { ...shardSettings, clusterId: 'bench', listeners }, allowAll, null)
     const introductions = new Introductions(clientLog, listenerNames)
     const callers = new Callers(listenerNames)
     const options = { shard: this.#shard, cold, authorizer: allowAll, callers, introductions, log: clientLog }

@@ -81,7 +81,7 @@ export class Listeners {
       const address = await resolveAddress(host)
       const bound =
         this.#acceptors === null
-          ? await shard.listen(number, address, port, BACKLOG)
+          ? await shard.call.listen(number, address, port, BACKLOG)
           : this.#bind(this.#acceptors, number, host, address, port)
       this.bound.push({ name, host, port: bound })
     }

@@ -2,8 +2,8 @@
 import { parentPort } from 'node:worker_threads'
 import { assert } from '../lib/assert.ts'
 import { loadNative } from '../native/load.ts'
-import type { ShardData } from '../net/thread-messages.ts'
 import { runShard } from './threads/shard-thread.ts'
+import type { ShardData } from './threads/thread-apis.ts'
 
 const port = parentPort
 assert(port !== null, 'a shard runs in a worker thread')

@@ -4,17 +4,17 @@
 import type { MessagePort } from 'node:worker_threads'
 import { PatientDisk } from '../lib/patient-disk.ts'
 import { realEnv } from '../lib/real-env.ts'
+import { ThreadCalls } from '../lib/thread-calls.ts'
 import { setTimeout } from '../lib/timers.ts'
 import { loadNative } from '../native/load.ts'
 import { type CleaningMemory, type CleaningReport, cleanLog } from './clean-log.ts'
-import type { CleaningJob, ToCleaner } from './cleaning-job.ts'
+import type { CleanerApi, CleaningJob, LogOwnerApi } from './cleaning-job.ts'
 import { KeyHash } from './key-hash.ts'
-import type { SegmentChange } from './segment-swap.ts'
 import { Throttle } from './throttle.ts'
 
 export interface CleaningTask {
   readonly job: CleaningJob
-  /** To the shard: SegmentChange there, ToCleaner back. */
+  /** The port to the shard that owns the log. */
   readonly port: MessagePort
   readonly memory: CleaningMemory
   /** Of what this thread reads and writes. */
@@ -30,11 +30,7 @@ export default async function runCleaning(task: CleaningTask): Promise<CleaningR
   hash ??= new KeyHash(env.random)
   const throttle = new Throttle(env.clock, bytesPerSecond)
   const abort = new AbortController()
-  let onSwapped = (_isIn: boolean): void => undefined
-  port.on('message', (message: ToCleaner) => {
-    if (message.type === 'cancel') abort.abort()
-    else onSwapped(message.isIn)
-  })
+  const shard = new ThreadCalls<LogOwnerApi, CleanerApi>(port, { cancel: () => abort.abort() })
   try {
     return await cleanLog(job, {
       disk,
@@ -46,11 +42,7 @@ export default async function runCleaning(task: CleaningTask): Promise<CleaningR
         const waitMs = throttle.take(bytes)
         if (waitMs > 0) await new Promise((resolve) => setTimeout(resolve, waitMs))
       },
-      swapIn: (change: SegmentChange) =>
-        new Promise((resolve) => {
-          onSwapped = resolve
-          port.postMessage(change)
-        }),
+      swapIn: shard.call.swapIn,
     })
   } finally {
     port.close()

@@ -4,6 +4,7 @@ import { NOTHING_HELD, type TombstoneLimits } from '../log/retention-hold.ts'
 import type { LastOfProducer } from './batch-cleaner.ts'
 import type { Cleanable } from './cleanable.ts'
 import type { SegmentLimits } from './segment-groups.ts'
+import type { SegmentChange } from './segment-swap.ts'
 
 export interface CleaningJob extends SegmentLimits {
   readonly identity: LogIdentity
@@ -23,8 +24,16 @@ export interface CleaningJob extends SegmentLimits {
   readonly indexIntervalBytes: number
 }
 
-/** What the shard tells the thread meanwhile: to stop, or whether the segment that it wrote has taken its place. */
-export type ToCleaner = { readonly type: 'cancel' } | { readonly type: 'swapped'; readonly isIn: boolean }
+/** The methods of the cleaner thread that the shard calls during a pass. */
+export interface CleanerApi {
+  cancel(): void
+}
+
+/** The methods of the shard that the cleaner thread calls. */
+export interface LogOwnerApi {
+  /** Swaps the cleaned segment in. Resolves to false if the log has changed, which ends the pass. */
+  swapIn(change: SegmentChange): Promise<boolean>
+}
 
 /** As the log is now; what is cleaned is drained. */
 export function cleaningJob(

@@ -4,6 +4,9 @@
 // Owner: the shard's loop.
 import { clientSoftware, unsupportedApiVersions } from '../api/18-api-versions.ts'
 import type { ColdApi, ShardContext } from '../api/define-api.ts'
+import type { BareRequest } from '../api/envelope.ts'
+import type { ListenerKind } from '../api/table.ts'
+import type { Settings } from '../config/settings.ts'
 import { supportedFeatures } from '../controller/features.ts'
 import type { Caller } from '../model/caller.ts'
 import type { ErrorCode } from '../model/error-codes.ts'
@@ -14,24 +17,34 @@ import { apiVersionsApi, writeApiVersionsResponse } from '../wire/generated/18-a
 import type { Reader } from '../wire/reader.ts'
 import type { Writer } from '../wire/writer.ts'
 import { type ColdRequest, type ColdRequests, RefusedError } from './requests.ts'
-import type { ShardData, ToControl, ToShard } from './thread-messages.ts'
 
 type WriteBody = (writer: Writer) => void
 
+/** The work that a shard leaves to the control thread. Both resolve once every shard has the metadata that they changed. */
+export interface ControlThreadRequests {
+  /** Resolves to the body of the response, which is empty if the handler failed. `refusal` says why a request is malformed. */
+  handleRequest(listener: ListenerKind, request: BareRequest): Promise<{ body: Uint8Array; refusal: string | null }>
+  /** Resolves to the errors by topic name. */
+  createTopics(names: readonly string[], caller: Caller): Promise<ReadonlyMap<string, ErrorCode>>
+}
+
+interface NodeData {
+  readonly settings: Settings
+  readonly clusterId: string
+  readonly nodeId: number
+}
+
 export class ShardRequests implements ColdRequests {
   readonly #shard: Shard
-  readonly #data: ShardData
+  readonly #data: NodeData
   readonly #authorizer: Authorizer
-  readonly #post: (message: ToControl) => void
-  readonly #forwarded = new Map<number, (body: Uint8Array, refusal: string | null) => void>()
-  readonly #creating = new Map<number, (errors: ReadonlyMap<string, ErrorCode>) => void>()
-  #ids = 0
+  readonly #control: ControlThreadRequests
 
-  constructor(shard: Shard, data: ShardData, authorizer: Authorizer, post: (message: ToControl) => void) {
+  constructor(shard: Shard, data: NodeData, authorizer: Authorizer, control: ControlThreadRequests) {
     this.#shard = shard
     this.#data = data
     this.#authorizer = authorizer
-    this.#post = post
+    this.#control = control
   }
 
   handle(request: ColdRequest, reader: Reader): Promise<WriteBody> | null {
@@ -49,16 +62,6 @@ export class ShardRequests implements ColdRequests {
     return this.#handleHere(api, request, decoded)
   }
 
-  onAnswered({ id, body, refusal }: Extract<ToShard, { type: 'answered' }>): void {
-    this.#forwarded.get(id)!(body, refusal)
-    this.#forwarded.delete(id)
-  }
-
-  onTopicsCreated(id: number, errors: ReadonlyMap<string, number>): void {
-    this.#creating.get(id)!(errors as ReadonlyMap<string, ErrorCode>)
-    this.#creating.delete(id)
-  }
-
   async #handleHere(
     api: Extract<ColdApi, { runsOn: 'shard' }>,
     request: ColdRequest,
@@ -70,17 +73,12 @@ export class ShardRequests implements ColdRequests {
     return (writer) => api.writeResponse(writer, apiVersion, response)
   }
 
-  #forward({ apiKey, apiVersion, caller, connection }: ColdRequest, reader: Reader): Promise<WriteBody> {
-    const id = ++this.#ids
-    const body = reader.bytes.slice(reader.position, reader.end)
-    return new Promise((resolve, reject) => {
-      this.#forwarded.set(id, (answer, refusal) => {
-        if (refusal !== null) reject(new RefusedError(refusal))
-        else if (answer.length === 0) reject(new Error('the control thread could not handle it'))
-        else resolve((writer) => writer.writeRaw(answer))
-      })
-      this.#post({ type: 'request', id, listener: connection.apis.kind, apiKey, apiVersion, caller, body })
-    })
+  async #forward({ apiKey, apiVersion, caller, connection }: ColdRequest, reader: Reader): Promise<WriteBody> {
+    const request = { apiKey, apiVersion, caller, body: reader.bytes.slice(reader.position, reader.end) }
+    const { body, refusal } = await this.#control.handleRequest(connection.apis.kind, request)
+    if (refusal !== null) throw new RefusedError(refusal)
+    if (body.length === 0) throw new Error('the control thread could not handle it')
+    return (writer) => writer.writeRaw(body)
   }
 
   #context({ apiVersion, caller, connection, call }: ColdRequest): ShardContext {
@@ -101,21 +99,13 @@ export class ShardRequests implements ColdRequests {
       awaitMetadata: (isKnown) => this.#shard.metadataWaits.until(isKnown),
       deleteRecords: (...asked) => this.#shard.deletions.deleteBefore(...asked),
       writeMarker: async (route, marker) => (await this.#shard.markers.write(route, marker)).error,
-      createTopics: settings['auto.create.topics.enable'] ? (names) => this.#createTopics(names, caller) : null,
+      createTopics: settings['auto.create.topics.enable'] ? (names) => this.#control.createTopics(names, caller) : null,
       createInternalTopic: async (name) => {
-        await this.#createTopics([name], caller)
+        await this.#control.createTopics([name], caller)
       },
       takeProducerId: () => this.#shard.takeProducerId(),
       groups: this.#shard.coordinatorRequests.callsOf(OFFSETS_TOPIC, caller, apiVersion, call),
       transactions: this.#shard.coordinatorRequests.callsOf(TRANSACTIONS_TOPIC, caller, apiVersion, call),
     }
-  }
-
-  #createTopics(names: readonly string[], caller: Caller): Promise<ReadonlyMap<string, ErrorCode>> {
-    const id = ++this.#ids
-    return new Promise((resolve) => {
-      this.#creating.set(id, resolve)
-      this.#post({ type: 'create-topics', id, names, caller })
-    })
   }
 }

@@ -35,6 +35,7 @@ import {
 import { COUNTER, type Counters } from '../observe/counters.ts'
 import type { ErrorCounts } from '../observe/error-counts.ts'
 import type { LimitedLog } from '../observe/limited-log.ts'
+import type { ShardState } from '../shard/reports/shard-state.ts'
 import type { Shard } from '../shard/shard.ts'
 import { responseHeaderVersion } from '../wire/generated/apis.ts'
 import { ResponseHeader, writeResponseHeader } from '../wire/request-header.ts'
@@ -49,7 +50,6 @@ import { NoMemoryError, Output } from './output.ts'
 import { PeerConnections } from './peer-connections.ts'
 import { ReceiveWindow } from './receive-window.ts'
 import type { Requests } from './requests.ts'
-import type { ShardState } from './thread-messages.ts'
 
 /** A timer of the stand-in may fire this much early. */
 const TIMER_SLACK_MS = 2

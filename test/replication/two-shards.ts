@@ -1,14 +1,12 @@
 // The two shards of a broker in the test's own thread, with real sockets and files. The test is the controller: it says which replicas
 // a partition has. Each shard listens at a port of its own, so a test chooses the shard that has its connection.
-import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { MessageChannel, type MessagePort } from 'node:worker_threads'
+import { callingThread, ShardHandle } from '../../src/broker/threads/shard-handle.ts'
 import { runShard } from '../../src/broker/threads/shard-thread.ts'
 import { loadSettings } from '../../src/config/settings.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
-import type { ToControl, ToShard } from '../../src/net/thread-messages.ts'
 import { COUNTER, type CounterName, TotalCounters } from '../../src/observe/counters.ts'
 import { packMetadata } from '../../src/raft/packed-metadata.ts'
 import type { IsrChange } from '../../src/replication/isr-tracker.ts'
@@ -45,7 +43,7 @@ export class TwoShards {
   readonly #nodeId: number
   /** Brokers that take the same metadata. */
   readonly #others: TwoShards[] = []
-  readonly #ports: MessagePort[] = []
+  readonly #shards: ShardHandle[] = []
   readonly #clients: Client[] = []
   readonly #image = new MetadataImage()
   readonly #routes = new Routes(SHARDS)
@@ -79,14 +77,22 @@ export class TwoShards {
     this.#counters = new TotalCounters(shared.counters)
     this.#image.apply({ offset: 10, epoch: 1, records: [1, 2].map((id) => brokerRecord(id, { endPoints: [] })) })
     for (let shardIndex = 0; shardIndex < SHARDS; shardIndex++) {
-      const { port1, port2 } = new MessageChannel()
-      this.#ports.push(port1)
-      port1.on('message', (message: ToControl) => {
-        if (message.type === 'fatal') this.failure ??= message.error
-        if (message.type === 'alter-isr') this.isrChanges.push(...message.changes)
-        // Nobody starts again with them.
-        if (message.type === 'store-log-starts') port1.postMessage({ type: 'offsets-stored', id: message.id })
-      })
+      const thread = callingThread(runShard)
+      const ignore = () => undefined
+      const unused = () => Promise.reject(new Error('a shard calls the control thread, and there is none here'))
+      this.#shards.push(
+        new ShardHandle(thread, {
+          ...{ handleRequest: unused, createTopics: unused, takeProducerId: unused, cleanLog: unused },
+          ...{ onApplied: ignore, onTimeTrusted: ignore, onDisk: ignore, onDirectoryLost: ignore },
+          // These shards never restart, so nothing has to be stored.
+          storeLogStarts: async () => undefined,
+          storeCleanOffsets: async () => undefined,
+          alterIsr: (changes) => this.isrChanges.push(...changes),
+          onFatal: (error) => {
+            this.failure ??= error
+          },
+        }),
+      )
       const data = {
         shardIndex,
         nodeId: this.#nodeId,
@@ -106,13 +112,12 @@ export class TwoShards {
         logStarts: [],
         cleanOffsets: [],
       }
-      runShard(structuredClone(data), port2)
+      thread.start(data)
     }
-    await this.#answered('recovered')
-    await this.#tell({ type: 'checkpoint' }, 'checkpointed')
-    await this.#tell({ type: 'open' }, 'opened')
-    const listen = { type: 'listen', listener: 0, address: '127.0.0.1', port: 0, backlog: 16 } as const
-    for (const answer of await this.#tell(listen, 'listening')) this.#listening.push(answer.port)
+    await this.#each(({ call }) => call.recover())
+    await this.#each(({ call }) => call.checkpoint())
+    await this.#each((shard) => shard.open())
+    this.#listening.push(...(await this.#each(({ call }) => call.listen(0, '127.0.0.1', 0, 16))))
   }
 
   /** A topic with one partition, on this broker and on broker 2 if the record does not say otherwise. */
@@ -145,7 +150,7 @@ export class TwoShards {
   async apply(...records: MetadataRecord[]): Promise<void> {
     const batch = { offset: this.#image.offset + records.length, epoch: 1, records }
     this.#image.apply(batch)
-    const isKnown = this.#tell({ type: 'metadata', batch: packMetadata(batch) }, 'applied')
+    const isKnown = this.#each(({ call }) => call.applyMetadata(packMetadata(batch)))
     await Promise.all([isKnown, ...this.#others.map((other) => other.apply(...records))])
   }
 
@@ -166,34 +171,14 @@ export class TwoShards {
 
   async close(): Promise<void> {
     for (const client of this.#clients) client.close()
-    await this.#tell({ type: 'settle' }, 'settled')
-    await this.#tell({ type: 'close' }, 'closed')
-    const closed = this.#ports.map((port) => once(port, 'close'))
-    for (const port of this.#ports) port.postMessage({ type: 'end' })
-    await Promise.all(closed)
+    await this.#each((shard) => shard.settle())
+    await this.#each((shard) => shard.close())
+    await this.#each((shard) => shard.end())
     await rm(this.directory, { recursive: true })
     if (this.failure !== null) throw this.failure
   }
 
-  #tell<Type extends ToControl['type']>(message: ToShard, type: Type) {
-    const answers = this.#answered(type)
-    for (const port of this.#ports) port.postMessage(message)
-    return answers
-  }
-
-  /** Each shard's next message of this type. */
-  #answered<Type extends ToControl['type']>(type: Type): Promise<Extract<ToControl, { type: Type }>[]> {
-    const answers = this.#ports.map(
-      (port) =>
-        new Promise<Extract<ToControl, { type: Type }>>((resolve) => {
-          const listener = (message: ToControl) => {
-            if (message.type !== type) return
-            port.off('message', listener)
-            resolve(message as Extract<ToControl, { type: Type }>)
-          }
-          port.on('message', listener)
-        }),
-    )
-    return Promise.all(answers)
+  #each<Result>(step: (shard: ShardHandle) => Promise<Result>): Promise<Result[]> {
+    return Promise.all(this.#shards.map(step))
   }
 }

@@ -23,7 +23,6 @@ import { connectionLimits } from '../../src/net/connection-limits.ts'
 import { FrameLoop } from '../../src/net/frame-loop.ts'
 import { Introductions } from '../../src/net/introductions.ts'
 import { Requests } from '../../src/net/requests.ts'
-import type { ShardData } from '../../src/net/thread-messages.ts'
 import { COUNTER, Counters } from '../../src/observe/counters.ts'
 import { ErrorCounts } from '../../src/observe/error-counts.ts'
 import { LimitedLog } from '../../src/observe/limited-log.ts'
@@ -280,12 +279,12 @@ export class SmallNode {
   }
 
   #serve(loop: FrameLoop, shard: Shard, settings: Settings): void {
-    const listeners = [{ name: LISTENER, kind: 'broker' as const }]
-    const { shardIndex, nodeId } = shard.options
-    const data = { shardIndex, nodeId, clusterId: 'the-cluster', settings, listeners, shared: this.#shared }
-    const cold = new ShardRequests(shard, data as unknown as ShardData, allowAll, ({ type }) => {
-      this.failure ??= new Error(`a shard asks for ${type}, which nobody answers here`)
-    })
+    const data = { nodeId: shard.options.nodeId, clusterId: 'the-cluster', settings }
+    const fail = () => {
+      this.failure ??= new Error('a shard calls the control thread, and there is none here')
+      return new Promise<never>(() => undefined)
+    }
+    const cold = new ShardRequests(shard, data, allowAll, { handleRequest: fail, createTopics: fail })
     const names = [LISTENER]
     const [callers, introductions] = [new Callers(names), new Introductions(clientLog, names)]
     loop.attach(shard, new Requests({ shard, cold, authorizer: allowAll, callers, introductions, log: clientLog }))

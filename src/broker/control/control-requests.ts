@@ -5,14 +5,14 @@
 import { autoCreateTopics } from '../../api/auto-create-topics.ts'
 import type { ColdApi } from '../../api/define-api.ts'
 import { type BareRequest, isForwarded } from '../../api/envelope.ts'
-import { type ApiTable, apisOf } from '../../api/table.ts'
+import type { ApiTable } from '../../api/table.ts'
 import { LIMITS } from '../../config/limits.ts'
 import { isInternalTopic } from '../../controller/topic-names.ts'
 import type { Clock } from '../../lib/env.ts'
 import { OffsetWaiter } from '../../metadata/offset-waiter.ts'
+import type { Caller } from '../../model/caller.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { AnswerWriter } from '../../net/answer-writer.ts'
-import type { ToControl, ToShard } from '../../net/thread-messages.ts'
 import { COUNTER, type Counters } from '../../observe/counters.ts'
 import type { ErrorCounts } from '../../observe/error-counts.ts'
 import type { LimitedLog } from '../../observe/limited-log.ts'
@@ -54,11 +54,6 @@ export class ControlRequests {
     this.#offsets = new OffsetWaiter(options.shared.image, options.clock)
   }
 
-  /** Never rejects. */
-  async handle({ id, listener, ...request }: Extract<ToControl, { type: 'request' }>): Promise<ToShard> {
-    return { type: 'answered', id, ...(await this.answer(apisOf[listener], request)) }
-  }
-
   /** Never rejects. `apis`: of the listener that the request came to. */
   async answer(apis: ApiTable, request: BareRequest): Promise<Answer> {
     const { counters, log } = this.#options
@@ -73,19 +68,19 @@ export class ControlRequests {
     }
   }
 
-  /** Never rejects. */
-  async takeProducerId({ id }: Extract<ToControl, { type: 'take-producer-id' }>): Promise<ToShard> {
+  /** Resolves to -1 if no producer id is available now. Never rejects. */
+  async takeProducerId(): Promise<number> {
     const { shared, log } = this.#options
     try {
       const taken = await shared.producerIds.take()
-      return { type: 'producer-id', id, producerId: typeof taken === 'number' ? taken : -1 }
+      return typeof taken === 'number' ? taken : -1
     } catch (error) {
       log.write('error', () => ({ err: error }), 'a producer id could not be had')
-      return { type: 'producer-id', id, producerId: -1 }
+      return -1
     }
   }
 
-  async createTopics({ id, names, caller }: Extract<ToControl, { type: 'create-topics' }>): Promise<ToShard> {
+  async createTopics(names: readonly string[], caller: Caller): Promise<ReadonlyMap<string, ErrorCode>> {
     const { shared, forwarding, counters, log } = this.#options
     for (const name of names) counters.add(COUNTER.controlRequestBytes, name.length)
     const errors =
@@ -97,7 +92,7 @@ export class ControlRequests {
         log.write('warn', () => ({ topic, error }), "a topic of the cluster's own could not be made")
       }
     }
-    return { type: 'topics-created', id, errors }
+    return errors
   }
 
   async #bodyOf(apis: ApiTable, request: BareRequest): Promise<Uint8Array> {

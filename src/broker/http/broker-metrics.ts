@@ -4,10 +4,10 @@
 // which proves that its loop turns, too. A shard that does not answer in time is shown as down and the rest without it.
 
 import { statfs } from '../../lib/node-files.ts'
+import type { Calls } from '../../lib/thread-calls.ts'
 import { clearTimeout, setTimeout } from '../../lib/timers.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { errorName } from '../../model/error-codes.ts'
-import type { ShardState } from '../../net/thread-messages.ts'
 import type { CounterName, Counters } from '../../observe/counters.ts'
 import { ErrorCounts } from '../../observe/error-counts.ts'
 import { HISTOGRAM, type Histograms, stagesOf, sumOf } from '../../observe/histograms.ts'
@@ -15,14 +15,15 @@ import { buildInfo, processMetrics } from '../../observe/process-metrics.ts'
 import { counter, type Family, gauge, histogram, render, type Sample } from '../../observe/prometheus.ts'
 import type { GroupLag, GroupLags } from '../../shard/reports/group-lags.ts'
 import type { AllPartitionOffsets, PartitionOffsets, ReplicaLag } from '../../shard/reports/partition-offsets.ts'
+import type { ShardState } from '../../shard/reports/shard-state.ts'
 import { apis } from '../../wire/generated/apis.ts'
-import type { ShardHandle } from '../threads/shard-handle.ts'
+import type { ShardApi } from '../threads/thread-apis.ts'
 import { partitionMetrics } from './partition-metrics.ts'
 import type { QuorumMetrics } from './quorum-metrics.ts'
 
 /** `failure`: null while it serves. */
 type LogDirectory = { readonly path: string; readonly failure: Error | null }
-type Shard = Pick<ShardHandle, 'state' | 'groupLags' | 'partitionOffsets'>
+type Shard = Pick<Calls<ShardApi>, 'state' | 'groupLags' | 'partitionOffsets'>
 
 export interface BrokerMetricsOptions {
   readonly image: MetadataImage

@@ -5,6 +5,7 @@
 
 import { Worker } from 'node:worker_threads'
 import type { Endpoint } from '../../config/listeners.ts'
+import { ThreadCalls } from '../../lib/thread-calls.ts'
 import { threadFlags } from '../../lib/thread-flags.ts'
 import { clearTimeout, setTimeout } from '../../lib/timers.ts'
 import type { Console, ConsoleAnswer, ConsoleRequest } from '../../observe/http.ts'
@@ -29,45 +30,36 @@ export interface ConsoleNode {
   readonly histograms: SharedArrayBuffer
 }
 
-export interface ConsoleQuestion {
-  readonly id: number
-  readonly request: ConsoleRequest
-}
+export type ConsoleApi = Pick<Console, 'answer'>
 
-export interface ConsoleReply {
-  readonly id: number
-  /** Null: the console failed, and `error` says why. */
-  readonly answer: ConsoleAnswer | null
-  readonly error: Error | null
-}
-
-interface Waiting {
-  readonly resolve: (answer: ConsoleAnswer) => void
-  readonly reject: (error: Error) => void
+interface Running {
+  readonly worker: Worker
+  readonly calls: ThreadCalls<ConsoleApi>
 }
 
 export class ConsoleThread implements Console {
   readonly #node: ConsoleNode
-  readonly #waiting = new Map<number, Waiting>()
-  #worker: Worker | null = null
+  #running: Running | null = null
   #idle: NodeJS.Timeout | undefined
-  #questions = 0
   #isClosed = false
 
   constructor(node: ConsoleNode) {
     this.#node = node
   }
 
-  answer(request: ConsoleRequest): Promise<ConsoleAnswer> {
-    if (this.#isClosed) return Promise.reject(new Error('the console is closed'))
-    this.#worker ??= this.#start()
-    const worker = this.#worker
+  async answer(request: ConsoleRequest): Promise<ConsoleAnswer> {
+    if (this.#isClosed) throw new Error('the console is closed')
+    this.#running ??= this.#start()
+    const running = this.#running
     clearTimeout(this.#idle)
-    const id = this.#questions++
-    return new Promise<ConsoleAnswer>((resolve, reject) => {
-      this.#waiting.set(id, { resolve, reject })
-      worker.postMessage({ id, request } satisfies ConsoleQuestion)
-    })
+    try {
+      return await running.calls.call.answer(request)
+    } finally {
+      if (running === this.#running && running.calls.isIdle) {
+        clearTimeout(this.#idle)
+        this.#idle = setTimeout(() => this.#end(new Error('the console is idle')), IDLE_MS).unref()
+      }
+    }
   }
 
   close(): void {
@@ -75,38 +67,27 @@ export class ConsoleThread implements Console {
     this.#end(new Error('the console is closed'))
   }
 
-  #start(): Worker {
+  #start(): Running {
     const worker = new Worker(consoleWorker, {
       ...threadFlags,
       workerData: this.#node,
       resourceLimits: { maxOldGenerationSizeMb: HEAP_MEGABYTES_MAX },
     })
-    worker.on('message', (reply: ConsoleReply) => this.#onReply(reply))
+    const calls = new ThreadCalls<ConsoleApi>(worker, {})
     const onEnd = (error: Error) => {
-      if (worker === this.#worker) this.#end(error)
+      if (worker === this.#running?.worker) this.#end(error)
     }
     worker.on('error', onEnd)
     worker.on('exit', () => onEnd(new Error("the console's thread has ended")))
-    // The owner of the port decides how long the process lives.
+    // The owner of the HTTP port decides how long the process lives.
     worker.unref()
-    return worker
-  }
-
-  #onReply({ id, answer, error }: ConsoleReply): void {
-    const waiting = this.#waiting.get(id)
-    if (waiting === undefined) return
-    this.#waiting.delete(id)
-    if (answer === null) waiting.reject(error!)
-    else waiting.resolve(answer)
-    if (this.#waiting.size === 0) this.#idle = setTimeout(() => this.#end(new Error('nobody asked')), IDLE_MS).unref()
+    return { worker, calls }
   }
 
   #end(reason: Error): void {
     clearTimeout(this.#idle)
-    const worker = this.#worker
-    this.#worker = null
-    worker?.terminate()
-    for (const { reject } of this.#waiting.values()) reject(reason)
-    this.#waiting.clear()
+    this.#running?.worker.terminate()
+    this.#running?.calls.rejectAll(reason)
+    this.#running = null
   }
 }

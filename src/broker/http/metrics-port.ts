@@ -48,7 +48,7 @@ export async function openMetricsPort(options: MetricsPortOptions): Promise<Http
   const defaults = serverPropertyOf(configs, settings['node.id'], (name) => settings.given[name])
   const metrics = new BrokerMetrics({
     image: plane.image,
-    shards,
+    shards: shards.map(({ shared }) => shared),
     counters,
     histograms: shards.map((_, shard) => new Histograms(histograms, shard)),
     errors: Array.from({ length: shards.length + 1 }, (_, thread) => new ErrorCounts(errors, thread)),

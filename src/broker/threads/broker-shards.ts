@@ -4,13 +4,15 @@
 // Thread: control. All take a step of the start before any takes the next: they recover, from what each shard of the last run
 // has left; they write a checkpoint; they open their journals.
 import type { ActiveProducer, LogSize, PartitionName } from '../../api/define-api.ts'
+import { apisOf } from '../../api/table.ts'
 import { CleanerPool } from '../../cleaner/cleaner-pool.ts'
 import type { Settings } from '../../config/settings.ts'
-import type { Env } from '../../lib/env.ts'
+import { DiskError, type Env } from '../../lib/env.ts'
 import type { ImageCopy, MetadataBatch } from '../../metadata/image.ts'
-import type { ClosedLogs, ToControl, ToShard } from '../../net/thread-messages.ts'
 import type { Log } from '../../observe/log.ts'
 import { packMetadata } from '../../raft/packed-metadata.ts'
+import type { IsrChange } from '../../replication/isr-tracker.ts'
+import type { ClosedLogs } from '../../shard/reports/closed-logs.ts'
 import type { PartitionLoad } from '../../shard/reports/partition-loads.ts'
 import type { SharedMemory } from '../../shard/shared-memory.ts'
 import type { PartitionOffset } from '../../storage/disk/offset-checkpoint.ts'
@@ -19,12 +21,13 @@ import type { UnknownPartition } from '../../storage/unknown-partition.ts'
 import { TrustedTime } from '../../upkeep/trusted-time.ts'
 import type { ControlPlane } from '../control/control-plane.ts'
 import type { ControlRequests } from '../control/control-requests.ts'
-import type { DataDirectories, DataDirectory } from '../directories/data-directories.ts'
+import type { DataDirectories } from '../directories/data-directories.ts'
 import { AppliedMetadata } from './applied-metadata.ts'
 import { movePartition } from './partition-mover.ts'
 import { ShardBalancer } from './shard-balancer.ts'
-import { callingThread, ShardHandle, type ShardHandleOptions, type ShardThread, workerThread } from './shard-handle.ts'
+import { callingThread, ShardHandle, type ShardThread, workerThread } from './shard-handle.ts'
 import { hasSpreadNote, storeSpreadNote } from './spread-note.ts'
+import type { ShardApi } from './thread-apis.ts'
 
 /** In workers, those that were started for them if there are any, or all in the calling thread. */
 export type ShardsPlace = readonly ShardThread[] | 'workers' | 'here'
@@ -45,7 +48,7 @@ export interface BrokerShardsOptions {
   onWorkerEnded: (shardIndex: number) => void
   /** Every thread has the metadata up to and including `offset`. */
   onApplied: (offset: number) => void
-  alterIsr: ShardHandleOptions['alterIsr']
+  alterIsr: (changes: readonly IsrChange[], shard: Pick<ShardApi, 'onIsrAltered'>) => void
   /** A log directory has no room for records, or all of them have. */
   onDisk: (isFull: boolean) => void
   log: Log
@@ -95,7 +98,7 @@ export class BrokerShards {
     const { where, shared } = this.#options
     if (where === 'here') return
     this.#workers = where === 'workers' ? [] : [...where]
-    for (const spare of this.#workers.splice(shared.shards)) spare.terminate()
+    for (const spare of this.#workers.splice(shared.shards)) spare.terminate?.()
     while (this.#workers.length < shared.shards) this.#workers.push(workerThread(this.#workers.length))
   }
 
@@ -106,7 +109,7 @@ export class BrokerShards {
     await directories.openOffsets((topic) => topics.byName(topic)?.topicId)
     this.#beginsTogether = this.#mayMove && !(await hasSpreadNote(this.#options.env.disk, directories.firstPath))
     await this.#startThreads(run)
-    const reports = await this.#each((shard) => shard.recovered())
+    const reports = await this.#each((shard) => shard.call.recover())
     for (const [shard, { unknownPartitions: _, ...report }] of reports.entries()) {
       log.info({ shard, ...report }, 'recovered')
     }
@@ -114,7 +117,7 @@ export class BrokerShards {
       log.warn({ path }, 'the disk has changed a checkpoint: its copy was whole, and nothing is lost')
     }
     await this.#recoverStrays(run, reports)
-    await this.#each((shard) => shard.checkpoint())
+    await this.#each((shard) => shard.call.checkpoint())
     await directories.onRecovered(shared.shards)
     await this.#each((shard) => shard.open())
     this.#applyHeld()
@@ -151,7 +154,9 @@ export class BrokerShards {
     to: number,
     checkpointMsMax: number,
   ): Promise<boolean> {
-    const mayMove = await Promise.all([from, to].map((shard) => this.all[shard]!.mayMovePartitions(checkpointMsMax)))
+    const mayMove = await Promise.all(
+      [from, to].map((shard) => this.all[shard]!.call.mayMovePartitions(checkpointMsMax)),
+    )
     if (mayMove.includes(false) || this.#isClosing) return false
     this.#held = []
     const moving = movePartition(this.all, topicId, partition, from, to).finally(() => this.#applyHeld())
@@ -172,23 +177,23 @@ export class BrokerShards {
     } else if (this.#held !== null) this.#held.push(batch)
     else {
       const packed = packMetadata(batch)
-      for (const shard of this.all) shard.applyMetadata(packed)
+      for (const shard of this.all) shard.notify.applyMetadata(packed)
     }
   }
 
   /** The directory of some of them has failed: they go on without it. */
   loseDirectory(isOfShard: (shardIndex: number) => boolean): void {
-    for (const [shardIndex, shard] of this.all.entries()) if (isOfShard(shardIndex)) shard.loseDirectory()
+    for (const [shardIndex, shard] of this.all.entries()) if (isOfShard(shardIndex)) shard.notify.loseDirectory()
   }
 
   /** In the order of the shards. */
   logSizes(): Promise<(readonly LogSize[])[]> {
-    return Promise.all(this.all.map((shard) => shard.logSizes()))
+    return Promise.all(this.all.map((shard) => shard.shared.logSizes()))
   }
 
   /** The producers of each partition, in order. */
   async activeProducers(partitions: readonly PartitionName[]): Promise<ActiveProducer[][]> {
-    const found = await Promise.all(this.all.map((shard) => shard.activeProducers(partitions)))
+    const found = await Promise.all(this.all.map((shard) => shard.call.activeProducers(partitions)))
     return partitions.map((_, i) => found.flatMap((ofShard) => ofShard[i]!))
   }
 
@@ -211,7 +216,7 @@ export class BrokerShards {
   async terminate(): Promise<void> {
     this.#balancer?.close()
     await Promise.all(this.all.map((shard) => shard.terminate()))
-    if (this.all.length === 0) for (const worker of this.#workers) worker.terminate()
+    if (this.all.length === 0) for (const worker of this.#workers) worker.terminate?.()
     await this.#settle()
   }
 
@@ -231,7 +236,7 @@ export class BrokerShards {
     // One shard of each log directory.
     const shards = this.all.slice(0, directories.all.length)
     await this.#each((shard) =>
-      shards.includes(shard) ? shard.recoverStrays([...strays.values()]) : Promise.resolve(),
+      shards.includes(shard) ? shard.call.recoverStrays([...strays.values()]) : Promise.resolve(),
     )
   }
 
@@ -252,32 +257,36 @@ export class BrokerShards {
     const image = plane.image.copy()
     onImage(image)
     const applied = new AppliedMetadata(shared.shards, onApplied)
+    /** A response waits until every shard has the metadata that its request has changed. */
+    const whenApplied = async <Response>(handled: Promise<Response>) => {
+      const response = await handled
+      await applied.reached(plane.image.offset)
+      return response
+    }
     const { fullShards } = this
     this.all = threads.map((thread, shardIndex) => {
       const directory = directories.ofShard(shardIndex)
-      return new ShardHandle({
-        thread,
-        onRequest: async (message) => {
-          if (message.type === 'clean-log') return this.#clean(message)
-          if (message.type === 'store-log-starts' || message.type === 'store-clean-offsets') {
-            return store(directories, directory, message)
-          }
-          if (message.type === 'take-producer-id') return requests.takeProducerId(message)
-          const answer = await (message.type === 'request' ? requests.handle(message) : requests.createTopics(message))
-          await applied.reached(plane.image.offset)
-          return answer
-        },
+      const onDirectoryLost = (error: Error) => directories.lose(directory, error)
+      const shard: ShardHandle = new ShardHandle(thread, {
+        handleRequest: (listener, request) => whenApplied(requests.answer(apisOf[listener], request)),
+        createTopics: (names, caller) => whenApplied(requests.createTopics(names, caller)),
+        takeProducerId: () => requests.takeProducerId(),
+        storeLogStarts: (changes) => directory.logStarts!.store(changes).catch(onDirectoryLost),
+        storeCleanOffsets: (changes) => directory.cleanOffsets!.store(changes).catch(onDirectoryLost),
+        cleanLog: (job, port) => this.#cleaners.clean(job, port),
         onApplied: (offset) => applied.advance(shardIndex, offset),
-        alterIsr,
+        alterIsr: (changes) => alterIsr(changes, shard.notify),
         onDisk: (isFull) => {
           if (isFull) fullShards.add(shardIndex)
           else fullShards.delete(shardIndex)
           onDisk(fullShards.size > 0)
         },
         onTimeTrusted: (wallMs) => trustedTime.store(wallMs).catch(onFatal),
-        onDirectoryLost: (error) => directories.lose(directory, error),
-        onFatal,
+        onDirectoryLost,
+        onFatal: (error, disk) =>
+          onFatal(disk === null ? error : new DiskError(disk.operation, disk.path, disk.code, error)),
       })
+      return shard
     })
     for (const [shardIndex, thread] of threads.entries()) {
       const directory = directories.ofShard(shardIndex)
@@ -304,23 +313,4 @@ export class BrokerShards {
       })
     }
   }
-
-  async #clean({ id, job, port }: Extract<ToControl, { type: 'clean-log' }>): Promise<ToShard> {
-    try {
-      return { type: 'log-cleaned', id, report: await this.#cleaners.clean(job, port), error: null }
-    } catch (error) {
-      return { type: 'log-cleaned', id, report: null, error: error as Error }
-    }
-  }
-}
-
-/** In Kafka's own checkpoints, of the shard's directory. */
-async function store(
-  directories: DataDirectories,
-  directory: DataDirectory,
-  { type, id, changes }: Extract<ToControl, { type: 'store-log-starts' | 'store-clean-offsets' }>,
-): Promise<ToShard> {
-  const checkpoint = type === 'store-log-starts' ? directory.logStarts! : directory.cleanOffsets!
-  await checkpoint.store(changes).catch((error) => directories.lose(directory, error))
-  return { type: 'offsets-stored', id }
 }
