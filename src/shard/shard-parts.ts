@@ -1,6 +1,7 @@
 // Assembles a shard: creates its parts, and connects them.
 //
 // Owner: the shard. shard.ts drives the parts at a start, in each tick and at a shutdown.
+
 import { FetchSessions } from '../api/fetch-sessions.ts'
 import { LIMITS } from '../config/limits.ts'
 import { RACK_AWARE_SELECTOR } from '../config/replica-selector.ts'
@@ -14,7 +15,6 @@ import { DescriptorHolds } from '../memory/descriptor-holds.ts'
 import { Pieces } from '../memory/pieces.ts'
 import { SliceTables } from '../memory/slices.ts'
 import { MetadataImage } from '../metadata/image.ts'
-import { OFFSETS_TOPIC } from '../model/ids.ts'
 import { Counters, TotalCounters } from '../observe/counters.ts'
 import { Histograms, TickClock } from '../observe/histograms.ts'
 import { SleepFlags } from '../ring/sleep.ts'
@@ -37,6 +37,7 @@ import { PartitionReads } from './fetch/partition-reads.ts'
 import { Queries } from './fetch/queries.ts'
 import { RecordDeletions } from './fetch/record-deletions.ts'
 import { BrokerRequests } from './inter-broker/broker-requests.ts'
+import { LocalBroker } from './inter-broker/local-broker.ts'
 import { LocalLogs } from './local-logs.ts'
 import { MetadataWaits } from './metadata-waits.ts'
 import { MovingPartition } from './moving-partition.ts'
@@ -144,6 +145,7 @@ export abstract class ShardParts {
 
     const brokerRequests = new BrokerRequests({
       ...common,
+      local: () => localBroker,
       listenerName: settings['inter.broker.listener.name'],
       links,
     })
@@ -151,12 +153,7 @@ export abstract class ShardParts {
       ...common,
       shard: options,
       env,
-      groups: new ClusterGroups({
-        ...common,
-        apiVersion: BY_NAME_VERSION,
-        own: () => this.coordinatorRequests.ownCalls(OFFSETS_TOPIC, BY_NAME_VERSION),
-        others: brokerRequests,
-      }),
+      groups: new ClusterGroups({ ...common, apiVersion: BY_NAME_VERSION, brokerRequests }),
       replicas: new ReplicaRecords(nodeId, image, brokerRequests),
       onLed: (log) => this.isrChanges.onLed(log),
       onLost: () => {
@@ -257,9 +254,7 @@ export abstract class ShardParts {
       ...common,
       links,
       logs: () => manager.logs,
-      queries: this.queries,
-      requests: () => this.coordinatorRequests,
-      writeMarker: (route, marker) => this.markers.write(route, marker),
+      local: () => localBroker,
       isDurable: (topic) => manager.configOf(topic).durable,
       takeProducerId: () => this.takeProducerId(),
       trustedMs,
@@ -292,13 +287,19 @@ export abstract class ShardParts {
     })
     const messages: ShardMessages = new ShardMessages(this, options.onAccepted)
     const { logs, queries, transactions } = this
+    const localBroker: LocalBroker = new LocalBroker({
+      ...common,
+      queries,
+      awaitMetadata: (isKnown) => this.metadataWaits.until(isKnown),
+      coordinators: (topic, apiVersion) => this.coordinatorRequests.internalCalls(topic, apiVersion),
+      writeMarkers: (request) => this.markers.writeAll(request),
+    })
     this.reports = new ShardReports({
       ...common,
       logs,
       coordinators: groups,
       transactions,
-      queries,
-      others: brokerRequests,
+      brokerRequests,
     })
 
     this.parts = [

@@ -10,7 +10,6 @@ import type { Routes } from '../storage/routes.ts'
 import type { CleaningState } from '../upkeep/cleaning.ts'
 import type { HeldState } from '../upkeep/retention-holds.ts'
 import type { GroupCoordinators } from './coordinators/group-coordinators.ts'
-import type { Queries } from './fetch/queries.ts'
 import type { BrokerRequests } from './inter-broker/broker-requests.ts'
 import type { LocalLogs } from './local-logs.ts'
 import { type GroupLags, groupLags } from './reports/group-lags.ts'
@@ -26,15 +25,13 @@ const LOADS_MS = 500
 const TROUBLES_MAX = 100
 
 export interface ShardReportsOptions {
-  nodeId: number
   image: MetadataImage
   clock: Clock
   routes: Routes
   logs: LocalLogs
   coordinators: GroupCoordinators
   transactions: Transactions
-  queries: Queries
-  others: BrokerRequests
+  brokerRequests: BrokerRequests
   /** Of this tick. */
   nowMs: () => number
   /** Has a tick run soon, if none is under way. */

@@ -1,12 +1,12 @@
-// What a shard asks other brokers, over links that only seem to be there.
+// A shard's internal requests, over fake links.
 import { expect, test } from 'vitest'
 import type { MetadataImage } from '../../src/metadata/image.ts'
 import type { LinkUser } from '../../src/shard/inter-broker/broker-links.ts'
-import { type BrokerRequest, BrokerRequests } from '../../src/shard/inter-broker/broker-requests.ts'
+import { BrokerRequests } from '../../src/shard/inter-broker/broker-requests.ts'
 
-const question: BrokerRequest<string> = { apiKey: 18, apiVersion: 0, write: () => undefined, read: () => 'an answer' }
+const codec = { key: 18, minVersion: 0, maxVersion: 0, writeRequest: () => undefined, readResponse: () => 'remote' }
 
-/** Broker 2 of a cluster, which takes questions and answers when `answer` is called. */
+/** The shard is on broker 1. Broker 2 responds when `respond` is called. Every sleep ends at once. */
 function stage() {
   const broker = { fenced: false, epoch: 7 }
   const brokers = {
@@ -14,46 +14,59 @@ function stage() {
     isAlive: () => !broker.fenced,
     endPoint: () => ({ host: 'there', port: 9092 }),
   }
-  let user!: LinkUser
+  const users: LinkUser[] = []
   const link = { isReady: true, versionOf: () => 0, send: () => true, close: () => undefined }
-  const questions = new BrokerRequests({
+  const requests = new BrokerRequests({
+    nodeId: 1,
     image: { brokers } as unknown as MetadataImage,
     listenerName: 'PLAINTEXT',
+    local: () => ({
+      handle: <Response>() => new Promise<Response>((resolve) => setImmediate(resolve, 'local' as Response)),
+    }),
     links: {
-      open: (_host, _port, opener) => {
-        user = opener
+      open: (_host, _port, user) => {
+        users.unshift(user)
         return link
       },
     },
+    clock: { sleep: async () => undefined },
     nowMs: () => 0,
     wake: () => undefined,
   })
-  return { broker, questions, answer: () => user.onAnswer(user.reader, 0) }
+  return { broker, requests, users, respond: () => users[0]!.onAnswer(users[0]!.reader, 0) }
 }
 
-test('a broker that lives answers', async () => {
-  const { questions, answer } = stage()
-  const asked = questions.ask(2, question)
-  questions.run(0)
-  answer()
-  expect(await asked).toBe('an answer')
+test('a request to this broker opens no connection and does not time out', async () => {
+  const { requests, users } = stage()
+  expect(await requests.send(1, codec, null, 1)).toBe('local')
+  expect(users).toEqual([])
 })
 
-test('nobody waits for a broker that has ended, or has started again since it was asked', async () => {
-  const { broker, questions, answer } = stage()
-  const first = questions.ask(2, question)
-  questions.run(0)
+test('a caller that stops waiting leaves the connection to the requests behind it', async () => {
+  const { requests, respond } = stage()
+  const [first, second] = [requests.send(2, codec, null, 1), requests.send(2, codec, null)]
+  requests.run(0)
+  expect(await first).toBeNull()
+  respond()
+  respond()
+  expect(await second).toBe('remote')
+})
+
+test('a request gets no response from a broker that is fenced or has restarted', async () => {
+  const { broker, requests, respond } = stage()
+  const first = requests.send(2, codec, null)
+  requests.run(0)
   broker.fenced = true
-  questions.run(1)
+  requests.run(1)
   expect(await first).toBeNull()
   broker.fenced = false
-  const second = questions.ask(2, question)
-  questions.run(2)
+  const second = requests.send(2, codec, null)
+  requests.run(2)
   broker.epoch = 8
-  questions.run(3)
+  requests.run(3)
   expect(await second).toBeNull()
-  const third = questions.ask(2, question)
-  questions.run(4)
-  answer()
-  expect(await third).toBe('an answer')
+  const third = requests.send(2, codec, null)
+  requests.run(4)
+  respond()
+  expect(await third).toBe('remote')
 })

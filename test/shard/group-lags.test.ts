@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import type { MetadataImage } from '../../src/metadata/image.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { type GroupLag, type GroupLagsOptions, groupLags } from '../../src/shard/reports/group-lags.ts'
-import type { PartitionRoute, TopicRoute } from '../../src/storage/routes.ts'
+import type { ListOffsetsRequest } from '../../src/wire/generated/02-list-offsets.ts'
 
 type Committed = readonly [group: string, topic: string, partition: number, offset: number]
 
@@ -12,33 +12,27 @@ const [SELF, OTHER, SILENT, FENCED] = [1, 2, 3, 4]
 /** `ends` and `leaders` are those of `orders`, by partition. A leader refuses to tell an end that is null. */
 function stage(committed: readonly Committed[], ends: readonly (number | null)[], leaders: readonly number[] = []) {
   const asked: number[] = []
-  const partitions = ends.map((_, partition) => ({ handle: partition, partition }) as PartitionRoute)
-  const endOf = (partition: number) => {
-    asked.push(partition)
-    const error = ends[partition] === null ? ErrorCode.NotLeaderOrFollower : ErrorCode.None
-    return { error, offset: ends[partition] ?? -1, timestamp: -1, leaderEpoch: 0 }
+  const endOf = ({ partitionIndex }: { partitionIndex: number }) => {
+    asked.push(partitionIndex)
+    const errorCode = ends[partitionIndex] === null ? ErrorCode.NotLeaderOrFollower : ErrorCode.None
+    return { partitionIndex, errorCode, offset: ends[partitionIndex] ?? -1 }
   }
   const orders = { partitions: ends.map((_, partition) => ({ leader: leaders[partition] ?? SELF })) }
   const options: GroupLagsOptions = {
-    nodeId: SELF,
     image: {
       topics: { byName: (name: string) => (name === 'orders' ? orders : undefined) },
       brokers: { isAlive: (id: number) => id > 0 && id !== FENCED },
     } as unknown as MetadataImage,
-    clock: { sleep: () => new Promise((resolve) => setImmediate(resolve)) },
     coordinators: {
       forEachCommitted: (visit: (...each: Committed) => void) => {
         for (const each of committed) visit(...each)
       },
     },
-    routes: { topicByName: () => ({ partitions }) as TopicRoute },
-    queries: { offsetFor: async ({ partition }: PartitionRoute) => endOf(partition) },
-    others: {
-      ask: <Response>(broker: number) => {
-        if (broker === SILENT) return new Promise<never>(() => undefined)
-        const led = partitions.filter(({ partition }) => leaders[partition] === broker)
-        const found = led.map(({ partition }) => ({ partitionIndex: partition, errorCode: 0, ...endOf(partition) }))
-        return Promise.resolve({ topics: [{ name: 'orders', partitions: found }] } as Response)
+    brokerRequests: {
+      send: async <Response>(broker: number, _codec: unknown, request: unknown, waitMsMax?: number) => {
+        if (broker !== SELF && broker !== OTHER) return waitMsMax === undefined ? new Promise<never>(() => {}) : null
+        const { partitions } = (request as ListOffsetsRequest).topics[0]!
+        return { topics: [{ name: 'orders', partitions: partitions.map(endOf) }] } as Response
       },
     },
   }

@@ -1,20 +1,17 @@
 // Markers on their way to partitions of this broker, 1, and of broker 2, which only seem to be there.
+
 import { expect, test } from 'vitest'
 import type { TopicPartition } from '../../src/coordinator/transactions/contract.ts'
 import type { MetadataImage } from '../../src/metadata/image.ts'
 import { ErrorCode, errorName } from '../../src/model/error-codes.ts'
 import { NO_BROKER } from '../../src/model/ids.ts'
-import type { BrokerRequest, BrokerRequests } from '../../src/shard/inter-broker/broker-requests.ts'
-import type { MarkerErrors } from '../../src/shard/transactions/marker-requests.ts'
+import type { Brokers } from '../../src/shard/inter-broker/broker-requests.ts'
 import { MarkerSender } from '../../src/shard/transactions/marker-sender.ts'
-import type { Routes } from '../../src/storage/routes.ts'
-import { writeTxnMarkersApi } from '../../src/wire/generated/27-write-txn-markers.ts'
+import { MarkerWrites, type MarkerWritesOptions } from '../../src/shard/transactions/marker-writes.ts'
+import { type WriteTxnMarkersRequest, writeTxnMarkersApi } from '../../src/wire/generated/27-write-txn-markers.ts'
 
 const { None, InvalidProducerEpoch, NotLeaderOrFollower } = ErrorCode
-const END = {
-  ...{ transactionalId: 'till', producerId: 7, producerEpoch: 1, isCommit: true },
-  ...{ coordinatorEpoch: 0, transactionVersion: 2 },
-}
+const MARKER = { producerId: 7, producerEpoch: 1, isCommit: true, coordinatorEpoch: 0, transactionVersion: 2 }
 
 /** `leaders`: of the partitions of `orders`. */
 function stage(leaders: number[]) {
@@ -27,14 +24,19 @@ function stage(leaders: number[]) {
   }
   const partitions = leaders.map((leader) => ({ leader }))
   const topics = { byName: (name: string) => (name === 'orders' ? { partitions } : undefined) }
-  const ask = async ({ apiKey }: BrokerRequest<MarkerErrors | boolean | null>) =>
-    apiKey === writeTxnMarkersApi.key ? () => world.error : world.isOpen
+  const routes = { topicByName: () => ({ partitions }) }
+  const local = new MarkerWrites({ routes } as unknown as MarkerWritesOptions)
+  local.write = async () => world
+  const send = async (broker: number, { key }: { key: number }, request: WriteTxnMarkersRequest) => {
+    if (broker === 1) return key === writeTxnMarkersApi.key ? local.writeAll(request) : null
+    const activeProducers = [{ producerId: 7, currentTxnStartOffset: world.isOpen ? 0 : -1 }]
+    if (key !== writeTxnMarkersApi.key) return { topics: [{ partitions: [{ errorCode: None, activeProducers }] }] }
+    const results = partitions.map((_, partitionIndex) => ({ partitionIndex, errorCode: world.error }))
+    return { markers: [{ producerId: 7, topics: [{ name: 'orders', partitions: results }] }] }
+  }
   const sender = new MarkerSender({
-    nodeId: 1,
     image: { topics, brokers: { isAlive: () => true } } as unknown as MetadataImage,
-    routes: { topicByName: () => ({ partitions }) } as unknown as Routes,
-    write: async () => world,
-    others: { ask: (_: number, question: never) => ask(question) } as unknown as BrokerRequests,
+    brokerRequests: { send, isLocal: (id: number) => id === 1 } as unknown as Brokers,
     wake: () => undefined,
   })
   const asker = {
@@ -55,7 +57,7 @@ function stage(leaders: number[]) {
       sender.mark(
         asker,
         1,
-        END,
+        MARKER,
         all.map((partition) => ({ topic: 'orders', partition })),
       ),
   }

@@ -2,11 +2,8 @@
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { REPLICA_SYNCED, SYNCED, timestampOfLoss, timestampOfLossAge } from '../../src/model/offset-marks.ts'
-import type { BrokerRequest } from '../../src/shard/inter-broker/broker-requests.ts'
 import { PartitionSyncs, type PartitionSyncsOptions } from '../../src/shard/transactions/partition-syncs.ts'
-import { readListOffsetsRequest } from '../../src/wire/generated/02-list-offsets.ts'
-import { Reader } from '../../src/wire/reader.ts'
-import { Writer } from '../../src/wire/writer.ts'
+import type { ListOffsetsRequest } from '../../src/wire/generated/02-list-offsets.ts'
 import { imageOf } from '../api/harness.ts'
 import { partitionChange, partitionRecord, topicRecord } from '../metadata/records.ts'
 
@@ -29,18 +26,9 @@ async function commit(isr: number[], respond: Respond): Promise<[ErrorCode, numb
   const setIsr = (isr: number[]) =>
     image.apply({ offset: image.offset + 1, epoch: 1, records: [partitionChange(1, 0, { isr })] })
   const asked: number[] = []
-  const ask = async (broker: number, { write, apiVersion }: BrokerRequest<unknown>) => {
+  const send = async (broker: number, _codec: unknown, { topics }: ListOffsetsRequest) => {
     asked.push(broker)
-    const writer = new Writer()
-    write(writer, apiVersion)
-    const bytes = writer.written()
-    const reader = new Reader()
-    reader.reset(bytes, new DataView(bytes.buffer, bytes.byteOffset, bytes.length), 0, bytes.length, 1 << 20)
-    const result = respond(
-      broker,
-      readListOffsetsRequest(reader, apiVersion).topics[0]!.partitions[0]!.timestamp,
-      setIsr,
-    )
+    const result = respond(broker, topics[0]!.partitions[0]!.timestamp, setIsr)
     return result && { topics: [{ name: 't', partitions: [{ partitionIndex: 0, errorCode: 0, ...result }] }] }
   }
   let nowMs = 0
@@ -48,7 +36,7 @@ async function commit(isr: number[], respond: Respond): Promise<[ErrorCode, numb
     nowMs += ms
   }
   const clock = { nowMs: () => nowMs, wallMs: () => WALL_MS + nowMs, sleep }
-  const options = { nodeId: 9, image, clock, isDurable: () => false, others: { ask } }
+  const options = { nodeId: 9, image, clock, isDurable: () => false, brokerRequests: { send } }
   const syncs = new PartitionSyncs(options as unknown as PartitionSyncsOptions)
   return [await syncs.sync([{ topic: 't', partition: 0 }], WALL_MS - OPEN_MS), asked]
 }

@@ -1,4 +1,4 @@
-// Asks the coordinators of groups what the shard itself wants to know of them, on whichever broker of the cluster they are.
+// Sends an internal request to the coordinator of a group, on whichever broker of the cluster that is.
 //
 // Owner: the shard.
 import { type CoordinatorAnswer, type CoordinatorCalls, coordinatorPartition } from '../../api/coordinator-calls.ts'
@@ -6,16 +6,13 @@ import type { MetadataImage } from '../../metadata/image.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { OFFSETS_TOPIC } from '../../model/ids.ts'
 import type { Codec } from '../../wire/codec.ts'
-import type { BrokerRequests } from '../inter-broker/broker-requests.ts'
+import { type Brokers, inVersion } from '../inter-broker/broker-requests.ts'
 
 export interface ClusterGroupsOptions {
   nodeId: number
   image: MetadataImage
-  /** Of the questions. */
   apiVersion: number
-  /** For the groups that this broker coordinates. */
-  own: () => CoordinatorCalls
-  others: BrokerRequests
+  brokerRequests: Brokers
 }
 
 export class ClusterGroups implements Pick<CoordinatorCalls, 'ask'> {
@@ -31,16 +28,10 @@ export class ClusterGroups implements Pick<CoordinatorCalls, 'ask'> {
     groupId: string,
     request: Request,
   ): Promise<CoordinatorAnswer<Response>> {
-    const { nodeId, image, apiVersion, own, others } = this.#options
+    const { nodeId, image, apiVersion, brokerRequests } = this.#options
     const partitions = image.topics.byName(OFFSETS_TOPIC)?.partitions ?? []
     const leader = partitions[coordinatorPartition(groupId, partitions.length)]?.leader ?? nodeId
-    if (leader === nodeId) return own().ask(codec, groupId, request)
-    const response = await others.ask(leader, {
-      apiKey: codec.key,
-      apiVersion,
-      write: (writer) => codec.writeRequest(writer, apiVersion, request),
-      read: (reader) => codec.readResponse(reader, apiVersion),
-    })
+    const response = await brokerRequests.send(leader, inVersion(codec, apiVersion), request)
     if (response === null) return { response: null, error: ErrorCode.CoordinatorNotAvailable }
     return { response, error: null }
   }

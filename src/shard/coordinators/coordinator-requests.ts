@@ -4,11 +4,12 @@
 // Owner: the shard. Between shards a request is a message that lends its bytes: the caller, then the request in the
 // client's version. The answer lends bytes likewise. They hold no credits, since some wait for minutes: each is told, and
 // answered once, also when it was cancelled.
+
 import type { ColdCall } from '../../api/cold-call.ts'
 import { type CoordinatorAnswer, type CoordinatorCalls, coordinatorPartition } from '../../api/coordinator-calls.ts'
 import type { ArenaView } from '../../memory/arena.ts'
 import type { Pieces } from '../../memory/pieces.ts'
-import { ANONYMOUS, type Caller } from '../../model/caller.ts'
+import type { Caller } from '../../model/caller.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { PartitionRoute, Routes } from '../../storage/routes.ts'
 import type { AnyCodec, Codec } from '../../wire/codec.ts'
@@ -34,6 +35,7 @@ import { Writer } from '../../wire/writer.ts'
 import { GroupGone, GroupMessage, GroupAnswer as GroupReply } from '../cross-shard/messages/group.ts'
 import { ticketOf } from '../cross-shard/messages/message.ts'
 import type { Asker, ShardChannels } from '../cross-shard/shard-channels.ts'
+import { INTERNAL_CALLER } from '../inter-broker/local-broker.ts'
 import type { AnyCoordinator, CoordinatorAsker } from './coordinator.ts'
 import type { Coordinators } from './coordinators.ts'
 
@@ -65,9 +67,6 @@ const codecs: ReadonlyMap<number, AnyCodec> = new Map(
 
 /** JoinGroup and SyncGroup get their response when the rest of the group has joined, which may take minutes. */
 const waitsForOthers = ({ key }: AnyCodec): boolean => key === joinGroupCodec.key || key === syncGroupCodec.key
-
-/** The shard itself. */
-export const OWN_CALLER: Caller = { principal: ANONYMOUS, clientId: 'millrace', clientHost: '', listenerName: '' }
 
 export interface CoordinatorRequestsOptions {
   shardIndex: number
@@ -120,9 +119,9 @@ export class CoordinatorRequests {
     }
   }
 
-  /** What the shard asks with on its own behalf. */
-  ownCalls(topic: string, apiVersion: number): CoordinatorCalls {
-    return this.callsOf(topic, OWN_CALLER, apiVersion, { onGone: null })
+  /** Returns the same calls for the shard's internal requests. */
+  internalCalls(topic: string, apiVersion: number): CoordinatorCalls {
+    return this.callsOf(topic, INTERNAL_CALLER, apiVersion, { onGone: null })
   }
 
   /** Returns what cancels it: then it is not answered any more. Null if it is answered already. */

@@ -1,92 +1,106 @@
-// Asks other brokers single questions, for the shard itself.
+// Sends the shard's internal requests to a broker: to this one in process, to any other over a connection.
 //
-// Owner: the shard. Another broker gets a connection while there is something to ask. A question that it does not answer in time has
-// no answer, and ends the connection. A broker that the cluster takes for dead, or that has started again since, answers no more.
+// Owner: the shard. A connection stays open while it has requests, and `idleMsMax` longer. A request that times out gets no response
+// and closes the connection. So does a request to a broker that has been fenced or has restarted since.
+import type { Clock } from '../../lib/env.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
+import type { Codec } from '../../wire/codec.ts'
 import { Reader } from '../../wire/reader.ts'
-import type { Writer } from '../../wire/writer.ts'
-import type { BrokerLink, BrokerLinks, LinkUser } from './broker-links.ts'
+import type { BrokerLink, BrokerLinks, LinkUser, SpokenApi } from './broker-links.ts'
+import type { LocalBroker } from './local-broker.ts'
 
-const ANSWER_MS_MAX = 10_000
+const TIMEOUT_MS = 10_000
 
-export interface BrokerRequest<Answer> {
-  readonly apiKey: number
-  /** The highest version in which it is asked. */
-  readonly apiVersion: number
-  /** The lowest one. Not given: there is only one. */
-  readonly apiVersionMin?: number
-  write(writer: Writer, version: number): void
-  /** What it returns has nothing of the reader's bytes. */
-  read(reader: Reader, version: number): Answer
+/** A request is sent in the highest of these versions that the broker supports. A response must not refer to the reader's bytes. */
+export type RequestCodec<Request, Response> = SpokenApi &
+  Pick<Codec<Request, Response>, 'writeRequest' | 'readResponse'>
+
+export function inVersion<Request, Response>(
+  codec: RequestCodec<Request, Response>,
+  version: number,
+): RequestCodec<Request, Response> {
+  return { ...codec, minVersion: version, maxVersion: version }
 }
 
+/** The part of `BrokerRequests` that requesters use. */
+export type Brokers = Pick<BrokerRequests, 'send' | 'isLocal'>
+
 export interface BrokerRequestsOptions {
+  nodeId: number
   image: MetadataImage
   /** `inter.broker.listener.name` */
   listenerName: string
-  /** Undefined where there are no other brokers. */
+  local: () => Pick<LocalBroker, 'handle'>
+  /** Undefined on a single node. */
   links: BrokerLinks | undefined
-  /** Of this tick. */
+  clock: Pick<Clock, 'sleep'>
+  /** Returns the time of the current tick. */
   nowMs: () => number
-  /** How long an answer may take: 10 s if it is not given. */
-  answerMsMax?: number
-  /** How long a connection is kept when there is nothing to ask. Not given: it is closed. */
+  /** How long another broker may take to respond. The default is 10 s. */
+  timeoutMs?: number
+  /** How long an idle connection stays open. By default it is closed at once. */
   idleMsMax?: number
-  /** Has a tick run soon. */
+  /** Schedules a tick. */
   wake: () => void
 }
 
-interface Asked extends BrokerRequest<unknown> {
+interface PendingRequest {
+  readonly codec: RequestCodec<unknown, unknown>
+  readonly request: unknown
   readonly deadlineMs: number
-  /** The version in which it was sent. */
+  /** The version in which the request was sent. */
   version: number
-  /** Null: there is none. */
-  readonly onAnswer: (answer: unknown) => void
+  resolve(response: unknown): void
 }
 
 export class BrokerRequests {
   readonly #options: BrokerRequestsOptions
-  readonly #brokers = new Map<number, AskedBroker>()
+  readonly #brokers = new Map<number, RemoteBroker>()
   #isClosed = false
 
   constructor(options: BrokerRequestsOptions) {
     this.#options = options
   }
 
-  /** Resolves to null if there is no answer. */
-  ask<Answer>(brokerId: number, question: BrokerRequest<Answer>): Promise<Answer | null> {
+  /**
+   * Resolves to null if there is no response. A request to this broker never times out. After `waitMsMax` the caller stops waiting
+   * for another broker, while the request stays in flight.
+   */
+  send<Request, Response>(
+    brokerId: number,
+    codec: RequestCodec<Request, Response>,
+    request: Request,
+    waitMsMax?: number,
+  ): Promise<Response | null> {
+    const { local, clock, nowMs, wake, timeoutMs = TIMEOUT_MS } = this.#options
+    if (this.isLocal(brokerId)) return local().handle(codec, request)
     const broker = this.#brokerOf(brokerId)
     if (broker === null) return Promise.resolve(null)
-    const { nowMs, wake, answerMsMax = ANSWER_MS_MAX } = this.#options
     return new Promise((resolve) => {
-      const { apiKey, apiVersion, apiVersionMin = apiVersion } = question
-      broker.asked.push({
-        apiKey,
-        apiVersion,
-        apiVersionMin,
-        version: apiVersion,
-        write: (writer, version) => question.write(writer, version),
-        read: (reader, version) => question.read(reader, version),
-        deadlineMs: nowMs() + answerMsMax,
-        onAnswer: (answer) => resolve(answer as Answer | null),
-      })
+      broker.pending.push({ codec, request, deadlineMs: nowMs() + timeoutMs, version: -1, resolve })
+      if (waitMsMax !== undefined) clock.sleep(waitMsMax).then(() => resolve(null))
       wake()
     })
   }
 
-  /** Once a tick. */
+  /** Requests to this broker are handled side by side and cost no round trip, so batching them would only make one wait for another. */
+  isLocal(brokerId: number): boolean {
+    return brokerId === this.#options.nodeId
+  }
+
+  /** Runs once a tick. */
   run(nowMs: number): void {
     if (this.#brokers.size === 0) return
     const { image } = this.#options
     for (const [id, broker] of this.#brokers) {
-      const isThere = image.brokers.isAlive(id) && image.brokers.get(id)!.epoch === broker.epoch
-      if (isThere && broker.run(nowMs)) continue
+      const isSameIncarnation = image.brokers.isAlive(id) && image.brokers.get(id)!.epoch === broker.epoch
+      if (isSameIncarnation && broker.run(nowMs)) continue
       this.#brokers.delete(id)
       broker.close()
     }
   }
 
-  /** When `run` must be called at the latest: Infinity for never. */
+  /** Returns when `run` is due at the latest, or Infinity. */
   nextDeadlineMs(): number {
     let nextMs = Number.POSITIVE_INFINITY
     if (this.#brokers.size === 0) return nextMs
@@ -100,29 +114,29 @@ export class BrokerRequests {
     this.#brokers.clear()
   }
 
-  /** Null if there is no way to it. */
-  #brokerOf(id: number): AskedBroker | null {
+  /** Returns null if the broker cannot be reached. */
+  #brokerOf(id: number): RemoteBroker | null {
     const known = this.#brokers.get(id)
     if (known !== undefined) return known
     const { image, listenerName, links, idleMsMax = 0, wake } = this.#options
     const endPoint = image.brokers.endPoint(id, listenerName)
     if (endPoint === undefined || links === undefined || this.#isClosed) return null
-    const broker = new AskedBroker(image.brokers.get(id)!.epoch, idleMsMax, wake)
+    const broker = new RemoteBroker(image.brokers.get(id)!.epoch, idleMsMax, wake)
     broker.connect(links, endPoint.host, endPoint.port)
     this.#brokers.set(id, broker)
     return broker
   }
 }
 
-class AskedBroker implements LinkUser {
+class RemoteBroker implements LinkUser {
   readonly reader = new Reader()
-  /** That of the broker's registration: it gets another one with each start. */
+  /** The broker epoch, which changes with each registration. */
   readonly epoch: number
-  /** What has no answer yet, in order. The first `#sentCount` are sent. */
-  readonly asked: Asked[] = []
+  /** The requests without a response, in order. The first `#sentCount` are in flight. */
+  readonly pending: PendingRequest[] = []
   #sentCount = 0
   #link: BrokerLink | null = null
-  /** When there was something to ask last. */
+  /** The last time at which a request was pending. */
   #busyMs = 0
   readonly #idleMsMax: number
   readonly #wake: () => void
@@ -138,22 +152,22 @@ class AskedBroker implements LinkUser {
   }
 
   get deadlineMs(): number {
-    return this.asked[0]?.deadlineMs ?? this.#busyMs + this.#idleMsMax
+    return this.pending[0]?.deadlineMs ?? this.#busyMs + this.#idleMsMax
   }
 
-  /** False if there was nothing more to ask for a while, or no answer in time. */
+  /** Returns false if the connection has been idle for too long, or a request has timed out or has no supported version. */
   run(nowMs: number): boolean {
     const link = this.#link!
-    while (link.isReady && this.#sentCount < this.asked.length) {
-      const question = this.asked[this.#sentCount]!
-      const { apiKey: key, apiVersion, apiVersionMin = apiVersion } = question
-      const version = link.versionOf({ key, minVersion: apiVersionMin, maxVersion: apiVersion })
+    while (link.isReady && this.#sentCount < this.pending.length) {
+      const next = this.pending[this.#sentCount]!
+      const { codec, request } = next
+      const version = link.versionOf(codec)
       if (version < 0) return false
-      if (!link.send(key, version, (writer) => question.write(writer, version))) break
-      question.version = version
+      if (!link.send(codec.key, version, (writer) => codec.writeRequest(writer, version, request))) break
+      next.version = version
       this.#sentCount++
     }
-    if (this.asked.length > 0) this.#busyMs = nowMs
+    if (this.pending.length > 0) this.#busyMs = nowMs
     return nowMs < this.deadlineMs
   }
 
@@ -162,21 +176,20 @@ class AskedBroker implements LinkUser {
   }
 
   onAnswer(reader: Reader): void {
-    const question = this.asked[0]!
-    const answer = question.read(reader, question.version)
-    this.asked.shift()
+    const { codec, version, resolve } = this.pending[0]!
+    resolve(codec.readResponse(reader, version))
+    this.pending.shift()
     this.#sentCount--
-    question.onAnswer(answer)
     this.#wake()
   }
 
-  /** What was sent is asked once more. */
+  /** The requests in flight are sent again on the next connection. */
   onLost(): void {
     this.#sentCount = 0
   }
 
   close(): void {
     this.#link?.close()
-    for (const { onAnswer } of this.asked.splice(0)) onAnswer(null)
+    for (const { resolve } of this.pending.splice(0)) resolve(null)
   }
 }

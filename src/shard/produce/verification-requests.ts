@@ -2,7 +2,7 @@
 // broker is one AddPartitionsToTxn.
 //
 // Owner: the shard of the partition.
-import { type CoordinatorCalls, coordinatorPartition } from '../../api/coordinator-calls.ts'
+import { coordinatorPartition } from '../../api/coordinator-calls.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { NO_BROKER, TRANSACTIONS_TOPIC } from '../../model/ids.ts'
@@ -11,10 +11,10 @@ import {
   type AddPartitionsToTxnTransaction,
   addPartitionsToTxnCodec,
 } from '../../wire/generated/24-add-partitions-to-txn.ts'
-import type { BrokerRequests } from '../inter-broker/broker-requests.ts'
+import { type Brokers, inVersion } from '../inter-broker/broker-requests.ts'
 
 /** Brokers speak it to each other: its errors are for clients of transactions of version 2. */
-export const QUESTION_VERSION = 5
+const codec = inVersion(addPartitionsToTxnCodec, 5)
 
 /** A partition of a producer's transaction. */
 export interface PartitionQuestion {
@@ -28,11 +28,8 @@ export interface PartitionQuestion {
 }
 
 export interface VerificationRequestsOptions {
-  readonly nodeId: number
   readonly image: MetadataImage
-  /** For the ids that this broker coordinates. */
-  readonly own: () => CoordinatorCalls
-  readonly others: BrokerRequests
+  readonly brokerRequests: Brokers
 }
 
 /** The questions about one transaction that are asked together. */
@@ -72,60 +69,43 @@ export class VerificationRequests {
   }
 
   #ask(): void {
-    const { nodeId, image } = this.#options
+    const { image, brokerRequests } = this.#options
     const partitions = image.topics.byName(TRANSACTIONS_TOPIC)?.partitions ?? []
     /** A request to another broker names each id once, since the answer names only the id. */
     const requests: { leader: number; byId: Map<string, Asked> }[] = []
     for (const asked of this.#gathered.values()) {
       const { transactionalId: id } = asked
       const leader = partitions[coordinatorPartition(id, partitions.length)]?.leader ?? NO_BROKER
-      if (leader === nodeId) this.#askOwn(asked)
-      else if (leader === NO_BROKER) settle(asked, null, ErrorCode.CoordinatorNotAvailable)
-      else {
-        const request = requests.find((each) => each.leader === leader && !each.byId.has(id))
-        if (request === undefined) requests.push({ leader, byId: new Map([[id, asked]]) })
-        else request.byId.set(id, asked)
+      if (leader === NO_BROKER) {
+        settle(asked, null)
+        continue
       }
+      const isBatched = !brokerRequests.isLocal(leader)
+      const request = isBatched ? requests.find((each) => each.leader === leader && !each.byId.has(id)) : undefined
+      if (request === undefined) requests.push({ leader, byId: new Map([[id, asked]]) })
+      else request.byId.set(id, asked)
     }
     this.#gathered = new Map()
-    for (const { leader, byId } of requests) this.#askOther(leader, byId)
+    for (const { leader, byId } of requests) this.#send(leader, byId)
   }
 
-  async #askOwn(asked: Asked): Promise<void> {
-    const { response, error } = await this.#options
-      .own()
-      .ask(addPartitionsToTxnCodec, asked.transactionalId, requestOf([asked]))
-    settle(asked, response, error ?? ErrorCode.CoordinatorNotAvailable)
-  }
-
-  async #askOther(leader: number, byId: ReadonlyMap<string, Asked>): Promise<void> {
-    const request = requestOf([...byId.values()])
-    const response = await this.#options.others.ask(leader, {
-      apiKey: addPartitionsToTxnCodec.key,
-      apiVersion: QUESTION_VERSION,
-      write: (writer) => addPartitionsToTxnCodec.writeRequest(writer, QUESTION_VERSION, request),
-      read: (reader) => addPartitionsToTxnCodec.readResponse(reader, QUESTION_VERSION),
+  async #send(leader: number, byId: ReadonlyMap<string, Asked>): Promise<void> {
+    const response = await this.#options.brokerRequests.send(leader, codec, {
+      transactions: [...byId.values()],
+      v3AndBelowTransactionalId: '',
+      v3AndBelowProducerId: -1,
+      v3AndBelowProducerEpoch: -1,
+      v3AndBelowTopics: [],
     })
-    for (const asked of byId.values()) settle(asked, response, ErrorCode.CoordinatorNotAvailable)
+    for (const asked of byId.values()) settle(asked, response)
   }
 }
 
-function requestOf(transactions: AddPartitionsToTxnTransaction[]) {
-  return {
-    transactions,
-    v3AndBelowTransactionalId: '',
-    v3AndBelowProducerId: -1,
-    v3AndBelowProducerEpoch: -1,
-    v3AndBelowTopics: [],
-  }
-}
-
-/** `missing`: the error where there is no answer, or none for a partition. */
-function settle(asked: Asked, response: AddPartitionsToTxnResponse | null, missing: ErrorCode): void {
+function settle(asked: Asked, response: AddPartitionsToTxnResponse | null): void {
   const topics = response?.resultsByTransaction.find((each) => each.transactionalId === asked.transactionalId)
   for (const { question, resolve } of asked.answers) {
     const results = topics?.topicResults.find(({ name }) => name === question.topic)?.resultsByPartition
     const result = results?.find(({ partitionIndex }) => partitionIndex === question.partition)
-    resolve((result?.partitionErrorCode ?? (response?.errorCode || missing)) as ErrorCode)
+    resolve((result?.partitionErrorCode ?? (response?.errorCode || ErrorCode.CoordinatorNotAvailable)) as ErrorCode)
   }
 }

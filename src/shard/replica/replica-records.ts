@@ -8,10 +8,11 @@ import type { MetadataImage } from '../../metadata/image.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { FetchResponse, fetchApi, readFetchResponse, writeFetchRequest } from '../../wire/generated/01-fetch.ts'
 import type { Reader } from '../../wire/reader.ts'
-import type { BrokerRequests } from '../inter-broker/broker-requests.ts'
+import { type BrokerRequests, inVersion } from '../inter-broker/broker-requests.ts'
 
 /** The first version that names a topic by its id. */
 const VERSION = 13
+const codec = inVersion({ ...fetchApi, writeRequest: writeFetchRequest, readResponse: recordsIn }, VERSION)
 const BYTES_MAX = 1 << 20
 
 export class ReplicaRecords {
@@ -37,12 +38,7 @@ export class ReplicaRecords {
   async read(brokerId: number, { identity }: PartitionLog, offset: number): Promise<Uint8Array | null> {
     const request = fetchRequest(identity.topic, [[identity.partition, offset]], { maxBytes: BYTES_MAX })
     request.topics.at(0).topicId = identity.topicId
-    const records = await this.#others.ask(brokerId, {
-      apiKey: fetchApi.key,
-      apiVersion: VERSION,
-      write: (writer) => writeFetchRequest(writer, VERSION, request),
-      read: recordsIn,
-    })
+    const records = await this.#others.send(brokerId, codec, request)
     return records === null || records.length === 0 ? null : records
   }
 }

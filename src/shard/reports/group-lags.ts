@@ -3,20 +3,11 @@
 // Owner: the shard. Nothing is kept: committed offsets are read where they are, and the end of each partition is asked once of its
 // leader: another shard, or another broker.
 
-import type { Clock } from '../../lib/env.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import { LATEST } from '../../model/offset-marks.ts'
-import type { Routes } from '../../storage/routes.ts'
-import {
-  type ListOffsetsRequest,
-  type ListOffsetsResponse,
-  listOffsetsApi,
-  readListOffsetsResponse,
-  writeListOffsetsRequest,
-} from '../../wire/generated/02-list-offsets.ts'
+import { type ListOffsetsRequest, listOffsetsCodec } from '../../wire/generated/02-list-offsets.ts'
 import type { GroupCoordinators } from '../coordinators/group-coordinators.ts'
-import type { Queries } from '../fetch/queries.ts'
 import type { BrokerRequests } from '../inter-broker/broker-requests.ts'
 
 const ANY_EPOCH = -1
@@ -44,13 +35,9 @@ export interface GroupLags {
 }
 
 export interface GroupLagsOptions {
-  readonly nodeId: number
   readonly image: MetadataImage
-  readonly clock: Pick<Clock, 'sleep'>
   readonly coordinators: Pick<GroupCoordinators, 'forEachCommitted'>
-  readonly routes: Pick<Routes, 'topicByName'>
-  readonly queries: Pick<Queries, 'offsetFor'>
-  readonly others: Pick<BrokerRequests, 'ask'>
+  readonly brokerRequests: Pick<BrokerRequests, 'send'>
 }
 
 /** Partitions by topic. */
@@ -59,7 +46,7 @@ type SetEnd = (topic: string, partition: number, end: End) => void
 
 /** Not more than `countMax`. A partition that does not exist any more has none. */
 export async function groupLags(options: GroupLagsOptions, countMax: number): Promise<GroupLags> {
-  const { nodeId, image, coordinators } = options
+  const { image, coordinators } = options
   const committed: Omit<GroupLag, 'endOffset'>[] = []
   const byLeader = new Map<number, Partitions>()
   let leftOut = 0
@@ -73,47 +60,22 @@ export async function groupLags(options: GroupLagsOptions, countMax: number): Pr
   })
   const ends = new Map<string, End>()
   const setEnd: SetEnd = (topic, partition, end) => ends.set(`${topic}-${partition}`, end)
-  await Promise.all(
-    Array.from(byLeader, ([leader, led]) =>
-      leader === nodeId ? findLocalEnds(options, led, setEnd) : findRemoteEnds(options, leader, led, setEnd),
-    ),
-  )
+  await Promise.all(Array.from(byLeader, ([leader, led]) => findEnds(options, leader, led, setEnd)))
   return {
     lags: committed.map((each) => ({ ...each, endOffset: ends.get(`${each.topic}-${each.partition}`)! })),
     leftOut,
   }
 }
 
-async function findLocalEnds({ routes, queries }: GroupLagsOptions, led: Partitions, setEnd: SetEnd): Promise<void> {
-  const asked = [...led].flatMap(([topic, partitions]) =>
-    Array.from(partitions, async (partition) => {
-      const route = routes.topicByName(topic)!.partitions[partition]!
-      const { error, offset } = await queries.offsetFor(route, LATEST, ANY_EPOCH)
-      setEnd(topic, partition, endOf(error, offset))
-    }),
-  )
-  await Promise.all(asked)
-}
-
-async function findRemoteEnds(
-  options: GroupLagsOptions,
+async function findEnds(
+  { image, brokerRequests }: GroupLagsOptions,
   leader: number,
   led: Partitions,
   setEnd: SetEnd,
 ): Promise<void> {
-  const { image, clock, others } = options
-  const isAlive = image.brokers.isAlive(leader)
-  const unknown = isAlive ? `broker ${leader} does not answer` : 'offline'
+  const unknown = image.brokers.isAlive(leader) ? `broker ${leader} does not answer` : 'offline'
   for (const [topic, partitions] of led) for (const partition of partitions) setEnd(topic, partition, { unknown })
-  if (!isAlive) return
-  const asked = others.ask<ListOffsetsResponse>(leader, {
-    apiKey: listOffsetsApi.key,
-    apiVersion: listOffsetsApi.maxVersion,
-    apiVersionMin: listOffsetsApi.minVersion,
-    write: (writer, version) => writeListOffsetsRequest(writer, version, requestFor(led)),
-    read: readListOffsetsResponse,
-  })
-  const response = await Promise.race([asked, clock.sleep(LEADER_MS_MAX)])
+  const response = await brokerRequests.send(leader, listOffsetsCodec, requestFor(led), LEADER_MS_MAX)
   for (const { name, partitions } of response?.topics ?? []) {
     for (const { partitionIndex, errorCode, offset } of partitions)
       setEnd(name, partitionIndex, endOf(errorCode, offset))

@@ -1,6 +1,7 @@
 // Ends transactions in partitions: writes the marker into the partition's log, on the shard that owns it. Asked by promise.
 //
 // Owner: the shard. The answer waits for the commit, so between shards a question holds no credit.
+
 import type { MarkerRequest } from '../../api/define-api.ts'
 import type { Clock } from '../../lib/env.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
@@ -9,11 +10,13 @@ import type { Pieces } from '../../memory/pieces.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../model/ids.ts'
 import type { PartitionRoute, Routes } from '../../storage/routes.ts'
+import type { WriteTxnMarkersRequest, WriteTxnMarkersResponse } from '../../wire/generated/27-write-txn-markers.ts'
 import type { RecordBatchBuilder } from '../../wire/record-batch-builder.ts'
 import type { CoordinatorHost } from '../coordinators/coordinator.ts'
 import type { GroupCoordinator } from '../coordinators/group-coordinator.ts'
 import { WriteMarkerAnswer, WriteMarkerMessage } from '../cross-shard/messages/write-marker.ts'
 import type { ShardChannels } from '../cross-shard/shard-channels.ts'
+import { isFencingError } from './marker-requests.ts'
 
 export interface MarkerWritesOptions {
   shardIndex: number
@@ -64,6 +67,31 @@ export class MarkerWrites {
       peers.tell(route.shard, request)
       wake()
     })
+  }
+
+  /**
+   * Serves WriteTxnMarkers for this broker's coordinators. All markers are written at once, so that they share fsyncs. A fencing error is
+   * dropped if the partition has no open transaction of the producer, because then it needs no marker.
+   */
+  async writeAll({ markers }: WriteTxnMarkersRequest): Promise<WriteTxnMarkersResponse> {
+    const writes: Promise<void>[] = []
+    const results = markers.map(({ topics, transactionResult: isCommit, ...fields }) => ({
+      producerId: fields.producerId,
+      topics: topics.map(({ name, partitionIndexes }) => ({
+        name,
+        partitions: partitionIndexes.map((partitionIndex) => {
+          const result = { partitionIndex, errorCode: ErrorCode.NotLeaderOrFollower as ErrorCode }
+          const route = this.#options.routes.topicByName(name)?.partitions[partitionIndex]
+          const onWritten = ({ error, isOpen }: MarkerAnswer): void => {
+            result.errorCode = isFencingError(error) && !isOpen ? ErrorCode.None : error
+          }
+          if (route !== undefined) writes.push(this.write(route, { ...fields, isCommit }).then(onWritten))
+          return result
+        }),
+      })),
+    }))
+    await Promise.all(writes)
+    return { markers: results }
   }
 
   onPeerRequest(thread: number, words: Int32Array, at: number): void {

@@ -6,33 +6,24 @@
 // Replicas that join the ISR later sync by themselves: see `ReplicaFetcher`.
 import type { TopicPartition } from '../../coordinator/transactions/contract.ts'
 import type { Clock } from '../../lib/env.ts'
-import { LOG_END } from '../../log/read/commit-limit.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { lossAgeOfTimestamp, lossOfTimestamp, REPLICA_SYNCED, SYNCED } from '../../model/offset-marks.ts'
-import type { Routes } from '../../storage/routes.ts'
-import {
-  listOffsetsApi,
-  readListOffsetsResponse,
-  writeListOffsetsRequest,
-} from '../../wire/generated/02-list-offsets.ts'
-import type { Queries } from '../fetch/queries.ts'
-import type { BrokerRequests } from '../inter-broker/broker-requests.ts'
+import { listOffsetsCodec } from '../../wire/generated/02-list-offsets.ts'
+import { type Brokers, inVersion } from '../inter-broker/broker-requests.ts'
 
 const SYNC_MS_MAX = 15_000
 const PAUSE_MS = 50
 const ANY_EPOCH = -1
-const VERSION = 6
+const codec = inVersion(listOffsetsCodec, 6)
 
 export interface PartitionSyncsOptions {
   nodeId: number
   image: MetadataImage
-  routes: Routes
   clock: Clock
   /** Whether each record of the topic is synced before it is acknowledged. */
   isDurable: (topic: string) => boolean
-  queries: Queries
-  others: BrokerRequests
+  brokerRequests: Brokers
 }
 
 interface Replica extends TopicPartition {
@@ -69,7 +60,9 @@ export class PartitionSyncs {
       if (left.length === 0) return ErrorCode.None
       if (clock.nowMs() >= endMs) return ErrorCode.CoordinatorNotAvailable
       if (round > 0) await clock.sleep(PAUSE_MS)
-      await this.#ask(left, synced)
+      const replicasOn = (broker: number) => left.filter((replica) => replica.broker === broker)
+      const brokers = new Set(left.map(({ broker }) => broker))
+      await Promise.all(Array.from(brokers, (broker) => this.#request(replicasOn(broker), synced)))
     }
   }
 
@@ -81,28 +74,9 @@ export class PartitionSyncs {
     return Array.from(new Set([leader, ...isr]), (broker) => ({ ...at, broker, leads: broker === leader }))
   }
 
-  async #ask(replicas: readonly Replica[], synced: Synced): Promise<void> {
-    const asked = Array.from(new Set(replicas.map(({ broker }) => broker)), (broker) => {
-      const there = replicas.filter((replica) => replica.broker === broker)
-      return broker === this.#options.nodeId ? this.#askHere(there, synced) : this.#askThere(there, synced)
-    })
-    await Promise.all(asked)
-  }
-
-  async #askHere(replicas: readonly Replica[], synced: Synced): Promise<void> {
-    const { routes, queries } = this.#options
-    const asked = replicas.map(async (replica) => {
-      const route = routes.topicByName(replica.topic)?.partitions[replica.partition]
-      if (route === undefined) return
-      const { error, timestamp } = await queries.offsetFor(route, REPLICA_SYNCED, ANY_EPOCH, LOG_END)
-      if (error === ErrorCode.None) synced.set(keyOf(replica), this.#lossOf(REPLICA_SYNCED, timestamp))
-    })
-    await Promise.all(asked)
-  }
-
-  /** The replicas are on one broker. If that is of an earlier version, it is asked again for those that it leads. */
-  async #askThere(replicas: readonly Replica[], synced: Synced, mark = REPLICA_SYNCED): Promise<void> {
-    const { nodeId, others } = this.#options
+  /** The replicas are on one broker. If it runs an earlier release, it gets that release's request for the partitions that it leads. */
+  async #request(replicas: readonly Replica[], synced: Synced, mark = REPLICA_SYNCED): Promise<void> {
+    const { nodeId, brokerRequests } = this.#options
     const { broker } = replicas[0]!
     const topics = Array.from(new Set(replicas.map(({ topic }) => topic)), (name) => ({
       name,
@@ -111,12 +85,7 @@ export class PartitionSyncs {
         .map(({ partition }) => ({ partitionIndex: partition, currentLeaderEpoch: ANY_EPOCH, timestamp: mark })),
     }))
     const request = { replicaId: nodeId, isolationLevel: 0, topics, timeoutMs: 0 }
-    const response = await others.ask(broker, {
-      apiKey: listOffsetsApi.key,
-      apiVersion: VERSION,
-      write: (writer) => writeListOffsetsRequest(writer, VERSION, request),
-      read: (reader) => readListOffsetsResponse(reader, VERSION),
-    })
+    const response = await brokerRequests.send(broker, codec, request)
     const results = new Map(
       response?.topics.flatMap(({ name: topic, partitions }) =>
         partitions.map((each) => [keyOf({ broker, topic, partition: each.partitionIndex }), each] as const),
@@ -131,7 +100,7 @@ export class PartitionSyncs {
       if (replica.leads && mark === REPLICA_SYNCED) again.push(replica)
       else synced.set(key, -1)
     }
-    if (again.length > 0) await this.#askThere(again, synced, SYNCED)
+    if (again.length > 0) await this.#request(again, synced, SYNCED)
   }
 
   #lossOf(mark: number, timestamp: number): number {

@@ -9,7 +9,7 @@ import type { PartitionRoute } from '../../storage/routes.ts'
 import { Coordinator, type CoordinatorHost } from '../coordinators/coordinator.ts'
 
 /** A coordinator that has markers written. */
-export interface MarkerAsker {
+export interface MarkerRequester {
   /** It takes no more answers. */
   readonly isClosed: boolean
   /** Once for a partition with None; before that perhaps why its leader refuses the marker. */
@@ -22,13 +22,13 @@ export interface TransactionServices {
   takeProducerId(): Promise<number>
   /** See `TransactionEffects`. Never rejects. */
   sync(partitions: readonly TopicPartition[], sinceMs: number): Promise<ErrorCode>
-  /** Writes the marker to every partition, as long as it takes. `asker` hears nothing within this call. */
-  mark(asker: MarkerAsker, ticket: number, end: Marker, partitions: readonly TopicPartition[]): void
+  /** Writes the marker to every partition, as long as it takes. `requester` hears nothing within this call. */
+  mark(requester: MarkerRequester, ticket: number, marker: Marker, partitions: readonly TopicPartition[]): void
 }
 
 export class TransactionCoordinator
   extends Coordinator<TransactionEvent, TransactionEffects>
-  implements TransactionEffects, MarkerAsker
+  implements TransactionEffects, MarkerRequester
 {
   readonly #services: TransactionServices
 
@@ -56,8 +56,8 @@ export class TransactionCoordinator
     this.step({ type: 'synced', ticket, error })
   }
 
-  mark(ticket: number, end: Marker, partitions: readonly TopicPartition[]): void {
-    this.#services.mark(this, ticket, end, partitions)
+  mark(ticket: number, marker: Marker, partitions: readonly TopicPartition[]): void {
+    this.#services.mark(this, ticket, marker, partitions)
   }
 
   onMarked(ticket: number, at: TopicPartition, error: ErrorCode): void {

@@ -2,22 +2,18 @@
 // the coordinators of others on behalf of its own partitions.
 //
 // Owner: the shard.
-import type { MarkerRequest } from '../../api/define-api.ts'
+
 import type { Settings } from '../../config/settings.ts'
 import type { Clock } from '../../lib/env.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
-import { TRANSACTIONS_TOPIC } from '../../model/ids.ts'
 import type { Log } from '../../observe/log.ts'
-import type { PartitionRoute, Routes } from '../../storage/routes.ts'
-import type { CoordinatorRequests } from '../coordinators/coordinator-requests.ts'
-import type { Queries } from '../fetch/queries.ts'
 import type { BrokerLinks } from '../inter-broker/broker-links.ts'
 import { BrokerRequests } from '../inter-broker/broker-requests.ts'
-import { QUESTION_VERSION, VerificationRequests } from '../produce/verification-requests.ts'
+import type { LocalBroker } from '../inter-broker/local-broker.ts'
+import { VerificationRequests } from '../produce/verification-requests.ts'
 import { HangingTransactions } from './hanging-transactions.ts'
 import { MarkerSender } from './marker-sender.ts'
-import type { MarkerAnswer } from './marker-writes.ts'
 import { PartitionSyncs } from './partition-syncs.ts'
 import { TransactionCoordinators } from './transaction-coordinators.ts'
 import { TransactionOwners } from './transaction-owners.ts'
@@ -30,15 +26,12 @@ const IDLE_MS_MAX = 60_000
 export interface TransactionsOptions {
   nodeId: number
   image: MetadataImage
-  routes: Routes
   /** Those of this shard. */
   logs: () => Iterable<PartitionLog>
   settings: Settings
   clock: Clock
   links: BrokerLinks | undefined
-  queries: Queries
-  requests: () => CoordinatorRequests
-  writeMarker: (route: PartitionRoute, marker: MarkerRequest) => Promise<MarkerAnswer>
+  local: () => LocalBroker
   /** Whether each record of the topic is synced before it is acknowledged. */
   isDurable: (topic: string) => boolean
   /** Resolves to -1 if there is none now. Never rejects. */
@@ -61,13 +54,12 @@ export class Transactions {
   readonly #marked: BrokerRequests
 
   constructor(options: TransactionsOptions) {
-    const { nodeId, image, routes, settings, clock, links, nowMs, wake } = options
-    const asked = { image, listenerName: settings['inter.broker.listener.name'], links, nowMs, wake }
-    this.#questioned = new BrokerRequests({ ...asked, idleMsMax: IDLE_MS_MAX })
-    this.#marked = new BrokerRequests({ ...asked, idleMsMax: IDLE_MS_MAX, answerMsMax: MARKER_MS_MAX })
-    const { writeMarker: write, isDurable, queries, takeProducerId } = options
-    this.#markers = new MarkerSender({ nodeId, image, routes, write, others: this.#marked, wake })
-    const syncs = new PartitionSyncs({ nodeId, image, routes, clock, isDurable, queries, others: this.#marked })
+    const { nodeId, image, settings, clock, wake, isDurable, takeProducerId } = options
+    const shared = { ...options, listenerName: settings['inter.broker.listener.name'], idleMsMax: IDLE_MS_MAX }
+    this.#questioned = new BrokerRequests(shared)
+    this.#marked = new BrokerRequests({ ...shared, timeoutMs: MARKER_MS_MAX })
+    this.#markers = new MarkerSender({ image, brokerRequests: this.#marked, wake })
+    const syncs = new PartitionSyncs({ nodeId, image, clock, isDurable, brokerRequests: this.#marked })
     this.coordinators = new TransactionCoordinators({
       image,
       settings,
@@ -79,15 +71,9 @@ export class Transactions {
       trustedMs: options.trustedMs,
       log: options.log,
     })
-    const ownCalls = (apiVersion: number) => options.requests().ownCalls(TRANSACTIONS_TOPIC, apiVersion)
-    const owners = new TransactionOwners({ nodeId, image, own: ownCalls, others: this.#questioned })
+    const owners = new TransactionOwners({ nodeId, image, brokerRequests: this.#questioned })
     this.heldReaders = new HangingTransactions({ nodeId, image, logs: options.logs, owners, log: options.log })
-    this.questions = new VerificationRequests({
-      nodeId,
-      image,
-      own: () => ownCalls(QUESTION_VERSION),
-      others: this.#questioned,
-    })
+    this.questions = new VerificationRequests({ image, brokerRequests: this.#questioned })
   }
 
   /** Once a tick. */

@@ -12,7 +12,7 @@ import type {
 import { TransactionMachine } from '../../../src/coordinator/transactions/transaction-machine.ts'
 import { readStateRecord } from '../../../src/coordinator/transactions/transaction-records.ts'
 import type { ErrorCode } from '../../../src/model/error-codes.ts'
-import { OWN_CALLER } from '../../../src/shard/coordinators/coordinator-requests.ts'
+import { INTERNAL_CALLER } from '../../../src/shard/inter-broker/local-broker.ts'
 import { callerNamed } from '../../model/callers.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: answers are looked into field by field
@@ -195,7 +195,7 @@ export class Bench {
   addHere(producer: Producer, partitions: number[], id = 'id'): () => number | undefined {
     const topics = [{ name: 'orders', partitions }]
     const transactions = [{ ...producer, transactionalId: id, verifyOnly: false, topics }]
-    const token = this.send(24, 5, { transactions }, OWN_CALLER)
+    const token = this.send(24, 5, { transactions }, INTERNAL_CALLER)
     return () => this.answer(token)?.resultsByTransaction[0].topicResults[0].resultsByPartition[0].partitionErrorCode
   }
 

@@ -1,5 +1,6 @@
 // One broker: a process that comes and goes, and stands still now and then.
-import type { BrokerRequest } from '../../../src/shard/inter-broker/broker-requests.ts'
+import type { Brokers } from '../../../src/shard/inter-broker/broker-requests.ts'
+import type { Writer } from '../../../src/wire/writer.ts'
 import type { Random } from '../../kit/random.ts'
 import type { Message } from '../replication/memory.ts'
 import type { Network } from './network.ts'
@@ -157,19 +158,18 @@ export class Broker implements NodeHost {
     this.enter(() => this.node?.learn(partition, leadership))
   }
 
-  readonly others = {
-    ask: <Answer>(to: number, question: BrokerRequest<Answer>): Promise<Answer | null> => {
-      const { apiKey, apiVersion } = question
+  readonly others: Pick<Brokers, 'send'> = {
+    send: (to, codec, request) => {
+      const { key: apiKey, maxVersion: apiVersion } = codec
+      const { network } = this.#world
       return new Promise((resolve) => {
         const run = this.#run
-        const onAnswer = (answer: Message | null): void => {
-          if (run !== this.#run) return
-          const { network } = this.#world
-          this.enter(() => resolve(answer === null ? null : question.read(network.readerOf(answer), apiVersion)))
-        }
-        const writeBody: BrokerRequest<Answer>['write'] = (writer, version) => question.write(writer, version)
         const isThere = () => run === this.#run
-        this.#world.network.ask(this.id, to, { apiKey, apiVersion, write: writeBody }, onAnswer, isThere)
+        const onAnswer = (answer: Message | null): void => {
+          if (isThere()) this.enter(() => resolve(answer && codec.readResponse(network.readerOf(answer), apiVersion)))
+        }
+        const write = (writer: Writer) => codec.writeRequest(writer, apiVersion, request)
+        network.ask(this.id, to, { apiKey, apiVersion, write }, onAnswer, isThere)
       })
     },
   }

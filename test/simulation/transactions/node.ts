@@ -36,14 +36,11 @@ import { Coordinators, type CoordinatorsOptions } from '../../../src/shard/coord
 import type { GroupCoordinator } from '../../../src/shard/coordinators/group-coordinator.ts'
 import { GroupCoordinators } from '../../../src/shard/coordinators/group-coordinators.ts'
 import type { Queries } from '../../../src/shard/fetch/queries.ts'
-import type { BrokerRequests } from '../../../src/shard/inter-broker/broker-requests.ts'
+import type { Brokers } from '../../../src/shard/inter-broker/broker-requests.ts'
+import { LocalBroker } from '../../../src/shard/inter-broker/local-broker.ts'
 import type { AppendCaller } from '../../../src/shard/produce/append.ts'
 import { Produces, type ProducesOptions } from '../../../src/shard/produce/produces.ts'
-import {
-  QUESTION_VERSION,
-  VerificationRequests,
-  type VerificationRequestsOptions,
-} from '../../../src/shard/produce/verification-requests.ts'
+import { VerificationRequests } from '../../../src/shard/produce/verification-requests.ts'
 import { FollowerAppends, type FollowerAppendsOptions } from '../../../src/shard/replica/follower-appends.ts'
 import { activeProducers } from '../../../src/shard/reports/active-producers.ts'
 import { MarkerSender } from '../../../src/shard/transactions/marker-sender.ts'
@@ -111,7 +108,7 @@ export interface NodeHost {
   /** Its records are not on other replicas yet. */
   onWritten(partition: Partition): void
   takeProducerId(): number
-  readonly others: Pick<BrokerRequests, 'ask'>
+  readonly others: Pick<Brokers, 'send'>
 }
 
 export interface Produced {
@@ -174,6 +171,10 @@ export class Node {
       isFull: false,
       isLost: false,
     }
+    const brokerRequests: Brokers = {
+      isLocal: (id) => id === nodeId,
+      send: (to, codec, request) => (to === nodeId ? local.handle(codec, request) : others.send(to, codec, request)),
+    }
     const common = {
       shardIndex: 0,
       nodeId,
@@ -190,13 +191,10 @@ export class Node {
       tick: { micros: 0 },
       log: NO_LOG,
       trustedMs: () => clock.wallMs(),
-      others,
+      brokerRequests,
       wake,
     }
-    const questions = new VerificationRequests({
-      ...common,
-      own: () => this.#requests.ownCalls(TRANSACTIONS_TOPIC, QUESTION_VERSION),
-    } as unknown as VerificationRequestsOptions)
+    const questions = new VerificationRequests(common)
     this.#produces = new Produces({
       ...common,
       storage,
@@ -226,7 +224,7 @@ export class Node {
       },
     }
     const isDurable = (topic: string) => !host.partitions.some((each) => each.topic === topic && each.isSyncedLate)
-    const syncs = new PartitionSyncs({ ...common, isDurable, queries } as never)
+    const syncs = new PartitionSyncs({ ...common, isDurable })
     const groups = new GroupCoordinators({
       ...common,
       random: { uint32: () => 1, bytes: (count) => new Uint8Array(count) },
@@ -259,7 +257,7 @@ export class Node {
       groupsOf: ({ handle }: PartitionRoute) => this.coordinators.byHandle(handle) as GroupCoordinator | undefined,
     } as unknown as MarkerWritesOptions)
     const write: MarkerWrites['write'] = (route, marker) => this.#writes.write(route, marker)
-    this.#markers = new MarkerSender({ ...common, write } as never)
+    this.#markers = new MarkerSender(common)
     this.#context = {
       ...common,
       caller: CALLER,
@@ -270,6 +268,11 @@ export class Node {
       takeProducerId: async () => host.takeProducerId(),
       activeProducers: async (names: Parameters<typeof activeProducers>[1]) => activeProducers(routes, names),
     } as unknown as ShardContext
+    const local: LocalBroker = new LocalBroker({
+      ...this.#context,
+      coordinators: (topic, apiVersion) => this.#requests.internalCalls(topic, apiVersion),
+      writeMarkers: (request) => this.#writes.writeAll(request),
+    })
     for (const partition of host.partitions) if (partition.leader === nodeId) this.#lead(partition)
     this.coordinators.open()
   }
