@@ -6,6 +6,9 @@
 /** The security protocol of a listener. TLS and SASL are not supported yet. */
 export type SecurityProtocol = 'PLAINTEXT'
 
+/** A node's roles decide which listeners it has. */
+export type ProcessRole = 'broker' | 'controller'
+
 export interface Endpoint {
   readonly name: string
   /** A host name, or an address without brackets. It is empty for every interface. */

@@ -4,11 +4,10 @@
 import { isNameOf } from '../lib/host-name.ts'
 import type { Machine } from '../lib/machine.ts'
 import type { Values } from './definitions.ts'
+import type { ProcessRole } from './listeners.ts'
 import { formatEndpoint, isLoopback, isWildcard } from './listeners.ts'
 import type { Report } from './report.ts'
 import { type ResolvedListeners, warnOfExposure } from './resolve-listeners.ts'
-
-export type ProcessRole = 'broker' | 'controller'
 
 export interface Address {
   readonly host: string

@@ -4,10 +4,9 @@
 // Pure.
 import type { Machine } from '../lib/machine.ts'
 import type { Values } from './definitions.ts'
-import type { Endpoint, Listener, SecurityProtocol } from './listeners.ts'
+import type { Endpoint, Listener, ProcessRole, SecurityProtocol } from './listeners.ts'
 import { clash, formatEndpoint, isLoopback, isWildcard, parseEndpoint } from './listeners.ts'
 import type { Report } from './report.ts'
-import type { ProcessRole } from './resolve-cluster.ts'
 
 export interface ResolvedListeners {
   readonly all: readonly Listener[]

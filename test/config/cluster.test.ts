@@ -86,7 +86,7 @@ test.each([
   expect(problems(...overrides).join('\n')).toContain(words)
 })
 
-test('a broker that would tell nodes on other hosts to connect to themselves is refused, and told what to set', () => {
+test('a broker that would tell nodes on other hosts to connect to themselves is rejected, and told what to set', () => {
   const broker = ['process.roles=broker', 'node.id=7', NAMES, 'controller.quorum.bootstrap.servers=10.0.0.1:9093']
   expect(problems(...broker)).toEqual([
     expect.stringMatching(/^listeners=.*127\.0\.0\.1.*10\.0\.0\.1 is another host: set advertised\.listeners/),

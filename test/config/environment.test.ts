@@ -60,7 +60,7 @@ test('an unknown variable stops nothing, and a near miss is said', () => {
   ])
 })
 
-test('a wrong value is refused with the name of its variable', () => {
+test('a wrong value is rejected with the name of its variable', () => {
   expect(() => load({ KAFKA_NUM_PARTITIONS: 'many' })).toThrow(
     'num.partitions=many (KAFKA_NUM_PARTITIONS) is not a whole number (INT)',
   )

@@ -1,4 +1,4 @@
-// How many shards a broker has, and how much memory, by what its process may use.
+// Tests the number of shards and their memory, which follow from the limits of the process.
 import { expect, test } from 'vitest'
 import { loadSettings } from '../../src/config/settings.ts'
 
@@ -30,7 +30,7 @@ test('one line says what was chosen, and why', () => {
   ])
 })
 
-test('what the operator sets stays as it is; what cannot fit then is said in words', () => {
+test('explicit settings stay as they are, with a warning if they cannot fit', () => {
   const four = choose({ memoryBytes: GIB }, 'millrace.shards=4')
   expect(four).toMatchObject({ shards: 4, arena: 208, warnings: [] })
   expect(four.settings['socket.request.max.bytes']).toBe(100 * MIB)
@@ -48,7 +48,7 @@ test('what the operator sets stays as it is; what cannot fit then is said in wor
   expect(requests).toMatchObject({ arena: 200, warnings: [expect.stringContaining('may need 296 MB')] })
 })
 
-test('with little memory clients may have the broker keep less, too', () => {
+test('with little memory, the limits for clients shrink too', () => {
   const small = choose({ memoryBytes: 256 * MIB }, 'millrace.shard.index.bytes.max=50000000').settings
   expect([
     small['socket.request.max.bytes'],

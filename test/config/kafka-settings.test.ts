@@ -1,4 +1,4 @@
-// Each of Apache Kafka's settings is acted on, harmless, or refused.
+// Each of Apache Kafka's settings is acted on, harmless, or rejected.
 import { expect, test } from 'vitest'
 import { DEFINITIONS } from '../../src/config/definitions.ts'
 import type { Environment } from '../../src/config/environment.ts'
@@ -29,7 +29,7 @@ test('every setting of Kafka 4.3.1 is in exactly one class', () => {
   expect(patterns.filter((pattern) => !names.some((name) => matches(pattern, name)))).toEqual([])
 })
 
-test('every config of a topic is read, refused, or harmless', () => {
+test('every config of a topic is read, rejected, or harmless', () => {
   const read = new Set<string>()
   for (const codec of ['gzip', 'zstd', 'lz4']) {
     const values = new Map([['compression.type', codec]])

@@ -62,7 +62,7 @@ test('several listeners with names of their own, each of a protocol that the map
   expect(settings['inter.broker.listener.name']).toBe('INSIDE')
 })
 
-test('what is not advertised of its own is advertised as it listens, by the name of the host if on every interface', () => {
+test('by default a listener is advertised as it is bound, and by the host name if it binds every interface', () => {
   const { settings, warnings } = load('listeners=PLAINTEXT://:9092')
   expect(settings.listeners.map(formatEndpoint)).toEqual(['PLAINTEXT://:9092'])
   expect(settings['advertised.listeners'].map(formatEndpoint)).toEqual(['PLAINTEXT://mill:9092'])
@@ -76,7 +76,7 @@ test('an address that no client can connect to is not advertised', () => {
   expect(settings['advertised.listeners'].map(formatEndpoint)).toEqual(['PLAINTEXT://mill.example:19092'])
 })
 
-test('ports are unique but for 0, and but for an IPv4 and an IPv6 address', () => {
+test('ports are unique, except for 0 and for a pair of an IPv4 and an IPv6 address', () => {
   const names = ['listener.security.protocol.map=PLAINTEXT:PLAINTEXT,B:PLAINTEXT']
   expect(problem('listeners=PLAINTEXT://127.0.0.1:1,B://localhost:1', ...names)).toContain(
     'PLAINTEXT and B the same port',

@@ -1,4 +1,4 @@
-// What a program gives to the library: a slip is told, not passed over.
+// Tests the library's options: a typo is reported, not ignored.
 import { runInNewContext } from 'node:vm'
 import { describe, expect, test } from 'vitest'
 import { checkOptions, checkValueless } from '../../src/config/options.ts'
@@ -29,7 +29,7 @@ test.each([
   runInNewContext('({ memory: false })'),
 ])('options %j are taken', (given) => expect(() => check(given)).not.toThrow())
 
-test('where others add options of their own, only slips are refused', () => {
+test('where a third party adds options, only typos are rejected', () => {
   const start = (given: object) => checkOptions('start', given, { topic: ['string'] }, true)
   expect(() => start({ topic: 't', $context: {}, pinoWillSendConfig: false })).not.toThrow()
   expect(() => start({ topik: 't' })).toThrow('did you mean topic?')

@@ -59,7 +59,7 @@ test('a backslash at the very end is dropped, alone it is nothing', () => {
   expect(pairs('a=1\n\\')).toEqual([['a', '1']])
 })
 
-test('an unfinished code unit is refused with its line', () => {
+test('an unfinished code unit is rejected with its line', () => {
   const refused = () => parseProperties('a=1\nb=\\u12g4')
   expect(refused).toThrow(PropertiesError)
   expect(refused).toThrow(expect.objectContaining({ line: 2 }))

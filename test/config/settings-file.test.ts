@@ -36,7 +36,7 @@ test.each([
   expect(warnings).toEqual([])
 })
 
-test('what is not UTF-8 is read as ISO-8859-1, as Java does, and that is said', () => {
+test('a line that is not UTF-8 is read as ISO-8859-1, as Java does, with a warning', () => {
   const { settings, warnings } = load(Buffer.from(text, 'latin1'))
   expect(settings['log.dirs']).toEqual(['/srv/données'])
   expect(warnings).toEqual(['FILE:2 is not UTF-8: it is read as ISO-8859-1, as Apache Kafka reads it'])
@@ -86,7 +86,7 @@ test('a directory whose name a shell would have changed is pointed out', () => {
   }
 })
 
-test('hundreds of keys that nobody knows are a hundred lines, and what is said of the whole is still there', () => {
+test('hundreds of unknown keys give a hundred warnings, and the warnings about the whole stay', () => {
   const keys = Array.from({ length: 300 }, (_, index) => `consumer.plugin${index}.interval.max.ms=5`)
   const { warnings } = load(keys.join('\n'), 'listeners=PLAINTEXT://:9092')
   expect(warnings).toHaveLength(102)
@@ -96,7 +96,7 @@ test('hundreds of keys that nobody knows are a hundred lines, and what is said o
   ])
 })
 
-test('a long value is cut where it is shown', () => {
+test('a long value is shortened in a message', () => {
   expect(load(`my.plugin.text=${'x'.repeat(5000)}`).warnings[0]).toHaveLength(
     `my.plugin.text=… (FILE:1) is unknown and ignored`.length + 200,
   )

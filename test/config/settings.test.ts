@@ -20,7 +20,7 @@ function loadFile(text: string, ...overrides: string[]) {
   return { file, load: () => loadSettings({ file, overrides }, machine) }
 }
 
-/** What is wrong with these overrides; fails if nothing is. */
+/** Returns the problems of these overrides. It fails if there are none. */
 function problems(...overrides: string[]): readonly string[] {
   try {
     load(...overrides)
@@ -88,7 +88,7 @@ test('a file that is missing or malformed is an error that names it', () => {
   expect(load).toThrow(`${file}:2: \\u needs four hexadecimal digits`)
 })
 
-test('everything that is wrong is said at once, each with key, value and source', () => {
+test('all problems are reported at once, each with key, value and source', () => {
   const { file, load } = loadFile(
     'num.partitions=many\nlog.index.size.max.bytes=3\n',
     'delete.topic.enable=yes',
@@ -213,7 +213,7 @@ test('data directories: log.dirs before log.dir', () => {
   expect(problems('log.dirs=')[0]).toContain('names no directory')
 })
 
-test('settings whose bounds do not fit each other are refused', () => {
+test('settings whose bounds do not fit each other are rejected', () => {
   expect(problems('socket.request.max.bytes=200000000', 'millrace.arena.bytes=268435456')[0]).toContain(
     'more than half of millrace.arena.bytes=268435456',
   )
@@ -276,7 +276,7 @@ test('described: the value as it was written, whether it is a default, and one l
   expect(byName['log.message.timestamp.before.max.ms']).toMatchObject({ value: '9223372036854775807', isDefault: true })
   expect(byName['log.roll.ms']).toMatchObject({ value: null, isDefault: true })
   expect(byName['node.id']).toMatchObject({ value: '5' })
-  // As it is in force.
+  // The effective value is described.
   expect(byName['millrace.journal.bytes']).toMatchObject({ value: `${84 << 20}`, isDefault: true })
   for (const { name, documentation } of described) expect(documentation, name).toMatch(/^[A-Za-z].{15,}\.$/)
 })

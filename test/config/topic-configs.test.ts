@@ -6,7 +6,7 @@ import {
   topicSettings,
 } from '../../src/config/topic-configs.ts'
 
-// What Apache Kafka 4.3.1's own validation says to the same pairs.
+// Apache Kafka 4.3.1's validation gives these results for the same pairs.
 test.each([
   ['retention.ms', 'abc', 'Invalid value abc for configuration retention.ms: Not a number of type LONG'],
   ['retention.ms', '-2', 'Invalid value -2 for configuration retention.ms: Value must be at least -1'],
@@ -82,7 +82,7 @@ test.each([
   expect(topicConfigsRefusal(new Map([[name, value]]))).toBe(refusal)
 })
 
-test('lags that contradict each other are refused', () => {
+test('lags that contradict each other are rejected', () => {
   const configs = new Map([
     ['min.compaction.lag.ms', '100'],
     ['max.compaction.lag.ms', '10'],
@@ -118,7 +118,7 @@ test("a topic's own value goes before the server's, and that before the default"
   expect(unlimited.value).toBe('-1')
 })
 
-// What Apache Kafka 4.3.1 makes of the same texts.
+// Apache Kafka 4.3.1 gives these values for the same texts.
 test.each([
   ['retention.ms', ' 7000 ', '7000'],
   ['retention.ms', '-0', '0'],

@@ -21,7 +21,7 @@ function alter(play: ClusterPlay, changes: readonly ConfigChange[], { broker = '
 
 const change = (operation: ConfigChange['operation'], name: string, value = '') => ({ name, operation, value })
 
-test('what was stored of all brokers goes, and nothing else', () => {
+test('a stored setting of all brokers is deleted, and nothing else', () => {
   const records = [
     stored('', 'log.retention.ms', '1'),
     stored('', 'num.io.threads', '1'),
@@ -44,7 +44,7 @@ test('defaults of topics are set, for one broker or for all, if they may have th
   expect(alter(play, [change('set', 'min.insync.replicas', '0')])).toBe(ErrorCode.InvalidConfig)
 })
 
-test('a broker gets a rate for its replication, and loses it again', () => {
+test('a replication throttle is set for a broker, and deleted again', () => {
   const play = playWith()
   const rate = 'leader.replication.throttled.rate'
   expect(alter(play, [change('set', rate, '1000')], { broker: '1' })).toEqual({ [rate]: '1000' })
@@ -52,7 +52,7 @@ test('a broker gets a rate for its replication, and loses it again', () => {
   expect(alter(play, [change('delete', rate)], { broker: '1' })).toEqual({})
 })
 
-test('another min.insync.replicas for all counts at once for who is eligible to lead', () => {
+test("a change of the cluster's min.insync.replicas affects the ELR at once", () => {
   const play = new ClusterPlay({ elr: true }).join(1, 2, 3).topic(1, [1, 2, 3])
   play.askForIsr([1])
   expect(play.state()).toBe('1@0 [1] []')

@@ -7,7 +7,7 @@ import { errorName } from '../../src/model/error-codes.ts'
 import type { MetadataRecord } from '../../src/wire/generated/metadata-records.ts'
 import { configRecord, topicRecord } from '../metadata/records.ts'
 
-/** A topic `t`, configured so, and a controller that alters it; each alteration shows its records, or the refusal. */
+/** Creates a topic `t` with these configs. Each alteration returns its records, or the error. */
 function play(configs: Record<string, string> = {}) {
   const settings = {
     partitionCountDefault: 1,
@@ -65,7 +65,7 @@ test("a list's items are appended and subtracted, beginning with the default", (
   )
 })
 
-test('a whole configuration takes away what it does not name', () => {
+test('AlterConfigs deletes the configs that it does not name', () => {
   const { alter, own } = play({ 'retention.ms': '5', 'segment.bytes': '2000000' })
   expect(alter([set('segment.bytes', '2000000'), set('segment.ms', '7')], { isWhole: true })).toEqual([
     'retention.ms=null',
@@ -95,20 +95,20 @@ test.each([
   expect(own()).toEqual({})
 })
 
-test('a change is held against what the topic has already', () => {
+test("a change is validated together with the topic's existing configs", () => {
   const { alter } = play({ 'max.compaction.lag.ms': '10' })
   expect(alter([set('min.compaction.lag.ms', '11')])).toMatch(/^INVALID_CONFIG conflict topic config setting/)
   expect(alter([remove('max.compaction.lag.ms'), set('min.compaction.lag.ms', '11')])).toHaveLength(2)
 })
 
-test('validation alone writes nothing, but says what it would refuse', () => {
+test('validateOnly writes nothing, but returns the errors', () => {
   const { alter, own } = play()
   expect(alter([set('retention.ms', '5')], { validateOnly: true })).toEqual([])
   expect(alter([set('retention.ms', 'soon')], { validateOnly: true })).toMatch(/^INVALID_CONFIG/)
   expect(own()).toEqual({})
 })
 
-test('a topic that is refused spoils no other, and a snapshot has what was set', () => {
+test("one topic's error does not affect the others, and a snapshot has what was set", () => {
   const { controller, own } = play()
   const topics = [
     { name: 'u', changes: [set('retention.ms', '5')] },
@@ -120,7 +120,7 @@ test('a topic that is refused spoils no other, and a snapshot has what was set',
   expect([...imageRecords(controller.image)]).toContainEqual(configRecord('t', 'retention.ms', '6'))
 })
 
-test('what the cluster keeps for itself stays durable, and waits for no group', () => {
+test('an internal topic stays durable, and no group holds back its retention', () => {
   const { alter } = play()
   const internal = { name: '__consumer_offsets' }
   expect(alter([set('millrace.durability', 'os')])).toEqual(['millrace.durability=os'])

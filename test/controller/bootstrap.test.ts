@@ -1,4 +1,5 @@
-// The first command of a term: which clusters get eligible leader replicas, and what follows from lost metadata.
+// Tests the first command of a controller: which clusters get eligible leader replicas, and what follows from lost
+// metadata.
 import { expect, test } from 'vitest'
 import { Controller } from '../../src/controller/controller.ts'
 import { ELR_FEATURE, IN_SYNC_MIN } from '../../src/controller/eligible-replicas.ts'

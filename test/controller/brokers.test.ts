@@ -58,7 +58,7 @@ describe('registration', () => {
     expect(play.controller.image.brokers.isAlive(1)).toBe(false)
   })
 
-  test('after an unclean stop, or by a broker that can not tell, takes it out of the eligible replicas', () => {
+  test('after an unclean or unknown shutdown removes the broker from the ELR', () => {
     for (const previousBrokerEpoch of [null, -1, 'last'] as const) {
       const play = new ClusterPlay({ elr: true, sessionTimeoutMs: 0, inSyncMinDefault: 2 }).join(1, 2).topic(1, [1, 2])
       const previous = previousBrokerEpoch === 'last' ? play.epochOf(1) : previousBrokerEpoch
@@ -114,7 +114,7 @@ describe('heartbeats', () => {
     expect(play.beat(2)).toBe(`error ${ErrorCode.StaleBrokerEpoch}`)
   })
 
-  test('that stop fence a broker in several turns, if very many partitions have to be looked at', () => {
+  test('that stop fence a broker in several turns, if there are very many partitions', () => {
     const play = new ClusterPlay().join(1, 2, 3)
     const others = Array.from({ length: 25_000 }, (_, id) =>
       partitionRecord(2, id, { replicas: [3], isr: [3], leader: 3 }),
@@ -166,7 +166,7 @@ describe('heartbeats', () => {
     expect(play.register(1, { incarnationId: uuid(7) }).refusal).toBeNull()
   })
 
-  test('let a broker end when it leads nothing and everybody knows that', () => {
+  test('let a broker shut down once it leads nothing and all brokers know that', () => {
     const play = new ClusterPlay().join(1, 2, 3).topic(1, [1, 2, 3])
     for (const id of [1, 2, 3]) play.beat(id)
     expect(play.beat(1, { wantShutDown: true })).toBe('serve')
@@ -181,7 +181,7 @@ describe('heartbeats', () => {
     expect(play.beat(3, { wantShutDown: true })).toBe('end')
   })
 
-  test('move what lay in a log directory that has failed', () => {
+  test('move the partitions of a failed log directory', () => {
     const play = new ClusterPlay()
     for (const id of [1, 2]) play.register(id, { logDirs: [uuid(5000 + id), uuid(6000 + id)] })
     for (const id of [1, 2]) play.beat(id)
@@ -228,7 +228,7 @@ test('a new controller finishes what the last one began with many partitions', (
   play.do('create-topics', { topics: [{ name: 'many', ...topic }], validateOnly: false })
   expect([play.ledBy(1), play.ledBy(2)]).toEqual([600, 600])
 
-  // The broker is not fenced yet, so the next controller takes it for one that serves, until it is silent for too long.
+  // The broker is not fenced yet, so the next controller counts it as alive until its session expires.
   play.cutShort('broker-died', { brokerId: 1, brokerEpoch: play.epochOf(1) })
   expect(play.ledBy(1)).toBe(600)
   play.pass(5000)

@@ -1,4 +1,5 @@
-// A controller of a cluster at work, for histories: brokers register, beat and fall silent; partitions show who leads them.
+// Plays histories of a cluster's controller: brokers register, send heartbeats and fall silent, and partitions show
+// their leaders.
 import type { CommandOf, CommandType, Registration, ResultOf } from '../../src/controller/commands.ts'
 import { Controller } from '../../src/controller/controller.ts'
 import type { ClusterSettings, Decision } from '../../src/controller/state.ts'
@@ -20,7 +21,7 @@ const cluster: ClusterSettings = {
   isUncleanElectionDefault: false,
 }
 
-/** What Kafka 4.3.1 agrees on in a new cluster. */
+/** Kafka 4.3.1 finalizes these features in a new cluster. */
 const FEATURES = {
   'metadata.version': 30,
   'transaction.version': 2,
@@ -103,7 +104,7 @@ export class ClusterPlay {
     }).answer
   }
 
-  /** In words: what the broker is told. */
+  /** Returns the heartbeat's response as text. */
   beat(brokerId: number, change: Partial<BrokerHeartbeatRequest> = {}): string {
     const { answer } = this.do('heartbeat', { ...this.heartbeatOf(brokerId), ...change })
     if (answer.refusal !== null) return `error ${answer.refusal.error}`
@@ -145,7 +146,7 @@ export class ClusterPlay {
     return this
   }
 
-  /** A controller decides only the first part of the command, and the next one takes office. */
+  /** The controller decides only the first part of the command, and then fails over. */
   cutShort<Type extends CommandType>(type: Type, command: CommandOf<Type>): void {
     this.commit(this.controller.execute(type, command, this.nowMs).records)
     if (!this.controller.isUnfinished) throw new Error('it had one part only')
@@ -153,7 +154,7 @@ export class ClusterPlay {
     this.do('bootstrap', {})
   }
 
-  /** How many partitions a broker leads; -1: nobody. */
+  /** Counts the partitions that a broker leads, or for -1 those without a leader. */
   ledBy(brokerId: number): number {
     const { topics } = this.controller.image
     return [...topics.all()].flatMap(({ partitions }) => partitions).filter(({ leader }) => leader === brokerId).length
@@ -173,7 +174,7 @@ export class ClusterPlay {
     return `${leader}@${leaderEpoch} [${isr}] [${eligibleLeaderReplicas}]`
   }
 
-  /** The leader asks for this ISR, with everything else as it is. */
+  /** The leader sends AlterPartition with this ISR, and everything else unchanged. */
   askForIsr(isr: readonly number[], change: Partial<AskedPartition> & { from?: number } = {}): ErrorCode {
     const { leader, leaderEpoch, partitionEpoch, leaderRecoveryState } = this.partition()
     const { from = leader, ...rest } = change

@@ -268,7 +268,7 @@ test.each<[string, Partial<NewTopic>, string]>([
   expect(play.log).toHaveLength(before + 2)
 })
 
-test('a name twice in one request is refused once; names that would collide are refused within it too', () => {
+test('a name twice in one request is rejected once; names that would collide are rejected within it too', () => {
   const play = new Play()
   play.broker(1)
   expect(play.create([{ name: 'a' }, { name: 'b' }, { name: 'a' }, { name: 'x.y' }, { name: 'x_y' }])).toEqual([
@@ -279,7 +279,7 @@ test('a name twice in one request is refused once; names that would collide are 
   ])
 })
 
-test('replicas given by hand are taken as they are; one that is fenced is not in sync', () => {
+test('a manual assignment is taken as it is, and a fenced replica is not in the ISR', () => {
   const play = new Play()
   play.broker(1)
   play.do('register-broker', {
@@ -471,7 +471,7 @@ test('a feature moves only within what this node supports', () => {
   expect(set('unheard.of', 1).answer.refusal?.error).toBe(ErrorCode.InvalidUpdateVersion)
 })
 
-test('a replica that Kafka left eligible, with nobody in sync, leads again and is in sync', () => {
+test('a replica that Kafka left in the ELR, with an empty ISR, leads again and joins the ISR', () => {
   const left = { leader: -1, isr: [], eligibleLeaderReplicas: [1], leaderEpoch: 3 }
   const play = new Play({}, [
     topicRecord('t', 1),

@@ -9,12 +9,12 @@ import { ClusterPlay } from './cluster-play.ts'
 const threeOf = (settings: ConstructorParameters<typeof ClusterPlay>[0] = {}) =>
   new ClusterPlay(settings).join(1, 2, 3).topic(1, [1, 2, 3])
 
-/** Brokers end in this order, each in a controlled way. */
+/** The brokers do a controlled shutdown in this order. */
 function stop(play: ClusterPlay, ...brokerIds: number[]): void {
   for (const id of brokerIds) play.beat(id, { wantFence: true })
 }
 
-describe('a leader that asks for another ISR', () => {
+describe('a leader that sends AlterPartition', () => {
   test('gets it without a new leader epoch, whether it shrinks or grows', () => {
     const play = threeOf()
     expect(play.askForIsr([1, 2])).toBe(ErrorCode.None)
@@ -40,7 +40,7 @@ describe('a leader that asks for another ISR', () => {
     expect(play.state()).toBe('1@0 [1,2,3] []')
   })
 
-  test('is refused a member that is fenced, that stops, or that has restarted since', () => {
+  test('cannot add a replica that is fenced, is shutting down, or has restarted since', () => {
     const play = threeOf()
     play.askForIsr([1])
     play.beat(2, { wantFence: true })
@@ -55,7 +55,7 @@ describe('a leader that asks for another ISR', () => {
     expect(play.askForIsr([1, 2, 3])).toBe(ErrorCode.IneligibleReplica)
   })
 
-  test('of an incarnation of the past is refused as a whole', () => {
+  test('with a stale broker epoch is rejected as a whole', () => {
     const play = threeOf()
     const { answer } = play.do('alter-partition', { brokerId: 1, brokerEpoch: 0, topics: [] })
     expect(answer.refusal?.error).toBe(ErrorCode.StaleBrokerEpoch)
@@ -100,7 +100,7 @@ describe('without eligible leader replicas', () => {
 describe('with eligible leader replicas', () => {
   const elr = { elr: true, inSyncMinDefault: 2 }
 
-  test('who leaves an ISR that is too small is eligible, until it has enough members again', () => {
+  test('a replica that leaves an ISR below its minimum is eligible, until the ISR has enough members again', () => {
     const play = threeOf(elr)
     stop(play, 1)
     expect(play.state()).toBe('2@1 [2,3] []')
@@ -136,7 +136,7 @@ describe('with eligible leader replicas', () => {
     expect(play.state()).toBe('2@4 [2] []')
   })
 
-  test('a replica that was moved away is eligible no more', () => {
+  test('a replica that was reassigned away is no longer eligible', () => {
     const play = new ClusterPlay(elr).join(1, 2, 3).topic(1, [1, 2])
     play.askForIsr([1])
     expect(play.state()).toBe('1@0 [1] [2]')
@@ -148,7 +148,7 @@ describe('with eligible leader replicas', () => {
     expect([play.partition().replicas, play.state()]).toEqual([[1], '1@2 [1] []'])
   })
 
-  test('another min.insync.replicas makes everybody begin anew', () => {
+  test('a change of min.insync.replicas clears the ELR', () => {
     const play = threeOf(elr)
     play.askForIsr([1])
     expect(play.state()).toBe('1@0 [1] [2,3]')
@@ -196,8 +196,8 @@ function move(play: ClusterPlay, replicas: number[] | null, allowReplicationFact
   return refusal === null ? 'done' : errorName(refusal.error)
 }
 
-describe('a partition that moves', () => {
-  test('has both sets of replicas until the new ones are in sync; then the leader may learn that it leads no more', () => {
+describe('a reassignment', () => {
+  test('has both sets of replicas until the new ones are in the ISR; then the leader may get NEW_LEADER_ELECTED', () => {
     const play = new ClusterPlay().join(1, 2, 3, 4).topic(1, [1, 2])
     expect(move(play, [3, 4])).toBe('done')
     const { replicas, addingReplicas, removingReplicas } = play.partition()
@@ -212,7 +212,7 @@ describe('a partition that moves', () => {
     expect(play.partition().directories).toEqual([uuid(5003), uuid(5004)])
   })
 
-  test('can be called off, and is then as it was', () => {
+  test('can be cancelled, which restores the old replicas', () => {
     const play = new ClusterPlay().join(1, 2, 3).topic(1, [1, 2])
     expect(move(play, null)).toBe('NO_REASSIGNMENT_IN_PROGRESS')
     move(play, [3])
@@ -224,7 +224,7 @@ describe('a partition that moves', () => {
     ])
   })
 
-  test('keeps those that a later move wants to keep', () => {
+  test('keeps the replicas that a later reassignment wants', () => {
     const play = new ClusterPlay().join(1, 2, 3).topic(1, [1, 2])
     move(play, [3])
     move(play, [3, 1, 2])
@@ -270,7 +270,7 @@ describe('elections', () => {
     expect(elect(play, 'unclean')).toBe('1@4 [1] []')
   })
 
-  test('balance the leaders by and by', () => {
+  test('restore the preferred leaders periodically', () => {
     const play = threeOf({ balanceIntervalMs: 5000 })
     stop(play, 1)
     play.beat(1)
@@ -282,7 +282,7 @@ describe('elections', () => {
   })
 })
 
-test('a broker that says where a replica lies moves it off a directory that has failed', () => {
+test('AssignReplicasToDirs moves a replica off a failed directory', () => {
   const play = threeOf()
   const assign = (brokerId: number, id: string) => {
     const topics = [{ topicId: uuid(1), partitions: [{ partitionIndex: 0 }] }]
@@ -303,7 +303,7 @@ describe('features', () => {
     return answer.refusal?.message.replace(/^.*feature [^ ]+\. /, '') ?? records.length
   }
 
-  test('rise as far as every broker and controller allows', () => {
+  test('are upgraded as far as every broker and controller supports', () => {
     const play = new ClusterPlay().join(1)
     expect(update(play, 'metadata.version', 31)).toBe('Local controller 100 only supports versions 25-30')
     expect(update(play, 'unheard.of', 1)).toBe('Feature unheard.of not found.')
@@ -317,7 +317,7 @@ describe('features', () => {
     expect(update(play, 'group.version', 1)).toBe('Controller 101 does not support this feature.')
   })
 
-  test('fall only when asked to, and never below what the metadata needs', () => {
+  test('are downgraded only on request, and never below what the metadata needs', () => {
     const play = new ClusterPlay().join(1)
     expect(update(play, 'group.version', 0)).toMatch(/^Can't downgrade the version/)
     expect(update(play, 'group.version', 0, { direction: 'safe-downgrade' })).toBe(1)

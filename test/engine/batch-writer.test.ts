@@ -165,7 +165,7 @@ test('a record without a time has the one that the writer was told', () => {
   expect(read(writer.finish()).map(({ timestamp }) => timestamp)).toEqual([70, 70, 50, 60])
 })
 
-test('what is no record is refused, and leaves no trace', () => {
+test('what is no record is rejected, and leaves no trace', () => {
   const writer = new BatchWriter(crc32c)
   writer.begin(MEBIBYTE)
   writer.add({ value: 'a', timestamp: 0 })

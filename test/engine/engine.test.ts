@@ -135,7 +135,7 @@ describe('reading', () => {
     await expect(readAll(log, 0, { bytesMax: 0 })).rejects.toThrow(RangeError)
   })
 
-  test('a byte that the disk has changed is an error, and no record', async () => {
+  test('a corrupt byte on disk is an error, not a record', async () => {
     const log = await (await open()).topic('events')
     await log.appendMany(0, [{ value: 'first' }])
     await log.appendMany(0, [{ value: 'second' }])
@@ -189,7 +189,7 @@ describe('appending', () => {
     expect(batches).toEqual([100, 50])
   })
 
-  test('what lingers is written without a flush', async () => {
+  test('a lingering batch is written without a flush', async () => {
     for (const lingerMs of [0, 5]) {
       const log = await (await reopen({ lingerMs })).topic(`events-${lingerMs}`)
       // By default it begins at the end, which may already be behind the record.
@@ -250,7 +250,7 @@ describe('appending', () => {
     for (const partition of [0, 1, 199]) expect(await values(log, partition)).toHaveLength(10)
   })
 
-  test('a record that is too long is refused, the longest is not', async () => {
+  test('a record that is too long is rejected, the longest is not', async () => {
     const log = await (await open({ settings: { 'message.max.bytes': 300_000 } })).topic('events')
     expect(() => log.append(0, { value: Buffer.alloc(300_000) })).toThrow(millrace.RecordTooLargeError)
     expect(() => log.append(0, { value: 7 } as never)).toThrow(TypeError)
@@ -278,7 +278,7 @@ describe('appending', () => {
     expect((await readAll(again, 0)).map(({ value }) => value!.length)).toEqual([10_000_000])
   })
 
-  test('what the log refuses is told by the flush that covers it, once', async () => {
+  test('a rejected record is reported once, by the flush that covers it', async () => {
     const log = await (await open()).topic('events', { config: { 'cleanup.policy': 'compact' } })
     log.append(0, { value: 'without a key' })
     await expect(log.flush()).rejects.toThrow(millrace.AppendRefusedError)
@@ -290,7 +290,7 @@ describe('appending', () => {
 })
 
 describe('topics', () => {
-  test('what can not be is refused by name', async () => {
+  test('an invalid topic is rejected, and the error says why', async () => {
     const { InvalidTopicError, NotDurableError, TopicNotFoundError } = millrace
     await open()
     const log = await engine!.topic('events', { partitions: 2, durability: 'os' })
@@ -327,7 +327,7 @@ describe('topics', () => {
 })
 
 describe('the end', () => {
-  test('close finishes what was appended, and refuses what comes after', async () => {
+  test('close finishes what was appended, and rejects what comes after', async () => {
     const { EngineClosedError } = millrace
     await open({ memoryBytes: 8 << 20, lingerMs: 60_000 })
     const log = await engine!.topic('events', { partitions: 2, durability: 'os' })
@@ -358,7 +358,7 @@ describe('the end', () => {
     expect(found.slice(2).every((record) => record.value!.length === 100_000)).toBe(true)
   })
 
-  test('a directory that fails while it is closed is told of, and let go', async () => {
+  test('a directory that fails during close is reported, and released', async () => {
     const log = await (await open()).topic('events')
     await log.appendMany(0, [{ value: 'kept' }])
     const inTheWay = join(directory, 'millrace.incarnations.tmp')

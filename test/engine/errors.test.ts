@@ -1,4 +1,4 @@
-// What a shard's answer is called in the engine.
+// Tests which of the engine's errors each error code of a shard becomes.
 import { expect, test } from 'vitest'
 import {
   AppendRefusedError,

@@ -1,5 +1,5 @@
-// What a program that has the engine in it may do: load it either way, end without a word, have it in a worker thread, or twice.
-// Programs run from dist, in processes of their own, as those that depend on the package do.
+// Tests what a host program may do with the engine: import or require it, exit without closing it, run it in a worker
+// thread, or open two. The programs run from dist, in processes of their own, as those that depend on the package do.
 import { type ExecFileException, execFile } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -123,7 +123,7 @@ test('two engines and a broker in one process know nothing of each other', async
   expect(await Promise.all(directories.map(recordsThere))).toEqual([['0'], ['1', 'goes on']])
 })
 
-test('a directory that a broker has open is refused by name, until the broker is gone', async () => {
+test('a directory that a broker has open is rejected by name, until the broker is gone', async () => {
   const broker = await Broker.start({ shards: 0, settings: { ...settings, 'log.dirs': directory } })
   const refused = Engine.open({ dir: directory, settings })
   await expect(refused).rejects.toThrow(DirectoryInUseError)

@@ -1,4 +1,4 @@
-// What an engine promises when its process ends, and that its own end is not its host's.
+// Tests what survives when the engine's process is killed, and that a failed engine does not end its host.
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -59,7 +59,7 @@ async function readPartitions(): Promise<string[][]> {
   }
 }
 
-test('os: kill -9 loses nothing that a flush has answered', async () => {
+test('os: kill -9 loses nothing that a flush has acknowledged', async () => {
   for (let life = 0; life < LIVES; life++) {
     const lines = await killedAfter(3 + life * 7, 'os')
     const found = await readPartitions()

@@ -1,4 +1,4 @@
-// From the sources, with no thread but this one: to see what the engine asks its shard.
+// These tests run from the sources on one thread, so that they can see the engine's requests to its shard.
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -10,7 +10,7 @@ const directory = mkdtempSync(join(tmpdir(), 'millrace-tail-'))
 
 afterEach(() => rmSync(directory, { recursive: true, force: true }))
 
-test('who follows a partition asks once, and is told when something comes', async () => {
+test('a tail sends one watch, and is notified when records come', async () => {
   const settings = { 'millrace.journal.bytes': 12 << 20 }
   const engine = await Engine.open({ dir: directory, shards: 0, settings })
   try {

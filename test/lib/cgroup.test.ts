@@ -1,4 +1,4 @@
-// What containers and services of both versions of cgroups look like from inside.
+// Tests the limits as containers and services see them, with both versions of cgroups.
 import { expect, test } from 'vitest'
 import { cpuOf } from '../../src/lib/allowed-cpus.ts'
 import { cgroupLimits } from '../../src/lib/cgroup.ts'

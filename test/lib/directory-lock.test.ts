@@ -1,4 +1,4 @@
-// One directory, several who want it.
+// Tests the lock of a directory that several processes want.
 import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, type Stats } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -23,7 +23,7 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(directory, { recursive: true }))
 
-test('is one alone, until it lets go, with the add-on or without', async () => {
+test('has one holder until it is released, with the add-on or without', async () => {
   for (const first of [lockFile, standIn.lockFile]) {
     const unlock = await lockDirectory(directory, first)
     for (const second of [lockFile, standIn.lockFile]) {
@@ -35,7 +35,7 @@ test('is one alone, until it lets go, with the add-on or without', async () => {
   unlock()
 })
 
-test("is not one's while somebody has the file locked that Kafka locks: it may be in another network namespace", async () => {
+test("is not granted while Kafka's lock file is locked, perhaps from another network namespace", async () => {
   const descriptor = openSync(join(directory, '.lock'), 'a')
   lockFile(descriptor)
   await expect(lockDirectory(directory, lockFile)).rejects.toThrow(DirectoryInUseError)

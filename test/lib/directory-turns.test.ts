@@ -3,7 +3,7 @@ import { createDirectoryTurnsMemory, DirectoryTurns } from '../../src/lib/direct
 import { DiskError } from '../../src/lib/env.ts'
 import { FakeDisk, fakeEnv } from '../raft/fake-disk.ts'
 
-/** Three threads over two log directories. Each sync that reaches the disk stays in `begun`, where the test ends it. */
+/** Three threads over two log directories. Each fsync that reaches the disk stays in `begun`, where the test ends it. */
 function threads() {
   const memory = createDirectoryTurnsMemory(2)
   const { clock } = fakeEnv(new FakeDisk(), 1)
@@ -17,7 +17,7 @@ function threads() {
 /** Every thread that waits looks at its directory again. */
 const look = () => new Promise(setImmediate)
 
-test('a sync that fails in one thread fails with the same error in those that wait, and in those that come later', async () => {
+test('an fsync that fails in one thread fails with the same error in those that wait, and in those that come later', async () => {
   const { begun, sync, order } = threads()
   const syncs = Promise.all([0, 1].map((thread) => sync(thread, 'one').catch((error) => error.message)))
   await look()
@@ -42,7 +42,7 @@ test('a log directory neither holds up nor fails another directory', async () =>
   await later
 })
 
-test('a sync that was under way does not serve the thread that comes later', async () => {
+test('an fsync that was in flight does not serve the thread that comes later', async () => {
   const { begun, sync, order } = threads()
   const syncs = [sync(0, 'one'), sync(1, 'one')]
   begun[0]!.succeed()
@@ -52,7 +52,7 @@ test('a sync that was under way does not serve the thread that comes later', asy
   await Promise.all(syncs)
 })
 
-test('a thread that never gets the turn is served by the second sync of a busy thread', async () => {
+test('a thread that never gets the turn is served by the second fsync of a busy thread', async () => {
   const { begun, sync, order } = threads()
   const busy = (async () => {
     for (let i = 0; i < 3; i++) await sync(0, 'one')
@@ -70,7 +70,7 @@ test('a thread that never gets the turn is served by the second sync of a busy t
   expect(order()).toEqual([0, 0, 0])
 })
 
-test('a directory that could not be opened is tried again', async () => {
+test('a directory that could not be opened is retried', async () => {
   const { begun, sync, order } = threads()
   const [first, second] = [sync(0, 'one'), sync(1, 'one')]
   begun[0]!.fail(new DiskError('open', 'one', 'EMFILE'))

@@ -7,7 +7,7 @@ test('a machine is named with its domain, as others have to ask for it', () => {
   )
 })
 
-test('what is no longer form of its name, or cannot be found, changes nothing', () => {
+test('a resolved name that is not a longer form of the short one, or a failed look-up, changes nothing', () => {
   expect(fullNameOf('mill', () => 'localhost\n')).toBe('mill')
   const fail = () => {
     throw new Error('there is no such command')

@@ -13,7 +13,7 @@ test.each([
   expect(addressFromBytes(Uint8Array.from(bytes))).toBe(asJava)
 })
 
-test('what is no address has no bytes, and other lengths are none', () => {
+test('an invalid address has no bytes, and bytes of other lengths are no address', () => {
   for (const text of ['', 'localhost', '10.0.0', '1::2::3']) expect(addressToBytes(text), text).toBeNull()
   for (const length of [0, 3, 5, 17]) expect(addressFromBytes(new Uint8Array(length))).toBeNull()
 })

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { forEachLimited, Limited } from '../../src/lib/limited.ts'
 
-test('so many are under way at a time, and every one is done once', async () => {
+test('no more than the limit run at a time, and each runs once', async () => {
   let underWay = 0
   let most = 0
   const done: number[] = []
@@ -27,7 +27,7 @@ test('after a failure nothing new is begun', async () => {
   expect(begun).toEqual([1, 2, 3])
 })
 
-test('what is too much waits for its turn, in order, also behind failures', async () => {
+test('tasks beyond the limit wait in order, also behind failures', async () => {
   const limited = new Limited(2)
   const begun: number[] = []
   const ends: (() => void)[] = []

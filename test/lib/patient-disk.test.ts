@@ -24,7 +24,7 @@ async function until(isSo: () => boolean): Promise<void> {
   while (!isSo()) await new Promise(setImmediate)
 }
 
-test('whatever finds no room is done when there is some', async () => {
+test('an operation that gets ENOSPC completes when there is room', async () => {
   // Making the file, writing it, renaming it.
   for (const first of [0, 2, 4]) {
     const full = new FullDisk()
@@ -40,7 +40,7 @@ test('whatever finds no room is done when there is some', async () => {
   }
 })
 
-test('a sync is never tried again, nor is anything that fails otherwise', async () => {
+test('an fsync is never retried, nor is any other error', async () => {
   const full = new FullDisk()
   const disk = new PatientDisk(fakeEnv(full, 1))
   disk.isPatient = true
@@ -53,7 +53,7 @@ test('a sync is never tried again, nor is anything that fails otherwise', async 
   expect(full.refused).toBe(2)
 })
 
-test('without patience no room is a failure, also for what waits already', async () => {
+test('without patience ENOSPC is an error, also for operations that already wait', async () => {
   const full = new FullDisk()
   const disk = new PatientDisk(fakeEnv(full, 1))
   await expect(disk.open('data/a', 'write')).rejects.toThrow('ENOSPC')
@@ -64,7 +64,7 @@ test('without patience no room is a failure, also for what waits already', async
   await expect(opened).rejects.toThrow('ENOSPC')
 })
 
-test('a sync that has failed fails for whoever comes next, or has come already', async () => {
+test('a failed fsync fails for later callers, and for those that already wait', async () => {
   const failing = new FakeDisk()
   const disk = new PatientDisk(fakeEnv(failing, 1))
   const file = await disk.open('data/a', 'write')
@@ -88,7 +88,7 @@ test('a sync that has failed fails for whoever comes next, or has come already',
   await disk.syncDirectory('other')
 })
 
-test('once something has failed no sync says that all is well, nor does one that waits', async () => {
+test('after a failure no fsync succeeds, not even one that waits', async () => {
   const disk = new PatientDisk(fakeEnv(new FakeDisk(), 1))
   const file = await disk.open('data/a', 'write')
   const syncs = Promise.allSettled([file.sync(), disk.syncDirectory('data')])
@@ -97,7 +97,7 @@ test('once something has failed no sync says that all is well, nor does one that
   await expect(file.sync()).rejects.toThrow('ECANCELED')
 })
 
-test('without a descriptor an idle file is closed and it is tried again, patient or not; if there is none, it waits', async () => {
+test('without a descriptor an idle file is closed and it is retried, patient or not; if there is none, it waits', async () => {
   const full = new FullDisk()
   full.code = 'EMFILE'
   const disk = new PatientDisk(fakeEnv(full, 1))

@@ -8,7 +8,7 @@ import { realDisk, realEnv } from '../../src/lib/real-env.ts'
 const folder = mkdtempSync(join(tmpdir(), 'millrace-env-'))
 afterAll(() => rmSync(folder, { recursive: true }))
 
-test('a file is written, cut, read back and renamed', async () => {
+test('a file is written, truncated, read back and renamed', async () => {
   const path = join(folder, 'a/b/file')
   await realDisk.makeDirectory(join(folder, 'a/b'))
   const file = await realDisk.open(path, 'write')
@@ -32,7 +32,7 @@ test('a file is written, cut, read back and renamed', async () => {
   expect(await realDisk.exists(join(folder, 'a'))).toBe(false)
 })
 
-test('a mode keeps its word', async () => {
+test('each open mode behaves as documented', async () => {
   const path = join(folder, 'modes')
   await expect(realDisk.open(path, 'read')).rejects.toMatchObject({ code: 'ENOENT', operation: 'open', path })
   await (await realDisk.open(path, 'new')).close()

@@ -35,7 +35,7 @@ test('threads are terminated in the midst of calls to the disk', async () => {
   expect(said).toEqual({ stdout: '0 files are left open\n', stderr: '' })
 })
 
-test('a file is closed once, after the calls under way; later calls never reach the file that has its descriptor now', async () => {
+test('a file is closed once, after the calls in flight; later calls never reach the file that has its descriptor now', async () => {
   const file = await realDisk.open(join(directory, 'first'), 'write')
   const { descriptor } = file
   await Promise.all([file.write(new Uint8Array(1 << 20), 0), file.sync(), file.close(), file.close()])

@@ -210,7 +210,7 @@ test('100,000 partitions are applied in well under a second', () => {
   expect(image.topics.partitionCount).toBe(100_000)
 })
 
-test('what nobody here acts on is in the next snapshot as it came', () => {
+test('kept records are in the next snapshot unchanged', () => {
   const quota = { type: 'KeptRecord', key: 14, version: 0, fields: Uint8Array.of(1, 2, 3) } as const
   const entry = { type: 'KeptRecord', key: 18, version: 0, fields: Uint8Array.of(4) } as const
   const image = imageOf(quota, topicRecord('t', 1), entry)

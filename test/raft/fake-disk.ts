@@ -28,7 +28,7 @@ class Folder {
   readonly durable: Names = new Map()
 }
 
-/** Of one name, to another file or to none; a renaming is two that come together. */
+/** A change of one name, to another file or to none. A rename is two changes that apply together. */
 interface NameChange {
   readonly folder: Folder
   readonly name: string
@@ -45,9 +45,9 @@ export class FakeDisk implements Disk {
   operationsLeft = Number.POSITIVE_INFINITY
   operations = 0
   syncs = 0
-  /** What files say of when they were changed: one time for all. */
+  /** The modification time, which is the same for all files. */
   modifiedMs = 0
-  /** What it says of its room; it takes everything all the same. */
+  /** The free space that the disk reports. It takes every write all the same. */
   bytesFree = Number.POSITIVE_INFINITY
   /** Something has found no room, or failed otherwise. */
   hasBeenFull = false
@@ -84,7 +84,7 @@ export class FakeDisk implements Disk {
     throw this.conflict
   }
 
-  /** What `look` does counts for nothing: none of the operations that are left goes. */
+  /** The operations of `look` do not count towards the power cut. */
   aside(look: () => void): void {
     const left = this.operationsLeft
     this.operationsLeft = Number.POSITIVE_INFINITY
@@ -163,7 +163,7 @@ export class FakeDisk implements Disk {
     })
   }
 
-  /** What is left when the power comes back. This disk goes on as if nothing had been. */
+  /** Returns the disk as it is when the power comes back. This disk continues unchanged. */
   afterPowerCut(random: () => number): FakeDisk {
     const kept = new Map<Folder, NameChange[]>()
     const count = random() % (this.#pending.length + 1)
@@ -189,7 +189,7 @@ export class FakeDisk implements Disk {
     return next
   }
 
-  /** What there is when the process dies but the machine goes on: all of it, synced or not. This disk goes on, too. */
+  /** Returns the disk as it is after the process dies: all of it, synced or not. This disk continues too. */
   afterProcessKill(): FakeDisk {
     const copies = new Map<Inode | Folder, Inode | Folder>()
     const copyOf = <Node extends Inode | Folder>(node: Node): Node => {

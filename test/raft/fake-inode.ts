@@ -5,19 +5,19 @@ const SECTOR = 512
 
 /**
  * Images of a disk share the arrays of its files. An array that is shared, or is both `live` and `durable`, is never changed in
- * place. Where each plane has an array of its own, a sync copies no more than what was written.
+ * place. Where each plane has an array of its own, an fsync copies no more than what was written.
  */
 export class Inode {
   live: Uint8Array<ArrayBuffer>
   durable: Uint8Array<ArrayBuffer>
   #writers: Writers | null = null
-  /** As it was when a sync failed: the kernel takes what it had not written then for written. */
+  /** As it was when an fsync failed: the kernel takes what it had not written then for written. */
   #given: Uint8Array | null = null
   #ownsLive = false
   #ownsDurable = false
-  /** Written or cut since the last sync. */
+  /** The file was written or truncated since the last sync. */
   #isChanged = false
-  /** What was written since then lies between them. */
+  /** The writes since then lie between these positions. */
   #from = Number.POSITIVE_INFINITY
   #to = 0
 

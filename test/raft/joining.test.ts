@@ -1,4 +1,5 @@
-// A controller that has no vote asks for one, step by step. With sockets: test/cluster/quorum-growth.test.ts.
+// A controller that is not a voter asks to be added, step by step. test/cluster/quorum-growth.test.ts does that with
+// sockets.
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { LogOutline } from '../../src/raft/machine/log-outline.ts'
@@ -80,14 +81,14 @@ function follower(voters: readonly Voter[], joinsByItself = true) {
   }
 }
 
-test('a controller asks for a vote once it has all of the log', () => {
+test('a controller asks to become a voter once it is caught up', () => {
   const node = follower([leader])
   expect(node.fetch()).toMatch(/^add true/)
   expect(node.fetch([leader, self])).toBe('')
   expect(follower([leader], false).fetch(), 'it was not told to').toBe('')
 })
 
-test('a vote that an operator took away is not asked for again', () => {
+test('a voter that an operator removed does not join again', () => {
   const node = follower([leader])
   node.fetch()
   node.fetch([leader, self])

@@ -84,7 +84,7 @@ test('what was committed is handed over again after a restart, in a new epoch', 
   expect(text(disk, 'leader-epoch-checkpoint')).toBe('0\n2\n1 0\n2 4\n')
 })
 
-test('commands that come while a sync is under way share the next one', async () => {
+test('commands that come while an fsync is in flight share the next one', async () => {
   const disk = new FakeDisk()
   const { append, batches } = await start(disk)
   const syncs = disk.syncs
@@ -114,7 +114,7 @@ test('an append of nothing waits for those before it', async () => {
   await append([])
 })
 
-test('a failed sync is final: nothing is answered, nothing is tried again', async () => {
+test('a failed fsync is final: nothing is acknowledged, and nothing is retried', async () => {
   const disk = new FakeDisk()
   const { raft, append, names } = await start(disk)
   await append(topics('a'))
@@ -165,7 +165,7 @@ async function stopped(): Promise<{ disk: FakeDisk; bytes: Uint8Array; starts: n
   return { disk, bytes: disk.bytesOf(LOG).slice(), starts }
 }
 
-test('a torn tail is cut, wherever it is torn', async () => {
+test('a torn tail is truncated, wherever it is torn', async () => {
   const { disk, bytes, starts } = await stopped()
   for (let length = starts[2]!; length < bytes.length; length++) {
     disk.setBytes(LOG, bytes.slice(0, length))
@@ -177,7 +177,7 @@ test('a torn tail is cut, wherever it is torn', async () => {
   }
 })
 
-test('a tail of zeros or of anything that is no batch is cut', async () => {
+test('a tail of zeros or of other garbage is truncated', async () => {
   const { disk, bytes } = await stopped()
   const random = seededRandom(7)
   for (const tail of [new Uint8Array(5000), Uint8Array.from({ length: 5000 }, () => random())]) {
@@ -186,7 +186,7 @@ test('a tail of zeros or of anything that is no batch is cut', async () => {
   }
 })
 
-test('damage before the last batch is an error that names file and position, and cuts nothing', async () => {
+test('corruption before the last batch is an error that names file and position, and truncates nothing', async () => {
   const { disk, bytes, starts } = await stopped()
   for (let at = starts[1]!; at < starts[2]!; at++) {
     const damaged = bytes.slice()
@@ -256,7 +256,7 @@ test('power is cut at every step: what was acknowledged is there, and of the res
       const first = await runUntilCut(disk, seed, 'a')
       const random = seededRandom(seed * 1000 + step)
       const after = disk.afterPowerCut(random)
-      // The second life is cut as well, sometimes within recovery.
+      // The second run loses its power too, sometimes within recovery.
       after.operationsLeft = random() % steps
       const second = await runUntilCut(after, seed, 'b')
       const third = await start(after.afterPowerCut(random), seed, 2000)
@@ -294,7 +294,7 @@ test('a start that fails leaves no file open, whatever it fails at', async () =>
   expect(failures).toBeGreaterThan(10)
 })
 
-/** What `kafka-storage format --initial-controllers` leaves in the metadata's directory. */
+/** Writes what `kafka-storage format --initial-controllers` leaves in the metadata's directory. */
 async function format(disk: FakeDisk, voterIds: readonly number[]): Promise<void> {
   const writer = new Writer()
   const control = (type: number, offset: number, write: () => void) => {
@@ -324,14 +324,14 @@ async function store(disk: FakeDisk, name: string, bytes: Uint8Array): Promise<v
 }
 
 describe('a directory of a quorum of several', () => {
-  test('that was formatted is refused, until there are clusters', async () => {
+  test('that was formatted is rejected by a lone node', async () => {
     const disk = new FakeDisk()
     await format(disk, [1, 2, 3])
-    await expect(start(disk)).rejects.toThrow('of a cluster whose controllers are the nodes 1, 2, 3')
+    await expect(start(disk)).rejects.toThrow('to a cluster whose controllers are the nodes 1, 2, 3')
     await expect(start(disk)).rejects.toThrow(LogDirectoryError)
   })
 
-  test('that has others only is refused: this node was a broker of theirs', async () => {
+  test('that has others only is rejected: this node was a broker of theirs', async () => {
     const disk = new FakeDisk()
     await format(disk, [7])
     await expect(start(disk)).rejects.toThrow('the nodes 7:')
@@ -344,7 +344,7 @@ describe('a directory of a quorum of several', () => {
     await (await start(disk)).raft.close()
   })
 
-  test('that has elected a leader is refused, by its log', async () => {
+  test('that has elected a leader is rejected, by its log', async () => {
     const disk = new FakeDisk()
     const { raft, append } = await start(disk)
     await append(topics('a'))
@@ -361,7 +361,7 @@ describe('a directory of a quorum of several', () => {
     await expect(start(disk)).rejects.toThrow('the nodes 1, 2, 3:')
   })
 
-  test('whose static voters are in its quorum-state is refused', async () => {
+  test('whose static voters are in its quorum-state is rejected', async () => {
     const disk = new FakeDisk()
     await (await start(disk)).raft.close()
     const state = {

@@ -153,7 +153,7 @@ test('the epoch goes on from the vote or from the log, whichever is later', () =
   }
 })
 
-test('one of three asks for promises, then for votes, then leads', () => {
+test('one of three holds a pre-vote, then a vote, then leads', () => {
   const { start, step } = node(3)
   expect(start()).toEqual(['ask 3: fetch'])
   expect(step({ type: 'time' }, 1500)).toEqual(['ask 2: pre-vote', 'ask 3: pre-vote'])
@@ -169,7 +169,7 @@ test('one of three asks for promises, then for votes, then leads', () => {
   expect(step(fetch({ offset: 1, lastEpoch: 1 }), 1504)).toEqual(['commit to 1', 'answer 7: fetch, error 0'])
 })
 
-test('a vote is on disk before it is told, and nobody else gets one in that epoch', () => {
+test('a vote is on disk before its response, and no other candidate gets one in that epoch', () => {
   const { start, step } = node(3)
   start()
   expect(step(vote({}))).toEqual([
@@ -191,7 +191,7 @@ test('a candidate whose log is shorter gets no vote', () => {
   expect(step(vote({ epoch: 4, lastEpoch: 3, endOffset: 10 })).at(-1)).toBe('answer 1: vote, error 0, granted')
 })
 
-test('who led when it stopped does not lead in that epoch again', () => {
+test('a node that led when it stopped does not lead in that epoch again', () => {
   const persisted = { leaderEpoch: 5, leaderId: 1, votedId: 1, votedDirectoryId: ZERO_UUID }
   const { machine, start, step } = node(3, { endOffset: 10, epochs: [[5, 0]] }, persisted)
   expect(start()).toEqual(['ask 2: end-epoch', 'ask 3: end-epoch'])
@@ -214,7 +214,7 @@ test('records of an earlier epoch are committed with the first of the new one, n
   expect(step(fetch({ epoch: 2, offset: 11, lastEpoch: 2 }), 2505)).toContain('commit to 11')
 })
 
-test('voters that stand wait for times of chance, not equally long (KAFKA-18345)', () => {
+test('candidates wait for random times, not equally long (KAFKA-18345)', () => {
   const roles = [0.1, 0.9].map((chance) => {
     const log = new LogOutline(voters, EMPTY)
     const options = { self: voters[0]!, endpoints: [], log, persisted: null, bootstrap: [], times: TIMES }
@@ -224,7 +224,7 @@ test('voters that stand wait for times of chance, not equally long (KAFKA-18345)
     expect(machine.role).toBe('prospective')
     machine.step(granted(2, 2, 0), 2500, [])
     expect(machine.role).toBe('candidate')
-    // What was asked times out after that.
+    // Their requests time out after that.
     for (const from of [2, 3])
       machine.step({ type: 'answer', from, ticket: from + 2, answer: null, isDead: false }, 2500, [])
     machine.step({ type: 'time' }, 3700, [])
@@ -233,7 +233,7 @@ test('voters that stand wait for times of chance, not equally long (KAFKA-18345)
   expect(roles).toEqual(['prospective', 'candidate'])
 })
 
-test('voters stand one after the other for a leader whose process is gone', () => {
+test("voters start elections one after the other when the leader's process is gone", () => {
   const persisted = { leaderEpoch: 1, leaderId: 3, votedId: -1, votedDirectoryId: ZERO_UUID }
   const roles = [0, 1].map((self) => {
     const log = new LogOutline(voters, EMPTY)
@@ -266,7 +266,7 @@ test('where the settings name the voters, the leader is reached there, by whatev
   expect(effects.find(({ type }) => type === 'leader')).toMatchObject({ leaderId: 2, endpoints: voters[1]!.endpoints })
 })
 
-test('a cut brings back the voters from before, and a snapshot brings its own (KIP-853)', () => {
+test('a truncation restores the earlier voters, and a snapshot brings its own (KIP-853)', () => {
   const batch = { epoch: 1, baseOffset: 0, endOffset: 1, content: null }
   const log = new LogOutline(voters.slice(0, 1), { ...EMPTY, hasDynamicVoters: true })
   log.append({ ...batch, voters: voters.slice(0, 2) })

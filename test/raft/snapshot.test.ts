@@ -99,7 +99,7 @@ test('the epoch goes on from the snapshot, even if vote and log are lost', async
   expect(Object.fromEntries(plane.image.features)).toEqual({ 'metadata.version': 25, 'transaction.version': 2 })
 })
 
-test('a damaged snapshot, or a log that does not reach it, is an error', async () => {
+test('a corrupt snapshot, or a log that does not reach it, is an error', async () => {
   const disk = new FakeDisk()
   const plane = await start(disk, 1_000_000)
   await plane.close()

@@ -45,7 +45,7 @@ async function write(disk: FakeDisk, groups: readonly number[]): Promise<number>
   return syncedEnd
 }
 
-test('several batches take one sync, and one before it that names them', async () => {
+test('several batches take one fsync, and one before it that names them', async () => {
   const disk = new FakeDisk()
   await write(disk, [1, 20])
   const { syncs } = disk
@@ -78,7 +78,7 @@ test('power is cut at every step: nothing synced is lost, and of the rest a pref
   expect(torn).toBeGreaterThan(0)
 })
 
-test('damage in a batch before those that were written together last is an error', async () => {
+test('corruption in a batch before those that were written together last is an error', async () => {
   for (const groups of [
     [3, 1],
     [3, 3],

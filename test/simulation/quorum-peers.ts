@@ -24,7 +24,7 @@ export interface PeerWay<Place extends QuorumPlace> {
   readonly cluster: Cluster
   readonly from: Place
   readonly to: Place
-  /** For a connection, and for each answer. */
+  /** For a connection, and for each response. */
   readonly timeoutMs: number
   /** Resolves when the bytes are there. If they are lost, it rejects after so long. */
   cross(from: Place, to: Place, timeoutMs: number): Promise<void>
@@ -59,7 +59,7 @@ class SimulatedPeer<Place extends QuorumPlace> implements PeerClient {
   request<Request, Response>(api: ClientApi<Request, Response>, request: Request): Promise<Response> {
     const { from, timeoutMs } = this.#way
     const answer = this.#ask(api, request)
-    // A request to a node that stands still has no answer either.
+    // A request to a node that is paused has no response either.
     const timeout = from.sleep(timeoutMs).then(() => {
       throw new ConnectionError('no answer in time')
     })

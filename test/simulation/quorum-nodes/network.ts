@@ -1,4 +1,4 @@
-// The way between simulated nodes: it takes its time, loses messages, and divides.
+// The network between simulated nodes delays and loses messages, and has partitions.
 import type { Address } from '../../../src/client/connection.ts'
 import { ConnectionError } from '../../../src/client/connection.ts'
 import type { PeerClient } from '../../../src/raft/connections-driver.ts'
@@ -49,7 +49,7 @@ export class SimulatedNetwork {
     return connectPeer({ cluster: CLUSTER, from, to: this.#world.nodes[port - 1]!, timeoutMs, cross })
   }
 
-  /** Resolves when the bytes are there. If they are lost, the asker hears nothing until its time is up. */
+  /** Resolves when the bytes have arrived. If they are lost, the sender hears nothing until its timeout. */
   async #cross(from: SimulatedNode, to: SimulatedNode, timeoutMs: number): Promise<void> {
     const { isHealed } = this.#world
     const isLost = this.#severed.has(`${from.id} ${to.id}`) || (!isHealed && this.#world.chance() < this.#loss)

@@ -28,7 +28,7 @@ export class SimulatedNode {
   place = 0
   #isPaused = false
   #isDown = false
-  /** What became due while it stood still. */
+  /** The tasks that became due while the node was paused. */
   #backlog: (() => void)[] = []
   readonly #world: World
 
@@ -41,7 +41,7 @@ export class SimulatedNode {
     return this.voter.id
   }
 
-  /** Its time stands still while it is paused. */
+  /** Its time is paused while it is paused. */
   sleep(ms: number): Promise<void> {
     return new Promise((resolve) => {
       this.#world.agenda.after(ms, () => {
@@ -121,7 +121,7 @@ export class SimulatedNode {
     return this.driver.append(this.driver.epoch, records)
   }
 
-  /** `kill`: the process is gone, and the machine goes on. */
+  /** With `kill` the process is gone, but the machine keeps running. */
   crash(kind: 'kill' | 'power-cut', downMs: number): void {
     if (this.#isDown || this.#world.isHealed) return
     const { outcome, random, agenda } = this.#world
@@ -133,7 +133,7 @@ export class SimulatedNode {
     agenda.after(downMs, () => this.#comeBack())
   }
 
-  /** A stop that was asked for: who leads hands over. */
+  /** This is a clean shutdown, in which a leader resigns. */
   restart(): void {
     const { driver, run } = this
     if (driver === null || this.#isPaused) return
@@ -154,7 +154,7 @@ export class SimulatedNode {
     this.#comeBack()
   }
 
-  /** Whatever its process still does counts for nothing. */
+  /** From now on, whatever the node's process still does is ignored. */
   end(): void {
     const { driver } = this
     this.run++

@@ -5,7 +5,7 @@ import { World } from './world.ts'
 
 const SEEDS = 40
 
-test(`nodes lose nothing that was answered, and agree on all that is committed: ${SEEDS} seeds`, async () => {
+test(`nodes lose nothing that was acknowledged, and agree on all that is committed: ${SEEDS} seeds`, async () => {
   const sum: Record<string, number> = {}
   for (let seed = 1; seed <= SEEDS; seed++) {
     for (const [name, count] of Object.entries(await new World(seed).run())) sum[name] = (sum[name] ?? 0) + count

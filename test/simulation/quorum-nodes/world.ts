@@ -31,7 +31,7 @@ export interface Outcome {
   kills: number
   acknowledged: number
   committed: number
-  /** Of all that was committed, and when. */
+  /** The hash covers all that was committed, and when. */
   hash: number
 }
 
@@ -128,7 +128,7 @@ export class World {
     return this.outcome
   }
 
-  // ---- What nodes tell
+  // ---- Reports of nodes
 
   /** Returns the place in the history behind the batch. */
   onCommitted(node: SimulatedNode, place: number, batch: MetadataBatch): number {
@@ -164,7 +164,7 @@ export class World {
     this.#leaders.set(epoch, node.id)
   }
 
-  // ---- What happens
+  // ---- Faults
 
   #plan(): void {
     const { agenda } = this
@@ -196,7 +196,7 @@ export class World {
     switch (this.random() % 8) {
       case 0:
       case 1: {
-        // Of one machine, or of the whole room.
+        // The power cut hits one machine, or the whole room.
         const cut = this.chance() < 0.2 ? this.nodes : [node]
         for (const each of cut) each.crash('power-cut', this.chance() * 2000)
         break

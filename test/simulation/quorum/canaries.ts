@@ -18,7 +18,7 @@ import { FakeNode } from './fake-node.ts'
 import { TIMES } from './surroundings.ts'
 
 interface Canary {
-  /** Where it shows soon. Not given: anywhere. */
+  /** The climate in which the bug shows soon; any by default. */
   readonly climate?: Partial<Climate>
   /** Returns how to undo it. */
   install(): () => void

@@ -20,7 +20,7 @@ export interface Climate {
   readonly loss: number
   readonly delayMsMax: number
   readonly diskMsMax: number
-  /** A follower gets so many with an answer. */
+  /** A follower gets so many in a response. */
   readonly batchesAtOnce: number
   /** How likely a node dies at an effect that matters, to be started anew soon. */
   readonly fragility: number

@@ -20,7 +20,7 @@ export interface LogEnd {
   readonly endOffset: number
 }
 
-/** What survives a crash, and what a crash may take. */
+/** The disk has what survives a crash, and what a crash may take. */
 interface FakeDisk {
   state: ElectionState | null
   /** Records before the first batch are in the snapshot. */
@@ -35,12 +35,12 @@ export class FakeNode {
   disk: FakeDisk = emptyDisk()
   readonly #world: Surroundings
   machine: QuorumMachine | null = null
-  /** Counts starts: what an earlier process had under way concerns nobody. */
+  /** Counts the starts, so that the work in flight of an earlier process is ignored. */
   run = 0
   isPaused = false
   /** Since when it has been running without a pause. */
   awakeSinceMs = 0
-  /** What this process was told is committed, one entry for each offset. */
+  /** The records that this process was told are committed, one entry for each offset. */
   applied: unknown[] = []
   #events: QuorumEvent[] = []
   #isBusy = false
@@ -97,7 +97,7 @@ export class FakeNode {
     this.#events = []
     this.#isBusy = false
     this.awakeSinceMs = world.nowMs
-    // What a start finds is synced before it is used.
+    // A start fsyncs what it finds before it uses it.
     disk.syncedCount = disk.batches.length
     this.applied = [...(disk.snapshot?.contents ?? [])]
     const state: LogState = {

@@ -90,7 +90,7 @@ export class Mail {
     })
   }
 
-  /** A node that has been awake for so long, and was asked before that, has still not answered. */
+  /** A node that has been awake for so long, and was asked before that, has still not responded. */
   silentFor(ms: number): FakeNode | null {
     const beforeMs = this.#agenda.nowMs - ms
     for (const [ticket, { to, toRun, atMs }] of this.#asked) {

@@ -49,7 +49,7 @@ export class Stage implements Surroundings {
   #lastTicket = 0
   #lines: string[] = []
 
-  /** The script with what happens below each command. What was there before is not looked at. */
+  /** Returns the script with the events below each command. Its earlier output is ignored. */
   static play(script: string): string {
     const stage = new Stage()
     const said = script.split('\n').filter((line) => !line.startsWith('  '))
@@ -63,7 +63,7 @@ export class Stage implements Surroundings {
     for (const part of command.split(', ')) {
       const [, verb, words] = /^(cut off|new disk|slow disks|quick disks|[a-z]+):?(.*)$/.exec(part)!
       this.#act(verb!, words!.split(' ').slice(1))
-      // Whatever comes of it at once.
+      // The command's immediate effects run too.
       this.#playFor(verb === 'wait' ? Number(words) : 10)
     }
     return this.#lines.map((line) => `  ${line}`)

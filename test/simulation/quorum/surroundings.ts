@@ -19,7 +19,7 @@ export interface Surroundings {
   readonly nowMs: number
   /** Every new disk names these. */
   readonly voters: readonly Voter[]
-  /** A follower gets so many with an answer. */
+  /** A follower gets so many in a response. */
   readonly batchesAtOnce: number
   /** From 0 to 1. `node`: whose waiting times it is for. */
   chance(node?: FakeNode): number

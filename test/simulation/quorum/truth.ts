@@ -1,4 +1,4 @@
-// What must hold in every quorum at every moment, whatever happens to it.
+// Checks the invariants that must hold in every quorum at every moment.
 import type { QuorumEffect } from '../../../src/raft/machine/quorum-border.ts'
 import { isSameReplica, majorityOf, type Voter } from '../../../src/raft/machine/replicas.ts'
 import type { FakeNode, LogEnd, Snapshot } from './fake-node.ts'
@@ -16,9 +16,9 @@ export class Violation extends Error {
 export class Truth {
   readonly #nodes: readonly FakeNode[]
   readonly #check: (holds: boolean, invariant: string) => void
-  /** What every node applies at each offset. */
+  /** The record that every node applies at each offset. */
   readonly committed: unknown[] = []
-  /** Answered proposals: they are there for ever. */
+  /** The acknowledged proposals, which must never be lost. */
   readonly #acknowledged: { offset: number; content: string }[] = []
   readonly #proposed = new Map<string, number>()
   readonly #elected: { epoch: number; id: number; atMs: number }[] = []
@@ -59,7 +59,7 @@ export class Truth {
         )
       }
     }
-    // Proposals of the leader are answered when they are committed.
+    // The leader's proposals are acknowledged when they are committed.
     for (const [content, offset] of this.#proposed) {
       if (offset >= applied.length) continue
       this.#proposed.delete(content)
@@ -86,7 +86,7 @@ export class Truth {
     }
   }
 
-  /** Every node has everything, and all that was answered is among it. */
+  /** Every node has the whole log, and it holds all that was acknowledged. */
   checkAtRest(): void {
     for (const { id, applied } of this.#nodes) {
       this.#check(applied.length === this.committed.length, `node ${id} has caught up: ${applied.length}`)

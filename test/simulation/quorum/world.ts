@@ -17,7 +17,7 @@ import { Waking } from './waking.ts'
 const HEALING_MS = 15_000
 const STEPS_MAX = 400_000
 const LOOK_MS = 250
-/** Slow disks and messages under way may make a node so late. */
+/** Slow disks and messages in flight may make a node so late. */
 const LATE_MS = 1500
 const COMES_BACK_MS = 3000
 const FRAGILE = new Set<QuorumEffect['type']>([
@@ -36,7 +36,7 @@ export interface Outcome {
   crashes: number
   replacedDisks: number
   committed: number
-  /** Of everything that happened. */
+  /** The hash covers everything that happened. */
   hash: number
 }
 
@@ -167,7 +167,7 @@ export class World implements Surroundings {
     this.#truth.onSnapshotTaken(node, snapshot)
   }
 
-  // ---- What happens
+  // ---- Faults
 
   #plan(): void {
     const { calmMsMax, disturbances, loss } = this.climate
