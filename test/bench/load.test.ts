@@ -1,9 +1,9 @@
 // The load generator measures and verifies what it says it does: shown against null brokers that stand still, lose and
 // damage, and against a millrace broker.
+
 import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeAll, describe, expect, test } from 'vitest'
@@ -15,9 +15,10 @@ import {
   startNullBroker,
 } from '../../bench/load/generator.mjs'
 import { buildLoad } from '../../scripts/build-load.mjs'
-import { startBroker } from '../../scripts/verify/lib/broker.mjs'
 import { batchOf } from '../kit/batches.ts'
+import { startBroker } from '../kit/broker-process.ts'
 import { Client, fetch } from '../kit/client.ts'
+import { temporaryDirectory } from '../kit/directories.ts'
 import { seededIntegers } from '../kit/random.ts'
 
 const MS = 1e6
@@ -207,7 +208,7 @@ test('what it cannot do is refused with words', async () => {
   await refused({ mode: 'produce', acks: 2 }).toThrow(/acks=2 is out of range/)
   await refused({ mode: 'produce', compression: 'lz4' }).toThrow(/give a ready batch with batch=FILE/)
   await refused({ mode: 'fetch', rate: 5 }).toThrow(/rate is for what produces/)
-  const directory = mkdtempSync(join(tmpdir(), 'millrace-load-'))
+  const directory = temporaryDirectory('load')
   atEnd.push(async () => rmSync(directory, { recursive: true }))
   const batch = join(directory, 'batch')
   writeFileSync(batch, Buffer.alloc(100))
@@ -217,7 +218,7 @@ test('what it cannot do is refused with words', async () => {
 describe('against millrace', () => {
   let port = 0
   beforeAll(async () => {
-    const directory = mkdtempSync(join(tmpdir(), 'millrace-load-'))
+    const directory = temporaryDirectory('load')
     const broker = await startBroker({ directory, shards: 2, settings: { 'millrace.journal.bytes': 16 << 20 } })
     port = broker.port
     return async () => {
@@ -254,7 +255,7 @@ describe('against millrace', () => {
   })
 
   test('a ready batch of a file is sent as it is', async () => {
-    const directory = mkdtempSync(join(tmpdir(), 'millrace-load-'))
+    const directory = temporaryDirectory('load')
     atEnd.push(async () => rmSync(directory, { recursive: true }))
     const batch = join(directory, 'batch')
     writeFileSync(batch, batchOf(['one', 'two', 'three']))

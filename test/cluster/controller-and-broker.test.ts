@@ -1,17 +1,20 @@
 // A controller and a broker in processes of their own: what clients need of the controller, and how the broker goes and comes back.
-import { mkdtemp, readdir, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+
+import { readdir } from 'node:fs/promises'
 import { extname, join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { BrokerProcess } from '../../scripts/verify/lib/broker.mjs'
 import { findCoordinator, metadata, offsetCommit, offsetFetch } from '../../src/client/apis.ts'
 import { Client } from '../../src/client/client.ts'
 import { produceRecords } from '../../src/client/records.ts'
 import { ZERO_UUID } from '../../src/model/uuid.ts'
 import { initProducerIdApi } from '../../src/wire/generated/22-init-producer-id.ts'
+import { describeQuorum, leadersOf, valuesIn } from '../kit/admin.ts'
+import type { BrokerProcess } from '../kit/broker-process.ts'
+import { startNode } from '../kit/broker-process.ts'
+import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
 import { freePort } from '../kit/ports.ts'
+import { type NodeSettings, nodeSettings } from '../kit/settings.ts'
 import { until } from '../kit/until.ts'
-import { describeQuorum, leadersOf, type NodeSettings, nodeSettings, startNode, valuesIn } from './nodes.ts'
 
 let base: string
 let controller: BrokerProcess
@@ -32,7 +35,7 @@ async function startBroker(): Promise<void> {
 }
 
 beforeAll(async () => {
-  base = await mkdtemp(join(tmpdir(), 'millrace-pair-'))
+  base = temporaryDirectory('pair')
   const port = await freePort()
   httpPort = await freePort()
   const voters = `1@127.0.0.1:${port}`
@@ -49,7 +52,7 @@ afterAll(async () => {
   client?.close()
   await broker?.kill()
   await controller?.kill()
-  await rm(base, { recursive: true, force: true })
+  await removeDirectory(base)
 })
 
 test('a topic that a client asks for is made by the controller, with the broker’s defaults', async () => {

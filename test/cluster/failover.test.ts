@@ -1,11 +1,9 @@
 // Idempotent producers that send on while the nodes of their cluster go, as Apache Kafka's Java client would. The full form, with all other
 // faults, is scripts/verify/failover.mjs.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { World } from '../../scripts/verify/failover/world.mjs'
-import { killBrokers } from '../../scripts/verify/lib/broker.mjs'
+import { killNodes, World } from '../../scripts/verify/failover/world.mjs'
+import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
 import { seededFractions } from '../kit/random.ts'
 
 /** With Kafka's default times nine seconds pass before silence alone has others lead. */
@@ -16,7 +14,7 @@ let world: World
 const broken: string[] = []
 
 beforeAll(async () => {
-  home = await mkdtemp(join(tmpdir(), 'millrace-failover-'))
+  home = temporaryDirectory('failover')
   const seed = Date.now() % 1_000_000
   const report = {
     say: (line: string) => broken.push(`${line} (seed ${seed})`),
@@ -26,8 +24,8 @@ beforeAll(async () => {
 })
 
 afterAll(async () => {
-  await killBrokers()
-  await rm(home, { recursive: true, force: true })
+  await killNodes()
+  await removeDirectory(home)
 })
 
 async function gapAfter(id: number, end: () => Promise<void>): Promise<number> {

@@ -1,18 +1,20 @@
 // One partition, two makers: Apache Kafka's broker leads it, millrace follows, takes over, and is followed. The controller is Kafka's.
+
 import { existsSync } from 'node:fs'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { BrokerProcess } from '../../scripts/verify/lib/broker.mjs'
-import { createTopics, metadata } from '../../src/client/apis.ts'
-import { Client } from '../../src/client/client.ts'
+import { createTopics } from '../../src/client/apis.ts'
+import type { Client } from '../../src/client/client.ts'
 import { produceRecords } from '../../src/client/records.ts'
-import { ZERO_UUID } from '../../src/model/uuid.ts'
+import { connect, leadersOf, partitionsOf, reassign, valuesIn } from '../kit/admin.ts'
+import type { BrokerProcess } from '../kit/broker-process.ts'
+import { startNode } from '../kit/broker-process.ts'
+import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
+import { hasKafka } from '../kit/kafka.ts'
+import { type KafkaProcess, startKafkaController, startKafkaNode } from '../kit/kafka-process.ts'
+import { freePort } from '../kit/ports.ts'
+import { nodeSettings } from '../kit/settings.ts'
 import { until } from '../kit/until.ts'
-import { hasKafka, KafkaBroker, KafkaController } from './kafka-controller.ts'
-import { leadersOf, nodeSettings, startNode, valuesIn } from './nodes.ts'
-import { reassign } from './small-cluster.ts'
 
 const KAFKA = 2
 const MILLRACE = 3
@@ -22,26 +24,20 @@ const COUNT = 50
 const DIRECTORIES = ['first', 'second']
 
 let base: string
-let controller: KafkaController
-let kafka: KafkaBroker
+let controller: KafkaProcess
+let kafka: KafkaProcess
 let millrace: BrokerProcess
 const clients: Client[] = []
 
 async function clientOf({ port }: { readonly port: number }): Promise<Client> {
-  const client = await Client.connect({ host: '127.0.0.1', port })
+  const client = await connect({ port })
   clients.push(client)
   return client
 }
 
 /** [leader, replicas in sync], as the broker knows them. */
 async function stateOf(client: Client): Promise<[number, number[]]> {
-  const { topics } = await client.request(metadata, {
-    topics: [{ topicId: ZERO_UUID, name: TOPIC }],
-    allowAutoTopicCreation: false,
-    includeClusterAuthorizedOperations: false,
-    includeTopicAuthorizedOperations: false,
-  })
-  const partition = topics[0]!.partitions[0]
+  const [partition] = await partitionsOf(client, TOPIC)
   return partition === undefined ? [-1, []] : [partition.leaderId, partition.isrNodes.toSorted((a, b) => a - b)]
 }
 
@@ -54,23 +50,26 @@ async function write(client: Client, first: number): Promise<void> {
 
 beforeAll(async () => {
   if (!hasKafka) return
-  base = await mkdtemp(join(tmpdir(), 'millrace-leader-'))
-  controller = await KafkaController.start(join(base, 'controller'), { 'broker.session.timeout.ms': 3000 })
+  base = temporaryDirectory('leader')
+  controller = await startKafkaController(join(base, 'controller'), { 'broker.session.timeout.ms': 3000 })
   const directories = DIRECTORIES.map((name) => join(base, name)).join()
   const roles = { 'process.roles': 'broker', 'log.dirs': directories }
-  const settings = nodeSettings(base, MILLRACE, controller.voters, roles)
+  const voters = `1@127.0.0.1:${controller.port}`
+  const settings = nodeSettings(base, MILLRACE, voters, roles)
+  const listeners = `PLAINTEXT://127.0.0.1:${await freePort()}`
+  const kafkaSettings = nodeSettings(base, KAFKA, voters, { 'process.roles': 'broker', listeners })
   ;[kafka, millrace] = await Promise.all([
-    KafkaBroker.start(join(base, 'kafka'), KAFKA, controller),
-    startNode(base, settings, 2),
+    startKafkaNode({ directory: join(base, 'kafka'), settings: kafkaSettings }),
+    startNode(base, settings, { shards: 2 }),
   ])
 })
 
 afterAll(async () => {
   for (const client of clients) client.close()
   await millrace?.kill()
-  await kafka?.stop('SIGKILL')
+  await kafka?.kill()
   await controller?.stop()
-  if (base !== undefined) await rm(base, { recursive: true, force: true })
+  if (base !== undefined) await removeDirectory(base)
 })
 
 const options = { skip: !hasKafka }
@@ -108,7 +107,7 @@ test('a partition moves from one make to the other, and back', options, async ()
 })
 
 test('when the leader is killed, millrace leads, and has all that was acknowledged', options, async () => {
-  await kafka.stop('SIGKILL')
+  await kafka.kill()
   const client = await clientOf(millrace)
   await until(async () => (await stateOf(client))[0] === MILLRACE)
   await until(async () => (await valuesIn(client, TOPIC, 0)).length >= COUNT)
@@ -118,7 +117,7 @@ test('when the leader is killed, millrace leads, and has all that was acknowledg
 })
 
 test('the other broker comes back as a follower, and can lead again', options, async () => {
-  await kafka.restart()
+  kafka = await kafka.restart()
   const client = await clientOf(kafka)
   await until(async () => (await stateOf(client))[1].length === 2, 40_000)
   await write(await clientOf(millrace), 2 * COUNT)

@@ -1,9 +1,8 @@
 // One controller of Apache Kafka, one millrace broker: it follows the metadata of somebody else's cluster, and serves its topics.
-import { mkdtemp, readdir, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+
+import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { BrokerProcess } from '../../scripts/verify/lib/broker.mjs'
 import { createTopics, describeConfigs, incrementalAlterConfigs } from '../../src/client/apis.ts'
 import { Client } from '../../src/client/client.ts'
 import { produceRecords } from '../../src/client/records.ts'
@@ -11,21 +10,26 @@ import { RESOURCE_BROKER, RESOURCE_TOPIC } from '../../src/metadata/configs.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { createAclsApi } from '../../src/wire/generated/30-create-acls.ts'
 import { deleteAclsApi } from '../../src/wire/generated/31-delete-acls.ts'
+import { leadersOf, valuesIn } from '../kit/admin.ts'
+import type { BrokerProcess } from '../kit/broker-process.ts'
+import { startNode } from '../kit/broker-process.ts'
+import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
+import { hasKafka, runKafka } from '../kit/kafka.ts'
+import { type KafkaProcess, startKafkaController } from '../kit/kafka-process.ts'
+import { type NodeSettings, nodeSettings } from '../kit/settings.ts'
 import { until } from '../kit/until.ts'
-import { hasKafka, KafkaController, runKafka } from './kafka-controller.ts'
-import { leadersOf, type NodeSettings, nodeSettings, startNode, valuesIn } from './nodes.ts'
 
 const ID = 2
 let base: string
-let controller: KafkaController
+let controller: KafkaProcess
 let broker: BrokerProcess
 let client: Client
 let settings: NodeSettings
 
 beforeAll(async () => {
   if (!hasKafka) return
-  base = await mkdtemp(join(tmpdir(), 'millrace-stranger-'))
-  controller = await KafkaController.start(join(base, 'controller'), {
+  base = temporaryDirectory('stranger')
+  controller = await startKafkaController(join(base, 'controller'), {
     'broker.session.timeout.ms': 3000,
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'super.users': 'User:ANONYMOUS',
@@ -35,7 +39,7 @@ beforeAll(async () => {
     'log.dirs': ['a', 'b'].map((name) => join(base, name)).join(),
     'millrace.durability': 'os',
   })
-  broker = await startNode(base, settings, 2)
+  broker = await startNode(base, settings, { shards: 2 })
   client = await Client.connect({ host: '127.0.0.1', port: broker.port })
 })
 
@@ -43,7 +47,7 @@ afterAll(async () => {
   client?.close()
   await broker?.kill()
   await controller?.stop()
-  if (base !== undefined) await rm(base, { recursive: true, force: true })
+  if (base !== undefined) await removeDirectory(base)
 })
 
 const options = { skip: !hasKafka }
@@ -67,7 +71,7 @@ test('a topic that kafka-topics makes is served, its partitions spread over the 
 test('the restart of the controller costs clients nothing, and then topics are made again', options, async () => {
   await controller.stop()
   await produceRecords(client, 'orders', 0, [{ value: 'without a controller' }])
-  await controller.restart()
+  controller = await controller.restart()
   const topic = { name: 'later', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }
   const answer = await client.request(createTopics, { topics: [topic], timeoutMs: 20_000, validateOnly: false })
   expect(answer.topics.map(({ errorCode }) => errorCode)).toEqual([0])
@@ -114,15 +118,15 @@ test('an ACL ends the broker in words, and it starts again when the ACL is gone'
   const denied = { operation: 2, permissionType: 2 }
   const resource = { resourceType: RESOURCE_TOPIC, resourceName: 'orders', resourcePatternType: 3 }
   await admin.request(createAclsApi, { creations: [{ ...resource, principal: 'User:mallory', host: '*', ...denied }] })
-  expect(await broker.ended()).toBe(1)
+  expect(await broker.exited).toBe(1)
   expect(broker.log.trim().split('\n').at(-1)).toMatch('the metadata has ACLs (1)')
   client.close()
-  await expect(startNode(base, settings, 2)).rejects.toThrow('the metadata has ACLs (1)')
+  await expect(startNode(base, settings, { shards: 2 })).rejects.toThrow('the metadata has ACLs (1)')
 
   const any = { resourceNameFilter: null, patternTypeFilter: 1, principalFilter: null, hostFilter: null }
   await admin.request(deleteAclsApi, { filters: [{ resourceTypeFilter: RESOURCE_TOPIC, ...any, ...denied }] })
   admin.close()
-  broker = await startNode(base, settings, 2)
+  broker = await startNode(base, settings, { shards: 2 })
   client = await Client.connect({ host: '127.0.0.1', port: broker.port })
   await until(async () => (await leadersOf(client, 'orders')).join() === '2,2,2,2')
   expect(await valuesIn(client, 'orders', 0)).toEqual(['0', 'without a controller'])
@@ -135,7 +139,9 @@ test(
     client.close()
     await broker.stop()
     // It writes its log a moment after its answer. Where the broker leads nothing any more, the shutdown is an immediate one.
-    await until(async () => /has requested and been granted an? (controlled|immediate) shutdown/.test(controller.log))
+    await until(async () =>
+      /has requested and been granted an? (controlled|immediate) shutdown/.test(controller.output),
+    )
     const directories = await Promise.all(['a', 'b'].map((name) => readdir(join(base, name))))
     const counts = directories.map((names) => names.filter((name) => name.startsWith('orders-')).length)
     expect(counts).toEqual([2, 2])

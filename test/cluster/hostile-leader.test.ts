@@ -6,8 +6,9 @@ import { ErrorCode } from '../../src/model/error-codes.ts'
 import type { FetchRequest, QuorumRequest, QuorumResponse } from '../../src/raft/machine/quorum-messages.ts'
 import { MetadataEncoder } from '../../src/raft/store/record-codec.ts'
 import { snapshotName, writeSnapshot } from '../../src/raft/store/snapshot.ts'
+import { CLUSTER_ID } from '../kit/settings.ts'
 import { crc32c } from '../raft/crc32c.ts'
-import { CLUSTER_ID, TestQuorum, topics } from './quorum-nodes.ts'
+import { TestQuorum, topics } from './quorum-nodes.ts'
 
 type Reply = (request: QuorumRequest) => object
 

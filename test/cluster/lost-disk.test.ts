@@ -2,7 +2,7 @@
 import { rm } from 'node:fs/promises'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { setConfigs } from '../../src/cli/config.ts'
-import { SmallCluster } from './small-cluster.ts'
+import { SmallCluster } from '../kit/small-cluster.ts'
 
 let cluster: SmallCluster
 
@@ -12,16 +12,17 @@ beforeAll(async () => {
   await cluster.create('single', [3])
   for (const topic of ['replicated', 'single']) await cluster.write(topic, 'before')
   // Node 3 is left alone in the ISR.
-  for (const id of [1, 2]) await cluster.nodes.get(id)!.stop()
-  for (const id of [1, 2, 3]) await cluster.kill(id)
+  for (const id of [1, 2]) await cluster.stop(id)
+  await cluster.kill(3)
   await rm(cluster.dataOf(3), { recursive: true })
-  await Promise.all([1, 2, 3].map((id) => cluster.startNode(id)))
+  await cluster.format(3)
+  await Promise.all([1, 2, 3].map((id) => cluster.start(id)))
 })
 
 afterAll(() => cluster.close())
 
 test('an eligible replica leads, and the new disk gets its records', async () => {
-  await cluster.moved('replicated', [1, 2, 3])
+  await cluster.untilReplicas('replicated', [1, 2, 3])
   await cluster.write('replicated', 'after')
   expect(await cluster.valuesIn('replicated', 2)).toEqual(['before', 'after'])
 })

@@ -1,8 +1,6 @@
 // Leaders and followers go from shard to shard all the time, on three nodes, while producers write with acks=all.
+
 import { type ChildProcess, spawn } from 'node:child_process'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { afterAll, expect, test } from 'vitest'
@@ -10,22 +8,23 @@ import { formatNode } from '../../src/cli/formatting.ts'
 import { createTopics } from '../../src/client/apis.ts'
 import { Client } from '../../src/client/client.ts'
 import { produceRecords } from '../../src/client/records.ts'
+import { leadersOf, valuesIn } from '../kit/admin.ts'
+import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
 import { freePort } from '../kit/ports.ts'
+import { CLUSTER_ID, nodeSettings } from '../kit/settings.ts'
 import { until } from '../kit/until.ts'
-import { CLUSTER_ID } from './kafka-controller.ts'
-import { leadersOf, nodeSettings, valuesIn } from './nodes.ts'
 
 const IDS = [1, 2, 3]
 /** Each node moves so many replicas at least. */
 const MOVES = 6
 
 const script = fileURLToPath(new URL('../scenarios/restless-broker.mjs', import.meta.url))
-const base = await mkdtemp(join(tmpdir(), 'millrace-moving-replicas-'))
+const base = temporaryDirectory('moving-replicas')
 const nodes: ChildProcess[] = []
 const moves = IDS.map(() => 0)
 afterAll(async () => {
   for (const node of nodes) node.kill('SIGKILL')
-  await rm(base, { recursive: true, maxRetries: 5 })
+  await removeDirectory(base)
 })
 
 async function start(index: number, ports: readonly number[]): Promise<Client> {

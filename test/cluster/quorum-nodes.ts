@@ -1,6 +1,6 @@
 // Nodes of a quorum in one process: real directories, real sockets on loopback, and no sleeping. A test waits for what nodes say.
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { ControllerPort } from '../../src/broker/control/controller-port.ts'
 import { realEnv } from '../../src/lib/real-env.ts'
@@ -9,11 +9,12 @@ import type { Voter } from '../../src/raft/machine/replicas.ts'
 import { QuorumDriver, type QuorumDriverOptions, type QuorumLeader } from '../../src/raft/quorum-driver.ts'
 import { QUORUM_TIMES } from '../../src/raft/quorum-start.ts'
 import type { MetadataRecord } from '../../src/wire/generated/metadata-records.ts'
+import { temporaryDirectory } from '../kit/directories.ts'
+import { CLUSTER_ID } from '../kit/settings.ts'
 import { topicRecord, uuid } from '../metadata/records.ts'
 import { crc32c } from '../raft/crc32c.ts'
 
 const LISTENER = 'CONTROLLER'
-export const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qg'
 /** Shorter than Kafka's, where nothing depends on the machine being fast. */
 const TIMES = { ...QUORUM_TIMES, electionTimeoutMs: 200 }
 
@@ -128,7 +129,7 @@ export class QuorumNode {
 }
 
 export class TestQuorum {
-  readonly folder = mkdtempSync(join(tmpdir(), 'millrace-quorum-'))
+  readonly folder = temporaryDirectory('quorum')
   readonly nodes: QuorumNode[] = []
   voters: Voter[] = []
   #waiting: { isDone: () => boolean; resolve: () => void }[] = []

@@ -1,4 +1,5 @@
 // Partitions that move between nodes while they are written and read.
+
 import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -6,9 +7,10 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { findCoordinator, offsetCommit, offsetFetch } from '../../src/client/apis.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { ZERO_UUID } from '../../src/model/uuid.ts'
+import { listReassignments, reassign } from '../kit/admin.ts'
+import { hasKafka, runKafka } from '../kit/kafka.ts'
+import { SmallCluster } from '../kit/small-cluster.ts'
 import { until } from '../kit/until.ts'
-import { hasKafka, runKafka } from './kafka-controller.ts'
-import { SmallCluster } from './small-cluster.ts'
 
 const OFFSETS = '__consumer_offsets'
 let cluster: SmallCluster
@@ -40,8 +42,8 @@ async function writing(topic: string, during: () => Promise<void>): Promise<stri
 }
 
 async function expectMoved(topic: string, replicas: readonly number[]): Promise<void> {
-  expect(await cluster.reassign(topic, replicas)).toBe(ErrorCode.None)
-  await cluster.moved(topic, replicas)
+  expect(await reassign(cluster.anyClient, topic, replicas)).toBe(ErrorCode.None)
+  await cluster.untilReplicas(topic, replicas)
 }
 
 const hasFiles = (id: number, topic: string) => existsSync(join(cluster.dataOf(id), `${topic}-0`))
@@ -56,24 +58,24 @@ test('a partition moves to two other nodes, to all three, and back to the first,
     await until(() => !hasFiles(2, 'moving') && !hasFiles(3, 'moving'))
   })
   expect(await cluster.valuesIn('moving', written.length)).toEqual(written)
-  expect(await cluster.moves()).toEqual([])
+  expect(await listReassignments(cluster.anyClient)).toEqual([])
 })
 
 test('a move to a node that is down waits for it; another one takes its place, or it is called off', async () => {
   await cluster.create('waiting', [1])
   await cluster.write('waiting', 'a')
   await cluster.kill(3)
-  expect(await cluster.reassign('waiting', [3])).toBe(ErrorCode.None)
-  expect(await cluster.moves()).toEqual(['waiting +3 -1'])
-  expect(await cluster.reassign('waiting', null)).toBe(ErrorCode.None)
-  expect(await cluster.moves()).toEqual([])
-  expect(await cluster.reassign('waiting', null)).toBe(ErrorCode.NoReassignmentInProgress)
-  expect(await cluster.reassign('waiting', [3])).toBe(ErrorCode.None)
+  expect(await reassign(cluster.anyClient, 'waiting', [3])).toBe(ErrorCode.None)
+  expect(await listReassignments(cluster.anyClient)).toEqual(['waiting +3 -1'])
+  expect(await reassign(cluster.anyClient, 'waiting', null)).toBe(ErrorCode.None)
+  expect(await listReassignments(cluster.anyClient)).toEqual([])
+  expect(await reassign(cluster.anyClient, 'waiting', null)).toBe(ErrorCode.NoReassignmentInProgress)
+  expect(await reassign(cluster.anyClient, 'waiting', [3])).toBe(ErrorCode.None)
   await expectMoved('waiting', [2])
   expect(await cluster.valuesIn('waiting', 1)).toEqual(['a'])
-  expect(await cluster.reassign('waiting', [3])).toBe(ErrorCode.None)
-  await cluster.startNode(3)
-  await cluster.moved('waiting', [3])
+  expect(await reassign(cluster.anyClient, 'waiting', [3])).toBe(ErrorCode.None)
+  await cluster.start(3)
+  await cluster.untilReplicas('waiting', [3])
   expect(await cluster.valuesIn('waiting', 1)).toEqual(['a'])
 })
 
@@ -82,12 +84,12 @@ test('the active controller is killed in the middle of a move: the next one ends
   const [from, to] = [1, 2, 3].filter((id) => id !== active) as [number, number]
   await cluster.create('orphaned', [from])
   const written = await writing('orphaned', async () => {
-    expect(await cluster.reassign('orphaned', [to])).toBe(ErrorCode.None)
+    expect(await reassign(cluster.anyClient, 'orphaned', [to])).toBe(ErrorCode.None)
     await cluster.kill(active)
-    await cluster.moved('orphaned', [to])
+    await cluster.untilReplicas('orphaned', [to])
   })
   expect(await cluster.valuesIn('orphaned', written.length)).toEqual(written)
-  await cluster.startNode(active)
+  await cluster.start(active)
 })
 
 test.runIf(hasKafka)("Apache Kafka's tool moves a partition at a rate, and takes the rate back", async () => {
@@ -98,14 +100,14 @@ test.runIf(hasKafka)("Apache Kafka's tool moves a partition at a rate, and takes
       plan,
       JSON.stringify({ version: 1, partitions: [{ topic: 'slow', partition: 0, replicas: [3, 2] }] }),
     )
-    const reassign = (...parameters: string[]) => {
-      const server = ['--bootstrap-server', `127.0.0.1:${cluster.nodes.get(1)!.port}`]
+    const runTool = (...parameters: string[]) => {
+      const server = ['--bootstrap-server', cluster.addressOf(1)]
       const tool = 'org.apache.kafka.tools.reassign.ReassignPartitionsCommand'
       return runKafka(tool, ...server, '--reassignment-json-file', plan, ...parameters)
     }
-    expect(await reassign('--execute', '--throttle', '1000000')).toContain('throttle limit was set to 1000000 B/s')
-    await cluster.moved('slow', [3, 2])
-    const verified = await reassign('--verify')
+    expect(await runTool('--execute', '--throttle', '1000000')).toContain('throttle limit was set to 1000000 B/s')
+    await cluster.untilReplicas('slow', [3, 2])
+    const verified = await runTool('--verify')
     expect(verified).toContain('Reassignment of partition slow-0 is completed.')
     expect(verified).toContain('Clearing broker-level throttles on brokers 1,2,3')
     expect(verified).toContain('Clearing topic-level throttles on topic slow')
@@ -116,8 +118,7 @@ test.runIf(hasKafka)("Apache Kafka's tool moves a partition at a rate, and takes
 test('the offsets of groups get three replicas, and survive the node that had them', async () => {
   const group = 'g'
   await cluster.create('read', [1])
-  const [first] = cluster.clients.values()
-  await first!.request(findCoordinator, { key: '', keyType: 0, coordinatorKeys: [group] })
+  await cluster.anyClient.request(findCoordinator, { key: '', keyType: 0, coordinatorKeys: [group] })
   const member = {
     groupId: group,
     generationIdOrMemberEpoch: -1,

@@ -1,18 +1,20 @@
 // A broker that is also the only controller, as in the server.properties that Apache Kafka ships: it starts unformatted, and brokers join.
-import { cpSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+
+import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type BrokerProcess, killBrokers, startBroker } from '../../scripts/verify/lib/broker.mjs'
 import { formatNode } from '../../src/cli/formatting.ts'
 import { describeCluster } from '../../src/client/apis.ts'
 import { Client } from '../../src/client/client.ts'
 import { millrace } from '../cli/millrace.ts'
+import { type BrokerProcess, startBroker } from '../kit/broker-process.ts'
+import { temporaryDirectory } from '../kit/directories.ts'
+import { killNodes } from '../kit/node-process.ts'
 import { freePort } from '../kit/ports.ts'
+import type { NodeSettings } from '../kit/settings.ts'
 import { until } from '../kit/until.ts'
-import type { NodeSettings } from './nodes.ts'
 
-const base = mkdtempSync(join(tmpdir(), 'millrace-sole-'))
+const base = temporaryDirectory('sole')
 let common: NodeSettings
 let first: BrokerProcess
 let second: BrokerProcess
@@ -44,7 +46,7 @@ beforeAll(async () => {
 })
 
 afterAll(async () => {
-  await killBrokers()
+  await killNodes()
   rmSync(base, { recursive: true, force: true })
 })
 
@@ -70,7 +72,7 @@ test('a broker that wakes up after a copy of it has registered ends, and says wh
   await until(async () => (await cluster()).brokers.length === 1)
   const successor = await startSecond('successor')
   process.kill(second.pid, 'SIGCONT')
-  expect(await second.ended()).toBe(1)
+  expect(await second.exited).toBe(1)
   expect(second.log.trimEnd().split('\n').at(-1)).toContain(
     `another process has registered as broker 2, at PLAINTEXT://127.0.0.1:${successor.port}`,
   )

@@ -1,26 +1,27 @@
 // The file and the commands of docs/cluster.md on three hosts with names and equal ports: 127.0.0.1, .2 and .3, with two shards each.
 // scripts/verify/hosts.mjs runs all of that page, in network namespaces.
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { ClusterPage } from '../../scripts/verify/lib/cluster-page.mjs'
-import { Names } from '../../scripts/verify/lib/names.mjs'
-import { killNodes, NodeProcess } from '../../scripts/verify/lib/node-process.mjs'
 import { metadata } from '../../src/client/apis.ts'
 import { Client } from '../../src/client/client.ts'
 import { produceRecords } from '../../src/client/records.ts'
 import { ZERO_UUID } from '../../src/model/uuid.ts'
 import { millrace } from '../cli/millrace.ts'
+import { describeQuorum, valuesIn } from '../kit/admin.ts'
+import { ClusterPage } from '../kit/cluster-page.ts'
+import { temporaryDirectory } from '../kit/directories.ts'
+import { Names } from '../kit/names.ts'
+import { killNodes, NodeProcess } from '../kit/node-process.ts'
 import { freePort } from '../kit/ports.ts'
 import { until } from '../kit/until.ts'
-import { describeQuorum, valuesIn } from './nodes.ts'
 
 const PROGRAM = fileURLToPath(new URL('../../dist/cli/millrace.js', import.meta.url))
 const OVERRIDES = ['millrace.shards=2', 'broker.heartbeat.interval.ms=500', 'broker.session.timeout.ms=3000']
 const PATIENCE_MS = 90_000
-const base = mkdtempSync(join(tmpdir(), 'millrace-hosts-'))
+const base = temporaryDirectory('hosts')
 const page = new ClusterPage()
 const names = new Names(base)
 const nodes = new Map<number, NodeProcess>()
@@ -86,7 +87,7 @@ test('the page makes one cluster, also if the name of a node resolves only after
   for (const id of [1, 2, 3]) launch(id)
   await eventually(async () => nodes.get(3)!.log.includes('cannot listen on node-3 yet'))
   setAddress(3, '127.0.0.3')
-  await Promise.all([...nodes.values()].map((node) => node.said(/listening on/)))
+  await Promise.all([...nodes.values()].map((node) => node.waitForOutput(/listening on/)))
   await eventually(async () => (await at(1, describeQuorum)).currentVoters.length === 3)
   await write(2, 'first')
   expect((await orders(2)).isrNodes.toSorted()).toEqual([1, 2, 3])
@@ -108,7 +109,7 @@ test('two nodes serve while the name of the dead third hangs, and none has two l
 test('a node is found at the new address of its name', async () => {
   await nodes.get(3)!.kill()
   setAddress(3, '127.0.0.4')
-  await launch(3).said(/listening on/)
+  await launch(3).waitForOutput(/listening on/)
   await write(2, 'third')
   expect((await orders(2)).isrNodes.toSorted()).toEqual([2, 3])
 })
@@ -117,7 +118,7 @@ test('a node that is formatted with --standalone beside its cluster is refused, 
   setAddress(1, '127.0.0.1')
   rmSync(join(base, 'host-1', 'data'), { recursive: true })
   await format(1, page.commandsOf(1)[0]!)
-  expect(await launch(1).ended()).toBe(1)
+  expect(await launch(1).exited).toBe(1)
   const lastLine = nodes.get(1)!.log.trimEnd().split('\n').at(-1)
   expect(lastLine).toMatch(/node [23] at node-[23]:\d+ leads another quorum .* format it with --no-initial-controllers/)
 })

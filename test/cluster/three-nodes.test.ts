@@ -1,47 +1,23 @@
 // Three nodes, each broker and controller, without a stranger among them.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { BrokerProcess } from '../../scripts/verify/lib/broker.mjs'
 import { createTopics } from '../../src/client/apis.ts'
-import { Client } from '../../src/client/client.ts'
+import type { Client } from '../../src/client/client.ts'
 import { produceRecords } from '../../src/client/records.ts'
-import { freePort } from '../kit/ports.ts'
+import { connect, describeControllers, describeQuorum, leadersOf, valuesIn } from '../kit/admin.ts'
+import { SmallCluster } from '../kit/small-cluster.ts'
 import { until } from '../kit/until.ts'
-import {
-  describeControllers,
-  describeQuorum,
-  leadersOf,
-  type NodeSettings,
-  nodeSettings,
-  startNode,
-  valuesIn,
-} from './nodes.ts'
 
 const IDS = [1, 2, 3]
-let base: string
-let settings: NodeSettings[]
-let nodes: BrokerProcess[] = []
+let cluster: SmallCluster
 let clients: Client[] = []
 
 beforeAll(async () => {
-  base = await mkdtemp(join(tmpdir(), 'millrace-three-'))
-  const ports = await Promise.all(IDS.map(() => freePort()))
-  const voters = IDS.map((id, i) => `${id}@127.0.0.1:${ports[i]}`).join()
-  settings = IDS.map((id, i) => {
-    const listeners = `PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:${ports[i]}`
-    return nodeSettings(base, id, voters, { 'process.roles': 'broker,controller', listeners })
-  })
-  nodes = await Promise.all(settings.map((each) => startNode(base, each)))
-  clients = await Promise.all(nodes.map(({ port }) => Client.connect({ host: '127.0.0.1', port })))
+  cluster = await SmallCluster.start()
+  clients = IDS.map((id) => cluster.clients.get(id)!)
 })
 
-afterAll(async () => {
-  for (const client of clients) client.close()
-  await Promise.all(nodes.map((node) => node.kill()))
-  await rm(base, { recursive: true, force: true })
-})
+afterAll(() => cluster.close())
 
 test('a topic made through any node is spread over all, and each serves its partitions', async () => {
   const topic = { name: 'orders', numPartitions: 6, replicationFactor: 1, assignments: [], configs: [] }
@@ -69,8 +45,7 @@ test('the node that has answered an admin request knows the change at once', asy
 })
 
 test('a controller names the others, and the active one', async () => {
-  const port = Number(/CONTROLLER:\/\/127\.0\.0\.1:(\d+)/.exec(`${settings[0]!.listeners}`)![1])
-  const client = await Client.connect({ host: '127.0.0.1', port })
+  const client = await connect({ port: cluster.controllerPortOf(1) })
   const { leaderId } = await describeQuorum(clients[0]!)
   await until(async () => {
     const { controllerId, brokers } = await describeControllers(client)
@@ -84,8 +59,7 @@ test('the node of the active controller is killed: the others go on, make topics
   expect(description.currentVoters.map(({ replicaId }) => replicaId)).toEqual(IDS)
   const active = description.leaderId - 1
   const others = [0, 1, 2].filter((i) => i !== active)
-  clients[active]!.close()
-  await nodes[active]!.kill()
+  await cluster.kill(active + 1)
   for (const i of others) {
     const topic = { name: `after-${i}`, numPartitions: 2, replicationFactor: 1, assignments: [], configs: [] }
     const request = { topics: [topic], timeoutMs: 20_000, validateOnly: false }
@@ -95,8 +69,8 @@ test('the node of the active controller is killed: the others go on, make topics
       return topics[0]!.errorCode === 0 || topics[0]!.errorCode === 36
     })
   }
-  nodes[active] = await startNode(base, settings[active]!)
-  clients[active] = await Client.connect({ host: '127.0.0.1', port: nodes[active]!.port })
+  await cluster.start(active + 1)
+  clients[active] = cluster.clients.get(active + 1)!
   await until(async () => (await leadersOf(clients[others[0]!]!, 'orders')).toSorted().join() === '1,1,2,2,3,3')
   const [partition] = (await leadersOf(clients[active]!, 'orders')).flatMap((leader, i) =>
     leader - 1 === active ? i : [],
@@ -105,8 +79,7 @@ test('the node of the active controller is killed: the others go on, make topics
 })
 
 test('all nodes may stop at once', async () => {
-  for (const client of clients) client.close()
   const startedMs = performance.now()
-  await Promise.all(nodes.map((node) => node.stop()))
+  await Promise.all(IDS.map((id) => cluster.stop(id)))
   expect(performance.now() - startedMs).toBeLessThan(15_000)
 })

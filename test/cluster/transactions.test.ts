@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { TRANSACTIONS_TOPIC } from '../../src/model/ids.ts'
 import { Client } from '../kit/client.ts'
+import { SmallCluster } from '../kit/small-cluster.ts'
 import {
   endTransaction,
   initProducer,
@@ -11,7 +12,6 @@ import {
   whenComplete,
   write as writeTo,
 } from '../kit/transaction-client.ts'
-import { SmallCluster } from './small-cluster.ts'
 
 /** Led by another node each. */
 const TOPICS = { tea: [1, 2, 3], milk: [2, 3, 1], salt: [3, 1, 2] }
@@ -35,7 +35,7 @@ afterAll(() => cluster.close())
 async function atLeader<Answer>(topic: string, ask: (client: Client) => Promise<Answer>): Promise<Answer> {
   let answer: Answer | undefined
   await cluster.atLeader(topic, async () => {
-    const client = await Client.connect(cluster.nodes.get((await cluster.stateOf(topic)).leader)!.port)
+    const client = await Client.connect(cluster.portOf((await cluster.stateOf(topic)).leader))
     answer = await ask(client).finally(() => client.close())
     return true
   })
@@ -47,7 +47,7 @@ const atCoordinator = <Answer>(ask: (client: Client) => Promise<Answer>) => atLe
 async function killCoordinator(): Promise<void> {
   const { leader } = await cluster.stateOf(TRANSACTIONS_TOPIC)
   await cluster.kill(leader)
-  await cluster.startNode(leader)
+  await cluster.start(leader)
 }
 
 const write = (producer: Producer, value: string) =>
@@ -55,8 +55,7 @@ const write = (producer: Producer, value: string) =>
 const committed = () => Promise.all(names.map((topic) => atLeader(topic, (client) => readCommitted(client, topic, 0))))
 
 test('a transaction outlives its coordinator, while it is open and when its end is certain', async () => {
-  const [anyNode] = cluster.nodes.values()
-  const client = await Client.connect(anyNode!.port)
+  const client = await Client.connect(cluster.portOf(1))
   await initProducer(client, 'first').catch(() => undefined)
   client.close()
   const producer = await atCoordinator((client) => initProducer(client, 'till'))

@@ -1,7 +1,9 @@
-// A client on a raw socket and the broker's own codecs: many requests in flight, nothing retried behind one's back.
+// A client on a raw socket, with the broker's own codecs. The caller chooses versions, may have many requests in flight, and sees every
+// error: nothing is negotiated or retried.
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
-import { answerReader, Frames, requestFrame } from '../../src/client/frames.ts'
+import type { ClientApi } from '../../src/client/apis.ts'
+import { answerReader, Frames, requestFrame, type WriteBody } from '../../src/client/frames.ts'
 import { type FetchBounds, fetchRequest, produceRequest } from '../../src/client/record-requests.ts'
 import { ZERO_UUID } from '../../src/model/uuid.ts'
 import {
@@ -12,44 +14,19 @@ import {
   writeProduceRequest,
 } from '../../src/wire/generated/00-produce.ts'
 import { FetchResponse, fetchApi, readFetchResponse, writeFetchRequest } from '../../src/wire/generated/01-fetch.ts'
-import {
-  listOffsetsApi,
-  readListOffsetsResponse,
-  writeListOffsetsRequest,
-} from '../../src/wire/generated/02-list-offsets.ts'
-import { metadataApi, readMetadataResponse, writeMetadataRequest } from '../../src/wire/generated/03-metadata.ts'
-import {
-  createTopicsApi,
-  readCreateTopicsResponse,
-  writeCreateTopicsRequest,
-} from '../../src/wire/generated/19-create-topics.ts'
-import {
-  deleteTopicsApi,
-  readDeleteTopicsResponse,
-  writeDeleteTopicsRequest,
-} from '../../src/wire/generated/20-delete-topics.ts'
-import {
-  deleteRecordsApi,
-  readDeleteRecordsResponse,
-  writeDeleteRecordsRequest,
-} from '../../src/wire/generated/21-delete-records.ts'
-import {
-  offsetForLeaderEpochApi,
-  readOffsetForLeaderEpochResponse,
-  writeOffsetForLeaderEpochRequest,
-} from '../../src/wire/generated/23-offset-for-leader-epoch.ts'
-import {
-  incrementalAlterConfigsApi,
-  readIncrementalAlterConfigsResponse,
-  writeIncrementalAlterConfigsRequest,
-} from '../../src/wire/generated/44-incremental-alter-configs.ts'
+import { listOffsetsApi } from '../../src/wire/generated/02-list-offsets.ts'
+import { metadataApi } from '../../src/wire/generated/03-metadata.ts'
+import { createTopicsApi } from '../../src/wire/generated/19-create-topics.ts'
+import { deleteTopicsApi } from '../../src/wire/generated/20-delete-topics.ts'
+import { deleteRecordsApi } from '../../src/wire/generated/21-delete-records.ts'
+import { offsetForLeaderEpochApi } from '../../src/wire/generated/23-offset-for-leader-epoch.ts'
+import { incrementalAlterConfigsApi } from '../../src/wire/generated/44-incremental-alter-configs.ts'
 import type { Reader } from '../../src/wire/reader.ts'
-import type { Writer } from '../../src/wire/writer.ts'
 import { recordsIn } from './batches.ts'
 
-/** The last ones with topics by name. */
-const PRODUCE_BY_NAME = 12
-const FETCH_BY_NAME = 12
+/** The last versions that address topics by name (KIP-516). */
+export const PRODUCE_BY_NAME = 12
+export const FETCH_BY_NAME = 12
 const REPLICA_STATE_FROM = 15
 const CLIENT_ID = 'test'
 
@@ -57,7 +34,7 @@ export class ConnectionEnded extends Error {
   override name = 'ConnectionEnded'
 }
 
-interface Waiting {
+interface InFlight {
   apiKey: number
   version: number
   correlationId: number
@@ -67,49 +44,63 @@ interface Waiting {
 
 export class Client {
   readonly socket: Socket
-  /** Resolves when the broker, or we, have closed the connection. */
+  /** Resolves when either side has closed the connection. */
   readonly closed: Promise<unknown>
   #correlationId = 1
-  #waiting: Waiting[] = []
-  readonly #answers = new Frames()
+  /** Responses arrive in the order of the requests. */
+  readonly #inFlight: InFlight[] = []
+  readonly #responses = new Frames()
   #isEnded = false
 
-  static async connect(port: number): Promise<Client> {
-    const socket = connect({ host: '127.0.0.1', port, noDelay: true, allowHalfOpen: true })
+  static async connect(port: number, host = '127.0.0.1'): Promise<Client> {
+    const socket = connect({ host, port, noDelay: true, allowHalfOpen: true })
     await once(socket, 'connect')
     return new Client(socket)
   }
 
   constructor(socket: Socket) {
     this.socket = socket
-    socket.on('data', (bytes) => this.#answers.take(bytes, (frame) => this.#onFrame(frame)))
+    socket.on('data', (bytes) => this.#responses.take(bytes, (frame) => this.#onFrame(frame)))
     socket.on('end', () => socket.destroy())
     socket.on('error', () => undefined)
     this.closed = new Promise((resolve) => socket.on('close', resolve))
     this.closed.then(() => this.#end())
   }
 
+  get isEnded(): boolean {
+    return this.#isEnded
+  }
+
   close(): void {
     this.socket.destroy()
   }
 
-  /** Resolves to a reader that stands at the answer's body. */
-  request(apiKey: number, version: number, write: (writer: Writer) => void): Promise<Reader> {
-    const correlationId = this.#correlationId++
+  /** Sends a request, and resolves to the decoded response. */
+  async call<Request, Response>(
+    api: ClientApi<Request, Response>,
+    request: Request,
+    version: number = api.maxVersion,
+  ): Promise<Response> {
+    return api.read(await this.request(api.key, version, (writer) => api.write(writer, version, request)), version)
+  }
+
+  /** Sends any body, and resolves to a reader at the body of the response. */
+  request(apiKey: number, version: number, write: WriteBody): Promise<Reader> {
+    if (this.#isEnded) return Promise.reject(new ConnectionEnded('the connection has ended'))
     return new Promise((resolve, reject) => {
-      if (this.#isEnded) reject(new ConnectionEnded('the connection has ended'))
-      this.#waiting.push({ apiKey, version, correlationId, resolve, reject })
-      this.socket.write(requestFrame(apiKey, version, correlationId, CLIENT_ID, write))
+      const correlationId = this.#correlationId
+      this.#inFlight.push({ apiKey, version, correlationId, resolve, reject })
+      this.send(apiKey, version, write)
     })
   }
 
-  /** Sends a request that is not answered. */
-  send(apiKey: number, version: number, write: (writer: Writer) => void): void {
+  /** Sends a request and expects no response. */
+  send(apiKey: number, version: number, write: WriteBody): void {
     this.socket.write(requestFrame(apiKey, version, this.#correlationId++, CLIENT_ID, write))
   }
 
   #onFrame(frame: Buffer): void {
-    const { apiKey, version, correlationId, resolve, reject } = this.#waiting.shift()!
+    const { apiKey, version, correlationId, resolve, reject } = this.#inFlight.shift()!
     try {
       resolve(answerReader(frame, apiKey, version, correlationId))
     } catch (error) {
@@ -119,8 +110,7 @@ export class Client {
 
   #end(): void {
     this.#isEnded = true
-    for (const { reject } of this.#waiting) reject(new ConnectionEnded('the connection ended'))
-    this.#waiting = []
+    for (const { reject } of this.#inFlight.splice(0)) reject(new ConnectionEnded('the connection ended'))
   }
 }
 
@@ -136,7 +126,6 @@ export async function createTopic(
   numPartitions: number,
   configs: Record<string, string | number> = {},
 ): Promise<{ errorCode: number; topicId: string }> {
-  const version = createTopicsApi.maxVersion
   const topic = {
     name,
     numPartitions,
@@ -144,59 +133,53 @@ export async function createTopic(
     assignments: [],
     configs: Object.entries(configs).map(([key, value]) => ({ name: key, value: `${value}` })),
   }
-  const reader = await client.request(createTopicsApi.key, version, (writer) =>
-    writeCreateTopicsRequest(writer, version, { topics: [topic], timeoutMs: 30_000, validateOnly: false }),
-  )
-  const { errorCode, topicId } = readCreateTopicsResponse(reader, version).topics[0]!
+  const response = await client.call(createTopicsApi, { topics: [topic], timeoutMs: 30_000, validateOnly: false })
+  const { errorCode, topicId } = response.topics[0]!
   return { errorCode, topicId }
 }
 
 export async function deleteTopic(client: Client, name: string): Promise<number> {
   const version = 5
-  const reader = await client.request(deleteTopicsApi.key, version, (writer) =>
-    writeDeleteTopicsRequest(writer, version, { topics: [], topicNames: [name], timeoutMs: 30_000 }),
-  )
-  return readDeleteTopicsResponse(reader, version).responses[0]!.errorCode
+  const response = await client.call(deleteTopicsApi, { topics: [], topicNames: [name], timeoutMs: 30_000 }, version)
+  return response.responses[0]!.errorCode
 }
 
 type Configs = Readonly<Record<string, string | number | null>>
 
-/** Null: the default again. */
+/** Null restores the default. */
 export function alterTopic(client: Client, topic: string, configs: Configs): Promise<number> {
   return alter(client, 2, topic, configs)
 }
 
-/** Those of all brokers. */
+/** Alters the cluster-wide defaults of brokers. */
 export function alterDefaults(client: Client, configs: Configs): Promise<number> {
   return alter(client, 4, '', configs)
 }
 
 async function alter(client: Client, resourceType: number, resourceName: string, configs: Configs): Promise<number> {
-  const version = incrementalAlterConfigsApi.maxVersion
   const changes = Object.entries(configs).map(([name, value]) => ({
     name,
     configOperation: value === null ? 1 : 0,
     value: value === null ? null : `${value}`,
   }))
   const resources = [{ resourceType, resourceName, configs: changes }]
-  const reader = await client.request(incrementalAlterConfigsApi.key, version, (writer) =>
-    writeIncrementalAlterConfigsRequest(writer, version, { resources, validateOnly: false }),
-  )
-  return readIncrementalAlterConfigsResponse(reader, version).responses[0]!.errorCode
+  const response = await client.call(incrementalAlterConfigsApi, { resources, validateOnly: false })
+  return response.responses[0]!.errorCode
 }
 
 export async function metadata(client: Client, names: string[], allowAutoTopicCreation = false) {
   const version = 12
   const topics = names.map((name) => ({ topicId: ZERO_UUID, name }))
-  const reader = await client.request(metadataApi.key, version, (writer) =>
-    writeMetadataRequest(writer, version, {
+  return client.call(
+    metadataApi,
+    {
       topics,
       allowAutoTopicCreation,
       includeClusterAuthorizedOperations: false,
       includeTopicAuthorizedOperations: false,
-    }),
+    },
+    version,
   )
-  return readMetadataResponse(reader, version)
 }
 
 // --- produce ----------------------------------------------------------------------------------------------------------
@@ -209,11 +192,12 @@ export interface ProduceOptions {
   transactionalId?: string
 }
 
-function writeProduce(
+/** Returns the writer of a request's body, for a caller that frames or decodes by itself. */
+export function writeProduce(
   topic: string,
   batches: readonly (readonly [number, Uint8Array])[],
-  { acks = -1, timeoutMs, version = PRODUCE_BY_NAME, topicId, transactionalId }: ProduceOptions,
-): (writer: Writer) => void {
+  { acks = -1, timeoutMs, version = PRODUCE_BY_NAME, topicId, transactionalId }: ProduceOptions = {},
+): WriteBody {
   const request = produceRequest(topic, batches, acks)
   request.timeoutMs = timeoutMs ?? request.timeoutMs
   request.transactionalId = transactionalId ?? null
@@ -226,7 +210,7 @@ export type Produced = Pick<
   'index' | 'errorCode' | 'baseOffset' | 'logAppendTimeMs' | 'logStartOffset'
 >
 
-/** One request with a batch for each of the partitions; resolves to their answers in request order. */
+/** Sends one request with a batch for each partition. Resolves to their responses in the same order. */
 export async function produceAll(
   client: Client,
   topic: string,
@@ -253,15 +237,16 @@ export async function produce(
   return (await produceAll(client, topic, [[partition, batch]], options))[0]!
 }
 
-/** Why a batch is refused, and for which of its records. */
+/** Resolves to the reason why a batch is rejected, and to the records at fault (KIP-467). */
 export async function produceErrors(client: Client, topic: string, partition: number, batch: Uint8Array) {
-  const write = writeProduce(topic, [[partition, batch]], {})
+  const write = writeProduce(topic, [[partition, batch]])
   const reader = await client.request(produceApi.key, PRODUCE_BY_NAME, write)
   const { responses } = readProduceResponse(reader, PRODUCE_BY_NAME, new ProduceResponse())
   const { errorCode, errorMessage, recordErrors } = responses.at(0).partitionResponses.at(0)
   return { errorCode, errorMessage, recordErrors: rows(recordErrors) }
 }
 
+/** Sends with acks=0. */
 export function produceSilently(client: Client, topic: string, partition: number, batch: Uint8Array): void {
   client.send(produceApi.key, PRODUCE_BY_NAME, writeProduce(topic, [[partition, batch]], { acks: 0 }))
 }
@@ -276,12 +261,12 @@ export interface FetchOptions extends FetchBounds {
   currentLeaderEpoch?: number
   lastFetchedEpoch?: number
   isolationLevel?: number
-  /** Not given: a consumer fetches. */
+  /** Without it the fetch is a consumer's. */
   replicaId?: number
   replicaEpoch?: number
-  /** Of the replica. */
+  /** The log start offset of the fetching replica. */
   logStartOffset?: number
-  /** That the replica knows. */
+  /** The high watermark that the fetching replica knows. */
   highWatermark?: number
   rackId?: string
 }
@@ -293,25 +278,24 @@ export interface Fetched {
   logStartOffset: number
   divergingEpoch: number
   divergingEndOffset: number
-  /** -1: this one. */
+  /** The replica to read from (KIP-392), or -1 for this one. */
   preferredReplica: number
-  /** The batches as they came. */
+  /** The batches as they were received. */
   bytes: Buffer
 }
 
-export interface FetchAnswer {
+export interface FetchResult {
   errorCode: number
   sessionId: number
   partitions: Fetched[]
 }
 
-/** `offsets`: [partition, offset] pairs. */
-export async function fetchAll(
-  client: Client,
+/** Returns the writer of a request's body. `offsets` has [partition, offset] pairs. */
+export function writeFetch(
   topic: string,
   offsets: readonly (readonly [number, number])[],
   options: FetchOptions = {},
-): Promise<FetchAnswer> {
+): WriteBody {
   const version = options.version ?? FETCH_BY_NAME
   const request = fetchRequest(topic, offsets, { maxBytes: 64 << 20, ...options })
   request.sessionId = options.sessionId ?? 0
@@ -321,16 +305,26 @@ export async function fetchAll(
   const replica = version < REPLICA_STATE_FROM ? request : request.replicaState
   replica.replicaId = options.replicaId ?? -1
   request.replicaState.replicaEpoch = options.replicaEpoch ?? -1
-  for (const asked of rows(request.topics)) {
-    if (options.topicId !== undefined) asked.topicId = options.topicId
-    for (const row of rows(asked.partitions)) {
+  for (const requested of rows(request.topics)) {
+    if (options.topicId !== undefined) requested.topicId = options.topicId
+    for (const row of rows(requested.partitions)) {
       row.currentLeaderEpoch = options.currentLeaderEpoch ?? -1
       row.lastFetchedEpoch = options.lastFetchedEpoch ?? -1
       row.logStartOffset = options.logStartOffset ?? -1
       row.highWatermark = options.highWatermark ?? row.highWatermark
     }
   }
-  const reader = await client.request(fetchApi.key, version, (writer) => writeFetchRequest(writer, version, request))
+  return (writer) => writeFetchRequest(writer, version, request)
+}
+
+export async function fetchAll(
+  client: Client,
+  topic: string,
+  offsets: readonly (readonly [number, number])[],
+  options: FetchOptions = {},
+): Promise<FetchResult> {
+  const version = options.version ?? FETCH_BY_NAME
+  const reader = await client.request(fetchApi.key, version, writeFetch(topic, offsets, options))
   const response = readFetchResponse(reader, version, new FetchResponse())
   const partitions = rows(response.responses).flatMap((topic) =>
     rows(topic.partitions).map((data) => ({
@@ -359,7 +353,7 @@ export async function fetch(
   return (await fetchAll(client, topic, [[partition, offset]], options)).partitions[0]!
 }
 
-/** Reads a partition from an offset to its high watermark: the values, their offsets checked to have no gap. */
+/** Resolves to a partition's values from an offset to the high watermark. Rejects if an offset is missing. */
 export async function readAll(
   client: Client,
   topic: string,
@@ -380,7 +374,7 @@ export async function readAll(
   }
 }
 
-// --- questions ----------------------------------------------------------------------------------------------------------
+// --- offsets -----------------------------------------------------------------------------------------------------------
 
 export async function offsetAt(
   client: Client,
@@ -389,32 +383,31 @@ export async function offsetAt(
   timestamp: number,
   { version = 8, replicaId = -1, currentLeaderEpoch = -1 } = {},
 ) {
-  const reader = await client.request(listOffsetsApi.key, version, (writer) =>
-    writeListOffsetsRequest(writer, version, {
+  const response = await client.call(
+    listOffsetsApi,
+    {
       replicaId,
       isolationLevel: 0,
       topics: [{ name: topic, partitions: [{ partitionIndex: partition, currentLeaderEpoch, timestamp }] }],
       timeoutMs: 0,
-    }),
+    },
+    version,
   )
-  const { errorCode, offset, timestamp: found } = readListOffsetsResponse(reader, version).topics[0]!.partitions[0]!
+  const { errorCode, offset, timestamp: found } = response.topics[0]!.partitions[0]!
   return { errorCode, offset, timestamp: found }
 }
 
-/** `offsets`: [partition, offset] pairs; resolves to [error, low watermark] of each. */
+/** `offsets` has [partition, offset] pairs. */
 export async function deleteRecords(
   client: Client,
   topic: string,
   offsets: readonly (readonly [number, number])[],
   timeoutMs = 30_000,
 ): Promise<[errorCode: number, lowWatermark: number][]> {
-  const version = deleteRecordsApi.maxVersion
   const partitions = offsets.map(([partitionIndex, offset]) => ({ partitionIndex, offset }))
-  const reader = await client.request(deleteRecordsApi.key, version, (writer) =>
-    writeDeleteRecordsRequest(writer, version, { topics: [{ name: topic, partitions }], timeoutMs }),
-  )
-  const [answer] = readDeleteRecordsResponse(reader, version).topics
-  return answer!.partitions.map(({ errorCode, lowWatermark }) => [errorCode, lowWatermark])
+  const response = await client.call(deleteRecordsApi, { topics: [{ name: topic, partitions }], timeoutMs })
+  const [result] = response.topics
+  return result!.partitions.map(({ errorCode, lowWatermark }) => [errorCode, lowWatermark])
 }
 
 export async function epochEnd(
@@ -425,11 +418,13 @@ export async function epochEnd(
   currentLeaderEpoch = -1,
 ) {
   const version = 4
-  const reader = await client.request(offsetForLeaderEpochApi.key, version, (writer) =>
-    writeOffsetForLeaderEpochRequest(writer, version, {
+  const response = await client.call(
+    offsetForLeaderEpochApi,
+    {
       replicaId: -1,
       topics: [{ topic, partitions: [{ partition, currentLeaderEpoch, leaderEpoch }] }],
-    }),
+    },
+    version,
   )
-  return readOffsetForLeaderEpochResponse(reader, version).topics[0]!.partitions[0]!
+  return response.topics[0]!.partitions[0]!
 }

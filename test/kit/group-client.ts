@@ -1,38 +1,23 @@
 // Group requests over a test client's connection.
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { ZERO_UUID } from '../../src/model/uuid.ts'
-import type { Codec } from '../../src/wire/codec.ts'
-import { offsetCommitCodec } from '../../src/wire/generated/08-offset-commit.ts'
-import { offsetFetchCodec } from '../../src/wire/generated/09-offset-fetch.ts'
-import {
-  findCoordinatorApi,
-  readFindCoordinatorResponse,
-  writeFindCoordinatorRequest,
-} from '../../src/wire/generated/10-find-coordinator.ts'
-import { joinGroupCodec } from '../../src/wire/generated/11-join-group.ts'
-import { heartbeatCodec } from '../../src/wire/generated/12-heartbeat.ts'
-import { leaveGroupCodec } from '../../src/wire/generated/13-leave-group.ts'
-import { syncGroupCodec } from '../../src/wire/generated/14-sync-group.ts'
-import { describeGroupsCodec } from '../../src/wire/generated/15-describe-groups.ts'
-import { listGroupsCodec } from '../../src/wire/generated/16-list-groups.ts'
-import { deleteGroupsCodec } from '../../src/wire/generated/42-delete-groups.ts'
+import { offsetCommitApi } from '../../src/wire/generated/08-offset-commit.ts'
+import { offsetFetchApi } from '../../src/wire/generated/09-offset-fetch.ts'
+import { findCoordinatorApi } from '../../src/wire/generated/10-find-coordinator.ts'
+import { joinGroupApi } from '../../src/wire/generated/11-join-group.ts'
+import { heartbeatApi } from '../../src/wire/generated/12-heartbeat.ts'
+import { leaveGroupApi } from '../../src/wire/generated/13-leave-group.ts'
+import { syncGroupApi } from '../../src/wire/generated/14-sync-group.ts'
+import { describeGroupsApi } from '../../src/wire/generated/15-describe-groups.ts'
+import { listGroupsApi } from '../../src/wire/generated/16-list-groups.ts'
+import { deleteGroupsApi } from '../../src/wire/generated/42-delete-groups.ts'
 import type { Client } from './client.ts'
 
-/** The last ones with topics by name. */
+/** The last versions that address topics by name. */
 const COMMIT_BY_NAME = 9
 const FETCH_BY_NAME = 9
 const FETCH_ONE_GROUP = 7
 const text = new TextEncoder()
-
-async function ask<Request, Response>(
-  client: Client,
-  codec: Codec<Request, Response>,
-  request: Request,
-  version: number = codec.maxVersion,
-): Promise<Response> {
-  const reader = await client.request(codec.key, version, (writer) => codec.writeRequest(writer, version, request))
-  return codec.readResponse(reader, version)
-}
 
 export async function findCoordinators(
   client: Client,
@@ -40,13 +25,10 @@ export async function findCoordinators(
   keyType = 0,
   version: number = findCoordinatorApi.maxVersion,
 ) {
-  const reader = await client.request(findCoordinatorApi.key, version, (writer) =>
-    writeFindCoordinatorRequest(writer, version, { key: keys[0]!, keyType, coordinatorKeys: keys }),
-  )
-  return readFindCoordinatorResponse(reader, version)
+  return client.call(findCoordinatorApi, { key: keys[0]!, keyType, coordinatorKeys: keys }, version)
 }
 
-/** Joins with a member id of the coordinator's choice, or with its own. */
+/** Without a member id it joins twice: the first response assigns one (KIP-394). */
 export async function join(
   client: Client,
   groupId: string,
@@ -64,21 +46,21 @@ export async function join(
     protocols: [{ name: 'any', metadata: text.encode(`of ${groupId}`) }],
     reason: null,
   }
-  const answer = await ask(client, joinGroupCodec, request)
-  if (answer.errorCode !== ErrorCode.MemberIdRequired) return answer
-  return ask(client, joinGroupCodec, { ...request, memberId: answer.memberId })
+  const response = await client.call(joinGroupApi, request)
+  if (response.errorCode !== ErrorCode.MemberIdRequired) return response
+  return client.call(joinGroupApi, { ...request, memberId: response.memberId })
 }
 
 export type Joined = Awaited<ReturnType<typeof join>>
 
-/** The leader brings `assignments`, by member id. */
+/** The leader passes `assignments`, by member id. */
 export async function sync(
   client: Client,
   groupId: string,
   { generationId, memberId, protocolType }: Joined,
   assignments: Record<string, string | Uint8Array> = {},
 ) {
-  const { errorCode, assignment } = await ask(client, syncGroupCodec, {
+  const { errorCode, assignment } = await client.call(syncGroupApi, {
     groupId,
     generationId,
     memberId,
@@ -92,16 +74,16 @@ export async function sync(
 
 export async function heartbeat(client: Client, groupId: string, { generationId, memberId }: Joined): Promise<number> {
   const request = { groupId, generationId, memberId, groupInstanceId: null }
-  return (await ask(client, heartbeatCodec, request)).errorCode
+  return (await client.call(heartbeatApi, request)).errorCode
 }
 
 export async function leave(client: Client, groupId: string, memberId: string): Promise<number> {
   const members = [{ memberId, groupInstanceId: null, reason: null }]
-  const answer = await ask(client, leaveGroupCodec, { groupId, memberId, members })
-  return answer.errorCode || answer.members[0]!.errorCode
+  const response = await client.call(leaveGroupApi, { groupId, memberId, members })
+  return response.errorCode || response.members[0]!.errorCode
 }
 
-/** Offsets by partition of one topic; by a member, or by nobody in particular. Resolves to the error of each. */
+/** Commits offsets by partition, as a member or from outside the group. Resolves to the error code of each. */
 export async function commit(
   client: Client,
   groupId: string,
@@ -115,9 +97,8 @@ export async function commit(
     committedLeaderEpoch: -1,
     committedMetadata: `at ${offset}`,
   }))
-  const { topics } = await ask(
-    client,
-    offsetCommitCodec,
+  const { topics } = await client.call(
+    offsetCommitApi,
     {
       groupId,
       generationIdOrMemberEpoch: member.generationId,
@@ -131,24 +112,24 @@ export async function commit(
   return topics[0]!.partitions.map(({ errorCode }) => errorCode)
 }
 
-/** One group's offsets, `partition: offset`, of a topic or of all: in a request for one group. */
+/** Fetches committed offsets by partition, in a version that takes one group. Null requests all topics. */
 export async function committed(client: Client, groupId: string, topic: string, partitions: number[] | null) {
   const topics = partitions === null ? null : [{ name: topic, partitionIndexes: partitions }]
   const request = { groupId, topics, groups: [], requireStable: true }
-  const answer = await ask(client, offsetFetchCodec, request, FETCH_ONE_GROUP)
-  const found = answer.topics.find(({ name }) => name === topic)?.partitions ?? []
+  const response = await client.call(offsetFetchApi, request, FETCH_ONE_GROUP)
+  const found = response.topics.find(({ name }) => name === topic)?.partitions ?? []
   const offsets = Object.fromEntries(
     found.map(({ partitionIndex, committedOffset }) => [partitionIndex, committedOffset]),
   )
-  return { errorCode: answer.errorCode, offsets, metadata: found.map(({ metadata }) => metadata) }
+  return { errorCode: response.errorCode, offsets, metadata: found.map(({ metadata }) => metadata) }
 }
 
-/** Several groups' offsets in one request, all topics of each. */
+/** Fetches all committed offsets of several groups in one request (KIP-709). */
 export async function committedOf(client: Client, groupIds: string[]) {
   const groups = groupIds.map((groupId) => ({ groupId, memberId: null, memberEpoch: -1, topics: null }))
   const request = { groupId: '', topics: null, groups, requireStable: true }
-  const answer = await ask(client, offsetFetchCodec, request, FETCH_BY_NAME)
-  return answer.groups.map(({ groupId, errorCode, topics }) => ({
+  const response = await client.call(offsetFetchApi, request, FETCH_BY_NAME)
+  return response.groups.map(({ groupId, errorCode, topics }) => ({
     groupId,
     errorCode,
     offsets: topics.flatMap(({ name, partitions }) =>
@@ -158,13 +139,13 @@ export async function committedOf(client: Client, groupIds: string[]) {
 }
 
 export async function listGroups(client: Client) {
-  return ask(client, listGroupsCodec, { statesFilter: [], typesFilter: [] })
+  return client.call(listGroupsApi, { statesFilter: [], typesFilter: [] })
 }
 
 export async function describeGroups(client: Client, groups: string[], includeAuthorizedOperations = false) {
-  return (await ask(client, describeGroupsCodec, { groups, includeAuthorizedOperations })).groups
+  return (await client.call(describeGroupsApi, { groups, includeAuthorizedOperations })).groups
 }
 
 export async function deleteGroups(client: Client, groupsNames: string[]) {
-  return (await ask(client, deleteGroupsCodec, { groupsNames })).results
+  return (await client.call(deleteGroupsApi, { groupsNames })).results
 }

@@ -1,16 +1,25 @@
+// Free ports of 127.0.0.1, for servers that start later or restart.
 import { once } from 'node:events'
 import { createServer } from 'node:net'
 
-/** Above them are the ports that the kernel gives to connections: one of those may be taken before the server starts. */
+/** The range lies below the ephemeral ports, one of which a connection could take before the server starts. */
 const [FIRST, LAST] = [10_000, 32_000]
 
-/** A port of 127.0.0.1 for a server that starts later, and restarts. The ports at these distances from it are free, too. */
+const handedOut = new Set<number>()
+
+/** No port is handed out twice. The ports at the given distances from the result are free too. */
 export async function freePort(distances: readonly number[] = []): Promise<number> {
   for (;;) {
     const port = FIRST + Math.floor(Math.random() * (LAST - FIRST))
-    const isFree = await Promise.all([0, ...distances].map((distance) => canListen(port + distance)))
-    if (isFree.every(Boolean)) return port
+    const ports = [0, ...distances].map((distance) => port + distance)
+    if (ports.some((each) => handedOut.has(each))) continue
+    for (const each of ports) handedOut.add(each)
+    if ((await Promise.all(ports.map(canListen))).every(Boolean)) return port
   }
+}
+
+export function freePorts(count: number): Promise<number[]> {
+  return Promise.all(Array.from({ length: count }, () => freePort()))
 }
 
 async function canListen(port: number): Promise<boolean> {

@@ -1,9 +1,11 @@
-// A whole broker in the test's own process, from dist (its threads need JavaScript), in a directory of its own.
-import { mkdtemp, readdir, rm, stat } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+// A whole broker in the test's process, in a temporary directory. It is loaded from dist/, since its threads need JavaScript.
+
+import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { loadSettings } from '../../src/config/settings.ts'
 import { Client } from './client.ts'
+import { removeDirectory, temporaryDirectory } from './directories.ts'
+import { type NodeSettings, propertiesOf } from './settings.ts'
 
 type BrokerModule = typeof import('../../src/broker/broker.ts')
 type LogModule = typeof import('../../src/observe/log.ts')
@@ -20,11 +22,8 @@ export class TestBroker {
   #clients: Client[] = []
   #failure: Error | null = null
 
-  static async start(
-    options: Record<string, string | number> = {},
-    where: 'workers' | 'here' = 'workers',
-  ): Promise<TestBroker> {
-    const broker = new TestBroker(await mkdtemp(join(tmpdir(), 'millrace-scenario-')), where)
+  static async start(options: NodeSettings = {}, where: 'workers' | 'here' = 'workers'): Promise<TestBroker> {
+    const broker = new TestBroker(temporaryDirectory('scenario'), where)
     await broker.start(options)
     return broker
   }
@@ -34,21 +33,21 @@ export class TestBroker {
     this.#where = where
   }
 
-  async start(options: Record<string, string | number> = {}): Promise<void> {
+  async start(options: NodeSettings = {}): Promise<void> {
     const { startBroker } = await fromDist<BrokerModule>('broker/broker.js')
     const { createLog } = await fromDist<LogModule>('observe/log.js')
     const { settings } = loadSettings({
-      overrides: Object.entries({
+      overrides: propertiesOf({
         'log.dir': this.directory,
         listeners: 'PLAINTEXT://127.0.0.1:0',
         'millrace.log.level': 'fatal',
         'millrace.journal.bytes': 16 << 20,
-        // Requests shall cross between shards.
+        // Partitions stay spread out, so that requests cross between shards.
         'millrace.shards.gather.ms': -1,
-        // Tests date their records as they like.
+        // Retention does not run, since tests use old timestamps.
         'log.initial.task.delay.ms': 86_400_000,
         ...options,
-      }).map(([key, value]) => `${key}=${value}`),
+      }),
     })
     this.#broker = await startBroker(settings, createLog({ level: 'fatal', thread: 'main' }), this.#where)
     this.#broker.failed.then((error) => {
@@ -56,7 +55,7 @@ export class TestBroker {
     })
   }
 
-  /** Undefined while all is well. */
+  /** The error that has ended the broker, if any. */
   get failure(): Error | null {
     return this.#failure
   }
@@ -73,19 +72,19 @@ export class TestBroker {
     return this.#broker!.counters()
   }
 
-  /** Of each shard, or whatever else the series names. */
+  /** Resolves to the value of each labelled series of the metric. */
   async metrics(name: string): Promise<number[]> {
     const text = await (await globalThis.fetch(`http://127.0.0.1:${this.httpPort}/metrics`)).text()
     const lines = text.split('\n').filter((line) => line.startsWith(`${name}{`))
     return lines.map((line) => Number(line.slice(line.lastIndexOf(' ') + 1)))
   }
 
-  /** The sum of them. */
+  /** Resolves to the sum of its series. */
   async metric(name: string): Promise<number> {
     return (await this.metrics(name)).reduce((sum, value) => sum + value, 0)
   }
 
-  /** What the record batches of a partition take on the disk. */
+  /** Resolves to the total size of a partition's segment files. */
   async logBytes(partition: string): Promise<number> {
     const directory = join(this.directory, partition)
     const names = (await readdir(directory)).filter((name) => name.endsWith('.log'))
@@ -99,12 +98,12 @@ export class TestBroker {
     return client
   }
 
-  /** As many connections as it takes for every shard to have one: they go to the least loaded. */
+  /** Connections go to the least loaded shard, so each shard gets one of as many. */
   connectMany(count: number): Promise<Client[]> {
     return Promise.all(Array.from({ length: count }, () => this.connect()))
   }
 
-  /** A clean stop. */
+  /** Shuts down cleanly. */
   async stop(): Promise<void> {
     for (const client of this.#clients.splice(0)) client.close()
     const broker = this.#broker
@@ -113,7 +112,7 @@ export class TestBroker {
     if (this.#failure !== null) throw this.#failure
   }
 
-  /** The shards' threads end where they are: what is only in their memory is lost. */
+  /** Terminates the shards' threads, which loses whatever is only in their memory. */
   async crash(): Promise<void> {
     for (const client of this.#clients.splice(0)) client.close()
     const broker = this.#broker
@@ -121,7 +120,7 @@ export class TestBroker {
     await broker?.abandon()
   }
 
-  async restart(options: Record<string, string | number> = {}): Promise<void> {
+  async restart(options: NodeSettings = {}): Promise<void> {
     await this.stop()
     await this.start(options)
   }
@@ -130,7 +129,7 @@ export class TestBroker {
     try {
       await this.stop()
     } finally {
-      await rm(this.directory, { recursive: true, force: true })
+      await removeDirectory(this.directory)
     }
   }
 }

@@ -1,14 +1,13 @@
-// Requests of a transactional producer over a test client's connection. What passes by itself is asked again, as clients do.
+// Requests of a transactional producer over a test client's connection. Retriable errors are retried, as clients do.
 import { fetchRequest } from '../../src/client/record-requests.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import type { Codec } from '../../src/wire/codec.ts'
 import { FetchResponse, fetchApi, readFetchResponse, writeFetchRequest } from '../../src/wire/generated/01-fetch.ts'
-import { initProducerIdCodec } from '../../src/wire/generated/22-init-producer-id.ts'
-import { addPartitionsToTxnCodec } from '../../src/wire/generated/24-add-partitions-to-txn.ts'
-import { addOffsetsToTxnCodec } from '../../src/wire/generated/25-add-offsets-to-txn.ts'
-import { endTxnCodec } from '../../src/wire/generated/26-end-txn.ts'
-import { describeTransactionsCodec } from '../../src/wire/generated/65-describe-transactions.ts'
-import { listTransactionsCodec } from '../../src/wire/generated/66-list-transactions.ts'
+import { initProducerIdApi } from '../../src/wire/generated/22-init-producer-id.ts'
+import { addPartitionsToTxnApi } from '../../src/wire/generated/24-add-partitions-to-txn.ts'
+import { addOffsetsToTxnApi } from '../../src/wire/generated/25-add-offsets-to-txn.ts'
+import { endTxnApi } from '../../src/wire/generated/26-end-txn.ts'
+import { describeTransactionsApi } from '../../src/wire/generated/65-describe-transactions.ts'
+import { listTransactionsApi } from '../../src/wire/generated/66-list-transactions.ts'
 import {
   batchBaseOffset,
   batchBytes,
@@ -18,13 +17,12 @@ import {
   TRANSACTIONAL,
 } from '../../src/wire/record-batch.ts'
 import { batchOf, recordsIn } from './batches.ts'
-import { type Client, produceAll, rows } from './client.ts'
+import { type Client, FETCH_BY_NAME, produceAll, rows } from './client.ts'
 import { findCoordinators } from './group-client.ts'
 
 const TRANSACTION = 1
-const FETCH_BY_NAME = 12
-const ELSEWHERE_MS = 1000
-const PASSING: ReadonlySet<number> = new Set([
+const NOT_COORDINATOR_TIMEOUT_MS = 1000
+const RETRIABLE: ReadonlySet<number> = new Set([
   ErrorCode.ConcurrentTransactions,
   ErrorCode.CoordinatorLoadInProgress,
   ErrorCode.CoordinatorNotAvailable,
@@ -38,30 +36,20 @@ export interface Producer {
   readonly producerEpoch: number
 }
 
-export async function ask<Request, Response>(
-  client: Client,
-  codec: Codec<Request, Response>,
-  request: Request,
-  version: number = codec.maxVersion,
-): Promise<Response> {
-  const reader = await client.request(codec.key, version, (writer) => codec.writeRequest(writer, version, request))
-  return codec.readResponse(reader, version)
-}
-
-/** Asks until the answer is more than "come again". Rejects when another broker coordinates, for a second, what is asked about. */
-async function patiently<Response>(ask: () => Promise<Response>, errorOf: (response: Response) => number) {
-  const endMs = performance.now() + ELSEWHERE_MS
+/** Retries while the error is retriable. Rejects if it is still NOT_COORDINATOR after a second. */
+async function retrying<Response>(send: () => Promise<Response>, errorOf: (response: Response) => number) {
+  const endMs = performance.now() + NOT_COORDINATOR_TIMEOUT_MS
   for (;;) {
-    const response = await ask()
+    const response = await send()
     const error = errorOf(response)
-    if (!PASSING.has(error)) return response
+    if (!RETRIABLE.has(error)) return response
     if (error === ErrorCode.NotCoordinator && performance.now() > endMs)
       throw new Error('another broker coordinates it')
   }
 }
 
 export async function initProducer(client: Client, transactionalId: string, known?: Producer, timeoutMs = 60_000) {
-  await patiently(
+  await retrying(
     () => findCoordinators(client, [transactionalId], TRANSACTION),
     ({ coordinators }) => coordinators[0]!.errorCode,
   )
@@ -70,14 +58,14 @@ export async function initProducer(client: Client, transactionalId: string, know
     ...{ transactionalId, transactionTimeoutMs: timeoutMs, producerId, producerEpoch },
     ...{ enable2Pc: false, keepPreparedTxn: false },
   }
-  const answer = await patiently(
-    () => ask(client, initProducerIdCodec, request),
+  const response = await retrying(
+    () => client.call(initProducerIdApi, request),
     ({ errorCode }) => errorCode,
   )
-  return { ...answer, transactionalId }
+  return { ...response, transactionalId }
 }
 
-/** As clients up to version 3 do. Resolves to the error of each partition. */
+/** Uses version 3, the last one for clients. Resolves to the error of each partition. */
 export async function addPartitions(client: Client, producer: Producer, topic: string, partitions: number[]) {
   const version = 3
   const request = {
@@ -87,14 +75,14 @@ export async function addPartitions(client: Client, producer: Producer, topic: s
     v3AndBelowProducerEpoch: producer.producerEpoch,
     v3AndBelowTopics: [{ name: topic, partitions }],
   }
-  const { resultsByTopicV3AndBelow } = await patiently(
-    () => ask(client, addPartitionsToTxnCodec, request, version),
-    (answer) => answer.resultsByTopicV3AndBelow[0]!.resultsByPartition[0]!.partitionErrorCode,
+  const { resultsByTopicV3AndBelow } = await retrying(
+    () => client.call(addPartitionsToTxnApi, request, version),
+    (response) => response.resultsByTopicV3AndBelow[0]!.resultsByPartition[0]!.partitionErrorCode,
   )
   return resultsByTopicV3AndBelow[0]!.resultsByPartition.map(({ partitionErrorCode }) => partitionErrorCode)
 }
 
-/** One record to each of the partitions, which the first one adds to the transaction. Resolves to their errors. */
+/** Produces a record to each partition, which adds it to the transaction (KIP-890). Resolves to the error codes. */
 export function write(
   client: Client,
   { transactionalId, producerId, producerEpoch }: Producer,
@@ -104,13 +92,13 @@ export function write(
 ): Promise<number[]> {
   const options = { attributes: TRANSACTIONAL, producerId, producerEpoch, baseSequence }
   const batches = values.map(([partition, value]) => [partition, batchOf([value], options)] as const)
-  return patiently(
+  return retrying(
     async () => (await produceAll(client, topic, batches, { transactionalId })).map(({ errorCode }) => errorCode),
-    (errors) => errors.find((error) => PASSING.has(error)) ?? 0,
+    (errors) => errors.find((error) => RETRIABLE.has(error)) ?? 0,
   )
 }
 
-/** What a consumer with `read_committed` gets of a partition. */
+/** Resolves to the values that a consumer with `read_committed` gets. */
 export async function readCommitted(client: Client, topic: string, partition: number): Promise<string[]> {
   const values: string[] = []
   for (let offset = 0; ; ) {
@@ -121,7 +109,6 @@ export async function readCommitted(client: Client, topic: string, partition: nu
   }
 }
 
-/** One answer of it. */
 async function fetchCommitted(client: Client, topic: string, partition: number, offset: number) {
   const request = Object.assign(fetchRequest(topic, [[partition, offset]]), { isolationLevel: 1 })
   const version = FETCH_BY_NAME
@@ -148,25 +135,25 @@ async function fetchCommitted(client: Client, topic: string, partition: number, 
 }
 
 export function addOffsets(client: Client, { transactionalId, producerId, producerEpoch }: Producer, groupId: string) {
-  return patiently(
-    () => ask(client, addOffsetsToTxnCodec, { transactionalId, producerId, producerEpoch, groupId }),
+  return retrying(
+    () => client.call(addOffsetsToTxnApi, { transactionalId, producerId, producerEpoch, groupId }),
     ({ errorCode }) => errorCode,
   )
 }
 
-/** The answer's id and epoch are the next transaction's, from version 5 on. */
+/** From version 5 on, the response has the producer id and epoch for the next transaction (KIP-890). */
 export async function endTransaction(client: Client, producer: Producer, committed: boolean, version?: number) {
   const { transactionalId, producerId, producerEpoch } = producer
-  const answer = await patiently(
-    () => ask(client, endTxnCodec, { transactionalId, producerId, producerEpoch, committed }, version),
+  const response = await retrying(
+    () => client.call(endTxnApi, { transactionalId, producerId, producerEpoch, committed }, version),
     ({ errorCode }) => errorCode,
   )
-  return { ...answer, transactionalId }
+  return { ...response, transactionalId }
 }
 
 export async function describeTransaction(client: Client, transactionalId: string) {
-  const answer = await ask(client, describeTransactionsCodec, { transactionalIds: [transactionalId] })
-  return answer.transactionStates[0]!
+  const response = await client.call(describeTransactionsApi, { transactionalIds: [transactionalId] })
+  return response.transactionStates[0]!
 }
 
 /** Resolves when the transaction has no partition without a marker. */
@@ -179,7 +166,7 @@ export async function whenComplete(client: Client, transactionalId: string): Pro
 
 export async function listTransactions(client: Client, filters: { stateFilters?: string[]; pattern?: string } = {}) {
   const { stateFilters = [], pattern = null } = filters
-  return ask(client, listTransactionsCodec, {
+  return client.call(listTransactionsApi, {
     ...{ stateFilters, producerIdFilters: [], durationFilter: -1, transactionalIdPattern: pattern },
   })
 }

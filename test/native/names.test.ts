@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import { Names } from '../../scripts/verify/lib/names.mjs'
-import { killNodes, NodeProcess } from '../../scripts/verify/lib/node-process.mjs'
+import { Names } from '../kit/names.ts'
+import { killNodes, NodeProcess } from '../kit/node-process.ts'
 import { until } from '../kit/until.ts'
 
 const base = mkdtempSync(join(tmpdir(), 'millrace-names-'))
@@ -36,13 +36,13 @@ test.each(['on', 'off'])(
   async (native) => {
     const host = `late-${native}`
     const child = resolver(native, [host])
-    await child.said(/^ failed$/m)
+    await child.waitForOutput(/^ failed$/m)
     names.set(host, '127.0.0.2')
-    await child.said(/^127.0.0.2 found$/m)
+    await child.waitForOutput(/^127.0.0.2 found$/m)
     names.set(host, null)
-    await child.said(/^127.0.0.2 failed$/m)
+    await child.waitForOutput(/^127.0.0.2 failed$/m)
     names.set(host, '127.0.0.3')
-    await child.said(/^127.0.0.3 found$/m)
+    await child.waitForOutput(/^127.0.0.3 found$/m)
   },
 )
 
@@ -50,9 +50,9 @@ test('names whose look-ups hang hold up no other, and each has one in flight', a
   const silent = ['a', 'b', 'c', 'd', 'e']
   for (const host of silent) names.set(host, 'silent')
   const child = resolver('on', [...silent, 'living'])
-  await child.said(/^ failed$/m)
+  await child.waitForOutput(/^ failed$/m)
   names.set('living', '127.0.0.2')
-  await child.said(/^127.0.0.2 found$/m)
+  await child.waitForOutput(/^127.0.0.2 found$/m)
   const inFlight = () => silent.map((host) => names.inFlight(host, child.pid))
   await until(() => !inFlight().includes(0))
   expect(inFlight()).toEqual([1, 1, 1, 1, 1])

@@ -2,19 +2,21 @@
 //
 // Nodes 1 and 2 are brokers and controllers, 3 is a controller, 4 a broker. Node 5 is a controller that nobody gives a vote. Node 9 runs
 // alone, on two disks that can fail.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
-import { type BrokerProcess, killBrokers } from '../../scripts/verify/lib/broker.mjs'
-import { DiskFaults } from '../../scripts/verify/lib/disk-faults.mjs'
-import { createTopics } from '../../src/client/apis.ts'
-import { Client } from '../../src/client/client.ts'
+import type { Client } from '../../src/client/client.ts'
 import { produceRecords } from '../../src/client/records.ts'
 import { millrace } from '../cli/millrace.ts'
-import { type NodeSettings, startNode } from '../cluster/nodes.ts'
+import * as admin from '../kit/admin.ts'
+import type { BrokerProcess } from '../kit/broker-process.ts'
+import { startNode } from '../kit/broker-process.ts'
 import { Client as TestClient } from '../kit/client.ts'
+import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
+import { DiskFaults } from '../kit/disk-faults.ts'
+import { killNodes } from '../kit/node-process.ts'
 import { freePort } from '../kit/ports.ts'
+import type { NodeSettings } from '../kit/settings.ts'
 import { initProducer, write } from '../kit/transaction-client.ts'
 import { firingAlerts, hasPromtool, type Scrapes } from './promtool.ts'
 
@@ -32,7 +34,7 @@ const paused = new Set<number>()
 const lastWell: Record<string, string | null> = {}
 
 beforeAll(async () => {
-  base = await mkdtemp(join(tmpdir(), 'millrace-outages-'))
+  base = temporaryDirectory('outages')
   for (const id of [1, 2, 3, 4, 5, LONE]) {
     const client = await freePort([1, 2])
     ports.set(id, { client, controller: client + 1, http: client + 2 })
@@ -44,8 +46,8 @@ beforeAll(async () => {
 afterEach(resume)
 
 afterAll(async () => {
-  await killBrokers()
-  await rm(base, { recursive: true, force: true })
+  await killNodes()
+  await removeDirectory(base)
 })
 
 const controllerOf = (id: number) => `127.0.0.1:${ports.get(id)!.controller}`
@@ -70,13 +72,11 @@ function settingsOf(id: number): NodeSettings {
 async function start(...ids: number[]): Promise<void> {
   const initialControllers = VOTERS.map((id) => `${id}@${controllerOf(id)}:${`${id}`.repeat(21)}A`).join()
   const started = ids.map(async (id) => {
-    const node =
-      id === LONE
-        ? startNode(base, settingsOf(id), 2, { environment: faults.environment })
-        : startNode(base, settingsOf(id), 1, {
-            formatting: { initialControllers: VOTERS.includes(id) && initialControllers },
-          })
-    nodes.set(id, await node)
+    const formatting = VOTERS.includes(id)
+      ? ['--initial-controllers', initialControllers]
+      : ['--no-initial-controllers']
+    const options = id === LONE ? { shards: 2, environment: faults.environment } : { formatting }
+    nodes.set(id, await startNode(base, settingsOf(id), options))
   })
   await Promise.all(started)
 }
@@ -115,20 +115,12 @@ async function scrape(at: number): Promise<Scrapes> {
   return Object.fromEntries(await Promise.all(ids.map(async (id) => [`node-${id}`, await get(id, '/metrics')])))
 }
 
-async function withClient<Result>(id: number, action: (client: Client) => Promise<Result>): Promise<Result> {
-  const client = await Client.connect({ host: '127.0.0.1', port: ports.get(id)!.client })
-  return action(client).finally(() => client.close())
-}
+const withClient = <Result>(id: number, action: (client: Client) => Promise<Result>) =>
+  admin.withClient({ port: ports.get(id)!.client }, action)
 
-/** `replicas`: those of each partition. */
-async function createTopic(name: string, replicas: number[][], inSyncMin = 1, id = 1): Promise<void> {
-  const assignments = replicas.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds }))
-  const configs = [{ name: 'min.insync.replicas', value: `${inSyncMin}` }]
-  const topics = [{ name, numPartitions: -1, replicationFactor: -1, assignments, configs }]
-  const created = await withClient(id, (client) =>
-    client.request(createTopics, { topics, timeoutMs: 30_000, validateOnly: false }),
-  )
-  expect(created.topics[0]!.errorCode).toBe(0)
+async function createTopic(name: string, assignments: number[][], inSyncMin = 1, id = 1): Promise<void> {
+  const topic = { name, assignments, configs: { 'min.insync.replicas': inSyncMin } }
+  await withClient(id, (client) => admin.createTopics(client, [topic], 30_000))
 }
 
 /** The rolling upgrade of the manual waits like this. */

@@ -1,9 +1,10 @@
 // Has Prometheus' own tool evaluate the rules of examples/prometheus/alerts.yml over scraped metrics.
+
 import { execFile, spawnSync } from 'node:child_process'
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { temporaryDirectory } from '../kit/directories.ts'
 
 const RULES = fileURLToPath(new URL('../../examples/prometheus/alerts.yml', import.meta.url))
 export const hasPromtool = spawnSync('promtool', ['--version']).status === 0
@@ -26,7 +27,7 @@ export async function firingAlerts(before: Scrapes, after: Scrapes): Promise<str
   // The tool has no other way to list alerts: it is told to expect none, and reports those that it got.
   const expected = ALERTS.map((alertname) => ({ alertname, eval_time: `${MINUTES}m`, exp_alerts: [] }))
   const tests = [{ interval: '1m', input_series: input, alert_rule_test: expected }]
-  const directory = await mkdtemp(join(tmpdir(), 'millrace-alerts-'))
+  const directory = temporaryDirectory('alerts')
   try {
     const file = join(directory, 'test.yml')
     await writeFile(file, JSON.stringify({ rule_files: [RULES], tests }))

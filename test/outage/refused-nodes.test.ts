@@ -1,12 +1,14 @@
 // A node that its cluster refuses says why in its last line. A cluster that lacks eligible leader replicas is told so.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import { type BrokerProcess, killBrokers } from '../../scripts/verify/lib/broker.mjs'
 import { millrace } from '../cli/millrace.ts'
-import { type NodeSettings, nodeSettings, startNode } from '../cluster/nodes.ts'
+import type { BrokerProcess } from '../kit/broker-process.ts'
+import { startNode } from '../kit/broker-process.ts'
+import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
+import { killNodes } from '../kit/node-process.ts'
 import { freePort } from '../kit/ports.ts'
+import { type NodeSettings, nodeSettings } from '../kit/settings.ts'
 
 const ELR = 'eligible.leader.replicas.version'
 const OTHER_CLUSTER = 'AAAAAAAAAAAAAAAAAAAAqw'
@@ -20,22 +22,24 @@ const brokerSettings = (id: number, more: NodeSettings = {}) =>
   nodeSettings(base, id, voters, { 'process.roles': 'broker', listeners: 'PLAINTEXT://127.0.0.1:0', ...more })
 
 beforeAll(async () => {
-  base = await mkdtemp(join(tmpdir(), 'millrace-refused-'))
+  base = temporaryDirectory('refused')
   const port = await freePort()
   voters = `1@127.0.0.1:${port}`
   const controller = nodeSettings(base, 1, voters, {
     'process.roles': 'controller',
     listeners: `CONTROLLER://127.0.0.1:${port}`,
   })
-  await startNode(base, { ...controller, 'broker.session.timeout.ms': 60_000 }, 1, {
-    formatting: { feature: [`${ELR}=0`] },
-  })
+  await startNode(
+    base,
+    { ...controller, 'broker.session.timeout.ms': 60_000 },
+    { formatting: ['--feature', `${ELR}=0`] },
+  )
   brokers = await Promise.all([2, 3].map((id) => startNode(base, brokerSettings(id))))
 })
 
 afterAll(async () => {
-  await killBrokers()
-  await rm(base, { recursive: true, force: true })
+  await killNodes()
+  await removeDirectory(base)
 })
 
 /** The node gets a home of its own, since it may have the id of another. */
@@ -45,7 +49,7 @@ async function lastLineOf(name: string, id: number, clusterId?: string): Promise
     'log.dirs': join(home, 'data'),
     'initial.broker.registration.timeout.ms': 3000,
   })
-  const started = startNode(home, settings, 1, clusterId === undefined ? {} : { formatting: { clusterId } })
+  const started = startNode(home, settings, clusterId === undefined ? {} : { clusterId })
   return started.then(
     () => 'it has started',
     ({ message }: Error) => message.trimEnd().split('\n').at(-1),

@@ -1,19 +1,21 @@
 // The names of dead nodes may take long to fail. A command neither waits for them, nor lets them hold up the name of a living node.
+
 import { execFile } from 'node:child_process'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
-import { killBrokers, startBroker } from '../../scripts/verify/lib/broker.mjs'
-import { Names } from '../../scripts/verify/lib/names.mjs'
+import { startBroker } from '../kit/broker-process.ts'
+import { temporaryDirectory } from '../kit/directories.ts'
+import { Names } from '../kit/names.ts'
+import { killNodes } from '../kit/node-process.ts'
 
 const PROGRAM = fileURLToPath(new URL('../../dist/cli/millrace.js', import.meta.url))
 
 test('status answers and exits while a name server is silent about two nodes', async () => {
-  const base = await mkdtemp(join(tmpdir(), 'millrace-names-'))
-  onTestFinished(() => killBrokers().then(() => rm(base, { recursive: true })))
+  const base = temporaryDirectory('names')
+  onTestFinished(() => killNodes().then(() => rm(base, { recursive: true })))
   const names = new Names(base)
   for (const name of ['one.test', 'two.test']) names.set(name, 'silent')
   names.set('three.test', '127.0.0.1')

@@ -1,13 +1,14 @@
 // Several log directories: where partitions go, what a restart makes of it, and what one that fails takes with it.
-import { mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+
+import { mkdir, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { type BrokerProcess, startBroker } from '../../scripts/verify/lib/broker.mjs'
-import { DiskFaults } from '../../scripts/verify/lib/disk-faults.mjs'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { batchOf } from '../kit/batches.ts'
+import { type BrokerProcess, startBroker } from '../kit/broker-process.ts'
 import { Client, createTopic, fetch, metadata, produceAll, readAll } from '../kit/client.ts'
+import { temporaryDirectory } from '../kit/directories.ts'
+import { DiskFaults } from '../kit/disk-faults.ts'
 import { TestBroker } from '../kit/test-broker.ts'
 
 const { None, KafkaStorageError } = ErrorCode
@@ -18,7 +19,7 @@ let root: string
 let closes: (() => Promise<unknown>)[]
 
 beforeEach(async () => {
-  root = await mkdtemp(join(tmpdir(), 'millrace-directories-'))
+  root = temporaryDirectory('directories')
   closes = []
 })
 
@@ -140,5 +141,5 @@ test('a directory that fails takes its partitions with it, and the first one the
   expect((await readAll(client, 'all', errors.indexOf(KafkaStorageError)))[0]).toBe('kept')
   faults.arm({ action: 'EIO', calls: ['sync'], path: 'first/*', lasting: true })
   await expect(append(client, 'all', 'last')).rejects.toThrow()
-  expect(await broker.ended()).toBe(1)
+  expect(await broker.exited).toBe(1)
 })

@@ -2,8 +2,8 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import { type BrokerProcess, startBroker } from '../../scripts/verify/lib/broker.mjs'
 import { batchOf, recordsIn } from '../kit/batches.ts'
+import { type BrokerProcess, startBroker } from '../kit/broker-process.ts'
 import { Client, createTopic, fetchAll, produceAll } from '../kit/client.ts'
 
 const PARTITIONS = 120

@@ -1,13 +1,13 @@
 // What no honest client does, against a broker in a process of its own: the connection ends (or gets its error), the log
 // says so and names the peer, and a healthy client beside is served. Afterwards the process is still there.
-import { mkdtemp, rm } from 'node:fs/promises'
+
 import { connect, type Socket } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
-import { type BrokerProcess, startBroker } from '../../scripts/verify/lib/broker.mjs'
 import { batchOf } from '../kit/batches.ts'
+import { type BrokerProcess, startBroker } from '../kit/broker-process.ts'
 import { Client, createTopic, fetch, fetchAll, metadata, produce, readAll } from '../kit/client.ts'
+import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
 import { findCoordinators, join as joinGroup, listGroups } from '../kit/group-client.ts'
 
 let directory: string
@@ -16,7 +16,7 @@ let healthy: Client
 let sockets: Socket[] = []
 
 async function begin(settings: Record<string, string | number>): Promise<void> {
-  directory = await mkdtemp(join(tmpdir(), 'millrace-hostile-'))
+  directory = temporaryDirectory('hostile')
   broker = await startBroker({ directory: join(directory, 'data'), settings: { 'num.partitions': 1, ...settings } })
   healthy = await Client.connect(broker.port)
   await createTopic(healthy, 'well', 1)
@@ -25,7 +25,7 @@ async function begin(settings: Record<string, string | number>): Promise<void> {
 async function end(): Promise<void> {
   healthy.close()
   await broker.stop()
-  await rm(directory, { recursive: true, force: true })
+  await removeDirectory(directory)
 }
 
 interface Stranger {

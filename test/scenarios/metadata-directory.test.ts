@@ -1,13 +1,14 @@
 // metadata.log.dir: the metadata log lies apart from the partitions, and every command finds it there.
-import { cp, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+
+import { cp, readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { millrace } from '../cli/millrace.ts'
-import { soleController } from '../cluster/nodes.ts'
 import { batchOf } from '../kit/batches.ts'
 import { createTopic, produce, readAll } from '../kit/client.ts'
+import { temporaryDirectory } from '../kit/directories.ts'
 import { freePort } from '../kit/ports.ts'
+import { soleController } from '../kit/settings.ts'
 import { TestBroker } from '../kit/test-broker.ts'
 
 const LOG = '__cluster_metadata-0'
@@ -16,7 +17,7 @@ let data: string
 let apart: string
 
 beforeEach(async () => {
-  root = await mkdtemp(join(tmpdir(), 'millrace-metadata-directory-'))
+  root = temporaryDirectory('metadata-directory')
   data = join(root, 'data')
   apart = join(root, 'metadata')
 })

@@ -1,14 +1,14 @@
 // Partitions go from shard to shard while clients write to them and read them, and the process is killed meanwhile, as by kill -9.
+
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { rmSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { afterEach, expect, test } from 'vitest'
 import { batchOf, recordsIn } from '../kit/batches.ts'
 import { Client, ConnectionEnded, createTopic, fetchAll, produce, readAll } from '../kit/client.ts'
+import { temporaryDirectory } from '../kit/directories.ts'
 
 const PARTITIONS = 3
 /** `cached` is written to the page cache only, and past the journal. */
@@ -20,7 +20,7 @@ const ROUNDS = 2
 const IN_FLIGHT = 4
 
 const script = fileURLToPath(new URL('./restless-broker.mjs', import.meta.url))
-const directory = mkdtempSync(join(tmpdir(), 'millrace-moving-'))
+const directory = temporaryDirectory('moving')
 let broker: ChildProcess
 afterEach(() => {
   broker.kill('SIGKILL')

@@ -1,10 +1,11 @@
 // An older copy of the metadata log is put back, as from a backup: what it does not know was acknowledged all the same.
-import { cp, mkdtemp, readdir, rename, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+
+import { cp, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { batchOf } from '../kit/batches.ts'
 import { createTopic, deleteTopic, produce, readAll } from '../kit/client.ts'
+import { temporaryDirectory } from '../kit/directories.ts'
 import { TestBroker } from '../kit/test-broker.ts'
 import { initProducer } from '../kit/transaction-client.ts'
 
@@ -13,7 +14,7 @@ const METADATA = '__cluster_metadata-0'
 let root: string
 let broker: TestBroker
 beforeEach(async () => {
-  root = await mkdtemp(join(tmpdir(), 'millrace-restored-'))
+  root = temporaryDirectory('restored')
 })
 afterEach(async () => {
   await broker.destroy()

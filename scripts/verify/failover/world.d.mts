@@ -31,3 +31,5 @@ export class World {
   untilAnswered(producers: readonly WorldProducer[], except?: number | null): Promise<void>
   end(): Promise<void>
 }
+
+export function killNodes(): Promise<void>

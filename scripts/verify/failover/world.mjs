@@ -8,6 +8,8 @@ import { STRESS_SETTINGS, TestCluster } from '../lib/test-cluster.mjs'
 import { Producer } from './producer.mjs'
 import { Reader } from './reader.mjs'
 
+export { killNodes } from '../lib/node-process.mjs'
+
 export const NODES = 3
 const PARTITIONS = 6
 /** Between two batches of a producer. */

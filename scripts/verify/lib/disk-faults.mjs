@@ -95,7 +95,7 @@ export class DiskFaults extends FaultPlan {
   /** For the files below `root`; its own are in `directory`. */
   constructor(directory, root) {
     const library = join(directory, 'disk-faults.so')
-    const source = fileURLToPath(new URL('./disk-faults.c', import.meta.url))
+    const source = fileURLToPath(new URL('../../../test/kit/disk-faults.c', import.meta.url))
     execFileSync('cc', ['-O2', '-shared', '-fPIC', '-o', library, source, '-ldl', '-lpthread'])
     const plan = join(directory, 'disk-faults')
     writeFileSync(plan, Buffer.alloc(PLAN_BYTES))

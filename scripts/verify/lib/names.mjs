@@ -12,7 +12,7 @@ export class Names {
     this.#folder = join(directory, 'names')
     mkdirSync(this.#folder)
     const library = join(directory, 'names.so')
-    const source = fileURLToPath(new URL('./names.c', import.meta.url))
+    const source = fileURLToPath(new URL('../../../test/kit/names.c', import.meta.url))
     execFileSync('cc', ['-shared', '-fPIC', '-o', library, source, '-ldl'])
     this.environment = { LD_PRELOAD: library, MILLRACE_NAMES: this.#folder }
   }

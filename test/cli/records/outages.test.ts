@@ -1,7 +1,7 @@
 // `produce` and `consume` while brokers hang and die. The tests are one history of one cluster.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { leadersOf } from '../../cluster/nodes.ts'
-import { SmallCluster } from '../../cluster/small-cluster.ts'
+import { leadersOf } from '../../kit/admin.ts'
+import { SmallCluster } from '../../kit/small-cluster.ts'
 import { until } from '../../kit/until.ts'
 import { millrace } from '../millrace.ts'
 import { feeding, following } from './running.ts'
@@ -20,7 +20,7 @@ beforeAll(async () => {
 })
 afterAll(() => cluster.close())
 
-const addressOf = (id: number) => `127.0.0.1:${cluster.nodes.get(id)!.port}`
+const addressOf = (id: number) => cluster.addressOf(id)
 const recordsOf = (said: readonly string[]) => said.filter((line) => !line.startsWith('! '))
 
 test('the only broker that they were given hangs: they go on with the others, and each record is there once', async () => {
@@ -36,7 +36,7 @@ test('the only broker that they were given hangs: they go on with the others, an
     following(`consume orders ${how} --count 3`, addressOf(first)),
   )
   await Promise.all(consumers.map((each) => each.sees('before')))
-  process.kill(cluster.nodes.get(first)!.pid, 'SIGSTOP')
+  cluster.processOf(first).signal('SIGSTOP')
   producer.write('during\n')
   await Promise.all(consumers.map((each) => each.sees('during')))
   const hanging = addressOf(first)
@@ -73,7 +73,7 @@ test('all brokers are down: Ctrl-C ends a consumer, and a member says what it co
   const member = await millrace('consume orders --group late', addressOf(other), {
     interrupt: new Promise<void>((resolve) => (interrupt = resolve)),
     onOutput: () => {
-      for (const { pid } of cluster.nodes.values()) process.kill(pid, 'SIGSTOP')
+      for (const id of cluster.running) cluster.processOf(id).signal('SIGSTOP')
       interrupt()
     },
   })

@@ -1,5 +1,0 @@
-// Declares what tests use of cluster-page.mjs.
-export class ClusterPage {
-  fileOf(id: number): string
-  commandsOf(id: number): string[]
-}
