@@ -9,7 +9,7 @@
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { OPEN_STATES } from '../../dist/cli/transactions/open-transactions.js'
+import { OPEN_STATES } from '../../dist/client/admin/open-transactions.js'
 import { produceRecords } from '../../dist/client/index.js'
 import { listTransactionsApi } from '../../dist/wire/generated/66-list-transactions.js'
 import { startCluster } from './exactly-once/cluster.mjs'

@@ -5,6 +5,7 @@
 //
 //   v1  key types   v4  several keys   v6  share groups
 import type { ApiError } from '../controller/commands.ts'
+import { coordinatorPartition } from '../model/coordinator-partition.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { NO_BROKER, OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../model/ids.ts'
 import { Operation } from '../security/authorizer.ts'
@@ -13,7 +14,6 @@ import {
   type FindCoordinatorResponse,
   findCoordinatorCodec,
 } from '../wire/generated/10-find-coordinator.ts'
-import { coordinatorPartition } from './coordinator-calls.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { groupDenied, isGroupAllowed, isTransactionalIdAllowed, transactionalIdDenied } from './permissions.ts'
 

@@ -3,7 +3,6 @@
 // A group belongs to the partition of __consumer_offsets that its id hashes to, and a transactional id to one of
 // __transaction_state. The shard that owns the partition coordinates it.
 import { forEachLimited } from '../lib/limited.ts'
-import { textHash } from '../lib/text-hash.ts'
 import type { ErrorCode } from '../model/error-codes.ts'
 import type { Codec } from '../wire/codec.ts'
 
@@ -39,13 +38,4 @@ export async function askForEach<Item, Answer>(
     answers[index] = await ask(item)
   })
   return answers
-}
-
-/**
- * The partition of an id, as every Kafka broker counts it: Java's hash of the text, whose least value becomes 0, and any
- * other its absolute.
- */
-export function coordinatorPartition(id: string, partitionCount: number): number {
-  const hash = textHash(id)
-  return (hash === -(2 ** 31) ? 0 : Math.abs(hash)) % partitionCount
 }

@@ -1,6 +1,6 @@
 // `millrace completion`: generates a shell completion script from the definitions of the commands.
 import { Argument, type Command } from 'commander'
-import type { Terminal } from './remote.ts'
+import type { Terminal } from './terminal.ts'
 
 const SHELLS = ['bash', 'zsh', 'fish']
 /** Zsh runs bash's script through bashcompinit, which needs its own completion system started. */

@@ -1,44 +1,19 @@
 // `millrace config`: describes, sets and deletes the configs of topics and brokers.
 import { type Command, Option } from 'commander'
-import { describeConfigs, incrementalAlterConfigs } from '../client/apis.ts'
-import type { Client } from '../client/client.ts'
 import {
-  collectConfig,
+  configsOf,
+  deleteConfigs,
   type NamedValue,
-  type RemoteOptions,
-  type Result,
-  refusalOf,
-  remote,
-  runRemote,
-  type Terminal,
-} from './remote.ts'
+  type Resource,
+  setConfigs,
+  withSources,
+} from '../client/admin/configs.ts'
+import { refusalOf } from '../client/admin/errors.ts'
+import type { Client } from '../client/client.ts'
+import { collectConfig } from './arguments.ts'
+import { type RemoteOptions, type Result, remote, resultOf, runRemote } from './remote.ts'
 import { table } from './table.ts'
-
-/** Kafka's config resource types. */
-const TOPIC = 2
-const BROKER = 4
-/** The names of Kafka's config sources. */
-export const SOURCES: Readonly<Record<number, string>> = {
-  1: 'topic',
-  2: 'broker',
-  3: 'all brokers',
-  4: 'server.properties',
-  5: 'default',
-  6: 'broker logger',
-  7: 'client metrics',
-  8: 'group',
-}
-const DEFAULT = 5
-
-/** The operations of IncrementalAlterConfigs. */
-const SET = 0
-const DELETE = 1
-
-/** Exactly one of the two is set. */
-interface Resource {
-  readonly topic?: string
-  readonly broker?: string
-}
+import type { Terminal } from './terminal.ts'
 
 interface ResourceOptions extends RemoteOptions, Resource {}
 
@@ -60,13 +35,19 @@ export function addConfigCommands(parent: Command, terminal: Terminal): void {
     .argument('<name=value...>', 'the configs to set', collectConfig)
     .action((configs: NamedValue[], options: ResourceOptions) => {
       checkResource(set, options)
-      return runRemote(options, terminal, (client) => setConfigs(client, options, configs))
+      const text = `${options.topic ?? options.broker}: set ${configs.map(({ name, value }) => `${name}=${value}`).join(', ')}`
+      return runRemote(options, terminal, async (client) =>
+        resultOf(await setConfigs(client, options, configs), () => text),
+      )
     })
   const remove = ofResource(config.command('delete').description('Reset configs to their defaults.'))
     .argument('<names...>')
     .action((names: string[], options: ResourceOptions) => {
       checkResource(remove, options)
-      return runRemote(options, terminal, (client) => deleteConfigs(client, options, names))
+      const text = `${options.topic ?? options.broker}: deleted ${names.join(', ')}`
+      return runRemote(options, terminal, async (client) =>
+        resultOf(await deleteConfigs(client, options, names), () => text),
+      )
     })
 }
 
@@ -82,64 +63,15 @@ function checkResource(command: Command, { topic, broker }: ResourceOptions): vo
   }
 }
 
-function resourceOf({ topic, broker = '' }: Resource): { resourceType: number; resourceName: string } {
-  return topic === undefined
-    ? { resourceType: BROKER, resourceName: broker }
-    : { resourceType: TOPIC, resourceName: topic }
-}
-
-export async function setConfigs(client: Client, options: Resource, configs: readonly NamedValue[]): Promise<Result> {
-  const changes = configs.map((config) => ({ ...config, configOperation: SET }))
-  const shown = configs.map(({ name, value }) => `${name}=${value}`)
-  return altered(client, options, changes, { set: configs }, `set ${shown.join(', ')}`)
-}
-
-export async function deleteConfigs(client: Client, options: Resource, names: readonly string[]): Promise<Result> {
-  const changes = names.map((name) => ({ name, value: null, configOperation: DELETE }))
-  return altered(client, options, changes, { deleted: names }, `deleted ${names.join(', ')}`)
-}
-
-async function altered(
-  client: Client,
-  options: Resource,
-  configs: readonly { name: string; value: string | null; configOperation: number }[],
-  done: object,
-  words: string,
-): Promise<Result> {
-  const resource = resourceOf(options)
-  const { responses } = await client.request(incrementalAlterConfigs, {
-    resources: [{ ...resource, configs: [...configs] }],
-    validateOnly: false,
-  })
-  const { errorCode, errorMessage } = responses[0]!
-  const name = resource.resourceName
-  if (errorCode !== 0) return { json: null, text: '', refusals: refusalOf(name, errorCode, errorMessage) }
-  const kind = options.topic === undefined ? 'broker' : 'topic'
-  return { json: { [kind]: name, ...done }, text: `${name}: ${words}` }
-}
-
 async function describeConfig(client: Client, options: DescribeOptions): Promise<Result> {
-  const { all = false } = options
-  const resource = resourceOf(options)
-  const { results } = await client.request(describeConfigs, {
-    resources: [{ ...resource, configurationKeys: null }],
-    includeSynonyms: false,
-    includeDocumentation: false,
-  })
-  const { errorCode, errorMessage, configs } = results[0]!
-  if (errorCode !== 0)
-    return { json: null, text: '', refusals: refusalOf(resource.resourceName, errorCode, errorMessage) }
-  const found = configs
-    .filter(({ configSource }) => all || configSource !== DEFAULT)
-    .sort((a, b) => (a.name < b.name ? -1 : 1))
-    .map(({ name, value, configSource, readOnly, isSensitive }) => {
-      return { name, value, source: SOURCES[configSource] ?? 'unknown', readOnly, isSensitive }
-    })
-  return {
-    json: found,
-    text: table(
-      ['NAME', 'VALUE', 'SOURCE'],
-      found.map(({ name, value, source, isSensitive }) => [name, isSensitive ? '(hidden)' : (value ?? ''), source]),
-    ),
-  }
+  const [result] = await configsOf(client, [options], null)
+  const { resourceName, errorCode, errorMessage } = result!
+  if (errorCode !== 0) return { json: null, text: '', refusals: refusalOf(resourceName, errorCode, errorMessage) }
+  const found = withSources(result!).filter(({ source }) => options.all || source !== 'default')
+  const rows = found.map(({ name, value, source, isSensitive }) => [
+    name,
+    isSensitive ? '(hidden)' : (value ?? ''),
+    source,
+  ])
+  return { json: found, text: table(['NAME', 'VALUE', 'SOURCE'], rows) }
 }

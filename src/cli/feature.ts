@@ -1,10 +1,12 @@
 // `millrace feature`: shows and updates the cluster's feature levels (KIP-584), like Apache Kafka's `kafka-features`.
 import { type Command, InvalidArgumentError } from 'commander'
+import { refusalOf } from '../client/admin/errors.ts'
 import { type Client, SOFTWARE, throwIfError } from '../client/client.ts'
 import { apiVersionsApi } from '../wire/generated/18-api-versions.ts'
 import { updateFeaturesApi } from '../wire/generated/57-update-features.ts'
-import { type RemoteOptions, type Result, refusalOf, remote, runRemote, type Terminal } from './remote.ts'
+import { type RemoteOptions, type Result, remote, runRemote } from './remote.ts'
 import { table } from './table.ts'
+import type { Terminal } from './terminal.ts'
 
 /** The upgrade types of UpdateFeatures. */
 const UPGRADE = 1

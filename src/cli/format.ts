@@ -4,8 +4,8 @@
 // Exit code 0: all directories are formatted. 1: nothing was written, and the reason is on stderr.
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { SettingsError } from '../config/settings.ts'
-import type { Terminal } from './remote.ts'
-import { collect } from './repeated-option.ts'
+import { collect } from './arguments.ts'
+import type { Terminal } from './terminal.ts'
 
 interface FormatOptions {
   readonly clusterId: string

@@ -1,6 +1,5 @@
 // Turns the options of `millrace format` into a cluster's initial voters, feature levels and SCRAM credentials.
 import { loadSettings, type Settings, type SettingsSources } from '../config/settings.ts'
-import { ELR_FEATURE } from '../controller/eligible-replicas.ts'
 import {
   METADATA_VERSION,
   registeredFeatures,
@@ -10,6 +9,7 @@ import {
 import { knownReleases, levelOfRelease } from '../controller/releases.ts'
 import { realEnv } from '../lib/real-env.ts'
 import { isReserved } from '../model/directory-ids.ts'
+import { ELR_FEATURE } from '../model/ids.ts'
 import { isUuid, randomUuid } from '../model/uuid.ts'
 import { loadNative } from '../native/load.ts'
 import type { Endpoint, Voter } from '../raft/machine/replicas.ts'

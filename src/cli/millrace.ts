@@ -4,11 +4,11 @@ import { fstatSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { setFlagsFromString } from 'node:v8'
 import { Command } from 'commander'
+import { collect } from './arguments.ts'
 import { addCommands } from './commands.ts'
 import { closeLostTerminals, isHangupIgnored } from './hangup.ts'
 import { ProgressLine } from './progress.ts'
-import type { Terminal } from './remote.ts'
-import { collect } from './repeated-option.ts'
+import type { Terminal } from './terminal.ts'
 
 // The relative path is the same from src/cli and from dist/cli.
 const { version } = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8')) as {

@@ -1,6 +1,5 @@
 // Shows the progress of long work in the last line of a terminal: the amount done, the rate and the time left. The line is overwritten
 // in place, and cleared when the work ends. Short work never shows one.
-import type { Terminal } from './remote.ts'
 
 const INTERVAL_MS = 500
 /** The rate is computed over this many recent samples, so that it follows changes. */
@@ -40,7 +39,7 @@ export class ProgressLine {
 
 /** Runs the work, and shows its progress on a terminal. `sample` is called periodically, and returns null while nothing is known. */
 export async function showingProgress<Found>(
-  { progress }: Pick<Terminal, 'progress'>,
+  { progress }: { readonly progress?: ProgressLine },
   look: () => Amount | null,
   work: () => Promise<Found>,
 ): Promise<Found> {

@@ -1,43 +1,17 @@
-// Commands that speak to a running broker: where it is, how answers are shown, and how it ends.
+// Runs a command against a running cluster: connects, prints the result as text or JSON, and sets the exit code.
 //
-// Exit code 0: done. 1: the broker refused, or could not be reached; why is on stderr, a line for each thing refused.
-import type { Readable, Writable } from 'node:stream'
-import { type Command, InvalidArgumentError } from 'commander'
+// Exit code 0: done. 1: a broker returned an error or was unreachable. Stderr then has a line for each error.
+import type { Command } from 'commander'
+import { ENDLESS } from '../client/admin/brokers.ts'
+import { Cluster } from '../client/admin/cluster.ts'
+import { Connections, connectToAny, PATIENCE_MS } from '../client/admin/connections.ts'
+import type { Outcome } from '../client/admin/errors.ts'
 import { type Client, RefusedError } from '../client/client.ts'
 import { type Address, ConnectionError } from '../client/connection.ts'
-import { ErrorCode, errorName } from '../model/error-codes.ts'
 import { bootstrapped } from './bootstrap.ts'
-import { connectToAny } from './connections.ts'
-import type { ProgressLine } from './progress.ts'
+import { InputError, type Terminal } from './terminal.ts'
 
 export const CLIENT = { clientId: 'millrace-cli' }
-
-/** The parts of the process that a command uses. */
-export interface Terminal {
-  writeOut(line: string): void
-  writeError(line: string): void
-  setExitCode(code: number): void
-  /** The streams for commands that read or write records. */
-  readonly streams?: RecordStreams
-  /** It is undefined unless stderr is a terminal. */
-  readonly progress?: ProgressLine
-}
-
-export interface RecordStreams {
-  readonly input: Readable
-  /** Returns how many bytes of the input have been read, or null if its length is unknown. */
-  inputRead?(): { readonly done: number; readonly total: number } | null
-  readonly output: Writable
-  /** The output is a terminal. */
-  readonly isShown: boolean
-  /** Registers the handler of SIGINT and SIGTERM. */
-  onInterrupt(stop: () => void): void
-}
-
-/** The user's arguments or input are invalid. */
-export class InputError extends Error {
-  override name = 'InputError'
-}
 
 export interface RemoteOptions {
   readonly bootstrap: readonly Address[]
@@ -56,18 +30,6 @@ export interface Result {
 
 export function remote(command: Command): Command {
   return bootstrapped(command).option('--json', 'print JSON')
-}
-
-export interface NamedValue {
-  readonly name: string
-  readonly value: string
-}
-
-/** Parses and collects a repeatable `name=value` option or argument. */
-export function collectConfig(text: string, earlier: readonly NamedValue[] = []): NamedValue[] {
-  const at = text.indexOf('=')
-  if (at < 1) throw new InvalidArgumentError('It is not name=value.')
-  return [...earlier, { name: text.slice(0, at), value: text.slice(at + 1) }]
 }
 
 export function runRemote(
@@ -101,13 +63,6 @@ export async function tellingRefusals(terminal: Terminal, action: () => Promise<
   }
 }
 
-/** Returns the line `subject: message (ERROR_NAME)`, or no line if the code is not an error. */
-export function refusalOf(subject: string, code: number, words: string | null): string[] {
-  if (code === 0) return []
-  const said = words ?? (code === ErrorCode.UnknownTopicOrPartition ? 'there is no such topic or partition' : null)
-  return [said === null ? `${subject}: ${errorName(code)}` : `${subject}: ${said} (${errorName(code)})`]
-}
-
 /** Runs the action once for each name. An error response for one name does not stop the others. */
 export async function forEachNamed<Answer>(
   names: readonly string[],
@@ -128,4 +83,38 @@ export async function forEachNamed<Answer>(
 
 export function connectToFirst(addresses: readonly Address[], patienceMs?: number): Promise<Client> {
   return connectToAny(addresses, CLIENT, patienceMs)
+}
+
+export function runInCluster(
+  options: RemoteOptions,
+  terminal: Terminal,
+  action: (cluster: Cluster) => Promise<Result>,
+): Promise<void> {
+  return runRemote(options, terminal, (client) => usingCluster(client, ENDLESS, action))
+}
+
+export function runInView(
+  options: RemoteOptions,
+  terminal: Terminal,
+  action: (cluster: Cluster) => Promise<Result>,
+): Promise<void> {
+  return runRemote(options, terminal, (client) => usingCluster(client, PATIENCE_MS, action))
+}
+
+export async function usingCluster<Found>(
+  client: Client,
+  patienceMs: number,
+  action: (cluster: Cluster) => Promise<Found>,
+): Promise<Found> {
+  const connections = new Connections(CLIENT)
+  try {
+    return await action(await Cluster.around(client, connections, patienceMs))
+  } finally {
+    connections.close()
+  }
+}
+
+/** The value of an admin operation is the command's JSON. `textOf` formats it for people. */
+export function resultOf<Value>({ value, refusals }: Outcome<Value>, textOf: (value: Value) => string): Result {
+  return { json: value, text: value === null ? '' : textOf(value), refusals }
 }

@@ -2,15 +2,15 @@
 //
 // Exit code 0: nothing is wrong. 1: something is wrong or unknown, or the cluster is unreachable.
 import { type Command, InvalidArgumentError } from 'commander'
-import { usingCluster } from './cluster.ts'
-import { PATIENCE_MS } from './connections.ts'
-import { statusOf } from './health/health.ts'
-import { summaryOf } from './health/lacking-partitions.ts'
-import { EXPLAINED_MAX } from './health/partitions.ts'
-import type { Quorum, Status } from './health/report.ts'
-import { type RemoteOptions, remote, runRemote, type Terminal } from './remote.ts'
+import { PATIENCE_MS } from '../client/admin/connections.ts'
+import { statusOf } from '../client/admin/health/health.ts'
+import { EXPLAINED_MAX } from '../client/admin/health/partition-reasons.ts'
+import type { Quorum, Status } from '../client/admin/health/report.ts'
+import { summaryOf } from '../client/admin/health/unhealthy-partitions.ts'
+import { topicsOf } from '../client/admin/topics.ts'
+import { type RemoteOptions, remote, runRemote, usingCluster } from './remote.ts'
 import { type Cell, shownText, table } from './table.ts'
-import { topicsOf } from './topic-describe.ts'
+import type { Terminal } from './terminal.ts'
 
 export function addStatusCommand(parent: Command, terminal: Terminal): void {
   const command = parent
@@ -26,7 +26,7 @@ export function addStatusCommand(parent: Command, terminal: Terminal): void {
     const patienceMs = Math.round(options.timeout * 1000)
     return runRemote({ ...options, patienceMs }, terminal, async (client) => {
       const status = await usingCluster(client, patienceMs, (cluster) =>
-        statusOf(client, cluster, () => topicsOf(client, [])),
+        statusOf(client, cluster, () => topicsOf(client, null)),
       )
       if (!status.isWell) terminal.setExitCode(1)
       return { json: status, text: textOf(status) }

@@ -2,9 +2,9 @@
 //
 // Connections stay open while the console is in use, because each new client is a line in the broker's log. Which brokers exist, and which
 // of them respond, is determined anew for each request.
-import { ENDLESS } from '../cli/brokers.ts'
-import { Cluster } from '../cli/cluster.ts'
-import { Connections, PATIENCE_MS } from '../cli/connections.ts'
+import { ENDLESS } from '../client/admin/brokers.ts'
+import { Cluster } from '../client/admin/cluster.ts'
+import { Connections, PATIENCE_MS } from '../client/admin/connections.ts'
 import type { Client } from '../client/client.ts'
 import type { Address } from '../client/connection.ts'
 
@@ -36,7 +36,7 @@ export class BrokerLink {
   #link(connections: Connections, patienceMs: number): Promise<Link> {
     const around = async (client: Client) => ({
       client,
-      cluster: await Cluster.around(client, { patienceMs, connections }),
+      cluster: await Cluster.around(client, connections, patienceMs),
     })
     return connections.ask(this.#address, around, patienceMs, 'first')
   }

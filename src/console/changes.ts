@@ -1,14 +1,13 @@
 // The changes that the console can make. They use the same admin operations as the command.
-
-import { deleteConfigs, setConfigs } from '../cli/config.ts'
-import { resetOffsets } from '../cli/group-offsets.ts'
-import type { Result } from '../cli/remote.ts'
-import { createTopic, deleteTopicsNamed } from '../cli/topic.ts'
+import { deleteConfigs, setConfigs } from '../client/admin/configs.ts'
+import type { Outcome } from '../client/admin/errors.ts'
+import { resetOffsets } from '../client/admin/group-offsets.ts'
+import { createTopic, deleteTopicsNamed } from '../client/admin/topics.ts'
 import { EARLIEST, LATEST } from '../model/offset-marks.ts'
 import type { Link } from './broker-link.ts'
 import { BadRequest, type Body } from './query.ts'
 
-export type Change = (link: Link, body: Body) => Promise<Result>
+export type Change = (link: Link, body: Body) => Promise<Outcome<unknown>>
 
 export const CHANGES: Readonly<Record<string, Change>> = {
   'create-topic': ({ client }, body) => {

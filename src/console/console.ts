@@ -4,12 +4,10 @@
 //   /console/api/…       its data, as JSON            needs the token, except for direct requests to a loopback listener
 //   POST …               changes                      needs the token
 import type { ConsoleNode } from '../broker/http/console-thread.ts'
-import { statusOf } from '../cli/health/health.ts'
-import { InputError, type Result } from '../cli/remote.ts'
+import { statusOf } from '../client/admin/health/health.ts'
 import { RefusedError } from '../client/client.ts'
 import { ConnectionError } from '../client/connection.ts'
 import type { ConsoleAnswer, ConsoleRequest } from '../observe/http.ts'
-import type { Access, Refused, Status } from './answers.ts'
 import { BrokerLink, type Link } from './broker-link.ts'
 import { CHANGES } from './changes.ts'
 import { groupOf, groupsOf } from './groups.ts'
@@ -18,8 +16,9 @@ import { loadOf } from './load.ts'
 import { messageOf, messagesOf } from './messages.ts'
 import { pageFile } from './page-files.ts'
 import { BadRequest, Body, Query } from './query.ts'
+import type { Access, Refused, Status } from './responses.ts'
 import { TopicCatalogue } from './topic-catalogue.ts'
-import { configsOf, partitionsOf, TopicLists } from './topics.ts'
+import { partitionsOf, TopicLists, topicConfigsOf } from './topics.ts'
 
 const LACKING_MAX = 100
 /** The overview's partitions are no older than this. */
@@ -36,7 +35,7 @@ export class ConsolePages {
     status: (link) => this.#status(link),
     topics: (link, query) => this.#topics.page(link, query),
     partitions: partitionsOf,
-    configs: configsOf,
+    configs: topicConfigsOf,
     messages: messagesOf,
     message: messageOf,
     groups: groupsOf,
@@ -108,14 +107,14 @@ export class ConsolePages {
     const change = Object.hasOwn(CHANGES, name) ? CHANGES[name] : undefined
     if (change === undefined) return refused(404, 'there is no such endpoint')
     const values = new Body(body)
-    const { json: done, refusals = [] }: Result = await change(await this.#link.change(), values)
+    const { value, refusals } = await change(await this.#link.change(), values)
     this.#catalogue.forget()
-    return refusals.length > 0 ? refused(409, refusals.slice(0, 10).join('\n')) : json(200, done)
+    return refusals.length > 0 ? refused(409, refusals.slice(0, 10).join('\n')) : json(200, value)
   }
 }
 
 function refusalOf(error: unknown): ConsoleAnswer {
-  if (error instanceof BadRequest || error instanceof InputError) return refused(400, error.message)
+  if (error instanceof BadRequest) return refused(400, error.message)
   if (error instanceof RefusedError) return refused(409, error.message)
   if (error instanceof ConnectionError) return refused(502, error.message)
   throw error

@@ -1,18 +1,17 @@
 // The console's group endpoints: a paged list with each group's lag, and the details of one group.
-
-import { unknownOf } from '../cli/brokers.ts'
-import { type Cluster, nameOf, type TopicPartition } from '../cli/cluster.ts'
-import { describeGroup } from '../cli/group-describe.ts'
-import { unknownLines } from '../cli/unknown-offsets.ts'
-import { describeGroups, listGroups, offsetFetch } from '../client/apis.ts'
-import { type Client, throwIfError } from '../client/client.ts'
+import { unknownOf } from '../client/admin/brokers.ts'
+import type { Cluster } from '../client/admin/cluster.ts'
+import { describeGroup, listAllGroups } from '../client/admin/groups.ts'
+import { nameOf, type TopicPartition } from '../client/admin/partitions.ts'
+import { unknownLines } from '../client/admin/unknown-offsets.ts'
+import { describeGroups, offsetFetch } from '../client/apis.ts'
+import type { Client } from '../client/client.ts'
 import { ErrorCode, errorName } from '../model/error-codes.ts'
-import { OFFSETS_TOPIC } from '../model/ids.ts'
 import { LATEST } from '../model/offset-marks.ts'
-import type { GroupAnswer, GroupRow, Page } from './answers.ts'
 import type { Link } from './broker-link.ts'
 import { pageOf } from './listing.ts'
 import type { Query } from './query.ts'
+import type { GroupAnswer, GroupRow, Page } from './responses.ts'
 
 /** The size of a page is limited, because each group costs a few requests. */
 const GROUPS_MAX = 50
@@ -30,12 +29,8 @@ type Committed = TopicPartition & { readonly offset: number }
 type Described = { readonly members: number; readonly offsets: readonly Committed[] }
 
 export async function groupsOf({ cluster }: Link, query: Query): Promise<Page<GroupRow>> {
-  const listed: Listed[] = []
-  const gaps = await cluster.eachCoordinator(OFFSETS_TOPIC, async (broker, coordinator) => {
-    const { errorCode, groups } = await broker.request(listGroups, { statesFilter: [], typesFilter: [] })
-    throwIfError(errorCode)
-    listed.push(...groups.map(({ groupId: group, groupState: state }) => ({ group, state, coordinator })))
-  })
+  const all = await listAllGroups(cluster)
+  const listed = all.listed.map(({ groupId: group, groupState: state, coordinator }) => ({ group, state, coordinator }))
   const sort = query.choice('sort', ['group', 'state'])
   const isDescending = query.choice('order', ['up', 'down']) === 'down'
   const page = pageOf(
@@ -47,7 +42,7 @@ export async function groupsOf({ cluster }: Link, query: Query): Promise<Page<Gr
     query.part(GROUPS_MAX),
   )
   const { rows, problems } = await withLags(cluster, page.rows)
-  return { ...page, rows, problems: [...gaps.map((gap) => `groups may be missing: ${gap}`), ...problems] }
+  return { ...page, rows, problems: [...all.refusals, ...problems] }
 }
 
 async function withLags(

@@ -1,6 +1,6 @@
 // Searches, sorts and pages a list. Pure.
-import type { Page } from './answers.ts'
 import type { Part } from './query.ts'
+import type { Page } from './responses.ts'
 
 /** `sortedBy` gives a row's sort key. Rows without one come last, and ties are ordered by name. */
 export function pageOf<Row>(

@@ -2,7 +2,7 @@
 import type { ConsoleNode } from '../broker/http/console-thread.ts'
 import { COUNTER, TotalCounters } from '../observe/counters.ts'
 import { bucketEndMicros, HISTOGRAM, Histograms, sumOf } from '../observe/histograms.ts'
-import type { Load } from './answers.ts'
+import type { Load } from './responses.ts'
 
 const PRODUCE = 0
 

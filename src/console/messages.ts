@@ -2,8 +2,8 @@
 //
 // One request scans a limited number of bytes for a limited time. Its response has a cursor, so a search through a large topic is many
 // short requests, and stops when the page is closed.
-import type { FoundOffset } from '../cli/cluster.ts'
-import { unknownLines } from '../cli/unknown-offsets.ts'
+import type { FoundOffset } from '../client/admin/cluster.ts'
+import { unknownLines } from '../client/admin/unknown-offsets.ts'
 import { fetch } from '../client/apis.ts'
 import { type Client, RefusedError, throwIfError } from '../client/client.ts'
 import { fetchRequest } from '../client/record-requests.ts'
@@ -11,9 +11,9 @@ import { type FetchedRecord, recordsIn } from '../client/records.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { EARLIEST, LATEST } from '../model/offset-marks.ts'
 import { BATCH_HEADER_BYTES, batchBaseOffset, batchBytes, batchLastOffset } from '../wire/record-batch.ts'
-import type { Message, Messages } from './answers.ts'
 import type { Link } from './broker-link.ts'
 import { BadRequest, type Query } from './query.ts'
+import type { Message, Messages } from './responses.ts'
 import { shownBytes } from './shown-bytes.ts'
 
 const MESSAGES_MAX = 100

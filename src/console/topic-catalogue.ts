@@ -1,9 +1,8 @@
 // Caches the metadata of all topics for a few seconds. Several views need it, and a search needs it at every keystroke.
-import { metadata } from '../client/apis.ts'
+import { topicsOf } from '../client/admin/topics.ts'
 import { type Client, throwIfError } from '../client/client.ts'
 import { RESOURCE_TOPIC } from '../metadata/configs.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { ZERO_UUID } from '../model/uuid.ts'
 import type { MetadataResponseTopic } from '../wire/generated/03-metadata.ts'
 import { listConfigResourcesApi } from '../wire/generated/74-list-config-resources.ts'
 
@@ -40,18 +39,8 @@ async function readAll(client: Client): Promise<MetadataResponseTopic[]> {
   const names = configResources.map(({ resourceName }) => resourceName)
   const all: MetadataResponseTopic[] = []
   for (let at = 0; at < names.length; at += TOPICS_MAX) {
-    all.push(...(await describedTopics(client, names.slice(at, at + TOPICS_MAX))))
+    all.push(...(await topicsOf(client, names.slice(at, at + TOPICS_MAX))))
   }
   // Some may have been deleted meanwhile.
   return all.filter(({ errorCode }) => errorCode === ErrorCode.None)
-}
-
-export async function describedTopics(client: Client, names: readonly string[]): Promise<MetadataResponseTopic[]> {
-  const { topics } = await client.request(metadata, {
-    topics: names.map((name) => ({ name, topicId: ZERO_UUID })),
-    allowAutoTopicCreation: false,
-    includeClusterAuthorizedOperations: false,
-    includeTopicAuthorizedOperations: false,
-  })
-  return topics
 }

@@ -1,19 +1,17 @@
 // The console's topic endpoints: the list of topics, and the partitions and configs of one.
-
-import { SOURCES } from '../cli/config.ts'
-import { unknownLines } from '../cli/unknown-offsets.ts'
-import { describeConfigs } from '../client/apis.ts'
+import { configsOf, withSources } from '../client/admin/configs.ts'
+import { topicsOf } from '../client/admin/topics.ts'
+import { unknownLines } from '../client/admin/unknown-offsets.ts'
 import { throwIfError } from '../client/client.ts'
 import { EARLIEST, LATEST } from '../model/offset-marks.ts'
 import type { MetadataResponsePartition, MetadataResponseTopic } from '../wire/generated/03-metadata.ts'
 import { describeLogDirsApi } from '../wire/generated/35-describe-log-dirs.ts'
-import type { ConfigRow, Page, PartitionRow, TopicRow } from './answers.ts'
 import type { Link } from './broker-link.ts'
 import { pageOf } from './listing.ts'
 import type { Query } from './query.ts'
-import { describedTopics, type TopicCatalogue } from './topic-catalogue.ts'
+import type { ConfigRow, Page, PartitionRow, TopicRow } from './responses.ts'
+import type { TopicCatalogue } from './topic-catalogue.ts'
 
-const TOPIC = 2
 /** Sizes are cached for longer, because each broker's control thread must collect them from all shards. */
 const SIZES_KEPT_MS = 20_000
 
@@ -84,10 +82,10 @@ function isLacking({ leaderId, replicaNodes, isrNodes }: MetadataResponsePartiti
 /** Resolves to a page of the topic's partitions. */
 export async function partitionsOf(link: Link, query: Query): Promise<Page<PartitionRow>> {
   const topic = query.required('topic')
-  const [described] = await describedTopics(link.client, [topic])
+  const [described] = await topicsOf(link.client, [topic])
   throwIfError(described!.errorCode, `there is no topic ${topic}`)
   const { offset, limit } = query.part()
-  const all = described!.partitions.sort((a, b) => a.partitionIndex - b.partitionIndex)
+  const all = described!.partitions
   const partitions = all.slice(offset, offset + limit)
   const wanted = partitions.map(({ partitionIndex: partition }) => ({ topic, partition }))
   const [begins, ends, sizes] = await Promise.all([
@@ -112,21 +110,12 @@ export async function partitionsOf(link: Link, query: Query): Promise<Page<Parti
   }
 }
 
-export async function configsOf({ client }: Link, query: Query): Promise<ConfigRow[]> {
-  const resourceName = query.required('topic')
-  const { results } = await client.request(describeConfigs, {
-    resources: [{ resourceType: TOPIC, resourceName, configurationKeys: null }],
-    includeSynonyms: false,
-    includeDocumentation: false,
+export async function topicConfigsOf({ client }: Link, query: Query): Promise<ConfigRow[]> {
+  const [result] = await configsOf(client, [{ topic: query.required('topic') }], null)
+  throwIfError(result!.errorCode, result!.errorMessage)
+  return withSources(result!).map(({ name, value, source, readOnly, isSensitive }) => {
+    return { name, isReadOnly: readOnly, source, value: isSensitive ? null : value }
   })
-  const { errorCode, errorMessage, configs } = results[0]!
-  throwIfError(errorCode, errorMessage)
-  return configs
-    .map(({ name, value, configSource, readOnly, isSensitive }) => ({
-      ...{ name, isReadOnly: readOnly, source: SOURCES[configSource] ?? 'unknown' },
-      value: isSensitive ? null : value,
-    }))
-    .sort((a, b) => (a.name < b.name ? -1 : 1))
 }
 
 /** Resolves to each partition's size on its leader, for `topic` or for all if it is null. An unreachable broker is left out. */

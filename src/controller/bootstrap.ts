@@ -1,8 +1,9 @@
 // Decides the first command of each controller epoch. It gives a new cluster its features, and finishes what the
 // previous controller left undone. Pure.
+import { ELR_FEATURE } from '../model/ids.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 import type { CommandOf } from './commands.ts'
-import { commonInSyncMin, ELR_FEATURE, isElrEnabled } from './eligible-replicas.ts'
+import { commonInSyncMin, isElrEnabled } from './eligible-replicas.ts'
 import { METADATA_VERSION, TRANSACTION_FEATURE, TRANSACTION_VERSION, VERSION_FEATURE } from './features.ts'
 import { fence } from './heartbeats.ts'
 import { isLeaderless, updatePartitions } from './partition-updates.ts'

@@ -5,11 +5,11 @@
 // replica as eligible while the leader commits without it.
 import { RESOURCE_BROKER, RESOURCE_TOPIC } from '../metadata/configs.ts'
 import type { TopicImage } from '../metadata/topics.ts'
+import { ELR_FEATURE } from '../model/ids.ts'
 import type { ConfigRecord, MetadataRecord, PartitionChangeRecord } from '../wire/generated/metadata-records.ts'
 import { noChange } from './partition-change.ts'
 import type { ControllerState } from './state.ts'
 
-export const ELR_FEATURE = 'eligible.leader.replicas.version'
 export const IN_SYNC_MIN = 'min.insync.replicas'
 
 export function isElrEnabled({ image }: Pick<ControllerState, 'image'>): boolean {

@@ -1,9 +1,10 @@
 // Decides UpdateFeatures, which raises and lowers finalized feature levels (KIP-584). All updates of a request are
 // applied, or none. Pure.
 import { ErrorCode } from '../model/error-codes.ts'
+import { ELR_FEATURE } from '../model/ids.ts'
 import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
 import type { ApiError, CommandOf, FeatureUpdate, ResultOf } from './commands.ts'
-import { commonInSyncMin, ELR_FEATURE } from './eligible-replicas.ts'
+import { commonInSyncMin } from './eligible-replicas.ts'
 import { registeredFeatures } from './features.ts'
 import type { ControllerState, Outcome } from './state.ts'
 

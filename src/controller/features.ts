@@ -1,6 +1,6 @@
 // Lists the features and the levels that millrace supports (KIP-584). Pure.
+import { ELR_FEATURE } from '../model/ids.ts'
 import type { BrokerFeature } from '../wire/generated/metadata-records.ts'
-import { ELR_FEATURE } from './eligible-replicas.ts'
 
 export interface SupportedFeature {
   readonly name: string

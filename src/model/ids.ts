@@ -23,3 +23,6 @@ export const METADATA_PARTITION = 0
 export const OFFSETS_TOPIC = '__consumer_offsets'
 /** Each partition of this topic is the log of one transaction coordinator. */
 export const TRANSACTIONS_TOPIC = '__transaction_state'
+
+/** The feature that enables eligible leader replicas (KIP-966). */
+export const ELR_FEATURE = 'eligible.leader.replicas.version'

@@ -1,8 +1,8 @@
 // Three nodes stop one after the other, and the last one comes back with an empty disk.
 import { rm } from 'node:fs/promises'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { setConfigs } from '../../src/cli/config.ts'
 import { SmallCluster } from '../kit/small-cluster.ts'
+import { setConfigs } from '../../src/client/admin/configs.ts'
 
 let cluster: SmallCluster
 

@@ -2,7 +2,7 @@
 import { request } from 'node:http'
 import { connect } from 'node:net'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { ConfigRow, GroupAnswer, Messages, Page, TopicRow } from '../../src/console/answers.ts'
+import type { ConfigRow, GroupAnswer, Messages, Page, TopicRow } from '../../src/console/responses.ts'
 import { batchOf } from '../kit/batches.ts'
 import { createTopic, produce } from '../kit/client.ts'
 import { commit, findCoordinators } from '../kit/group-client.ts'

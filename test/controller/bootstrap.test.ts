@@ -2,10 +2,11 @@
 // metadata.
 import { expect, test } from 'vitest'
 import { Controller } from '../../src/controller/controller.ts'
-import { ELR_FEATURE, IN_SYNC_MIN } from '../../src/controller/eligible-replicas.ts'
+import { IN_SYNC_MIN } from '../../src/controller/eligible-replicas.ts'
 import { PRODUCER_ID_GAP } from '../../src/controller/producer-ids.ts'
 import { RESOURCE_BROKER } from '../../src/metadata/configs.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
+import { ELR_FEATURE } from '../../src/model/ids.ts'
 import type { RegisterControllerRecord } from '../../src/wire/generated/metadata-records.ts'
 import type { AnyMetadataRecord } from '../../src/wire/metadata-record.ts'
 import { brokerRecord, uuid } from '../metadata/records.ts'

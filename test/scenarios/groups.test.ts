@@ -2,7 +2,7 @@
 import { open } from 'node:fs/promises'
 import { join as pathOf } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
-import { coordinatorPartition } from '../../src/api/coordinator-calls.ts'
+import { coordinatorPartition } from '../../src/model/coordinator-partition.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { batchOf } from '../kit/batches.ts'
 import { type Client, createTopic, deleteTopic, metadata, produce } from '../kit/client.ts'

@@ -16,7 +16,8 @@ const LAYERS: readonly (readonly string[])[] = [
   ['net'],
   ['broker'],
   ['engine'],
-  ['', 'cli', 'console'],
+  ['console'],
+  ['', 'cli'],
 ]
 
 /** From the bottom up. A subfolder may import those before it; the files of the folder itself may import any. */

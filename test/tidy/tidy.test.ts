@@ -62,6 +62,7 @@ describe('each rule bites', () => {
       [],
     )
     expect(upwardImports(parsed({ 'src/api/a.ts': `import '../broker.ts'` }))).toHaveLength(1)
+    expect(upwardImports(parsed({ 'src/console/a.ts': `import '../cli/b.ts'` }))).toHaveLength(1)
     expect(upwardImports(parsed({ 'src/odds/a.ts': '' }))).toEqual(['src/odds/a.ts is in a folder that has no layer'])
   })
 

@@ -1,6 +1,5 @@
 // Transactional ids as coordinators write them: a record in a batch of its own for each state.
 import { readFileSync } from 'node:fs'
-import { coordinatorPartition } from '../../../dist/api/coordinator-calls.js'
 import { stateRecord } from '../../../dist/coordinator/transactions/transaction-records.js'
 import {
   completed,
@@ -9,6 +8,7 @@ import {
   withPartitions,
   withProducer,
 } from '../../../dist/coordinator/transactions/transaction-state.js'
+import { coordinatorPartition } from '../../../dist/model/coordinator-partition.js'
 import { batchLastOffset } from '../../../dist/wire/record-batch.js'
 import { RecordBatchBuilder } from '../../../dist/wire/record-batch-builder.js'
 import { crc32c, forEachBatch } from '../lib/client.mjs'

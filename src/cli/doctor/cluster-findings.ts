@@ -1,8 +1,8 @@
 // Checks, at the controllers of a node's cluster, the features that protect records.
+import { Connections, PATIENCE_MS } from '../../client/admin/connections.ts'
+import { ELR_ADVICE, isElrOn } from '../../client/admin/health/elr-advice.ts'
 import { ConnectionError } from '../../client/connection.ts'
 import type { Settings } from '../../config/settings.ts'
-import { Connections, PATIENCE_MS } from '../connections.ts'
-import { ELR_ADVICE, isElrOn } from '../health/elr-advice.ts'
 import { CLIENT } from '../remote.ts'
 import type { Finding } from './findings.ts'
 

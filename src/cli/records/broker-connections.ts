@@ -1,10 +1,10 @@
 // The connections of `produce` and `consume`. They have timeouts, and close with the command.
 //
 // A broker responds in order, so requests that may block there (Fetch, JoinGroup) use separate lanes.
+import { Connections } from '../../client/admin/connections.ts'
 import type { Client } from '../../client/client.ts'
 import { type Address, ConnectionError } from '../../client/connection.ts'
 import { formatAddress } from '../../config/listeners.ts'
-import { Connections } from '../connections.ts'
 import { CLIENT } from '../remote.ts'
 
 /** This leaves time for a second name server. */

@@ -1,9 +1,11 @@
 // `millrace consume`: prints the records of a topic, one per line.
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import type { TopicChoice } from '../../client/admin/partitions.ts'
+import { parseOffset, parseTopicChoice } from '../arguments.ts'
 import { bootstrapped } from '../bootstrap.ts'
-import { parseOffset, parseTopicChoice, type TopicChoice } from '../cluster.ts'
 import { showingProgress } from '../progress.ts'
-import { InputError, type RemoteOptions, type Terminal, tellingRefusals } from '../remote.ts'
+import { type RemoteOptions, tellingRefusals } from '../remote.ts'
+import { InputError, type Terminal } from '../terminal.ts'
 import { GroupReading } from './group-reading.ts'
 import { ISOLATION_LEVELS, type IsolationLevel, parseStart, type Start } from './positions.ts'
 import { type OutputOptions, RecordOutput } from './record-output.ts'

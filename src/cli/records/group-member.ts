@@ -1,6 +1,7 @@
 // A consumer group member that subscribes to one topic: it joins, sends heartbeats, and fetches and commits offsets.
 //
 // It uses the classic protocol with the `range` assignor, which all clients support. Heartbeat responses announce a rebalance.
+import { metadataRequest } from '../../client/admin/topics.ts'
 import { heartbeat, joinGroup, leaveGroup, metadata, offsetCommit, offsetFetch, syncGroup } from '../../client/apis.ts'
 import { type Client, throwIfError } from '../../client/client.ts'
 import { assignedTopicsOf } from '../../client/consumer-assignment.ts'
@@ -10,7 +11,7 @@ import { ZERO_UUID } from '../../model/uuid.ts'
 import type { JoinGroupResponseMember } from '../../wire/generated/11-join-group.ts'
 import { CoordinatorConnection } from './coordinator-connection.ts'
 import { assignmentOf, assignRanges, subscriptionTo } from './range-assignor.ts'
-import { metadataRequest, type TopicLeaders } from './topic-leaders.ts'
+import type { TopicLeaders } from './topic-leaders.ts'
 
 const PROTOCOL_TYPE = 'consumer'
 const PROTOCOL = 'range'

@@ -3,7 +3,7 @@
 // `JSON.parse` would round large numbers, drop repeated keys, replace bytes that are not UTF-8, and take gigabytes for a line of
 // brackets. Here a value is checked and handed on as the bytes that were written.
 import { isUtf8 } from 'node:buffer'
-import { InputError } from '../remote.ts'
+import { InputError } from '../terminal.ts'
 
 /** Jackson, which many consumers read JSON with, has the same limit. */
 const DEPTH_MAX = 1000

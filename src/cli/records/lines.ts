@@ -2,7 +2,7 @@
 //
 // A text file's byte order mark and the CR of its CRLF belong to no line. Text that line feeds cannot split (UTF-16, UTF-32, CR as
 // the line end) is rejected. A line with control bytes is binary data, and keeps all its bytes.
-import { InputError } from '../remote.ts'
+import { InputError } from '../terminal.ts'
 
 const LINE_FEED = 0x0a
 const CARRIAGE_RETURN = 0x0d

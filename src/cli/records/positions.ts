@@ -4,7 +4,7 @@ import { listOffsets } from '../../client/apis.ts'
 import type { Client } from '../../client/client.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { EARLIEST, LATEST } from '../../model/offset-marks.ts'
-import { parseDatetime } from '../datetime.ts'
+import { parseDatetime } from '../arguments.ts'
 import type { TopicLeaders } from './topic-leaders.ts'
 
 const CONSUMER = -1

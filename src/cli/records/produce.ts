@@ -1,17 +1,13 @@
 // `millrace produce`: lines of the standard input become records.
 import type { Readable } from 'node:stream'
 import { type Command, InvalidArgumentError } from 'commander'
+import type { NamedValue } from '../../client/admin/configs.ts'
 import type { RecordHeader } from '../../client/records.ts'
+import { collectConfig } from '../arguments.ts'
 import { bootstrapped } from '../bootstrap.ts'
 import { type Amount, progressText, showingProgress } from '../progress.ts'
-import {
-  collectConfig,
-  InputError,
-  type NamedValue,
-  type RemoteOptions,
-  type Terminal,
-  tellingRefusals,
-} from '../remote.ts'
+import { type RemoteOptions, tellingRefusals } from '../remote.ts'
+import { InputError, type Terminal } from '../terminal.ts'
 import { Lines } from './lines.ts'
 import { type GivenRecord, recordFromJson } from './record-json.ts'
 import { RecordSender } from './record-sender.ts'

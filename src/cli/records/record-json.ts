@@ -3,8 +3,8 @@
 import { isUtf8 } from 'node:buffer'
 import type { FetchedRecord, RecordHeader, RecordToProduce } from '../../client/records.ts'
 import { NO_TIMESTAMP } from '../../wire/record-batch.ts'
-import { InputError } from '../remote.ts'
 import { shownText } from '../table.ts'
+import { InputError } from '../terminal.ts'
 import { JsonReader } from './json-reader.ts'
 import { withoutMark } from './lines.ts'
 

@@ -2,13 +2,13 @@
 //
 // Metadata is refreshed every few seconds, and soon after a failed request. That finds added partitions, and the successor of a
 // leader that hangs: the requests in flight to the old leader are then abandoned. Invariant: a leader epoch never moves back.
+import { metadataRequest } from '../../client/admin/topics.ts'
 import { metadata } from '../../client/apis.ts'
 import { type Client, RefusedError, throwIfError } from '../../client/client.ts'
 import type { Address } from '../../client/connection.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
-import { ZERO_UUID } from '../../model/uuid.ts'
 import type { MetadataResponse } from '../../wire/generated/03-metadata.ts'
-import { InputError } from '../remote.ts'
+import { InputError } from '../terminal.ts'
 import { AnyBroker } from './any-broker.ts'
 import { BrokerConnections } from './broker-connections.ts'
 import { BACKOFF_MS, Failures, mayPass, type Notify, PATIENCE_MS, pause } from './retries.ts'
@@ -167,14 +167,5 @@ export class TopicLeaders {
   #wordsOf(errorCode: number): string | null {
     if (errorCode === ErrorCode.UnknownTopicOrPartition) return `there is no topic ${this.topic}`
     return errorCode === ErrorCode.InvalidTopicException ? `'${this.topic}' is not a valid topic name` : null
-  }
-}
-
-export function metadataRequest(topics: Iterable<string>, allowAutoTopicCreation = false) {
-  return {
-    topics: Array.from(topics, (name) => ({ name, topicId: ZERO_UUID })),
-    allowAutoTopicCreation,
-    includeClusterAuthorizedOperations: false,
-    includeTopicAuthorizedOperations: false,
   }
 }

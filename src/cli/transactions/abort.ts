@@ -3,14 +3,15 @@
 // An ongoing transaction is aborted by its coordinator, by fencing the producer. Where no coordinator can end it, this command writes the
 // marker to the partition itself (KIP-664). If the coordinator has already decided the outcome, the marker carries that outcome.
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { Cluster } from '../../client/admin/cluster.ts'
+import { type OpenTransaction, openTransactionsIn } from '../../client/admin/open-transactions.ts'
+import { nameOf, type TopicPartition } from '../../client/admin/partitions.ts'
 import { RefusedError, throwIfError } from '../../client/client.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { initProducerIdApi } from '../../wire/generated/22-init-producer-id.ts'
 import type { TransactionState } from '../../wire/generated/65-describe-transactions.ts'
-import { type Cluster, nameOf, type TopicPartition } from '../cluster.ts'
 import { forEachNamed, type Result } from '../remote.ts'
 import { partitionsOf, transactionOf } from './describe.ts'
-import { type OpenTransaction, openTransactionsIn } from './open-transactions.ts'
 
 const COMMITTING = 'PrepareCommit'
 const NO_TIMEOUT_MS = 2 ** 31 - 1

@@ -1,12 +1,14 @@
 // `millrace transaction`: lists and describes transactions, and aborts those that block read_committed consumers.
 import { type Command, Option } from 'commander'
-import { chosenOf } from '../chosen-partitions.ts'
-import { type Cluster, parseOffset, parseTopicChoice, runInCluster, type TopicChoice } from '../cluster.ts'
-import { type RemoteOptions, type Result, remote, type Terminal } from '../remote.ts'
+import { type Cluster, chosenOf } from '../../client/admin/cluster.ts'
+import { listedTransactions, OPEN_STATES, openTransactionsIn } from '../../client/admin/open-transactions.ts'
+import type { TopicChoice } from '../../client/admin/partitions.ts'
+import { parseOffset, parseTopicChoice } from '../arguments.ts'
+import { type RemoteOptions, type Result, remote, runInCluster } from '../remote.ts'
 import { table } from '../table.ts'
+import type { Terminal } from '../terminal.ts'
 import { abortPartition, abortTransactions } from './abort.ts'
 import { describeTransactionsOf } from './describe.ts'
-import { listedTransactions, OPEN_STATES, openTransactionsIn } from './open-transactions.ts'
 
 const NONE = '-'
 

@@ -1,14 +1,13 @@
 // `millrace transaction describe`: shows a transaction and each partition that still lacks its marker, with the reason if that is fenced.
-
-import { coordinatorPartition } from '../../api/coordinator-calls.ts'
+import type { Cluster } from '../../client/admin/cluster.ts'
+import { markerRefusalOf, openTransactionsIn } from '../../client/admin/open-transactions.ts'
+import { nameOf, type TopicPartition } from '../../client/admin/partitions.ts'
 import { throwIfError } from '../../client/client.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { TRANSACTIONS_TOPIC } from '../../model/ids.ts'
 import { describeTransactionsApi, type TransactionState } from '../../wire/generated/65-describe-transactions.ts'
-import { type Cluster, nameOf, type TopicPartition } from '../cluster.ts'
 import { forEachNamed, type Result } from '../remote.ts'
 import { table } from '../table.ts'
-import { type OpenTransaction, openTransactionsIn } from './open-transactions.ts'
 
 const NONE = '-'
 
@@ -92,16 +91,4 @@ async function describe(cluster: Cluster, id: string): Promise<Described> {
       return { ...at, startOffset: own?.startOffset ?? null, refusedFor }
     }),
   }
-}
-
-/** Returns the epoch that fences the transaction's marker in the partition, or null. `epochs` are the leader epochs of the coordinators. */
-export function markerRefusalOf(
-  { producer }: OpenTransaction,
-  { transactionalId, transactionState, producerEpoch }: TransactionState,
-  epochs: ReadonlyMap<number, number>,
-): string | null {
-  if (!transactionState.startsWith('Prepare')) return null
-  if (producer.producerEpoch > producerEpoch) return `producer epoch ${producer.producerEpoch}`
-  const coordinatorEpoch = epochs.get(coordinatorPartition(transactionalId, epochs.size)) ?? -1
-  return producer.coordinatorEpoch > coordinatorEpoch ? `coordinator epoch ${producer.coordinatorEpoch}` : null
 }

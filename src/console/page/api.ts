@@ -1,5 +1,5 @@
 // Sends requests to the console's API, with the token if there is one. The token is kept only in this tab, until it is closed.
-import type { Refused } from '../answers.ts'
+import type { Refused } from '../responses.ts'
 
 const KEPT_AS = 'millrace.http.token'
 

@@ -1,5 +1,5 @@
 // The dialogs for changes, which need the token. They only collect the values: the broker validates both.
-import type { ConfigRow } from '../answers.ts'
+import type { ConfigRow } from '../responses.ts'
 import { change } from './api.ts'
 import { openDialog } from './dialog.ts'
 import { linkTo } from './dom.ts'

@@ -1,5 +1,5 @@
 // The entry of the page: it routes the URL to a view, and handles the token.
-import type { Access } from '../answers.ts'
+import type { Access } from '../responses.ts'
 import { AskError, ask, hasToken, keepToken } from './api.ts'
 import { openDialog } from './dialog.ts'
 import { element, fill, linkTo } from './dom.ts'

@@ -1,5 +1,5 @@
 // The view of one group: its consumer lag over time, its committed offsets, and its members.
-import type { GroupAnswer } from '../answers.ts'
+import type { GroupAnswer } from '../responses.ts'
 import { ask } from './api.ts'
 import { resetOffsets } from './changes.ts'
 import { button, element, fill, linkTo, problemList } from './dom.ts'

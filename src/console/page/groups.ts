@@ -1,5 +1,5 @@
 // The list of groups, with the consumer lag of those on the page.
-import type { GroupRow, Page } from '../answers.ts'
+import type { GroupRow, Page } from '../responses.ts'
 import { ask } from './api.ts'
 import { element, fill, linkTo } from './dom.ts'
 import { count, UNKNOWN } from './format.ts'

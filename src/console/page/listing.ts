@@ -1,5 +1,5 @@
 // A long list with a search field, a sortable table and a pager. Its state is kept in the URL.
-import type { Page } from '../answers.ts'
+import type { Page } from '../responses.ts'
 import { element, fill, problemList } from './dom.ts'
 import { type Column, pager, type Sorting, table } from './table.ts'
 import type { Place } from './view.ts'

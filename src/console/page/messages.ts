@@ -1,5 +1,5 @@
 // The message browser of a topic: a form for the start position and the key, and the results, a page at a time.
-import type { Message, Messages, ShownBytes } from '../answers.ts'
+import type { Message, Messages, ShownBytes } from '../responses.ts'
 import { ask } from './api.ts'
 import { button, element, fill, problemList } from './dom.ts'
 import { bytes, count, NONE, plural, time, visibleLines } from './format.ts'

@@ -1,6 +1,6 @@
 // The overview: the health of the cluster, the load of this broker, and the nodes.
-import type { LackingPartition, NodeStatus } from '../../cli/health/report.ts'
-import type { Load, Status } from '../answers.ts'
+import type { LackingPartition, NodeStatus } from '../../client/admin/health/report.ts'
+import type { Load, Status } from '../responses.ts'
 import { ask } from './api.ts'
 import { element, fill, linkTo, problemList } from './dom.ts'
 import { bytes, count, milliseconds, NONE, plural, rounded, UNKNOWN } from './format.ts'

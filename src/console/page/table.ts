@@ -1,5 +1,5 @@
 // Builds tables with right-aligned numbers and sortable headings, and the pager of long lists.
-import type { Page } from '../answers.ts'
+import type { Page } from '../responses.ts'
 import { button, type Child, element } from './dom.ts'
 import { count } from './format.ts'
 

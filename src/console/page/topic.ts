@@ -1,5 +1,5 @@
 // The view of one topic: its messages, partitions and configs.
-import type { ConfigRow, Page, PartitionRow } from '../answers.ts'
+import type { ConfigRow, Page, PartitionRow } from '../responses.ts'
 import { ask } from './api.ts'
 import { alterConfig, deleteTopic } from './changes.ts'
 import { button, element, fill, linkTo, problemList } from './dom.ts'

@@ -1,5 +1,5 @@
 // The list of topics, with search, sorting and paging.
-import type { Page, TopicRow } from '../answers.ts'
+import type { Page, TopicRow } from '../responses.ts'
 import { ask } from './api.ts'
 import { createTopic } from './changes.ts'
 import { button, element, fill, linkTo } from './dom.ts'

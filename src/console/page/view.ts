@@ -1,5 +1,5 @@
 // The context that each view gets, and the polling that keeps a view current.
-import type { Access } from '../answers.ts'
+import type { Access } from '../responses.ts'
 
 export interface Place {
   readonly main: HTMLElement

@@ -1,8 +1,9 @@
 // Sends an internal request to the coordinator of a group, on whichever broker of the cluster that is.
 //
 // Owner: the shard.
-import { type CoordinatorAnswer, type CoordinatorCalls, coordinatorPartition } from '../../api/coordinator-calls.ts'
+import type { CoordinatorAnswer, CoordinatorCalls } from '../../api/coordinator-calls.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
+import { coordinatorPartition } from '../../model/coordinator-partition.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { OFFSETS_TOPIC } from '../../model/ids.ts'
 import type { Codec } from '../../wire/codec.ts'

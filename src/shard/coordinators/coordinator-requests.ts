@@ -4,12 +4,12 @@
 // Owner: the shard. Between shards a request is a message that lends its bytes: the caller, then the request in the
 // client's version. The answer lends bytes likewise. They hold no credits, since some wait for minutes: each is told, and
 // answered once, also when it was cancelled.
-
 import type { ColdCall } from '../../api/cold-call.ts'
-import { type CoordinatorAnswer, type CoordinatorCalls, coordinatorPartition } from '../../api/coordinator-calls.ts'
+import type { CoordinatorAnswer, CoordinatorCalls } from '../../api/coordinator-calls.ts'
 import type { ArenaView } from '../../memory/arena.ts'
 import type { Pieces } from '../../memory/pieces.ts'
 import type { Caller } from '../../model/caller.ts'
+import { coordinatorPartition } from '../../model/coordinator-partition.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { PartitionRoute, Routes } from '../../storage/routes.ts'
 import type { AnyCodec, Codec } from '../../wire/codec.ts'

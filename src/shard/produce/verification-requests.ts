@@ -2,8 +2,8 @@
 // broker is one AddPartitionsToTxn.
 //
 // Owner: the shard of the partition.
-import { coordinatorPartition } from '../../api/coordinator-calls.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
+import { coordinatorPartition } from '../../model/coordinator-partition.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { NO_BROKER, TRANSACTIONS_TOPIC } from '../../model/ids.ts'
 import {

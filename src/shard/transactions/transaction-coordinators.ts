@@ -1,12 +1,12 @@
 // Makes the coordinators of transactions.
 //
 // Owner: the shard.
-import { coordinatorPartition } from '../../api/coordinator-calls.ts'
 import type { Settings } from '../../config/settings.ts'
 import { CoordinatorMemory } from '../../coordinator/memory.ts'
 import type { RefusedMarker } from '../../coordinator/transactions/contract.ts'
 import { TransactionMachine } from '../../coordinator/transactions/transaction-machine.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
+import { coordinatorPartition } from '../../model/coordinator-partition.ts'
 import { errorName } from '../../model/error-codes.ts'
 import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../model/ids.ts'
 import type { Log } from '../../observe/log.ts'

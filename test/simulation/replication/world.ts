@@ -1,11 +1,10 @@
 // Brokers that replicate partitions under faults, with the controller that says who leads. Brokers crash, stand still and lose what was
 // not synced. The network loses, delays and separates. The same seed gives the same history.
-
-import { ELR_FEATURE } from '../../../src/controller/eligible-replicas.ts'
 import { METADATA_VERSION } from '../../../src/controller/features.ts'
 import { nextTurn } from '../../../src/lib/timers.ts'
 import type { PartitionLog } from '../../../src/log/partition-log.ts'
 import type { MetadataBatch } from '../../../src/metadata/image.ts'
+import { ELR_FEATURE } from '../../../src/model/ids.ts'
 import type { AnyMetadataRecord } from '../../../src/wire/metadata-record.ts'
 import { ClientHistory } from '../../kit/client-history.ts'
 import { Random } from '../../kit/random.ts'

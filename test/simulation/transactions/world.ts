@@ -1,10 +1,9 @@
 // Transactions under faults: coordinators, leaders of partitions, groups and their clients. Brokers crash and stand still, partitions move,
 // messages come late or not at all, and clients change from one version of transactions to the other. The same seed gives the same history.
-
-import { coordinatorPartition } from '../../../src/api/coordinator-calls.ts'
 import { stateRecord } from '../../../src/coordinator/transactions/transaction-records.ts'
 import { unusedState, withProducer } from '../../../src/coordinator/transactions/transaction-state.ts'
 import { nextTurn } from '../../../src/lib/timers.ts'
+import { coordinatorPartition } from '../../../src/model/coordinator-partition.ts'
 import { NO_BROKER, OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../../src/model/ids.ts'
 import { standIn } from '../../../src/native/stand-in/stand-in.ts'
 import type { Codec } from '../../../src/wire/codec.ts'

@@ -1,0 +1,204 @@
+// `millrace cluster spread`, `remove`, `moves` and `rescue`: reassigns partitions, decommissions nodes, and recovers a lost quorum.
+//
+// Exit code 0: the assignment is as requested, and all replicas are in sync. 1: something blocks it, and the cause is on stderr. The commands
+// can be run again at any time, and resume.
+import { setTimeout as sleep } from 'node:timers/promises'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { ENDLESS } from '../../client/admin/brokers.ts'
+import type { Cluster } from '../../client/admin/cluster.ts'
+import { refusalOf } from '../../client/admin/errors.ts'
+import { byTopic } from '../../client/admin/partitions.ts'
+import type { Client } from '../../client/client.ts'
+import type { SettingsError } from '../../config/settings.ts'
+import { alterPartitionReassignmentsApi } from '../../wire/generated/45-alter-partition-reassignments.ts'
+import { collect } from '../arguments.ts'
+import { type Amount, showingProgress } from '../progress.ts'
+import { type RemoteOptions, type Result, remote, runRemote, usingCluster } from '../remote.ts'
+import { table } from '../table.ts'
+import type { Terminal } from '../terminal.ts'
+import { findCopied, findPlacement, isMoving } from './placement.ts'
+import { detailOf, type MoveRunOptions, moveReplicas } from './reassignment-run.ts'
+import { removeNode } from './remove-node.ts'
+
+const AT_ONCE = 20
+const TIMEOUT_MS = 30_000
+const PAUSE_MS = 500
+
+export interface MoveOptions extends RemoteOptions {
+  readonly atOnce: number
+  readonly replicationFactor?: number
+}
+
+export function addReplicaCommands(cluster: Command, terminal: Terminal): void {
+  moving(
+    cluster
+      .command('spread')
+      .description(
+        'Reassign partitions to balance replicas and leaders over the brokers. Can also change the replication factor.',
+      ),
+  ).action((options: MoveOptions) => runRemote(options, terminal, () => spread(options, terminal)))
+  moving(
+    cluster
+      .command('remove')
+      .description(
+        'Decommission a node, running or dead: reassign its replicas, remove it from the quorum, and unregister it.',
+      ),
+  )
+    .argument('<node>', 'its node.id', parseNode)
+    .action((node: number, options: MoveOptions) =>
+      runRemote(options, terminal, () => showingMoves(options, terminal, node, (run) => removeNode(node, run))),
+    )
+  cluster
+    .command('rescue')
+    .description(
+      'Make a stopped controller the only voter, after the others are permanently lost. Metadata that only they had is lost.',
+    )
+    .argument('<server.properties>', 'the settings file of the controller')
+    .option('-o, --override <key=value>', 'override a setting of the file; may be repeated', collect, [])
+    .action((file: string, { override }: { override: readonly string[] }) => rescueNode(file, override, terminal))
+  remote(cluster.command('moves').description('List the partition reassignments in progress.'))
+    .addOption(new Option('--cancel', 'cancel all reassignments').conflicts('wait'))
+    .option('--wait', 'wait until all reassignments are complete')
+    .action((options: RemoteOptions & { cancel?: boolean; wait?: boolean }) =>
+      runRemote(options, terminal, async (client) => {
+        if (options.cancel) return cancelMoves(client)
+        if (options.wait) await awaitMoves(client, terminal)
+        return listMoves(client)
+      }),
+    )
+}
+
+async function rescueNode(file: string, overrides: readonly string[], terminal: Terminal): Promise<void> {
+  try {
+    // It is loaded lazily, so that the other commands do not need the add-on.
+    const { rescue } = await import('../offline/rescuing.ts')
+    const { path, node, records } = await rescue({ file, overrides, environment: process.env })
+    terminal.writeOut(
+      `node ${node} is the only controller now, with ${records} records of metadata in ${path}: start it`,
+    )
+  } catch (error) {
+    // `instanceof` would fail: the loaded module is bundled separately, with its own copy of the class.
+    const { message, problems = [message] } = error as Error & Partial<Pick<SettingsError, 'problems'>>
+    for (const problem of problems) terminal.writeError(`millrace: ${problem}`)
+    terminal.setExitCode(1)
+  }
+}
+
+function moving(command: Command): Command {
+  return remote(command)
+    .option(
+      '-r, --replication-factor <count>',
+      'the new replication factor of every partition (default: unchanged)',
+      parseCount,
+    )
+    .option('--at-once <partitions>', 'the number of partitions to reassign at a time', parseCount, AT_ONCE)
+}
+
+function parseCount(text: string): number {
+  const count = Number(text)
+  if (!/^\d+$/.test(text) || count < 1 || count > 32_767) throw new InvalidArgumentError('It must be 1 to 32767.')
+  return count
+}
+
+function parseNode(text: string): number {
+  const node = Number(text)
+  if (!/^\d+$/.test(text) || node > 2 ** 31 - 1) throw new InvalidArgumentError('It is not a node id.')
+  return node
+}
+
+/** `leaving` is the node that must lose all its replicas, or null. */
+function showingMoves<Found>(
+  { bootstrap, atOnce, replicationFactor, json }: Partial<MoveOptions> & Pick<MoveOptions, 'bootstrap' | 'atOnce'>,
+  terminal: Terminal,
+  leaving: number | null,
+  action: (run: MoveRunOptions) => Promise<Found>,
+): Promise<Found> {
+  let amount: Amount | null = null
+  const run: MoveRunOptions = {
+    clock: { nowMs: () => performance.now(), sleep: (ms: number) => sleep(ms) },
+    bootstrap,
+    wishes: { replicationFactor: replicationFactor ?? null, leaving },
+    atOnce,
+    say: json ? () => undefined : (line: string) => terminal.writeOut(line),
+    onProgress: (now) => {
+      amount = now
+    },
+  }
+  return showingProgress(
+    terminal,
+    () => amount,
+    () => action(run),
+  )
+}
+
+async function spread(options: MoveOptions, terminal: Terminal): Promise<Result> {
+  const { partitions, hindrances } = await showingMoves(options, terminal, null, moveReplicas)
+  return {
+    json: { partitions, isDone: hindrances.length === 0, hindrances },
+    text: hindrances.length === 0 ? `${partitions} partitions are spread, and all their replicas are in sync` : '',
+    refusals: hindrances,
+  }
+}
+
+async function listMoves(client: Client): Promise<Result> {
+  const { partitions } = await findPlacement(client)
+  const moves = partitions.filter(isMoving)
+  return {
+    json: moves.map(({ topic, partition, replicas, adding, removing, inSync }) => {
+      return { topic, partition, replicas, adding, removing, inSync }
+    }),
+    text:
+      moves.length === 0
+        ? 'no reassignment is in progress'
+        : table(
+            ['TOPIC', 'PARTITION', 'REPLICAS', 'ADDING', 'REMOVING', 'ISR'],
+            moves.map(({ topic, partition, replicas, adding, removing, inSync }) => [
+              ...[topic, partition],
+              ...[replicas, adding, removing, inSync].map((ids) => ids.join(',')),
+            ]),
+          ),
+  }
+}
+
+async function awaitMoves(client: Client, terminal: Terminal): Promise<void> {
+  let amount: Amount | null = null
+  let total = 0
+  const work = async (cluster: Cluster) => {
+    for (;;) {
+      const moving = (await findPlacement(client)).partitions.filter(isMoving)
+      if (moving.length === 0) return
+      total = Math.max(total, moving.length)
+      const detail = detailOf(moving.length, await findCopied(cluster, moving))
+      amount = { done: total - moving.length, total, unit: 'partitions', detail }
+      await sleep(PAUSE_MS)
+    }
+  }
+  await showingProgress(
+    terminal,
+    () => amount,
+    () => usingCluster(client, ENDLESS, work),
+  )
+}
+
+async function cancelMoves(client: Client): Promise<Result> {
+  const { partitions } = await findPlacement(client)
+  const moves = partitions.filter(isMoving)
+  if (moves.length === 0) return { json: { cancelled: 0 }, text: 'no reassignment is in progress' }
+  const { errorCode, errorMessage, responses } = await client.request(alterPartitionReassignmentsApi, {
+    timeoutMs: TIMEOUT_MS,
+    allowReplicationFactorChange: true,
+    topics: byTopic(moves).map(({ topic, partitions }) => ({
+      name: topic,
+      partitions: partitions.map((partitionIndex) => ({ partitionIndex, replicas: null })),
+    })),
+  })
+  const refusals = responses.flatMap(({ name, partitions }) =>
+    partitions.flatMap((each) => refusalOf(`${name}-${each.partitionIndex}`, each.errorCode, each.errorMessage)),
+  )
+  const cancelled = errorCode === 0 ? moves.length - refusals.length : 0
+  return {
+    json: { cancelled },
+    text: `cancelled the reassignment of ${cancelled} partitions`,
+    refusals: [...refusalOf('the controller', errorCode, errorMessage), ...refusals],
+  }
+}

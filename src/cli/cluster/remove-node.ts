@@ -1,0 +1,64 @@
+// Decommissions a node: reassigns its replicas, removes it from the voters, and unregisters it. A running node must be stopped before the
+// last step, because it would register again. The command waits for that.
+import { quorumFrom } from '../../client/admin/health/controllers.ts'
+import { type Client, throwIfError } from '../../client/client.ts'
+import { unregisterBrokerApi } from '../../wire/generated/64-unregister-broker.ts'
+import { removeRaftVoterApi } from '../../wire/generated/81-remove-raft-voter.ts'
+import type { Result } from '../remote.ts'
+import { findPlacement, type Placement } from './placement.ts'
+import { addressesBeside, type MoveRunOptions, moveReplicas, withFirst } from './reassignment-run.ts'
+
+const PAUSE_MS = 500
+
+/** The goal in `options` names the node as leaving. */
+export async function removeNode(node: number, options: MoveRunOptions): Promise<Result> {
+  const { placement, voter } = await withFirst(options.bootstrap, async (client) => {
+    return { placement: await findPlacement(client), voter: await voterOf(client, node) }
+  })
+  if (brokerOf(placement, node) === undefined && voter === null) {
+    return { json: null, text: '', refusals: [`the cluster has no node ${node}`] }
+  }
+  const bootstrap = addressesBeside(node, placement.brokers, options.bootstrap)
+  const run = { ...options, bootstrap }
+  let isAsked = false
+  for (;;) {
+    const { partitions, hindrances } = await moveReplicas(run)
+    if (hindrances.length > 0) return { json: { node, isRemoved: false, hindrances }, text: '', refusals: hindrances }
+    if (partitions > 0) run.say(`node ${node} has no replicas any more`)
+    const isServing = await withFirst(bootstrap, async (client) => {
+      await takeVote(client, node, run)
+      const placement = await findPlacement(client)
+      const broker = brokerOf(placement, node)
+      if (broker?.isServing) return true
+      if (broker !== undefined) {
+        const { errorCode, errorMessage } = await client.request(unregisterBrokerApi, { brokerId: node })
+        throwIfError(errorCode, errorMessage)
+      }
+      return false
+    })
+    if (!isServing) return { json: { node, isRemoved: true }, text: `node ${node} is out of the cluster` }
+    if (!isAsked) run.say(`stop node ${node} now: nothing depends on it any more`)
+    isAsked = true
+    await run.clock.sleep(PAUSE_MS)
+  }
+}
+
+async function takeVote(client: Client, node: number, { say }: MoveRunOptions): Promise<void> {
+  const voter = await voterOf(client, node)
+  if (voter === null) return
+  const { errorCode, errorMessage } = await client.request(removeRaftVoterApi, {
+    clusterId: null,
+    voterId: node,
+    voterDirectoryId: voter.replicaDirectoryId,
+  })
+  throwIfError(errorCode, errorMessage)
+  say(`node ${node} is no longer a voter`)
+}
+
+async function voterOf(client: Client, node: number) {
+  return (await quorumFrom(client)).currentVoters.find(({ replicaId }) => replicaId === node) ?? null
+}
+
+function brokerOf({ brokers }: Placement, node: number) {
+  return brokers.find(({ id }) => id === node)
+}

@@ -1,0 +1,145 @@
+// `millrace cluster try`: runs a temporary cluster on loopback, and deletes its data afterwards.
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { type Command, InvalidArgumentError } from 'commander'
+import { formatAddress } from '../../config/listeners.ts'
+import { realRandom } from '../../lib/real-env.ts'
+import { randomUuid } from '../../model/uuid.ts'
+import { collect } from '../arguments.ts'
+import type { Terminal } from '../terminal.ts'
+import { addReplicaCommands } from './commands.ts'
+import { TriedNode } from './tried-node.ts'
+
+const NODES_MAX = 9
+const FIRST_PORT = 9092
+/** The replication factor and min.insync.replicas of topics, if there are enough nodes to lose one. */
+const REPLICAS = 3
+const MIN_IN_SYNC = 2
+const HTTP_LISTENER = 'millrace.http.listener'
+/** The distance from a broker's port to the port of its controller. */
+const CONTROLLER_PORTS = 1000
+
+interface TryOptions {
+  readonly nodes: number
+  readonly port: number
+  readonly override: readonly string[]
+}
+
+/** `program` is the path of the command's script, which is run for each node. */
+export function addClusterCommands(parent: Command, terminal: Terminal, program: string): void {
+  const cluster = parent
+    .command('cluster')
+    .description('Try a local cluster, reassign partitions, and decommission nodes.')
+  cluster
+    .command('try')
+    .description('Run a temporary cluster on this machine. Ctrl-C stops it and deletes its data.')
+    .option('-n, --nodes <count>', 'the number of nodes; each is a broker and a controller', parseNodes, 3)
+    .option('-p, --port <port>', 'the port of the first broker; the others use the next ports', parsePort, FIRST_PORT)
+    .option(
+      '-o, --override <key=value>',
+      `override a setting on every node; may be repeated. With ${HTTP_LISTENER}, the nodes use consecutive ports`,
+      collect,
+      [],
+    )
+    .action((options: TryOptions) => tryCluster(options, terminal, program))
+  addReplicaCommands(cluster, terminal)
+}
+
+function parseNodes(text: string): number {
+  const count = Number(text)
+  if (!/^\d+$/.test(text) || count < 1 || count > NODES_MAX)
+    throw new InvalidArgumentError(`It must be 1 to ${NODES_MAX}.`)
+  return count
+}
+
+function parsePort(text: string): number {
+  const port = Number(text)
+  const last = 65_535 - CONTROLLER_PORTS - NODES_MAX
+  if (!/^\d+$/.test(text) || port < 1 || port > last) throw new InvalidArgumentError(`It must be 1 to ${last}.`)
+  return port
+}
+
+async function tryCluster(options: TryOptions, terminal: Terminal, program: string): Promise<void> {
+  const directory = await mkdtemp(join(tmpdir(), 'millrace-cluster-'))
+  const nodes: TriedNode[] = []
+  const stopped = new Promise<void>((resolve) => {
+    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, resolve)
+  })
+  try {
+    const settings = settingsOf(options, directory)
+    const consoles = await consolesOf(settings)
+    for (const [i, address] of consoles.entries()) settings[i]!.push(`${HTTP_LISTENER}=${address}`)
+    await format(options, settings)
+    for (const [i, each] of settings.entries()) {
+      nodes.push(new TriedNode(program, each, (line) => terminal.writeError(`node ${i + 1}: ${line}`)))
+    }
+    const ended = nodes.map((node) => node.ended)
+    const isReady = await Promise.race([
+      Promise.all(nodes.map(({ ready }) => ready)).then(() => true),
+      stopped,
+      ...ended,
+    ])
+    if (isReady === true) {
+      const brokers = settings.map((_, i) => `127.0.0.1:${options.port + i}`).join(',')
+      const lines = [`${nodes.length} nodes serve ${brokers} until Ctrl-C`]
+      if (consoles.length > 0) lines.push(`their consoles: ${consoles.map((each) => `http://${each}`).join(' ')}`)
+      terminal.writeOut(lines.join('\n'))
+      // The user may kill a node to watch the failover, so the command runs until all have exited.
+      await Promise.race([stopped, Promise.all(ended)])
+    } else if (isReady !== undefined) throw new Error('a node exited while the cluster was starting')
+  } catch (error) {
+    terminal.writeError(`millrace: ${(error as Error).message}`)
+    terminal.setExitCode(1)
+  } finally {
+    await Promise.all(nodes.map((node) => node.stop()))
+    await rm(directory, { recursive: true, force: true, maxRetries: 3 })
+  }
+}
+
+/** Every node is a controller too, and listens for the quorum at this address. */
+function controllersOf({ nodes, port }: TryOptions): { id: number; address: string }[] {
+  return Array.from({ length: nodes }, (_, i) => ({ id: i + 1, address: `127.0.0.1:${port + CONTROLLER_PORTS + i}` }))
+}
+
+/** Returns the settings of each node. */
+function settingsOf(options: TryOptions, directory: string): string[][] {
+  const { nodes, port, override } = options
+  const controllers = controllersOf(options)
+  const replicas = Math.min(nodes, REPLICAS)
+  const minInSync = nodes < REPLICAS ? 1 : MIN_IN_SYNC
+  return controllers.map(({ id, address }) => [
+    `node.id=${id}`,
+    'process.roles=broker,controller',
+    `listeners=PLAINTEXT://127.0.0.1:${port + id - 1},CONTROLLER://${address}`,
+    'controller.listener.names=CONTROLLER',
+    `controller.quorum.bootstrap.servers=${controllers.map((each) => each.address).join(',')}`,
+    `log.dirs=${join(directory, `node-${id}`)}`,
+    `default.replication.factor=${replicas}`,
+    `min.insync.replicas=${minInSync}`,
+    `offsets.topic.replication.factor=${replicas}`,
+    `transaction.state.log.replication.factor=${replicas}`,
+    `transaction.state.log.min.isr=${minInSync}`,
+    'millrace.log.level=error',
+    ...override,
+  ])
+}
+
+/** Nodes on one machine cannot share the console's port, so each takes the next. Returns none if the system chooses the ports. */
+async function consolesOf(settings: readonly (readonly string[])[]): Promise<string[]> {
+  const { loadSettings } = await import('../../config/settings.ts')
+  const first = loadSettings({ overrides: settings[0]!, environment: process.env }).settings[HTTP_LISTENER]
+  if (first === null || first.port === 0) return []
+  return settings.map((_, i) => formatAddress({ host: first.host, port: first.port + i }))
+}
+
+/** Formats the nodes with a dynamic quorum (KIP-853), so that controllers can be added and removed. */
+async function format(options: TryOptions, settings: readonly (readonly string[])[]): Promise<void> {
+  const { formatNode } = await import('../formatting.ts')
+  const newId = () => randomUuid((count) => realRandom.bytes(count))
+  const initialControllers = controllersOf(options)
+    .map(({ id, address }) => `${id}@${address}:${newId()}`)
+    .join(',')
+  const clusterId = newId()
+  for (const overrides of settings) await formatNode({ overrides }, { clusterId, initialControllers })
+}

@@ -1,0 +1,77 @@
+// `millrace group describe`: prints the committed offsets and lag of groups, or their members.
+import type { Cluster } from '../../client/admin/cluster.ts'
+import { type DescribedGroupOffsets, describeGroup } from '../../client/admin/groups.ts'
+import { silencesOf, UNKNOWN, unknownLines } from '../../client/admin/unknown-offsets.ts'
+import { forEachNamed, type Result } from '../remote.ts'
+import { table } from '../table.ts'
+
+const NONE = '-'
+
+export async function describeGroupsOf(
+  cluster: Cluster,
+  groups: readonly string[],
+  { members = false, offsets = !members }: { readonly members?: boolean; readonly offsets?: boolean },
+): Promise<Result> {
+  const { answers, refusals } = await forEachNamed(groups, (group) => describeGroup(cluster, group))
+  const unknown = answers.flatMap((answer) => answer.unknown)
+  const tables = [
+    ...(offsets ? [[offsetsTable(answers), ...unknownLines(unknown)].join('\n')] : []),
+    ...(members ? [membersTable(answers)] : []),
+  ]
+  return {
+    json: answers.map(({ offsets, unknown: _, ...group }) => ({
+      ...group,
+      offsets: offsets.map(({ member, ...position }) => ({ ...position, memberId: member?.memberId ?? null })),
+    })),
+    text: tables.join('\n\n'),
+    refusals: [...refusals, ...silencesOf(unknown)],
+  }
+}
+
+function offsetsTable(groups: readonly DescribedGroupOffsets[]): string {
+  return table(
+    [
+      'GROUP',
+      'TOPIC',
+      'PARTITION',
+      'CURRENT OFFSET',
+      'LOG END OFFSET',
+      'LAG',
+      'RETENTION HOLD',
+      'MEMBER',
+      'HOST',
+      'CLIENT',
+    ],
+    groups.flatMap(({ group, offsets }) =>
+      offsets.map(({ topic, partition, currentOffset, logEndOffset, lag, isWaitedFor, member }) => [
+        group,
+        topic,
+        partition,
+        currentOffset ?? NONE,
+        logEndOffset ?? UNKNOWN,
+        lag ?? (logEndOffset === null ? UNKNOWN : NONE),
+        isWaitedFor ? 'yes' : NONE,
+        member?.memberId ?? NONE,
+        member?.host ?? NONE,
+        member?.clientId ?? NONE,
+      ]),
+    ),
+  )
+}
+
+function membersTable(groups: readonly DescribedGroupOffsets[]): string {
+  return table(
+    ['GROUP', 'STATE', 'MEMBER', 'INSTANCE', 'HOST', 'CLIENT', 'ASSIGNMENT'],
+    groups.flatMap(({ group, state, members }) =>
+      members.map(({ memberId, instanceId, host, clientId, assignment }) => [
+        group,
+        state,
+        memberId,
+        instanceId ?? NONE,
+        host,
+        clientId,
+        assignment?.map(({ topic, partitions }) => `${topic}:${partitions.join(',')}`).join(' ') || NONE,
+      ]),
+    ),
+  )
+}

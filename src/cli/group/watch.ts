@@ -1,0 +1,78 @@
+// `millrace group watch`: shows consumer lag. A terminal is redrawn in place, and any other output gets one table after another.
+import { setTimeout as sleep } from 'node:timers/promises'
+import { PATIENCE_MS } from '../../client/admin/connections.ts'
+import { describeGroup } from '../../client/admin/groups.ts'
+import { UNKNOWN, unknownLines } from '../../client/admin/unknown-offsets.ts'
+import { durationText } from '../progress.ts'
+import { connectToFirst, forEachNamed, type RemoteOptions, usingCluster } from '../remote.ts'
+import { type Cell, table } from '../table.ts'
+import type { RecordStreams } from '../terminal.ts'
+import { type Lag, type Look, lagsOf } from './lag.ts'
+
+const NONE = '-'
+const TITLES = ['GROUP', 'TOPIC', 'PARTITION', 'LAG', 'IN/S', 'OUT/S', 'CAUGHT UP IN', 'CLIENT']
+/** The lines of the screen that are not rows: the headings, the summary and the cursor. */
+const OTHER_LINES = 4
+const LINES_MIN = 5
+const HOME = '\x1b[H'
+const CLEAR_LINE = '\x1b[K'
+const CLEAR_REST = '\x1b[J'
+
+export async function watchGroups(
+  groups: readonly string[],
+  { bootstrap, interval }: RemoteOptions & { readonly interval: number },
+  streams: RecordStreams,
+): Promise<void> {
+  const stopping = new AbortController()
+  streams.onInterrupt(() => stopping.abort())
+  const client = await connectToFirst(bootstrap)
+  try {
+    let before: Look | null = null
+    while (!stopping.signal.aborted) {
+      const { answers, refusals } = await usingCluster(client, PATIENCE_MS, (cluster) =>
+        forEachNamed(groups, (group) => describeGroup(cluster, group)),
+      )
+      const now: Look = { atMs: performance.now(), groups: answers }
+      const problems = [...refusals, ...unknownLines(answers.flatMap(({ unknown }) => unknown))]
+      const lines = [...problems, ...linesOf(lagsOf(now, before), linesMaxOf(streams), problems.length === 0)]
+      streams.output.write(streams.isShown ? painted(lines) : `${lines.join('\n')}\n\n`)
+      before = now
+      await sleep(interval * 1000, undefined, { signal: stopping.signal }).catch(() => undefined)
+    }
+  } finally {
+    client.close()
+  }
+}
+
+/** Only a terminal limits the number of rows. */
+function linesMaxOf({ isShown, output }: RecordStreams): number {
+  const { rows = Number.POSITIVE_INFINITY } = output as { rows?: number }
+  return isShown ? Math.max(LINES_MIN, rows - OTHER_LINES) : Number.POSITIVE_INFINITY
+}
+
+function linesOf(lags: readonly Lag[], linesMax: number, isAllKnown: boolean): string[] {
+  const shown = lags.slice(0, linesMax)
+  const total = lags.reduce((sum, { lag }) => sum + (lag ?? 0), 0)
+  const left = lags.length - shown.length
+  const behind = isAllKnown
+    ? `${total} records behind`
+    : `the total lag is ${UNKNOWN}${total > 0 ? `, and at least ${total} records` : ''}`
+  return [
+    ...table(TITLES, shown.map(rowOf)).split('\n'),
+    `${behind}${left > 0 ? `; ${left} partitions with less lag are not shown` : ''}`,
+  ]
+}
+
+function rowOf(each: Lag): Cell[] {
+  const { group, topic, partition, lag, isUnknown, inPerSecond, outPerSecond, catchUpSeconds, client } = each
+  const rate = (perSecond: number | null) => (perSecond === null ? NONE : Math.round(perSecond))
+  return [
+    ...[group, topic, partition, lag ?? (isUnknown ? UNKNOWN : NONE), rate(inPerSecond), rate(outPerSecond)],
+    ...[catchUpSeconds === null ? NONE : durationText(catchUpSeconds), client ?? NONE],
+  ]
+}
+
+/** Overwrites the previous screen without flicker. */
+function painted(lines: readonly string[]): string {
+  return `${HOME}${lines.map((line) => `${line}${CLEAR_LINE}\n`).join('')}${CLEAR_REST}`
+}

@@ -1,4 +1,0 @@
-/** Collects the values of a repeatable option. */
-export function collect(value: string, earlier: readonly string[] = []): string[] {
-  return [...earlier, value]
-}

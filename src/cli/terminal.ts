@@ -1,0 +1,30 @@
+// The input and output of a command. Tests and `millrace bundle` supply their own.
+import type { Readable, Writable } from 'node:stream'
+import type { ProgressLine } from './progress.ts'
+
+/** The parts of the process that a command uses. */
+export interface Terminal {
+  writeOut(line: string): void
+  writeError(line: string): void
+  setExitCode(code: number): void
+  /** The streams for commands that read or write records. */
+  readonly streams?: RecordStreams
+  /** It is undefined unless stderr is a terminal. */
+  readonly progress?: ProgressLine
+}
+
+export interface RecordStreams {
+  readonly input: Readable
+  /** Returns how many bytes of the input have been read, or null if its length is unknown. */
+  inputRead?(): { readonly done: number; readonly total: number } | null
+  readonly output: Writable
+  /** The output is a terminal. */
+  readonly isShown: boolean
+  /** Registers the handler of SIGINT and SIGTERM. */
+  onInterrupt(stop: () => void): void
+}
+
+/** The user's arguments or input are invalid. */
+export class InputError extends Error {
+  override name = 'InputError'
+}

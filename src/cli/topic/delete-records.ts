@@ -1,0 +1,43 @@
+// `millrace topic delete-records`: permanently deletes the records of partitions before an offset.
+import type { Cluster, FoundOffset } from '../../client/admin/cluster.ts'
+import { refusalOf } from '../../client/admin/errors.ts'
+import { inOrder, nameOf, type TopicChoice } from '../../client/admin/partitions.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import { type Amount, showingProgress } from '../progress.ts'
+import type { Result } from '../remote.ts'
+import { table } from '../table.ts'
+import type { Terminal } from '../terminal.ts'
+
+/** The partitions of one request. A leader responds only when all replicas have deleted the records. */
+const AT_ONCE = 100
+
+export async function deleteRecordsOf(
+  terminal: Terminal,
+  cluster: Cluster,
+  { topic, partitions }: TopicChoice,
+  before: number | 'everything',
+): Promise<Result> {
+  const chosen = partitions ?? (await cluster.partitionsOf([topic])).get(topic)
+  if (chosen === undefined) {
+    return { json: null, text: '', refusals: refusalOf(topic, ErrorCode.UnknownTopicOrPartition, null) }
+  }
+  const wanted = [...new Set(chosen)].map((partition) => ({ topic, partition })).sort(inOrder)
+  const answers: FoundOffset[] = []
+  const look = (): Amount => ({ done: answers.length, total: wanted.length, unit: 'partitions' })
+  await showingProgress(terminal, look, async () => {
+    while (answers.length < wanted.length) {
+      answers.push(...(await cluster.deleteRecords(wanted.slice(answers.length, answers.length + AT_ONCE), before)))
+    }
+  })
+  const deleted = answers
+    .filter(({ errorCode }) => errorCode === ErrorCode.None)
+    .map(({ topic, partition, offset }) => ({ topic, partition, earliestOffset: offset }))
+  return {
+    json: deleted,
+    text: table(
+      ['TOPIC', 'PARTITION', 'EARLIEST OFFSET'],
+      deleted.map(({ topic, partition, earliestOffset }) => [topic, partition, earliestOffset]),
+    ),
+    refusals: answers.flatMap((answer) => refusalOf(nameOf(answer), answer.errorCode, null)),
+  }
+}

@@ -1,0 +1,114 @@
+// The brokers of a cluster, by node id. A connection to a broker is opened with the first request to it.
+//
+// An operation that changes something waits for brokers, and fails if one does not respond. A view only reads: it has a short timeout,
+// waits once for an unresponsive broker, and reports that broker's part as unknown, with the cause.
+import type { DescribeClusterResponse } from '../../wire/generated/60-describe-cluster.ts'
+import { describeCluster, metadata } from '../apis.ts'
+import { type Client, RefusedError, throwIfError } from '../client.ts'
+import { type Address, ConnectionError } from '../connection.ts'
+import { type Connections, PATIENCE_MS } from './connections.ts'
+import { metadataRequest } from './topics.ts'
+
+export const ENDLESS = Number.POSITIVE_INFINITY
+/** The endpoint type of DescribeCluster that lists brokers, not controllers. */
+const BROKERS = 1
+
+/** Stands in for a value that could not be determined, and gives the cause. */
+export interface Unknown {
+  readonly unknown: string
+}
+
+export class Brokers {
+  /** It is finite only for a view. */
+  readonly patienceMs: number
+  protected readonly client: Client
+  /** By node id. */
+  protected readonly addresses: ReadonlyMap<number, Address>
+  readonly #connections: Connections
+  /** The brokers that did not respond, by node id. They get no further requests. */
+  readonly #failures = new Map<number, ConnectionError>()
+
+  protected constructor(
+    client: Client,
+    addresses: ReadonlyMap<number, Address>,
+    connections: Connections,
+    patienceMs: number,
+  ) {
+    this.patienceMs = patienceMs
+    this.client = client
+    this.addresses = addresses
+    this.#connections = connections
+  }
+
+  get brokerIds(): readonly number[] {
+    return [...this.addresses.keys()]
+  }
+
+  /** Rejects with a `ConnectionError` if the broker does not respond. `address` is needed for one that is not among `brokerIds`. */
+  async ask<Response>(
+    nodeId: number,
+    ask: (broker: Client) => Promise<Response>,
+    { address = this.addresses.get(nodeId)!, patienceMs = this.patienceMs } = {},
+  ): Promise<Response> {
+    if (this.#failures.has(nodeId)) throw this.#failures.get(nodeId)
+    // The only broker of a cluster is reached at the bootstrap address, whatever it advertises.
+    const isAlone = this.addresses.size === 1 && this.addresses.has(nodeId)
+    if (isAlone && this.patienceMs === ENDLESS) return ask(this.client)
+    try {
+      return await this.#connections.ask(isAlone ? this.client.address : address, ask, patienceMs)
+    } catch (error) {
+      if (error instanceof ConnectionError) this.#failures.set(nodeId, error)
+      throw error
+    }
+  }
+
+  /** Sends requests that the bootstrap broker forwards. It holds them while there is no active controller, so they get a separate connection. */
+  askController<Response>(ask: (broker: Client) => Promise<Response>): Promise<Response> {
+    return this.#connections.ask(this.client.address, ask, this.patienceMs, 'forwarded')
+  }
+
+  /** Calls every broker, without waiting for one that hangs. Resolves to why some did not respond or returned an error, by node id. */
+  async eachBroker(ask: (broker: Client, nodeId: number) => Promise<void>): Promise<Map<number, string>> {
+    const failures = new Map<number, string>()
+    const patienceMs = this.patienceMs === ENDLESS ? PATIENCE_MS : this.patienceMs
+    const asked = this.brokerIds.map(async (nodeId) => {
+      try {
+        // Only the liveness probe has the short timeout: a long list may take longer.
+        await this.ask(nodeId, (broker) => broker.request(metadata, metadataRequest([])), { patienceMs })
+        await this.ask(nodeId, (broker) => ask(broker, nodeId), { patienceMs: ENDLESS })
+      } catch (error) {
+        failures.set(nodeId, failureOf(nodeId, error))
+      }
+    })
+    await Promise.all(asked)
+    return failures
+  }
+
+  protected isSilence(error: unknown): boolean {
+    return this.patienceMs !== ENDLESS && error instanceof ConnectionError
+  }
+
+  /** Describes a broker's connection failure for a view. Rethrows any other error. */
+  protected silenceOf(nodeId: number, error: unknown): string {
+    if (!this.isSilence(error)) throw error
+    return failureOf(nodeId, error)
+  }
+}
+
+/** Turns a connection failure or an error response into a value. Rethrows any other error. */
+export function unknownOf(error: unknown): Unknown {
+  if (error instanceof ConnectionError || error instanceof RefusedError) return { unknown: error.message }
+  throw error
+}
+
+function failureOf(nodeId: number, error: unknown): string {
+  return `broker ${nodeId} ${error instanceof RefusedError ? 'returned an error' : 'does not respond'}: ${unknownOf(error).unknown}`
+}
+
+/** Fenced brokers are included, unlike in a Metadata response. */
+export async function describeBrokers(client: Pick<Client, 'request'>): Promise<DescribeClusterResponse> {
+  const request = { includeClusterAuthorizedOperations: false, endpointType: BROKERS, includeFencedBrokers: true }
+  const response = await client.request(describeCluster, request)
+  throwIfError(response.errorCode, response.errorMessage)
+  return response
+}

@@ -1,0 +1,308 @@
+// Routes admin requests: those about a group go to its coordinator and those about a partition to its leader, whichever broker was the
+// bootstrap broker.
+import { ErrorCode, errorName } from '../../model/error-codes.ts'
+import { DURABLE, LOG_END_TIMESTAMP } from '../../model/offset-marks.ts'
+import { type WritableTxnMarker, writeTxnMarkersApi } from '../../wire/generated/27-write-txn-markers.ts'
+import { describeProducersApi, type ProducerState } from '../../wire/generated/61-describe-producers.ts'
+import { deleteRecords, findCoordinator, listOffsets, metadata } from '../apis.ts'
+import { type Client, RefusedError, throwIfError } from '../client.ts'
+import { Brokers, ENDLESS, unknownOf } from './brokers.ts'
+import type { Connections } from './connections.ts'
+import { refusalOf } from './errors.ts'
+import { byTopic, inOrder, nameOf, type TopicChoice, type TopicPartition } from './partitions.ts'
+import { metadataRequest } from './topics.ts'
+
+/** In DeleteRecords, this offset stands for the high watermark. */
+const HIGH_WATERMARK = -1
+const GROUP = 0
+const TRANSACTION = 1
+/** The replica ids in ListOffsets: a consumer gets the leader's offsets, and a debugging tool those of any replica. */
+const CONSUMER = -1
+const ANY_REPLICA = -2
+const TIMEOUT_MS = 30_000
+/** A broker responds for this many partitions well within a view's timeout. */
+const PARTITIONS_PER_REQUEST = 2000
+
+/** A partition's part of its leader's response. */
+interface Answered extends TopicPartition {
+  readonly errorCode: number
+  /** The reason why the leader did not respond to a view. */
+  readonly silence?: string
+}
+
+type Marker = Omit<WritableTxnMarker, 'topics'>
+
+export interface FoundOffset extends Answered {
+  /** It is -1 if there is no such offset. */
+  readonly offset: number
+}
+
+/** The producer states that a partition holds. */
+export interface FoundProducers extends Answered {
+  readonly producers: readonly ProducerState[]
+}
+
+export class Cluster extends Brokers {
+  /** The caller keeps ownership of the client and the connections. */
+  static async around(client: Client, connections: Connections, patienceMs: number): Promise<Cluster> {
+    const { brokers } = await client.request(metadata, metadataRequest([]))
+    return new Cluster(
+      client,
+      new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }])),
+      connections,
+      patienceMs,
+    )
+  }
+
+  /** Calls every broker as a coordinator of the internal topic. Resolves to a line for each reason why a coordinator was missed. */
+  async eachCoordinator(topic: string, ask: (broker: Client, nodeId: number) => Promise<void>): Promise<string[]> {
+    const failures = await this.eachBroker(ask)
+    // Leaders are looked up afterwards, so that a broker that became a coordinator in the meantime counts.
+    const leaders = [...((await this.#leadersOf([topic])).get(topic)?.values() ?? [])]
+    const offline = leaders.filter((leader) => !this.addresses.has(leader)).length
+    const lines = [...new Set(leaders)].flatMap((leader) => failures.get(leader) ?? [])
+    return offline === 0 ? lines : [...lines, `${offline} partitions of ${topic} have no leader`]
+  }
+
+  coordinatorOf(groupId: string): Promise<Client> {
+    return this.#askCoordinator(groupId, GROUP, itself)
+  }
+
+  transactionCoordinatorOf(transactionalId: string): Promise<Client> {
+    return this.#askCoordinator(transactionalId, TRANSACTION, itself)
+  }
+
+  /** Rejects with a `RefusedError` if the group has no coordinator, or in a view if the coordinator does not respond. */
+  askGroupCoordinator<Response>(groupId: string, ask: (coordinator: Client) => Promise<Response>): Promise<Response> {
+    return this.#askCoordinator(groupId, GROUP, ask)
+  }
+
+  async #askCoordinator<Response>(
+    key: string,
+    keyType: number,
+    ask: (coordinator: Client) => Promise<Response>,
+  ): Promise<Response> {
+    const { coordinators } = await this.client.request(findCoordinator, { key, keyType, coordinatorKeys: [key] })
+    const { nodeId, host, port, errorCode, errorMessage } = coordinators[0]!
+    throwIfError(errorCode, errorMessage)
+    return this.ask(nodeId, ask, { address: { host, port } }).catch((error) => {
+      throw new RefusedError(ErrorCode.CoordinatorNotAvailable, this.silenceOf(nodeId, error))
+    })
+  }
+
+  /** Resolves to the partitions of each topic that exists, by topic name. */
+  async partitionsOf(topics: Iterable<string>): Promise<ReadonlyMap<string, readonly number[]>> {
+    const leaders = await this.#leadersOf(topics)
+    return new Map(Array.from(leaders, ([topic, partitions]) => [topic, [...partitions.keys()].sort((a, b) => a - b)]))
+  }
+
+  /** Resolves to a client of each partition's leader (null if it is offline or unreachable), or to null if there is no such topic. */
+  async connectToLeaders(topic: string): Promise<ReadonlyMap<number, Client | null> | null> {
+    const leaders = (await this.#leadersOf([topic])).get(topic)
+    if (leaders === undefined) return null
+    const connected = Array.from(leaders, async ([partition, nodeId]) => {
+      const leader = this.addresses.has(nodeId) ? this.ask(nodeId, itself) : Promise.resolve(null)
+      return [partition, await leader.catch((error) => (this.isSilence(error) ? null : Promise.reject(error)))] as const
+    })
+    return new Map((await Promise.all(connected)).sort(([a], [b]) => a - b))
+  }
+
+  /** Resolves to the leader epoch of each partition. */
+  async leaderEpochsOf(topic: string): Promise<ReadonlyMap<number, number>> {
+    const { topics } = await this.client.request(metadata, metadataRequest([topic]))
+    return new Map(topics[0]!.partitions.map(({ partitionIndex, leaderEpoch }) => [partitionIndex, leaderEpoch]))
+  }
+
+  /** Resolves to the offsets in the order of `wanted`. `timestamp` is a time, or a special value such as LATEST. */
+  offsets(wanted: readonly TopicPartition[], timestamp: number): Promise<FoundOffset[]> {
+    const ask = async (leader: Client, partitions: readonly TopicPartition[]) => {
+      const { topics } = await leader.request(listOffsets, {
+        replicaId: CONSUMER,
+        ...offsetsRequest(partitions, timestamp),
+      })
+      return topics.flatMap(({ name: topic, partitions }) =>
+        partitions.map(({ partitionIndex: partition, errorCode, offset, timestamp: said }) => {
+          const isUnknown = (timestamp === DURABLE || timestamp === LOG_END_TIMESTAMP) && said !== timestamp
+          return { topic, partition, errorCode, offset: isUnknown ? -1 : offset }
+        }),
+      )
+    }
+    // A search by time may read from a slow disk.
+    return this.#askLeaders<FoundOffset>(wanted, { offset: -1 }, ask, timestamp < 0 ? this.patienceMs : ENDLESS)
+  }
+
+  /** Resolves to a look-up of replica lag in records. It gives null if the lag is unknown, and undefined if the leader is Apache Kafka. */
+  async replicaLags(
+    wanted: readonly (TopicPartition & { readonly leader: number | null; readonly replicas: readonly number[] })[],
+  ): Promise<(partition: TopicPartition, replica: number) => number | null | undefined> {
+    const ends = new Map<string, number>()
+    const keyOf = (each: TopicPartition, broker: number) => `${broker} ${nameOf(each)}`
+    const answering = new Set<number>()
+    const asked = this.brokerIds.map(async (id) => {
+      for (const part of partsOf(wanted.filter(({ replicas }) => replicas.includes(id)))) {
+        const request = { replicaId: ANY_REPLICA, ...offsetsRequest(part, LOG_END_TIMESTAMP) }
+        const { topics } = await this.ask(id, (broker) => broker.request(listOffsets, request))
+        answering.add(id)
+        for (const { name: topic, partitions } of topics) {
+          for (const { partitionIndex: partition, offset, timestamp } of partitions) {
+            if (timestamp === LOG_END_TIMESTAMP) ends.set(keyOf({ topic, partition }, id), offset)
+          }
+        }
+      }
+    })
+    await Promise.all(asked.map((each) => each.catch(unknownOf)))
+    const leaders = new Map(wanted.map((each) => [nameOf(each), each.leader]))
+    return (partition, replica) => {
+      const end = ends.get(keyOf(partition, replica))
+      const leader = leaders.get(nameOf(partition)) ?? -1
+      const leaderEnd = ends.get(keyOf(partition, leader))
+      if (leaderEnd === undefined) return answering.has(leader) ? undefined : null
+      return end === undefined ? null : Math.max(0, leaderEnd - end)
+    }
+  }
+
+  /** Deletes the records before `offset`, or all. Resolves to the new log start offsets, in the order of `wanted`. */
+  deleteRecords(wanted: readonly TopicPartition[], offset: number | 'everything'): Promise<FoundOffset[]> {
+    const before = offset === 'everything' ? HIGH_WATERMARK : offset
+    return this.#askLeaders<FoundOffset>(wanted, { offset: -1 }, async (leader, partitions) => {
+      const { topics } = await leader.request(deleteRecords, {
+        topics: byTopic(partitions).map(({ topic, partitions }) => ({
+          name: topic,
+          partitions: partitions.map((partitionIndex) => ({ partitionIndex, offset: before })),
+        })),
+        timeoutMs: TIMEOUT_MS,
+      })
+      return topics.flatMap(({ name: topic, partitions }) =>
+        partitions.map(({ partitionIndex: partition, errorCode, lowWatermark }) => {
+          return { topic, partition, errorCode, offset: lowWatermark }
+        }),
+      )
+    })
+  }
+
+  /** Resolves to the producer states of the partitions (KIP-664), in the order of `wanted`. */
+  producers(wanted: readonly TopicPartition[]): Promise<FoundProducers[]> {
+    return this.#askLeaders<FoundProducers>(wanted, { producers: [] }, async (leader, partitions) => {
+      const { topics } = await leader.request(describeProducersApi, { topics: namedTopics(partitions) })
+      return topics.flatMap(({ name: topic, partitions }) =>
+        partitions.map(({ partitionIndex: partition, errorCode, activeProducers: producers }) => {
+          return { topic, partition, errorCode, producers }
+        }),
+      )
+    })
+  }
+
+  /** Writes a transaction marker to one partition, bypassing the coordinator. Resolves to the leader's error code. */
+  async writeMarker({ topic, partition }: TopicPartition, marker: Marker): Promise<number> {
+    const [answer] = await this.#askLeaders<Answered>([{ topic, partition }], {}, async (leader, partitions) => {
+      const markers = [{ ...marker, topics: namedTopics(partitions) }]
+      const answer = await leader.request(writeTxnMarkersApi, { markers })
+      return [{ topic, partition, errorCode: answer.markers[0]!.topics[0]!.partitions[0]!.errorCode }]
+    })
+    return answer!.errorCode
+  }
+
+  /** Sends each partition to its leader once. A partition without a reachable leader gets an error code and the values of `nothing`. */
+  async #askLeaders<Found extends Answered>(
+    wanted: readonly TopicPartition[],
+    nothing: Omit<Found, keyof Answered>,
+    ask: (leader: Client, partitions: readonly TopicPartition[]) => Promise<Found[]>,
+    patienceMs = this.patienceMs,
+  ): Promise<Found[]> {
+    const leaders = await this.#leadersOf(new Set(wanted.map(({ topic }) => topic)))
+    const byLeader = new Map<number, TopicPartition[]>()
+    const found = new Map<string, Found>()
+    const refuse = (each: TopicPartition, errorCode: number, why: { silence?: string } = {}) =>
+      found.set(nameOf(each), { ...each, errorCode, ...nothing, ...why } as Found)
+    for (const each of wanted) {
+      const leader = leaders.get(each.topic)?.get(each.partition)
+      const address = this.addresses.get(leader ?? -1)
+      if (leader === undefined || address === undefined) {
+        refuse(each, leader === undefined ? ErrorCode.UnknownTopicOrPartition : ErrorCode.LeaderNotAvailable)
+      } else if (!found.has(nameOf(each))) {
+        refuse(each, ErrorCode.LeaderNotAvailable)
+        if (!byLeader.has(leader)) byLeader.set(leader, [])
+        byLeader.get(leader)!.push(each)
+      }
+    }
+    const asked = Array.from(byLeader, async ([leader, partitions]) => {
+      for (const part of partsOf(partitions)) {
+        try {
+          const answers = await this.ask(leader, (client) => ask(client, part), { patienceMs })
+          for (const answer of answers) found.set(nameOf(answer), answer)
+        } catch (error) {
+          const silence = this.silenceOf(leader, error)
+          for (const each of part) refuse(each, ErrorCode.LeaderNotAvailable, { silence })
+        }
+      }
+    })
+    await Promise.all(asked)
+    return wanted.map((each) => found.get(nameOf(each))!)
+  }
+
+  /** Resolves to the leaders by topic and partition. A topic that does not exist is left out. */
+  async #leadersOf(names: Iterable<string>): Promise<Map<string, Map<number, number>>> {
+    const { topics } = await this.client.request(metadata, metadataRequest(names))
+    return new Map(
+      topics
+        .filter(({ errorCode }) => errorCode === ErrorCode.None)
+        .map(({ name, partitions }) => [
+          name ?? '',
+          new Map(partitions.map(({ partitionIndex, leaderId }) => [partitionIndex, leaderId])),
+        ]),
+    )
+  }
+}
+
+/** Returns why a partition's leader gave no result, or null if it gave one. */
+export function causeOf({ errorCode, silence }: Answered): string | null {
+  if (errorCode === ErrorCode.None) return null
+  if (errorCode === ErrorCode.UnknownTopicOrPartition) return 'there is no such partition'
+  return silence ?? (errorCode === ErrorCode.LeaderNotAvailable ? 'offline, without a leader' : errorName(errorCode))
+}
+
+async function itself(client: Client): Promise<Client> {
+  return client
+}
+
+function* partsOf<Partition>(partitions: readonly Partition[]): Generator<Partition[]> {
+  for (let at = 0; at < partitions.length; at += PARTITIONS_PER_REQUEST) {
+    yield partitions.slice(at, at + PARTITIONS_PER_REQUEST)
+  }
+}
+
+function namedTopics(partitions: readonly TopicPartition[]) {
+  return byTopic(partitions).map(({ topic, partitions }) => ({ name: topic, partitionIndexes: partitions }))
+}
+
+function offsetsRequest(wanted: readonly TopicPartition[], timestamp: number) {
+  return {
+    isolationLevel: 0,
+    topics: byTopic(wanted).map(({ topic, partitions }) => ({
+      name: topic,
+      partitions: partitions.map((partitionIndex) => ({ partitionIndex, currentLeaderEpoch: -1, timestamp })),
+    })),
+    timeoutMs: TIMEOUT_MS,
+  }
+}
+
+/** Resolves to the chosen partitions that exist, each once, and an error for each that does not. */
+export async function chosenOf(
+  cluster: Cluster,
+  choices: readonly TopicChoice[],
+): Promise<{ partitions: TopicPartition[]; refusals: string[] }> {
+  const existing = await cluster.partitionsOf(new Set(choices.map(({ topic }) => topic)))
+  const partitions = new Map<string, TopicPartition>()
+  const refusals = new Set<string>()
+  const refuse = (subject: string) =>
+    refusals.add(refusalOf(subject, ErrorCode.UnknownTopicOrPartition, 'there is no such partition')[0]!)
+  for (const { topic, partitions: chosen } of choices) {
+    const known = existing.get(topic)
+    for (const partition of chosen ?? known ?? []) {
+      if (known?.includes(partition)) partitions.set(nameOf({ topic, partition }), { topic, partition })
+      else refuse(nameOf({ topic, partition }))
+    }
+    if (chosen === null && known === undefined) refuse(topic)
+  }
+  return { partitions: [...partitions.values()].sort(inOrder), refusals: [...refusals] }
+}

@@ -1,0 +1,92 @@
+// Describes and alters the configs of topics and brokers.
+import type { DescribeConfigsResult } from '../../wire/generated/32-describe-configs.ts'
+import { describeConfigs, incrementalAlterConfigs } from '../apis.ts'
+import type { Client } from '../client.ts'
+import { type Outcome, refusalOf } from './errors.ts'
+
+/** Kafka's config resource types. */
+const TOPIC = 2
+const BROKER = 4
+
+/** The names of Kafka's config sources. */
+const SOURCES: Readonly<Record<number, string>> = {
+  1: 'topic',
+  2: 'broker',
+  3: 'all brokers',
+  4: 'server.properties',
+  5: 'default',
+  6: 'broker logger',
+  7: 'client metrics',
+  8: 'group',
+}
+
+/** The operations of IncrementalAlterConfigs. */
+const SET = 0
+const DELETE = 1
+
+/** Exactly one of the two is set. */
+export interface Resource {
+  readonly topic?: string
+  readonly broker?: string
+}
+
+export interface NamedValue {
+  readonly name: string
+  readonly value: string
+}
+
+/** Resolves to a result for each resource, with only `keys`, or with all configs if that is null. */
+export async function configsOf(
+  client: Pick<Client, 'request'>,
+  resources: readonly Resource[],
+  keys: string[] | null,
+): Promise<DescribeConfigsResult[]> {
+  if (resources.length === 0) return []
+  const { results } = await client.request(describeConfigs, {
+    resources: resources.map((resource) => ({ ...resourceOf(resource), configurationKeys: keys })),
+    includeSynonyms: false,
+    includeDocumentation: false,
+  })
+  return results
+}
+
+/** Sorts the configs by name, and names the source of each value. */
+export function withSources({ configs }: DescribeConfigsResult) {
+  return configs
+    .toSorted((a, b) => (a.name < b.name ? -1 : 1))
+    .map(({ name, value, configSource, readOnly, isSensitive }) => {
+      return { name, value, source: SOURCES[configSource] ?? 'unknown', readOnly, isSensitive }
+    })
+}
+
+export function setConfigs(client: Client, resource: Resource, configs: readonly NamedValue[]) {
+  const changes = configs.map((config) => ({ ...config, configOperation: SET }))
+  return alter(client, resource, changes, { set: configs })
+}
+
+export function deleteConfigs(client: Client, resource: Resource, names: readonly string[]) {
+  const changes = names.map((name) => ({ name, value: null, configOperation: DELETE }))
+  return alter(client, resource, changes, { deleted: names })
+}
+
+async function alter(
+  client: Client,
+  resource: Resource,
+  configs: { name: string; value: string | null; configOperation: number }[],
+  done: object,
+): Promise<Outcome<object>> {
+  const { resourceType, resourceName } = resourceOf(resource)
+  const { responses } = await client.request(incrementalAlterConfigs, {
+    resources: [{ resourceType, resourceName, configs }],
+    validateOnly: false,
+  })
+  const { errorCode, errorMessage } = responses[0]!
+  if (errorCode !== 0) return { value: null, refusals: refusalOf(resourceName, errorCode, errorMessage) }
+  return { value: { [resourceType === TOPIC ? 'topic' : 'broker']: resourceName, ...done }, refusals: [] }
+}
+
+function resourceOf({ topic, broker = '' }: Resource): { resourceType: number; resourceName: string } {
+  return topic === undefined
+    ? { resourceType: BROKER, resourceName: broker }
+    : { resourceType: TOPIC, resourceName: topic }
+}

@@ -1,0 +1,106 @@
+// A pool of connections to brokers, by address. A connection is opened on first use, and reopened after it has closed.
+import { setTimeout as sleep } from 'node:timers/promises'
+import { formatAddress } from '../../config/listeners.ts'
+import type { Client, ClientOptions } from '../client.ts'
+import { type Address, ConnectionError } from '../connection.ts'
+import { connectTo } from './connect.ts'
+
+/** Brokers describe their state in milliseconds. A view reports one that takes longer than this as unreachable, and continues without it. */
+export const PATIENCE_MS = 2000
+
+/** The next bootstrap address is tried when the previous one has failed, or has not responded for this long. */
+const HEAD_START_MS = 150
+
+interface Pooled {
+  readonly lane: string
+  readonly client: Promise<Client>
+  readonly ending: AbortController
+}
+
+export class Connections {
+  readonly #options: ClientOptions
+  readonly #pooled = new Map<string, Pooled>()
+
+  constructor(options: ClientOptions) {
+    this.#options = options
+  }
+
+  /**
+   * Rejects with a `ConnectionError`, and closes the connection, if connecting and `send` together take longer than `timeoutMs`. Responses
+   * come in the order of their requests, so requests that may block take a separate `lane`.
+   */
+  ask<Response>(
+    address: Address,
+    ask: (broker: Client) => Promise<Response>,
+    patienceMs: number,
+    lane = '',
+  ): Promise<Response> {
+    const { client, ending } = this.#take(address, lane)
+    return within(patienceMs, address, ending, client.then(ask))
+  }
+
+  /** Closes the lane's connections. Their requests reject with `reason`. */
+  closeLane(lane: string, reason: string): void {
+    for (const each of this.#pooled.values()) if (each.lane === lane) each.ending.abort(new ConnectionError(reason))
+  }
+
+  close(): void {
+    for (const { ending } of this.#pooled.values()) ending.abort(new ConnectionError('the connection was closed'))
+  }
+
+  #take(address: Address, lane: string): Pooled {
+    const key = `${formatAddress(address)} ${lane}`
+    const known = this.#pooled.get(key)
+    if (known !== undefined && !known.ending.signal.aborted) return known
+    const ending = new AbortController()
+    const pooled = { lane, ending, client: connectTo(address, { ...this.#options, signal: ending.signal }) }
+    const forget = () => this.#pooled.get(key) === pooled && this.#pooled.delete(key)
+    pooled.client.then(({ ended }) => ended).then(forget, forget)
+    this.#pooled.set(key, pooled)
+    return pooled
+  }
+}
+
+/** Connects to the first address that responds. One that hangs does not hold up the others. */
+export async function connectToAny(
+  addresses: readonly Address[],
+  options: ClientOptions,
+  patienceMs = Number.POSITIVE_INFINITY,
+): Promise<Client> {
+  const endings: AbortController[] = []
+  const attempts: Promise<Client>[] = []
+  let chosen: Client | null = null
+  for (const address of addresses) {
+    const ending = new AbortController()
+    endings.push(ending)
+    attempts.push(within(patienceMs, address, ending, connectTo(address, { ...options, signal: ending.signal })))
+    const turnEnded = Promise.race([attempts.at(-1), sleep(HEAD_START_MS, null, { ref: false })])
+    chosen = (await Promise.race([Promise.any(attempts), turnEnded]).catch(() => null)) ?? null
+    if (chosen !== null) break
+  }
+  chosen ??= await Promise.any(attempts).catch(({ errors }: AggregateError) => {
+    const other = errors.find((error) => !(error instanceof ConnectionError))
+    throw other ?? new ConnectionError(errors.map(({ message }) => message).join('\nmillrace: '))
+  })
+  for (const [i, ending] of endings.entries()) if (addresses[i] !== chosen.address) ending.abort()
+  return chosen
+}
+
+/** Aborts `ending` at the timeout. Every request in flight on its connection then fails with that reason. */
+async function within<Response>(
+  patienceMs: number,
+  address: Address,
+  ending: AbortController,
+  response: Promise<Response>,
+): Promise<Response> {
+  const giveUp = () =>
+    ending.abort(new ConnectionError(`no response from ${formatAddress(address)} in ${patienceMs} ms`))
+  const timer = Number.isFinite(patienceMs) ? setTimeout(giveUp, patienceMs) : undefined
+  try {
+    return await response
+  } catch (error) {
+    throw ending.signal.aborted && error instanceof ConnectionError ? ending.signal.reason : error
+  } finally {
+    clearTimeout(timer)
+  }
+}

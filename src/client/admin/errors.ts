@@ -1,0 +1,37 @@
+// Describes the errors of admin operations, as lines for the user.
+import { ErrorCode, errorName } from '../../model/error-codes.ts'
+import { throwIfError } from '../client.ts'
+
+/** The result of an admin operation, which may succeed for some of its resources and fail for others. */
+export interface Outcome<Value> {
+  /** It is null if the whole operation failed. The command and the console both return it as their JSON. */
+  readonly value: Value | null
+  /** A line for each resource that failed. */
+  readonly refusals: readonly string[]
+}
+
+/** Returns the line `subject: message (ERROR_NAME)`, or no line if the code is not an error. */
+export function refusalOf(subject: string, code: number, words: string | null): string[] {
+  if (code === 0) return []
+  const said = words ?? (code === ErrorCode.UnknownTopicOrPartition ? 'there is no such topic or partition' : null)
+  return [said === null ? `${subject}: ${errorName(code)}` : `${subject}: ${said} (${errorName(code)})`]
+}
+
+/** Group responses carry no error message, so these are used. */
+const GROUP_ERRORS: Readonly<Record<number, string>> = {
+  [ErrorCode.GroupIdNotFound]: 'there is no such group',
+  [ErrorCode.NonEmptyGroup]: 'it has members',
+  [ErrorCode.GroupSubscribedToTopic]: 'its members are subscribed to the topic',
+  [ErrorCode.UnknownTopicOrPartition]: 'there is no such partition',
+  [ErrorCode.UnknownMemberId]: 'it has members',
+}
+
+/** Works like `errorLines`, with the messages for group errors. */
+export function groupRefusalOf(subject: string, code: number): string[] {
+  return refusalOf(subject, code, GROUP_ERRORS[code] ?? null)
+}
+
+/** Throws a `RefusedError` with the message for a group error. */
+export function throwIfGroupRefused(code: number): void {
+  throwIfError(code, GROUP_ERRORS[code])
+}

@@ -1,0 +1,133 @@
+// Resets and deletes the committed offsets of a group, which must not be consuming them.
+import { ErrorCode } from '../../model/error-codes.ts'
+import { EARLIEST, LATEST } from '../../model/offset-marks.ts'
+import { ZERO_UUID } from '../../model/uuid.ts'
+import { offsetCommit, offsetDelete } from '../apis.ts'
+import { RefusedError } from '../client.ts'
+import { type Cluster, chosenOf } from './cluster.ts'
+import { groupRefusalOf, throwIfGroupRefused } from './errors.ts'
+import { committedBy, describedBy } from './groups.ts'
+import { byTopic, nameOf, type TopicChoice, type TopicPartition } from './partitions.ts'
+
+/** `timestamp` is a time, or a special value of ListOffsets such as EARLIEST. */
+export type NewOffset = { readonly timestamp: number } | { readonly offset: number } | { readonly shift: number }
+
+export interface OffsetReset extends TopicPartition {
+  /** It is null if the group has no committed offset. */
+  readonly currentOffset: number | null
+  readonly newOffset: number
+}
+
+export async function resetOffsets(
+  cluster: Cluster,
+  groupId: string,
+  choices: readonly TopicChoice[],
+  to: NewOffset,
+  isDryRun: boolean,
+) {
+  const coordinator = await cluster.coordinatorOf(groupId)
+  const { groupState: state, errorCode } = await describedBy(coordinator, groupId)
+  // A group that does not exist is created by its first commit.
+  if (errorCode !== ErrorCode.GroupIdNotFound) throwIfGroupRefused(errorCode)
+  if (state !== 'Empty' && state !== 'Dead') {
+    const words = `${groupId}: the group is ${state}: its offsets can be reset when all of its members have left`
+    throw new RefusedError(ErrorCode.NonEmptyGroup, words)
+  }
+  const { partitions, refusals } = await chosenOf(cluster, choices)
+  const committed = new Map((await committedBy(coordinator, groupId)).map((each) => [nameOf(each), each.offset]))
+  const current = partitions.map((each) => ({ ...each, currentOffset: committed.get(nameOf(each)) ?? null }))
+  const planned = await planOf(cluster, current, to)
+  refusals.push(...planned.refusals)
+  let { resets } = planned
+  if (!isDryRun && resets.length > 0) {
+    const newOffsets = new Map(resets.map((reset) => [nameOf(reset), reset.newOffset]))
+    const { topics } = await coordinator.request(offsetCommit, {
+      groupId,
+      generationIdOrMemberEpoch: -1,
+      memberId: '',
+      groupInstanceId: null,
+      retentionTimeMs: -1,
+      topics: byTopic(resets).map(({ topic, partitions }) => ({
+        name: topic,
+        topicId: ZERO_UUID,
+        partitions: partitions.map((partition) => ({
+          partitionIndex: partition,
+          committedOffset: newOffsets.get(nameOf({ topic, partition }))!,
+          committedLeaderEpoch: -1,
+          committedMetadata: '',
+        })),
+      })),
+    })
+    const refused = refusedOf(topics)
+    refusals.push(...refused.lines)
+    resets = resets.filter((reset) => !refused.names.has(nameOf(reset)))
+  }
+  return { value: { group: groupId, isDryRun, partitions: resets }, refusals }
+}
+
+export async function deleteOffsets(cluster: Cluster, groupId: string, choices: readonly TopicChoice[]) {
+  const coordinator = await cluster.coordinatorOf(groupId)
+  const { partitions, refusals } = await chosenOf(cluster, choices)
+  const { errorCode, topics } = await coordinator.request(offsetDelete, {
+    groupId,
+    topics: byTopic(partitions).map(({ topic, partitions }) => ({
+      name: topic,
+      partitions: partitions.map((partitionIndex) => ({ partitionIndex })),
+    })),
+  })
+  if (errorCode !== ErrorCode.None) {
+    return { value: null, refusals: groupRefusalOf(groupId, errorCode) }
+  }
+  const refused = refusedOf(topics)
+  const deleted = partitions.filter((each) => !refused.names.has(nameOf(each)))
+  return { value: { group: groupId, deleted }, refusals: [...refusals, ...refused.lines] }
+}
+
+/** Computes the new offsets, clamped to the range from the log start offset to the high watermark. */
+async function planOf(
+  cluster: Cluster,
+  partitions: readonly Omit<OffsetReset, 'newOffset'>[],
+  to: NewOffset,
+): Promise<{ resets: OffsetReset[]; refusals: string[] }> {
+  const [earliest, latest, timed] = await Promise.all([
+    cluster.offsets(partitions, EARLIEST),
+    cluster.offsets(partitions, LATEST),
+    'timestamp' in to ? cluster.offsets(partitions, to.timestamp) : [],
+  ])
+  const resets: OffsetReset[] = []
+  const refusals: string[] = []
+  for (const [row, each] of partitions.entries()) {
+    const errorCode = earliest[row]!.errorCode || latest[row]!.errorCode || timed[row]?.errorCode || ErrorCode.None
+    const end = latest[row]!.offset
+    const wanted = wantedOf(to, each.currentOffset, timed[row]?.offset ?? -1, end)
+    if (errorCode !== ErrorCode.None) refusals.push(...groupRefusalOf(nameOf(each), errorCode))
+    else if (wanted === null) refusals.push(`${nameOf(each)}: there is no committed offset to shift`)
+    else resets.push({ ...each, newOffset: Math.max(earliest[row]!.offset, Math.min(wanted, end)) })
+  }
+  return { resets, refusals }
+}
+
+/** Returns null if there is no committed offset to shift. A time after the last record yields the end offset. */
+function wantedOf(to: NewOffset, current: number | null, timed: number, end: number): number | null {
+  if ('offset' in to) return to.offset
+  if ('shift' in to) return current === null ? null : current + to.shift
+  return timed < 0 ? end : timed
+}
+
+interface AnsweredTopic {
+  readonly name: string
+  readonly partitions: readonly { readonly partitionIndex: number; readonly errorCode: number }[]
+}
+
+function refusedOf(topics: readonly AnsweredTopic[]): { names: ReadonlySet<string>; lines: string[] } {
+  const names = new Set<string>()
+  const lines: string[] = []
+  for (const { name: topic, partitions } of topics) {
+    for (const { partitionIndex: partition, errorCode } of partitions) {
+      if (errorCode === ErrorCode.None) continue
+      names.add(nameOf({ topic, partition }))
+      lines.push(...groupRefusalOf(nameOf({ topic, partition }), errorCode))
+    }
+  }
+  return { names, lines }
+}

@@ -1,0 +1,159 @@
+// Lists consumer groups, and describes one: its members, their assignments, its committed offsets and its lag.
+import { listOf } from '../../config/config-value.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import { OFFSETS_TOPIC } from '../../model/ids.ts'
+import { LATEST } from '../../model/offset-marks.ts'
+import type { DescribedGroup, DescribedGroupMember } from '../../wire/generated/15-describe-groups.ts'
+import type { ListedGroup } from '../../wire/generated/16-list-groups.ts'
+import { describeGroups, listGroups, offsetFetch } from '../apis.ts'
+import { type Client, throwIfError } from '../client.ts'
+import { type AssignedTopic, assignedTopicsOf } from '../consumer-assignment.ts'
+import { type Cluster, causeOf, type FoundOffset } from './cluster.ts'
+import { configsOf } from './configs.ts'
+import { throwIfGroupRefused } from './errors.ts'
+import { inOrder, nameOf, type TopicPartition } from './partitions.ts'
+
+const CONSUMER = 'consumer'
+/** Older versions of DescribeGroups report an unknown group in this state, without an error. */
+const DEAD = 'Dead'
+
+export interface GroupMember {
+  readonly memberId: string
+  readonly instanceId: string | null
+  readonly host: string
+  readonly clientId: string
+  /** It is null if the assignment cannot be decoded. */
+  readonly assignment: readonly AssignedTopic[] | null
+}
+
+export interface Position extends TopicPartition {
+  /** It is null if the group has no committed offset. */
+  readonly currentOffset: number | null
+  /** It is null if the partition's leader gave no offset. */
+  readonly logEndOffset: number | null
+  readonly lag: number | null
+  /** The reason why the leader gave no offset. */
+  readonly problem?: string
+  /** The topic's retention keeps the records that the group has not consumed (millrace.retention.hold.groups). */
+  readonly isWaitedFor: boolean
+  readonly member: GroupMember | null
+}
+
+export interface DescribedGroupOffsets {
+  readonly group: string
+  readonly state: string
+  readonly protocolType: string
+  readonly protocol: string
+  readonly members: readonly GroupMember[]
+  readonly offsets: readonly Position[]
+  /** The partitions whose end offset is unknown. */
+  readonly unknown: readonly FoundOffset[]
+}
+
+/** Resolves to the groups of all coordinators, and a line for each reason why some may be missing. Empty filters match all groups. */
+export async function listAllGroups(cluster: Cluster, statesFilter: string[] = [], typesFilter: string[] = []) {
+  const listed: (ListedGroup & { readonly coordinator: number })[] = []
+  const gaps = await cluster.eachCoordinator(OFFSETS_TOPIC, async (broker, coordinator) => {
+    const { errorCode, groups } = await broker.request(listGroups, { statesFilter, typesFilter })
+    throwIfError(errorCode)
+    listed.push(...groups.map((group) => ({ ...group, coordinator })))
+  })
+  return { listed, refusals: gaps.map((gap) => `groups may be missing: ${gap}`) }
+}
+
+/** Throws a `RefusedError`, also if the group does not exist. */
+export async function describeGroup(cluster: Cluster, groupId: string): Promise<DescribedGroupOffsets> {
+  const { group, committed } = await cluster.askGroupCoordinator(groupId, async (coordinator) => {
+    const group = await describedBy(coordinator, groupId)
+    throwIfGroupRefused(group.groupState === DEAD ? ErrorCode.GroupIdNotFound : group.errorCode)
+    return { group, committed: await committedBy(coordinator, groupId) }
+  })
+  const members = group.members.map((member) => memberOf(group, member))
+  const owners = new Map(
+    members.flatMap((member) =>
+      (member.assignment ?? []).flatMap(({ topic, partitions }) =>
+        partitions.map((partition) => [nameOf({ topic, partition }), { topic, partition, member }] as const),
+      ),
+    ),
+  )
+  const partitions = new Map<string, TopicPartition>(owners)
+  for (const each of committed) partitions.set(nameOf(each), each)
+  const current = new Map(committed.map((each) => [nameOf(each), each.offset]))
+  const ends = await cluster.offsets([...partitions.values()].sort(inOrder), LATEST)
+  const topics = new Set(ends.map(({ topic }) => topic))
+  const waiting = await cluster.askGroupCoordinator(groupId, (broker) => topicsThatWait(broker, groupId, topics))
+  return {
+    group: groupId,
+    state: group.groupState,
+    protocolType: group.protocolType,
+    protocol: group.protocolData,
+    members,
+    unknown: ends.filter(({ errorCode }) => errorCode !== ErrorCode.None),
+    offsets: ends.map((end) => {
+      const { topic, partition, offset } = end
+      const problem = causeOf(end)
+      const name = nameOf({ topic, partition })
+      const currentOffset = current.get(name) ?? null
+      const logEndOffset = problem === null ? offset : null
+      const lag = currentOffset === null || logEndOffset === null ? null : logEndOffset - currentOffset
+      const isWaitedFor = waiting.has(topic)
+      const member = owners.get(name)?.member ?? null
+      return {
+        topic,
+        partition,
+        currentOffset,
+        logEndOffset,
+        lag,
+        isWaitedFor,
+        member,
+        ...(problem !== null && { problem }),
+      }
+    }),
+  }
+}
+
+/** Resolves to those of `topics` that have a retention hold for the group. Apache Kafka has none. */
+async function topicsThatWait(client: Client, groupId: string, topics: ReadonlySet<string>): Promise<Set<string>> {
+  const results = await configsOf(
+    client,
+    Array.from(topics, (topic) => ({ topic })),
+    ['millrace.retention.hold.groups'],
+  )
+  const waiting = results.filter(({ configs }) => configs.some(({ value }) => listOf(value ?? '').includes(groupId)))
+  return new Set(waiting.map(({ resourceName }) => resourceName))
+}
+
+export async function describedBy(coordinator: Client, groupId: string): Promise<DescribedGroup> {
+  const { groups } = await coordinator.request(describeGroups, {
+    groups: [groupId],
+    includeAuthorizedOperations: false,
+  })
+  return groups[0]!
+}
+
+/** Resolves to the group's committed offsets in all topics. Throws a `RefusedError`. */
+export async function committedBy(
+  coordinator: Client,
+  groupId: string,
+): Promise<(TopicPartition & { readonly offset: number })[]> {
+  const { groups } = await coordinator.request(offsetFetch, {
+    groupId: '',
+    topics: null,
+    groups: [{ groupId, memberId: null, memberEpoch: -1, topics: null }],
+    requireStable: false,
+  })
+  const { errorCode, topics } = groups[0]!
+  throwIfGroupRefused(errorCode)
+  return topics.flatMap(({ name, partitions }) =>
+    partitions.map(({ partitionIndex, committedOffset, errorCode }) => {
+      throwIfGroupRefused(errorCode)
+      return { topic: name, partition: partitionIndex, offset: committedOffset }
+    }),
+  )
+}
+
+function memberOf({ protocolType }: DescribedGroup, member: DescribedGroupMember): GroupMember {
+  const { memberId, groupInstanceId, clientHost, clientId, memberAssignment } = member
+  const assignment = protocolType === CONSUMER ? assignedTopicsOf(memberAssignment) : null
+  return { memberId, instanceId: groupInstanceId, host: clientHost, clientId, assignment }
+}

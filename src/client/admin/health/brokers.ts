@@ -1,0 +1,57 @@
+// Queries each broker about itself. DescribeLogDirs passes through all of its threads, so a response also proves that none of them hangs.
+import { listOf } from '../../../config/config-value.ts'
+import { formatAddress } from '../../../config/listeners.ts'
+import { ErrorCode } from '../../../model/error-codes.ts'
+import { describeLogDirsApi } from '../../../wire/generated/35-describe-log-dirs.ts'
+import type { DescribeClusterResponse } from '../../../wire/generated/60-describe-cluster.ts'
+import { type Client, throwIfError } from '../../client.ts'
+import { type Unknown, unknownOf } from '../brokers.ts'
+import type { Cluster } from '../cluster.ts'
+import { configsOf } from '../configs.ts'
+import { isElrOn } from './elr-advice.ts'
+import type { Broker } from './report.ts'
+
+const ROLES = 'process.roles'
+
+export interface SurveyedBroker extends Broker {
+  readonly said: BrokerFacts | Unknown
+}
+
+interface BrokerFacts {
+  readonly isController: boolean
+  readonly fullDirectories: readonly string[]
+  readonly failedDirectories: readonly string[]
+  /** It is null if the broker's version does not report the feature. */
+  readonly isElrOn: boolean | null
+}
+
+/** Fenced brokers are queried too: one may be running, and know why it is fenced. */
+export function surveyBrokers(cluster: Cluster, { brokers }: DescribeClusterResponse): Promise<SurveyedBroker[]> {
+  const surveyed = brokers
+    .toSorted((a, b) => a.brokerId - b.brokerId)
+    .map(async (broker) => {
+      const { brokerId: node, rack, isFenced } = broker
+      const said = await cluster.ask(node, (client) => factsOf(client, node), { address: broker }).catch(unknownOf)
+      return { node, rack, isFenced, address: formatAddress(broker), said }
+    })
+  return Promise.all(surveyed)
+}
+
+async function factsOf(broker: Client, node: number): Promise<BrokerFacts> {
+  const [directories, results, elr] = await Promise.all([
+    broker.request(describeLogDirsApi, { topics: [] }),
+    configsOf(broker, [{ broker: `${node}` }], [ROLES]),
+    isElrOn(broker),
+  ])
+  throwIfError(directories.errorCode)
+  // Another node that has taken over this one's address rejects the id.
+  const { errorCode, errorMessage, configs } = results[0]!
+  throwIfError(errorCode, errorMessage)
+  const pathsOf = (found: typeof directories.results) => found.map(({ logDir }) => logDir)
+  return {
+    isController: listOf(configs[0]?.value ?? '').includes('controller'),
+    fullDirectories: pathsOf(directories.results.filter(({ usableBytes }) => usableBytes === 0)),
+    failedDirectories: pathsOf(directories.results.filter((each) => each.errorCode !== ErrorCode.None)),
+    isElrOn: elr,
+  }
+}

@@ -1,0 +1,86 @@
+// Queries the active controller for the metadata quorum and for reassignments.
+//
+// A node counts as alive only if it fetches metadata after the first request. So a node that was stopped a moment ago never passes, and
+// no threshold has to be guessed. A live node fetches every half second at least.
+import { setTimeout as sleep } from 'node:timers/promises'
+import { realClock } from '../../../lib/real-env.ts'
+import { METADATA_PARTITION, METADATA_TOPIC } from '../../../model/ids.ts'
+import {
+  type ListPartitionReassignmentsResponse,
+  listPartitionReassignmentsApi,
+} from '../../../wire/generated/46-list-partition-reassignments.ts'
+import type { PartitionData, ReplicaState } from '../../../wire/generated/55-describe-quorum.ts'
+import { describeQuorum } from '../../apis.ts'
+import { type Client, throwIfError } from '../../client.ts'
+import { type Unknown, unknownOf } from '../brokers.ts'
+import type { Cluster } from '../cluster.ts'
+import type { Quorum, Replica } from './report.ts'
+
+const POLL_MS = 50
+/** Nodes get this share of the timeout to fetch. The rest is left for the last response. */
+const FETCH_SHARE = 0.75
+
+export interface Controllers {
+  readonly quorum: Quorum
+  readonly reassignments: ListPartitionReassignmentsResponse['topics']
+}
+
+/** Waits for a fetch of every voter, and of the observers among `brokerIds`. */
+export function surveyControllers(cluster: Cluster, brokerIds: readonly number[]): Promise<Controllers | Unknown> {
+  const { patienceMs } = cluster
+  const endMs = realClock.nowMs() + patienceMs * FETCH_SHARE
+  const isAwaited = (replica: Replica | undefined) => !replica?.isCaughtUp && (replica?.silentMs ?? 0) < patienceMs
+  const isSettled = ({ voters, observers }: Quorum) =>
+    !voters.some(isAwaited) &&
+    !brokerIds.some((id) => isAwaited([...voters, ...observers].find(({ node }) => node === id)))
+
+  const survey = async (broker: Client): Promise<Controllers> => {
+    let first = await quorumFrom(broker)
+    const moves = await broker.request(listPartitionReassignmentsApi, { timeoutMs: patienceMs, topics: null })
+    throwIfError(moves.errorCode, moves.errorMessage)
+    let quorum = quorumOf(first, first)
+    while (!isSettled(quorum) && realClock.nowMs() < endMs) {
+      await sleep(POLL_MS)
+      const last = await quorumFrom(broker)
+      // A new leader has another clock.
+      if (last.leaderEpoch !== first.leaderEpoch) first = last
+      quorum = quorumOf(last, first)
+    }
+    return { quorum, reassignments: moves.topics }
+  }
+  return cluster.askController(survey).catch(unknownOf)
+}
+
+export async function quorumFrom(broker: Client): Promise<PartitionData> {
+  const { errorCode, errorMessage, topics } = await broker.request(describeQuorum, {
+    topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: METADATA_PARTITION }] }],
+  })
+  throwIfError(errorCode, errorMessage)
+  const partition = topics[0]!.partitions[0]!
+  throwIfError(partition.errorCode, partition.errorMessage)
+  return partition
+}
+
+function quorumOf(last: PartitionData, first: PartitionData): Quorum {
+  const { leaderId: leader, leaderEpoch: epoch, currentVoters, observers } = last
+  const [sinceMs, nowMs] = [leaderTimeMs(first), leaderTimeMs(last)]
+  const end = Math.max(...currentVoters.map(({ logEndOffset }) => logEndOffset))
+  const replicaOf = ({
+    replicaId,
+    logEndOffset,
+    lastFetchTimestamp,
+    lastCaughtUpTimestamp,
+  }: ReplicaState): Replica => ({
+    node: replicaId,
+    behind: Math.max(0, end - Math.max(0, logEndOffset)),
+    silentMs: lastFetchTimestamp < 0 ? null : nowMs - lastFetchTimestamp,
+    isHeard: lastFetchTimestamp >= sinceMs,
+    isCaughtUp: lastCaughtUpTimestamp >= sinceMs,
+  })
+  return { leader, epoch, voters: currentVoters.map(replicaOf), observers: observers.map(replicaOf) }
+}
+
+/** The leader reports its wall clock as its last fetch time, so the clock of this machine does not matter. */
+function leaderTimeMs({ currentVoters }: PartitionData): number {
+  return Math.max(...currentVoters.map(({ lastFetchTimestamp }) => lastFetchTimestamp))
+}

@@ -1,0 +1,33 @@
+// Determines the health of a cluster, for both `millrace status` and the console.
+//
+// Controllers, brokers and transactions are surveyed concurrently, and an unresponsive node is waited for once. So an outage costs one
+// timeout, however many nodes are down.
+import type { MetadataResponseTopic } from '../../../wire/generated/03-metadata.ts'
+import type { Client } from '../../client.ts'
+import { describeBrokers } from '../brokers.ts'
+import type { Cluster } from '../cluster.ts'
+import { surveyBrokers } from './brokers.ts'
+import { surveyControllers } from './controllers.ts'
+import { judge } from './judgement.ts'
+import { surveyPartitions } from './partition-reasons.ts'
+import type { Status } from './report.ts'
+import { surveyTransactions } from './transactions.ts'
+
+/** `cluster` is a view around `client`. Rejects only if that broker itself does not respond. */
+export async function statusOf(
+  client: Client,
+  cluster: Cluster,
+  readTopics: () => Promise<readonly MetadataResponseTopic[]>,
+): Promise<Status> {
+  const described = await describeBrokers(client)
+  const topics = await readTopics()
+  const unfenced = described.brokers.filter(({ isFenced }) => !isFenced).map(({ brokerId }) => brokerId)
+  const [controllers, brokers, transactions] = await Promise.all([
+    surveyControllers(cluster, unfenced),
+    surveyBrokers(cluster, described),
+    surveyTransactions(cluster, topics),
+  ])
+  const reassignments = 'unknown' in controllers ? [] : controllers.reassignments
+  const lacking = await surveyPartitions(client, cluster, topics, reassignments, brokers)
+  return judge({ clusterId: described.clusterId, controllers, brokers, topics, lacking, transactions })
+}

@@ -1,0 +1,151 @@
+// Decides whether a cluster is healthy, and describes each problem. Pure.
+//
+// Invariant: a cluster is healthy only if everything is known. A rolling upgrade stops the next node on this verdict.
+import type { MetadataResponseTopic } from '../../../wire/generated/03-metadata.ts'
+import type { Unknown } from '../brokers.ts'
+import { nameOf } from '../partitions.ts'
+import type { SurveyedBroker } from './brokers.ts'
+import type { Controllers } from './controllers.ts'
+import { ELR_ADVICE } from './elr-advice.ts'
+import type { LackingPartition, NodeState, NodeStatus, Quorum, Replica, Status } from './report.ts'
+import type { StuckTransaction } from './transactions.ts'
+import { summaryOf } from './unhealthy-partitions.ts'
+
+const TRANSACTIONS_NAMED_MAX = 10
+/** A live observer fetches several times within this. */
+const OBSERVER_SILENT_MS_MAX = 2000
+
+export interface Survey {
+  readonly clusterId: string
+  readonly controllers: Controllers | Unknown
+  readonly brokers: readonly SurveyedBroker[]
+  readonly topics: readonly MetadataResponseTopic[]
+  readonly lacking: readonly LackingPartition[]
+  readonly transactions: readonly StuckTransaction[] | Unknown
+}
+
+type Fault = readonly [state: NodeState, words: string]
+
+export function judge({ clusterId, controllers, brokers, topics, lacking, transactions }: Survey): Status {
+  const known = 'unknown' in controllers ? null : controllers
+  const quorum = known?.quorum ?? null
+  const judged = nodeIdsOf(brokers, quorum).map((node) => judgeNode(node, brokers, quorum, topics))
+  const problems = [
+    ...('unknown' in controllers ? [noControllerProblem(controllers)] : []),
+    ...judged.flatMap(({ problem }) => problem ?? []),
+    ...(lacking.length > 0 ? [`partitions: ${summaryOf(lacking)}`] : []),
+    ...transactionProblems(transactions),
+  ]
+  return {
+    ...{ clusterId, isWell: problems.length === 0, problems, advice: adviceFor(brokers), quorum },
+    nodes: judged.map(({ status }) => status),
+    brokers: brokers.map(({ said: _, ...broker }) => broker),
+    topics: topics.length,
+    partitionCount: partitionCountOf(topics),
+    moving: known === null ? null : partitionCountOf(known.reassignments),
+    lacking,
+  }
+}
+
+function noControllerProblem({ unknown }: Unknown): string {
+  return (
+    `no active controller responds (${unknown}): the quorum has lost its majority, or this broker cannot reach it. ` +
+    "Brokers and partitions are shown from this broker's last metadata"
+  )
+}
+
+/** An observer that is not a broker is a controller that is not a voter. The leader still lists it for minutes after it has stopped. */
+function nodeIdsOf(brokers: readonly SurveyedBroker[], quorum: Quorum | null): number[] {
+  const observers = quorum?.observers.filter(({ silentMs }) => (silentMs ?? 0) < OBSERVER_SILENT_MS_MAX) ?? []
+  const ids = [...brokers, ...(quorum?.voters ?? []), ...observers].map(({ node }) => node)
+  return [...new Set(ids)].sort((a, b) => a - b)
+}
+
+function judgeNode(
+  node: number,
+  brokers: readonly SurveyedBroker[],
+  quorum: Quorum | null,
+  topics: readonly MetadataResponseTopic[],
+): { status: NodeStatus; problem: string | null } {
+  const isIt = (each: { node: number }) => each.node === node
+  const [broker, voter] = [brokers.find(isIt), quorum?.voters.find(isIt)]
+  const replica = voter ?? quorum?.observers.find(isIt)
+  const isController =
+    voter !== undefined || broker === undefined || (!('unknown' in broker.said) && broker.said.isController)
+  const faults = broker === undefined ? [] : brokerFaults(broker, topics)
+  if (quorum !== null) {
+    if (voter !== undefined || !broker?.isFenced) faults.push(...fetchFaults(replica, quorum))
+    if (isController && voter === undefined) faults.push(['no vote', noVoteWords(broker)])
+  }
+  const roles = [...(broker === undefined ? [] : ['broker' as const]), ...(isController ? ['controller' as const] : [])]
+  const behind = replica === undefined || replica.silentMs === null ? null : replica.behind
+  return {
+    status: { node, roles, state: faults[0]?.[0] ?? 'serves', behind },
+    problem:
+      faults.length === 0
+        ? null
+        : `node ${node} (${roles.join(', ')}) ${faults.map(([, words]) => words).join('; it ')}`,
+  }
+}
+
+function brokerFaults({ node, isFenced, said }: SurveyedBroker, topics: readonly MetadataResponseTopic[]): Fault[] {
+  const fenced: Fault[] = isFenced ? [['fenced', 'is fenced']] : []
+  if ('unknown' in said) {
+    const led = topics.reduce(
+      (sum, { partitions }) => sum + partitions.filter((each) => each.leaderId === node).length,
+      0,
+    )
+    const leads = led === 0 ? '' : `, so the state of the ${led} partitions that it leads is unknown`
+    return [...fenced, ['unreachable', `does not respond (${said.unknown})${leads}`]]
+  }
+  return [
+    ...said.fullDirectories.map((path): Fault => ['disk full', `rejects records: the disk of ${path} is full`]),
+    ...said.failedDirectories.map((path): Fault => ['disk failed', `has an offline log directory: ${path}`]),
+    ...fenced,
+  ]
+}
+
+function fetchFaults(replica: Replica | undefined, { leader }: Quorum): Fault[] {
+  if (replica?.isCaughtUp) return []
+  if (replica === undefined || replica.silentMs === null) {
+    return [
+      [
+        'silent',
+        `has never fetched metadata from the active controller, node ${leader}: it is down, or has not joined`,
+      ],
+    ]
+  }
+  if (replica.isHeard) return [['catching up', `is ${replica.behind} metadata records behind`]]
+  return [['silent', `has not fetched metadata for ${Math.round(replica.silentMs / 1000)} s`]]
+}
+
+function noVoteWords(broker: SurveyedBroker | undefined): string {
+  const other = broker === undefined ? ', or is a broker that is not registered' : ''
+  return `has not joined the voters${other}: see controller.quorum.auto.join.enable`
+}
+
+function transactionProblems(transactions: Survey['transactions']): string[] {
+  if ('unknown' in transactions) return [`it is unknown whether transactions hang: ${transactions.unknown}`]
+  const named = transactions.slice(0, TRANSACTIONS_NAMED_MAX).map((stuck) => {
+    const { topic, partition, startOffset, transactionalId } = stuck
+    const what =
+      transactionalId === null
+        ? `a transaction hangs in ${nameOf(stuck)}`
+        : `${nameOf(stuck)} rejects the marker of transaction ${JSON.stringify(transactionalId)}`
+    const command = `millrace transaction abort --topic ${topic}:${partition} --start-offset ${startOffset}`
+    return `${what}, and read_committed consumers are blocked. To end it: ${command}`
+  })
+  const left = transactions.length - named.length
+  return left > 0 ? [...named, `${left} more transactions are stuck`] : named
+}
+
+/** The feature matters only with several brokers, and may be enabled only when all of them are new enough to report its level. */
+function adviceFor(brokers: readonly SurveyedBroker[]): string[] {
+  const isOff = brokers.length > 1 && brokers.every(({ said }) => !('unknown' in said) && said.isElrOn === false)
+  const { why, command } = ELR_ADVICE
+  return isOff ? [`eligible leader replicas are off: ${why}. To enable them: ${command}`] : []
+}
+
+function partitionCountOf(topics: readonly { readonly partitions: readonly unknown[] }[]): number {
+  return topics.reduce((sum, { partitions }) => sum + partitions.length, 0)
+}

@@ -1,0 +1,68 @@
+// Explains why the worst of the unhealthy partitions have no leader or a shrunken ISR.
+import type { MetadataResponseTopic } from '../../../wire/generated/03-metadata.ts'
+import { describeTopicPartitionsApi } from '../../../wire/generated/75-describe-topic-partitions.ts'
+import type { Client } from '../../client.ts'
+import type { Cluster } from '../cluster.ts'
+import type { Controllers } from './controllers.ts'
+import type { Broker, LackingPartition } from './report.ts'
+import { lackingPartitions } from './unhealthy-partitions.ts'
+
+/** Only this many partitions get reasons. */
+export const EXPLAINED_MAX = 20
+
+export async function surveyPartitions(
+  client: Client,
+  cluster: Cluster,
+  topics: readonly MetadataResponseTopic[],
+  reassignments: Controllers['reassignments'],
+  brokers: readonly Broker[],
+): Promise<LackingPartition[]> {
+  const lacking = await lackingPartitions(client, withoutAdding(topics, reassignments))
+  const first = lacking.slice(0, EXPLAINED_MAX)
+  const lagOf = await cluster.replicaLags(first.filter(({ leader }) => leader !== null))
+  const explained = first.map(async (each) => {
+    const missing = each.replicas.filter((id) => !each.inSync.includes(id) || each.leader === null)
+    const reasons = missing.map((id) => reasonOf(id, brokers, each.leader === null ? 'offline' : lagOf(each, id)))
+    return { ...each, reasons: each.leader === null ? [...reasons, ...(await candidatesOf(client, each))] : reasons }
+  })
+  return [...(await Promise.all(explained)), ...lacking.slice(EXPLAINED_MAX)]
+}
+
+/** A replica that a reassignment is still adding does not make its partition under-replicated. */
+function withoutAdding(
+  topics: readonly MetadataResponseTopic[],
+  reassignments: Controllers['reassignments'],
+): MetadataResponseTopic[] {
+  const moved = new Map(reassignments.map(({ name, partitions }) => [name, partitions]))
+  return topics.map((topic) => ({
+    ...topic,
+    partitions: topic.partitions.map((partition) => {
+      const move = moved.get(topic.name ?? '')?.find((each) => each.partitionIndex === partition.partitionIndex)
+      if (move === undefined) return partition
+      return { ...partition, replicaNodes: partition.replicaNodes.filter((id) => !move.addingReplicas.includes(id)) }
+    }),
+  }))
+}
+
+function reasonOf(id: number, brokers: readonly Broker[], lag: number | 'offline' | null | undefined): string {
+  const broker = brokers.find(({ node }) => node === id)
+  if (broker === undefined) return `${id} is not registered`
+  if (broker.isFenced) return `${id} is fenced`
+  if (lag === 'offline') return `${id} may lack records`
+  return lag === null || lag === undefined ? `the lag of ${id} is unknown` : `${id} is ${lag} records behind`
+}
+
+/** With eligible leader replicas an offline partition has an empty ISR, and Metadata does not say who may lead it. */
+async function candidatesOf(client: Client, { topic, partition, inSync }: LackingPartition): Promise<string[]> {
+  let candidates = inSync
+  if (candidates.length === 0) {
+    const { topics } = await client.request(describeTopicPartitionsApi, {
+      topics: [{ name: topic }],
+      responsePartitionLimit: 1,
+      cursor: { topicName: topic, partitionIndex: partition },
+    })
+    const { eligibleLeaderReplicas: eligible, lastKnownElr } = topics[0]?.partitions[0] ?? {}
+    candidates = (eligible?.length ? eligible : lastKnownElr) ?? []
+  }
+  return candidates.length === 0 ? [] : [`waiting for ${candidates.join(' or ')}`]
+}

@@ -1,0 +1,32 @@
+// Names, orders and groups topic partitions. Pure.
+
+export interface TopicPartition {
+  readonly topic: string
+  readonly partition: number
+}
+
+export interface TopicChoice {
+  readonly topic: string
+  /** Null stands for all partitions. */
+  readonly partitions: readonly number[] | null
+}
+
+/** The name is unique, so it serves both in messages and as a key. */
+export function nameOf({ topic, partition }: TopicPartition): string {
+  return `${topic}-${partition}`
+}
+
+export function inOrder(a: TopicPartition, b: TopicPartition): number {
+  if (a.topic !== b.topic) return a.topic < b.topic ? -1 : 1
+  return a.partition - b.partition
+}
+
+export function byTopic(partitions: readonly TopicPartition[]): { topic: string; partitions: number[] }[] {
+  const topics = new Map<string, number[]>()
+  for (const { topic, partition } of partitions) {
+    const known = topics.get(topic)
+    if (known === undefined) topics.set(topic, [partition])
+    else known.push(partition)
+  }
+  return Array.from(topics, ([topic, partitions]) => ({ topic, partitions }))
+}

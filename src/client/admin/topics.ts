@@ -1,0 +1,63 @@
+// Describes, creates and deletes topics.
+import { ZERO_UUID } from '../../model/uuid.ts'
+import type { MetadataResponseTopic } from '../../wire/generated/03-metadata.ts'
+import { createTopics, deleteTopics, metadata } from '../apis.ts'
+import type { Client } from '../client.ts'
+import type { NamedValue } from './configs.ts'
+import { refusalOf } from './errors.ts'
+
+export const TIMEOUT_MS = 30_000
+/** This value selects the broker's num.partitions or default.replication.factor. */
+const BROKER_DEFAULT = -1
+
+export interface NewTopic {
+  readonly partitions?: number
+  readonly replicationFactor?: number
+  readonly config?: readonly NamedValue[]
+}
+
+/** Null requests all topics. */
+export function metadataRequest(names: Iterable<string> | null, allowAutoTopicCreation = false) {
+  return {
+    topics: names && Array.from(names, (name) => ({ name, topicId: ZERO_UUID })),
+    allowAutoTopicCreation,
+    includeClusterAuthorizedOperations: false,
+    includeTopicAuthorizedOperations: false,
+  }
+}
+
+/** Resolves to the named topics, or to all if `names` is null. Topics are sorted by name, and their partitions by index. */
+export async function topicsOf(client: Client, names: readonly string[] | null): Promise<MetadataResponseTopic[]> {
+  const { topics } = await client.request(metadata, metadataRequest(names))
+  for (const { partitions } of topics) partitions.sort((a, b) => a.partitionIndex - b.partitionIndex)
+  return topics.sort((a, b) => ((a.name ?? '') < (b.name ?? '') ? -1 : 1))
+}
+
+export async function createTopic(client: Client, name: string, options: NewTopic) {
+  const { partitions = BROKER_DEFAULT, replicationFactor = BROKER_DEFAULT, config = [] } = options
+  const wanted = { name, numPartitions: partitions, replicationFactor, assignments: [], configs: [...config] }
+  const { topics } = await client.request(createTopics, {
+    topics: [wanted],
+    timeoutMs: TIMEOUT_MS,
+    validateOnly: false,
+  })
+  const { topicId, errorCode, errorMessage, numPartitions, replicationFactor: made } = topics[0]!
+  if (errorCode !== 0) return { value: null, refusals: refusalOf(name, errorCode, errorMessage) }
+  return {
+    value: { topic: name, topicId, partitions: numPartitions, replicationFactor: made },
+    refusals: [],
+  }
+}
+
+export async function deleteTopicsNamed(client: Client, names: readonly string[]) {
+  const { responses } = await client.request(deleteTopics, {
+    topics: names.map((name) => ({ name, topicId: ZERO_UUID })),
+    topicNames: [...names],
+    timeoutMs: TIMEOUT_MS,
+  })
+  const deleted = responses.filter(({ errorCode }) => errorCode === 0).map(({ name }) => name)
+  return {
+    value: { deleted },
+    refusals: responses.flatMap(({ name, errorCode, errorMessage }) => refusalOf(name ?? '', errorCode, errorMessage)),
+  }
+}

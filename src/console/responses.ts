@@ -1,0 +1,153 @@
+// The JSON responses of the console's HTTP API. This file has only types, because the page is compiled without Node.
+import type { Status as ClusterStatus } from '../client/admin/health/report.ts'
+
+/** A key, value or header, possibly truncated. */
+export interface ShownBytes {
+  /** The full length. */
+  readonly bytes: number
+  /** The first characters, if the bytes are text. */
+  readonly text?: string
+  /** The first bytes, if they are not text. */
+  readonly hex?: string
+}
+
+export interface Refused {
+  readonly error: string
+}
+
+/** The permissions of the page's user. */
+export interface Access {
+  readonly nodeId: number
+  /** A token is configured. Without one, nothing can be changed. */
+  readonly hasToken: boolean
+  /** The request carried the token. */
+  readonly mayChange: boolean
+}
+
+/** `lacking` holds only the first of the `lackingCount` unhealthy partitions. */
+export interface Status extends ClusterStatus {
+  readonly lackingCount: number
+}
+
+/** The node's counters since its start. Two samples give a rate. */
+export interface Load {
+  readonly atMs: number
+  readonly connections: number
+  readonly writtenBytes: number
+  readonly writtenRecords: number
+  readonly readBytes: number
+  /** Latency histograms, with the bucket bounds in `bucketEndsMs`. The last bucket is unbounded. */
+  readonly produces: readonly number[]
+  readonly syncs: readonly number[]
+  readonly bucketEndsMs: readonly (number | null)[]
+}
+
+/** One page of a list. */
+export interface Page<Row> {
+  readonly rows: readonly Row[]
+  /** The number of rows that match the search. */
+  readonly found: number
+  readonly total: number
+  /** The reasons why rows or values are missing. */
+  readonly problems?: readonly string[]
+}
+
+export interface TopicRow {
+  readonly topic: string
+  readonly partitions: number
+  readonly replicas: number
+  readonly isInternal: boolean
+  /** One replica of each partition counts. It is null if a partition's leader does not respond. */
+  readonly bytes: number | null
+  /** The number of offline and under-replicated partitions. */
+  readonly lacking: number
+}
+
+export interface PartitionRow {
+  readonly partition: number
+  readonly leader: number | null
+  readonly replicas: readonly number[]
+  readonly inSync: readonly number[]
+  readonly beginOffset: number | null
+  readonly endOffset: number | null
+  /** The size of the leader's replica. */
+  readonly bytes: number | null
+}
+
+export interface ConfigRow {
+  readonly name: string
+  readonly value: string | null
+  readonly source: string
+  readonly isReadOnly: boolean
+}
+
+export interface GroupRow {
+  readonly group: string
+  readonly state: string
+  /** It is null if the coordinator did not respond. */
+  readonly members: number | null
+  readonly topics: number | null
+  /** It is null if the group has no committed offset, or the lag is unknown. */
+  readonly lag: number | null
+  readonly isLagUnknown: boolean
+}
+
+export interface GroupAnswer {
+  readonly group: string
+  readonly state: string
+  readonly protocol: string
+  readonly atMs: number
+  /** It is null if a partition's end offset is unknown, and `problems` says why. */
+  readonly lag: number | null
+  /** The sums of the committed offsets and of the end offsets. Two responses give rates. They are null when the lag is. */
+  readonly committed: number | null
+  readonly written: number | null
+  readonly problems: readonly string[]
+  readonly members: readonly {
+    readonly memberId: string
+    readonly instanceId: string | null
+    readonly host: string
+    readonly clientId: string
+    readonly partitions: number | null
+  }[]
+  readonly memberCount: number
+  /** Unknown lags come first, then the largest. */
+  readonly offsets: readonly {
+    readonly topic: string
+    readonly partition: number
+    readonly currentOffset: number | null
+    readonly logEndOffset: number | null
+    readonly lag: number | null
+    readonly clientId: string | null
+  }[]
+  readonly offsetCount: number
+}
+
+export interface Message {
+  readonly partition: number
+  readonly offset: number
+  /** It is null if the record has no timestamp. */
+  readonly timestampMs: number | null
+  readonly key: ShownBytes | null
+  readonly value: ShownBytes | null
+  readonly headers: readonly { readonly name: string; readonly value: ShownBytes | null }[]
+  readonly headerCount: number
+}
+
+export interface Messages {
+  readonly messages: readonly Message[]
+  /** The cursor to pass as `at` in the next request. It is null at the end. */
+  readonly next: string | null
+  readonly searched: number
+  /** The number of partitions that were not searched. */
+  readonly leftOut: number
+  /** Partitions and batches that could not be read. */
+  readonly problems: readonly string[]
+}
+
+export interface MoveRow {
+  readonly topic: string
+  readonly partition: number
+  readonly currentOffset: number | null
+  readonly newOffset: number
+}
