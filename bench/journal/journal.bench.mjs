@@ -8,7 +8,7 @@
 import { fromDist, question, row } from '../micro.mjs'
 
 const { Journal } = await fromDist('journal/journal')
-const { GROUP_ENTRY_BYTES, GROUP_HEADER_BYTES, writeEntry, writeGroupHeader } = await fromDist('journal/group')
+const { JOURNAL_ENTRY_BYTES, WRITE_HEADER_BYTES, encodeEntry, encodeWriteHeader } = await fromDist('journal/group')
 const { Arena, createArenaMemory } = await fromDist('memory/arena')
 const { Batch } = await fromDist('log/batch')
 const { loadNative } = await fromDist('native/load')
@@ -40,10 +40,10 @@ function journal() {
   }
   let durable = 0
   const listener = {
-    onGroupStarted: () => undefined,
+    onWriteStarted: () => undefined,
     onWritten: () => undefined,
     onDurable: () => durable++,
-    onGroupDurable: () => undefined,
+    onWriteDurable: () => undefined,
     // Everything is drained at once.
     onFileFull: () => one.release(one.unsyncedSequence),
     onFailure: (error) => {
@@ -54,7 +54,7 @@ function journal() {
     shard: 0,
     runEpoch: 1,
     fileBytes: 2 ** 30,
-    groupBytesMax: 2 ** 24,
+    writeBytesMax: 2 ** 24,
     arena: new Arena(createArenaMemory(4 * BLOCK, BLOCK)),
     queue,
     progress,
@@ -63,7 +63,7 @@ function journal() {
     checkpointGeneration: () => 1,
     oldestSequence: () => Number.POSITIVE_INFINITY,
     listener,
-    carried: { isEmpty: true, onGroupDurable: () => undefined, onNoRoom: () => undefined },
+    carried: { isEmpty: true, onWriteDurable: () => undefined, onNoRoom: () => undefined },
   })
   for (const descriptor of [0, 0]) one.addFile({ descriptor })
   return one
@@ -86,9 +86,9 @@ for (const count of [1, 10, 100, 1000]) {
 
 const arena = new Arena(createArenaMemory(BLOCK, BLOCK))
 const [batch] = batches(1, 1000)
-await row('write an entry of the table', () => writeEntry(arena.words, GROUP_HEADER_BYTES, batch))
+await row('write an entry of the table', () => encodeEntry(arena.words, WRITE_HEADER_BYTES, batch))
 for (const entries of [1, 100, 1000]) {
-  const byteLength = GROUP_HEADER_BYTES + entries * GROUP_ENTRY_BYTES
+  const byteLength = WRITE_HEADER_BYTES + entries * JOURNAL_ENTRY_BYTES
   const header = {
     sequence: 2 ** 40,
     syncedBefore: 2 ** 40 - 1,
@@ -99,6 +99,6 @@ for (const entries of [1, 100, 1000]) {
     checkpointGeneration: 1,
   }
   await row(`write a header, with the checksum of ${entries} entries`, () =>
-    writeGroupHeader(arena.bytes, arena.words, 0, header, crc32c),
+    encodeWriteHeader(arena.bytes, arena.words, 0, header, crc32c),
   )
 }

@@ -1,17 +1,17 @@
-// What compaction leaves of a record batch, by Apache Kafka's rules. Pure: batches in, in the order of the log, and batches
-// out. A record stays if
+// Compacts record batches by Apache Kafka's rules. Pure: batches come in log order, and go out filtered. A record is
+// retained if
 //
-//   - it is the last one of its key, as far as the map knows (what is behind the map's end stays), and has a key;
-//   - it is no tombstone whose time has come: with its first cleaning a batch gets a delete horizon (KIP-534);
-//   - its transaction was not aborted. A transaction's marker stays until the records are gone, and then for as long as a
-//     tombstone.
+// - it has a key and is that key's latest record in the offset map (records beyond the map's end are retained);
+// - it is not an expired tombstone. The first cleaning gives its batch a delete horizon (KIP-534);
+// - its transaction was not aborted. A marker is retained until its records are gone, and then for as long as a
+//   tombstone.
 //
-// Of our own: tombstones and markers whose time has come may stay for groups that have not read them, see
+// Beyond Kafka's rules, expired tombstones and markers may be held for groups that have not read them: see
 // log/retention-hold.ts.
 //
-// A batch keeps its first and last offset, its producer and sequence, whatever is left in it. It stays, without records if
-// need be, while it is the last one of its producer, whose next sequence is known by it, or the last one that is cleaned, by
-// which it is known where the next offset is.
+// A batch keeps its first and last offset, producer and sequence, whichever records are left. It is retained even when
+// empty if it is its producer's last batch, which gives the next sequence, or the last batch of the cleaned range,
+// which gives the next offset.
 import { compressedBatch, decompressedBatch } from '../compression/record-batches.ts'
 import { LIMITS } from '../config/limits.ts'
 import type { Crc32c } from '../lib/crc32c.ts'
@@ -49,27 +49,27 @@ import { Writer } from '../wire/writer.ts'
 import type { OffsetMap } from './offset-map.ts'
 import type { AbortedTransactions } from './transactions.ts'
 
-/** The last word of an active producer. */
-export interface LastOfProducer {
+/** The last record of an active producer. */
+export interface ProducerLastRecord {
   readonly producerId: number
   readonly epoch: number
-  /** Of its last record; -1 if a marker has come since, with a new epoch. */
+  /** The offset of its last record; -1 if a marker with a new epoch has come since. */
   readonly lastOffset: number
 }
 
 export interface CleaningRules {
   readonly map: OffsetMap
-  /** The map knows of keys up to here. */
+  /** The offset map covers the log up to this offset. */
   readonly mappedEndOffset: number
-  /** What may be cleaned ends here. */
+  /** The end of the cleanable range. */
   readonly endOffset: number
-  readonly producers: ReadonlyMap<number, LastOfProducer>
+  readonly producers: ReadonlyMap<number, ProducerLastRecord>
   readonly aborted: AbortedTransactions
-  /** Time of day. */
+  /** The wall-clock time. */
   readonly timeMs: number
-  /** How long tombstones and markers stay. */
+  /** `delete.retention.ms`: how long tombstones and markers are retained. */
   readonly deleteRetentionMs: number
-  /** They stay for longer: see cleaning-job.ts. */
+  /** Whether tombstones and markers are retained even when expired: see cleaning-job.ts. */
   readonly keepsTombstones: boolean
   readonly hold: TombstoneHold
   readonly crc32c: Crc32c
@@ -77,12 +77,12 @@ export interface CleaningRules {
 
 export class BatchCleaner {
   readonly #rules: CleaningRules
-  /** Producers of which a transaction's records came, and not yet its marker. */
+  /** Producers with a transactional batch since their last marker. */
   readonly #inTransaction = new Set<number>()
   readonly #cursor = new RecordCursor()
   readonly #reader = new Reader()
   readonly #writer = new Writer()
-  /** Of the batch that is looked at: where runs of records that stay begin and end, in turn. */
+  /** The retained records of the current batch, as pairs of start and end positions. */
   readonly #runs: number[] = []
   #recordCount = 0
   #hasTombstone = false
@@ -92,30 +92,33 @@ export class BatchCleaner {
     this.#rules = rules
   }
 
-  /** The next batch, intact. Answers with it, or with what is left, good until the next call; null if nothing is. */
+  /**
+   * Cleans the next batch, which must be intact. Returns the batch itself, a filtered copy that is valid until the next
+   * call, or null if nothing is left.
+   */
   clean(batch: Uint8Array): Uint8Array | null {
     const view = viewOf(batch)
     const isControl = batchIsControl(view, 0)
-    const isOver = isControl ? this.#isOverWith(batch, view) : this.#isAborted(view)
+    const isDiscardable = isControl ? this.#isSpentMarker(batch, view) : this.#isAborted(view)
     const horizonMs = (batchAttributes(view, 0) & DELETE_HORIZON) === 0 ? null : batchBaseTimestamp(view, 0)
     const { hold, keepsTombstones, timeMs } = this.#rules
     const isExpired = !keepsTombstones && horizonMs !== null && horizonMs <= timeMs
-    if (isOver && (!isControl || (isExpired && !hold.keeps(batchLastOffset(view, 0), batch.length)))) {
-      return this.#mustStay(view) ? this.#emptied(batch) : null
+    if (isDiscardable && (!isControl || (isExpired && !hold.keeps(batchLastOffset(view, 0), batch.length)))) {
+      return this.#mustRetain(view) ? this.#emptied(batch) : null
     }
     const codec = batchCompression(view, 0)
-    const opened = codec === 0 ? batch : decompressedBatch(batch, LIMITS.openedBatchBytesMax)
-    const openedView = codec === 0 ? view : viewOf(opened)
-    this.#choose(opened, openedView, isControl, isExpired)
-    if (this.#recordCount === 0) return this.#mustStay(view) ? this.#emptied(batch) : null
-    const getsHorizon = horizonMs === null && (this.#hasTombstone || (isControl && isOver))
+    const decompressed = codec === 0 ? batch : decompressedBatch(batch, LIMITS.openedBatchBytesMax)
+    const decompressedView = codec === 0 ? view : viewOf(decompressed)
+    this.#selectRecords(decompressed, decompressedView, isControl, isExpired)
+    if (this.#recordCount === 0) return this.#mustRetain(view) ? this.#emptied(batch) : null
+    const getsHorizon = horizonMs === null && (this.#hasTombstone || (isControl && isDiscardable))
     if (this.#recordCount === batchRecordCount(view, 0) && !getsHorizon) return batch
-    const left = this.#copy(opened, openedView, getsHorizon)
+    const left = this.#copy(decompressed, decompressedView, getsHorizon)
     return codec === 0 ? left : compressedBatch(left, codec, this.#rules.crc32c)
   }
 
-  /** A transaction's marker when nothing of its transaction is left, or an emptied one. */
-  #isOverWith(batch: Uint8Array, view: DataView): boolean {
+  /** Whether the control batch is empty, or is the marker of a transaction that has no batch left. */
+  #isSpentMarker(batch: Uint8Array, view: DataView): boolean {
     this.#cursor.reset(batch, view, 0, batch.length)
     if (!this.#cursor.next()) return true
     const { controlType } = this.#cursor
@@ -130,7 +133,7 @@ export class BatchCleaner {
     return this.#rules.aborted.has(producerId, batchBaseOffset(view, 0))
   }
 
-  #mustStay(view: DataView): boolean {
+  #mustRetain(view: DataView): boolean {
     const lastOffset = batchLastOffset(view, 0)
     if (lastOffset + 1 === this.#rules.endOffset) return true
     const last = this.#rules.producers.get(batchProducerId(view, 0))
@@ -139,8 +142,8 @@ export class BatchCleaner {
     return batchIsControl(view, 0) && batchProducerEpoch(view, 0) === last.epoch
   }
 
-  /** Finds the records that stay. */
-  #choose(batch: Uint8Array, view: DataView, isControl: boolean, isExpired: boolean): void {
+  /** Selects the records to retain. */
+  #selectRecords(batch: Uint8Array, view: DataView, isControl: boolean, isExpired: boolean): void {
     const cursor = this.#cursor
     const runs = this.#runs
     const baseTimestamp = batchBaseTimestamp(view, 0)
@@ -150,7 +153,7 @@ export class BatchCleaner {
     this.#maxTimestamp = NO_TIMESTAMP
     cursor.reset(batch, view, 0, batch.length)
     while (cursor.next()) {
-      if (!isControl && !this.#stays(batch, view, isExpired)) continue
+      if (!isControl && !this.#isRetained(batch, view, isExpired)) continue
       this.#recordCount++
       if (cursor.valueLength < 0) this.#hasTombstone = true
       this.#maxTimestamp = Math.max(this.#maxTimestamp, baseTimestamp + cursor.timestampDelta)
@@ -159,7 +162,7 @@ export class BatchCleaner {
     }
   }
 
-  #stays(batch: Uint8Array, view: DataView, isExpired: boolean): boolean {
+  #isRetained(batch: Uint8Array, view: DataView, isExpired: boolean): boolean {
     const { keyOffset, keyLength, valueLength, offsetDelta, recordOffset, recordEnd } = this.#cursor
     const { map, mappedEndOffset, hold } = this.#rules
     const offset = batchBaseOffset(view, 0) + offsetDelta
@@ -168,7 +171,7 @@ export class BatchCleaner {
     return valueLength >= 0 || !isExpired || hold.keeps(offset, recordEnd - recordOffset)
   }
 
-  /** The batch with the chosen records only, uncompressed. */
+  /** Returns an uncompressed batch with the retained records only. */
   #copy(batch: Uint8Array, view: DataView, getsHorizon: boolean): Uint8Array {
     const writer = this.#writer
     const { timeMs, deleteRetentionMs } = this.#rules
@@ -194,7 +197,7 @@ export class BatchCleaner {
     return this.#sealed(left, leftView)
   }
 
-  /** Records whose times count from another base, `shiftMs` before the one that they had. */
+  /** Writes the records with `shiftMs` added to their timestamp deltas, for a new base timestamp. */
   #writeShifted(records: Uint8Array, shiftMs: number): void {
     const reader = this.#reader
     const writer = this.#writer
@@ -236,7 +239,7 @@ function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView {
   return new DataView(buffer, byteOffset, byteLength)
 }
 
-/** As `writeVarlong` writes it: seven bits a byte, the sign among them. */
+/** The size of `value` as `writeVarlong` encodes it: seven bits a byte, the sign included. */
 function varlongBytes(value: number): number {
   let bytes = 1
   for (let rest = value < 0 ? -value - 1 : value, limit = 2 ** 6; rest >= limit; limit *= 2 ** 7) bytes++

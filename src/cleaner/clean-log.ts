@@ -1,10 +1,10 @@
-// One pass of compaction over a log: first it is learnt from the dirty part where the last record of each key is, then every
-// segment from the log's start on is written anew without what is out of date, and takes its place.
+// One compaction pass over a log. It builds the offset map from the dirty part, then rewrites every segment from the
+// log start on without the obsolete records, and swaps the new segments in.
 //
-// Runs wherever there is a `CleaningWorld`: a thread of the cleaner's pool, as a rule. It reads and writes files only, never
-// what the log's shard holds in memory. Its own memory is the map of keys and a few buffers, but for batches that are longer.
+// It runs wherever there is a `CleaningWorld`, normally on a cleaner thread. It touches files only, never the shard's
+// memory. It needs the offset map and a few buffers, and more only for a batch that is larger than those.
 //
-// A batch that is not intact ends the pass: nothing of it would be believed any more if it was written anew.
+// A corrupt batch fails the pass, because rewriting it would hide the corruption behind a new CRC.
 import { decompressedBatch } from '../compression/record-batches.ts'
 import { LIMITS } from '../config/limits.ts'
 import type { Crc32c } from '../lib/crc32c.ts'
@@ -35,14 +35,16 @@ import { removeCleaned, type SegmentChange } from './segment-swap.ts'
 import { AbortedTransactions } from './transactions.ts'
 
 const BUFFER_BYTES_MIN = 4096
-/** How much longer than its keys the map is at least: the less, the longer a search. */
+/**
+ * The offset map has this many slots for each dirty record, if memory allows. The fuller it is, the slower a lookup.
+ */
 const MAP_SPARE = 1.5
 
 export interface CleaningMemory {
-  /** For the map of keys, of which `mapLoadFactor` are filled at most. */
+  /** The size of the offset map, which is filled up to `mapLoadFactor`. */
   readonly mapBytes: number
   readonly mapLoadFactor: number
-  /** For what is read and what is written. */
+  /** The size of the read and write buffers together. */
   readonly bufferBytes: number
 }
 
@@ -53,9 +55,12 @@ export interface CleaningWorld {
   readonly memory: CleaningMemory
   /** Resolves when so many bytes may be read or written. */
   throttle(bytes: number): Promise<void>
-  /** Puts it in its place: resolves when that is durable. False: the log has changed, and the pass is to end. */
+  /**
+   * Swaps the cleaned segment in, and resolves when that is durable. False means that the log has changed and the pass
+   * must end.
+   */
   swapIn(change: SegmentChange): Promise<boolean>
-  /** The pass is to end. */
+  /** Aborts the pass. */
   readonly signal: AbortSignal
 }
 
@@ -68,7 +73,7 @@ export interface CleaningReport {
   readonly tombstones: TombstoneReport
 }
 
-/** Resolves to null when it was to end before it was done. What was swapped in till then stays. */
+/** Resolves to null if the pass was aborted. Segments that were already swapped in stay. */
 export function cleanLog(job: CleaningJob, world: CleaningWorld): Promise<CleaningReport | null> {
   return new CleaningPass(job, world).run()
 }
@@ -81,7 +86,7 @@ class CleaningPass {
   readonly #cursor = new RecordCursor()
   readonly #aborted = new AbortedTransactions()
   #knowsAborted = false
-  /** Of transactions that have no marker yet. */
+  /** The first offset of the earliest transaction that has no marker yet. */
   #firstOpenOffset = Number.POSITIVE_INFINITY
   #readBytes = 0
   #writtenBytes = 0
@@ -89,14 +94,14 @@ class CleaningPass {
   constructor(job: CleaningJob, world: CleaningWorld) {
     this.#job = job
     this.#world = world
-    // Half is for what is read, half for what is written.
+    // Half is for reading and half for writing.
     this.#bufferBytes = Math.max(world.memory.bufferBytes >>> 1, BUFFER_BYTES_MIN)
     this.#map = newMap(job, world)
   }
 
   async run(): Promise<CleaningReport | null> {
     const { endOffset, segments, producers, timeMs, deleteRetentionMs, keepsTombstones } = this.#job
-    const mappedEndOffset = await this.#learnKeys()
+    const mappedEndOffset = await this.#buildOffsetMap()
     if (this.#world.signal.aborted) return null
     const hold = new TombstoneHold(this.#job.hold)
     const cleaner = new BatchCleaner({
@@ -117,7 +122,8 @@ class CleaningPass {
       const outcome = await this.#cleanGroup(cleaner, group)
       if (outcome === 'ended') return null
       if (outcome === 'cleaned') continue
-      // It keeps what later records have overtaken; these must not be taken for clean, or their tombstones would go first.
+      // This group keeps obsolete records. The log must stay dirty from here on, or their tombstones would be removed
+      // before them.
       cleanOffset = Math.max(this.#job.dirtyOffset, group[0]!.baseOffset)
       break
     }
@@ -131,8 +137,10 @@ class CleaningPass {
     }
   }
 
-  /** Fills the map from the dirty part, and answers with where that ends, or the map was full. */
-  async #learnKeys(): Promise<number> {
+  /**
+   * Fills the offset map from the dirty part. Returns the end of that part, or the offset at which the map was full.
+   */
+  async #buildOffsetMap(): Promise<number> {
     const { segments, dirtyOffset, endOffset } = this.#job
     let mappedEndOffset = dirtyOffset
     for (const [i, segment] of segments.entries()) {
@@ -142,32 +150,34 @@ class CleaningPass {
       const isWhole = await this.#forEachBatch(segment, (batch, view) => {
         const lastOffset = batchLastOffset(view, 0)
         if (lastOffset < dirtyOffset) return true
-        // What is not decided yet is not learnt, nor what comes after it.
+        // The map stops at the first open transaction.
         if (lastOffset >= this.#firstOpenOffset) return false
-        const fullAt = batchIsControl(view, 0) || this.#isAborted(view) ? null : this.#learnBatch(batch, view)
+        const fullAt = batchIsControl(view, 0) || this.#isAborted(view) ? null : this.#mapBatch(batch, view)
         mappedEndOffset = Math.max(mappedEndOffset, fullAt ?? lastOffset + 1)
         return fullAt === null
       })
       if (!isWhole) return mappedEndOffset
-      // What was behind the last batch is known to be nothing.
+      // No record lies between the last batch and the segment's end.
       mappedEndOffset = segmentEndOffset
     }
     return mappedEndOffset
   }
 
-  /** Null; or, when the map has no room for the next record, what is behind the last one that it had room for. */
-  #learnBatch(batch: Uint8Array, view: DataView): number | null {
-    const opened = batchCompression(view, 0) === 0 ? batch : decompressedBatch(batch, LIMITS.openedBatchBytesMax)
+  /**
+   * Maps the batch's keys and returns null. If the map fills up, returns the offset after the last record that fitted.
+   */
+  #mapBatch(batch: Uint8Array, view: DataView): number | null {
+    const decompressed = batchCompression(view, 0) === 0 ? batch : decompressedBatch(batch, LIMITS.openedBatchBytesMax)
     const cursor = this.#cursor
     const baseOffset = batchBaseOffset(view, 0)
-    let learntOffset = 0
-    cursor.reset(opened, opened === batch ? view : viewOf(opened), 0, opened.length)
+    let mappedOffset = 0
+    cursor.reset(decompressed, decompressed === batch ? view : viewOf(decompressed), 0, decompressed.length)
     while (cursor.next()) {
       const offset = baseOffset + cursor.offsetDelta
       if (cursor.keyLength < 0 || offset < this.#job.dirtyOffset) continue
-      if (this.#map.isFull) return learntOffset
-      this.#map.set(opened, cursor.keyOffset, cursor.keyLength, offset)
-      learntOffset = offset + 1
+      if (this.#map.isFull) return mappedOffset
+      this.#map.set(decompressed, cursor.keyOffset, cursor.keyLength, offset)
+      mappedOffset = offset + 1
     }
     return null
   }
@@ -176,8 +186,8 @@ class CleaningPass {
     return batchIsTransactional(view, 0) && this.#aborted.has(batchProducerId(view, 0), batchBaseOffset(view, 0))
   }
 
-  /** Reads the log up to the last stable offset: a transaction's marker may be far behind its records. */
-  async #learnAborted(): Promise<void> {
+  /** Finds the aborted transactions. It reads all segments, because a marker may come long after its records. */
+  async #findAborted(): Promise<void> {
     const cursor = new RecordCursor()
     for (const segment of this.#job.segments) {
       await this.#forEachBatch(segment, (batch, view) => {
@@ -206,7 +216,10 @@ class CleaningPass {
     return sizes
   }
 
-  /** `ended`: the pass is to end. `too-long`: what is left would be longer than a segment can be, so all stays. */
+  /**
+   * `ended`: the pass was aborted. `too-long`: the result would exceed the largest segment size, so the group stays as
+   * it is.
+   */
   async #cleanGroup(cleaner: BatchCleaner, group: readonly SegmentSizes[]): Promise<'cleaned' | 'ended' | 'too-long'> {
     const { disk } = this.#world
     const { identity, indexIntervalBytes } = this.#job
@@ -214,7 +227,7 @@ class CleaningPass {
     const original =
       group.length === 1 ? await disk.open(segmentPath(identity.directory, baseOffset, 'log'), 'read') : null
     const output = new CleanedSegment(disk, identity, baseOffset, indexIntervalBytes, this.#bufferBytes, original)
-    let isIn = false
+    let isSwapped = false
     try {
       for (const segment of group) {
         await this.#forEachBatch(
@@ -231,13 +244,13 @@ class CleaningPass {
       if (output.isTooLong) return 'too-long'
       if (output.isSame) return 'cleaned'
       await output.finish()
-      isIn = await this.#world.swapIn(this.#changeOf(group, output))
-      return isIn ? 'cleaned' : 'ended'
+      isSwapped = await this.#world.swapIn(this.#changeOf(group, output))
+      return isSwapped ? 'cleaned' : 'ended'
     } finally {
       await original?.close()
       await output.close()
       this.#writtenBytes += output.writtenBytes
-      if (!isIn && !output.isSame) await removeCleaned(disk, identity.directory, baseOffset)
+      if (!isSwapped && !output.isSame) await removeCleaned(disk, identity.directory, baseOffset)
     }
   }
 
@@ -263,8 +276,8 @@ class CleaningPass {
   }
 
   /**
-   * The segment's batches in order, each intact, until one is answered with false, or the pass is to end: false then.
-   * `onRun`: now and then, where it can be waited.
+   * Validates the segment's batches and passes them to `onBatch` in order. Resolves to false if `onBatch` returns false
+   * or the pass is aborted. `onRun` is awaited after each buffer.
    */
   async #forEachBatch(
     segment: CleaningJob['segments'][number],
@@ -288,7 +301,7 @@ class CleaningPass {
           this.#checkIntact(file, position + at, batch, view)
           if (!this.#knowsAborted && batchIsTransactional(view, 0)) {
             this.#knowsAborted = true
-            await this.#learnAborted()
+            await this.#findAborted()
             if (this.#world.signal.aborted) return false
           }
           if (!onBatch(batch, view)) return false
@@ -304,12 +317,13 @@ class CleaningPass {
   }
 
   #checkIntact({ path }: DiskFile, position: number, batch: Uint8Array, view: DataView): void {
-    if (batchMagic(view, 0) !== BATCH_MAGIC) throw new Error(`${path}: an old batch at ${position}`)
-    if (!isBatchIntact(batch, this.#world.crc32c)) throw new Error(`${path}: the batch at ${position} is damaged`)
+    if (batchMagic(view, 0) !== BATCH_MAGIC)
+      throw new Error(`${path}: the batch at ${position} has an old message format`)
+    if (!isBatchIntact(batch, this.#world.crc32c)) throw new Error(`${path}: the batch at ${position} is corrupt`)
   }
 }
 
-/** No larger than for a key of its own for every record of the dirty part. */
+/** Sizes the map for at most one distinct key per record of the dirty part. */
 function newMap({ dirtyOffset, endOffset }: CleaningJob, { hash, memory }: CleaningWorld): OffsetMap {
   const slotsMax = Math.max(2, Math.floor(memory.mapBytes / KEY_BYTES))
   const records = Math.max(1, endOffset - dirtyOffset)

@@ -1,32 +1,32 @@
-// What of a compacted log is to be cleaned, and how much it needs it, by Apache Kafka's rules. Pure: it looks at a log and
-// changes nothing. It is asked of every compacted log in turn, so it makes nothing of those that are clean.
+// Finds the cleanable range and the dirty ratio of a compacted log, by Apache Kafka's rules. Pure. It runs for every
+// compacted log in turn, so it allocates nothing for a clean one.
 //
-// Whole segments are cleaned, from the log's start on: what was cleaned before comes first, then the dirty part. Left alone
-// are the active segment, what is not decided yet (beyond the last stable offset), and from the first dirty segment on with
-// a record that is younger than min.compaction.lag.ms.
+// Whole segments are cleaned, from the log start on: first the part that was cleaned before, then the dirty part. The
+// uncleanable part is the active segment, everything beyond the last stable offset, and everything from the first dirty
+// segment with a record younger than min.compaction.lag.ms.
 //
-// The segment that holds the last stable offset keeps all its batches: consumers of committed records wait for their position to
-// get there, and it does so only by the batches before.
+// The segment that contains the last stable offset keeps all its batches. Consumers with read_committed wait for their
+// position to reach that offset, and only the batches before it take them there.
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { Segment } from '../log/segment/segment.ts'
 
 export interface Cleanable {
   readonly log: PartitionLog
   readonly dirtyOffset: number
-  /** The base offset of the first segment that is left alone. */
+  /** The base offset of the first uncleanable segment. */
   readonly endOffset: number
   readonly dirtyBytes: number
-  /** Of all that would be read, what is dirty. */
+  /** The dirty share of the bytes that a pass would read. */
   readonly dirtyRatio: number
-  /** It is time: dirty enough, or with a dirty record that is older than max.compaction.lag.ms. */
+  /** Whether the log exceeds min.cleanable.dirty.ratio, or has a dirty record older than max.compaction.lag.ms. */
   readonly isDue: boolean
 }
 
-/** Null when nothing of it can be cleaned at `timeMs`. */
+/** Returns null if nothing can be cleaned at `timeMs`. */
 export function cleanable(log: PartitionLog, timeMs: number): Cleanable | null {
   const dirtyOffset = firstDirtyOffset(log)
   if (log.active.baseOffset <= dirtyOffset) return null
-  const endOffset = firstOffsetLeftAlone(log, dirtyOffset, timeMs)
+  const endOffset = firstUncleanableOffset(log, dirtyOffset, timeMs)
   if (endOffset <= dirtyOffset) return null
   let bytes = 0
   let dirtyBytes = 0
@@ -39,11 +39,11 @@ export function cleanable(log: PartitionLog, timeMs: number): Cleanable | null {
   bytes += dirtyBytes
   if (dirtyBytes === 0) return null
   const dirtyRatio = dirtyBytes / bytes
-  const isDue = dirtyRatio > log.config.minCleanableDirtyRatio || hasOldDirt(log, dirtyOffset, timeMs)
+  const isDue = dirtyRatio > log.config.minCleanableDirtyRatio || exceedsMaxLag(log, dirtyOffset, timeMs)
   return { log, dirtyOffset, endOffset, dirtyBytes, dirtyRatio, isDue }
 }
 
-/** Its dirty segments, if the decision takes their times. */
+/** The dirty segments, if a compaction lag is set and so their timestamps are needed. */
 export function segmentsToDate(log: PartitionLog): readonly Segment[] {
   const { minCompactionLagMs, maxCompactionLagMs } = log.config
   if (minCompactionLagMs === 0 && maxCompactionLagMs === Number.POSITIVE_INFINITY) return []
@@ -54,12 +54,12 @@ function firstDirtyOffset({ cleanOffset, logStartOffset, endOffset }: PartitionL
   return cleanOffset > endOffset ? logStartOffset : Math.max(cleanOffset, logStartOffset)
 }
 
-/** But for the active one. */
+/** The dirty segments, without the active one. */
 function dirtySegments({ segments }: PartitionLog, dirtyOffset: number): Segment[] {
   return segments.filter((_, i) => i + 1 < segments.length && segments[i + 1]!.baseOffset > dirtyOffset)
 }
 
-function firstOffsetLeftAlone(log: PartitionLog, dirtyOffset: number, timeMs: number): number {
+function firstUncleanableOffset(log: PartitionLog, dirtyOffset: number, timeMs: number): number {
   const { minCompactionLagMs } = log.config
   const { lastStableOffset, segments } = log
   let last = log.active.baseOffset <= lastStableOffset ? log.active : log.segmentOf(lastStableOffset)
@@ -71,7 +71,7 @@ function firstOffsetLeftAlone(log: PartitionLog, dirtyOffset: number, timeMs: nu
   return segments[0] === last ? 0 : last.baseOffset
 }
 
-function hasOldDirt(log: PartitionLog, dirtyOffset: number, timeMs: number): boolean {
+function exceedsMaxLag(log: PartitionLog, dirtyOffset: number, timeMs: number): boolean {
   const { maxCompactionLagMs } = log.config
   if (maxCompactionLagMs === Number.POSITIVE_INFINITY) return false
   return dirtySegments(log, dirtyOffset).some(

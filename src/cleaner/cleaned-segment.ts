@@ -1,5 +1,5 @@
-// The segment that compaction writes in place of one or several: under a name that nobody reads, `<base>.log.cleaned`, and
-// with its indexes. While all that comes is as it was in the one segment that it stands for, nothing is written.
+// The segment that compaction writes to replace one or several: `<base>.log.cleaned`, which no reader opens, and its
+// indexes. Nothing is written as long as the output equals the single segment that it would replace.
 import type { Disk, DiskFile } from '../lib/env.ts'
 import type { LogIdentity } from '../log/identity.ts'
 import { Segment } from '../log/segment/segment.ts'
@@ -7,26 +7,29 @@ import { batchBaseOffset, batchLastOffset, batchMaxTimestamp } from '../wire/rec
 import { Writer } from '../wire/writer.ts'
 import { cleanedPath } from './segment-swap.ts'
 
-/** Its index counts in 31 bits. */
+/** The offset index has 31 bits for a position. */
 const SEGMENT_BYTES_MAX = 2 ** 31 - 1
 
 export class CleanedSegment {
   readonly #disk: Disk
   readonly #intervalBytes: number
   readonly #bufferBytes: number
-  /** What it has so far. */
+  /** The size and indexes of the output so far. */
   readonly segment: Segment
-  /** The segment that all of it is still the same as; null from the first difference on. */
+  /** The segment that the output still equals; null from the first difference on. */
   #original: DiskFile | null
-  /** Of that, what is still to be copied. */
+  /** The unchanged start of the original, which has yet to be copied. */
   #prefix: { readonly file: DiskFile; readonly bytes: number } | null = null
   #file: DiskFile | null = null
   readonly #buffer = new Writer()
   writtenBytes = 0
-  /** Longer than a segment can be: what is left of a batch may take more than it did. Those that are there stay. */
+  /**
+   * The output exceeds the largest segment size, since a cleaned batch may be larger than before. The old segments then
+   * stay.
+   */
   isTooLong = false
 
-  /** `original`: of the one segment that it is to replace; null of several. */
+  /** `original` is the file of the segment to replace, or null if there are several. */
   constructor(
     disk: Disk,
     identity: LogIdentity,
@@ -42,12 +45,12 @@ export class CleanedSegment {
     this.#original = original
   }
 
-  /** The segment that it was to replace is as it should be. */
+  /** Whether the output equals the original, so that no swap is needed. */
   get isSame(): boolean {
     return this.#original !== null
   }
 
-  /** What is left of the next batch; null: nothing. */
+  /** Appends the next cleaned batch; null if it was removed. */
   append(batch: Uint8Array | null, isSame: boolean): void {
     if (!isSame) this.#differ()
     if (batch === null) return
@@ -63,12 +66,12 @@ export class CleanedSegment {
     if (!this.isSame) this.#buffer.writeRaw(batch)
   }
 
-  /** Writes what was appended, once that is worth it. */
+  /** Writes the buffered batches once the buffer is full. */
   async flush(): Promise<void> {
     if (this.#buffer.mark >= this.#bufferBytes) await this.#write()
   }
 
-  /** Its bytes are durable when it resolves; its name is not, nor what can be made again. */
+  /** Resolves when the segment's bytes are durable. Its name is not yet, nor are the indexes, which can be rebuilt. */
   async finish(): Promise<void> {
     const { segment } = this
     segment.seal()
@@ -119,7 +122,7 @@ export class CleanedSegment {
     }
   }
 
-  /** One of a pass that was broken off may be there. */
+  /** Truncates the file, because an aborted pass may have left one. */
   async #open(kind: 'log' | 'index' | 'timeindex'): Promise<DiskFile> {
     const { identity, baseOffset } = this.segment
     const file = await this.#disk.open(cleanedPath(identity.directory, baseOffset, kind), 'write')

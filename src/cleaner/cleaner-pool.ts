@@ -1,5 +1,5 @@
-// The threads that carry out passes of compaction: none while there is nothing to clean, `log.cleaner.threads` at most. One
-// that dies takes its pass with it; the shard hears of it, and tries again later.
+// The cleaner threads: none while there is nothing to clean, `log.cleaner.threads` at most. If a thread dies its pass
+// fails, and the shard retries later.
 //
 // Thread: control.
 import type { MessagePort } from 'node:worker_threads'
@@ -10,18 +10,18 @@ import type { CleaningReport } from './clean-log.ts'
 import type { CleaningTask } from './cleaner-thread.ts'
 import type { CleaningJob } from './cleaning-job.ts'
 
-/** Beside the map of keys, which is not on the heap. */
+/** This does not include the offset map, which is off the heap. */
 const HEAP_MEGABYTES_MAX = 512
 
 export class CleanerPool {
-  /** What each thread may take. */
+  /** Each thread's share of the memory and I/O limits. */
   readonly #share: Omit<CleaningTask, 'job' | 'port'>
-  /** Null: all is done in the calling thread. */
+  /** Null if passes run in the calling thread. */
   readonly #threads: WorkerPool | null
 
-  /** `isHere`: in the calling thread, as all else is. */
-  constructor(settings: Settings, isHere: boolean, log: Log) {
-    const threadsMax = isHere ? 1 : settings['log.cleaner.threads']
+  /** With `isInline`, passes run in the calling thread, like the rest of the broker. */
+  constructor(settings: Settings, isInline: boolean, log: Log) {
+    const threadsMax = isInline ? 1 : settings['log.cleaner.threads']
     this.#share = {
       memory: {
         mapBytes: settings['log.cleaner.dedupe.buffer.size'] / threadsMax,
@@ -30,13 +30,13 @@ export class CleanerPool {
       },
       bytesPerSecond: settings['log.cleaner.io.max.bytes.per.second'] / threadsMax,
     }
-    this.#threads = isHere
+    this.#threads = isInline
       ? null
       : new WorkerPool({
           program: '../cleaner/cleaner-thread.js',
           threadsMax,
           heapMegabytesMax: HEAP_MEGABYTES_MAX,
-          onDeath: (error) => log.error({ err: error }, 'an idle thread of the cleaner has died'),
+          onDeath: (error) => log.error({ err: error }, 'an idle cleaner thread has died'),
         })
   }
 

@@ -1,5 +1,5 @@
-// A pass of compaction on a thread of its own: what clean-log.ts needs of the world, and the port to the shard that
-// owns the log.
+// Runs a compaction pass on a cleaner thread: gives clean-log.ts its `CleaningWorld`, and talks to the shard that owns
+// the log.
 
 import type { MessagePort } from 'node:worker_threads'
 import { PatientDisk } from '../lib/patient-disk.ts'
@@ -17,7 +17,7 @@ export interface CleaningTask {
   /** The port to the shard that owns the log. */
   readonly port: MessagePort
   readonly memory: CleaningMemory
-  /** Of what this thread reads and writes. */
+  /** The limit for this thread's reads and writes together. */
   readonly bytesPerSecond: number
 }
 

@@ -1,21 +1,21 @@
-// A pass of compaction, as the shard that owns the log asks for it: all that another thread needs to know. It can be posted.
+// Everything that a cleaner thread needs for one compaction pass. The log's shard builds it and posts it to the thread.
 import type { LogIdentity } from '../log/identity.ts'
 import { NOTHING_HELD, type TombstoneLimits } from '../log/retention-hold.ts'
-import type { LastOfProducer } from './batch-cleaner.ts'
+import type { ProducerLastRecord } from './batch-cleaner.ts'
 import type { Cleanable } from './cleanable.ts'
 import type { SegmentLimits } from './segment-groups.ts'
 import type { SegmentChange } from './segment-swap.ts'
 
 export interface CleaningJob extends SegmentLimits {
   readonly identity: LogIdentity
-  /** All of the log that is in files, oldest first: a transaction's marker may be behind what is cleaned. */
+  /** All segments, oldest first, because a transaction's marker may lie beyond the cleanable range. */
   readonly segments: readonly { readonly baseOffset: number; readonly bytes: number }[]
-  /** What was cleaned before ends here. */
+  /** The first dirty offset, where the previous pass ended. */
   readonly dirtyOffset: number
-  /** The base offset of the first segment that is left alone. */
+  /** The base offset of the first uncleanable segment. */
   readonly endOffset: number
-  readonly producers: readonly LastOfProducer[]
-  /** Time of day. */
+  readonly producers: readonly ProducerLastRecord[]
+  /** The wall-clock time. */
   readonly timeMs: number
   readonly deleteRetentionMs: number
   /** A replica may lack tombstones and markers that it needs, so all of them stay, however old. */
@@ -35,7 +35,7 @@ export interface LogOwnerApi {
   swapIn(change: SegmentChange): Promise<boolean>
 }
 
-/** As the log is now; what is cleaned is drained. */
+/** Captures the log's current state. The cleanable range must be drained. */
 export function cleaningJob(
   { log, dirtyOffset, endOffset }: Cleanable,
   timeMs: number,

@@ -1,11 +1,11 @@
-// A 128-bit hash of record keys, so that a map of them need not hold them: each byte picks a row of random words by its
-// value and its place, and the rows are added bit by bit. Who chooses keys without knowing the tables makes two of them
-// meet by chance alone, once in 2^128; so a thread draws its tables anew and shows nobody what comes of them.
+// A 128-bit tabulation hash of record keys, so that the offset map need not hold the keys. Each byte selects a row of
+// random words by its value and position, and the rows are XORed. Without knowing the tables, a producer makes two keys
+// collide only by chance, once in 2^128. So each thread draws new tables and never exposes a hash.
 //
 // Pure. Hot: no allocation.
 import type { Random } from '../lib/env.ts'
 
-/** Bytes of a key that are taken at a time; behind their rows are those of what came before. */
+/** A key is hashed in blocks of this size. A second set of tables mixes in the hash of the earlier blocks. */
 const BLOCK_BYTES = 16
 const ROW_WORDS = 4
 const TABLE_WORDS = 2 * BLOCK_BYTES * 256 * ROW_WORDS
@@ -14,7 +14,7 @@ export class KeyHash {
   readonly #words: Int32Array
   readonly #before = new Int32Array(ROW_WORDS)
   readonly #beforeBytes = new Uint8Array(this.#before.buffer)
-  /** Of the last key. */
+  /** The four words of the last key's hash. */
   a = 0
   b = 0
   c = 0

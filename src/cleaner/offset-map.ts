@@ -1,5 +1,5 @@
-// Where the last record of each key is, for as many keys as its memory holds: a table of hashes and offsets, 24 bytes a key
-// as in Apache Kafka, so that the same `log.cleaner.dedupe.buffer.size` takes as many.
+// Maps each key to the offset of its latest record, for as many keys as fit. It stores hashes and offsets in 24 bytes a
+// key, like Apache Kafka, so the same `log.cleaner.dedupe.buffer.size` holds as many keys.
 //
 // Pure. Hot: no allocation after it is made.
 import { assert } from '../lib/assert.ts'
@@ -11,15 +11,15 @@ const HASH_WORDS = 4
 export class OffsetMap {
   readonly #hash: KeyHash
   readonly #hashes: Int32Array
-  /** One more than the offset; 0 where no key is. */
+  /** The offset plus one; 0 in an empty slot. */
   readonly #offsets: Float64Array
   readonly #slots: number
   readonly #keysMax: number
   #count = 0
 
-  /** Room for `slots` keys, of which no more than `keysMax` are used: the fuller, the longer a search. */
+  /** At most `keysMax` of the `slots` are used: the fuller the map, the slower a lookup. */
   constructor(hash: KeyHash, slots: number, keysMax: number) {
-    assert(keysMax >= 1 && keysMax < slots, 'a map of offsets has room, and some more')
+    assert(keysMax >= 1 && keysMax < slots, 'an offset map holds a key and keeps a slot free')
     this.#hash = hash
     this.#hashes = new Int32Array(slots * HASH_WORDS)
     this.#offsets = new Float64Array(slots)
@@ -35,7 +35,7 @@ export class OffsetMap {
     return this.#count === this.#keysMax
   }
 
-  /** Not when it is full. Offsets come in order. */
+  /** The map must not be full, and offsets must ascend. */
   set(bytes: Uint8Array, keyOffset: number, keyLength: number, offset: number): void {
     const slot = this.#find(bytes, keyOffset, keyLength)
     if (this.#offsets[slot] === 0) {

@@ -1,5 +1,5 @@
-// Which neighbouring segments compaction makes one of: as many as fit the size of a segment, by what they take now, so that
-// what shrinks does not fall into ever smaller files. Pure; the rules are Apache Kafka's.
+// Groups adjacent segments for compaction to merge: as many as fit one segment by their current sizes, so that a
+// shrinking log does not end up in ever smaller files. Pure; the rules are Apache Kafka's.
 
 const RELATIVE_OFFSET_MAX = 2 ** 31 - 1
 
@@ -15,7 +15,7 @@ export interface SegmentLimits {
   readonly segmentIndexBytes: number
 }
 
-/** Oldest first. `endOffset`: nothing in the last segment is as late. */
+/** `segments` are sorted oldest first, and the last one ends before `endOffset`. */
 export function groupSegments<Sizes extends SegmentSizes>(
   segments: readonly Sizes[],
   endOffset: number,
@@ -36,7 +36,7 @@ export function groupSegments<Sizes extends SegmentSizes>(
       bytes <= segmentBytes &&
       offsetIndexBytes <= segmentIndexBytes &&
       timeIndexBytes <= segmentIndexBytes &&
-      // An empty segment says nothing of offsets.
+      // An empty segment has no offset that could overflow.
       (segment.bytes === 0 || lastOffset - firstOffset <= RELATIVE_OFFSET_MAX)
     if (group !== undefined && fits) group.push(segment)
     else {

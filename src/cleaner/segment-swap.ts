@@ -1,10 +1,10 @@
-// How a cleaned segment takes the place of those that it was made of, so that after a crash at any moment the log is the old
-// one or the new one.
+// Replaces segments by their cleaned one atomically: after a crash at any moment the log is either the old or the new
+// one.
 //
-//   <base>.log.cleaned     is written, and synced. A start that finds it removes it.
-//   <base>-<end>.swap      its name from the moment on that decides. A start that finds it goes on from here: it stands for
-//                          every segment that begins from `base` on and before `end`.
-//   <base>.log             its name once the files of those are gone, and that is durable.
+//   <base>.log.cleaned     is written and fsynced. Recovery removes such a file.
+//   <base>-<end>.swap      is its name from the commit point on. Recovery completes the swap: the file replaces
+//                          every segment with a base offset from `base` up to, but without, `end`.
+//   <base>.log             is its name once the removal of the replaced files is durable.
 import type { Disk } from '../lib/env.ts'
 import type { LogIdentity } from '../log/identity.ts'
 import { Segment, segmentPath } from '../log/segment/segment.ts'
@@ -14,13 +14,13 @@ const INDEXES = ['index', 'timeindex'] as const
 
 export interface SegmentSwap {
   readonly baseOffset: number
-  /** Where the next segment begins that stays. */
+  /** The base offset of the first segment after the replaced ones. */
   readonly endOffset: number
 }
 
-/** A segment that is to take the place of others, its bytes durable. */
+/** A cleaned segment whose bytes are durable, ready to be swapped in. */
 export interface SegmentChange extends SegmentSwap {
-  /** Base offsets of those that it is made of. */
+  /** The base offsets of the segments that it replaces. */
   readonly replaced: readonly number[]
   readonly bytes: number
   readonly firstTimestamp: number
@@ -28,7 +28,7 @@ export interface SegmentChange extends SegmentSwap {
   readonly largestTimestampOffset: number
 }
 
-/** As its log has it. */
+/** Creates the log's `Segment` for the cleaned file. */
 export function replacementOf(identity: LogIdentity, change: SegmentChange): Segment {
   const segment = new Segment(identity, change.baseOffset, change.bytes)
   segment.firstTimestamp = change.firstTimestamp
@@ -47,13 +47,13 @@ function swapPath(directory: string, { baseOffset, endOffset }: SegmentSwap): st
   return `${directory}/${name(baseOffset)}-${name(endOffset)}.swap`
 }
 
-/** Durable when it resolves: from then on the cleaned segment is the one that counts, and `finishSwap` has to follow. */
-export async function decideSwap(disk: Disk, directory: string, swap: SegmentSwap): Promise<void> {
+/** The commit point. Once it resolves, the cleaned segment is durably the valid one, and `finishSwap` must follow. */
+export async function commitSwap(disk: Disk, directory: string, swap: SegmentSwap): Promise<void> {
   await disk.rename(cleanedPath(directory, swap.baseOffset, 'log'), swapPath(directory, swap))
   await disk.syncDirectory(directory)
 }
 
-/** `replaced`: base offsets of the segments that it stands for, as far as they are there. */
+/** `replaced` has the base offsets of the replaced segments that still exist. */
 export async function finishSwap(
   disk: Disk,
   directory: string,
@@ -62,7 +62,7 @@ export async function finishSwap(
 ): Promise<void> {
   const { baseOffset } = swap
   for (const base of replaced) if (base !== baseOffset) await removeSegmentFiles(disk, directory, base)
-  // Of another log, from now on.
+  // These files describe the old segment.
   for (const kind of [...INDEXES, 'txnindex', 'checksums']) await disk.remove(segmentPath(directory, baseOffset, kind))
   await disk.syncDirectory(directory)
   for (const kind of INDEXES) {
@@ -73,13 +73,20 @@ export async function finishSwap(
   await disk.syncDirectory(directory)
 }
 
-/** A cleaned segment that is not wanted, or only begun. */
+/** Removes a cleaned segment that is incomplete or no longer wanted. */
 export async function removeCleaned(disk: Disk, directory: string, baseOffset: number): Promise<void> {
   for (const kind of [...INDEXES, 'log'] as const) await disk.remove(cleanedPath(directory, baseOffset, kind))
 }
 
-/** At a start, before the log is opened: finishes what was decided, and drops the rest. Answers with the names that are left. */
-export async function settleSwaps(disk: Disk, directory: string, names: readonly string[]): Promise<readonly string[]> {
+/**
+ * Before recovery opens a log: completes committed swaps and removes other cleaned files. Returns the remaining file
+ * names.
+ */
+export async function recoverSwaps(
+  disk: Disk,
+  directory: string,
+  names: readonly string[],
+): Promise<readonly string[]> {
   if (!names.some((each) => /\.(?:cleaned|swap)$/.test(each))) return names
   const bases = names.filter((each) => /^\d{20}\.log$/.test(each)).map((each) => Number(each.slice(0, 20)))
   for (const each of names) {

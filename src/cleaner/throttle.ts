@@ -1,13 +1,13 @@
 // Spreads bytes over time. Pure but for the clock: it says how long to wait.
 import type { Clock } from '../lib/env.ts'
 
-/** Shorter waits are put together: a timer is no more exact. */
+/** Shorter waits accumulate, because timers are not that precise. */
 const WAIT_MS_MIN = 10
 
 export class Throttle {
   readonly #clock: Clock
   readonly #bytesPerSecond: number
-  /** When all that was taken would have been read or written at that rate. */
+  /** The time at which all bytes so far would be done at the allowed rate. */
   #doneAtMs = 0
 
   constructor(clock: Clock, bytesPerSecond: number) {
@@ -15,7 +15,7 @@ export class Throttle {
     this.#bytesPerSecond = bytesPerSecond
   }
 
-  /** Takes so many bytes, and answers with how long to wait before the next ones. */
+  /** Accounts for `bytes`, and returns how long to wait before the next ones. */
   take(bytes: number): number {
     const nowMs = this.#clock.nowMs()
     this.#doneAtMs = Math.max(this.#doneAtMs, nowMs) + (bytes / this.#bytesPerSecond) * 1000

@@ -1,5 +1,5 @@
-// Which transactions of a log were aborted: told by their markers, which come after the records. So the log's batches are
-// taken once, in order, up to the last stable offset, before it is asked.
+// The aborted transactions of a log. Only a marker tells, and it comes after the records. So all transactional batches
+// are added, in order, before the first lookup.
 //
 // Pure.
 import { batchBaseOffset, batchIsControl, batchProducerId, ControlType } from '../wire/record-batch.ts'
@@ -7,15 +7,15 @@ import { batchBaseOffset, batchIsControl, batchProducerId, ControlType } from '.
 export class AbortedTransactions {
   /** Offsets of the first batches of open transactions, by producer id. */
   readonly #open = new Map<number, number>()
-  /** By producer id: first offset and marker of each, in turn, growing. */
+  /** For each producer id, ascending pairs of an aborted transaction's first offset and its marker's offset. */
   readonly #ranges = new Map<number, number[]>()
 
-  /** Of the transactions that have no marker; Infinity if there is none. */
+  /** The first offset of the earliest transaction without a marker; Infinity if there is none. */
   get firstOpenOffset(): number {
     return Math.min(...this.#open.values())
   }
 
-  /** The next transactional batch; `controlType`: of its record, if it is a marker. */
+  /** Adds the next transactional batch. `controlType` is the type of its record, if it is a control batch. */
   add(view: DataView, at: number, controlType: number): void {
     const producerId = batchProducerId(view, at)
     const offset = batchBaseOffset(view, at)
@@ -33,7 +33,7 @@ export class AbortedTransactions {
     else ranges.push(firstOffset, offset)
   }
 
-  /** Whether the producer's batch at `offset` is of one. */
+  /** Whether the producer's batch at `offset` belongs to an aborted transaction. */
   has(producerId: number, offset: number): boolean {
     const ranges = this.#ranges.get(producerId)
     if (ranges === undefined) return false

@@ -1,6 +1,6 @@
-// Checks that the batches of a journal group are those that its entries describe.
+// Checks that the batches of a journal write match its entries.
 //
-// Owner: the shard, at its start. The batches of a group lie side by side, so one native call validates many of them.
+// Owner: the shard, during recovery. The batches of a write are contiguous, so one native call validates many of them.
 import { ENTRY_APPEND_SPARSE } from '../log/entry-kinds.ts'
 import type { Arena } from '../memory/arena.ts'
 import {
@@ -16,18 +16,18 @@ import {
   RUN_WORDS,
 } from '../native/contract.ts'
 import { batchBaseOffset, batchLeaderEpoch } from '../wire/record-batch.ts'
-import type { GroupEntry } from './group.ts'
+import type { JournalEntry } from './write-format.ts'
 
-const BATCHES_A_CALL = 256
+const BATCHES_PER_CALL = 256
 
 export class BatchCheck {
   readonly #view: DataView
   readonly #validator: BatchValidator
   readonly #run = new Int32Array(RUN_WORDS)
   readonly #result = new Int32Array(RUN_RESULT_WORDS)
-  readonly #rows = new Int32Array(BATCHES_A_CALL * BATCH_WORDS)
-  #groupEnd = 0
-  /** Rows of batches that are valid, and how many of them were asked for. */
+  readonly #rows = new Int32Array(BATCHES_PER_CALL * BATCH_WORDS)
+  #writeEnd = 0
+  /** The number of valid batches in `#rows`, and how many of them `isIntact` has consumed. */
   #rowCount = 0
   #rowsTaken = 0
 
@@ -36,14 +36,14 @@ export class BatchCheck {
     this.#validator = native.createBatchValidator([arena.bytes], 0)
   }
 
-  /** Batches of the group that ends at `end` of the arena follow, in their order. */
-  beginGroup(end: number): void {
-    this.#groupEnd = end
+  /** Starts on the journal write that ends at `end` of the arena. Its batches must then be checked in order. */
+  beginWrite(end: number): void {
+    this.#writeEnd = end
     this.#rowCount = 0
     this.#rowsTaken = 0
   }
 
-  isIntact(offset: number, entry: GroupEntry): boolean {
+  isIntact(offset: number, entry: JournalEntry): boolean {
     const rows = this.#rows
     const isKnown =
       this.#rowsTaken < this.#rowCount && rows[this.#rowsTaken * BATCH_WORDS + BATCH_OFFSET]! >>> 0 === offset
@@ -54,17 +54,17 @@ export class BatchCheck {
       rows[row + BATCH_LENGTH] === entry.length &&
       rows[row + BATCH_CRC] === entry.crc &&
       (entry.kind === ENTRY_APPEND_SPARSE || rows[row + BATCH_LAST_OFFSET_DELTA]! + 1 === entry.offsetCount) &&
-      // Outside of the CRC.
+      // The CRC does not cover these fields.
       batchBaseOffset(this.#view, offset) === entry.baseOffset &&
       batchLeaderEpoch(this.#view, offset) === entry.leaderEpoch
     )
   }
 
-  /** Validation ends at the first batch that is not valid. Those before it have their rows. */
+  /** Validation stops at the first invalid batch. The batches before it get their rows. */
   #validateFrom(offset: number): void {
     this.#run[1] = offset
-    this.#run[2] = this.#groupEnd - offset
-    this.#run[3] = BATCHES_A_CALL | RUN_TRUSTED
+    this.#run[2] = this.#writeEnd - offset
+    this.#run[3] = BATCHES_PER_CALL | RUN_TRUSTED
     this.#validator.validate(this.#run, 1, this.#result, this.#rows)
     this.#rowCount = this.#result[1]!
     this.#rowsTaken = 0

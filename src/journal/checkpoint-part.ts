@@ -1,5 +1,5 @@
-// The bytes of a checkpoint: a base, which has a row for every partition, then deltas, which have those that changed.
-// Each part is a header and a body: rows, then the partitions that are gone.
+// The checkpoint format: a base with a row for every partition, then deltas with the rows that changed.
+// Each of these parts is a header and a body. The body has the rows, then the keys of removed partitions.
 //
 //   header   72 bytes, little-endian                 row   92 bytes and what follows, little-endian
 //     0  u32  magic "MCKP"                             0  16 bytes  topic id
@@ -15,28 +15,28 @@
 //    48  u32  shard                                   72  i64    largest timestamp
 //    52  u32  shards                                  80  u32  leader epochs:  i32 epoch, i64 start offset
 //    56  u32  rows                                    84  u32  producers:      i64 id, i32 epoch, u32 batches,
-//    60  u32  partitions gone: 16 bytes id,                    i64 last timestamp, then for each batch
+//    60  u32  removed partitions: topic id,                    i64 last timestamp, then for each batch
 //             i32 partition                                    i32 base, i32 last sequence, i64 offset, i64 timestamp
-//    64  u64  groups before this were synced          88  u32  flags
+//    64  u64  first sequence not yet fsynced          88  u32  flags
 //
-//   flags    1  recovery walks on from here
-//            2  at the end there are batches: u32 bytes, then they
-//            4  before these there are transactions
+//   flags    1  recovery scans the segments from the drained offset on
+//            2  the row ends with batches: u32 length, then the batches
+//            4  the row has transaction state, before any batches
 //            8  offsets may be missing between batches
-//           16  the log has no transactions unless flag 4 is set; without 16 its writer did not know of them
+//           16  the log has no transactions unless flag 4 is set; without 16 its writer did not track them
 //
-// A part is of version 1, or of version 2 if one of its rows has flag 8: a release that does not know the flag would take a gap for
-// the log's end, so it must refuse the checkpoint, which it does by the version.
+// A part has version 1, or version 2 if one of its rows has flag 8. A release that does not know the flag would take a
+// gap for the log end, so the version makes it reject the checkpoint.
 //
 //   transactions: u32 producers, u32 segments that have a .txnindex, then for each producer i64 id, i32 epoch, i32 coordinator
 //   epoch, i64 first offset of its open transaction, i64 timestamp, and for each segment i64 base offset
 //
-// The row of an idle partition takes 104 bytes. What is read may be anything: a part that is not whole is none. One that is,
-// and that we don't understand, is an error.
+// The row of an idle partition takes 104 bytes. The reader trusts nothing: an incomplete part counts as absent, and a
+// complete part that cannot be decoded is an error.
 import type { Crc32c } from '../lib/crc32c.ts'
 import { getInt64Little, setInt64Little } from '../lib/int64.ts'
 import { uuidFromBytes, uuidToWords, ZERO_UUID } from '../model/uuid.ts'
-import type { PartitionCheckpoint } from './checkpoint.ts'
+import type { PartitionCheckpoint } from './checkpoint-row.ts'
 
 export const PART_HEADER_BYTES = 72
 export const PART_BASE = 1
@@ -52,7 +52,7 @@ const FLAG_TRANSACTIONS = 4
 const FLAG_SPARSE = 8
 const FLAG_FOLLOWS_TRANSACTIONS = 16
 const KEPT_LENGTH_BYTES = 4
-/** A row that has nothing but batches has this many bytes before them. */
+/** The offset of the batches in a row that has nothing else. */
 const BARE_BYTES = ROW_BYTES + KEPT_LENGTH_BYTES
 const EPOCH_BYTES = 12
 const PRODUCER_BYTES = 24
@@ -64,7 +64,7 @@ export const REMOVED_BYTES = 20
 
 export interface PartHeader {
   kind: number
-  /** Whether one of its rows is of a sparse log. */
+  /** Whether one of its rows belongs to a sparse log. */
   isSparse: boolean
   generation: number
   replayFromSequence: number
@@ -100,7 +100,7 @@ export function encodePartHeader(header: PartHeader, checksum: Crc32c): Uint8Arr
   return bytes
 }
 
-/** Null when no part begins here. Throws when one does, of a version that we don't know. */
+/** Returns null if no part begins here. Throws if the part has an unknown version. */
 export function decodePartHeader(bytes: Uint8Array, path: string, checksum: Crc32c): PartHeader | null {
   if (bytes.length < PART_HEADER_BYTES) return null
   const copy = bytes.slice(0, PART_HEADER_BYTES)
@@ -110,7 +110,7 @@ export function decodePartHeader(bytes: Uint8Array, path: string, checksum: Crc3
   if (view.getUint32(0, true) !== MAGIC || checksum(copy, 0, PART_HEADER_BYTES, 0) !== expected) return null
   const version = view.getUint32(8, true)
   if (version !== VERSION && version !== VERSION_SPARSE) {
-    throw new Error(`${path}: a checkpoint of version ${version}, and we know ${VERSION_SPARSE}`)
+    throw new Error(`${path}: unsupported checkpoint version ${version}; the latest known is ${VERSION_SPARSE}`)
   }
   return {
     isSparse: version === VERSION_SPARSE,
@@ -211,7 +211,7 @@ function encodeTransactions(view: DataView, start: number, { producers, abortedS
   return at
 }
 
-/** Null if they do not end before `end`. */
+/** Returns null if the transaction state does not end before `end`. */
 function decodeTransactions(view: DataView, start: number, end: number): RowTransactions | null {
   if (start + TRANSACTIONS_BYTES > end) return null
   const producerCount = view.getUint32(start, true)
@@ -235,7 +235,7 @@ function decodeTransactions(view: DataView, start: number, end: number): RowTran
   return { producers, abortedSegments }
 }
 
-/** The last key that was encoded. Partitions of a topic stand together, so the next key often has the same topic. */
+/** The last key that was encoded. Partitions of a topic are adjacent, so the next key often has the same topic. */
 let lastTopicId = ZERO_UUID
 let lastWords = uuidToWords(ZERO_UUID)
 
@@ -260,8 +260,8 @@ export type IsWanted = (topicId: string, partition: number) => boolean
 export type TakeBare = (topicId: string, partition: number, batches: Uint8Array) => boolean
 
 /**
- * Only the rows of partitions that are wanted. `body` has the header's checksum. Throws when it is not what the header says all
- * the same.
+ * Decodes the rows of wanted partitions. `body` already matches the header's checksum. Throws if it is malformed
+ * nevertheless.
  */
 export function decodeBody(
   body: Uint8Array,
@@ -276,8 +276,8 @@ export function decodeBody(
   let topicId = ''
   for (let i = 0, last = -1; i < header.rows; i++) {
     const length = at + ROW_BYTES > body.length ? 0 : view.getUint32(at + 20, true)
-    if (length < ROW_BYTES) throw new Error(`${path}: row ${i} of generation ${generation} is none`)
-    // Partitions of a topic stand together.
+    if (length < ROW_BYTES) throw new Error(`${path}: row ${i} of generation ${generation} is malformed`)
+    // Partitions of a topic are adjacent.
     if (last < 0 || !isSameTopic(view, last, at)) topicId = decodeKey(view, at).topicId
     const partition = view.getInt32(at + 16, true)
     const isRead = isWanted(topicId, partition)
@@ -285,14 +285,14 @@ export function decodeBody(
     const isTaken = isOffered && takeBare(topicId, partition, body.subarray(at + BARE_BYTES, at + length))
     if (isRead && !isTaken) {
       const row = decodeRow(view, at, topicId, partition)
-      if (row === null) throw new Error(`${path}: row ${i} of generation ${generation} is none`)
+      if (row === null) throw new Error(`${path}: row ${i} of generation ${generation} is malformed`)
       rows.push(row)
     }
     last = at
     at += length
   }
   if (body.length - at !== header.removed * REMOVED_BYTES) {
-    throw new Error(`${path}: generation ${generation} has ${body.length - at} bytes behind its rows`)
+    throw new Error(`${path}: generation ${generation} has ${body.length - at} bytes after its rows`)
   }
   const removed: PartitionKey[] = []
   for (; at < body.length; at += REMOVED_BYTES) removed.push(decodeKey(view, at))

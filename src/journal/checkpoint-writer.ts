@@ -1,14 +1,13 @@
-// Writes a shard's checkpoints: a base into one slot, deltas behind it, and when those weigh more than the base, a new base
-// into the other slot. Each of the slot's two files gets the same.
+// Writes a shard's checkpoints: a base into one slot, then deltas after it. When the deltas outgrow the base, a new
+// base goes into the other slot. Both files of a slot get the same bytes.
 //
-// Owner: the shard. One part at a time. A part is written in pieces, its header last, then synced: the loop is never held
-// up for longer than a piece takes to encode. A write that failed leaves a part that does not count; the next start ends
-// before it.
+// Owner: the shard. One part is written at a time: in pieces, its header last, then an fsync. So the event loop never
+// stalls for longer than one piece takes to encode. A failed write leaves an incomplete part, at which recovery stops.
 
 import { LIMITS } from '../config/limits.ts'
 import type { Crc32c } from '../lib/crc32c.ts'
 import type { Disk, DiskFile } from '../lib/env.ts'
-import { CHECKPOINT_COPIES, CHECKPOINT_SLOTS, checkpointPath, type PartitionCheckpoint } from './checkpoint.ts'
+import { CHECKPOINT_COPIES, CHECKPOINT_SLOTS, checkpointPath } from './checkpoint.ts'
 import {
   encodeKey,
   encodePartHeader,
@@ -21,10 +20,11 @@ import {
   REMOVED_BYTES,
   rowBytes,
 } from './checkpoint-part.ts'
+import type { PartitionCheckpoint } from './checkpoint-row.ts'
 
-/** Rows as of one moment, taken one by one while others change; then the partitions that are gone. */
+/** A snapshot of the rows, read one by one while the logs go on changing, and the partitions that were removed. */
 export interface CheckpointRows {
-  /** Null when there is none left. */
+  /** Returns null after the last row. */
   next(): PartitionCheckpoint | null
   readonly removed: readonly PartitionKey[]
 }
@@ -35,10 +35,13 @@ export interface CheckpointWriterOptions {
   shard: number
   shards: number
   runEpoch: number
-  /** The generation and slot of the checkpoint that recovery read, which is not written over; 0 and -1 if there was none. */
+  /**
+   * The generation and slot of the checkpoint that recovery read, which must not be overwritten; 0 and -1 if there was
+   * none.
+   */
   lastGeneration: number
   lastSlot: number
-  /** Deltas may weigh that much, or as much as their base, before there is a new base. */
+  /** A new base is due when the deltas exceed both this size and that of their base. */
   deltaBytesMin: number
   checksum: Crc32c
 }
@@ -47,7 +50,7 @@ export class CheckpointWriter {
   readonly #options: CheckpointWriterOptions
   #generation: number
   #slot: number
-  /** Where the next delta goes. */
+  /** The file position of the next delta. */
   #end = 0
   #baseBytes = 0
   bytesWritten = 0
@@ -64,15 +67,15 @@ export class CheckpointWriter {
     return this.#generation
   }
 
-  /** Whether the next part must have every partition: a run begins with one. */
+  /** Whether the next part must have every partition. Each run begins with a base. */
   get isBaseDue(): boolean {
     const deltaBytes = this.#end - this.#baseBytes
     return this.#end === 0 || deltaBytes > Math.max(this.#baseBytes, this.#options.deltaBytesMin)
   }
 
   /**
-   * Durable when it resolves. `rows` are all of them if a base is due, else those that changed. `unsyncedSequence`: every
-   * group before it is synced.
+   * Resolves when the checkpoint is durable. `rows` has every partition if a base is due, else those that changed.
+   * Every journal write before `unsyncedSequence` is fsynced.
    */
   async write(replayFromSequence: number, unsyncedSequence: number, rows: CheckpointRows): Promise<void> {
     const { disk, directory, shard } = this.#options
@@ -147,14 +150,14 @@ class Copies {
   }
 }
 
-/** A part's body on its way to the files. */
+/** Writes the body of a part, piece by piece. */
 class Body {
   readonly #files: Copies
   readonly #crc: Crc32c
   #piece = new Uint8Array(LIMITS.checkpointPieceBytes)
   #view = new DataView(this.#piece.buffer)
   #filled = 0
-  /** Behind what is written. */
+  /** The file position after the bytes written so far. */
   position: number
   byteLength = 0
   checksum = 0

@@ -1,19 +1,18 @@
-// A shard's checkpoint says how far the segments of each partition are synced, and from which journal group on a start has to replay.
+// A shard's checkpoint says how far each partition's segments are fsynced, and from which journal write recovery must
+// replay.
 //
-// Two slots, written in turn. A slot is a base with a row for every partition, and deltas behind it with the rows that changed
-// since: a checkpoint costs what changed. A torn delta is where the slot ends; while a base is written the other slot holds.
-// The bytes are in checkpoint-part.ts.
+// Two slots are written in turn. A slot has a base with a row for every partition, then deltas with the rows that
+// changed, so a checkpoint costs only what changed. A slot ends at a torn delta. While a base is being written, the
+// other slot is the valid one. checkpoint-part.ts has the format.
 //
-// Each slot is two files with the same bytes, for what rots looks as what was torn: from one file alone nobody could tell that
-// a later checkpoint had been there. Nothing relies on a checkpoint before both have it; so the later one of what the two say
-// is the last that anything relies on, whichever of them is damaged.
+// Each slot is two files with the same bytes, because corruption looks like a torn write: one file alone could not show
+// that a later checkpoint had existed. Nothing relies on a checkpoint until both files have it. So whichever file is
+// corrupt, the other still has the last checkpoint that anything relies on.
 //
-// Invariant: a run's checkpoints count only once every shard of that run has one. A start that got no further leaves the
-// run before it as it was: its checkpoints in the other slots, its journals untouched.
+// Invariant: a run's checkpoints count only once every shard of that run has one. A start that crashes earlier leaves
+// the previous run intact: its checkpoints in the other slots, its journals untouched.
 import type { Crc32c } from '../lib/crc32c.ts'
 import type { Disk, DiskFile } from '../lib/env.ts'
-import type { ProducerBatch } from '../log/producers/producer-state.ts'
-import type { TransactionalProducer } from '../log/producers/transactions.ts'
 import {
   decodeBody,
   decodePartHeader,
@@ -24,63 +23,35 @@ import {
   type PartHeader,
   type TakeBare,
 } from './checkpoint-part.ts'
-
-/** A partition's row. */
-export interface PartitionCheckpoint {
-  topicId: string
-  partition: number
-  /**
-   * Recovery believes the segments beyond `drainedOffset` as far as they are whole, because the journal may not have those batches. If
-   * not set, the journal has everything beyond.
-   */
-  isWalked?: true
-  /** Offsets may be missing between its batches, and in them. */
-  isSparse?: true
-  logStartOffset: number
-  /** Everything before it is in segments, synced. */
-  drainedOffset: number
-  /** Not before the drained offset was it this; it may be more by now. */
-  highWatermark: number
-  /** The base offset of the segment that `drainedOffset` falls in, and where in its file. */
-  segmentBaseOffset: number
-  segmentBytes: number
-  segmentFirstTimestamp: number
-  segmentLargestTimestamp: number
-  segmentLargestTimestampOffset: number
-  leaderEpochs: [number, number][]
-  producers: { producerId: number; epoch: number; lastTimestamp: number; batches: ProducerBatch[] }[]
-  /** The release that wrote the row follows transactions. An earlier one did not, so its row says nothing of them. */
-  followsTransactions?: boolean
-  /** Only for a log that had transactions: as they were at the drained offset. */
-  transactions?: { producers: readonly TransactionalProducer[]; abortedSegments: readonly number[] }
-  /** Batches that follow the drained offset and that only this row has: the last run's journal had them. */
-  kept?: Uint8Array
-}
+import type { PartitionCheckpoint } from './checkpoint-row.ts'
 
 /** The content of a shard's slot, base and deltas together. */
 export interface Checkpoint {
   /** Counts the starts of this data directory. */
   runEpoch: number
   shard: number
-  /** How many the run has. */
+  /** The number of shards in the run. */
   shards: number
   /** Grows with every checkpoint of a run. */
   generation: number
   slot: number
-  /** Groups before it are in the segments, or again in later groups. */
+  /** The batches of earlier journal writes are in segments, or were carried into later writes. */
   replayFromSequence: number
-  /** Groups before it were synced by then: if one is not there, it is damaged. */
+  /** Earlier journal writes had been fsynced by then, so a missing one means corruption. */
   unsyncedSequence: number
   partitions: PartitionCheckpoint[]
-  /** A file of the slot that is damaged, though it was synced. The other file has the same. Null if none is known. */
-  damagedPath: string | null
+  /**
+   * A file of the slot that is corrupt although it was fsynced; null if none is known. The other file has the same
+   * content.
+   */
+  corruptPath: string | null
 }
 
 export const CHECKPOINT_SLOTS = 2
-/** Files of a slot. */
+/** The number of files in a slot. */
 export const CHECKPOINT_COPIES = 2
 
-/** Names of a shard's checkpoints and journals: the first group is its number. */
+/** Matches the names of a shard's checkpoint and journal files, and captures the shard's number. */
 export const SHARD_FILE = /^millrace-shard-(\d+)\.(?:checkpoint|journal)-\d+$/
 
 export function checkpointPath(directory: string, shard: number, slot: number, copy: number): string {
@@ -122,16 +93,16 @@ export async function readCheckpoints(
   return last.map((slot) => checkpointIn(slot, isWanted, takeBare))
 }
 
-/** A slot by the file that has more of it. */
+/** A slot, as read from the more complete of its two files. */
 interface Slot {
   readonly number: number
   readonly path: string
   readonly parts: readonly Part[]
   readonly last: PartHeader
-  readonly damagedPath: string | null
+  readonly corruptPath: string | null
 }
 
-/** Null when there is no whole base. */
+/** Returns null if neither file has a complete base. */
 async function readSlot(
   disk: Disk,
   directory: string,
@@ -147,31 +118,31 @@ async function readSlot(
     const parts = await readParts(disk, path, checksum)
     const last = parts.at(-1)?.header
     if (last === undefined) baseless.push(path)
-    else files.push({ number, path, parts, last, damagedPath: null })
+    else files.push({ number, path, parts, last, corruptPath: null })
   }
   files.sort((a, b) => b.last.runEpoch - a.last.runEpoch || b.last.generation - a.last.generation)
   const [most, other] = files
   if (most === undefined) return null
-  const isOfSameRun = other?.last.runEpoch === most.last.runEpoch
-  const otherGeneration = isOfSameRun ? other.last.generation : most.parts[0]!.header.generation - 1
-  // Only the last part may have been under way to one of them.
-  const isDamaged = otherGeneration < most.last.generation - 1
-  return { ...most, damagedPath: isDamaged ? (other?.path ?? baseless[0] ?? null) : null }
+  const isSameRun = other?.last.runEpoch === most.last.runEpoch
+  const otherGeneration = isSameRun ? other.last.generation : most.parts[0]!.header.generation - 1
+  // A crash can leave one file behind by the last part only.
+  const isCorrupt = otherGeneration < most.last.generation - 1
+  return { ...most, corruptPath: isCorrupt ? (other?.path ?? baseless[0] ?? null) : null }
 }
 
 function checkpointIn(
-  { number, path, parts, last, damagedPath }: Slot,
+  { number, path, parts, last, corruptPath }: Slot,
   isWanted: IsWanted,
   takeBare: TakeBare | null,
 ): Checkpoint {
   const partitions: PartitionCheckpoint[] = []
   const known = new Map<string, Set<number>>()
-  const isNews: IsWanted = (topicId, partition) =>
+  const isUnseen: IsWanted = (topicId, partition) =>
     known.get(topicId)?.has(partition) !== true && isWanted(topicId, partition)
-  // From the last one on, which has the last word.
+  // The newest part comes first, because its rows win.
   for (const { header, body } of [...parts].reverse()) {
     const isBase = header.kind === PART_BASE
-    const { rows, removed } = decodeBody(body, header, path, isNews, isBase ? takeBare : null)
+    const { rows, removed } = decodeBody(body, header, path, isUnseen, isBase ? takeBare : null)
     for (const row of rows) partitions.push(row)
     if (isBase) break
     for (const { topicId, partition } of [...rows, ...removed]) {
@@ -190,7 +161,7 @@ function checkpointIn(
     replayFromSequence,
     unsyncedSequence,
     partitions,
-    damagedPath,
+    corruptPath,
   }
 }
 
@@ -205,7 +176,7 @@ async function readParts(disk: Disk, path: string, checksum: Crc32c): Promise<Pa
   }
 }
 
-/** A file's base and the deltas that go on from it, as far as they are whole. */
+/** Yields a file's base and the deltas that continue it, up to the first incomplete one. */
 export async function* partsIn(file: DiskFile, checksum: Crc32c): AsyncGenerator<Part> {
   const size = await file.size()
   let last = await readPart(file, 0, size, checksum)
@@ -230,12 +201,12 @@ function isNext(delta: PartHeader, before: PartHeader): boolean {
 
 export interface Part {
   header: PartHeader
-  /** As `decodeBody` takes it. */
+  /** The input of `decodeBody`. */
   body: Uint8Array
   end: number
 }
 
-/** Null when no whole part begins there. */
+/** Returns null if no complete part begins at `position`. */
 async function readPart(file: DiskFile, position: number, size: number, checksum: Crc32c): Promise<Part | null> {
   const head = new Uint8Array(PART_HEADER_BYTES)
   const headBytes = await file.read(head, position)

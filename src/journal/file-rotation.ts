@@ -1,12 +1,13 @@
-// Says which of a journal's files is written next, which must be drained, and which a checkpoint must free.
+// Decides which journal file is written next, which must be drained, and which a checkpoint must free.
 //
-// Pure. Files have numbers from 0; groups have sequences from 1. A file's end is the sequence after its last group.
+// Pure. Files are numbered from 0, and journal writes have sequences from 1. A file's end is the sequence after its
+// last write.
 //
-// Invariants: a file is written again only after `release` has passed its end. Batches that no segment has span at most
-//             `LIMITS.journalFiles` files, however many there are: so a larger journal takes no more memory.
+// Invariants: a file is reused only after `release` has passed its end. Undrained batches span at most
+// `LIMITS.journalFiles` files, however many files there are, so a larger journal takes no more memory.
 import { LIMITS } from '../config/limits.ts'
 
-/** Of a journal that has grown, this part of the files is kept free for the time that a checkpoint takes. */
+/** A journal that has grown keeps this share of its files free, to last while a checkpoint is written. */
 const FREE_SHARE = 1 / 3
 
 interface UsedFile {
@@ -17,9 +18,9 @@ interface UsedFile {
 export class FileRotation {
   /** The files that are not free, in the order in which they were written. */
   readonly #used: UsedFile[] = []
-  /** The last of the used files; null before the first group, and after that file was retired. */
+  /** The last of the used files; null before the first write, and after that file was retired. */
   #current: UsedFile | null = null
-  /** Files from this number on are retired, or not there. */
+  /** Files from this number on are retired or do not exist. */
   #count = 0
 
   /** The file that is being written; -1 if there is none. */
@@ -27,13 +28,16 @@ export class FileRotation {
     return this.#current?.number ?? -1
   }
 
-  /** The batches of the groups before this one shall leave memory, or be carried forward. 0 if none have to. */
+  /** The batches of the writes before this sequence must be drained or carried forward. 0 if none have to. */
   get sequenceToDrain(): number {
     const behind = this.#used.at(-1 - (LIMITS.journalFiles - LIMITS.journalFilesFree))
     return Math.max(behind?.end ?? 0, this.sequenceToFree)
   }
 
-  /** A checkpoint shall release the groups before this one. 0 while enough files are free, and no retired file is in use. */
+  /**
+   * A checkpoint must release the writes before this sequence. 0 while enough files are free and no retired file is in
+   * use.
+   */
   get sequenceToFree(): number {
     const retired = this.#lastRetired()
     if (retired !== undefined) return retired.end
@@ -42,12 +46,12 @@ export class FileRotation {
     return isShort && oldest !== undefined && oldest !== this.#current ? oldest.end : 0
   }
 
-  /** Some retired file has groups that are still needed. */
+  /** Whether a retired file still has writes that are needed. */
   get isRetiring(): boolean {
     return this.#lastRetired() !== undefined
   }
 
-  /** There is one more file. Not while `isRetiring`. */
+  /** Adds a file. Must not be called while `isRetiring`. */
   add(): void {
     this.#count++
   }
@@ -58,7 +62,10 @@ export class FileRotation {
     if (this.current >= count) this.#current = null
   }
 
-  /** Goes on to the lowest free file. False if there is none, or too much is in memory: no group before `oldestSequence` has any. */
+  /**
+   * Moves to the lowest free file. Returns false if there is none, or if too much is undrained. `oldestSequence` is the
+   * oldest write with an undrained batch.
+   */
   advance(oldestSequence: number): boolean {
     if (oldestSequence < (this.#used.at(-LIMITS.journalFiles)?.end ?? 0)) return false
     for (let number = 0; number < this.#count; number++) {
@@ -70,12 +77,12 @@ export class FileRotation {
     return false
   }
 
-  /** The current file has this group. */
-  onGroup(sequence: number): void {
+  /** Records that the write went to the current file. */
+  onWrite(sequence: number): void {
     this.#current!.end = sequence + 1
   }
 
-  /** No group before `sequence` is needed any more. */
+  /** Frees the files that have only writes before `sequence`. */
   release(sequence: number): void {
     while (this.#used.length > 0 && this.#used[0] !== this.#current && this.#used[0]!.end <= sequence)
       this.#used.shift()

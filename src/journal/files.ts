@@ -1,10 +1,13 @@
-// The journal's files: made once, written full with zeros so that later writes never grow them or change their extents
-// (a sync then writes data only), and opened past the page cache. Where files are only memory they take what was written.
+// The journal's files. Each is created once, filled with zeros, and opened for direct I/O. Later writes never grow it
+// or change its extents, so an fsync writes data only. On a file system in memory the zeros are skipped, so a file
+// takes only what was written.
 //
-// Owner: the shard. They come one after the other while the shard serves already: a new data directory needs some time to
-// write them, and the journal goes on as soon as it has one. A journal that grows gets more files (storage/checkpoint/journal-growth.ts).
+// Owner: the shard. The files are created one by one while the shard already serves, because a new data directory needs
+// some time for them. The journal starts as soon as it has one. storage/checkpoint/journal-growth.ts adds more under
+// load.
 //
-// Invariant: a file's name is durable before the file has a group, and the files with groups that are needed have no gap in their numbers.
+// Invariant: a file's name is durable before the journal writes to it, and the files that are still needed have no gap
+// in their numbers.
 import { LIMITS } from '../config/limits.ts'
 import type { Disk, DiskFile } from '../lib/env.ts'
 import { forEachLimited } from '../lib/limited.ts'
@@ -21,7 +24,7 @@ export interface JournalFilesOptions {
   /** The length of each file. */
   fileBytes: number
   isOnlyMemory: boolean
-  /** The file is there in full, durable with its name. */
+  /** Called when the file has its full length, and both it and its name are durable. */
   onOpened: (file: DiskFile) => void
   onFailure: (error: Error) => void
 }
@@ -31,7 +34,7 @@ export class JournalFiles {
   readonly #files: DiskFile[] = []
   /** The last change of the files. Each waits for the one before it. */
   #changing: Promise<void> = Promise.resolve()
-  /** New files are filled with it. */
+  /** A buffer of zeros that fills new files. */
   #zeros = new Uint8Array(0)
   #isClosed = false
 
@@ -56,7 +59,7 @@ export class JournalFiles {
     )
   }
 
-  /** Removes the files that `grow` has added. None of them has a group that is needed. */
+  /** Removes the files that `grow` has added. None of them may hold a write that is still needed. */
   shrink(): Promise<void> {
     return this.#change(async () => {
       for (const file of this.#files.splice(LIMITS.journalFiles)) await file.close()
@@ -64,7 +67,6 @@ export class JournalFiles {
     })
   }
 
-  /** Nothing is written any more. */
   async close(): Promise<void> {
     this.#isClosed = true
     await this.#changing
@@ -90,7 +92,10 @@ export class JournalFiles {
     if (!this.#isClosed) onOpened(file)
   }
 
-  /** Removes this run's and the last run's. The last file goes first, so that a crash leaves none behind a gap. */
+  /**
+   * Removes the files that this run or the last one added. The last file goes first, so that a crash leaves no gap in
+   * the numbers.
+   */
   async #removeGrown(): Promise<void> {
     const { disk, directory, shard } = this.#options
     let end = LIMITS.journalFiles as number
@@ -101,7 +106,7 @@ export class JournalFiles {
     }
   }
 
-  /** False if the file was there in full. */
+  /** Returns false if the file already had its full length. */
   async #prewrite(path: string): Promise<boolean> {
     const { disk, fileBytes, isOnlyMemory } = this.#options
     const file = await disk.open(path, 'write')
@@ -123,8 +128,8 @@ export class JournalFiles {
 }
 
 /**
- * Syncs the journals and checkpoints of the last run, which may have been killed before it did. A start relies on them when it overwrites
- * older files and cuts segments. So this comes before any shard recovers.
+ * Fsyncs the journals and checkpoints of the last run, which may have been killed before it did. Recovery relies on
+ * them when it overwrites older files and truncates segments, so this comes before any shard recovers.
  */
 export async function syncLastRun(disk: Disk, directory: string): Promise<void> {
   const names = (await disk.list(directory)).filter((name) => SHARD_FILE.test(name))
@@ -138,7 +143,10 @@ export async function syncLastRun(disk: Disk, directory: string): Promise<void> 
   })
 }
 
-/** Removes the files of shards that are no more, or not here. Checkpoints go last, because a journal cannot be read without one. */
+/**
+ * Removes the files of shards that no longer exist, or use another directory. Checkpoints go last, because a journal
+ * cannot be read without one.
+ */
 export async function removeOldJournals(
   disk: Disk,
   directory: string,

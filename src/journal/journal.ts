@@ -1,12 +1,12 @@
-// A shard's write-ahead journal: every batch of every partition of the shard, in append order, in groups that one
-// write and one sync carry to the disk.
+// A shard's write-ahead journal: every batch of every partition of the shard, in append order. Batches are gathered
+// into journal writes, each of which costs one write call and one fsync (group commit).
 //
-// Owner: the shard; GroupWriter has groups written. No timer: while one group is under way the next one gathers.
-// Invariants: one group in flight. A file is written again only after everything in it is drained and checkpointed, or
-//             carried into a later group (`onFileFull` -> `release`). A batch's bytes stay put until its group is synced.
+// Owner: the shard. JournalWriter does the I/O. There is no timer: the next write gathers while one is in flight.
+// Invariants: one write is in flight at most. A file is reused only after everything in it is drained and checkpointed,
+// or carried into a later write (`onFileFull` -> `release`). A batch's bytes do not move until its write is fsynced.
 //
-// The journal's files have their full length from the start. So a full disk loses no acknowledged batch: a drain that finds no room ends
-// the process, and the next start finds everything here.
+// The journal's files are preallocated, so a full disk loses no acknowledged batch: whatever could not be drained is
+// still here at the next start.
 
 import { assert } from '../lib/assert.ts'
 import type { Crc32c } from '../lib/crc32c.ts'
@@ -17,18 +17,18 @@ import { isBatchEntry } from '../log/entry-kinds.ts'
 import type { Arena } from '../memory/arena.ts'
 import { DISK_QUIET, DISK_WAIT, type DiskQueue, type DiskRing, SLICE_WORDS } from '../native/contract.ts'
 import { FileRotation } from './file-rotation.ts'
-import {
-  GROUP_ENTRY_BYTES,
-  GROUP_HEADER_BYTES,
-  type GroupHeader,
-  paddedLength,
-  writeEntry,
-  writeGroupHeader,
-} from './group.ts'
-import { GroupWriter } from './group-writer.ts'
+import { JournalWriter } from './journal-writer.ts'
 import type { SpareTime } from './spare-time.ts'
+import {
+  encodeEntry,
+  encodeWriteHeader,
+  JOURNAL_ENTRY_BYTES,
+  paddedLength,
+  WRITE_HEADER_BYTES,
+  type WriteHeader,
+} from './write-format.ts'
 
-const GROUP_ENTRIES_MAX = 8192
+const WRITE_ENTRIES_MAX = 8192
 
 export interface JournalOptions {
   /** Also the number of `arena`. */
@@ -36,45 +36,47 @@ export interface JournalOptions {
   runEpoch: number
   /** The length of each file. */
   fileBytes: number
-  /** Largest group; also the disk queue's aligned buffer. At most half a file. */
-  groupBytesMax: number
+  /** The size limit of a write, and the size of the disk queue's aligned buffer. At most half a file. */
+  writeBytesMax: number
   arena: Arena
   queue: DiskQueue
   progress: Int32Array
-  /** Null: the queue writes every group. */
+  /** If null, every write goes through the queue. */
   ring: DiskRing | null
   checksum: Crc32c
-  /** The generation of the last durable checkpoint. Groups name it, so that a replay notices when it has an older checkpoint. */
+  /**
+   * The generation of the last durable checkpoint. Each write records it, so that replay notices a stale checkpoint.
+   */
   checkpointGeneration: () => number
-  /** No group before this one has a batch that no segment has. */
+  /** No write before this sequence has an undrained batch. */
   oldestSequence: () => number
   listener: JournalListener
   carried: CarriedBatches
-  /** Not given: no group is waited for. */
+  /** Without it the shard never blocks on a write. */
   spareTime?: SpareTime
 }
 
-/** Batches of earlier groups that go in once more, at the head of a group. */
+/** Batches of earlier writes that are journaled again, at the head of a new write. */
 export interface CarriedBatches {
   readonly isEmpty: boolean
-  /** Every group before `sequence` is synced: `addCarried` now, with their entries not more than `bytesMax`. */
-  onGroupStarting(journal: Journal, sequence: number, bytesMax: number): void
-  /** No file is free for the group: what was added is not written. */
+  /** Every write before `sequence` is fsynced. Call `addCarried` now, for at most `bytesMax` including the entries. */
+  onWriteStarting(journal: Journal, sequence: number, bytesMax: number): void
+  /** No file is free, so the batches that were added are not written. */
   onNoRoom(): void
-  /** Before the `onDurable` of the group's own batches. */
-  onGroupDurable(sequence: number): void
+  /** Called before `onDurable` of the write's new batches. */
+  onWriteDurable(sequence: number): void
 }
 
 export interface JournalListener {
-  /** A group was handed to the disk. */
-  onGroupStarted(): void
-  /** The batch would survive this process. */
+  /** A write was submitted to the disk. */
+  onWriteStarted(): void
+  /** The batch would survive a crash of this process. */
   onWritten(batch: Batch): void
-  /** The batch would survive a power cut. In append order. */
+  /** The batch would survive a power cut. Called in append order. */
   onDurable(batch: Batch): void
-  /** After the `onDurable` of a group's last batch. */
-  onGroupDurable(): void
-  /** The journal goes on in its next file: see `files` for what is to be drained and released. */
+  /** Called after `onDurable` of a write's last batch. */
+  onWriteDurable(): void
+  /** The journal has moved to its next file. `files` says what must be drained and released. */
   onFileFull(): void
   onFailure(error: Error): void
 }
@@ -82,38 +84,38 @@ export interface JournalListener {
 export class Journal {
   readonly files = new FileRotation()
   readonly #options: JournalOptions
-  readonly #writer: GroupWriter
-  readonly #slices = new Int32Array((1 + GROUP_ENTRIES_MAX) * SLICE_WORDS)
-  /** Where groups' headers and tables are made: a block of the own arena, held for good. */
+  readonly #writer: JournalWriter
+  readonly #slices = new Int32Array((1 + WRITE_ENTRIES_MAX) * SLICE_WORDS)
+  /** The place where a write's header and table are built: a block of the shard's arena that is never released. */
   readonly #tableStart: number
-  readonly #header: GroupHeader
-  /** Gathering: batches that no group has taken. */
+  readonly #header: WriteHeader
+  /** The batches that wait for the next write. */
   #first: Batch | null = null
   #last: Batch | null = null
-  /** The group in flight: its own batches, from `#groupFirst` on. It may have none but carried ones. */
+  /** The write in flight. Its new batches begin at `#firstInFlight`; it may also consist of carried batches only. */
   #isInFlight = false
-  #groupFirst: Batch | null = null
-  #groupCount = 0
-  /** The group that is being made: entries, slices (the table's own is the first), bytes. */
+  #firstInFlight: Batch | null = null
+  #inFlightCount = 0
+  /** The write that is being built: its entries, slices (the first is the table) and bytes. */
   #entries = 0
   #sliceCount = 1
   #bytes = 0
-  #isGroupWritten = false
-  /** The doorbell was off while the group was in flight. */
+  #isWritten = false
+  /** The doorbell may have missed progress of the write in flight. */
   #isMissed = false
-  /** By the number of the file. */
+  /** The file descriptors, by file number. */
   readonly #descriptors: number[] = []
-  /** Where the next group goes in the current file. */
+  /** The position of the next write in the current file. */
   #position = 0
   #syncedSequence: number
-  groupsSynced = 0
+  writesSynced = 0
   bytesWritten = 0
 
   constructor(options: JournalOptions) {
     this.#options = options
-    this.#writer = new GroupWriter(options.queue, options.progress, options.ring)
-    assert(options.groupBytesMax * 2 <= options.fileBytes, 'a journal file holds two groups')
-    const tableBytes = GROUP_HEADER_BYTES + GROUP_ENTRIES_MAX * GROUP_ENTRY_BYTES
+    this.#writer = new JournalWriter(options.queue, options.progress, options.ring)
+    assert(options.writeBytesMax * 2 <= options.fileBytes, 'a journal file holds two writes')
+    const tableBytes = WRITE_HEADER_BYTES + WRITE_ENTRIES_MAX * JOURNAL_ENTRY_BYTES
     this.#tableStart = options.arena.allocate(tableBytes)
     assert(this.#tableStart >= 0, 'the arena is empty when the journal starts')
     this.#syncedSequence = 0
@@ -128,12 +130,12 @@ export class Journal {
     }
   }
 
-  /** The longest batch that a group can carry. */
+  /** The size of the largest batch that fits a write. */
   get batchBytesMax(): number {
-    return this.#options.groupBytesMax - GROUP_HEADER_BYTES - GROUP_ENTRY_BYTES
+    return this.#options.writeBytesMax - WRITE_HEADER_BYTES - JOURNAL_ENTRY_BYTES
   }
 
-  /** Every group before it is synced. */
+  /** Every write before this sequence is fsynced. */
   get unsyncedSequence(): number {
     return this.#syncedSequence + 1
   }
@@ -142,48 +144,48 @@ export class Journal {
     return this.#first === null && !this.#isInFlight
   }
 
-  /** A file more to write: prewritten, all of `fileBytes`, opened past the page cache. Groups wait for the first one. */
+  /** Adds a file that is preallocated to `fileBytes` and opened for direct I/O. Writes wait until there is one. */
   addFile(file: DiskFile): void {
     this.#descriptors.push(file.descriptor)
     this.files.add()
   }
 
-  /** No more groups go to the files behind the first `count`. They may be closed once `files.isRetiring` is false. */
+  /** Stops writing to all but the first `count` files. The others may be closed once `files.isRetiring` is false. */
   retireFiles(count: number): void {
     this.#descriptors.length = count
     this.files.retire(count)
   }
 
   enqueue(batch: Batch): void {
-    assert(batch.length <= this.batchBytesMax, 'a batch fits a group')
+    assert(batch.length <= this.batchBytesMax, 'a batch fits a journal write')
     batch.next = null
     if (this.#last === null) this.#first = batch
     else this.#last.next = batch
     this.#last = batch
   }
 
-  /** Tells what is written and synced, and starts the next group. Once a tick. */
+  /** Reports what is written and fsynced, and starts the next write. Called once a tick. */
   pump(): void {
     if (this.#isInFlight) this.#poll()
     while (!this.#isInFlight && (this.#first !== null || !this.#options.carried.isEmpty)) {
-      this.#startGroup()
+      this.#startWrite()
       if (!this.#isInFlight) return
-      // The shard has waited for this group.
+      // The shard has blocked on this write.
       if (this.#writer.isWritten) this.#poll()
     }
   }
 
-  /** The doorbell may not ring for the group in flight: call `pump` after a while. */
-  get mustLook(): boolean {
+  /** The doorbell may not ring for the write in flight, so the caller must call `pump` again after a while. */
+  get mustPoll(): boolean {
     return this.#isMissed && this.#isInFlight
   }
 
-  /** One more batch of the group that is starting: see `CarriedBatches`. */
+  /** Adds a batch to the write that is starting: see `CarriedBatches`. */
   addCarried(batch: Batch): void {
-    assert(this.#add(batch), 'what is carried fits the group')
+    assert(this.#add(batch), 'carried batches fit the journal write')
   }
 
-  /** Nothing before `sequence` is needed, and the checkpoint says so: files that end before it may be written again. */
+  /** A durable checkpoint needs nothing before `sequence`, so files that end before it may be reused. */
   release(sequence: number): void {
     this.files.release(sequence)
     this.pump()
@@ -197,52 +199,52 @@ export class Journal {
     const { listener } = this.#options
     const writer = this.#writer
     writer.poll()
-    if (!this.#isGroupWritten && writer.isWritten) {
-      this.#isGroupWritten = true
-      let batch = this.#groupFirst
-      for (let i = 0; i < this.#groupCount; i++) {
+    if (!this.#isWritten && writer.isWritten) {
+      this.#isWritten = true
+      let batch = this.#firstInFlight
+      for (let i = 0; i < this.#inFlightCount; i++) {
         listener.onWritten(batch!)
         batch = batch!.next
       }
     }
-    if (writer.isSynced) this.#finishGroup()
-    else this.#tellFailure()
+    if (writer.isSynced) this.#finishWrite()
+    else this.#reportFailure()
   }
 
-  #tellFailure(): void {
+  #reportFailure(): void {
     const { errno } = this.#writer
     if (errno !== 0) this.#options.listener.onFailure(new DiskError('write', 'the journal', errnoName(errno)))
   }
 
-  #finishGroup(): void {
+  #finishWrite(): void {
     const { listener, carried, spareTime } = this.#options
-    let batch = this.#groupFirst
-    spareTime?.onGroupSynced()
+    let batch = this.#firstInFlight
+    spareTime?.onWriteSynced()
     this.#syncedSequence++
-    this.groupsSynced++
+    this.writesSynced++
     this.#isInFlight = false
-    carried.onGroupDurable(this.#syncedSequence)
-    for (let i = 0; i < this.#groupCount; i++) {
+    carried.onWriteDurable(this.#syncedSequence)
+    for (let i = 0; i < this.#inFlightCount; i++) {
       const next: Batch | null = batch!.next
       batch!.next = null
       if (isBatchEntry(batch!.kind)) listener.onDurable(batch!)
       else batch!.onDurable?.()
       batch = next
     }
-    listener.onGroupDurable()
+    listener.onWriteDurable()
   }
 
-  /** Takes what is carried and as many gathered batches as fit, and submits them as one write and one sync. */
-  #startGroup(): void {
-    const { arena, shard, checksum, carried, groupBytesMax } = this.#options
+  /** Takes the carried batches and as many waiting ones as fit, and submits them as one write and one fsync. */
+  #startWrite(): void {
+    const { arena, shard, checksum, carried, writeBytesMax } = this.#options
     const sequence = this.#syncedSequence + 1
     this.#entries = 0
     this.#sliceCount = 1
-    this.#bytes = GROUP_HEADER_BYTES
+    this.#bytes = WRITE_HEADER_BYTES
     if (!carried.isEmpty) {
-      // The first batch that waits has its room, so that it waits for one group at most.
-      const kept = this.#first === null ? 0 : GROUP_ENTRY_BYTES + this.#first.length
-      carried.onGroupStarting(this, sequence, groupBytesMax - GROUP_HEADER_BYTES - kept)
+      // Room is reserved for the first waiting batch, so that carried batches cannot starve it.
+      const kept = this.#first === null ? 0 : JOURNAL_ENTRY_BYTES + this.#first.length
+      carried.onWriteStarting(this, sequence, writeBytesMax - WRITE_HEADER_BYTES - kept)
     }
     let batch = this.#first
     let count = 0
@@ -265,21 +267,21 @@ export class Journal {
     this.#header.entries = this.#entries
     this.#header.byteLength = this.#bytes
     this.#header.checkpointGeneration = this.#options.checkpointGeneration()
-    writeGroupHeader(arena.bytes, arena.words, this.#tableStart, this.#header, checksum)
+    encodeWriteHeader(arena.bytes, arena.words, this.#tableStart, this.#header, checksum)
     this.#slices[0] = shard
     this.#slices[1] = this.#tableStart
-    this.#slices[2] = GROUP_HEADER_BYTES + this.#entries * GROUP_ENTRY_BYTES
+    this.#slices[2] = WRITE_HEADER_BYTES + this.#entries * JOURNAL_ENTRY_BYTES
     this.#isInFlight = true
-    this.#groupFirst = this.#first
-    this.#groupCount = count
-    this.#isGroupWritten = false
-    this.#options.listener.onGroupStarted()
-    this.files.onGroup(sequence)
+    this.#firstInFlight = this.#first
+    this.#inFlightCount = count
+    this.#isWritten = false
+    this.#options.listener.onWriteStarted()
+    this.files.onWrite(sequence)
     this.#submit(wantsWritten)
     this.#first = batch
     if (batch === null) this.#last = null
     if (last !== null) last.next = batch
-    this.#tellFailure()
+    this.#reportFailure()
     this.#position += paddedLength(this.#bytes)
     this.bytesWritten += paddedLength(this.#bytes)
   }
@@ -287,25 +289,28 @@ export class Journal {
   #submit(wantsWritten: boolean): void {
     const { spareTime } = this.#options
     const descriptor = this.#descriptors[this.files.current]!
-    const hasTime = spareTime?.isThere === true && this.#writer.canWait(this.#bytes)
+    const hasTime = spareTime?.isAvailable === true && this.#writer.canWait(this.#bytes)
     const followed = hasTime ? this.#followedCount() : 0
     const waits = hasTime && followed === 0
-    // A follower's next fetch wakes the shard, and before that the sync lets nobody go on.
-    const isQuiet = followed > 0 && followed === this.#groupCount && !wantsWritten && !this.#hasControls()
-    const tellsWritten = wantsWritten && !(waits && spareTime.isDiskQuick)
-    const manner = waits ? DISK_WAIT : isQuiet ? DISK_QUIET : 0
-    spareTime?.onGroupStarted()
+    // A follower's next fetch wakes the shard, and until then the fsync completes no request.
+    const isQuiet = followed > 0 && followed === this.#inFlightCount && !wantsWritten && !this.#hasBatchlessEntry()
+    const notifiesWritten = wantsWritten && !(waits && spareTime.isDiskQuick)
+    const mode = waits ? DISK_WAIT : isQuiet ? DISK_QUIET : 0
+    spareTime?.onWriteStarted()
     if (waits) spareTime.beginWait()
-    this.#writer.submit(descriptor, this.#position, this.#slices, this.#sliceCount, this.#bytes, tellsWritten, manner)
+    this.#writer.submit(descriptor, this.#position, this.#slices, this.#sliceCount, this.#bytes, notifiesWritten, mode)
     if (waits) spareTime.endWait(this.#writer.isWritten)
-    this.#isMissed = manner !== 0 && !this.#writer.isSynced
+    this.#isMissed = mode !== 0 && !this.#writer.isSynced
   }
 
-  /** How many batches of the group other replicas fetch. They sync them at the same time, and must not wait for us. */
+  /**
+   * Counts the batches of the write that followers fetch. Followers fsync them in parallel, and must not wait for the
+   * leader's fsync.
+   */
   #followedCount(): number {
     let count = 0
-    let batch = this.#groupFirst
-    for (let i = 0; i < this.#groupCount; i++) {
+    let batch = this.#firstInFlight
+    for (let i = 0; i < this.#inFlightCount; i++) {
       const { partition } = batch!.log
       if (partition.isLeader && !partition.isAlone) count++
       batch = batch!.next
@@ -313,20 +318,20 @@ export class Journal {
     return count
   }
 
-  /** No follower fetches a control record. */
-  #hasControls(): boolean {
+  /** Whether the write has an entry without a batch. No follower fetches those. */
+  #hasBatchlessEntry(): boolean {
     return this.#sliceCount - 1 < this.#entries
   }
 
-  /** False when the group that is being made has no room for the batch. */
+  /** Returns false if the write that is being built has no room for the batch. */
   #add(batch: Batch): boolean {
-    const bytes = this.#bytes + GROUP_ENTRY_BYTES + batch.length
-    if (this.#entries === GROUP_ENTRIES_MAX || bytes > this.#options.groupBytesMax) return false
+    const bytes = this.#bytes + JOURNAL_ENTRY_BYTES + batch.length
+    if (this.#entries === WRITE_ENTRIES_MAX || bytes > this.#options.writeBytesMax) return false
     const { words } = this.#options.arena
-    writeEntry(words, this.#tableStart + GROUP_HEADER_BYTES + this.#entries * GROUP_ENTRY_BYTES, batch)
+    encodeEntry(words, this.#tableStart + WRITE_HEADER_BYTES + this.#entries * JOURNAL_ENTRY_BYTES, batch)
     this.#entries++
     this.#bytes = bytes
-    // A control record has no bytes.
+    // This entry has no batch.
     if (batch.length === 0) return true
     const slice = this.#sliceCount * SLICE_WORDS
     this.#sliceCount++
@@ -336,7 +341,9 @@ export class Journal {
     return true
   }
 
-  /** Makes the current file and `#position` a place for `bytes`; false while no file can follow. */
+  /**
+   * Makes sure that `bytes` fit at `#position` of the current file. Returns false while the next file is not available.
+   */
   #findRoom(bytes: number): boolean {
     const { fileBytes, oldestSequence, listener } = this.#options
     const hasFile = this.files.current >= 0

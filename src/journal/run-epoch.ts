@@ -1,12 +1,12 @@
-// Counts the starts of a data directory. Groups and checkpoints carry the number, so that what an earlier run left in a
-// recycled file is never taken for this run's.
+// Counts the starts of a data directory. Journal writes and checkpoints carry the number, so that an earlier run's
+// leftovers in a reused file are never taken for this run's.
 import type { Disk } from '../lib/env.ts'
 import { readSmallFile, replaceSmallFile } from '../lib/files.ts'
 import { join } from '../lib/paths.ts'
 
 const FILE = 'millrace.run'
 
-/** The number of the run that begins now; durable when it resolves. */
+/** Resolves to the epoch of the run that begins now, once it is durable. */
 export async function nextRunEpoch(disk: Disk, directory: string): Promise<number> {
   const path = join(directory, FILE)
   const text = await readSmallFile(disk, path)

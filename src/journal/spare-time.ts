@@ -1,9 +1,9 @@
-// Says whether a shard may wait for its disk. To wait for a sync, and to go on in the same tick, costs less than to sleep until the doorbell
-// rings, and is sooner. But whoever comes meanwhile waits too. So a shard waits as long as it has slept, and no longer: a busy one does not.
-// A wait in which nobody has come is free.
+// Decides whether a shard may block on its disk. Blocking on an fsync and continuing in the same tick is cheaper and
+// quicker than sleeping until the doorbell rings. But requests that arrive meanwhile wait too. So a shard may block for
+// as long as it has been idle, and a busy one never does. A wait during which nothing arrived is free.
 //
-// This class also says whether the disk syncs quickly. On such a disk producers with acks=1 wait for the sync too. They lose little
-// time, and the shard saves a wake-up.
+// This class also measures whether the disk fsyncs quickly. On such a disk producers with acks=1 wait for the fsync
+// too. They lose little time, and the shard saves a wake-up.
 //
 // Owner: the shard.
 import type { Clock } from '../lib/env.ts'
@@ -11,14 +11,20 @@ import type { TickClock } from '../observe/histograms.ts'
 
 /** A shard saves up no more than this. */
 const SAVED_MS_MAX = 20
-/** A disk is slow at times. If a sync took longer than the wait for it, the shard sleeps for this long before it waits again. */
+/**
+ * A disk is slow at times. If a wait for an fsync times out, the shard must be idle for this long before it blocks
+ * again.
+ */
 const DEBT_MS = 20
-/** Groups that take less on average are quick. The time counts from the tick that begins a group to the tick that sees it synced. */
-const QUICK_GROUP_MICROS = 700
-/** A group counts as this at most, so that one stall of a quick disk changes nothing. */
-const SLOW_GROUP_MICROS = 2 * QUICK_GROUP_MICROS
-/** The newest group is one part in so many of the average. */
-const AVERAGED_GROUPS = 8
+/**
+ * A disk is quick if its writes take less on average, from the tick that starts a write to the tick that sees it
+ * fsynced.
+ */
+const QUICK_WRITE_MICROS = 700
+/** A write counts as this at most, so that one stall of a quick disk changes nothing. */
+const SLOW_WRITE_MICROS = 2 * QUICK_WRITE_MICROS
+/** The newest write has a weight of one in this many in the moving average. */
+const AVERAGED_WRITES = 8
 
 export class SpareTime {
   readonly #clock: Clock
@@ -26,33 +32,33 @@ export class SpareTime {
   #savedMs = 0
   /** The end of the last tick, or the beginning of a wait. */
   #sinceMs = Number.POSITIVE_INFINITY
-  /** The last wait has cost so much of the saved time. */
+  /** The saved time that the last wait used up. */
   #paidMs = 0
   /** A reading of the tick's clock. */
-  #groupStartedAt = 0
+  #writeStartedAt = 0
   /** A disk is slow until it has shown otherwise. */
-  #averageGroupMicros = SLOW_GROUP_MICROS
+  #averageWriteMicros = SLOW_WRITE_MICROS
 
   constructor(clock: Clock, tick: TickClock) {
     this.#clock = clock
     this.#tick = tick
   }
 
-  get isThere(): boolean {
+  get isAvailable(): boolean {
     return this.#savedMs > 0
   }
 
   get isDiskQuick(): boolean {
-    return this.#averageGroupMicros < QUICK_GROUP_MICROS
+    return this.#averageWriteMicros < QUICK_WRITE_MICROS
   }
 
-  onGroupStarted(): void {
-    this.#groupStartedAt = this.#tick.micros
+  onWriteStarted(): void {
+    this.#writeStartedAt = this.#tick.micros
   }
 
-  onGroupSynced(): void {
-    const micros = Math.min((this.#tick.micros - this.#groupStartedAt) >>> 0, SLOW_GROUP_MICROS)
-    this.#averageGroupMicros += ((micros - this.#averageGroupMicros) / AVERAGED_GROUPS) | 0
+  onWriteSynced(): void {
+    const micros = Math.min((this.#tick.micros - this.#writeStartedAt) >>> 0, SLOW_WRITE_MICROS)
+    this.#averageWriteMicros += ((micros - this.#averageWriteMicros) / AVERAGED_WRITES) | 0
   }
 
   /** A tick has ended. */
@@ -77,7 +83,7 @@ export class SpareTime {
     this.#savedMs = wasLongEnough ? this.#savedMs - this.#paidMs : -DEBT_MS
   }
 
-  /** Nobody has come since the last wait began. */
+  /** Refunds the last wait, because nothing arrived during it. */
   giveBack(): void {
     this.#savedMs += this.#paidMs
     this.#paidMs = 0

@@ -72,7 +72,7 @@ export class LocalLogs {
     const onFailure = (error: Error) => this.storage.onFailure(error)
     this.directory = new ShardDirectory({
       directories: all,
-      letGo: () => this.#letGoOfDirectory(),
+      release: () => this.#letGoOfDirectory(),
       onLost: (error) => shard.onDirectoryLost?.(error),
       onFatal: shard.onFatal,
     })
@@ -98,7 +98,7 @@ export class LocalLogs {
       tick,
       logs: () => this.manager.logs,
       storeLogStarts: shard.storeLogStarts,
-      onGroupDurable: () => this.manager.removeLeaving(),
+      onWriteDurable: () => this.manager.removeLeaving(),
       onFull: (isFull) => shard.onDisk?.(isFull),
       onFailure: (error) => this.directory.onFailure(error),
       log,
@@ -156,7 +156,7 @@ export class LocalLogs {
       holds,
       drainer,
       fileChanges,
-      records,
+      entries: records,
       journaled: (log) => this.storage.journaled(log),
       onRouteChanged: () => this.storage.onRouteChanged(),
       onFailure,
@@ -181,8 +181,8 @@ export class LocalLogs {
     this.starts = new LogStarts({
       manager: this.manager,
       drainer,
-      records,
-      restart: (log, offset) => this.truncations.restart(log, offset),
+      entries: records,
+      truncateFully: (log, offset) => this.truncations.restart(log, offset),
     })
     this.upkeep = new Upkeep({
       shard,

@@ -13,7 +13,7 @@
 //
 // A replica may be truncated, and a start orders truncations and batches only within one journal. So in a cluster step 1 goes on until a
 // start needs nothing of the old shard's journal that is about the log.
-import type { PartitionCheckpoint } from '../journal/checkpoint.ts'
+import type { PartitionCheckpoint } from '../journal/checkpoint-row.ts'
 import type { Disk } from '../lib/env.ts'
 import { ENTRY_LOG_START } from '../log/entry-kinds.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
@@ -157,7 +157,7 @@ export class LogMoves {
       checkpointRow,
       logStartOffset: checkpointRow.logStartOffset,
       cutOffset: Number.POSITIVE_INFINITY,
-      restartOffset: null,
+      fullTruncationOffset: null,
       syncedOffset: 0,
       crc32c,
       isBatchIntact: (bytes) => isBatchIntact(bytes, crc32c),

@@ -40,7 +40,7 @@ export interface StorageOptions {
   /** In Kafka's own checkpoint. */
   storeLogStarts: (changes: readonly OffsetChange[]) => Promise<void>
   /** The journal has synced what it had of some logs. */
-  onGroupDurable: () => void
+  onWriteDurable: () => void
   /** There is no room for records, or some again. */
   onFull?: (isFull: boolean) => void
   /** The log directory has failed. Once. */

@@ -134,7 +134,7 @@ export class Storage {
       arena,
       arenas,
       drainer: this.drainer,
-      groupBytesMax: carryBounds(options.journalBytes).groupBytesMax,
+      writeBytesMax: carryBounds(options.journalBytes).groupBytesMax,
       onCarried: (batches, bytes) => {
         counters.add(COUNTER.carriedBatches, batches)
         counters.add(COUNTER.carriedBytes, bytes)
@@ -155,7 +155,7 @@ export class Storage {
     const streamSyncs = new StreamSyncs({
       syncs,
       bypass: this.#bypass,
-      records: this.records,
+      entries: this.records,
       bounds: streamBounds(options.journalBytes),
       onSynced: () => counters.add(COUNTER.streamSyncs, 1),
       onResumed: (log) => this.directWrites.onResumed(log),
@@ -237,7 +237,7 @@ export class Storage {
   /** When `work` must run at the latest: Infinity for never. */
   nextDeadlineMs(): number {
     if (this.#isLost) return Number.POSITIVE_INFINITY
-    const lookAtMs = this.#journal?.mustLook ? this.#nowMs + LOOK_MS : Number.POSITIVE_INFINITY
+    const lookAtMs = this.#journal?.mustPoll ? this.#nowMs + LOOK_MS : Number.POSITIVE_INFINITY
     const shrinkAtMs = this.#growth?.nextDeadlineMs() ?? Number.POSITIVE_INFINITY
     return Math.min(lookAtMs, shrinkAtMs, this.directWrites.nextDeadlineMs(), this.#space.nextDeadlineMs())
   }
@@ -291,14 +291,14 @@ export class Storage {
   /** Starts the journal of this run. Not before every shard has its checkpoint: until then the last run's may be needed. */
   open(): void {
     const { shardIndex, env, native, directory, journalBytes, runEpoch, arena, logs } = this.#options
-    const { counters, histograms, tick, onGroupDurable, wake } = this.#options
+    const { counters, histograms, tick, onWriteDurable, wake } = this.#options
     const fileBytes = journalFileBytes(journalBytes)
     const groupBytesMax = journalGroupBytesMax(journalBytes)
     this.#journal = new Journal({
       shard: shardIndex,
       runEpoch,
       fileBytes,
-      groupBytesMax,
+      writeBytesMax: groupBytesMax,
       arena,
       queue: this.#queues.openJournalQueue(groupBytesMax),
       progress: this.#queues.progress[0]!,
@@ -313,7 +313,7 @@ export class Storage {
         counters,
         histograms,
         tick,
-        onGroupDurable,
+        onWriteDurable,
         onFileFull: () => {
           this.#growth?.onFileFull()
           this.#clearer!.start()

@@ -2,7 +2,7 @@
 // have the aborted ones. If a file is missing or damaged, everything is made again from the log's batches.
 //
 // Used at a start, and after a cut. What a start walks or replays is counted in later, batch by batch.
-import type { PartitionCheckpoint } from '../journal/checkpoint.ts'
+import type { PartitionCheckpoint } from '../journal/checkpoint-row.ts'
 import type { Disk } from '../lib/env.ts'
 import { type AbortedTransaction, NONE_ABORTED } from '../log/producers/aborted-transactions.ts'
 import { Transactions } from '../log/producers/transactions.ts'

@@ -1,11 +1,12 @@
-// Compacts the logs of this shard, one at a time, the dirtiest first: looks at those whose policy is `compact` every
-// `log.cleaner.backoff.ms`, and at once again while there is one to clean.
+// Schedules compaction for this shard's logs, one at a time, the dirtiest first. It scans the logs with
+// `cleanup.policy=compact` every `log.cleaner.backoff.ms`, and again at once after each pass.
 //
-// Owner: the shard. A look takes so many logs a tick. The pass itself runs on another thread (cleaner/clean-log.ts); each
-// segment that it has written is put in its place here (see segment-replacements.ts).
+// Owner: the shard. A scan visits a limited number of logs a tick. The pass runs on another thread
+// (cleaner/clean-log.ts), and each segment that it writes is swapped in here (segment-replacements.ts).
 //
-// A segment is cleaned once the last durable checkpoint knows it by name only: so recovery never looks for what is gone.
-// A pass that fails is tried again later, a few times; then its log is set aside for an hour each time, and the others go on.
+// A segment is cleaned only when the last durable checkpoint has moved past it, so recovery never looks for bytes that
+// are gone. A failed pass is retried a few times with backoff. After that the log counts as uncleanable, and is retried
+// once an hour.
 
 import type { CleaningReport } from '../cleaner/clean-log.ts'
 import { type Cleanable, cleanable, segmentsToDate } from '../cleaner/cleanable.ts'
@@ -25,24 +26,26 @@ import type { RetentionHolds } from './retention-holds.ts'
 import type { SegmentReplacements } from './segment-replacements.ts'
 import type { WallClockGuard } from './wall-clock-guard.ts'
 
-const LOOKED_AT_A_TICK = 2048
-/** Segments whose times are found out between two looks. */
+const LOGS_PER_TICK = 2048
+/** The number of segments whose timestamps are loaded between two scans. */
 const DATED_AT_ONCE = 256
-/** So often in a row a pass may fail; how long it waits after the first time, then twice as long, and so on. */
+/** After this many failures in a row a log is uncleanable. The backoff starts at RETRY_MS and doubles. */
 const FAILURES_MAX = 4
 const RETRY_MS = 30_000
-const SET_ASIDE_MS = 3_600_000
+const UNCLEANABLE_MS = 3_600_000
 
-/** Who carries out a pass asks for this. */
+/** The shard's side of a running pass. */
 export interface CleaningGuide {
-  /** Puts the segment in its place; false: the log has changed, and the pass is to end. */
+  /** Swaps the segment in. False means that the log has changed and the pass must end. */
   swapIn(change: SegmentChange): Promise<boolean>
-  /** The pass is to end. */
+  /** Aborts the pass. */
   readonly signal: AbortSignal
 }
 
-/** Resolves when the pass is over, to null if it was to end before; rejects when it failed, or who carried it out. */
-export type CleanElsewhere = (job: CleaningJob, guide: CleaningGuide) => Promise<CleaningReport | null>
+/**
+ * Runs a pass on a cleaner thread. Resolves to null if it was aborted, and rejects if the pass or its thread failed.
+ */
+export type RunCleaning = (job: CleaningJob, guide: CleaningGuide) => Promise<CleaningReport | null>
 
 export interface CleaningOptions {
   disk: Disk
@@ -51,59 +54,59 @@ export interface CleaningOptions {
   drainer: Drainer
   replacements: SegmentReplacements
   retentionHolds: RetentionHolds
-  /** Those whose policy is `compact`. */
+  /** The logs with `cleanup.policy=compact`. */
   logs: () => ReadonlySet<PartitionLog>
-  /** Every replica of the log has what is committed. */
+  /** Whether every replica of the log has all committed records. */
   areAllInSync: (log: PartitionLog) => boolean
   guard: WallClockGuard
   isEnabled: boolean
   backoffMs: number
-  clean: CleanElsewhere
-  /** Resolves when a checkpoint is durable that was begun later. */
+  clean: RunCleaning
+  /** Resolves when a checkpoint that began after the call is durable. */
   checkpoint: () => Promise<void>
-  /** In Kafka's own checkpoint; durable when it resolves. */
+  /** Writes Kafka's `cleaner-offset-checkpoint`, and resolves when it is durable. */
   storeCleanOffsets: (changes: readonly OffsetChange[]) => Promise<void>
   counters: Counters
-  /** The log directory is lost for this process. */
+  /** Takes the log directory offline. */
   onFailure: (error: Error) => void
   log: Log
-  /** Has a tick run soon. */
+  /** Schedules a tick. */
   wake: () => void
 }
 
-/** As of the last look at all logs. */
+/** The cleaner's state at the last complete scan. */
 export interface CleaningState {
   dirtyBytes: number
   dirtyRatioMax: number
-  /** Since the last look. */
+  /** The time since that scan. */
   idleMs: number
   logsSetAside: number
 }
 
-/** Of a log that could not be cleaned, or no further than it was. */
-interface Trouble {
+/** The backoff of a log whose last pass failed or made no progress. */
+interface Backoff {
   failures: number
   retryAtMs: number
 }
 
 export class Cleaning {
   readonly #options: CleaningOptions
-  #nextLookMs = Number.POSITIVE_INFINITY
-  /** The logs that the look has still to come to; null between two looks. */
-  #rest: IterableIterator<PartitionLog> | null = null
+  #nextScanMs = Number.POSITIVE_INFINITY
+  /** The logs that the scan has yet to visit; null between scans. */
+  #remaining: IterableIterator<PartitionLog> | null = null
   #found: Cleanable | null = null
   #dirtyBytes = 0
   #dirtyRatioMax = 0
   #undated: { readonly log: PartitionLog; readonly segment: Segment }[] = []
-  /** Read: if they have no time still, none of their records has one. */
+  /** Segments whose timestamps were loaded. If they still have none, none of their records has one. */
   readonly #timeless = new WeakSet<Segment>()
-  /** Logs with a segment that could not be read, and when to look at them again: as long nobody knows how young they are. */
+  /** Logs with an unreadable segment, and when to retry. Their age is unknown until then, so they are skipped. */
   readonly #undatable = new WeakMap<PartitionLog, number>()
-  readonly #troubles = new Map<PartitionLog, Trouble>()
+  readonly #backoffs = new Map<PartitionLog, Backoff>()
   #pass: { readonly log: PartitionLog | null; readonly abort: AbortController; readonly done: Promise<void> } | null =
     null
   #state = { dirtyBytes: 0, dirtyRatioMax: 0, logsSetAside: 0 }
-  #lookedAtMs = 0
+  #scannedAtMs = 0
   #nowMs = 0
   #isClosed = false
 
@@ -112,76 +115,76 @@ export class Cleaning {
   }
 
   get state(): CleaningState {
-    return { ...this.#state, idleMs: this.#nowMs - this.#lookedAtMs }
+    return { ...this.#state, idleMs: this.#nowMs - this.#scannedAtMs }
   }
 
-  /** From here on the logs are complete and have a journal. */
+  /** Called once the logs are recovered and the journal is open. */
   open(nowMs: number): void {
-    this.#lookedAtMs = nowMs
-    if (this.#options.isEnabled) this.#nextLookMs = nowMs + this.#options.backoffMs
+    this.#scannedAtMs = nowMs
+    if (this.#options.isEnabled) this.#nextScanMs = nowMs + this.#options.backoffMs
   }
 
-  /** Nothing more is begun; resolves when nothing is under way. */
+  /** Starts no more work, and resolves when none is in flight. */
   async close(): Promise<void> {
     this.#isClosed = true
-    this.#nextLookMs = Number.POSITIVE_INFINITY
-    this.#rest = null
+    this.#nextScanMs = Number.POSITIVE_INFINITY
+    this.#remaining = null
     this.#pass?.abort.abort()
     await this.#pass?.done
   }
 
-  /** The log is closed, or about to move: resolves when nothing of it is written any more. */
+  /** Aborts the pass over a log that is closed or about to move, and resolves when it writes nothing any more. */
   async leave(log: PartitionLog): Promise<void> {
-    this.#troubles.delete(log)
+    this.#backoffs.delete(log)
     if (this.#pass?.log !== log) return
     this.#pass.abort.abort()
     await this.#pass.done
   }
 
   nextDeadlineMs(): number {
-    const isAwaited = this.#rest === null && this.#pass === null && this.#options.logs().size > 0
-    return isAwaited ? this.#nextLookMs : Number.POSITIVE_INFINITY
+    const isAwaited = this.#remaining === null && this.#pass === null && this.#options.logs().size > 0
+    return isAwaited ? this.#nextScanMs : Number.POSITIVE_INFINITY
   }
 
-  /** A look goes on in the next tick. */
+  /** Whether a scan continues in the next tick. */
   get hasMore(): boolean {
-    return this.#rest !== null && this.#pass === null
+    return this.#remaining !== null && this.#pass === null
   }
 
-  /** Once a tick. */
+  /** Called once a tick. */
   run(nowMs: number, wallMs: number): void {
     this.#nowMs = nowMs
-    if (this.#pass !== null || (this.#rest === null && nowMs < this.#nextLookMs)) return
-    const timeMs = this.#options.guard.look(nowMs, wallMs)
-    if (this.#rest === null) this.#beginLook()
-    if (!this.#look(nowMs, timeMs)) return
-    this.#endLook(nowMs)
-    this.#nextLookMs = nowMs + this.#options.backoffMs
+    if (this.#pass !== null || (this.#remaining === null && nowMs < this.#nextScanMs)) return
+    const timeMs = this.#options.guard.now(nowMs, wallMs)
+    if (this.#remaining === null) this.#beginScan()
+    if (!this.#scan(nowMs, timeMs)) return
+    this.#endScan(nowMs)
+    this.#nextScanMs = nowMs + this.#options.backoffMs
     const { log } = this.#found ?? { log: null }
     if (this.#undated.length > 0) this.#begin(null, () => this.#dateSegments())
     else if (log !== null) this.#begin(log, (signal) => this.#clean(this.#found!, timeMs, signal))
   }
 
-  #beginLook(): void {
-    this.#rest = this.#options.logs().values()
+  #beginScan(): void {
+    this.#remaining = this.#options.logs().values()
     this.#found = null
     this.#dirtyBytes = 0
     this.#dirtyRatioMax = 0
     this.#undated = []
   }
 
-  /** True when all were looked at. */
-  #look(nowMs: number, timeMs: number): boolean {
+  /** Returns true when all logs were visited. */
+  #scan(nowMs: number, timeMs: number): boolean {
     let count = 0
-    for (const log of this.#rest!) {
-      this.#lookAt(log, nowMs, timeMs)
-      if (++count === LOOKED_AT_A_TICK) return false
+    for (const log of this.#remaining!) {
+      this.#visit(log, nowMs, timeMs)
+      if (++count === LOGS_PER_TICK) return false
     }
-    this.#rest = null
+    this.#remaining = null
     return true
   }
 
-  #lookAt(log: PartitionLog, nowMs: number, timeMs: number): void {
+  #visit(log: PartitionLog, nowMs: number, timeMs: number): void {
     if (log.isMoving || (this.#undatable.get(log) ?? 0) > nowMs) return
     for (const segment of segmentsToDate(log)) {
       const isDated = segment.firstTimestamp >= 0 && segment.largestTimestamp >= 0
@@ -192,25 +195,25 @@ export class Cleaning {
     if (found === null) return
     this.#dirtyBytes += found.dirtyBytes
     this.#dirtyRatioMax = Math.max(this.#dirtyRatioMax, found.dirtyRatio)
-    if (!found.isDue || (this.#troubles.get(log)?.retryAtMs ?? 0) > nowMs) return
+    if (!found.isDue || (this.#backoffs.get(log)?.retryAtMs ?? 0) > nowMs) return
     if (this.#found === null || found.dirtyRatio > this.#found.dirtyRatio) this.#found = found
   }
 
-  #endLook(nowMs: number): void {
+  #endScan(nowMs: number): void {
     let logsSetAside = 0
-    for (const { failures } of this.#troubles.values()) if (failures === FAILURES_MAX) logsSetAside++
+    for (const { failures } of this.#backoffs.values()) if (failures === FAILURES_MAX) logsSetAside++
     this.#state = { dirtyBytes: this.#dirtyBytes, dirtyRatioMax: this.#dirtyRatioMax, logsSetAside }
-    this.#lookedAtMs = nowMs
+    this.#scannedAtMs = nowMs
   }
 
-  /** What takes longer than a tick; then there is another look at once. */
+  /** Starts work that outlasts a tick. Another scan follows at once. */
   #begin(log: PartitionLog | null, work: (signal: AbortSignal) => Promise<void>): void {
     const abort = new AbortController()
     const done = work(abort.signal)
       .catch((error: Error) => this.#options.onFailure(error))
       .finally(() => {
         this.#pass = null
-        if (!this.#isClosed) this.#nextLookMs = 0
+        if (!this.#isClosed) this.#nextScanMs = 0
         this.#options.wake()
       })
     this.#pass = { log, abort, done }
@@ -234,7 +237,7 @@ export class Cleaning {
           holds.release(holder)
         }
       } catch (error) {
-        this.#options.log.error({ err: error }, `${segment.path}: its age cannot be found out`)
+        this.#options.log.error({ err: error }, `${segment.path}: cannot read the segment's timestamps`)
       }
     }
   }
@@ -248,34 +251,35 @@ export class Cleaning {
     await drainer.drainTo(log, log.highWatermark)
     if (log.checkpoint.durableOffset < found.endOffset) {
       log.beforeRowChange()
-      // If the topic is deleted and made anew, the checkpoint waits for the new directory, and that one for this pass to end.
+      // If the topic is deleted and recreated, the checkpoint waits for the new directory, which waits for this pass to
+      // end.
       await Promise.race([checkpoint(), untilAborted(signal)])
     }
-    await retentionHolds.learn([log])
+    await retentionHolds.refreshOffsets([log])
     if (log.isClosed || log.isMoving || signal.aborted || log.checkpoint.durableOffset < found.endOffset) return
     const segments = [...log.segments]
     const { logStartOffset } = log
     let report: CleaningReport | null
     try {
       const swapIn = async (change: SegmentChange) => {
-        // Before the first offset is left out, for whoever reads the log has to know; a pass may end in the middle.
+        // Recovery must know that the log has gaps before the first one appears, because a pass may stop halfway.
         if (log.cleanOffset === 0) await this.#storeCleanOffset(log, 1)
         return await replacements.replace(log, segments, change)
       }
       const hold = log.retentionHold?.tombstoneLimits(this.#nowMs)
       report = await clean(cleaningJob(found, timeMs, !areAllInSync(log), hold), { swapIn, signal })
     } catch (error) {
-      // What it was about to read may have been deleted.
+      // Retention may have deleted the segments that the pass was about to read.
       const isLeft = log.isClosed || signal.aborted || log.logStartOffset > logStartOffset
-      if (!isLeft) this.#onTrouble(log, name, error as Error)
+      if (!isLeft) this.#onPassFailed(log, name, error as Error)
       return
     }
     if (report === null || log.isClosed) return
     const { cleanOffset, readBytes, writtenBytes, keys, tombstones } = report
     retentionHolds.onCleaned(log, tombstones, this.#nowMs)
-    retentionHolds.tell([log], this.#nowMs)
-    if (cleanOffset > found.dirtyOffset) this.#troubles.delete(log)
-    else this.#troubles.set(log, { failures: 0, retryAtMs: this.#nowMs + RETRY_MS })
+    retentionHolds.report([log], this.#nowMs)
+    if (cleanOffset > found.dirtyOffset) this.#backoffs.delete(log)
+    else this.#backoffs.set(log, { failures: 0, retryAtMs: this.#nowMs + RETRY_MS })
     await this.#storeCleanOffset(log, Math.min(cleanOffset, log.endOffset))
     counters.add(COUNTER.cleanedLogs, 1)
     counters.add(COUNTER.cleanerReadBytes, readBytes)
@@ -289,14 +293,14 @@ export class Cleaning {
     await this.#options.storeCleanOffsets([{ topic, partition, offset }])
   }
 
-  #onTrouble(log: PartitionLog, name: string, error: Error): void {
-    const trouble = this.#troubles.get(log) ?? { failures: 0, retryAtMs: 0 }
-    this.#troubles.set(log, trouble)
-    trouble.failures = Math.min(trouble.failures + 1, FAILURES_MAX)
-    const isLast = trouble.failures === FAILURES_MAX
-    const waitMs = isLast ? SET_ASIDE_MS : RETRY_MS * 2 ** (trouble.failures - 1)
-    trouble.retryAtMs = this.#nowMs + waitMs
-    const what = isLast ? 'it is set aside for an hour' : `it is tried again in ${waitMs / 1000} s`
+  #onPassFailed(log: PartitionLog, name: string, error: Error): void {
+    const backoff = this.#backoffs.get(log) ?? { failures: 0, retryAtMs: 0 }
+    this.#backoffs.set(log, backoff)
+    backoff.failures = Math.min(backoff.failures + 1, FAILURES_MAX)
+    const isLast = backoff.failures === FAILURES_MAX
+    const waitMs = isLast ? UNCLEANABLE_MS : RETRY_MS * 2 ** (backoff.failures - 1)
+    backoff.retryAtMs = this.#nowMs + waitMs
+    const what = isLast ? 'it is marked uncleanable for an hour' : `retrying in ${waitMs / 1000} s`
     this.#options.log.error({ err: error }, `${name} could not be compacted: ${what}`)
   }
 }

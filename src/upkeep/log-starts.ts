@@ -1,8 +1,8 @@
-// Logs that begin later from now on: of DeleteRecords, and of retention.
+// Advances log start offsets, for DeleteRecords and retention.
 //
-// Owner: the shard. In order: what goes is drained, so that the journal need not have it; the new start is durable in the
-// journal, and in that moment the log begins there; then segments of which nothing is left go. So recovery, which knows the
-// starts, never misses a segment that it needs, and brings nothing back.
+// Owner: the shard. First the records to delete are drained, so that the journal need not keep them. Then the new start
+// offset is made durable in the journal, and takes effect at that moment. Last, the segments before it are deleted. So
+// recovery, which knows the start offsets, never misses a segment that it needs, and brings no deleted record back.
 
 import { forEachLimited } from '../lib/limited.ts'
 import { ENTRY_LOG_START } from '../log/entry-kinds.ts'
@@ -11,7 +11,7 @@ import type { LogManager } from '../storage/log-manager.ts'
 import type { Drainer } from '../storage/write/drainer.ts'
 import type { JournalEntryWriter } from '../storage/write/journal-entry-writer.ts'
 
-/** Logs that are drained, or whose files are removed, at a time. */
+/** The number of logs that are drained, or lose their files, concurrently. */
 const AT_ONCE = 8
 
 export interface NewLogStart {
@@ -23,9 +23,9 @@ export interface NewLogStart {
 export interface LogStartsOptions {
   manager: LogManager
   drainer: Drainer
-  records: JournalEntryWriter
-  /** Empties a log, which begins at the offset then. */
-  restart: (log: PartitionLog, offset: number) => Promise<unknown>
+  entries: JournalEntryWriter
+  /** Empties a log and starts it at `offset`. */
+  truncateFully: (log: PartitionLog, offset: number) => Promise<unknown>
 }
 
 export class LogStarts {
@@ -35,21 +35,25 @@ export class LogStarts {
     this.#options = options
   }
 
-  /** Resolves when nothing of before is left, but for who reads it. A log that is closed meanwhile is passed over. */
+  /**
+   * Resolves when the deleted segments are gone, except for readers that hold them. Logs that close meanwhile are
+   * skipped.
+   */
   async advance(starts: readonly NewLogStart[]): Promise<void> {
-    const { drainer, manager, records, restart } = this.#options
+    const { drainer, manager, entries, truncateFully } = this.#options
     await forEachLimited(starts, AT_ONCE, async ({ log, offset }) => {
-      if (offset > log.endOffset) await restart(log, offset)
-      // A direct log is synced when its topic says so, and what the kernel has of it may go.
+      if (offset > log.endOffset) await truncateFully(log, offset)
+      // A direct log is otherwise fsynced only as its topic's flush settings say, and could lose what is in the page
+      // cache.
       if (offset > log.drainedOffset) await log.durable(offset)
       await drainer.drainTo(log, offset)
     })
     const mayBegin = ({ isClosed, isTruncating, isMoving }: PartitionLog) => !isClosed && !isTruncating && !isMoving
     const later = starts.filter(({ log, offset }) => mayBegin(log) && offset > log.logStartOffset)
-    // All of them in one group of the journal, or a few.
+    // All entries share one journal write, or a few.
     await Promise.all(
       later.map(({ log, offset }) =>
-        records.write(log, ENTRY_LOG_START, offset, () => {
+        entries.write(log, ENTRY_LOG_START, offset, () => {
           if (!log.isClosed) log.advanceLogStart(offset)
         }),
       ),

@@ -1,8 +1,8 @@
-// Finds out where the groups read on that retention and compaction wait for, and tells of those that are too slow. What is
-// held for them is decided in log/retention-hold.ts.
+// Fetches the committed offsets of the groups that retention and compaction wait for, and logs groups that are too
+// slow. log/retention-hold.ts decides what is held for them.
 //
-// Owner: the shard. The groups' coordinators are asked, wherever they are, each group once for all of its partitions here,
-// and only when something of a log is about to go. Of one that cannot be asked the last answer counts.
+// Owner: the shard. It sends one OffsetFetch to each group's coordinator for all of the group's partitions on this
+// shard, and only when data is about to be deleted. If a coordinator is unavailable, its last response counts.
 import { askForEach, type CoordinatorCalls } from '../api/coordinator-calls.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { TombstoneReport } from '../log/retention-hold.ts'
@@ -15,26 +15,26 @@ import { offsetFetchCodec } from '../wire/generated/09-offset-fetch.ts'
 export const BY_NAME_VERSION = 9
 
 export interface RetentionHoldsOptions {
-  /** Those of which something may be held. */
+  /** The logs that have a retention hold. */
   logs: () => ReadonlySet<PartitionLog>
-  /** In `BY_NAME_VERSION`. */
+  /** Sends requests in `BY_NAME_VERSION`. */
   groups: Pick<CoordinatorCalls, 'ask'>
   counters: Counters
   log: Log
 }
 
-/** Of all logs of the shard. */
+/** Totals over all logs of the shard. */
 export interface HeldState {
   bytes: number
-  /** Of the limit that is nearest; beyond 1 something goes unread. */
+  /** The used share of the nearest limit. Above 1, records are deleted unread. */
   usedShareMax: number
 }
 
 export class RetentionHolds {
   readonly #options: RetentionHoldsOptions
-  /** Ends the waiting for coordinators. */
-  readonly #learning = new Set<() => void>()
-  /** What has gone, and was not told yet. */
+  /** Each function abandons one wait for coordinators. */
+  readonly #pendingWaits = new Set<() => void>()
+  /** Unread deletions that are not logged yet. */
   readonly #unread: { readonly log: PartitionLog; readonly bytes: number }[] = []
   #isClosed = false
 
@@ -55,26 +55,26 @@ export class RetentionHolds {
     return state
   }
 
-  /** Nobody waits for a coordinator any more, which may be closed itself. */
+  /** Abandons the waits for coordinators, which may be closed themselves. */
   close(): void {
     this.#isClosed = true
-    for (const giveUp of this.#learning) giveUp()
+    for (const giveUp of this.#pendingWaits) giveUp()
   }
 
-  /** Resolves when it is known where the groups of these logs read on, as far as it can be. */
-  async learn(logs: readonly PartitionLog[]): Promise<void> {
+  /** Refreshes the committed offsets of these logs' groups, as far as their coordinators respond. */
+  async refreshOffsets(logs: readonly PartitionLog[]): Promise<void> {
     const byGroup = groupedBy(logs, ({ config }) => config.retentionHold.groups)
     if (byGroup.size === 0 || this.#isClosed) return
     let giveUp = (): void => undefined
     const closed = new Promise<void>((resolve) => {
       giveUp = resolve
     })
-    this.#learning.add(giveUp)
-    await Promise.race([this.#ask(logs, byGroup), closed])
-    this.#learning.delete(giveUp)
+    this.#pendingWaits.add(giveUp)
+    await Promise.race([this.#fetchOffsets(logs, byGroup), closed])
+    this.#pendingWaits.delete(giveUp)
   }
 
-  /** Of the `expired` oldest segments, how many go. */
+  /** Returns how many of the `expired` oldest segments may be deleted. */
   release(log: PartitionLog, expired: number, nowMs: number): number {
     if (log.retentionHold === null) return expired
     const { count, unreadBytes } = log.retentionHold.release(expired, nowMs)
@@ -87,35 +87,40 @@ export class RetentionHolds {
     if (report.unreadBytes > 0) this.#unread.push({ log, bytes: report.unreadBytes })
   }
 
-  /** A line for all that has gone unread, and one for those of `logs` that are close to it. */
-  tell(logs: readonly PartitionLog[], nowMs: number): void {
+  /** Logs one line for everything that was deleted unread, and one for those of `logs` that are near their limit. */
+  report(logs: readonly PartitionLog[], nowMs: number): void {
     const { log, counters } = this.#options
     const unread = this.#unread.splice(0)
     if (unread.length > 0) {
       const bytes = unread.reduce((sum, each) => sum + each.bytes, 0)
       counters.add(COUNTER.unreadBytes, bytes)
       const fields = { ...about(unread[0]!.log), partitions: unread.length, bytes }
-      log.error(fields, 'deleted before its groups have read it: no more is kept for them')
+      log.error(fields, 'deleted before its groups have read it: the retention hold is at its limit')
     }
     const near = logs.filter(({ retentionHold }) => retentionHold?.isAlarming(nowMs))
     if (near.length > 0) {
       const usedShare = Number(near[0]!.retentionHold!.usedShare(nowMs).toFixed(2))
       const fields = { ...about(near[0]!), partitions: near.length, usedShare }
-      log.warn(fields, 'groups are so slow that what is kept for them will soon be deleted unread')
+      log.warn(fields, 'groups lag so far that records held for them will soon be deleted unread')
     }
   }
 
-  async #ask(logs: readonly PartitionLog[], byGroup: ReadonlyMap<string, readonly PartitionLog[]>): Promise<void> {
-    const answers = new Map<string, ReadonlyMap<PartitionLog, number>>()
-    await askForEach([...byGroup], async ([group, logs]) => answers.set(group, await this.#committedBy(group, logs)))
+  async #fetchOffsets(
+    logs: readonly PartitionLog[],
+    byGroup: ReadonlyMap<string, readonly PartitionLog[]>,
+  ): Promise<void> {
+    const responses = new Map<string, ReadonlyMap<PartitionLog, number>>()
+    await askForEach([...byGroup], async ([group, logs]) => responses.set(group, await this.#committedBy(group, logs)))
     for (const log of logs) {
       const { groups } = log.config.retentionHold
-      const offsets = groups.flatMap((group) => answers.get(group)?.get(log) ?? [])
+      const offsets = groups.flatMap((group) => responses.get(group)?.get(log) ?? [])
       if (offsets.length === groups.length) log.retentionHold?.onCommitted(Math.min(...offsets))
     }
   }
 
-  /** 0 where it has committed nothing; of no log if its coordinator does not say. */
+  /**
+   * The group's committed offset for each log, 0 if it has none. The map is empty if the coordinator does not respond.
+   */
   async #committedBy(groupId: string, logs: readonly PartitionLog[]): Promise<ReadonlyMap<PartitionLog, number>> {
     const byTopic = groupedBy(logs, ({ identity }) => [identity.topic])
     const topics = Array.from(byTopic, ([name, logs]) => ({
@@ -131,9 +136,10 @@ export class RetentionHolds {
     })
     const found = new Map<PartitionLog, number>()
     for (const { name, partitions } of response?.groups[0]?.topics ?? []) {
-      // In the order of the question.
-      const asked = byTopic.get(name)!
-      for (const [i, { committedOffset }] of partitions.entries()) found.set(asked[i]!, Math.max(0, committedOffset))
+      // The partitions are in the order of the request.
+      const requested = byTopic.get(name)!
+      for (const [i, { committedOffset }] of partitions.entries())
+        found.set(requested[i]!, Math.max(0, committedOffset))
     }
     return found
   }

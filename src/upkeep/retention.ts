@@ -1,10 +1,10 @@
-// Deletes what the logs of this shard need not keep any longer: looks at each every `log.retention.check.interval.ms`, and
-// more often at those of which something is kept for slow groups, so that it is told in time when that nears its limit.
+// Enforces retention on this shard's logs. It checks each log every `log.retention.check.interval.ms`, and logs with a
+// retention hold more often, so that the warning comes in time when a hold nears its limit.
 //
-// Owner: the shard. A check looks at so many logs a tick, so a hundred thousand of them hold nobody up; those of which
-// something goes are dealt with together, by promise, and the check goes on when that is durable. It does not wait for logs of
-// which something is in memory only: on a full disk they are drained when others have gone. Times that say nothing of the past
-// are kept from it: see upkeep/wall-clock-guard.ts.
+// Owner: the shard. A check visits a limited number of logs a tick, so a hundred thousand of them stall no request.
+// Logs with expired segments are handled together, asynchronously, and the check continues when that is durable. It
+// does not wait for logs that must be drained first, since a full disk has room for that only after other deletions.
+// wall-clock-guard.ts protects it from clock jumps.
 
 import type { Disk } from '../lib/env.ts'
 import { forEachLimited } from '../lib/limited.ts'
@@ -21,13 +21,13 @@ import type { LogStarts, NewLogStart } from './log-starts.ts'
 import type { RetentionHolds } from './retention-holds.ts'
 import type { WallClockGuard } from './wall-clock-guard.ts'
 
-/** A look may have to wake its log first. */
-const LOOKED_AT_A_TICK = 256
-/** Their starts are stored at once. */
-const LOGS_A_STEP = 1024
-/** Between two looks at the logs of which something is held. */
+/** The number is low because a visit may have to wake a sleeping log. */
+const LOGS_PER_TICK = 256
+/** The new start offsets of this many logs are stored together. */
+const LOGS_PER_STEP = 1024
+/** The interval between checks of the logs with a retention hold. */
 const HELD_CHECK_MS = 10_000
-/** Segments whose age is found out at a time. */
+/** The number of segments whose timestamps are loaded concurrently. */
 const DATED_AT_ONCE = 4
 const DRAINED_AT_ONCE = 8
 
@@ -44,11 +44,11 @@ export interface RetentionOptions {
   initialDelayMs: number
   producerExpirationMs: () => number
   counters: Counters
-  /** The wall clock is trusted. Once a check. */
+  /** Called once a check, if the wall clock is trusted. */
   onTimeTrusted: (wallMs: number) => void
   onFailure: (error: Error) => void
   log: Log
-  /** Has a tick run soon. */
+  /** Schedules a tick. */
   wake: () => void
 }
 
@@ -56,31 +56,31 @@ export class Retention {
   readonly #options: RetentionOptions
   #nextCheckMs = Number.POSITIVE_INFINITY
   #nextHeldCheckMs = Number.POSITIVE_INFINITY
-  /** The logs that the check has still to look at, null between checks: a set's, so a loop may leave it and come back. */
-  #rest: IterableIterator<PartitionLog> | null = null
+  /** The logs that the check has yet to visit; null between checks. The iterator survives across ticks. */
+  #remaining: IterableIterator<PartitionLog> | null = null
   #step: Promise<void> | null = null
-  /** Logs of which something may go that is in memory only. */
+  /** Logs whose expired records are still only in memory. */
   readonly #undrained = new Set<PartitionLog>()
   #draining: Promise<void> | null = null
-  /** Of these, the ones that have been drained since: looked at next, and then as they are. */
+  /** Such logs after their drain. They are checked next, and not put off again. */
   #drained: PartitionLog[] = []
-  #isOfDrained = false
+  #isCheckingDrained = false
 
   constructor(options: RetentionOptions) {
     this.#options = options
   }
 
-  /** From here on the logs are complete and have a journal. */
+  /** Called once the logs are recovered and the journal is open. */
   open(nowMs: number): void {
     this.#nextCheckMs = nowMs + this.#options.initialDelayMs
     this.#nextHeldCheckMs = this.#nextCheckMs
   }
 
-  /** Nothing more is begun; resolves when nothing is under way. */
+  /** Starts no more work, and resolves when none is in flight. */
   async close(): Promise<void> {
     this.#nextCheckMs = Number.POSITIVE_INFINITY
     this.#nextHeldCheckMs = Number.POSITIVE_INFINITY
-    this.#rest = null
+    this.#remaining = null
     this.#undrained.clear()
     this.#options.retentionHolds.close()
     await Promise.all([this.#step, this.#draining])
@@ -88,24 +88,24 @@ export class Retention {
   }
 
   nextDeadlineMs(): number {
-    if (this.#rest !== null || this.#step !== null) return Number.POSITIVE_INFINITY
+    if (this.#remaining !== null || this.#step !== null) return Number.POSITIVE_INFINITY
     const hasHeld = this.#options.retentionHolds.logs.size > 0
     return hasHeld ? Math.min(this.#nextCheckMs, this.#nextHeldCheckMs) : this.#nextCheckMs
   }
 
-  /** A check goes on in the next tick. */
+  /** Whether a check continues in the next tick. */
   get hasMore(): boolean {
-    return (this.#rest !== null || this.#drained.length > 0) && this.#step === null
+    return (this.#remaining !== null || this.#drained.length > 0) && this.#step === null
   }
 
-  /** Once a tick. */
+  /** Called once a tick. */
   run(nowMs: number, wallMs: number): void {
     if (this.#draining === null && this.#undrained.size > 0) this.#drain()
     if (this.#step !== null) return
     if (!this.hasMore && nowMs < this.nextDeadlineMs()) return
-    const timeMs = this.#options.guard.look(nowMs, wallMs)
-    this.#rest ??= this.#begin(nowMs, wallMs)
-    const found = this.#lookAtLogs(this.#rest, timeMs)
+    const timeMs = this.#options.guard.now(nowMs, wallMs)
+    this.#remaining ??= this.#begin(nowMs, wallMs)
+    const found = this.#visitLogs(this.#remaining, timeMs)
     if (found.length === 0) return
     this.#step = this.#delete(found, nowMs, timeMs)
       .catch((error: Error) => this.#options.onFailure(error))
@@ -119,8 +119,8 @@ export class Retention {
     const { logs, retentionHolds, guard, checkIntervalMs, onTimeTrusted } = this.#options
     const drained = this.#drained
     this.#drained = []
-    this.#isOfDrained = drained.length > 0
-    if (this.#isOfDrained) return drained.values()
+    this.#isCheckingDrained = drained.length > 0
+    if (this.#isCheckingDrained) return drained.values()
     this.#nextHeldCheckMs = nowMs + Math.min(checkIntervalMs, HELD_CHECK_MS)
     if (nowMs < this.#nextCheckMs) return retentionHolds.logs.values()
     this.#nextCheckMs = nowMs + checkIntervalMs
@@ -128,24 +128,24 @@ export class Retention {
     return logs()
   }
 
-  /** Those of which something may go, or is kept for slow groups. */
-  #lookAtLogs(rest: IterableIterator<PartitionLog>, timeMs: number): PartitionLog[] {
+  /** Returns the logs that may have expired segments, or hold some for slow groups. */
+  #visitLogs(remaining: IterableIterator<PartitionLog>, timeMs: number): PartitionLog[] {
     const found: PartitionLog[] = []
     let count = 0
     // A `for … of` would close the iterator when this tick's part is done.
-    for (let next = rest.next(); next.done !== true; next = rest.next()) {
+    for (let next = remaining.next(); next.done !== true; next = remaining.next()) {
       const log = next.value
-      this.#forgetProducers(log, timeMs)
+      this.#expireProducers(log, timeMs)
       const expired = expiredCount(log, timeMs)
       const hasHeld = log.retentionHold !== null && log.retentionHold.bytes > 0
       const undated = undatedSegment(log, expired)
       const last = undated ?? (expired > 0 ? log.segments[expired - 1]! : null)
       const isInMemory = last !== null && last.drainedBytes < last.appendedBytes
-      if (isInMemory && !this.#isOfDrained) this.#undrained.add(log)
+      if (isInMemory && !this.#isCheckingDrained) this.#undrained.add(log)
       else if (expired > 0 || hasHeld || undated !== null) found.push(log)
-      if (++count === LOOKED_AT_A_TICK || found.length === LOGS_A_STEP) return found
+      if (++count === LOGS_PER_TICK || found.length === LOGS_PER_STEP) return found
     }
-    this.#rest = null
+    this.#remaining = null
     return found
   }
 
@@ -163,7 +163,7 @@ export class Retention {
       })
   }
 
-  #forgetProducers(log: PartitionLog, timeMs: number): void {
+  #expireProducers(log: PartitionLog, timeMs: number): void {
     const { producers, transactions } = log
     const beforeMs = timeMs - this.#options.producerExpirationMs()
     transactions?.expire(beforeMs)
@@ -175,7 +175,7 @@ export class Retention {
   async #delete(logs: readonly PartitionLog[], nowMs: number, timeMs: number): Promise<void> {
     const { starts, retentionHolds, counters, log: lines } = this.#options
     await forEachLimited(logs, DATED_AT_ONCE, (log) => this.#dateOldest(log, timeMs))
-    await retentionHolds.learn(logs)
+    await retentionHolds.refreshOffsets(logs)
     const later: NewLogStart[] = []
     let segments = 0
     let bytes = 0
@@ -187,7 +187,7 @@ export class Retention {
       if (count === log.segments.length) log.roll()
       later.push({ log, offset: log.segments[count]!.baseOffset })
     }
-    retentionHolds.tell(logs, nowMs)
+    retentionHolds.report(logs, nowMs)
     if (later.length === 0) return
     await starts.advance(later)
     counters.add(COUNTER.retentionSegments, segments)
@@ -195,21 +195,21 @@ export class Retention {
     lines.info({ partitions: later.length, segments, bytes }, 'retention deleted segments')
   }
 
-  /** Finds out the ages that decide. */
+  /** Loads the timestamps that decide which segments have expired. */
   async #dateOldest(log: PartitionLog, timeMs: number): Promise<void> {
     let dated: Segment | null = null
     while (!log.isClosed) {
       const segment = undatedSegment(log, expiredCount(log, timeMs))
-      // The same once more: it has grown meanwhile.
+      // The same segment comes again if it has grown meanwhile.
       if (segment === null || segment === dated || !(await this.#date(log, segment))) return
       dated = segment
     }
   }
 
-  /** False when that is not possible now: the segment stays till the next check. */
+  /** Returns false if the timestamps cannot be loaded now. The segment then stays until the next check. */
   async #date(log: PartitionLog, segment: Segment): Promise<boolean> {
     const { disk, files, holds, drainer } = this.#options
-    // What has come since it was drained.
+    // More batches were appended since the last drain.
     if (segment.drainedBytes < segment.appendedBytes) await drainer.drainTo(log, log.highWatermark)
     try {
       const file = await files.openToRead(segment)
@@ -224,7 +224,7 @@ export class Retention {
       }
       return true
     } catch (error) {
-      this.#options.log.error({ err: error }, `${segment.path}: its age cannot be found out`)
+      this.#options.log.error({ err: error }, `${segment.path}: cannot read the segment's timestamps`)
       return false
     }
   }

@@ -1,8 +1,9 @@
-// Reads the sealed segments of this shard's logs again, each once in `millrace.scrub.interval.ms`, to find what the disk has
-// changed in them. A segment that has no checksums yet gets them, once its batches are found whole.
+// Rereads each sealed segment of this shard once every `millrace.scrub.interval.ms`, to find corruption on disk. A
+// segment without checksums gets them once its batches are found intact.
 //
-// Owner: the shard. One segment at a time, in pieces that a tick does not feel, so many bytes a second. Damage is told, and its range is
-// not read to clients any more (log/read/reader.ts), until another replica has given the bytes back (segment-repairs.ts). Nothing is cut.
+// Owner: the shard. It reads one segment at a time, throttled, in pieces too small to delay a tick. Corruption is
+// logged, and fetches of its range fail (log/read/reader.ts) until it is repaired from another replica
+// (segment-repairs.ts). Nothing is truncated.
 import type { Disk, DiskFile } from '../lib/env.ts'
 import { BatchOrder } from '../log/batch-order.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
@@ -25,14 +26,14 @@ import type { FileChanges } from '../storage/disk/file-changes.ts'
 import { isBatchIntact } from '../wire/record-batch.ts'
 import type { SegmentRepairs } from './segment-repairs.ts'
 
-const LOOKED_AT_A_TICK = 2048
-/** How often it is looked for segments that are due, at the least. */
+const LOGS_PER_TICK = 2048
+/** The longest interval between two searches for segments that are due. */
 const SWEEP_MS_MAX = 60_000
 const PIECE_BYTES = 256 << 10
-/** What a look at a sidecar counts as. */
+/** The throttle charges this much for reading a checksum file. */
 const SIDECAR_BYTES = 16 << 10
-/** The time until a repair is tried again. */
-const REPAIR_AGAIN_MS = 600_000
+/** The backoff after a failed repair. */
+const REPAIR_BACKOFF_MS = 600_000
 
 export interface ScrubberOptions {
   disk: Disk
@@ -42,22 +43,22 @@ export interface ScrubberOptions {
   crc32c: Native['crc32c']
   intervalMs: number
   bytesPerSecondMax: number
-  /** Time of day. */
+  /** The wall-clock time. */
   wallMs: () => number
   counters: Counters
   log: Log
-  /** Has a tick run soon. */
+  /** Schedules a tick. */
   wake: () => void
 }
 
 export class Scrubber {
   readonly #options: ScrubberOptions
   #nextSweepMs = Number.POSITIVE_INFINITY
-  /** The logs that the sweep has still to look at, null between sweeps: a set's, so a loop may leave it and come back. */
-  #rest: IterableIterator<PartitionLog> | null = null
+  /** The logs that the sweep has yet to visit; null between sweeps. The iterator survives across ticks. */
+  #remaining: IterableIterator<PartitionLog> | null = null
   #due: { log: PartitionLog; segment: Segment }[] = []
   #step: Promise<void> | null = null
-  /** The next piece may be read from then on; who waits for it, if anybody does. */
+  /** The time from which the next piece may be read. `#resume` wakes the read that waits for it. */
   #pieceMs = 0
   #resume: (() => void) | null = null
   #nowMs = 0
@@ -67,7 +68,7 @@ export class Scrubber {
     this.#options = options
   }
 
-  /** From here on the logs are complete. */
+  /** Called once the logs are recovered. */
   open(nowMs: number): void {
     if (this.#options.intervalMs >= 0) this.#nextSweepMs = nowMs + this.#sweepMs
   }
@@ -85,12 +86,12 @@ export class Scrubber {
     return this.#step === null && !this.hasMore ? this.#nextSweepMs : Number.POSITIVE_INFINITY
   }
 
-  /** A sweep goes on in the next tick. */
+  /** Whether a sweep continues in the next tick. */
   get hasMore(): boolean {
-    return this.#step === null && !this.#isClosed && (this.#rest !== null || this.#due.length > 0)
+    return this.#step === null && !this.#isClosed && (this.#remaining !== null || this.#due.length > 0)
   }
 
-  /** Once a tick. */
+  /** Called once a tick. */
   run(nowMs: number): void {
     this.#nowMs = nowMs
     if (this.#resume !== null && nowMs >= this.#pieceMs) this.#resume()
@@ -101,9 +102,9 @@ export class Scrubber {
     const { log, wallMs, wake } = this.#options
     this.#step = this.#scrub(next.log, next.segment)
       .catch((error: Error) => {
-        // Not at once again.
+        // The retry waits for the next interval.
         next.segment.checkedMs = wallMs()
-        log.error({ err: error }, `${next.segment.path} cannot be read to be checked`)
+        log.error({ err: error }, `${next.segment.path} cannot be read for scrubbing`)
       })
       .finally(() => {
         this.#step = null
@@ -115,61 +116,61 @@ export class Scrubber {
     return Math.min(SWEEP_MS_MAX, this.#options.intervalMs)
   }
 
-  /** Looks at some more logs for segments that were not read for so long. */
+  /** Searches some more logs for segments that are due. */
   #sweep(nowMs: number): void {
-    if (this.#rest === null) {
+    if (this.#remaining === null) {
       if (nowMs < this.#nextSweepMs) return
       this.#nextSweepMs = nowMs + this.#sweepMs
-      this.#rest = this.#options.logs().values()
+      this.#remaining = this.#options.logs().values()
     }
     const beforeMs = this.#options.wallMs() - this.#options.intervalMs
     let count = 0
-    for (const log of this.#rest) {
+    for (const log of this.#remaining) {
       for (let i = 0; i < log.segments.length - 1; i++) {
         const segment = log.segments[i]!
-        const isAtRest = segment.syncedBytes === segment.appendedBytes && segment.appendedBytes > 0
-        if (isAtRest && segment.checkedMs <= beforeMs) this.#due.push({ log, segment })
+        const isSynced = segment.syncedBytes === segment.appendedBytes && segment.appendedBytes > 0
+        if (isSynced && segment.checkedMs <= beforeMs) this.#due.push({ log, segment })
       }
-      if (++count === LOOKED_AT_A_TICK || this.#due.length >= LOOKED_AT_A_TICK) return
+      if (++count === LOGS_PER_TICK || this.#due.length >= LOGS_PER_TICK) return
     }
-    this.#rest = null
+    this.#remaining = null
   }
 
   async #scrub(log: PartitionLog, segment: Segment): Promise<void> {
     const { disk, fileChanges, wallMs, intervalMs, counters, crc32c } = this.#options
     if (segment.isGone) return
-    await this.#turn(SIDECAR_BYTES)
-    // Compaction may still be putting it in the place of others.
+    await this.#throttle(SIDECAR_BYTES)
+    // Compaction may still be swapping it in.
     await segment.arrival
     const file = await disk.open(segment.path, 'read')
     try {
       const modifiedMs = await file.modifiedMs()
       const known = await readChecksums(disk, segment, modifiedMs, crc32c)
-      // Of a run before this one.
+      // An earlier run has checked it recently.
       if (known !== null && known.checkedMs > wallMs() - intervalMs && known.checkedMs <= wallMs()) {
         segment.checkedMs = known.checkedMs
         return
       }
       const sums = new BlockSums(segment.appendedBytes, crc32c)
-      const read = this.#pacedReader(file, sums)
-      const damages = await (known === null
+      const read = this.#throttledReader(file, sums)
+      const corruptions = await (known === null
         ? this.#walk(log, segment, read)
         : this.#compare(segment, read, sums, known))
       if (this.#isClosed || segment.isGone) return
       segment.checkedMs = wallMs()
       counters.add(COUNTER.scrubbedBytes, segment.appendedBytes)
-      if (damages.length > 0) {
-        this.#tell(segment, damages)
-        await this.#repair(log, segment, damages, known)
+      if (corruptions.length > 0) {
+        this.#report(segment, corruptions)
+        await this.#repair(log, segment, corruptions, known)
       }
-      // Its directory may be another topic's as soon as it is gone.
+      // Once the segment is gone, its directory may belong to another topic.
       else await fileChanges.run(log, () => this.#writeChecksums(segment, modifiedMs, sums.blocks))
     } finally {
       await file.close()
     }
   }
 
-  /** Every block against its checksum. */
+  /** Compares every block with its checksum. */
   async #compare(
     segment: Segment,
     read: DiskFile['read'],
@@ -183,64 +184,64 @@ export class Scrubber {
     return differences(known, sums.blocks)
   }
 
-  /** Batch by batch, as nothing is known of the blocks. */
+  /** Validates batch by batch, for a segment without block checksums. */
   async #walk({ partition, hasGaps }: PartitionLog, segment: Segment, read: DiskFile['read']): Promise<Damage[]> {
     const { crc32c } = this.#options
     const order = new BatchOrder(segment.baseOffset, partition.leaderEpoch, hasGaps)
-    const damages: Damage[] = []
+    const corruptions: Damage[] = []
     let position = 0
     const end = await forEachBatch({ read }, 0, segment.appendedBytes, {
       mayFollow: (view, at) => !this.#isClosed && order.refusal(view, at) === null,
       onBatch: (bytes, view, at) => {
-        if (!isBatchIntact(bytes, crc32c)) damages.push({ from: position, to: position + bytes.length })
+        if (!isBatchIntact(bytes, crc32c)) corruptions.push({ from: position, to: position + bytes.length })
         order.take(view, at)
         position += bytes.length
         return true
       },
     })
-    // Where the next batch begins is not known then.
-    if (end < segment.appendedBytes) damages.push({ from: end, to: segment.appendedBytes })
-    return damages
+    // The start of the next batch is unknown, so the whole rest counts as corrupt.
+    if (end < segment.appendedBytes) corruptions.push({ from: end, to: segment.appendedBytes })
+    return corruptions
   }
 
-  #tell(segment: Segment, damages: readonly Damage[]): void {
+  #report(segment: Segment, corruptions: readonly Damage[]): void {
     const { log, counters } = this.#options
     if (segment.damages === null) counters.add(COUNTER.damagedSegments, 1)
-    segment.damages = damages
-    const ranges = damages.map(({ from, to }) => `${from}-${to}`).join(', ')
-    log.error({ path: segment.path, ranges }, 'a segment is damaged on the disk: these bytes are not what was written')
+    segment.damages = corruptions
+    const ranges = corruptions.map(({ from, to }) => `${from}-${to}`).join(', ')
+    log.error({ path: segment.path, ranges }, 'a segment is corrupt on disk: these bytes differ from what was written')
   }
 
-  /** Another replica may have what was there. */
+  /** Tries to repair the segment from another replica. */
   async #repair(
     partition: PartitionLog,
     segment: Segment,
-    damages: readonly Damage[],
+    corruptions: readonly Damage[],
     known: SegmentChecksums | null,
   ): Promise<void> {
     const { repairs, counters, log, wallMs, intervalMs } = this.#options
     if (!repairs.isPossible(partition)) return
-    const broker = await repairs.repair(partition, segment, damages, known)
+    const broker = await repairs.repair(partition, segment, corruptions, known)
     if (this.#isClosed || segment.isGone) return
     if (broker === null) {
-      segment.checkedMs = wallMs() - intervalMs + Math.min(intervalMs, REPAIR_AGAIN_MS)
-      log.error({ path: segment.path }, 'no other replica has given back what the disk has changed: it is tried again')
+      segment.checkedMs = wallMs() - intervalMs + Math.min(intervalMs, REPAIR_BACKOFF_MS)
+      log.error({ path: segment.path }, 'no other replica could repair a corrupt segment: will retry')
       return
     }
     segment.damages = null
     // It is read once more soon, and gets new checksums.
     segment.checkedMs = 0
     counters.add(COUNTER.repairedSegments, 1)
-    log.info({ path: segment.path, broker }, 'a damaged segment is whole again: another replica had its records')
+    log.info({ path: segment.path, broker }, 'a corrupt segment was repaired from another replica')
   }
 
-  /** A reader that waits its turn, and sums up what it reads. */
-  #pacedReader(file: DiskFile, sums: BlockSums): DiskFile['read'] {
+  /** Returns a throttled reader that feeds what it reads into `sums`. */
+  #throttledReader(file: DiskFile, sums: BlockSums): DiskFile['read'] {
     return async (into, position) => {
       let filled = 0
       while (filled < into.length) {
         const piece = into.subarray(filled, filled + PIECE_BYTES)
-        await this.#turn(piece.length)
+        await this.#throttle(piece.length)
         const read = await file.read(piece, position + filled)
         sums.take(piece.subarray(0, read), position + filled)
         filled += read
@@ -251,7 +252,7 @@ export class Scrubber {
   }
 
   /** Resolves when so many bytes may be read. */
-  async #turn(bytes: number): Promise<void> {
+  async #throttle(bytes: number): Promise<void> {
     if (this.#isClosed) return
     if (this.#nowMs < this.#pieceMs) {
       await new Promise<void>((resolve) => {

@@ -1,7 +1,8 @@
-// Mends what the disk has changed in a sealed segment: gets the records from another replica in sync, and writes them where they were.
+// Repairs a corrupt sealed segment: fetches the records from another in-sync replica, and writes them in place.
 //
-// Owner: the shard. Replicas of a log have the same bytes, whatever their segments are, so what comes fits exactly or is not used. It
-// does not fit where compaction has left other records in each replica. Nothing but the damaged bytes is written.
+// Owner: the shard. Replicas of a log have the same bytes, wherever their segments roll, so a patch either fits exactly
+// or is not used. It does not fit where compaction has left different records in each replica. Only the corrupt bytes
+// are written.
 import type { Crc32c } from '../lib/crc32c.ts'
 import type { Disk, DiskFile } from '../lib/env.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
@@ -11,14 +12,16 @@ import { BLOCK_BYTES, type Damage, type SegmentChecksums } from '../log/segment/
 import type { FileChanges } from '../storage/disk/file-changes.ts'
 import { batchBytes, batchLastOffset, isBatchIntact } from '../wire/record-batch.ts'
 
-/** As much is held in memory. A multiple of a block. */
+/** The size limit of a patch, which is held in memory. It is a multiple of the block size. */
 const PATCH_BYTES_MAX = 16 << 20
 
 /** The other replicas of a log. */
 export interface OtherReplicasRecords {
-  /** Those in sync, the best first. */
+  /** The other in-sync replicas, the best first. */
   holdersOf(log: PartitionLog): readonly number[]
-  /** Whole batches from the one that holds `offset` on. Null if the broker has none for us. */
+  /**
+   * Fetches whole batches, starting with the one that contains `offset`. Resolves to null if the broker returns none.
+   */
   read(brokerId: number, log: PartitionLog, offset: number): Promise<Uint8Array | null>
 }
 
@@ -41,13 +44,13 @@ export class SegmentRepairs {
   }
 
   /**
-   * `checksums`: of the segment as it was written; null if there are none. Resolves to the broker whose records are there now, or to
-   * null.
+   * `checksums` are those of the segment as it was written, or null if it has none. Resolves to the broker that
+   * supplied the records, or to null if the repair failed.
    */
   async repair(
     log: PartitionLog,
     segment: Segment,
-    damages: readonly Damage[],
+    corruptions: readonly Damage[],
     checksums: SegmentChecksums | null,
   ): Promise<number | null> {
     // Valid batches of the same length could still be other records.
@@ -55,7 +58,7 @@ export class SegmentRepairs {
     const file = await this.#options.disk.open(segment.path, 'read')
     try {
       for (const brokerId of this.#options.replicas.holdersOf(log)) {
-        if (await this.#repairFrom(brokerId, log, segment, file, damages, checksums)) return brokerId
+        if (await this.#repairFrom(brokerId, log, segment, file, corruptions, checksums)) return brokerId
       }
       return null
     } finally {
@@ -68,13 +71,13 @@ export class SegmentRepairs {
     log: PartitionLog,
     segment: Segment,
     file: DiskFile,
-    damages: readonly Damage[],
+    corruptions: readonly Damage[],
     checksums: SegmentChecksums | null,
   ): Promise<boolean> {
-    for (const damage of checksums === null ? damages : damages.flatMap(inPieces)) {
-      const patch = await this.#fetch(brokerId, log, segment, file, damage, checksums === null)
-      if (patch === null || !this.#fits(patch, damage, checksums)) return false
-      if (!(await this.#options.fileChanges.run(log, () => this.#write(segment, patch, damage.from)))) return false
+    for (const corruption of checksums === null ? corruptions : corruptions.flatMap(inPieces)) {
+      const patch = await this.#fetch(brokerId, log, segment, file, corruption, checksums === null)
+      if (patch === null || !this.#fits(patch, corruption, checksums)) return false
+      if (!(await this.#options.fileChanges.run(log, () => this.#write(segment, patch, corruption.from)))) return false
     }
     return true
   }
@@ -92,7 +95,10 @@ export class SegmentRepairs {
     }
   }
 
-  /** What the damaged bytes were, by the replica. Null if it has them no more, or other ones. `areBatches`: they are whole batches. */
+  /**
+   * Fetches the original bytes of a corrupt range. Resolves to null if the replica no longer has them, or has others.
+   * `areBatches` says that the range consists of whole batches.
+   */
   async #fetch(
     brokerId: number,
     log: PartitionLog,
@@ -133,7 +139,10 @@ export class SegmentRepairs {
   }
 }
 
-/** Where the batch begins that has the byte at `position`, all before it being whole, and an offset that it has, or one before it. */
+/**
+ * Finds the start of the batch that contains `position`, and an offset to fetch it from. All earlier batches must be
+ * intact.
+ */
 async function batchAt(
   file: DiskFile,
   baseOffset: number,
@@ -148,7 +157,7 @@ async function batchAt(
   return start
 }
 
-/** `from` is where a block begins. */
+/** `from` must be the start of a block. */
 function inPieces({ from, to }: Damage): Damage[] {
   const pieces: Damage[] = []
   for (let at = from; at < to; at += PATCH_BYTES_MAX) pieces.push({ from: at, to: Math.min(to, at + PATCH_BYTES_MAX) })

@@ -1,8 +1,9 @@
-// Puts segments that compaction has written in the place of others, while those who read the old ones still hold them.
+// Swaps cleaned segments in while readers may still hold the old ones.
 //
-// Owner: the shard. In order: the new segment counts, durably (see cleaner/segment-swap.ts); from that moment on the log has
-// it, and who wants to open it waits; the old ones are let go and their files removed; then its file has its name.
-import { decideSwap, finishSwap, replacementOf, type SegmentChange } from '../cleaner/segment-swap.ts'
+// Owner: the shard. First the swap is committed durably (cleaner/segment-swap.ts). From then on the log has the new
+// segment, and readers wait to open it. Then the old segments are released and their files removed. Last, the new file
+// gets its final name.
+import { commitSwap, finishSwap, replacementOf, type SegmentChange } from '../cleaner/segment-swap.ts'
 import type { Disk } from '../lib/env.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { Segment } from '../log/segment/segment.ts'
@@ -15,7 +16,7 @@ export interface SegmentReplacementsOptions {
   files: SegmentFiles
   drainer: Drainer
   fileChanges: FileChanges
-  /** The log directory is lost for this process. */
+  /** Takes the log directory offline. */
   onFailure: (error: Error) => void
 }
 
@@ -26,7 +27,10 @@ export class SegmentReplacements {
     this.#options = options
   }
 
-  /** `segments`: of the log when the new one was begun. False if it has lost some since, or is not compacted any more. */
+  /**
+   * `segments` are the log's segments when the pass began. Resolves to false if a replaced one is gone since, or the
+   * log is no longer compacted.
+   */
   replace(log: PartitionLog, segments: readonly Segment[], change: SegmentChange): Promise<boolean> {
     const { fileChanges, onFailure } = this.#options
     return fileChanges.run(log, async () => {
@@ -46,7 +50,7 @@ export class SegmentReplacements {
   async #replace(log: PartitionLog, replaced: readonly Segment[], change: SegmentChange): Promise<void> {
     const { disk, files, drainer } = this.#options
     const { directory } = log.identity
-    await decideSwap(disk, directory, change)
+    await commitSwap(disk, directory, change)
     const segment = replacementOf(log.identity, change)
     let arrived = (): void => undefined
     segment.arrival = new Promise((resolve) => {

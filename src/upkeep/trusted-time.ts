@@ -1,8 +1,8 @@
-// The wall clock as it was last trusted (see wall-clock-guard.ts), over restarts: `millrace-trusted-time`, a number of
+// Keeps the last trusted wall-clock time (see wall-clock-guard.ts) across restarts, in `millrace-trusted-time`, as
 // milliseconds since 1970.
 //
-// Owned by the control thread, since all shards have one clock. It need not be exact: it is written when the clock has moved
-// on by some minutes. A file that says nothing is as good as none.
+// Owner: the control thread, since all shards share one clock. The time need not be exact, so it is written only every
+// few minutes. A malformed file counts as absent.
 import type { Disk } from '../lib/env.ts'
 import { readSmallFile, replaceSmallFile } from '../lib/files.ts'
 
@@ -33,7 +33,9 @@ export class TrustedTime {
     return this.#storedMs
   }
 
-  /** A shard trusts the clock at `wallMs`. Durable when it resolves, if it was worth a write. */
+  /**
+   * Records that a shard trusts the clock at `wallMs`. If that needs a write, it resolves when the write is durable.
+   */
   store(wallMs: number): Promise<void> {
     if (this.#storedMs !== null && Math.abs(wallMs - this.#storedMs) < STORED_EVERY_MS) return this.#writing
     this.#storedMs = wallMs

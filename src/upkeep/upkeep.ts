@@ -1,8 +1,7 @@
-// What a shard does for its logs as time goes by, whoever asks for them: retention, compaction, and the search for what the
-// disk has changed.
+// A shard's background tasks for its logs: retention, compaction and scrubbing.
 //
-// Owner: the shard. Each looks at so many logs a tick, and does the rest by promise. Between `open` and `close` all logs are
-// complete and have a journal.
+// Owner: the shard. Each task visits a limited number of logs a tick, and does its I/O asynchronously. Between `open`
+// and `close` all logs are recovered and the journal is open.
 import type { CoordinatorCalls } from '../api/coordinator-calls.ts'
 import type { Settings } from '../config/settings.ts'
 import type { Clock, Disk, Env } from '../lib/env.ts'
@@ -14,7 +13,7 @@ import type { Log } from '../observe/log.ts'
 import type { OffsetChange } from '../storage/disk/offset-checkpoint.ts'
 import type { LogManager } from '../storage/log-manager.ts'
 import type { Storage } from '../storage/storage.ts'
-import { type CleanElsewhere, Cleaning, type CleaningState } from './cleaning.ts'
+import { Cleaning, type CleaningState, type RunCleaning } from './cleaning.ts'
 import type { LogStarts } from './log-starts.ts'
 import { Retention } from './retention.ts'
 import { type HeldState, RetentionHolds } from './retention-holds.ts'
@@ -29,11 +28,13 @@ export interface UpkeepSetup {
   env: Env
   native: Pick<Native, 'crc32c'>
   log: Log
-  /** Up to where compaction has been, for partitions of this shard; durable when it resolves. */
+  /** Stores how far this shard's partitions are compacted, and resolves when that is durable. */
   storeCleanOffsets: (changes: readonly OffsetChange[]) => Promise<void>
-  /** Has a pass of compaction carried out on another thread. */
-  clean: CleanElsewhere
-  /** The wall clock when it was last trusted, before this start; null if it never was. And of this run, from time to time. */
+  /** Runs a compaction pass on a cleaner thread. */
+  clean: RunCleaning
+  /**
+   * The last trusted wall-clock time before this start, or null. `onTimeTrusted` reports this run's from time to time.
+   */
   trustedTimeMs: number | null
   onTimeTrusted: (wallMs: number) => void
 }
@@ -46,15 +47,15 @@ export interface UpkeepOptions {
   manager: LogManager
   starts: LogStarts
   counters: Counters
-  /** For questions of our own, in a version of OffsetFetch with topics by name. */
+  /** Sends internal OffsetFetch requests, in a version with topics by name. */
   groups: Pick<CoordinatorCalls, 'ask'>
-  /** Every replica of the log has what is committed. */
+  /** Whether every replica of the log has all committed records. */
   areAllInSync: (log: PartitionLog) => boolean
-  /** For damaged segments. */
+  /** The source of repairs for corrupt segments. */
   replicas: OtherReplicasRecords
-  /** The log directory is lost for this process. */
+  /** Takes the log directory offline. */
   onFailure: (error: Error) => void
-  /** Has a tick run soon. */
+  /** Schedules a tick. */
   wake: () => void
 }
 
@@ -104,7 +105,7 @@ export class Upkeep {
         Number(manager.server('producer.id.expiration.ms') ?? settings['producer.id.expiration.ms']),
     })
     const { crc32c } = native
-    // It waits for no room: what makes some may wait for the scrubber.
+    // The scrubber's disk does not wait for free space, because the deletions that free some may wait for the scrubber.
     const { disk: impatient } = env
     this.#scrubber = new Scrubber({
       disk: impatient,
@@ -132,17 +133,17 @@ export class Upkeep {
     })
   }
 
-  /** The clock has jumped: retention by time goes by what has passed. */
+  /** Whether the wall clock has jumped, so that retention goes by elapsed time. */
   get isRetentionHeld(): boolean {
     return this.#guard.isDoubted
   }
 
-  /** The time of day, and if the clock has jumped, what it would be by the time that has passed. */
+  /** The wall-clock time; after a jump, the last trusted time plus the time elapsed since. */
   trustedMs(): number {
-    return this.#guard.look(this.#clock.nowMs(), this.#clock.wallMs())
+    return this.#guard.now(this.#clock.nowMs(), this.#clock.wallMs())
   }
 
-  /** What is kept for slow groups. */
+  /** The data that retention holds for slow groups. */
   heldForGroups(nowMs: number): HeldState {
     return this.#retentionHolds.state(nowMs)
   }
@@ -157,17 +158,17 @@ export class Upkeep {
     this.#cleaning.open(nowMs)
   }
 
-  /** Nothing more is begun; resolves when nothing is under way. */
+  /** Starts no more work, and resolves when none is in flight. */
   async close(): Promise<void> {
     await Promise.all([this.#retention.close(), this.#scrubber.close(), this.#cleaning.close()])
   }
 
-  /** The log is closed: resolves when nothing of it is written any more. */
+  /** Stops the work on a closed log, and resolves when nothing writes to it any more. */
   leave(log: PartitionLog): Promise<void> {
     return this.#cleaning.leave(log)
   }
 
-  /** Once a tick. */
+  /** Called once a tick. */
   run(nowMs: number, wallMs: number): void {
     this.#retention.run(nowMs, wallMs)
     this.#scrubber.run(nowMs)

@@ -1,4 +1,4 @@
-// What compaction leaves of batches, as histories of logs. scripts/verify/compaction.mjs holds the same against Apache Kafka.
+// What compaction retains of record batches. scripts/verify/compaction.mjs compares the same rules with Apache Kafka.
 import { expect, test } from 'vitest'
 import { BatchCleaner, type CleaningRules } from '../../src/cleaner/batch-cleaner.ts'
 import { OffsetMap } from '../../src/cleaner/offset-map.ts'
@@ -29,7 +29,7 @@ function cleaner(lastOffsets: Record<string, number>, rules: Partial<CleaningRul
   })
 }
 
-/** What is left of one batch, intact; null if nothing is. */
+/** Cleans one batch, validates the result and decodes it. Returns null if nothing is left. */
 function clean(each: BatchCleaner, bytes: Uint8Array) {
   const left = each.clean(bytes)?.slice() ?? null
   if (left === null) return null
@@ -40,7 +40,7 @@ function clean(each: BatchCleaner, bytes: Uint8Array) {
   return found!
 }
 
-test('of each key the last record stays, where it was and as old as it was', () => {
+test('the last record of each key is retained, with its offset and timestamp', () => {
   const one = cleaner({ a: 7, b: 3, c: 2 })
   const left = clean(one, batch(1, ['a=1', 'c=2', 'b=3', 'a=4']))!
   expect([left.baseOffset, left.lastOffset]).toEqual([1, 4])
@@ -51,12 +51,12 @@ test('of each key the last record stays, where it was and as old as it was', () 
   expect(clean(one, batch(5, ['a=1']))).toBe(null)
 })
 
-test('a key that the map does not know stays, one that is beyond the map too, and a record without a key goes', () => {
+test('keys that are not in the map or beyond it are retained, and a record without a key is removed', () => {
   const one = cleaner({ a: 50 }, { mappedEndOffset: 11 })
   expect(clean(one, batch(9, ['new=1', '=2', 'a=3', '=4']))!.records).toEqual(['9:new=1', '11:a=3', '12:=4'])
 })
 
-test('a tombstone gets its time with the first cleaning, and goes when that has come', () => {
+test('a tombstone gets its delete horizon at the first cleaning, and is removed when that has passed', () => {
   const one = cleaner({ a: 2, b: 1 })
   const first = one.clean(batch(1, ['b=1', 'a'], { atMs: 3000 }))!.slice()
   const [left] = batchesIn(first)
@@ -67,7 +67,7 @@ test('a tombstone gets its time with the first cleaning, and goes when that has 
   expect(late).toMatchObject({ lastOffset: 2, records: ['1:b=1'], horizonMs: 10_500, timesMs: [3000] })
 })
 
-test('a tombstone, or a marker, whose time has come stays for groups that have not read it', () => {
+test('an expired tombstone or marker is held for groups that have not read it', () => {
   const aborted = new AbortedTransactions()
   aborted.add(new DataView(transactional(3, 7, ['x=1']).buffer), 0, -1)
   aborted.add(new DataView(marker(4, 7, ControlType.Abort).buffer), 0, ControlType.Abort)
@@ -90,7 +90,7 @@ test('a tombstone, or a marker, whose time has come stays for groups that have n
   expect(left(6).offsets).toEqual([])
 })
 
-test('the last batch of a producer stays, and the last one of all, without records if need be', () => {
+test('the last batch of a producer and the last batch of the range are retained, even when empty', () => {
   const producers = new Map([
     [7, { producerId: 7, epoch: 0, lastOffset: 4 }],
     [8, { producerId: 8, epoch: 3, lastOffset: -1 }],
@@ -103,7 +103,7 @@ test('the last batch of a producer stays, and the last one of all, without recor
   expect(clean(one, batch(20, ['a=1']))).toMatchObject({ baseOffset: 20, lastOffset: 20, records: [] })
 })
 
-test('what was aborted goes, whatever its keys; the marker stays for its readers, then for a while', () => {
+test('aborted records are removed whatever their keys, and their marker after its delete horizon', () => {
   const aborted = new AbortedTransactions()
   const log = [
     transactional(1, 7, ['a=1']),
@@ -125,14 +125,14 @@ test('what was aborted goes, whatever its keys; the marker stays for its readers
   const offsets = (batches: readonly Uint8Array[]) => batches.map((each) => batchesIn(each)[0]!.baseOffset)
   const once = pass(first, log)
   expect(offsets(once)).toEqual([2, 3, 4, 5, 6])
-  // Nothing of its transaction is left: now its time runs.
+  // Nothing of its transaction is left, so the marker gets its delete horizon.
   const twice = pass(second, once)
   expect(offsets(twice)).toEqual([2, 3, 4, 5, 6])
   expect(batchesIn(twice[1]!)[0]!.horizonMs).toBe(20_500)
   expect(offsets(pass(third, twice))).toEqual([2, 4, 5, 6])
 })
 
-test('a marker is no record of its key: one of the same bytes does not take it away, nor is it taken by one', () => {
+test('a marker and a record with the same key do not supersede each other', () => {
   const key = '\0\0\0\0'
   const one = cleaner({ [key]: 50 })
   expect(clean(one, transactional(1, 7, [`${key}=1`, 'a=1']))!.records).toEqual(['2:a=1'])
@@ -140,7 +140,7 @@ test('a marker is no record of its key: one of the same bytes does not take it a
   expect(one.clean(abort)).toBe(abort)
 })
 
-test('of an active producer whose epoch began with a marker that marker stays, without its record', () => {
+test('the marker that began the epoch of an active producer is retained as an empty batch', () => {
   const producers = new Map([[7, { producerId: 7, epoch: 0, lastOffset: -1 }]])
   const first = cleaner({}, { producers })
     .clean(marker(3, 7, ControlType.Commit))!
@@ -151,7 +151,7 @@ test('of an active producer whose epoch began with a marker that marker stays, w
   expect(cleaner({}, { timeMs: 10_000 + RETENTION_MS }).clean(first)).toBe(null)
 })
 
-test('a marker without its record ends nothing', () => {
+test('an emptied marker batch ends no transaction', () => {
   const aborted = new AbortedTransactions()
   const add = (bytes: Uint8Array, type = -1) => aborted.add(new DataView(bytes.buffer), 0, type)
   add(transactional(3, 7, ['a=1']))

@@ -1,4 +1,4 @@
-// A pass over a log on a fake disk: how far it says that the log is clean.
+// A compaction pass on a fake disk, and the clean offset that it reports.
 import { afterEach, expect, test, vi } from 'vitest'
 import { cleanLog } from '../../src/cleaner/clean-log.ts'
 import { CleanedSegment } from '../../src/cleaner/cleaned-segment.ts'
@@ -58,11 +58,11 @@ async function clean(dirtyOffset: number) {
   return { cleanOffset: report!.cleanOffset, swapped }
 }
 
-test('all of it, if every segment can be written anew', async () => {
+test('the whole range is clean if every segment can be rewritten', async () => {
   expect(await clean(0)).toEqual({ cleanOffset: 30, swapped: [0, 10] })
 })
 
-test('no further than to one that would be too long: it keeps what a later tombstone is for', async () => {
+test('the clean offset stops at a segment that would be too long, which keeps records that later tombstones delete', async () => {
   const { append } = CleanedSegment.prototype
   vi.spyOn(CleanedSegment.prototype, 'append').mockImplementation(function (this: CleanedSegment, batch, isSame) {
     append.call(this, batch, isSame)

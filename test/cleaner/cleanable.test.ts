@@ -23,7 +23,7 @@ function logOf(sizes: readonly number[], config: Partial<TopicSettings> = {}): P
 
 const NOW_MS = 10_000
 
-test('all but the active segment, once more than half of it is dirty', () => {
+test('all but the active segment is cleanable, and due once more than half of it is dirty', () => {
   const log = logOf([100, 200, 300, 50])
   expect(cleanable(log, NOW_MS)).toMatchObject({
     dirtyOffset: 0,
@@ -42,7 +42,7 @@ test('all but the active segment, once more than half of it is dirty', () => {
   expect(cleanable(logOf([]), NOW_MS)).toBe(null)
 })
 
-test('from where a pass ended within a segment, and all again if the log is shorter than that', () => {
+test('the dirty part begins where a pass ended, or at the log start if the log is shorter than that', () => {
   const log = logOf([100, 200, 300, 50])
   log.markClean(15)
   expect(cleanable(log, NOW_MS)).toMatchObject({ dirtyOffset: 15, dirtyBytes: 500, dirtyRatio: 500 / 800 })
@@ -52,7 +52,7 @@ test('from where a pass ended within a segment, and all again if the log is shor
   expect(cleanable(log, NOW_MS)).toMatchObject({ dirtyOffset: 20, dirtyBytes: 300 })
 })
 
-test('not beyond what is decided', () => {
+test('nothing beyond the high watermark is cleanable', () => {
   const log = logOf([100, 200, 300, 50])
   log.partition.begin(29, [2], 1)
   expect(cleanable(log, NOW_MS)).toMatchObject({ endOffset: 20, dirtyBytes: 300 })
@@ -60,7 +60,7 @@ test('not beyond what is decided', () => {
   expect(cleanable(log, NOW_MS)).toBe(null)
 })
 
-test('nor the segment in which the oldest open transaction begins', () => {
+test('the segment in which the oldest open transaction begins is not cleanable', () => {
   const log = logOf([100, 200, 300, 50])
   const open = { producerId: 1, epoch: 0, coordinatorEpoch: -1, timestampMs: 0 }
   log.transactions = Transactions.of([{ ...open, firstOffset: 25 }], 40)
@@ -70,14 +70,14 @@ test('nor the segment in which the oldest open transaction begins', () => {
 })
 
 describe('by time', () => {
-  test('what is younger than min.compaction.lag.ms waits, and what comes after it', () => {
+  test('a segment younger than min.compaction.lag.ms waits, and so do later ones', () => {
     const log = logOf([100, 200, 300, 50], { minCompactionLagMs: 8000 })
     expect(cleanable(log, NOW_MS)).toMatchObject({ endOffset: 20 })
     expect(cleanable(log, NOW_MS - 2000)).toBe(null)
     expect(segmentsToDate(log).map(({ baseOffset }) => baseOffset)).toEqual([0, 10, 20])
   })
 
-  test('what is older than max.compaction.lag.ms is due, however little it is', () => {
+  test('a record older than max.compaction.lag.ms makes the log due, whatever its dirty ratio', () => {
     const log = logOf([1000, 10, 50], { maxCompactionLagMs: 8000 })
     log.markClean(10)
     expect(cleanable(log, NOW_MS)).toMatchObject({ isDue: false })

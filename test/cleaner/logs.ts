@@ -1,4 +1,4 @@
-// Logs of a few batches, for tests of compaction, and what is in them.
+// Builds and decodes small logs, for tests of compaction.
 import { KeyHash } from '../../src/cleaner/key-hash.ts'
 import type { LogIdentity } from '../../src/log/identity.ts'
 import { crc32c } from '../../src/native/stand-in/crc32c.ts'
@@ -52,13 +52,13 @@ export function marker(baseOffset: number, producerId: number, type: number): Ui
 export interface Left {
   baseOffset: number
   lastOffset: number
-  /** As `batch` takes them, with their offsets. */
+  /** The records in the form that `batch` takes, with their offsets. */
   records: string[]
   horizonMs: number | null
   timesMs: number[]
 }
 
-/** What is in a run of uncompressed batches. */
+/** Decodes a sequence of uncompressed batches. */
 export function batchesIn(bytes: Uint8Array): Left[] {
   const found: Left[] = []
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)

@@ -10,7 +10,7 @@ function groups(sizes: readonly (readonly [baseOffset: number, bytes: number, in
   return groupSegments(segments, end, LIMITS).map((group) => group.map(({ baseOffset }) => baseOffset))
 }
 
-test('neighbours that fit a segment, its index, and the offsets that can be written in it', () => {
+test('adjacent segments are grouped while they fit a segment, its index and its offset range', () => {
   expect(
     groups([
       [0, 40],

@@ -1,8 +1,8 @@
-// A cleaned segment takes the place of three others, and the power is cut at every operation of it, and of the start after:
-// the log is the old one or the new one.
+// A cleaned segment replaces three others, and the power is cut at every operation of the swap and of the recovery
+// after it. The log is always the old one or the new one.
 import { expect, test } from 'vitest'
 import { CleanedSegment } from '../../src/cleaner/cleaned-segment.ts'
-import { cleanedPath, decideSwap, finishSwap, settleSwaps } from '../../src/cleaner/segment-swap.ts'
+import { cleanedPath, commitSwap, finishSwap, recoverSwaps } from '../../src/cleaner/segment-swap.ts'
 import type { Disk } from '../../src/lib/env.ts'
 import { segmentPath } from '../../src/log/segment/segment.ts'
 import { batchOf } from '../kit/batches.ts'
@@ -30,7 +30,7 @@ async function diskWithLog(): Promise<FakeDisk> {
   return disk
 }
 
-/** By name. */
+/** The contents of the files, by name. */
 function filesOf(disk: FakeDisk): Record<string, string> {
   const names = [...disk.names.keys()].sort()
   return Object.fromEntries(
@@ -38,7 +38,7 @@ function filesOf(disk: FakeDisk): Record<string, string> {
   )
 }
 
-test('the old segments or the new one, never a mixture', async () => {
+test('a crash leaves the old segments or the new one, never a mixture', async () => {
   const seen = { old: 0, new: 0 }
   for (let cutAfter = 0, isWhole = false; !isWhole; cutAfter++) {
     for (let seed = 0; seed < 20; seed++) {
@@ -49,14 +49,14 @@ test('the old segments or the new one, never a mixture', async () => {
       isWhole = await untilCut(async () => {
         await write(disk, cleanedPath(DIRECTORY, 0, 'log'), 'new')
         await write(disk, cleanedPath(DIRECTORY, 0, 'index'), 'index of new')
-        await decideSwap(disk, DIRECTORY, SWAP)
+        await commitSwap(disk, DIRECTORY, SWAP)
         isDecided = true
         await finishSwap(disk, DIRECTORY, SWAP, [0, 10, 20])
       })
       for (let start = 0; start < 3; start++) {
         disk = disk.afterPowerCut(random)
         if (start < 2) disk.operationsLeft = random() % 25
-        await untilCut(async () => settleSwaps(disk, DIRECTORY, await disk.list(DIRECTORY)))
+        await untilCut(async () => recoverSwaps(disk, DIRECTORY, await disk.list(DIRECTORY)))
       }
       const files = filesOf(disk)
       const isNew = files['0.log'] === 'new'
@@ -68,14 +68,14 @@ test('the old segments or the new one, never a mixture', async () => {
           ? { '0.log': 'new', '30.log': 'thirty' }
           : { '0.log': 'zero', '10.log': 'ten', '20.log': 'twenty', '30.log': 'thirty' },
       )
-      // An index is that of its log, or made again.
+      // An index belongs to its log file, or is missing and will be rebuilt.
       if (files['0.index'] !== undefined) expect(files['0.index']).toBe(isNew ? 'index of new' : 'index of zero')
     }
   }
   expect(Math.min(seen.old, seen.new)).toBeGreaterThan(100)
 })
 
-test('a cleaned segment that is longer than a segment can be does not take the place of any', () => {
+test('a cleaned segment that exceeds the largest segment size replaces nothing', () => {
   const identity = { topic: 't', topicId: 'AAAAAAAAAAAAAAAAAAAAEQ', partition: 0, directory: DIRECTORY }
   const cleaned = new CleanedSegment(new FakeDisk(), identity, 0, 4096, 4096, null)
   const batch = batchOf(['v'])

@@ -147,7 +147,7 @@ describe('check', () => {
       .map((line) => JSON.parse(line))
       .find(({ log }) => log === 'journal')
     expect(journal.verdict).toBe('damaged')
-    expect(journal.detail).toMatch(/journal-0: damaged at byte 0: group \d+ after it is whole/)
+    expect(journal.detail).toMatch(/journal-0: corrupt at byte 0: journal write \d+ after it is intact/)
   })
 
   test('of several directories each has its own partitions, and the first the metadata', async () => {

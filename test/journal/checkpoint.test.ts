@@ -1,12 +1,9 @@
-// A shard's checkpoints on disk: which of them count, bases and deltas, and what a torn or a foreign file leaves.
+// A shard's checkpoints on disk: which of them count, bases and deltas, and what is left after a torn write or
+// corruption.
 import { beforeEach, describe, expect, test } from 'vitest'
-import {
-  CHECKPOINT_COPIES,
-  checkpointPath,
-  type PartitionCheckpoint,
-  readCheckpoints,
-} from '../../src/journal/checkpoint.ts'
+import { CHECKPOINT_COPIES, checkpointPath, readCheckpoints } from '../../src/journal/checkpoint.ts'
 import { rowBytes } from '../../src/journal/checkpoint-part.ts'
+import type { PartitionCheckpoint } from '../../src/journal/checkpoint-row.ts'
 import { CheckpointWriter, type CheckpointWriterOptions } from '../../src/journal/checkpoint-writer.ts'
 import { seededRandom } from '../kit/random.ts'
 import { uuid } from '../metadata/records.ts'
@@ -85,7 +82,7 @@ const heads = async () =>
 const drained = async () =>
   Object.fromEntries((await readOne()).partitions.map(({ partition, drainedOffset }) => [partition, drainedOffset]))
 
-describe('which count', () => {
+describe('the valid checkpoints', () => {
   test('a run counts once each of its shards has a checkpoint', async () => {
     await write(writer({ shards: 2 }), [])
     expect(await heads()).toEqual([])
@@ -93,7 +90,7 @@ describe('which count', () => {
     expect(await heads()).toEqual(['run 1 shard 0 generation 1', 'run 1 shard 1 generation 1'])
   })
 
-  test('each shard speaks by its latest checkpoint of the run', async () => {
+  test('the latest checkpoint of each shard counts', async () => {
     await write(writer({ shards: 2 }), [])
     const second = writer({ shards: 2, shard: 1 })
     await write(second, [])
@@ -101,14 +98,14 @@ describe('which count', () => {
     expect(await heads()).toEqual(['run 1 shard 0 generation 1', 'run 1 shard 1 generation 2'])
   })
 
-  test('a start that ended between two checkpoints leaves the run before it, whatever the shard count', async () => {
+  test('a crash before all shards have a checkpoint leaves the previous run valid, whatever the shard count', async () => {
     await write(writer({ lastGeneration: 3 }), [])
     const { generation: lastGeneration, slot: lastSlot } = await readOne()
     for (let start = 0; start < 2; start++) {
       await write(writer({ runEpoch: 2, shards: 2, lastGeneration, lastSlot }), [])
       expect(await heads()).toEqual(['run 1 shard 0 generation 4'])
     }
-    // The next start, with other shards again, fares better.
+    // The next start, again with another shard count, completes.
     for (const shard of [0, 1, 2]) {
       const last = shard === 0 ? { lastGeneration, lastSlot } : {}
       await write(writer({ runEpoch: 3, shards: 3, shard, ...last }), [])
@@ -120,22 +117,22 @@ describe('which count', () => {
     ])
   })
 
-  test('what other shard counts left behind is passed over', async () => {
+  test('leftovers of other shard counts are ignored', async () => {
     for (const shard of [0, 1, 2]) await write(writer({ shards: 3, shard }), [])
     await write(writer({ runEpoch: 2, lastGeneration: 1, lastSlot: 0 }), [])
     expect(await heads()).toEqual(['run 2 shard 0 generation 2'])
   })
 
-  test('a torn base leaves the run before it', async () => {
+  test('a torn base leaves the previous run valid', async () => {
     await write(writer(), [row(0)])
     await write(writer({ runEpoch: 2, lastGeneration: 1, lastSlot: 0 }), [row(0)])
-    await cut(1, 1)
+    await tear(1, 1)
     expect(await heads()).toEqual(['run 1 shard 0 generation 1'])
   })
 })
 
 describe('deltas', () => {
-  test('bring rows that changed, take rows away, and say from where to replay', async () => {
+  test('carry changed rows, removed partitions and the sequence to replay from', async () => {
     const one = writer()
     await write(
       one,
@@ -149,7 +146,7 @@ describe('deltas', () => {
     expect([...disk.names.keys()]).toEqual(pathsOf(0))
   })
 
-  test('cost what changed', async () => {
+  test('cost only the rows that changed', async () => {
     const one = writer()
     expect(rowBytes(row(0))).toBe(104)
     await write(
@@ -181,12 +178,12 @@ describe('deltas', () => {
     expect(await drained()).toEqual({ 0: 2, 1: 2 })
   })
 
-  test('of an earlier use of the slot are not those of its base', async () => {
+  test('from an earlier use of the slot do not continue its new base', async () => {
     const one = writer()
     await write(one, [row(0)])
     await write(one, [row(0, { drainedOffset: 5 })])
     const old = bytesOf(0)
-    // Written over without the deltas being gone: as long a base, and what lay behind it.
+    // A new base of the same length is written, and the old deltas remain after it.
     await write(writer({ runEpoch: 2, lastGeneration: 2, lastSlot: 1 }), [row(0, { drainedOffset: 7 })])
     const base = bytesOf(0)
     expect(base.length).toBe(176)
@@ -194,7 +191,7 @@ describe('deltas', () => {
     expect(await drained()).toEqual({ 0: 7 })
   })
 
-  test('that weigh more than the base make a new one, in the other slot', async () => {
+  test('that outgrow the base start a new base in the other slot', async () => {
     const one = writer()
     const wide = Array.from({ length: 200 }, (_, i): [number, number] => [i, i * 10])
     const rows = Array.from({ length: 500 }, (_, partition) => row(partition, { leaderEpochs: wide }))
@@ -211,13 +208,13 @@ describe('deltas', () => {
       rows.map((each) => ({ ...each, drainedOffset: 3 })),
     )
     expect([one.basesWritten, (await readOne()).slot, (await readOne()).generation]).toEqual([2, 1, deltas + 2])
-    // While it was not whole the other slot held.
-    await cut(1, 1)
+    // While the new base is incomplete, the other slot is the valid one.
+    await tear(1, 1)
     expect([(await readOne()).slot, (await readOne()).generation]).toEqual([0, deltas + 1])
   })
 })
 
-test('a row comes back as it was', async () => {
+test('a row is decoded as it was encoded', async () => {
   const batch = { baseSequence: 2 ** 31 - 1, lastSequence: 3, baseOffset: 2 ** 50, maxTimestamp: -1 }
   const full = row(2 ** 31 - 1, {
     logStartOffset: 2 ** 40,
@@ -241,7 +238,7 @@ test('a row comes back as it was', async () => {
   expect((await readOne()).partitions[1]).toEqual(full)
 })
 
-test('the power is cut at every operation: what was written last, or the one before', async () => {
+test('a power cut at any operation leaves the last checkpoint or the one in flight', async () => {
   for (let cutAfter = 0, isWhole = false; !isWhole; cutAfter++) {
     for (let seed = 0; seed < 5; seed++) {
       disk = new FakeDisk()
@@ -253,7 +250,7 @@ test('the power is cut at every operation: what was written last, or the one bef
       isWhole = true
       try {
         for (let generation = 2; generation < 6; generation++) {
-          // A base too, in the midst of it, as after a start.
+          // Bases are written too, as after a restart.
           const to =
             generation < 4 ? one : writer({ runEpoch: 2, lastGeneration: generation - 1, lastSlot: generation % 2 })
           await write(to, rows(generation))
@@ -271,8 +268,8 @@ test('the power is cut at every operation: what was written last, or the one bef
   }
 })
 
-describe('one of the two files rots', () => {
-  /** Two deltas behind a base in slot 0, then the same in slot 1. */
+describe('one of the two files is corrupt', () => {
+  /** Writes a base and two deltas into slot 0, then the same into slot 1. */
   async function history(): Promise<void> {
     for (const [runEpoch, drainedOffset] of [10, 20].entries()) {
       const one = writer({ runEpoch: runEpoch + 1, lastGeneration: runEpoch * 3, lastSlot: runEpoch - 1 })
@@ -288,19 +285,19 @@ describe('one of the two files rots', () => {
     for (const path of [...pathsOf(0), ...pathsOf(1)]) {
       const bytes = disk.bytesOf(path)
       for (let at = 0; at < bytes.length; at++) {
-        const rotten = bytes.slice()
-        rotten[at]! ^= 0x10
-        disk.setBytes(path, rotten)
+        const corrupt = bytes.slice()
+        corrupt[at]! ^= 0x10
+        disk.setBytes(path, corrupt)
         expect(await drained(), `${path} at ${at}`).toEqual({ 0: 22, 1: 20 })
-        // Of the last part nobody can tell whether it was torn.
-        const isTold = pathsOf(1).includes(path) && at < bytes.length - lastBytes
-        expect((await readOne()).damagedPath, `${path} at ${at}`).toBe(isTold ? path : null)
+        // Corruption in the last part cannot be told from a torn write.
+        const isReported = pathsOf(1).includes(path) && at < bytes.length - lastBytes
+        expect((await readOne()).corruptPath, `${path} at ${at}`).toBe(isReported ? path : null)
       }
       disk.setBytes(path, bytes)
     }
   })
 
-  test('and is gone', async () => {
+  test('or missing', async () => {
     await history()
     const whole = disk
     for (const path of pathsOf(1)) {
@@ -311,7 +308,7 @@ describe('one of the two files rots', () => {
   })
 })
 
-test('is of the second version only if a log may have gaps, so that other releases read it', async () => {
+test('a checkpoint has version 2 only if a log may have gaps, so that older releases can read the others', async () => {
   const versionOf = (slot: number) => new DataView(bytesOf(slot).buffer).getUint32(8, true)
   await write(writer(), [row(0), row(1)])
   expect(versionOf(0)).toBe(1)
@@ -320,7 +317,7 @@ test('is of the second version only if a log may have gaps, so that other releas
   expect((await readOne()).partitions.map(({ isSparse }) => isSparse)).toEqual([undefined, true])
 })
 
-test('of an unknown version it says so; of no version at all there is none', async () => {
+test('an unknown version is an error, and a file that is no checkpoint is ignored', async () => {
   await write(writer(), [row(0)])
   const bytes = bytesOf(0)
   const view = new DataView(bytes.buffer)
@@ -331,15 +328,15 @@ test('of an unknown version it says so; of no version at all there is none', asy
   view.setUint32(4, 0, true)
   view.setUint32(4, crc32c(bytes, 0, 72, 0), true)
   setBytes(0, bytes)
-  await expect(read()).rejects.toThrow(`${pathsOf(0)[0]}: a checkpoint of version 3, and we know 2`)
+  await expect(read()).rejects.toThrow(`${pathsOf(0)[0]}: unsupported checkpoint version 3; the latest known is 2`)
   setBytes(0, new TextEncoder().encode('a4b0c1d2\n{"version":1}'))
   expect(await read()).toEqual([])
 })
 
-test('hostile counts and lengths are no checkpoint', async () => {
+test('hostile counts and lengths are rejected', async () => {
   await write(writer(), [row(0)])
   const whole = bytesOf(0)
-  // In the header: body bytes, rows, partitions gone; in the row: bytes, epochs, producers.
+  // In the header: body bytes, rows, removed partitions; in the row: bytes, epochs, producers.
   for (const at of [32, 56, 60, 72 + 20, 72 + 80, 72 + 84]) {
     for (const value of [0, 2, 99, 101, 2 ** 31, 2 ** 32 - 1]) {
       const bytes = whole.slice()
@@ -357,7 +354,7 @@ test('hostile counts and lengths are no checkpoint', async () => {
   }
 })
 
-async function cut(slot: number, bytes: number): Promise<void> {
+async function tear(slot: number, bytes: number): Promise<void> {
   const whole = bytesOf(slot)
   setBytes(slot, whole.subarray(0, whole.length - bytes))
 }

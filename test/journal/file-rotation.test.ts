@@ -3,7 +3,7 @@ import { FileRotation } from '../../src/journal/file-rotation.ts'
 
 const ALL_DRAINED = Number.POSITIVE_INFINITY
 
-/** Each file gets ten groups: the first has 1 to 10, and ends at 11. */
+/** Each file gets ten writes: the first has 1 to 10, and ends at 11. */
 function rotation(count: number) {
   const files = new FileRotation()
   for (let i = 0; i < count; i++) files.add()
@@ -12,7 +12,7 @@ function rotation(count: number) {
     Array.from({ length: times }, () => {
       expect(files.advance(ALL_DRAINED)).toBe(true)
       sequence += 10
-      files.onGroup(sequence)
+      files.onWrite(sequence)
       return files.current
     })
   return { files, fill }
@@ -46,7 +46,7 @@ test('no file is written again before it is released', () => {
   expect(fill(3)).toEqual([0, 1, 2])
 })
 
-test('retired files get no more groups, and are needed until a checkpoint has passed them', () => {
+test('retired files get no more writes, and are needed until a checkpoint has passed them', () => {
   const { files, fill } = rotation(12)
   fill(6)
   files.retire(4)

@@ -1,4 +1,4 @@
-// Who ran on a data directory last, as the metadata log and our own note tell it.
+// Which broker ran on a data directory last, by the metadata log and `millrace.incarnations`.
 import { expect, test } from 'vitest'
 import { Incarnations } from '../../src/journal/incarnations.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
@@ -11,7 +11,7 @@ async function make(disk: FakeDisk, name: string): Promise<void> {
 }
 const open = (disk: FakeDisk, registered: string | null) => Incarnations.open(disk, 'data', registered)
 
-test('a new directory, then one run after the other, killed before or after it registered', async () => {
+test('consecutive runs are not foreign, whether they were killed before or after they registered', async () => {
   const disk = new FakeDisk()
   const first = await open(disk, null)
   expect(first.isForeign).toBe(false)
@@ -27,14 +27,14 @@ test('a new directory, then one run after the other, killed before or after it r
   expect((await open(disk, OURS[2])).isForeign).toBe(false)
 })
 
-test('another broker: after a clean stop it has all; after a kill neither can go on', async () => {
+test('another broker may follow a clean shutdown, but after a kill neither can continue', async () => {
   const disk = new FakeDisk()
-  // Before our first run.
+  // Kafka ran before millrace's first run.
   const first = await open(disk, KAFKAS)
   expect(first.isForeign).toBe(true)
   await first.begin(OURS[0])
   await make(disk, 'millrace-shard-0.journal-0')
-  // A start that failed, or was killed, while it read what the other one had left: that is still to be done.
+  // A start failed or was killed while it recovered the other broker's logs, so they are still foreign.
   for (const registered of [KAFKAS, 'LLLLLLLLLLLLLLLLLLLLLA']) {
     expect((await open(disk, registered)).isForeign).toBe(true)
   }
@@ -46,16 +46,16 @@ test('another broker: after a clean stop it has all; after a kill neither can go
   expect((await open(disk, OURS[0])).isForeign).toBe(false)
 })
 
-test('journals of before there was a note are ours; a note that says nothing is an error', async () => {
+test('journals from before the file existed are not foreign, and a malformed file is an error', async () => {
   const disk = new FakeDisk()
   await make(disk, 'millrace-shard-0.checkpoint-0')
   expect((await open(disk, OURS[0])).isForeign).toBe(false)
   const file = await disk.open('data/millrace.incarnations', 'write')
   await file.write(new TextEncoder().encode('{}'), 0)
-  await expect(open(disk, OURS[0])).rejects.toThrow('does not say which incarnations were ours')
+  await expect(open(disk, OURS[0])).rejects.toThrow('has no list of incarnations')
 })
 
-test('a run that registered, and ended before it began to write, was ours', async () => {
+test('a run that registered and ended before it wrote anything is not foreign', async () => {
   const disk = new FakeDisk()
   const first = await open(disk, null)
   await first.begin(OURS[0])

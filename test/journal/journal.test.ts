@@ -1,12 +1,12 @@
-// One shard's journal: how groups gather, what is told when, and how its files go round. The disk's thread is played by
-// the test: `written` and `synced` are its steps.
+// One shard's journal: how writes gather, what is reported when, and how its files rotate. The test plays the disk
+// thread: `written` and `synced` are its steps.
 
 import { beforeEach, describe, expect, test } from 'vitest'
 import { journalPath } from '../../src/journal/checkpoint.ts'
-import { type GroupEntry, paddedLength, readEntry, readGroupHeader } from '../../src/journal/group.ts'
 import { Journal } from '../../src/journal/journal.ts'
-import { checkHeadlessFiles, DamagedJournalError, type ReplayOptions, replayJournal } from '../../src/journal/replay.ts'
+import { CorruptJournalError, checkHeadlessFiles, type ReplayOptions, replayJournal } from '../../src/journal/replay.ts'
 import type { SpareTime } from '../../src/journal/spare-time.ts'
+import { decodeEntry, decodeWriteHeader, type JournalEntry, paddedLength } from '../../src/journal/write-format.ts'
 import type { Crc32c } from '../../src/lib/crc32c.ts'
 import type { DiskFile } from '../../src/lib/env.ts'
 import { Batch } from '../../src/log/batch.ts'
@@ -28,35 +28,35 @@ import { FakeDisk } from '../raft/fake-disk.ts'
 
 const FILES = 3
 const FILE_BYTES = 64 * 1024
-const GROUP_BYTES = 20_000
+const WRITE_BYTES = 20_000
 const checksum: Crc32c = crc32c
 
 class World {
   readonly disk: FakeDisk
   readonly arena = new Arena(createArenaMemory(8 << 20, 1 << 20))
   readonly progress = new Int32Array(PROGRESS_WORDS)
-  readonly told: string[] = []
+  readonly events: string[] = []
   readonly journal: Journal
   readonly submitted: { file: number; position: number; bytes: Buffer }[] = []
   files: DiskFile[] = []
   ticket = 0
-  /** Of the last checkpoint. */
+  /** The generation of the last checkpoint. */
   generation = 1
   offset = 0
-  /** What goes in once more, at the head of the next group that has room for it. */
+  /** Batches to carry, at the head of the next write that has room for them. */
   readonly carried: Batch[] = []
-  /** Batches are made here, one behind the other. */
+  /** The place in the arena where batches are built, one after the other. */
   readonly home: number
   used = 0
-  /** Of each group that the ring has got. */
+  /** The flags of each write that the ring received. */
   readonly ringFlags: number[] = []
   readonly spareTime = {
-    isThere: false,
+    isAvailable: false,
     isDiskQuick: false,
     beginWait: () => undefined,
     endWait: () => undefined,
-    onGroupStarted: () => undefined,
-    onGroupSynced: () => undefined,
+    onWriteStarted: () => undefined,
+    onWriteSynced: () => undefined,
   }
 
   static async open(disk = new FakeDisk(), runEpoch = 7, hasTime = false): Promise<World> {
@@ -73,13 +73,13 @@ class World {
     this.disk = disk
     this.files = files
     this.home = this.arena.allocate(4 << 20)
-    this.spareTime.isThere = hasTime
+    this.spareTime.isAvailable = hasTime
     const { carried } = this
     this.journal = new Journal({
       shard: 0,
       runEpoch,
       fileBytes: FILE_BYTES,
-      groupBytesMax: GROUP_BYTES,
+      writeBytesMax: WRITE_BYTES,
       arena: this.arena,
       queue: {
         submit: (descriptor, position, slices, count) => {
@@ -96,7 +96,7 @@ class World {
         close: () => undefined,
       },
       progress: this.progress,
-      // One that is waited for: a group is synced when it was submitted.
+      // A ring that the shard blocks on: a write is fsynced as soon as it is submitted.
       ring: hasTime
         ? { submit: (...given) => this.ringFlags.push(given[4]), poll: () => RING_SYNCED, close: () => undefined }
         : null,
@@ -105,27 +105,27 @@ class World {
       checkpointGeneration: () => this.generation,
       oldestSequence: () => Number.POSITIVE_INFINITY,
       listener: {
-        onWritten: (batch) => this.told.push(`written ${batch.baseOffset}`),
-        onDurable: (batch) => this.told.push(`durable ${batch.baseOffset}`),
-        onGroupStarted: () => undefined,
-        onGroupDurable: () => this.told.push('group'),
-        onFileFull: () => this.told.push('file full'),
-        onFailure: (error) => this.told.push(error.message),
+        onWritten: (batch) => this.events.push(`written ${batch.baseOffset}`),
+        onDurable: (batch) => this.events.push(`durable ${batch.baseOffset}`),
+        onWriteStarted: () => undefined,
+        onWriteDurable: () => this.events.push('fsynced'),
+        onFileFull: () => this.events.push('file full'),
+        onFailure: (error) => this.events.push(error.message),
       },
       carried: {
         get isEmpty() {
           return carried.length === 0
         },
-        onGroupStarting: (journal: Journal, sequence: number, bytesMax: number) => {
+        onWriteStarting: (journal: Journal, sequence: number, bytesMax: number) => {
           let bytes = 0
           while (this.carried.length > 0 && bytes + 48 + this.carried[0]!.length <= bytesMax) {
             bytes += 48 + this.carried[0]!.length
             journal.addCarried(this.carried.shift()!)
           }
-          this.told.push(`${sequence} starts with ${bytes}`)
+          this.events.push(`${sequence} starts with ${bytes}`)
         },
-        onNoRoom: () => this.told.push('no room'),
-        onGroupDurable: () => undefined,
+        onNoRoom: () => this.events.push('no room'),
+        onWriteDurable: () => undefined,
       },
     })
     for (const file of files) this.journal.addFile(file)
@@ -144,7 +144,7 @@ class World {
     batch.baseOffset = this.offset
     batch.nextOffset = ++this.offset
     batch.leaderEpoch = 9
-    // The whole batch stands for its CRC here: the body is its offset, over and over.
+    // The body repeats the batch's offset, and the CRC covers all of it.
     this.arena.bytes.fill(batch.baseOffset & 0xff, batch.offset, batch.offset + length)
     batch.crc = crc32c(this.arena.bytes, batch.offset, length, 0) | 0
     if (waits) batch.waiter = { onWritten: () => undefined, onGone: () => undefined }
@@ -153,8 +153,8 @@ class World {
     return batch
   }
 
-  /** A control record: it has no bytes, and its offset is the log's end. */
-  enqueueControl(): Batch {
+  /** Enqueues an entry without a batch. Its offset is the log end. */
+  enqueueLogStart(): Batch {
     const batch = new Batch()
     batch.log = {
       topicIdWords: Int32Array.of(1, 2, 3, 4),
@@ -164,7 +164,7 @@ class World {
     batch.kind = ENTRY_LOG_START
     batch.baseOffset = this.offset
     batch.nextOffset = this.offset
-    batch.onDurable = () => this.told.push(`begins at ${batch.baseOffset}`)
+    batch.onDurable = () => this.events.push(`begins at ${batch.baseOffset}`)
     this.journal.enqueue(batch)
     return batch
   }
@@ -180,7 +180,7 @@ class World {
     Atomics.store(this.progress, PROGRESS_DONE, this.ticket)
   }
 
-  /** Everything that is gathered, group by group. */
+  /** Completes everything that is enqueued, write by write. */
   flush(): void {
     this.journal.pump()
     while (!this.journal.isIdle) {
@@ -212,14 +212,14 @@ class World {
       fromSequence,
       arena,
       checksum,
-      isBatchIntact: (offset: number, { length, crc }: GroupEntry) =>
+      isBatchIntact: (offset: number, { length, crc }: JournalEntry) =>
         (crc32c(arena.bytes, offset, length, 0) | 0) === crc,
       onEntry: ({ kind, baseOffset }) => offsets.push(kind === ENTRY_APPEND ? baseOffset : -baseOffset),
       onFileEnd: async () => undefined,
     }
   }
 
-  damage(file: number, at: number): void {
+  corrupt(file: number, at: number): void {
     const bytes = this.disk.bytesOf(journalPath('data', 0, file))
     bytes[at]! ^= 0xff
   }
@@ -233,8 +233,8 @@ beforeEach(async () => {
 
 const range = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => from + i)
 
-describe('groups', () => {
-  test('to the byte', () => {
+describe('journal writes', () => {
+  test('have exactly these bytes', () => {
     world.generation = 5
     world.enqueue(10)
     world.enqueue(3)
@@ -257,92 +257,92 @@ describe('groups', () => {
     expect(bytes.subarray(173).every((byte) => byte === 0)).toBe(true)
   })
 
-  test('one is in flight; what comes meanwhile gathers for the next', () => {
+  test('are in flight one at a time, while the next one gathers', () => {
     world.enqueue(100)
     world.journal.pump()
     for (let i = 0; i < 3; i++) world.enqueue(100)
     world.journal.pump()
-    expect([world.submitted.length, world.told]).toEqual([1, []])
+    expect([world.submitted.length, world.events]).toEqual([1, []])
     world.written()
     world.journal.pump()
-    expect(world.told.splice(0)).toEqual(['written 0'])
+    expect(world.events.splice(0)).toEqual(['written 0'])
     world.journal.pump()
-    expect(world.told).toEqual([])
+    expect(world.events).toEqual([])
     world.synced()
     world.journal.pump()
-    expect(world.told.splice(0)).toEqual(['durable 0', 'group'])
+    expect(world.events.splice(0)).toEqual(['durable 0', 'fsynced'])
     expect([world.submitted.length, world.submitted[1]!.position]).toEqual([2, 4096])
-    // Write and sync both end between two looks: both are told.
+    // The write and the fsync both complete between two polls, and both are reported.
     world.written()
     world.synced()
     world.journal.pump()
-    expect(world.told).toEqual([
+    expect(world.events).toEqual([
       ...range(1, 4).map((i) => `written ${i}`),
       ...range(1, 4).map((i) => `durable ${i}`),
-      'group',
+      'fsynced',
     ])
     expect([world.journal.isIdle, world.journal.unsyncedSequence]).toEqual([true, 3])
   })
 
-  test('take what fits, the rest goes in the next', () => {
+  test('take the batches that fit, and leave the rest to the next', () => {
     for (let i = 0; i < 5; i++) world.enqueue(8000)
     world.flush()
     expect(
       world.submitted.map(
-        ({ bytes }) => readGroupHeader(new Int32Array(new Uint8Array(bytes).buffer), 0, bytes.length)!.entries,
+        ({ bytes }) => decodeWriteHeader(new Int32Array(new Uint8Array(bytes).buffer), 0, bytes.length)!.entries,
       ),
     ).toEqual([2, 2, 1])
-    expect(() => world.enqueue(GROUP_BYTES)).toThrow('fits a group')
+    expect(() => world.enqueue(WRITE_BYTES)).toThrow('fits a journal write')
     const { length } = world.enqueue(world.journal.batchBytesMax)
     world.flush()
-    expect(world.told.at(-2)).toBe('durable 6')
-    expect(length).toBe(GROUP_BYTES - 112)
+    expect(world.events.at(-2)).toBe('durable 6')
+    expect(length).toBe(WRITE_BYTES - 112)
   })
 
-  test('a failed write is told, and nothing after it', () => {
+  test('report a failure, and stop after it', () => {
     world.enqueue(100)
     world.journal.pump()
     Atomics.store(world.progress, PROGRESS_ERRNO, 28)
     world.enqueue(100)
     world.journal.pump()
-    expect(world.told).toEqual(['write the journal: ENOSPC'])
+    expect(world.events).toEqual(['write the journal: ENOSPC'])
     expect(world.submitted).toHaveLength(1)
   })
 })
 
 describe('files', () => {
-  test('go round, and wait for one that is not released', () => {
-    // Three groups of 20 KiB fill a file of 64.
+  test('rotate, and wait for one that is not released', () => {
+    // Three writes of 20 KiB fill a file of 64.
     for (let i = 0; i < 9; i++) world.enqueue(19_000)
     world.flush()
     expect(world.submitted.map(({ file }) => file)).toEqual([0, 0, 0, 1, 1, 1, 2, 2, 2])
-    expect(world.told.filter((each) => each === 'file full')).toHaveLength(2)
+    expect(world.events.filter((each) => each === 'file full')).toHaveLength(2)
     world.enqueue(19_000)
     world.flush()
     expect(world.submitted).toHaveLength(9)
-    // Group 3 is the last of file 0: a checkpoint before it does not free the file.
+    // Write 3 is the last of file 0, so a checkpoint before it does not free the file.
     world.journal.release(3)
     expect(world.submitted).toHaveLength(9)
     world.journal.release(4)
     expect([world.submitted.length, world.submitted.at(-1)!.file, world.submitted.at(-1)!.position]).toEqual([10, 0, 0])
     world.flush()
-    expect(world.told.at(-2)).toBe('durable 9')
+    expect(world.events.at(-2)).toBe('durable 9')
   })
 })
 
-describe('what is carried', () => {
-  test('stands at the head of a group, before what is new', async () => {
+describe('carried batches', () => {
+  test('come first in a write, before the new ones', async () => {
     const [first, second] = [world.enqueue(100), world.enqueue(200)]
     world.flush()
     expect([first.sequence, second.sequence]).toEqual([1, 1])
     world.carried.push(first, second)
     world.enqueue(300)
     world.flush()
-    expect(world.told.slice(-4)).toEqual(['2 starts with 396', 'written 2', 'durable 2', 'group'])
+    expect(world.events.slice(-4)).toEqual(['2 starts with 396', 'written 2', 'durable 2', 'fsynced'])
     expect((await world.replay()).offsets).toEqual([0, 1, 0, 1, 2])
   })
 
-  test('makes a group of its own when nothing is new', async () => {
+  test('get a write of their own when nothing is new', async () => {
     const first = world.enqueue(100)
     world.flush()
     world.carried.push(first)
@@ -354,60 +354,68 @@ describe('what is carried', () => {
     expect(await world.replay()).toEqual({ offsets: [0, 0], next: 3 })
   })
 
-  test('leaves room for the batch that waits longest', () => {
+  test('leave room for the batch that has waited longest', () => {
     const first = world.enqueue(5000)
     world.flush()
     world.carried.push(first)
     world.enqueue(15_000)
     world.enqueue(100)
     world.flush()
-    expect(world.told.filter((each) => each.includes('starts'))).toEqual(['2 starts with 0', '3 starts with 5048'])
+    expect(world.events.filter((each) => each.includes('starts'))).toEqual(['2 starts with 0', '3 starts with 5048'])
   })
 
-  test('is told when no file is free for it, and does not keep new batches from the file that is made free', () => {
+  test('are given up when no file is free, and do not keep new batches from the file that is freed', () => {
     for (let i = 0; i < 9; i++) world.enqueue(19_000)
     world.flush()
     world.carried.push(world.enqueue(19_000))
     world.journal.pump()
-    expect([world.submitted.length, world.told.at(-1)]).toEqual([9, 'no room'])
+    expect([world.submitted.length, world.events.at(-1)]).toEqual([9, 'no room'])
     world.carried.length = 0
     world.journal.release(4)
     world.flush()
-    expect([world.submitted.length, world.told.at(-2)]).toEqual([10, 'durable 9'])
+    expect([world.submitted.length, world.events.at(-2)]).toEqual([10, 'durable 9'])
   })
 })
 
-test('control records are told in order, and come back in order', async () => {
+test('entries without a batch are reported in order, and replayed in order', async () => {
   world.enqueue(100)
-  world.enqueueControl()
+  world.enqueueLogStart()
   world.enqueue(100)
   world.flush()
-  expect(world.told).toEqual(['written 0', 'written 1', 'written 1', 'durable 0', 'begins at 1', 'durable 1', 'group'])
+  expect(world.events).toEqual([
+    'written 0',
+    'written 1',
+    'written 1',
+    'durable 0',
+    'begins at 1',
+    'durable 1',
+    'fsynced',
+  ])
   expect((await world.replay()).offsets).toEqual([0, -1, 1])
-  // A kind that nobody knows is of a later version.
+  // An unknown kind comes from a later release.
   const { bytes } = world.submitted[0]!
   bytes.writeInt32LE(99, 64 + 48 + 20)
   bytes.writeUInt32LE(0, 4)
   bytes.writeUInt32LE(crc32c(bytes, 0, 64 + 3 * 48, 0), 4)
   world.disk.bytesOf(journalPath('data', 0, 0)).set(bytes)
-  await expect(world.replay()).rejects.toThrow('group 1 has an entry of kind 99')
+  await expect(world.replay()).rejects.toThrow('write 1 has an entry of kind 99')
 })
 
-test('the oldest file is to be made free when fewer than two are', () => {
+test('the oldest file must be freed when fewer than two are free', () => {
   const free: number[] = []
   for (let i = 0; i < 9; i++) {
     world.enqueue(19_000)
     world.flush()
     free.push(world.journal.files.sequenceToFree)
   }
-  // Files hold three groups each: with the second one's first group a single file is free.
+  // Files hold three writes each, so from the second file's first write on only one is free.
   expect(free).toEqual([0, 0, 0, 4, 4, 4, 4, 4, 4])
   world.journal.release(4)
   expect(world.journal.files.sequenceToFree).toBe(7)
 })
 
 describe('replay', () => {
-  test('gives back every group, from any of them on', async () => {
+  test('returns every write, from any sequence on', async () => {
     for (let i = 0; i < 8; i++) {
       world.enqueue(19_000)
       world.flush()
@@ -418,90 +426,90 @@ describe('replay', () => {
     expect(await world.replay(1, 8)).toEqual({ offsets: [], next: 1 })
   })
 
-  test('a group that knows of a later checkpoint than was read: that one is damaged', async () => {
+  test('a write that names a later checkpoint than was read shows that the checkpoint is corrupt', async () => {
     world.enqueue(19_000)
     world.flush()
     world.generation = 3
     world.enqueue(19_000)
     world.flush()
     const message =
-      "checkpoint of shard 0: generation 3 was durable when the journal's group 2 was written, and 1 is the last that can be read"
-    await expect(world.replay()).rejects.toThrow(new DamagedJournalError(message))
-    // Of another run it says nothing.
+      'checkpoint of shard 0: generation 3 was durable when journal write 2 was written, and 1 is the last that can be read'
+    await expect(world.replay()).rejects.toThrow(new CorruptJournalError(message))
+    // That says nothing about another run.
     expect(await world.replay(1, 8)).toEqual({ offsets: [], next: 1 })
   })
 
-  test('once round: what a file held before is passed over', async () => {
+  test('skips the stale content of a reused file', async () => {
     for (let i = 0; i < 14; i++) {
       world.enqueue(19_000)
       world.flush()
       if (i === 8) world.journal.release(7)
     }
-    // Files: 0 has groups 10 to 12, 1 has 13 and 14 and then 6, 2 has 7 to 9.
+    // Files: 0 has writes 10 to 12, 1 has 13 and 14 and then 6, 2 has 7 to 9.
     expect(await world.replay(7)).toEqual({ offsets: range(6, 14), next: 15 })
   })
 
-  test('ends before a torn last group, wherever it is torn', async () => {
+  test('ends before a torn last write, wherever it is torn', async () => {
     for (const at of [0, 5, 8, 16, 24, 36, 64, 100, 108, 111, 112, 5000, 19_111]) {
       const torn = await World.open()
       for (let i = 0; i < 3; i++) {
         torn.enqueue(19_000)
         torn.flush()
       }
-      torn.damage(0, 2 * 20_480 + at)
+      torn.corrupt(0, 2 * 20_480 + at)
       expect(await torn.replay(), `torn at ${at}`).toEqual({ offsets: [0, 1], next: 3 })
     }
   })
 
-  test('refuses damage that a later group proves, in the same file or the next', async () => {
+  test('fails on corruption that a later write proves, in the same file or the next', async () => {
     for (let i = 0; i < 5; i++) {
       world.enqueue(19_000)
       world.flush()
     }
     for (const at of [0, 8, 70, 3000, 20_480, 20_480 + 9000, 2 * 20_480 + 64]) {
-      world.damage(0, at)
-      await expect(world.replay(), `damaged at ${at}`).rejects.toThrow(DamagedJournalError)
-      world.damage(0, at)
+      world.corrupt(0, at)
+      await expect(world.replay(), `damaged at ${at}`).rejects.toThrow(CorruptJournalError)
+      world.corrupt(0, at)
     }
-    // Of what is not needed any more it may be damaged.
-    world.damage(0, 3000)
+    // Writes that are no longer needed may be corrupt.
+    world.corrupt(0, 3000)
     expect(await world.replay(4)).toEqual({ offsets: [3, 4], next: 6 })
   })
 
-  test('goes on behind damage of what is not needed any more', async () => {
+  test('continues after corruption in writes that are no longer needed', async () => {
     for (let i = 0; i < 5; i++) {
       world.enqueue(8000)
       world.flush()
     }
     for (const at of [0, 3000, 8192, 8192 + 4, 8192 + 3000]) {
-      world.damage(0, at)
-      // Without its first group a file is not looked at, unless it is the last: then it is damage all the same.
+      world.corrupt(0, at)
+      // A file without its first write is skipped, unless it is the last one: then it counts as corrupt.
       if (at > 0) expect(await world.replay(3), `damaged at ${at}`).toEqual({ offsets: [2, 3, 4], next: 6 })
-      else for (const from of [3, 5]) await expect(world.replay(from)).rejects.toThrow(DamagedJournalError)
-      await expect(world.replay(1), `damaged at ${at}`).rejects.toThrow(DamagedJournalError)
-      world.damage(0, at)
+      else for (const from of [3, 5]) await expect(world.replay(from)).rejects.toThrow(CorruptJournalError)
+      await expect(world.replay(1), `damaged at ${at}`).rejects.toThrow(CorruptJournalError)
+      world.corrupt(0, at)
     }
   })
 
-  test('refuses a file that has lost its first group, when another one is behind it', async () => {
+  test('fails on a file whose first write is unreadable, if another write follows', async () => {
     for (let i = 0; i < 2; i++) {
       world.enqueue(8000)
       world.flush()
     }
     for (const at of [0, 4, 10, 24, 70]) {
-      world.damage(0, at)
-      await expect(world.replay(), `damaged at ${at}`).rejects.toThrow(DamagedJournalError)
-      world.damage(0, at)
+      world.corrupt(0, at)
+      await expect(world.replay(), `damaged at ${at}`).rejects.toThrow(CorruptJournalError)
+      world.corrupt(0, at)
     }
-    // Alone it may be torn: it was the last.
+    // A single write may be torn, since it was the last.
     const torn = await World.open()
     torn.enqueue(8000)
     torn.flush()
-    torn.damage(0, 4)
+    torn.corrupt(0, 4)
     expect(await torn.replay()).toEqual({ offsets: [], next: 1 })
   })
 
-  test('of an earlier run there is nothing, though its groups lie behind', async () => {
+  test('ignores the writes of an earlier run that remain in the files', async () => {
     for (let i = 0; i < 5; i++) {
       world.enqueue(19_000)
       world.flush()
@@ -512,7 +520,7 @@ describe('replay', () => {
     expect(await next.replay(1, 8)).toEqual({ offsets: [0], next: 2 })
   })
 
-  test('hostile headers are no groups', () => {
+  test('rejects hostile headers', () => {
     const words = new Int32Array(1024)
     words[0] = 0x31474a4d
     for (const [entries, byteLength] of [
@@ -525,55 +533,63 @@ describe('replay', () => {
     ]) {
       words[8] = entries!
       words[9] = byteLength!
-      expect(readGroupHeader(words, 0, 4096)).toBeNull()
+      expect(decodeWriteHeader(words, 0, 4096)).toBeNull()
     }
     words[8] = 1
     words[9] = 4096
-    expect(readGroupHeader(words, 0, 4096)).not.toBeNull()
-    expect(readGroupHeader(words, 4, 4096)).toBeNull()
-    expect(readEntry(words, 64).length).toBe(0)
+    expect(decodeWriteHeader(words, 0, 4096)).not.toBeNull()
+    expect(decodeWriteHeader(words, 4, 4096)).toBeNull()
+    expect(decodeEntry(words, 64).length).toBe(0)
   })
 })
 
-test('what a shard waits for is told within the same tick, group after group, and a journal that is full ends it', async () => {
+test('writes that the shard blocks on are reported within the same tick, until the journal is full', async () => {
   const world = await World.open(new FakeDisk(), 7, true)
   for (let i = 0; i < 3; i++) world.enqueue(100, true)
   world.journal.pump()
   expect([world.ringFlags.length, world.journal.isIdle]).toEqual([1, true])
-  expect(world.told).toEqual(['written 0', 'written 1', 'written 2', 'durable 0', 'durable 1', 'durable 2', 'group'])
-  while (world.told.at(-1) !== 'no room' && world.ringFlags.length < 1000) {
+  expect(world.events).toEqual([
+    'written 0',
+    'written 1',
+    'written 2',
+    'durable 0',
+    'durable 1',
+    'durable 2',
+    'fsynced',
+  ])
+  while (world.events.at(-1) !== 'no room' && world.ringFlags.length < 1000) {
     world.enqueue(10_000)
     world.journal.pump()
   }
-  expect(world.told.at(-1)).toBe('no room')
+  expect(world.events.at(-1)).toBe('no room')
   expect(world.journal.isIdle).toBe(false)
 })
 
-test('acks=1 hears of the write before the sync, unless the shard has time and the disk is quick', async () => {
+test('acks=1 is notified before the fsync, unless the shard has spare time and the disk is quick', async () => {
   const world = await World.open(new FakeDisk(), 7, true)
-  const flagsWith = (spareTime: { isThere: boolean; isDiskQuick: boolean }) => {
+  const flagsWith = (spareTime: { isAvailable: boolean; isDiskQuick: boolean }) => {
     Object.assign(world.spareTime, spareTime)
     const batch = world.enqueue(100, true)
     world.journal.pump()
-    expect(world.told).toContain(`written ${batch.baseOffset}`)
+    expect(world.events).toContain(`written ${batch.baseOffset}`)
     return world.ringFlags.at(-1)
   }
-  expect(flagsWith({ isThere: true, isDiskQuick: false })).toBe(DISK_WAIT | DISK_RING_WRITTEN)
-  expect(flagsWith({ isThere: false, isDiskQuick: true })).toBe(DISK_RING_WRITTEN)
-  expect(flagsWith({ isThere: true, isDiskQuick: true })).toBe(DISK_WAIT)
+  expect(flagsWith({ isAvailable: true, isDiskQuick: false })).toBe(DISK_WAIT | DISK_RING_WRITTEN)
+  expect(flagsWith({ isAvailable: false, isDiskQuick: true })).toBe(DISK_RING_WRITTEN)
+  expect(flagsWith({ isAvailable: true, isDiskQuick: true })).toBe(DISK_WAIT)
 })
 
-test('a group that only waits for followers rings no doorbell, but is looked after', async () => {
+test('a write that only followers wait for rings no doorbell, but must be polled', async () => {
   const world = await World.open(new FakeDisk(), 7, true)
   const flagsWith = (...batches: { isFollowed: boolean; waitsForWrite?: boolean }[]) => {
     for (const { isFollowed, waitsForWrite } of batches) {
       Object.assign(world.enqueue(100, waitsForWrite).log, { partition: { isLeader: true, isAlone: !isFollowed } })
     }
     world.journal.pump()
-    const { mustLook } = world.journal
+    const { mustPoll } = world.journal
     world.journal.pump()
     expect(world.journal.isIdle).toBe(true)
-    return [world.ringFlags.at(-1), mustLook]
+    return [world.ringFlags.at(-1), mustPoll]
   }
   expect(flagsWith({ isFollowed: true }, { isFollowed: true })).toEqual([DISK_QUIET, true])
   expect(flagsWith({ isFollowed: true }, { isFollowed: false })).toEqual([0, false])

@@ -18,57 +18,57 @@ function wait(spareTime: SpareTime, ms: number, wasLongEnough = true): void {
   spareTime.endWait(wasLongEnough)
 }
 
-test('a shard waits for its disk as long as it has slept, and a tick knows what time it is afterwards', () => {
+test('a shard blocks on its disk for as long as it was idle, and the tick clock advances with the wait', () => {
   const spareTime = new SpareTime(clock, tick)
   spareTime.awake(nowMs)
-  expect(spareTime.isThere).toBe(false)
+  expect(spareTime.isAvailable).toBe(false)
   sleep(spareTime, 0.5)
-  expect(spareTime.isThere).toBe(true)
+  expect(spareTime.isAvailable).toBe(true)
   wait(spareTime, 0.3)
   expect(tick.micros).toBe(nowMs * 1000)
-  expect(spareTime.isThere).toBe(true)
+  expect(spareTime.isAvailable).toBe(true)
   wait(spareTime, 0.3)
-  expect(spareTime.isThere).toBe(false)
+  expect(spareTime.isAvailable).toBe(false)
 })
 
-test('a wait in which nobody has come is free, and given back once', () => {
+test('a wait during which nothing arrived is refunded, once', () => {
   const spareTime = new SpareTime(clock, tick)
   sleep(spareTime, 0.1)
   for (let i = 0; i < 3; i++) {
     wait(spareTime, 0.3)
     spareTime.giveBack()
-    expect(spareTime.isThere).toBe(true)
+    expect(spareTime.isAvailable).toBe(true)
   }
   wait(spareTime, 0.3)
-  expect(spareTime.isThere).toBe(false)
+  expect(spareTime.isAvailable).toBe(false)
   spareTime.giveBack()
   spareTime.giveBack()
   wait(spareTime, 0.3)
-  expect(spareTime.isThere).toBe(false)
+  expect(spareTime.isAvailable).toBe(false)
 })
 
-test('a long night is good for some waits only, and a slow disk is left alone for a while', () => {
+test('a long idle time pays for a limited number of waits, and a slow disk is not waited for for a while', () => {
   const spareTime = new SpareTime(clock, tick)
   sleep(spareTime, 60_000)
   for (let i = 0; i < 21; i++) wait(spareTime, 1)
-  expect(spareTime.isThere).toBe(false)
+  expect(spareTime.isAvailable).toBe(false)
   sleep(spareTime, 10)
   wait(spareTime, 1, false)
   sleep(spareTime, 19)
-  expect(spareTime.isThere).toBe(false)
+  expect(spareTime.isAvailable).toBe(false)
   sleep(spareTime, 2)
-  expect(spareTime.isThere).toBe(true)
+  expect(spareTime.isAvailable).toBe(true)
 })
 
-test('a disk is quick after some quick groups; one stall changes nothing, and a few slow groups do', () => {
+test('a disk is quick after some quick writes; one stall changes nothing, but a few slow writes do', () => {
   const spareTime = new SpareTime(clock, tick)
   const sync = (ms: number, count = 1) => {
     for (let i = 0; i < count; i++) {
       tick.read(nowMs)
-      spareTime.onGroupStarted()
+      spareTime.onWriteStarted()
       nowMs += ms
       tick.read(nowMs)
-      spareTime.onGroupSynced()
+      spareTime.onWriteSynced()
     }
     return spareTime.isDiskQuick
   }

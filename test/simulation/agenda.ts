@@ -1,6 +1,6 @@
-// The simulation's time: what is to happen, in order. Time stands still while something happens.
+// The simulation's clock and its queue of future events. Time stands still while an event runs.
 
-interface Happening {
+interface ScheduledEvent {
   readonly atMs: number
   readonly order: number
   readonly action: () => void
@@ -8,7 +8,7 @@ interface Happening {
 
 export class Agenda {
   nowMs = 0
-  readonly #heap: Happening[] = []
+  readonly #heap: ScheduledEvent[] = []
   #order = 0
 
   after(ms: number, action: () => void): void {
@@ -22,7 +22,7 @@ export class Agenda {
     }
   }
 
-  /** False if nothing is left to happen until `ms`: it is `ms` now. */
+  /** Runs the next event. If none is due by `ms`, advances the time to `ms` and returns false. */
   playNext(ms: number): boolean {
     if (this.#heap.length === 0 || this.#heap[0]!.atMs > ms) {
       this.nowMs = ms
@@ -34,7 +34,7 @@ export class Agenda {
     return true
   }
 
-  #take(): Happening {
+  #take(): ScheduledEvent {
     const heap = this.#heap
     const first = heap[0]!
     const last = heap.pop()!
@@ -52,4 +52,4 @@ export class Agenda {
   }
 }
 
-const isBefore = (a: Happening, b: Happening) => a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order)
+const isBefore = (a: ScheduledEvent, b: ScheduledEvent) => a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order)

@@ -1,5 +1,5 @@
-// Compaction goes over logs while they grow. Of each key the last record that was acknowledged is there; nothing is where it
-// was not appended; what a tombstone has deleted does not come back. What crashes do to it is the campaign's: storage/main.ts.
+// Compaction runs over logs while they grow. The last acknowledged record of each key survives, no record changes its
+// offset, and what a tombstone has deleted does not come back. storage/main.ts covers crashes.
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { crc32c } from '../../src/native/stand-in/crc32c.ts'
@@ -32,7 +32,7 @@ const builder = new RecordBatchBuilder(crc32c)
 class History {
   sent = 0
   wallMs = 1_700_000_000_000
-  /** By log: offset → the record that was sent to be there, `key` or `key=value`. */
+  /** By log: offset → the record that was appended there, `key` or `key=value`. */
   readonly sentAt = LOGS.map(() => new Map<number, string>())
   /** By log and key: the last offset that was acknowledged. */
   readonly acked = LOGS.map(() => new Map<string, number>())
@@ -48,7 +48,7 @@ async function newNode(disk: FakeDisk, shards: number, run: number, history: His
   return node
 }
 
-/** Appends records a few at a time, some keys more than others; returns when all are answered. */
+/** Appends records a few at a time, some keys more often than others, and resolves when all are acknowledged. */
 async function load(node: SmallNode, history: History, random: () => number, count: number): Promise<void> {
   const pending: Promise<unknown>[] = []
   for (let i = 0; i < count; i++) {
@@ -107,7 +107,7 @@ function recordsOf(disk: FakeDisk, node: SmallNode, log: number): Map<string, { 
   return found
 }
 
-/** After a start, when all is in segments. */
+/** Checks the logs when everything is in segments. */
 function check(disk: FakeDisk, node: SmallNode, history: History): void {
   for (const [i, { topic, partition }] of LOGS.entries()) {
     const name = `${topic}-${partition}`
@@ -116,7 +116,7 @@ function check(disk: FakeDisk, node: SmallNode, history: History): void {
     for (const [key, records] of found) {
       for (const { offset, record } of records) {
         const sent = sentAt.get(offset)
-        // Never answered, and there all the same: from now on it is as good as answered.
+        // A record that was never acknowledged but survived counts as acknowledged from now on.
         if (sent === undefined) sentAt.set(offset, record)
         else expect(record, `${name}: at ${offset}`).toBe(sent)
       }
@@ -136,7 +136,7 @@ function countCleaned(node: SmallNode): number {
   return node.shards.reduce((sum, { counters }) => sum + counters.get(COUNTER.cleanedLogs), 0)
 }
 
-test('of each key one record is left in what is clean, and tombstones go in time', async () => {
+test('the clean part has one record for each key, and tombstones are removed in time', async () => {
   const history = new History()
   const disk = new FakeDisk()
   const node = await newNode(disk, 1, 1, history)
@@ -156,17 +156,17 @@ test('of each key one record is left in what is clean, and tombstones go in time
   expect(await disk.list('data/durable-0')).not.toEqual(expect.arrayContaining([expect.stringMatching(/swap|cleaned/)]))
 })
 
-test('a log that is damaged is left as it is, and after some tries set aside; the others are compacted', async () => {
+test('a corrupt log is left as it is, and marked uncleanable after some retries; the others are compacted', async () => {
   const history = new History()
   let disk = new FakeDisk()
   const first = await newNode(disk, 1, 1, history)
   await load(first, history, seededRandom(4), 200)
   await first.close()
   const { path } = first.logOf('durable', 0).segments[0]!
-  const damaged = disk.bytesOf(path).slice()
-  damaged[damaged.length - 2]! ^= 1
+  const corrupt = disk.bytesOf(path).slice()
+  corrupt[corrupt.length - 2]! ^= 1
   disk = disk.afterProcessKill()
-  disk.setBytes(path, damaged)
+  disk.setBytes(path, corrupt)
   const node = await newNode(disk, 1, 2, history)
   const cleaning = () => node.shards[0]!.reports.cleaning
   for (const { topic, partition } of LOGS) node.logOf(topic, partition).roll()
@@ -176,7 +176,7 @@ test('a log that is damaged is left as it is, and after some tries set aside; th
     for (let i = 0; i < 400; i++) await node.tick()
   }
   expect(cleaning().logsSetAside).toBe(1)
-  expect(disk.bytesOf(path)).toEqual(damaged)
+  expect(disk.bytesOf(path)).toEqual(corrupt)
   const clean = LOGS.map(({ topic, partition }) => node.logOf(topic, partition))
   expect(clean.map(({ cleanOffset, endOffset }) => cleanOffset === endOffset)).toEqual([false, true, true, true])
   const passes = countCleaned(node)
@@ -186,7 +186,7 @@ test('a log that is damaged is left as it is, and after some tries set aside; th
   await node.close()
 })
 
-test('offsets that compaction has left out are no damage when the policy is another one', async () => {
+test('gaps from compaction do not count as corruption after the cleanup policy has changed', async () => {
   const history = new History()
   const disk = new FakeDisk()
   const node = await newNode(disk, 1, 1, history)

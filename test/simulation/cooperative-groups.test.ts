@@ -1,4 +1,4 @@
-// A member that joins a cooperative group takes what must move and nothing else; all others go on.
+// A member that joins a cooperative group takes only the partitions that must move. The others stay assigned.
 import { expect, test } from 'vitest'
 import { COOPERATIVE } from './groups/assignors.ts'
 import { World } from './groups/world.ts'

@@ -3,14 +3,14 @@ import { type ChildProcess, fork } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 
 export interface Seeds {
-  /** The file that is run: a child answers seeds, see `answerSeeds`. */
+  /** The program that each child runs: see `serveSeeds`. */
   readonly program: string
   readonly workers: number
   readonly first: number
   isDone(next: number): boolean
 }
 
-/** Stopped with Ctrl-C, it ends with the seeds that are under way. Returns the first seed that was not played. */
+/** Resolves to the first seed that was not played. After Ctrl-C it finishes the seeds in flight. */
 export async function playOnEveryCore<Report>(seeds: Seeds, onReport: (report: Report) => void): Promise<number> {
   const { program, workers, first, isDone } = seeds
   let next = first
@@ -23,22 +23,22 @@ export async function playOnEveryCore<Report>(seeds: Seeds, onReport: (report: R
   await Promise.all(
     Array.from({ length: workers }, async () => {
       const child = fork(fileURLToPath(program), process.argv.slice(2))
-      while (!isStopped && !isDone(next)) onReport(await ask<Report>(child, next++))
+      while (!isStopped && !isDone(next)) onReport(await playInChild<Report>(child, next++))
       child.disconnect()
     }),
   )
   return next
 }
 
-/** A child does this: it plays the seeds that it is told to. */
-export function answerSeeds<Report>(play: (seed: number) => Report | Promise<Report>): void {
-  // A terminal tells children too; the seed under way is played to its end.
+/** Runs in a child: plays the seeds that the parent sends. */
+export function serveSeeds<Report>(play: (seed: number) => Report | Promise<Report>): void {
+  // A terminal sends SIGINT to the children too. The seed in flight is played to its end.
   process.on('SIGINT', () => undefined)
   process.on('message', async (seed: number) => process.send!(await play(seed)))
   process.on('disconnect', () => process.exit())
 }
 
-function ask<Report>(child: ChildProcess, seed: number): Promise<Report> {
+function playInChild<Report>(child: ChildProcess, seed: number): Promise<Report> {
   return new Promise((resolve, reject) => {
     const gone = (code: number | null) => reject(new Error(`seed ${seed} ended its process with ${code}`))
     child.once('exit', gone)

@@ -37,7 +37,7 @@ function piecesOf({ position, bytes: { length }, flags }: Task): [from: number, 
   return ends.map((end, i): [number, number] => [ends[i - 1] ?? 0, end]).filter(([from, to]) => from < to)
 }
 
-/** A disk queue whose thread does a step when it is told to: a write, or a sync. */
+/** A disk queue that does one step, a write or an fsync, each time `step` is called. */
 export class FakeQueue implements DiskQueue {
   readonly #disk: FakeDisk
   readonly #arenas: readonly Uint8Array[]
@@ -86,7 +86,7 @@ export class FakeQueue implements DiskQueue {
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       const isPatient = Atomics.load(this.#progress, PROGRESS_PATIENT) !== 0
-      // Tried again with the next step.
+      // The next step retries.
       if (isPatient && error.code === ENOSPC) Atomics.store(this.#progress, PROGRESS_WAITING, 1)
       else this.#fail(error.code === ENOSPC ? constants.errno.ENOSPC : constants.errno.EIO)
     }
@@ -106,7 +106,7 @@ export class FakeQueue implements DiskQueue {
     Atomics.store(this.#progress, PROGRESS_DONE, ++this.#done)
   }
 
-  /** For good: nothing after it is carried out. */
+  /** Fails the queue for good: no later task is carried out. */
   #fail(errno = constants.errno.EIO): void {
     this.#isFailed = true
     Atomics.store(this.#progress, PROGRESS_ERRNO, errno)

@@ -1,7 +1,7 @@
-// Classic groups under faults: eager and cooperative consumers, static and dynamic, in many versions, join, leave, crash,
-// stall and lose answers, while the coordinator loses power and its log refuses appends. In each run: one owner for each
-// partition and generation, commits never go back and are found after any restart, and when the faults stop every group
-// settles.
+// Classic groups under faults. Eager and cooperative consumers, static and dynamic, in many versions, join, leave,
+// crash, stall and lose responses, while the coordinator loses power and its log rejects appends. In each run a
+// partition has one owner per generation, committed offsets never go back and survive any restart, and every group
+// becomes stable when the faults stop.
 //
 //   GROUP_SEEDS=10000 npx vitest run test/simulation/groups.test.ts -t faults       as many runs
 //   GROUP_SEED=4711 GROUP_SEEDS=1 …                                                 one of them again

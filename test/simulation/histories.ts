@@ -2,10 +2,13 @@
 import { describe, expect, test } from 'vitest'
 
 const SEEDS_AT_ONCE = 50
-/** Whoever has more time plays more of them. */
+/** Multiplies the number of seeds, for longer runs. */
 const TIMES = Number(process.env.HISTORIES_TIMES ?? 1)
 
-/** `seedsMin`: how many if there is little time. `leasts`: what must have happened more often in a thousand, or they would show little. */
+/**
+ * `seedsMin` is the default number of seeds. `leasts` says how often each event must occur per thousand seeds, or the
+ * histories would prove little.
+ */
 export function testHistories(
   claim: string,
   seedsMin: number,
@@ -24,7 +27,7 @@ export function testHistories(
         }
       })
     }
-    test('they have seen much', () => {
+    test('the histories cover enough events', () => {
       for (const [name, least] of Object.entries(leasts)) {
         expect((sum[name]! * 1000) / seeds, name).toBeGreaterThan(least)
       }

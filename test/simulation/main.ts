@@ -1,24 +1,24 @@
 // Plays histories under faults, on every core, of a quorum, of replicated partitions or of transactions:
 //
-//   npm run sim -- --seeds 100000                  so many, from seed 1 on
+//   npm run sim -- --seeds 100000                  this many, from seed 1 on
 //   npm run sim -- --seed 4711                     that one again, exactly
-//   npm run sim -- --seed 4711 --seeds 100         so many, from that one on
+//   npm run sim -- --seed 4711 --seeds 100         this many, from that one on
 //   npm run sim -- --replication --seeds 1000      brokers that replicate partitions: the classes that decide, without disks
 //   npm run sim -- --transactions --seeds 1000     coordinators, partitions and clients: the classes that decide, without disks
 //   npm run sim -- --nodes --seeds 1000            whole nodes: with their disks, and with what they send encoded
 //   npm run sim -- --cluster --seeds 1000          whole brokers: partitions that are replicated, and clients
 //
-// Stopped with Ctrl-C, it says how far it came. Ends with 1 if something was found.
+// After Ctrl-C it reports how far it came. Exits with 1 if it found a violation.
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { World as WorldOfBrokers } from './cluster/world.ts'
-import { answerSeeds, playOnEveryCore } from './every-core.ts'
+import { playOnEveryCore, serveSeeds } from './every-core.ts'
 import { World } from './quorum/world.ts'
 import { World as WorldOfNodes } from './quorum-nodes/world.ts'
 import { World as WorldOfReplicas } from './replication/world.ts'
 import { World as WorldOfTransactions } from './transactions/world.ts'
 
-/** A history without disks takes milliseconds: so many are one errand for a child. */
+/** A history without disks takes milliseconds, so a child gets this many at a time. */
 const SEEDS_AT_ONCE = 50
 const VIOLATIONS_SHOWN = 10
 
@@ -45,8 +45,8 @@ const Played = values.cluster ? WorldOfBrokers : values.nodes ? WorldOfNodes : Q
 const seedsAtOnce = Played === Quick ? SEEDS_AT_ONCE : 1
 const firstSeed = Number(values.seed ?? 1)
 
-if (process.send !== undefined) answerSeeds((errand) => playAll(firstSeed + errand * seedsAtOnce, seedsAtOnce))
-else if (values.seed !== undefined && values.seeds === undefined) tell(1, await playAll(firstSeed, 1), true)
+if (process.send !== undefined) serveSeeds((chunk) => playAll(firstSeed + chunk * seedsAtOnce, seedsAtOnce))
+else if (values.seed !== undefined && values.seeds === undefined) printReport(1, await playAll(firstSeed, 1), true)
 else await lead(Number(values.seeds ?? 1000))
 
 async function playAll(first: number, count: number): Promise<Report> {
@@ -67,18 +67,18 @@ async function lead(seeds: number): Promise<void> {
   const sum: Counts = {}
   const violations: string[] = []
   const workers = Number(values.workers ?? availableParallelism())
-  const isDone = (errand: number) => errand * seedsAtOnce >= seeds
-  const errands = await playOnEveryCore<Report>({ program: import.meta.url, workers, first: 0, isDone }, (report) => {
+  const isDone = (chunk: number) => chunk * seedsAtOnce >= seeds
+  const chunks = await playOnEveryCore<Report>({ program: import.meta.url, workers, first: 0, isDone }, (report) => {
     for (const [name, value] of Object.entries(report.sum)) sum[name] = (sum[name] ?? 0) + value
     for (const violation of report.violations) {
       if (violations.push(violation) <= VIOLATIONS_SHOWN) process.stdout.write(`${violation}\n`)
     }
   })
-  tell(errands * seedsAtOnce, { sum, violations }, false)
+  printReport(chunks * seedsAtOnce, { sum, violations }, false)
 }
 
-/** A hash is that of one history. */
-function tell(seeds: number, { sum, violations }: Report, isOne: boolean): void {
+/** The hash is printed only for a single history. */
+function printReport(seeds: number, { sum, violations }: Report, isOne: boolean): void {
   const counts = Object.entries(sum).filter(([name]) => isOne || name !== 'hash')
   const lines = counts.map(([name, count]) => `${name.padEnd(16)} ${count}`)
   if (isOne) lines.push(...violations)

@@ -9,7 +9,7 @@ import type { Appended, SmallNode } from './small-node.ts'
 /** By partition, offset → value. */
 export type Acked = Map<number, string>[]
 
-/** What the partition has, in segments and in memory. */
+/** The partition's values, from segments and memory. */
 export function valuesOf(node: SmallNode, partition: number): Map<number, string> {
   const log = node.logOf('logs', partition)
   const runs: Uint8Array[] = []
@@ -33,12 +33,12 @@ export function checkPartition(node: SmallNode, acked: Acked, partition: number)
   expect([...values.keys()], `${partition}: offsets have no gap`).toEqual(Array.from(values, (_, i) => i))
   expect(node.logOf('logs', partition).durableOffset).toBe(values.size)
   for (const [offset, value] of acked[partition]!) expect(values.get(offset), `${partition} at ${offset}`).toBe(value)
-  // What came back unanswered stays.
+  // Records that survived without an acknowledgement must stay from now on.
   for (const [offset, value] of values) acked[partition]!.set(offset, value)
   disk.operationsLeft = left
 }
 
-/** As requests that came in one behind the other. */
+/** Appends as if the requests had arrived back to back. */
 export class Client {
   readonly #node: SmallNode
   readonly #pieces: Pieces[]
@@ -52,14 +52,14 @@ export class Client {
     const shard = this.#node.shards[via]!
     const offset = this.#pieces[via]!.put(batch)
     const block = shard.arena.blockOf(offset)
-    const answer = new Promise<Appended>((resolve) => {
+    const response = new Promise<Appended>((resolve) => {
       const onAppended = (_row: number, error: number, baseOffset: number) => resolve({ error, baseOffset })
       const call = { block, acks: -1, apiVersion: 13, transactionalId: null, onAppended } as unknown as ProduceCall
       const route = shard.routes.topicByName(topic)!.partitions[partition]!
       shard.produces.append(call, 0, route, offset, batch.length)
     })
     shard.arena.release(block)
-    return answer
+    return response
   }
 
   close(): void {
@@ -67,7 +67,7 @@ export class Client {
   }
 }
 
-/** A record each of so many partitions, one after the other from a random one on. */
+/** Appends one record to each of `count` consecutive partitions, starting at a random one. */
 export async function load(node: SmallNode, acked: Acked, random: () => number, count: number): Promise<void> {
   const client = new Client(node)
   const first = random() % acked.length
@@ -75,9 +75,9 @@ export async function load(node: SmallNode, acked: Acked, random: () => number, 
   for (let i = 0; i < count; i++) {
     const partition = (first + i) % acked.length
     const value = `${partition}: ${random()}`
-    const answer = client.append(random() % node.shards.length, partition, batchOf([value]))
+    const response = client.append(random() % node.shards.length, partition, batchOf([value]))
     pending.push(
-      answer.then(({ error, baseOffset }) => {
+      response.then(({ error, baseOffset }) => {
         expect(error).toBe(ErrorCode.None)
         acked[partition]!.set(baseOffset, value)
       }),

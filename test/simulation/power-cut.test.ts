@@ -1,17 +1,17 @@
-// The power is cut at every operation of the disk, while a node appends, drains, carries stragglers forward, checkpoints,
-// goes round its journal, moves partitions between its shards, and while it recovers from the cut before. What comes back
-// is a prefix of each partition's batches that holds every acknowledged one, whatever the number of shards; a second start
-// finds the same.
+// The power is cut at every disk operation, while a node appends, drains, carries stragglers forward, checkpoints,
+// wraps its journal, moves partitions between shards, and recovers from the previous cut. Each partition comes back as
+// a prefix of its batches that includes every acknowledged one, whatever the number of shards. A second start finds the
+// same.
 import { describe, expect, test } from 'vitest'
 import type { MetadataRecord } from '../../src/wire/generated/metadata-records.ts'
 import { batchOf, recordsIn } from '../kit/batches.ts'
 import { seededRandom } from '../kit/random.ts'
 import { partitionRecord, topicRecord } from '../metadata/records.ts'
 import { FakeDisk, untilCut } from '../raft/fake-disk.ts'
-import { noDeeds, SmallNode } from './small-node.ts'
+import { noEvents, SmallNode } from './small-node.ts'
 
 const PARTITIONS = 16
-/** The others get little, now and then, and wait in memory while the journal goes round. */
+/** The other partitions get a little now and then, which stays in memory while the journal wraps around. */
 const BUSY = 3
 /** Operations between two cuts: 1 takes an hour. */
 const STRIDE = Number(process.env.POWER_CUT_STRIDE ?? 97)
@@ -22,7 +22,7 @@ const METADATA: MetadataRecord[] = [
 ]
 
 interface History {
-  /** Batches, each with a value of its own. */
+  /** The number of batches, each with a unique value. */
   sent: number
   /** By partition: offset → value, acknowledged. */
   acked: Map<number, string>[]
@@ -39,7 +39,7 @@ function newNode(disk: FakeDisk, shards: number, runEpoch: number): SmallNode {
   return new SmallNode(disk, shards, runEpoch, JOURNAL_BYTES, { offset: 10, epoch: 1, records: METADATA })
 }
 
-/** Appends `count` batches, several at a time; returns when all are answered. */
+/** Appends `count` batches, several at a time, and resolves when all are acknowledged. */
 async function load(node: SmallNode, history: History, random: () => number, count: number): Promise<void> {
   const pending: Promise<unknown>[] = []
   let moving: Promise<void> | null = null
@@ -48,7 +48,7 @@ async function load(node: SmallNode, history: History, random: () => number, cou
       moving = node.move('logs', random() % BUSY, random() % node.shards.length).then(() => {
         moving = null
       })
-      // The tick tells of the power.
+      // The next tick throws the power cut.
       moving.catch((error) => {
         node.failure ??= error
       })
@@ -62,9 +62,9 @@ async function load(node: SmallNode, history: History, random: () => number, cou
       for (const shard of node.shards) shard.relieve()
       await node.tick()
     }
-    const appending = node.append(via, 'logs', partition, batch).then((answer) => {
-      expect(answer.error).toBe(0)
-      history.acked[partition]!.set(answer.baseOffset, value)
+    const appending = node.append(via, 'logs', partition, batch).then((response) => {
+      expect(response.error).toBe(0)
+      history.acked[partition]!.set(response.baseOffset, value)
     })
     pending.push(appending)
     if (random() % 3 !== 0) await node.tick()
@@ -97,7 +97,7 @@ function check(disk: FakeDisk, node: SmallNode, history: History): void {
     const owner = node.shards[route.shard]!
     const log = owner.routes.logOf(owner.routes.topicByName('logs')!.partitions[partition])!
     expect([log.endOffset, log.durableOffset, log.highWatermark]).toEqual([1, 1, 1].map(() => values.length))
-    // What came back unacknowledged stays: from now on it is as good as acknowledged.
+    // Records that survived without an acknowledgement count as acknowledged from now on.
     values.forEach((value, offset) => {
       history.acked[partition]!.set(offset, value)
     })
@@ -105,7 +105,7 @@ function check(disk: FakeDisk, node: SmallNode, history: History): void {
 }
 
 describe('the power is cut', () => {
-  const deeds = noDeeds()
+  const counts = noEvents()
   let nodes = 0
 
   test.each([1, 2, 3])('at every operation, with %i shards', async (shards) => {
@@ -125,7 +125,7 @@ describe('the power is cut', () => {
             await node.start()
             await load(node, history, random, 100 * shards)
           } finally {
-            node.count(deeds)
+            node.count(counts)
           }
         })
         cuts++
@@ -142,7 +142,7 @@ describe('the power is cut', () => {
               disk.aside(() => check(disk, node, history))
               await load(node, history, random, 25)
             } finally {
-              node.count(deeds)
+              node.count(counts)
             }
           })
         }
@@ -157,12 +157,12 @@ describe('the power is cut', () => {
     expect(cuts).toBeGreaterThan(5)
   })
 
-  test('while there was something to cut', () => {
-    process.stdout.write(`${nodes} shards: ${JSON.stringify(deeds)}\n`)
-    expect(deeds.moves).toBeGreaterThan(100)
-    expect(deeds.carriedBatches).toBeGreaterThan(1000)
+  test('and the runs covered moves, carries, deltas and batches out of order', () => {
+    process.stdout.write(`${nodes} shards: ${JSON.stringify(counts)}\n`)
+    expect(counts.moves).toBeGreaterThan(100)
+    expect(counts.carriedBatches).toBeGreaterThan(1000)
     // Each shard that got so far began with a base.
-    expect(deeds.checkpoints - deeds.checkpointBases).toBeGreaterThan(100)
-    expect(deeds.batchesAhead).toBeGreaterThan(10)
+    expect(counts.checkpoints - counts.checkpointBases).toBeGreaterThan(100)
+    expect(counts.batchesAhead).toBeGreaterThan(10)
   })
 })

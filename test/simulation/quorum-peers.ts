@@ -12,7 +12,7 @@ const BYTES_MAX = 64 << 20
 
 /** A node as others connect to it. */
 export interface QuorumPlace {
-  /** Counts its processes. */
+  /** Counts the node's incarnations. */
   readonly run: number
   readonly listens: boolean
   /** Null while it starts. */
@@ -26,7 +26,7 @@ export interface PeerWay<Place extends QuorumPlace> {
   readonly to: Place
   /** For a connection, and for each response. */
   readonly timeoutMs: number
-  /** Resolves when the bytes are there. If they are lost, it rejects after so long. */
+  /** Resolves when the bytes have arrived. If they are lost, it rejects after `timeoutMs`. */
   cross(from: Place, to: Place, timeoutMs: number): Promise<void>
 }
 
@@ -61,7 +61,7 @@ class SimulatedPeer<Place extends QuorumPlace> implements PeerClient {
     const answer = this.#ask(api, request)
     // A request to a node that is paused has no response either.
     const timeout = from.sleep(timeoutMs).then(() => {
-      throw new ConnectionError('no answer in time')
+      throw new ConnectionError('no response in time')
     })
     answer.catch(() => undefined)
     timeout.catch(() => undefined)

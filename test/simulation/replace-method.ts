@@ -1,4 +1,4 @@
-/** Puts a method, or a getter, in another's place; returns how to undo it. */
+/** Replaces a method or a getter, and returns a function that undoes it. */
 export function replaceMethod<Name extends string>(
   prototype: object,
   name: Name,

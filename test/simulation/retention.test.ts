@@ -1,7 +1,6 @@
-// Retention deletes segments, by size and by time, and the power is cut at every operation of the disk meanwhile, and while
-// the node recovers from the cut before. Where a log was seen to begin it begins from then on, or later: nothing comes back.
-// Nothing goes that the rule keeps, nothing acknowledged is missing behind the start, and in the end nothing is left that
-// the rule deletes, of segments or of files.
+// Retention deletes segments by size and by time, while the power is cut at every disk operation, also during recovery.
+// A log start offset that was seen never decreases. Nothing is deleted that retention must keep, no acknowledged record
+// after the start is missing, and in the end no expired segment or file is left.
 import { describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { COUNTER } from '../../src/observe/counters.ts'
@@ -16,7 +15,7 @@ import { SmallNode } from './small-node.ts'
 const JOURNAL_BYTES = 4 * 32 * 1024
 const RETENTION_BYTES = 80_000
 const VALUE_BYTES_MAX = 7000
-/** Appended, and lost in a power cut: the rule counts them while they are there. */
+/** Bytes that a power cut may lose. Retention counts them while they exist. */
 const IN_FLIGHT_BYTES_MAX = 7 * (VALUE_BYTES_MAX + 100)
 const RETENTION_MS = 2000
 const PARTITIONS = 2
@@ -41,10 +40,10 @@ class History {
   wallMs = 1_700_000_000_000
   /** By log: offset → what was acknowledged. */
   readonly acked = LOGS.map(() => new Map<number, Sent>())
-  /** By log: where it was seen to begin. */
+  /** By log: the highest start offset that was seen. */
   readonly starts = LOGS.map(() => 0)
 
-  /** What holds at every moment. */
+  /** Checks the invariants that hold at every moment. */
   observe(node: SmallNode): void {
     this.wallMs = Math.max(this.wallMs, node.wallMs)
     for (const [i, { topic, partition }] of LOGS.entries()) {
@@ -75,7 +74,7 @@ async function newNode(disk: FakeDisk, shards: number, run: number, history: His
   return node
 }
 
-/** Appends records of now, a few at a time; returns when all are answered. */
+/** Appends records with the current time, a few at once, and resolves when all are acknowledged. */
 async function load(node: SmallNode, history: History, random: () => number, count: number): Promise<void> {
   const pending: Promise<unknown>[] = []
   for (let i = 0; i < count; i++) {
@@ -101,12 +100,12 @@ async function load(node: SmallNode, history: History, random: () => number, cou
   await node.settle(Promise.all(pending))
 }
 
-/** Every shard has looked at everything once more, and is done. */
+/** Ticks until every shard has completed another retention check. */
 async function checked(node: SmallNode): Promise<void> {
   for (let i = 0; i < 100; i++) await node.tick()
 }
 
-/** What is on disk and in the logs after a start. */
+/** Checks the files and the logs after a start. */
 function check(disk: FakeDisk, node: SmallNode, history: History): void {
   history.observe(node)
   for (const [i, { topic, partition }] of LOGS.entries()) {
@@ -116,7 +115,7 @@ function check(disk: FakeDisk, node: SmallNode, history: History): void {
     const bases = [...new Set(paths.map((path) => Number(/(\d{20})/.exec(path)![1])))]
     const known = log.segments.map(({ baseOffset }) => baseOffset)
     expect(known, `${name}: what is on disk is known`).toEqual(expect.arrayContaining(bases))
-    expect(known[1] ?? Number.POSITIVE_INFINITY, `${name}: nothing is kept for nothing`).toBeGreaterThan(
+    expect(known[1] ?? Number.POSITIVE_INFINITY, `${name}: no segment before the start is kept`).toBeGreaterThan(
       log.logStartOffset,
     )
     const found = new Map<number, Sent>()
@@ -135,17 +134,15 @@ function check(disk: FakeDisk, node: SmallNode, history: History): void {
       if (offset >= log.logStartOffset) expect(found.get(offset), `${name}: at ${offset}`).toEqual(sent)
     }
     if (topic === 'by-size' && log.logStartOffset > 0) {
-      expect(bytes, `${name}: no more is gone than was over`).toBeGreaterThanOrEqual(
-        RETENTION_BYTES - IN_FLIGHT_BYTES_MAX,
-      )
+      expect(bytes, `${name}: only the excess is deleted`).toBeGreaterThanOrEqual(RETENTION_BYTES - IN_FLIGHT_BYTES_MAX)
     }
     expect([log.durableOffset, log.highWatermark]).toEqual([log.endOffset, log.endOffset])
-    // What came back unanswered stays: from now on it is as good as answered.
+    // Records that survived without an acknowledgement count as acknowledged from now on.
     for (const [offset, sent] of found) history.acked[i]!.set(offset, sent)
   }
 }
 
-/** In the end nothing is left that the rule deletes. */
+/** Checks that nothing expired is left. */
 function checkDone(node: SmallNode): void {
   for (const { topic, partition } of LOGS) {
     const { segments, logStartOffset, endOffset } = node.logOf(topic, partition)
@@ -211,7 +208,7 @@ describe('while the node runs', () => {
   const endsOf = (node: SmallNode, of: string) =>
     LOGS.filter(({ topic }) => topic === of).map(({ topic, partition }) => node.logOf(topic, partition).endOffset)
 
-  test('a clock that jumps makes nothing old, and what is too large goes on going', async () => {
+  test('a clock jump expires nothing, and retention by size continues', async () => {
     const { node, history, deleted } = await loaded()
     const before = startsOf(node, 'by-time')
     node.wallAheadMs += 365 * 86_400_000
@@ -225,7 +222,7 @@ describe('while the node runs', () => {
     }
     await checked(node)
     expect(deleted()).toBeGreaterThan(bytes)
-    // Set right again, records grow old as they would have.
+    // Once the clock is corrected, records age as they would have.
     node.wallAheadMs -= 365 * 86_400_000
     for (let i = 0; i < RETENTION_MS / node.msPerTick; i++) await node.tick()
     await checked(node)
@@ -236,7 +233,7 @@ describe('while the node runs', () => {
     ])
   })
 
-  test('while it jumps, records grow old with the time that passes', async () => {
+  test('after a clock jump, records age with the elapsed time', async () => {
     const { node } = await loaded()
     node.wallAheadMs += 365 * 86_400_000
     for (let i = 0; i < RETENTION_MS / node.msPerTick; i++) await node.tick()
@@ -247,7 +244,7 @@ describe('while the node runs', () => {
     ])
   })
 
-  test('what has no timestamp goes by the time of its file', async () => {
+  test("a segment without timestamps expires by its file's modification time", async () => {
     const history = new History()
     const disk = new FakeDisk()
     const node = await newNode(disk, 1, 1, history)
@@ -257,13 +254,13 @@ describe('while the node runs', () => {
     expect(node.logOf('by-time', 0).logStartOffset).toBe(0)
     for (let i = 0; i < RETENTION_MS / node.msPerTick; i++) await node.tick()
     expect(node.logOf('by-time', 0).logStartOffset).toBe(1)
-    // What is old comes late, and goes at once.
+    // An old record that arrives late is deleted at once.
     await node.settle(node.append(0, 'by-time', 0, batchOf([{ value: 'old', timestampMs: 5 }])))
     await checked(node)
     expect(node.logOf('by-time', 0).logStartOffset).toBe(2)
   })
 
-  test('what is altered counts from then on', async () => {
+  test('a changed config applies from then on', async () => {
     const { node } = await loaded()
     const alter = (offset: number, topic: string, name: string, value: string | null) => {
       node.shards[0]!.applyMetadata({ offset, epoch: 1, records: [configRecord(topic, name, value)] })
@@ -285,7 +282,7 @@ describe('while the node runs', () => {
     expect(startsOf(node, 'by-size')).toEqual(endsOf(node, 'by-size'))
   })
 
-  test('an idempotent producer that writes no more is forgotten', async () => {
+  test('an idle idempotent producer expires', async () => {
     const node = await newNode(new FakeDisk(), 1, 1, new History())
     const batch = batchOf(['v'], { producerId: 7, producerEpoch: 0, baseSequence: 0 })
     await node.settle(node.append(0, 'by-size', 0, batch))

@@ -1,5 +1,6 @@
-// A start leaves very many small logs asleep. Some are woken, written and drained while the journal goes round and the power is cut.
-// Others sleep through all runs. Nothing that was acknowledged is lost, and a client cannot tell which log slept.
+// Recovery leaves very many small logs asleep. Some are woken, written and drained while the journal wraps around and
+// the power is cut. Others sleep through all runs. No acknowledged record is lost, and a client cannot tell which log
+// slept.
 import { afterEach, expect, test, vi } from 'vitest'
 import { LIMITS } from '../../src/config/limits.ts'
 import { CheckpointWriter } from '../../src/journal/checkpoint-writer.ts'
@@ -14,7 +15,7 @@ import { FakeDisk, untilCut } from '../raft/fake-disk.ts'
 import { type Acked, Client, checkPartition, load, valuesOf } from './many-logs.ts'
 import { LoneNode, type SmallNode } from './small-node.ts'
 
-/** Each of two shards has more than it opens at a start. */
+/** Each of two shards has more than recovery opens. */
 const PARTITIONS = LIMITS.checkpointDrainsMax * 2 + 400
 const LAST = PARTITIONS - 1
 const JOURNAL_BYTES = 4 * 256 * 1024
@@ -44,17 +45,17 @@ class History {
   async fill(): Promise<this> {
     const node = await this.start(1)
     const client = new Client(node)
-    const answers = NUMBERS.map((partition) => {
+    const responses = NUMBERS.map((partition) => {
       this.acked[partition]!.set(0, 'first')
       return client.append(0, partition, batchOf(['first'], { producerId: 7, producerEpoch: 0, baseSequence: 0 }))
     })
-    for (const { error } of await node.settle(Promise.all(answers))) expect(error).toBe(ErrorCode.None)
+    for (const { error } of await node.settle(Promise.all(responses))) expect(error).toBe(ErrorCode.None)
     this.cutPower()
     return this
   }
 
   async start(shards: number, overrides: readonly string[] = []): Promise<SmallNode> {
-    // Each start of a lone node brings a new leader epoch.
+    // Each start of a standalone node bumps the leader epoch.
     const records = this.records.map((each) =>
       each.type === 'PartitionRecord' ? { ...each, leaderEpoch: this.#runs } : each,
     )
@@ -98,7 +99,7 @@ function sleepersOf(node: SmallNode): number[] {
   )
 }
 
-/** Takes the journal of the busy partition's shard round, while a client reads now and then. */
+/** Wraps the journal of the busy partition's shard around, while a client reads now and then. */
 async function goRound(history: History, node: SmallNode): Promise<void> {
   const client = new Client(node)
   const batch = batchOf(['x'.repeat(2000)])
@@ -110,33 +111,30 @@ async function goRound(history: History, node: SmallNode): Promise<void> {
   client.close()
 }
 
-test.each(Array.from({ length: SEEDS }, (_, seed) => seed))(
-  'nothing is lost of sleeping logs, seed %i',
-  async (seed) => {
-    const history = await new History(seed).fill()
-    const { acked, random } = history
-    // Else few bases would be written while logs sleep, and wake.
-    if (seed % 2 === 1) vi.spyOn(CheckpointWriter.prototype, 'isBaseDue', 'get').mockReturnValue(true)
-    let sleptCount = 0
-    for (let run = 0; run < RUNS; run++) {
-      if (random() % 3 === 0) history.disk.operationsLeft = random() % 3000
-      await untilCut(async () => {
-        const node = await history.start(1 + (random() % 2), [QUICK_STOP])
-        sleptCount += sleepersOf(node).length
-        const ends = node.shards.flatMap(({ reports }) => reports.logEnds()).filter(({ topic }) => topic === 'logs')
-        expect(ends.filter(({ partition, offset }) => offset >= acked[partition]!.size)).toHaveLength(PARTITIONS)
-        for (let step = random() % 4; step > 0; step--) {
-          if (random() % 2 === 0) await goRound(history, node)
-          else await load(node, acked, random, random() % 200)
-        }
-        if (random() % 3 === 0) await node.close()
-      })
-      history.cutPower()
-    }
-    expect(sleptCount).toBeGreaterThan(0)
-    history.checkAll(await history.start(1))
-  },
-)
+test.each(Array.from({ length: SEEDS }, (_, seed) => seed))('sleeping logs lose nothing, seed %i', async (seed) => {
+  const history = await new History(seed).fill()
+  const { acked, random } = history
+  // Otherwise few bases would be written while logs sleep and wake.
+  if (seed % 2 === 1) vi.spyOn(CheckpointWriter.prototype, 'isBaseDue', 'get').mockReturnValue(true)
+  let sleptCount = 0
+  for (let run = 0; run < RUNS; run++) {
+    if (random() % 3 === 0) history.disk.operationsLeft = random() % 3000
+    await untilCut(async () => {
+      const node = await history.start(1 + (random() % 2), [QUICK_STOP])
+      sleptCount += sleepersOf(node).length
+      const ends = node.shards.flatMap(({ reports }) => reports.logEnds()).filter(({ topic }) => topic === 'logs')
+      expect(ends.filter(({ partition, offset }) => offset >= acked[partition]!.size)).toHaveLength(PARTITIONS)
+      for (let step = random() % 4; step > 0; step--) {
+        if (random() % 2 === 0) await goRound(history, node)
+        else await load(node, acked, random, random() % 200)
+      }
+      if (random() % 3 === 0) await node.close()
+    })
+    history.cutPower()
+  }
+  expect(sleptCount).toBeGreaterThan(0)
+  history.checkAll(await history.start(1))
+})
 
 test('a log that woke and was drained before any row said so is found by its sleeping row', async () => {
   const history = await new History().fill()
@@ -162,8 +160,8 @@ test('a log that slept through two starts knows its producer, its epochs and its
   const first = batchOf(['first'], { producerId: 7, producerEpoch: 0, baseSequence: 0 })
   expect(sizes).toEqual(NUMBERS.map(() => first.length))
 
-  const asked = [{ topic: 'logs', partition: LAST - 1 }]
-  expect(node.shards.flatMap(({ routes }) => activeProducers(routes, asked)[0]!)).toMatchObject([{ producerId: 7 }])
+  const requested = [{ topic: 'logs', partition: LAST - 1 }]
+  expect(node.shards.flatMap(({ routes }) => activeProducers(routes, requested)[0]!)).toMatchObject([{ producerId: 7 }])
   expect(await node.settle(node.append(0, 'logs', LAST, first))).toEqual({ error: ErrorCode.None, baseOffset: 0 })
   const { endOffset, leaderEpochs } = node.logOf('logs', LAST)
   expect(endOffset).toBe(1)
@@ -198,8 +196,8 @@ test('a log wakes when it loses its leader', async () => {
 test('the logs of a deleted topic do not return in a topic of that name', async () => {
   const history = await new History().fill()
   const node = await history.start(1)
-  const anew = [topicRecord('logs', 3), ...NUMBERS.map((partition) => partitionRecord(3, partition))]
-  history.change(node, { type: 'RemoveTopicRecord', topicId: uuid(1) }, ...anew)
+  const recreated = [topicRecord('logs', 3), ...NUMBERS.map((partition) => partitionRecord(3, partition))]
+  history.change(node, { type: 'RemoveTopicRecord', topicId: uuid(1) }, ...recreated)
   expect(node.shards[0]!.reports.logEnds()).toEqual([])
   history.cutPower()
   expect((await history.start(1)).shards[0]!.reports.logEnds()).toEqual([])
@@ -216,7 +214,7 @@ test('retention wakes every log, and deletes what is old', async () => {
   expect((await history.start(1)).logOf('logs', LAST)).toMatchObject({ logStartOffset: 1, endOffset: 1 })
 })
 
-test('a stop that may drain all logs leaves none asleep', async () => {
+test('a shutdown that may drain all logs leaves none asleep', async () => {
   const history = await new History().fill()
   const node = await history.start(2, ['millrace.stop.drains.max=-1'])
   expect(sleepersOf(node)).not.toEqual([])

@@ -1,5 +1,5 @@
-// The shards of one node without sockets, threads or a machine: real shards on a fake disk, ticked by hand, so that the
-// power can be cut at every write, and what comes back compared with what was promised.
+// The shards of one node without sockets or threads: real shards on a fake disk, ticked by hand. So the power can be
+// cut at every write, and what is recovered can be compared with what was acknowledged.
 import type { ProduceCall } from '../../src/api/00-produce.ts'
 import type { DeletionAnswer } from '../../src/api/define-api.ts'
 import { apisOf } from '../../src/api/table.ts'
@@ -47,23 +47,23 @@ import { FakeQueue } from './fake-queue.ts'
 const ARENA_BYTES = 16 << 20
 const MESSAGE_BYTES_MAX = Number(KAFKA_KEYS['message.max.bytes'].default)
 const TICKS_MAX = 30_000
-/** Its records are as old as the test likes. */
 const keyHash = new KeyHash(fakeEnv(new FakeDisk(), 1).random)
+/** Retention never runs by default, so that records may be as old as a test likes. */
 const RETENTION_NEVER = ['log.initial.task.delay.ms=9000000000000']
 
-/** In the same thread, and at once. */
+/** Runs background jobs in the same thread, at once. */
 const background: Background = {
   recode: async (job) => recompressAll(job, standIn.crc32c),
   findRecord: async (search) => findRecord(search),
 }
 
-/** Memory of nodes that were discarded, and settings: to make them anew takes longer than a start. */
+/** Caches of discarded nodes' memory and of settings, which take longer to create than a node takes to start. */
 const spareMemory = new Map<string, SharedMemory[]>()
 const settingsOf = new Map<string, Settings>()
 const log = createLog({ level: 'fatal', thread: 'shard' })
 const clientLog = new LimitedLog(log, 0, () => 0)
 
-/** Of a node among others: who it is, and its way to them. Its clients come by the same way. */
+/** A node's identity in a cluster, and its network. Its clients use the same network. */
 export interface Place {
   readonly nodeId: number
   readonly directoryId: string
@@ -73,21 +73,21 @@ export interface Place {
 
 const LISTENER = 'PLAINTEXT'
 
-/** What a Produce request says beside its batches. */
-export interface Asking {
+/** The fields of a Produce request beside its batches. */
+export interface ProduceFields {
   readonly apiVersion: number
   readonly transactionalId: string | null
 }
 
-const PLAIN: Asking = { apiVersion: produceApi.maxVersion, transactionalId: null }
+const PLAIN: ProduceFields = { apiVersion: produceApi.maxVersion, transactionalId: null }
 
 export interface Appended {
   error: number
   baseOffset: number
 }
 
-/** What a node has done that a test is about. */
-export interface Deeds {
+/** Counts of the events that tests want to have covered. */
+export interface EventCounts {
   carriedBatches: number
   checkpoints: number
   checkpointBases: number
@@ -95,13 +95,13 @@ export interface Deeds {
   cleanedLogs: number
   streamSyncs: number
   uncachedBytes: number
-  /** Truncations that took something. */
+  /** Truncations that removed something. */
   truncations: number
   /** Partitions that went to another shard. */
   moves: number
 }
 
-export function noDeeds(): Deeds {
+export function noEvents(): EventCounts {
   return {
     carriedBatches: 0,
     checkpoints: 0,
@@ -119,22 +119,22 @@ export class SmallNode {
   readonly disk: FakeDisk
   readonly shards: Shard[]
   readonly arenas: Arena[]
-  /** What a shard called fatal. */
+  /** The first fatal error of a shard. */
   failure: Error | null = null
-  /** How far the time of day is ahead of the time since the start. */
+  /** How far the wall clock is ahead of the time since the start. */
   wallAheadMs = 1_700_000_000_000
-  /** What the shards have asked the controller for. */
+  /** The ISR changes that the shards have sent to the controller. */
   readonly isrChanges: IsrChange[] = []
-  /** Up to where compaction has been, of the last log. */
+  /** The clean offsets that were stored last. */
   cleanOffsets: readonly PartitionOffset[] = []
   readonly #queues: FakeQueue[] = []
   #nowMs = 0
   #sleepers: { readonly untilMs: number; readonly wake: () => void }[] = []
   /** How often a shard asked for one more tick. Here one always comes. */
   wakeCount = 0
-  /** What may be written without a thread is. */
+  /** Whether writes on the shard's own thread complete at once. */
   isDiskQuick = false
-  /** Nothing is written or synced meanwhile. */
+  /** While this is set, nothing is written or fsynced. */
   isDiskStuck = false
   /** The time that passes between two ticks. */
   msPerTick = 1
@@ -142,7 +142,7 @@ export class SmallNode {
   #truncations = 0
   #moves = 0
   readonly #shared: SharedMemory
-  /** Of the shards of a node that has a place. */
+  /** The shards' frame loops, if the node has a `Place`. */
   readonly #loops: { readonly loop: FrameLoop; readonly reactor: SimulatedReactor }[] = []
   #arrived = 0
 
@@ -162,7 +162,7 @@ export class SmallNode {
     const shared = spareMemory.get(`${shardCount} ${arenaBytes}`)?.pop() ?? createSharedMemory(shardCount, arenaBytes)
     this.#shared = shared
     this.arenas = shared.arenas.map((memory) => new Arena(memory))
-    // No topic takes longer batches than the journal, unless it says so.
+    // By default no topic accepts larger batches than the journal does.
     const batchBytesMax = Math.min(journalBatchBytesMax(journalBytes), MESSAGE_BYTES_MAX)
     const settings = settingsWith([`message.max.bytes=${batchBytesMax}`, ...overrides])
     const native: Native = {
@@ -189,7 +189,7 @@ export class SmallNode {
         runEpoch,
         directory: 'data',
         isOnlyMemory: false,
-        // No index stays that could be read again.
+        // No index stays in memory that could be read again.
         settings: {
           ...settings,
           'millrace.journal.bytes': journalBytes,
@@ -290,7 +290,7 @@ export class SmallNode {
     loop.attach(shard, new Requests({ shard, cold, authorizer: allowAll, callers, introductions, log: clientLog }))
   }
 
-  /** Takes a connection in, on one shard after the other. */
+  /** Accepts a connection, on the shards in turn. */
   accept(wire: Wire): End {
     const { loop, reactor } = this.#loops[this.#arrived++ % this.#loops.length]!
     const { descriptor, end } = reactor.arrive(wire)
@@ -306,12 +306,11 @@ export class SmallNode {
     }
   }
 
-  /** Time of day. */
   get wallMs(): number {
     return this.#nowMs + this.wallAheadMs
   }
 
-  /** Recovers, writes the first checkpoints, opens the journals: as the control thread has it done. */
+  /** Recovers, writes the first checkpoints and opens the journals, in the control thread's order. */
   async start(): Promise<void> {
     const reports = await this.settle(Promise.all(this.shards.map((shard) => shard.recover())))
     for (const { batchesAhead } of reports) this.#batchesAhead += batchesAhead
@@ -324,13 +323,13 @@ export class SmallNode {
   async close(): Promise<void> {
     for (const shard of this.shards) shard.beginClose()
     for (let i = 0; !this.shards.every((shard) => shard.isQuiet); i++) {
-      if (i === TICKS_MAX) throw new Error('the node does not come to rest')
+      if (i === TICKS_MAX) throw new Error('the node does not become idle')
       await this.tick()
     }
     await this.settle(Promise.all(this.shards.map((shard) => shard.close())))
   }
 
-  /** It does nothing more, whatever it was at: its memory may be another node's. */
+  /** Abandons the node, whatever it was doing. Another node may reuse its memory. */
   discard(): void {
     const { shards, arenas, rings, sleep, descriptorHolds, counters, histograms } = this.#shared
     for (const { lent } of arenas) new Int32Array(lent).fill(0)
@@ -343,33 +342,33 @@ export class SmallNode {
   }
 
   /** Adds to `deeds` what was done since the start. */
-  count(deeds: Deeds): void {
-    deeds.batchesAhead += this.#batchesAhead
-    deeds.truncations += this.#truncations
-    deeds.moves += this.#moves
+  count(counts: EventCounts): void {
+    counts.batchesAhead += this.#batchesAhead
+    counts.truncations += this.#truncations
+    counts.moves += this.#moves
     for (const { counters } of this.shards) {
-      deeds.carriedBatches += counters.get(COUNTER.carriedBatches)
-      deeds.cleanedLogs += counters.get(COUNTER.cleanedLogs)
-      deeds.streamSyncs += counters.get(COUNTER.streamSyncs)
-      deeds.uncachedBytes += counters.get(COUNTER.uncachedBytes)
-      deeds.checkpoints += counters.get(COUNTER.checkpoints)
-      deeds.checkpointBases += counters.get(COUNTER.checkpointBases)
+      counts.carriedBatches += counters.get(COUNTER.carriedBatches)
+      counts.cleanedLogs += counters.get(COUNTER.cleanedLogs)
+      counts.streamSyncs += counters.get(COUNTER.streamSyncs)
+      counts.uncachedBytes += counters.get(COUNTER.uncachedBytes)
+      counts.checkpoints += counters.get(COUNTER.checkpoints)
+      counts.checkpointBases += counters.get(COUNTER.checkpointBases)
     }
   }
 
-  /** Some shard writes to a journal file that it has added under load. */
+  /** Whether a shard writes to a journal file that it has added under load. */
   get isInGrownFile(): boolean {
     // biome-ignore lint/complexity/useLiteralKeys: the field is protected
     return this.shards.some((shard) => shard['logs'].storage.journal.files.current >= LIMITS.journalFiles)
   }
 
-  /** Whether there is a block for one more append by way of this shard. */
+  /** Whether this shard has a block for one more append. */
   hasRoom(via: number): boolean {
     const arena = this.arenas[via]!
     return arena.heldBytes() < arena.bytes.length
   }
 
-  /** Appends by way of `via`, as a request that came in there. Resolves with the answer, at the earliest a tick later. */
+  /** Appends as if the request had arrived on shard `via`. Resolves to the response, a tick later at the earliest. */
   append(
     via: number,
     topic: string,
@@ -377,7 +376,7 @@ export class SmallNode {
     batch: Uint8Array,
     acks = -1,
     timeoutMs = 30_000,
-    { apiVersion, transactionalId }: Asking = PLAIN,
+    { apiVersion, transactionalId }: ProduceFields = PLAIN,
   ): Promise<Appended> {
     const shard = this.shards[via]!
     const arena = this.arenas[via]!
@@ -390,7 +389,7 @@ export class SmallNode {
     arena.bytes.set(batch, offset)
     const block = arena.blockOf(offset)
     const route = shard.routes.topicByName(topic)!.partitions[partition]!
-    const answer = new Promise<Appended>((resolve) => {
+    const response = new Promise<Appended>((resolve) => {
       const call = {
         block,
         acks,
@@ -403,10 +402,10 @@ export class SmallNode {
       shard.produces.append(call as unknown as ProduceCall, 0, route, offset, batch.length)
     })
     arena.release(block)
-    return answer
+    return response
   }
 
-  /** Appends what the partition's leader sent, as it is. Returns the error that stopped it; -1 if there is no room for it. */
+  /** Appends a leader's batches as a follower. Returns the error code, or -1 if the arena has no room. */
   follow(topic: string, partition: number, batches: Uint8Array): number {
     const log = this.logOf(topic, partition)
     const { shard } = this.shards[0]!.routes.topicByName(topic)!.partitions[partition]!
@@ -420,10 +419,10 @@ export class SmallNode {
     return error
   }
 
-  /** As it is where it lives. */
+  /** The partition's log, from the shard that owns it. */
   logOf(topic: string, partition: number): PartitionLog {
     const routeOn = (shard: number) => this.shards[shard]!.routes.topicByName(topic)!.partitions[partition]!
-    // While the partition moves, only the shards that give and take it know where it is.
+    // While the partition moves, only its old and new shard know where it is.
     const shard = routeOn(routeOn(0).shard).shard
     return this.shards[shard]!.routes.logOf(routeOn(shard))!
   }
@@ -437,19 +436,19 @@ export class SmallNode {
     return hasMoved
   }
 
-  /** Deletes by way of `via` what is before `offset`. */
+  /** Deletes the records before `offset`, as if the request had arrived on shard `via`. */
   deleteBefore(via: number, topic: string, partition: number, offset: number): Promise<DeletionAnswer> {
     const shard = this.shards[via]!
     return shard.deletions.deleteBefore(shard.routes.topicByName(topic)!.partitions[partition]!, offset, 30_000)
   }
 
-  /** So much later, what was to be done by then is done. */
+  /** Advances the clock by `ms`, and runs a tick. */
   async pass(ms: number): Promise<void> {
     this.#nowMs += ms
     await this.tick()
   }
 
-  /** Cuts the log at the batch that holds `offset`; resolves to where it ends then. */
+  /** Truncates the log before the batch that contains `offset`, and resolves to the new log end. */
   async truncate(topic: string, partition: number, offset: number): Promise<number> {
     const { shard } = this.shards[0]!.routes.topicByName(topic)!.partitions[partition]!
     const log = this.logOf(topic, partition)
@@ -459,8 +458,8 @@ export class SmallNode {
     return end
   }
 
-  /** Has the log begin at `offset`, with nothing of what it had. */
-  restart(topic: string, partition: number, offset: number): Promise<number> {
+  /** Empties the log and starts it at `offset`. */
+  truncateFully(topic: string, partition: number, offset: number): Promise<number> {
     const { shard } = this.shards[0]!.routes.topicByName(topic)!.partitions[partition]!
     return this.shards[shard]!.truncations.restart(this.logOf(topic, partition), offset)
   }
@@ -473,7 +472,7 @@ export class SmallNode {
     if (this.failure !== null) throw this.failure
   }
 
-  /** The same, but what was waited for has not gone on yet. */
+  /** Like `tick`, but promises have not continued yet. */
   step(): void {
     this.#nowMs += this.msPerTick
     for (const { untilMs, wake } of this.#sleepers) if (untilMs <= this.#nowMs) wake()
@@ -487,7 +486,7 @@ export class SmallNode {
     }
   }
 
-  /** Ticks until the promise is settled: not for ever. */
+  /** Ticks until the promise is settled, up to a limit. */
   async settle<T>(promise: Promise<T>): Promise<T> {
     let isSettled = false
     promise.then(
@@ -499,14 +498,14 @@ export class SmallNode {
       },
     )
     for (let i = 0; !isSettled; i++) {
-      if (i === TICKS_MAX) throw new Error('what the node was asked for does not come')
+      if (i === TICKS_MAX) throw new Error('the promise does not settle')
       await this.tick()
     }
     return promise
   }
 }
 
-/** A node that is a cluster of its own. */
+/** A standalone node. */
 export class LoneNode extends SmallNode {
   protected override get hasFollowers(): boolean {
     return false

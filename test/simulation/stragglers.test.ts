@@ -1,5 +1,5 @@
-// Very many logs with little in memory each, while the power is cut again and again, also during the start. So many are not
-// drained when the node comes back: they stay in memory, and checkpoints have them till the journal does.
+// Very many logs with little in memory each, while the power is cut again and again, also during recovery. Recovery
+// does not drain so many logs: they stay in memory, and checkpoints store them until the journal does.
 import { expect, test } from 'vitest'
 import { LIMITS } from '../../src/config/limits.ts'
 import { seededRandom } from '../kit/random.ts'
@@ -8,11 +8,11 @@ import { FakeDisk, PowerCut } from '../raft/fake-disk.ts'
 import { type Acked, checkPartition, load } from './many-logs.ts'
 import { SmallNode } from './small-node.ts'
 
-/** More than are drained at a start, whatever the number of shards. */
+/** More than recovery drains, whatever the number of shards. */
 const PARTITIONS = LIMITS.checkpointDrainsMax * 2 + 200
 const JOURNAL_BYTES = 4 * 256 * 1024
 const RUNS = 6
-/** Of so many a clean stop leaves most in the journals, or none. */
+/** With this many logs, a clean shutdown leaves either most of them in the journals, or none. */
 const STOPS = ['millrace.stop.drains.max=100', 'millrace.stop.drains.max=-1']
 const SEEDS = Number(process.env.STRAGGLER_SEEDS ?? 6)
 
@@ -38,7 +38,7 @@ async function untilCut(action: () => Promise<void>): Promise<void> {
 }
 
 test.each(Array.from({ length: SEEDS }, (_, seed) => seed))(
-  'nothing is lost of very many logs, seed %i',
+  'very many small logs lose nothing, seed %i',
   async (seed) => {
     const random = seededRandom(seed)
     const acked: Acked = Array.from({ length: PARTITIONS }, () => new Map())
@@ -48,7 +48,7 @@ test.each(Array.from({ length: SEEDS }, (_, seed) => seed))(
     for (let run = 1; run <= RUNS; run++) {
       const isLast = run === RUNS
       if (run > 1) disk = disk.afterPowerCut(random)
-      // Some end within the start.
+      // Some runs end during recovery.
       if (!isLast) disk.operationsLeft = run === 1 ? 2000 : random() % 300
       await untilCut(async () => {
         const node = new SmallNode(disk, 1 + (random() % 2), run, JOURNAL_BYTES, METADATA, null, [stop])

@@ -1,4 +1,4 @@
-// What a load does to the journal's size and to the page cache, on a real shard over a fake disk.
+// How load affects the journal's size and the page cache, on a real shard over a fake disk.
 import { describe, expect, test } from 'vitest'
 import { COUNTER } from '../../src/observe/counters.ts'
 import { batchOf } from '../kit/batches.ts'
@@ -25,7 +25,7 @@ async function load(node: SmallNode, batches: number, afterEach = async (): Prom
   }
 }
 
-async function rest(node: SmallNode, ms = 0): Promise<void> {
+async function idle(node: SmallNode, ms = 0): Promise<void> {
   await node.pass(ms)
   for (let i = 0; i < 100; i++) await node.tick()
 }
@@ -37,27 +37,27 @@ describe('the journal', () => {
   test('grows under load up to its limit, and shrinks two minutes after it', async () => {
     const node = await startOn(new FakeDisk())
     await load(node, 200)
-    await rest(node, 100_000)
+    await idle(node, 100_000)
     expect([journalFiles(node), counted(node, COUNTER.journalSizeBytes)]).toEqual([7, (JOURNAL_BYTES / 4) * 7])
-    await rest(node, 20_000)
+    await idle(node, 20_000)
     expect([journalFiles(node), counted(node, COUNTER.journalSizeBytes)]).toEqual([4, JOURNAL_BYTES])
     await load(node, 1)
     const next = await startOn(node.disk.afterPowerCut(seededRandom(1)), 2)
     expect(next.logOf('logs', 0).endOffset).toBe(201)
   })
 
-  test('shrinks while a group is in flight to a file that goes', async () => {
+  test('shrinks while a write is in flight to a retired file', async () => {
     const node = await startOn(new FakeDisk())
     await load(node, 200)
-    await rest(node)
+    await idle(node)
     while (!node.isInGrownFile) await load(node, 1)
     node.isDiskStuck = true
     const appended = node.append(0, 'logs', 0, BATCH)
-    await rest(node, 120_000)
+    await idle(node, 120_000)
     expect(journalFiles(node)).toBe(7)
     node.isDiskStuck = false
     await node.settle(appended)
-    await rest(node)
+    await idle(node)
     expect(journalFiles(node)).toBe(4)
   })
 
@@ -71,20 +71,20 @@ describe('the journal', () => {
     const node = await startOn(new FakeDisk())
     await load(node, 200)
     const next = await startOn(node.disk.afterPowerCut(seededRandom(1)), 2)
-    await rest(next)
+    await idle(next)
     expect([journalFiles(node), journalFiles(next), next.logOf('logs', 0).endOffset]).toEqual([7, 4, 200])
   })
 
-  test('gives its room back when the disk is full, and takes none that is not to spare', async () => {
+  test('shrinks when the disk is full, and grows only into space that can be spared', async () => {
     const node = await startOn(new FakeDisk())
     await load(node, 200)
     node.disk.bytesFree = JOURNAL_BYTES
     await node.pass(1000)
     await node.settle(node.append(0, 'logs', 0, BATCH))
-    await rest(node)
+    await idle(node)
     expect(journalFiles(node)).toBe(4)
     node.disk.bytesFree = 3 * JOURNAL_BYTES
-    await rest(node, 1000)
+    await idle(node, 1000)
     await load(node, 100)
     expect(journalFiles(node)).toBe(4)
   })
@@ -104,11 +104,11 @@ describe('a drain', () => {
     return { uncachedShare: counted(node, COUNTER.uncachedBytes) / counted(node, COUNTER.drainedBytes), leastInMemory }
   }
 
-  test('takes everything past the page cache if nobody reads', async () => {
+  test('bypasses the page cache, and keeps nothing, if there is no reader', async () => {
     expect(await drainedWith(() => undefined)).toEqual({ uncachedShare: 1, leastInMemory: 0 })
   })
 
-  test('leaves the newest batches to a reader at the tail', async () => {
+  test('keeps the newest batches in memory for a reader at the tail', async () => {
     const drained = await drainedWith((node) => node.logOf('logs', 0).writes.onRead(false))
     expect(drained).toEqual({ uncachedShare: 1, leastInMemory: 2 })
   })

@@ -1,4 +1,4 @@
-// A shard chooses between journal and bypass on disks that charge differently for a sync and for a byte.
+// A shard chooses between journal and bypass on disks that charge differently for an fsync and for a byte.
 import { expect, test } from 'vitest'
 import { BypassChoice } from '../../src/storage/write/bypass-choice.ts'
 
@@ -24,7 +24,10 @@ class Shard {
   switchMs = 0
   #agreedAtMs = 0
 
-  /** Each round syncs `bytes` of each log, and the next follows after `pauseMs`. Returns the part of the time that was spent bypassing. */
+  /**
+   * Each round fsyncs `bytes` of each log, and the next follows after `pauseMs`. Returns the share of the time that was
+   * spent bypassing.
+   */
   run(disk: Disk, { logs, bytes }: { logs: number; bytes: number }, ms: number, pauseMs = 0): number {
     const { choice } = this
     let bypassingMs = 0
@@ -52,17 +55,17 @@ test('a throttled disk writes large batches once', () => {
   expect(shard.run(THROTTLED, LARGE, 600_000)).toBeGreaterThan(0.99)
 })
 
-test('a throttled disk writes batches of 16 KB once, too, if its syncs are cheap', () => {
+test('a throttled disk writes batches of 16 KB once, too, if its fsyncs are cheap', () => {
   expect(new Shard().run(THROTTLED, { logs: 12, bytes: 70_000 }, 60_000)).toBeGreaterThan(0.9)
 })
 
-test('small batches share the sync of the journal, and are not even tried', () => {
+test('small batches share the fsync of the journal, and are not even tried', () => {
   const shard = new Shard()
   shard.run(FAST, JAVA, 60_000)
   expect(shard.changes).toBe(0)
 })
 
-test('where syncs cost more than the second copy, trials fail, and get rare', () => {
+test('where fsyncs cost more than the second copy, trials fail, and get rare', () => {
   const shard = new Shard()
   expect(shard.run(FAST, LARGE, 60_000)).toBeLessThan(0.04)
   expect(shard.changes).toBeGreaterThan(0)

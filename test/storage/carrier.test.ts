@@ -1,15 +1,15 @@
-// Stragglers: logs with little in memory while the journal goes round, on real shards over a fake disk.
+// Stragglers are logs with little in memory while the journal wraps around. The tests run real shards over a fake disk.
 import { describe, expect, test } from 'vitest'
 import { LIMITS } from '../../src/config/limits.ts'
 import { journalPath } from '../../src/journal/checkpoint.ts'
-import { type GroupHeader, readGroupHeader } from '../../src/journal/group.ts'
-import { DamagedJournalError } from '../../src/journal/replay.ts'
+import { CorruptJournalError } from '../../src/journal/replay.ts'
+import { decodeWriteHeader, type WriteHeader } from '../../src/journal/write-format.ts'
 import { batchOf } from '../kit/batches.ts'
 import { seededRandom } from '../kit/random.ts'
 import { partitionRecord, topicRecord } from '../metadata/records.ts'
 import { crc32c } from '../raft/crc32c.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
-import { type Deeds, noDeeds, SmallNode } from '../simulation/small-node.ts'
+import { type EventCounts, noEvents, SmallNode } from '../simulation/small-node.ts'
 
 const STRAGGLERS = 8
 const BUSY = STRAGGLERS
@@ -34,20 +34,20 @@ function append(node: SmallNode, partition: number, value: string): Promise<unkn
   return node.settle(node.append(0, 'logs', partition, batchOf([value])))
 }
 
-function deedsOf(node: SmallNode): Deeds {
-  const deeds = noDeeds()
-  node.count(deeds)
-  return deeds
+function countsOf(node: SmallNode): EventCounts {
+  const counts = noEvents()
+  node.count(counts)
+  return counts
 }
 
-/** One partition fills so many journal files, in groups of 8 KiB. */
+/** One partition fills this many journal files, in writes of 8 KiB. */
 async function fill(node: SmallNode, files: number): Promise<void> {
-  for (let group = 0; group < files * 2; group++) await append(node, BUSY, 'v'.repeat(6000))
-  await rest(node)
+  for (let write = 0; write < files * 2; write++) await append(node, BUSY, 'v'.repeat(6000))
+  await idle(node)
 }
 
-/** What was begun comes to its end. */
-async function rest(node: SmallNode): Promise<void> {
+/** Ticks until the work in flight is done. */
+async function idle(node: SmallNode): Promise<void> {
   for (let i = 0; i < 50; i++) await node.tick()
 }
 
@@ -55,7 +55,7 @@ const ends = (node: SmallNode) => stragglers.map((partition) => node.logOf('logs
 const inMemory = (node: SmallNode) => stragglers.filter((partition) => node.logOf('logs', partition).tail !== null)
 const filesOf = (disk: FakeDisk) => [...disk.names.keys()].filter((path) => /^data\/logs-[0-7]\//.test(path))
 
-describe('what waits in memory while the journal goes round', () => {
+describe('a small log that stays in memory while the journal wraps around', () => {
   test('is carried forward, costs no file, and is there after a power cut', async () => {
     const disk = new FakeDisk()
     const node = await startOn(disk, 1)
@@ -63,7 +63,7 @@ describe('what waits in memory while the journal goes round', () => {
     await fill(node, 12)
     expect(inMemory(node)).toEqual(stragglers)
     expect(filesOf(disk)).toEqual([])
-    const { carriedBatches, checkpointBases, checkpoints } = deedsOf(node)
+    const { carriedBatches, checkpointBases, checkpoints } = countsOf(node)
     expect(carriedBatches).toBeGreaterThan(4 * STRAGGLERS)
     // Deltas of the one partition that is drained; after some of them a new base.
     expect([checkpointBases, checkpoints > 6]).toEqual([4, true])
@@ -84,28 +84,28 @@ describe('what waits in memory while the journal goes round', () => {
     expect(before - heldBlocks()).toBeGreaterThanOrEqual(STRAGGLERS - 2)
   })
 
-  test('is no help to drain when memory is short, but what was not carried yet is', async () => {
+  test('is not drained when memory is short, unless it has batches that were not carried yet', async () => {
     const node = await startOn(new FakeDisk(), 1)
     await append(node, 0, 'value')
     await append(node, 1, 'value')
     await fill(node, 6)
     await append(node, 1, 'another')
     node.shards[0]!.relieve()
-    await rest(node)
+    await idle(node)
     expect(inMemory(node)).toEqual([0])
   })
 
-  test('is drained at last', async () => {
+  test('is drained eventually', async () => {
     const disk = new FakeDisk()
     const node = await startOn(disk, 1)
     for (const partition of stragglers) await append(node, partition, 'value')
     await fill(node, 4 * LIMITS.carriesMax)
     expect(inMemory(node)).toEqual([])
-    expect(deedsOf(node).carriedBatches).toBe(STRAGGLERS * LIMITS.carriesMax)
+    expect(countsOf(node).carriedBatches).toBe(STRAGGLERS * LIMITS.carriesMax)
     expect(filesOf(disk).length).toBeGreaterThan(0)
   })
 
-  test('is drained when it is more than may be carried', async () => {
+  test('is drained when it is too large to carry', async () => {
     const node = await startOn(new FakeDisk(), 1)
     await append(node, 0, 'v'.repeat(2000))
     await append(node, 1, 'value')
@@ -114,8 +114,8 @@ describe('what waits in memory while the journal goes round', () => {
   })
 })
 
-describe('a group that was carried is damaged, the last one of the journal', () => {
-  /** The entries are another partition's, though the group is whole. */
+describe('recovery fails if the last journal write, which carried batches, is corrupt', () => {
+  /** Points the entries at another partition, and keeps the write's CRC valid. */
   const misdirect = (bytes: Uint8Array, at: number) => {
     const view = new DataView(bytes.buffer)
     const entries = view.getUint32(at + 32, true)
@@ -128,43 +128,43 @@ describe('a group that was carried is damaged, the last one of the journal', () 
   }
 
   test.each([
-    ['batches of its log are seen that follow it', misdirect, /logs-0: ends at offset 0, but .* batches up to 2/],
-    ['the checkpoint knows that it was synced', tear, /group 7 was synced, and is not there/],
-  ])('%s', async (_, damage, message) => {
+    ['and later batches of its log are seen', misdirect, /logs-0: ends at offset 0, but .* batches up to 2/],
+    ['and the checkpoint knows that it was fsynced', tear, /write 7 was fsynced, but is missing/],
+  ])('%s', async (_, corrupt, message) => {
     const disk = new FakeDisk()
     const node = await startOn(disk, 1)
     // Files: the first batch of log 0 and a large one, a large one and one each of logs 1 and 0, a large one.
     for (const partition of [0, BUSY, BUSY, 1, 0, BUSY]) {
       await append(node, partition, partition === BUSY ? 'v'.repeat(6000) : 'value')
-      await rest(node)
+      await idle(node)
     }
-    for (let i = 0; i < 20; i++) await rest(node)
-    // Log 0 was carried to make the first file free; log 1 keeps the second.
-    expect([deedsOf(node).carriedBatches, inMemory(node)]).toEqual([2, [0, 1]])
-    const { path, position } = lastGroup(disk)
+    for (let i = 0; i < 20; i++) await idle(node)
+    // Log 0 was carried to free the first file; log 1 pins the second.
+    expect([countsOf(node).carriedBatches, inMemory(node)]).toEqual([2, [0, 1]])
+    const { path, position } = lastWrite(disk)
     const whole = disk.bytesOf(path).slice()
-    const damaged = whole.slice()
-    damage(damaged, position)
-    disk.setBytes(path, damaged)
+    const corrupted = whole.slice()
+    corrupt(corrupted, position)
+    disk.setBytes(path, corrupted)
     const error = await startOn(disk, 2).then(
       () => 'it starts',
       (error) => error,
     )
-    expect(error).toBeInstanceOf(DamagedJournalError)
+    expect(error).toBeInstanceOf(CorruptJournalError)
     expect(error.message).toMatch(message)
     disk.setBytes(path, whole)
     expect((await startOn(disk, 3)).logOf('logs', 0).endOffset).toBe(2)
   })
 })
 
-function lastGroup(disk: FakeDisk): { header: GroupHeader; path: string; position: number } {
-  let last: { header: GroupHeader; path: string; position: number } | null = null
+function lastWrite(disk: FakeDisk): { header: WriteHeader; path: string; position: number } {
+  let last: { header: WriteHeader; path: string; position: number } | null = null
   for (let file = 0; file < LIMITS.journalFiles; file++) {
     const path = journalPath('data', 0, file)
     const bytes = disk.bytesOf(path).slice()
     const words = new Int32Array(bytes.buffer)
     for (let position = 0; position < bytes.length; position += 4096) {
-      const header = readGroupHeader(words, position, bytes.length)
+      const header = decodeWriteHeader(words, position, bytes.length)
       if (header !== null && (last === null || header.sequence > last.header.sequence))
         last = { header, path, position }
     }

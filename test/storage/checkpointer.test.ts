@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { Checkpointer, type CheckpointerOptions } from '../../src/storage/checkpoint/checkpointer.ts'
 import { RowChanges } from '../../src/storage/checkpoint/row-changes.ts'
 
-/** A checkpointer whose first sync fails; and what it has done. */
+/** A checkpointer whose first fsync fails, and a count of what it has done. */
 function failing() {
   const done = { syncs: 0, written: 0, failures: [] as string[] }
   const options = {
@@ -34,7 +34,7 @@ function failing() {
   return { checkpointer: new Checkpointer(options), done }
 }
 
-test('after a sync that failed there is no checkpoint, though the next one would succeed', async () => {
+test('no checkpoint follows a failed fsync, although the next fsync would succeed', async () => {
   const { checkpointer, done } = failing()
   checkpointer.startDue()
   checkpointer.startDue()
@@ -44,7 +44,7 @@ test('after a sync that failed there is no checkpoint, though the next one would
   expect(done).toEqual({ syncs: 1, written: 0, failures: ['EIO'] })
 })
 
-test('nor after a failure elsewhere, while one is under way', async () => {
+test('a failure elsewhere stops the checkpoint in flight', async () => {
   const { checkpointer, done } = failing()
   done.syncs = 1
   checkpointer.startDue()

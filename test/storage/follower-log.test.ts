@@ -1,4 +1,5 @@
-// What a follower has of a compacted topic: batches with gaps between them, thinned out or empty, as their leader has them.
+// A follower of a compacted topic stores its leader's batches as they are: with gaps between them, thinned out or
+// empty.
 import { readFileSync } from 'node:fs'
 import { gunzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
@@ -15,7 +16,7 @@ const LEADER_EPOCH = 5
 const SEGMENT = 'data/t-0/00000000000000000000.log'
 const text = new TextEncoder()
 
-/** `leader`: this node has the number 1. */
+/** This node is broker 1, so by default it follows. */
 async function startOn(
   disk: FakeDisk,
   run: number,
@@ -42,7 +43,7 @@ async function nodeOn(
   return new SmallNode(disk, 1, run, 4 * 16 * 1024, { offset: 10, epoch: 1, records }, starts)
 }
 
-/** Of `offsets` records those stay whose place is in `left`. */
+/** A batch of `offsets` records, compacted down to the indexes in `left`. */
 function batchAt(baseOffset: number, offsets: number, left: readonly number[], leaderEpoch = 1, padding = 0): Buffer {
   const records = Array.from({ length: offsets }, (_, i) => ({
     timestampMs: 1_700_000_000_000 + i,
@@ -52,7 +53,7 @@ function batchAt(baseOffset: number, offsets: number, left: readonly number[], l
   return leaderBatch({ baseOffset, leaderEpoch }, records, (i) => left.includes(i))
 }
 
-/** As long as a log that is direct takes to say so on disk. */
+/** Appends as a follower, and retries once a direct log has stored that it has gaps. */
 async function follow(node: SmallNode, batches: Uint8Array): Promise<void> {
   const error = node.follow('t', 0, batches)
   if (error === ErrorCode.None) return
@@ -72,13 +73,13 @@ const BATCHES = [
 ]
 
 describe.each([
-  ['that goes by way of the journal', {}],
+  ['that is journaled', {}],
   ['of a compacted topic', { 'cleanup.policy': 'compact' }],
-  ['that goes straight to its segments', { 'millrace.durability': 'os', 'flush.messages': '1' }],
+  ['that is direct', { 'millrace.durability': 'os', 'flush.messages': '1' }],
   ['with small segments', { 'segment.bytes': '150' }],
 ])('a log %s', (_, configs: Record<string, string>) => {
   test.each([false, true])(
-    'has after a power cut every byte that its leader sent (stopped before: %s)',
+    'has every byte that its leader sent after a power cut (shut down before: %s)',
     async (isStopped) => {
       let node = await startOn(new FakeDisk(), 1, configs)
       for (const batch of BATCHES.slice(0, 3)) await follow(node, batch)
@@ -107,7 +108,7 @@ describe.each([
   )
 })
 
-test('a batch that is longer than the journal takes is taken once the log goes past the journal', async () => {
+test('a batch that is too large for the journal is accepted once the log is direct', async () => {
   const node = await startOn(new FakeDisk(), 1)
   await follow(node, batchAt(2, 1, [0]))
   const long = batchAt(7, 1, [0], 1, 50_000)
@@ -120,28 +121,28 @@ test('a batch that is longer than the journal takes is taken once the log goes p
   expect(batchesIn(next.disk.bytesOf(SEGMENT), SEGMENT).map(({ baseOffset }) => baseOffset)).toEqual([2, 7])
 })
 
-test('what does not go on where the log ends is refused, and changes nothing', async () => {
+test('a batch that does not continue the log is rejected, and changes nothing', async () => {
   const node = await startOn(new FakeDisk(), 1)
   await follow(node, batchAt(2, 3, [0], 3))
-  const damaged = batchAt(9, 1, [0], 3)
-  damaged[damaged.length - 1]! ^= 1
+  const corrupt = batchAt(9, 1, [0], 3)
+  corrupt[corrupt.length - 1]! ^= 1
   const unsafe = batchAt(9, 1, [0], 3)
   unsafe.writeBigInt64BE(2n ** 63n - 2n)
-  const refused = [
+  const rejected = [
     [batchAt(4, 5, [0], 3), ErrorCode.OffsetOutOfRange],
     [batchAt(2, 3, [0], 3), ErrorCode.OffsetOutOfRange],
     [unsafe, ErrorCode.OffsetOutOfRange],
     [batchAt(9, 1, [0], 2), ErrorCode.FencedLeaderEpoch],
     [batchAt(9, 1, [0], LEADER_EPOCH + 1), ErrorCode.UnknownLeaderEpoch],
-    [damaged, ErrorCode.CorruptMessage],
+    [corrupt, ErrorCode.CorruptMessage],
     [batchAt(9, 1, [0], 3).subarray(0, 70), ErrorCode.CorruptMessage],
     [Buffer.alloc(5), ErrorCode.CorruptMessage],
   ] as const
-  for (const [batch, error] of refused) expect(node.follow('t', 0, batch)).toBe(error)
+  for (const [batch, error] of rejected) expect(node.follow('t', 0, batch)).toBe(error)
   expect(node.logOf('t', 0).endOffset).toBe(5)
-  // A leader's answer ends anywhere.
-  const cutOff = Buffer.concat([batchAt(9, 1, [0], 3), batchAt(10, 1, [0], 3).subarray(0, 70)])
-  expect(node.follow('t', 0, cutOff)).toBe(ErrorCode.None)
+  // A fetch response may end within a batch.
+  const partial = Buffer.concat([batchAt(9, 1, [0], 3), batchAt(10, 1, [0], 3).subarray(0, 70)])
+  expect(node.follow('t', 0, partial)).toBe(ErrorCode.None)
   expect(node.logOf('t', 0).endOffset).toBe(10)
   expect(node.logOf('t', 0).tail!.indexOf(7)).toBe(1)
 })
@@ -178,7 +179,7 @@ test('journal, checkpoints and segments of the first release open with every rec
   expect(node.logOf('t', 2).logStartOffset).toBe(1)
 })
 
-describe('an epoch that this node leads in, without a record of it', () => {
+describe('a leader epoch of this node that has no record', () => {
   const epochsOf = (node: SmallNode) => node.logOf('t', 0).leaderEpochs.pairs()
 
   async function nodeThatLeads(): Promise<SmallNode> {
@@ -191,7 +192,7 @@ describe('an epoch that this node leads in, without a record of it', () => {
     return node
   }
 
-  test('begins where the log ended when it came to lead', async () => {
+  test('begins at the log end at which the node became leader', async () => {
     const node = await nodeThatLeads()
     expect(epochsOf(node)).toEqual([
       [2, 0],
@@ -220,7 +221,7 @@ describe('an epoch that this node leads in, without a record of it', () => {
     expect(new TextDecoder().decode(stored)).toBe('0\n2\n2 0\n7 3\n')
   })
 
-  test('leaves nothing behind when an older epoch follows behind a gap', async () => {
+  test('is dropped when an older epoch follows after a gap', async () => {
     const configs = { 'millrace.durability': 'os', 'flush.messages': '1' }
     const node = await startOn(new FakeDisk(), 1, configs, 1)
     await follow(node, batchAt(3, 1, [0], 2))
@@ -233,7 +234,7 @@ describe('an epoch that this node leads in, without a record of it', () => {
     expect(epochsOf(next)).toEqual([[2, 3]])
   })
 
-  test('is known from the start on by the node that leads', async () => {
+  test('is known from startup on, on the leader', async () => {
     const node = await startOn(new FakeDisk(), 1)
     await follow(node, batchAt(0, 3, [0, 1, 2], 2))
     await node.settle(node.logOf('t', 0).durable(3))
@@ -260,7 +261,7 @@ async function startFollower(disk: FakeDisk, run: number): Promise<SmallNode> {
   return node
 }
 
-test('a log without files is committed after a start as far as its row says', async () => {
+test('a log without files recovers its high watermark from its row', async () => {
   const node = await startFollower(new FakeDisk(), 1)
   await follow(node, batchAt(0, 9, [0]))
   const log = node.logOf('t', 0)
@@ -273,10 +274,10 @@ test('a log without files is committed after a start as far as its row says', as
   expect(next.logOf('t', 0).highWatermark).toBe(9)
 })
 
-describe('a log that was cut', () => {
+describe('a truncated log', () => {
   const afterPowerCut = (node: SmallNode) => node.disk.afterPowerCut(() => 0)
 
-  test('knows after a start that a transaction is open again, whose marker had counted before that start', async () => {
+  test('reopens a transaction whose marker had taken effect before the last restart', async () => {
     const node = await startOn(new FakeDisk(), 1)
     await follow(node, Buffer.concat(transactionalBatches('r p1 p1- p2 p2+ r')))
     await node.close()
@@ -286,7 +287,7 @@ describe('a log that was cut', () => {
     expect(next.logOf('t', 0).lastStableOffset).toBe(3)
   })
 
-  test('reads nothing of its transactions again while their markers had not counted yet', async () => {
+  test('does not rebuild its transactions if the truncated markers had not taken effect', async () => {
     const node = await startFollower(new FakeDisk(), 1)
     await follow(node, Buffer.concat(transactionalBatches('r p1 p1+ r')))
     const { transactions } = node.logOf('t', 0)
@@ -295,28 +296,28 @@ describe('a log that was cut', () => {
     expect(Array.from(transactions!.open, ({ firstOffset }) => firstOffset)).toEqual([1])
   })
 
-  test('ends after a cut where it does after the next start: before a large gap', async () => {
+  test('ends before a large gap, as it does after the next recovery', async () => {
     const node = await startOn(new FakeDisk(), 1)
     for (const batch of [batchAt(0, 2, [0, 1]), batchAt(FAR, 3, [0, 1, 2])]) await follow(node, batch)
     expect(await node.settle(node.truncate('t', 0, FAR + 1))).toBe(2)
     expect((await startOn(afterPowerCut(node), 2)).logOf('t', 0).endOffset).toBe(2)
   })
 
-  test('ends where it begins if a cut leaves nothing behind the large gap before its first batch', async () => {
+  test('ends at its start if nothing is left after the large gap before its first batch', async () => {
     const node = await startOn(new FakeDisk(), 1)
-    await node.settle(node.restart('t', 0, 7))
+    await node.settle(node.truncateFully('t', 0, 7))
     await follow(node, batchAt(FAR, 3, [0, 1, 2]))
     expect(await node.settle(node.truncate('t', 0, FAR))).toBe(7)
     expect((await startOn(node.disk.afterProcessKill(), 2)).logOf('t', 0).endOffset).toBe(7)
   })
 
-  test('is committed after a start as far as it was since it began anew', async () => {
+  test('recovers no high watermark from before a full truncation', async () => {
     const node = await startFollower(new FakeDisk(), 1)
     await follow(node, batchAt(0, 9, [0]))
     await node.settle(node.logOf('t', 0).durable(9))
     node.logOf('t', 0).partition.onReplicaFetched(2, 9)
     await node.settle(node.shards[0]!.checkpoint())
-    await node.settle(node.restart('t', 0, 3))
+    await node.settle(node.truncateFully('t', 0, 3))
     await follow(node, batchAt(3, 4, [0]))
     await node.settle(node.logOf('t', 0).durable(7))
     const next = await startFollower(afterPowerCut(node), 2)
@@ -324,12 +325,12 @@ describe('a log that was cut', () => {
   })
 })
 
-test('a log whose first batch came behind a large gap begins where it did, also when only its files are there', async () => {
+test('a log whose first batch came after a large gap keeps its start offset, even with only its files', async () => {
   const node = await startOn(new FakeDisk(), 1)
   await follow(node, batchAt(FAR, 1, [0]))
   await node.settle(node.logOf('t', 0).durable(FAR + 1))
   const disk = node.disk.afterPowerCut(() => 0)
-  // This start drains it, and comes no further.
+  // This start drains the log, and crashes before its checkpoint.
   const stopped = await nodeOn(disk, 2)
   await stopped.settle(stopped.shards[0]!.recover())
   const next = await startOn(disk.afterProcessKill(), 3)

@@ -25,7 +25,7 @@ async function indexedSegment() {
   return { stores, segment, entriesAfterSync, storedEntries }
 }
 
-test('the entries of an active segment wait until enough of it is not indexed', async () => {
+test('the entries of an active segment wait until enough of it is unindexed', async () => {
   const { entriesAfterSync } = await indexedSegment()
   expect([await entriesAfterSync(4), await entriesAfterSync(4), await entriesAfterSync(1)]).toEqual([3, 3, 12])
 })
@@ -37,7 +37,7 @@ test('no entry of a sealed segment waits', async () => {
   expect([await entriesAfterSync(0), segment.isComplete]).toEqual([5, true])
 })
 
-test('a stop stores the entries that wait', async () => {
+test('a shutdown stores the entries that wait', async () => {
   const { stores, entriesAfterSync, storedEntries } = await indexedSegment()
   await entriesAfterSync(2)
   await stores.storeWaiting()

@@ -1,10 +1,10 @@
-// Partitions' directories: nothing is written into one before it is there.
+// Partition directories: nothing is written into one before it exists.
 import { expect, test } from 'vitest'
 import type { PartitionLog } from '../../src/log/partition-log.ts'
 import { LogDirectories } from '../../src/storage/disk/log-directories.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
 
-test('leader epochs that are stored while a directory is being made wait for it', async () => {
+test('storing leader epochs waits for a directory that is being created', async () => {
   const disk = new FakeDisk()
   const done: string[] = []
   let made = (): void => undefined
@@ -48,7 +48,7 @@ test('a checkpoint does not wait for the partition that still has the path', asy
   expect(leaderEpochs.storedCount).toBe(1)
 })
 
-test("what an earlier topic of that name has left is not the new one's", async () => {
+test('a recreated topic does not inherit the files of the earlier one', async () => {
   const disk = new FakeDisk()
   const identity = (topicId: string) => ({ topic: 't', topicId, partition: 0, directory: 'data/t-0' })
   await new LogDirectories(disk, 'data').ensure(identity('AAAAAAAAAAAAAAAAAAAAEQ'))

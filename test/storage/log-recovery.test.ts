@@ -1,6 +1,6 @@
-// A log is opened after a crash: what is cut then stays cut, and what comes after a gap is not believed.
+// Opening a log after a crash: truncations are durable, and segments after a gap are not trusted.
 import { expect, test } from 'vitest'
-import type { PartitionCheckpoint } from '../../src/journal/checkpoint.ts'
+import type { PartitionCheckpoint } from '../../src/journal/checkpoint-row.ts'
 import { loadNative } from '../../src/native/load.ts'
 import { isBatchIntact } from '../../src/wire/record-batch.ts'
 import { batchOf } from '../kit/batches.ts'
@@ -8,7 +8,7 @@ import { seededRandom } from '../kit/random.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
 import { IDENTITY, pathOf, recover } from './recover.ts'
 
-/** Segments with these offsets, a batch each, all of it durable. */
+/** Creates durable segments with one batch at each of these offsets. */
 async function diskWith(...segments: number[][]): Promise<FakeDisk> {
   const disk = new FakeDisk()
   for (const offsets of segments) {
@@ -19,7 +19,7 @@ async function diskWith(...segments: number[][]): Promise<FakeDisk> {
   return disk
 }
 
-test('what a row does not know of is gone for good', async () => {
+test('records beyond the row are removed durably', async () => {
   const disk = await diskWith([0, 1, 2, 3], [4, 5])
   const segmentBytes = batchOf(['v']).length * 2
   const checkpointRow: PartitionCheckpoint = {
@@ -34,7 +34,7 @@ test('what a row does not know of is gone for good', async () => {
   }
 })
 
-test('what was cut of a log without a row stays cut: the journal has what came after', async () => {
+test('a log without a row is truncated again, since the journal has what came after', async () => {
   const segmentsOf = async (cutOffset: number) => {
     const disk = await diskWith([0, 1, 2], [3, 4])
     const { endOffset } = await recover(disk, { cutOffset })
@@ -51,18 +51,18 @@ test('what was cut of a log without a row stays cut: the journal has what came a
   ])
 })
 
-test('a log without a row that was cut before its first segment goes on in a segment that begins there', async () => {
+test('a log without a row that was truncated before its first segment continues in a segment that begins there', async () => {
   const { endOffset, segments } = await recover(await diskWith([4, 5]), { cutOffset: 2 })
   expect([endOffset, ...segments.map(({ baseOffset }) => baseOffset)]).toEqual([2, 2])
 })
 
-test('a gap ends a log, but where another broker has compacted it', async () => {
+test('a gap ends a log, unless another broker has compacted it', async () => {
   const ends = async (mayHaveGaps: boolean) =>
     (await recover(await diskWith([0, 1, 2], [5, 6]), { mayHaveGaps })).endOffset
   expect([await ends(false), await ends(true)]).toEqual([3, 7])
 })
 
-test('whatever byte changes in a sealed segment, a start takes nothing of it away', async () => {
+test('recovery removes nothing of a sealed segment, whichever byte is corrupt', async () => {
   const disk = await diskWith([0, 1], [2, 3])
   disk.setBytes(pathOf(0), new Uint8Array(64 << 10))
   const sealed = disk.bytesOf(pathOf(0))
@@ -81,7 +81,7 @@ test('whatever byte changes in a sealed segment, a start takes nothing of it awa
   }
 })
 
-test('whatever bit changes in what another broker has left, nothing is cut', async () => {
+test('recovery truncates nothing that another broker had fsynced, whichever bit is flipped', async () => {
   const native = loadNative()
   const bases = [0, 3, 6]
   const disk = await diskWith([0, 1, 2], [3, 4, 5], [6, 7])
@@ -93,9 +93,9 @@ test('whatever bit changes in what another broker has left, nothing is cut', asy
   for (const mayHaveGaps of [false, true]) {
     for (const [base, bytes] of whole) {
       for (let bit = 0; bit < bytes.length * 8; bit++) {
-        const damaged = bytes.slice()
-        damaged[bit >> 3]! ^= 1 << (bit & 7)
-        disk.setBytes(pathOf(base), damaged)
+        const corrupt = bytes.slice()
+        corrupt[bit >> 3]! ^= 1 << (bit & 7)
+        disk.setBytes(pathOf(base), corrupt)
         const end = await recover(disk, { mayHaveGaps, syncedOffset: 8, isBatchIntact: isIntact }).then(
           ({ endOffset }) => endOffset,
           () => null,
@@ -108,17 +108,17 @@ test('whatever bit changes in what another broker has left, nothing is cut', asy
       disk.setBytes(pathOf(base), bytes)
     }
   }
-  // Of leader epochs nobody can tell: no CRC covers them.
+  // Flips in leader epochs go unnoticed, since no CRC covers them.
   expect(accepted).toBe(2 * 8 * 32)
 })
 
-test('a segment that another broker has left and that is gone is no reason to remove those behind it', async () => {
+test('a missing segment of another broker does not cause the later ones to be removed', async () => {
   const disk = await diskWith([0, 1, 2], [6, 7])
   await expect(recover(disk, { syncedOffset: 8 })).rejects.toThrow(/synced up to 8/)
   expect(disk.names.has(pathOf(6))).toBe(true)
 })
 
-test('a log goes on where its only segment begins, also after another crash, though nothing in it is whole', async () => {
+test('a log continues at the base offset of its only segment, even if nothing in it is intact, and after another crash', async () => {
   const disk = new FakeDisk()
   await disk.open(pathOf(40), 'write')
   disk.setBytes(pathOf(40), new Uint8Array(100).fill(7))

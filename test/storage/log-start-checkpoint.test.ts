@@ -1,4 +1,4 @@
-// The file of log starts: its form, what is believed of it, and how many writes it takes.
+// `log-start-offset-checkpoint`: its format, which lines count, and how many writes it takes.
 import { expect, test } from 'vitest'
 import { LogStartCheckpoint } from '../../src/storage/disk/log-start-checkpoint.ts'
 import { seededRandom } from '../kit/random.ts'
@@ -9,7 +9,7 @@ const ID = 'AAAAAAAAAAAAAAAAAAAAEQ'
 const OTHER_ID = 'AAAAAAAAAAAAAAAAAAAAEg'
 const change = (topic: string, partition: number, offset: number | null) => ({ topic, partition, offset })
 
-/** A disk with the directories of partitions, each of the topic with this id, and perhaps the file. */
+/** A disk with partition directories of the given topic ids, and optionally the file. */
 async function diskWith(directories: Record<string, string>, text: string | null = null): Promise<FakeDisk> {
   const disk = new FakeDisk()
   const write = async (path: string, content: string) => {
@@ -30,7 +30,7 @@ const open = (disk: FakeDisk, ids: Record<string, string> = { t: ID }) =>
   LogStartCheckpoint.open(disk, 'data', (topic) => ids[topic])
 const textOf = (disk: FakeDisk) => new TextDecoder().decode(disk.bytesOf(PATH))
 
-test("Kafka's form, durable when it is answered", async () => {
+test("the file has Kafka's format, and is durable when store resolves", async () => {
   const disk = await diskWith({ 't-0': ID, 't-12': ID })
   const checkpoint = await open(disk)
   expect(checkpoint.starts).toEqual([])
@@ -40,7 +40,7 @@ test("Kafka's form, durable when it is answered", async () => {
   expect((await open(after)).starts).toEqual([change('t', 12, 2 ** 53 - 1), change('t', 0, 7)])
 })
 
-test('a start is what was said last; a deleted partition has none, and the next of its name begins anew', async () => {
+test('the last stored offset counts; a deleted partition has none, and its successor starts afresh', async () => {
   const checkpoint = await open(await diskWith({}))
   await checkpoint.store([change('t', 0, 7)])
   await checkpoint.store([change('t', 0, 5)])
@@ -51,12 +51,12 @@ test('a start is what was said last; a deleted partition has none, and the next 
   expect(checkpoint.starts).toEqual([change('t', 0, 5)])
 })
 
-test('what is asked during a write goes into one more', async () => {
+test('changes that arrive during a write share one more write', async () => {
   const disk = await diskWith({})
   const checkpoint = await open(disk)
   const syncs = disk.syncs
   const first = checkpoint.store([change('t', 0, 1)])
-  // By now it is under way.
+  // The write is in flight after these two turns.
   await Promise.resolve()
   await Promise.resolve()
   await Promise.all([first, ...Array.from({ length: 100 }, (_, i) => checkpoint.store([change('t', i, 2)]))])
@@ -64,7 +64,7 @@ test('what is asked during a write goes into one more', async () => {
   expect(textOf(disk).split('\n')[1]).toBe('100')
 })
 
-test('only lines whose directory is of the topic of now are believed, and the rest leaves the file', async () => {
+test('only lines whose directory belongs to the current topic count, and the others are removed', async () => {
   const text = '0\n5\nt 0 1\nt 1 2\nt 2 3\ngone 0 4\nu 0 5\n'
   const directories = { 't-0': ID, 't-1': OTHER_ID, 'gone-0': ID, 'u-0': OTHER_ID }
   const disk = await diskWith(directories, text)
@@ -75,15 +75,15 @@ test('only lines whose directory is of the topic of now are believed, and the re
 
 test.each([
   ['1\n0\n', /version 1 is not 0$/],
-  ['0\n2\nt 0 1\n', /1 lines where 2 are due$/],
+  ['0\n2\nt 0 1\n', /1 lines where 2 are expected$/],
   ['0\n1\nt 0\n', /'t 0' is not a topic, a partition and an offset$/],
   ['0\n1\nt 0 -1\n', /is not a topic/],
   ['0\n1\nt 0 9223372036854775807\n', /is not a topic/],
   ['\u0000\u0000\u0000', /version/],
-])('what is no such file stops the start, and says where: %j', async (text, message) => {
+])('a malformed file fails the start, with the reason: %j', async (text, message) => {
   await expect(open(await diskWith({ 't-0': ID }, text))).rejects.toThrow(message)
 })
 
-test('an empty file is no line, as Kafka leaves it at first', async () => {
+test('an empty file, as Kafka first creates it, has no offsets', async () => {
   expect((await open(await diskWith({}, ''))).starts).toEqual([])
 })

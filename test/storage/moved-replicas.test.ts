@@ -1,4 +1,5 @@
-// A replica goes to another broker, and comes back: it begins anew then, whatever a crash has left of the one before.
+// A replica is reassigned to another broker and back. It then starts empty, whatever a crash has left of the earlier
+// one.
 import { describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { LogStartCheckpoint } from '../../src/storage/disk/log-start-checkpoint.ts'
@@ -37,7 +38,7 @@ class Follower {
     return this
   }
 
-  /** What a killed process leaves, whose metadata says by the next start where the replica is. */
+  /** Kills the process, and starts it with metadata that places the replica at `where`. */
   restart(where = HERE): Promise<this> {
     return this.start(this.node.disk.afterProcessKill(), where)
   }
@@ -49,7 +50,7 @@ class Follower {
 
   async until(isSo: () => boolean): Promise<void> {
     for (let ticks = 0; !isSo(); ticks++) {
-      expect(ticks, 'it comes to pass').toBeLessThan(2000)
+      expect(ticks, 'the condition is met in time').toBeLessThan(2000)
       await this.node.tick()
     }
   }
@@ -68,7 +69,7 @@ class Follower {
     }
   }
 
-  /** Of its segments, after everything is drained. */
+  /** The base offsets in the segments, after everything is drained. */
   async offsetsOnDisk(): Promise<number[]> {
     const log = this.node.logOf('t', 0)
     this.node.shards[0]!.relieve()
@@ -80,8 +81,8 @@ class Follower {
 }
 
 describe.each([
-  ['that goes by way of the journal', {}],
-  ['that goes straight to its segments', { 'millrace.durability': 'os', 'flush.messages': '1' }],
+  ['that is journaled', {}],
+  ['that is direct', { 'millrace.durability': 'os', 'flush.messages': '1' }],
   ['with small segments', { 'segment.bytes': '150' }],
 ])('a replica %s', (_, configs) => {
   /** Some of its records are in segments, and some in the journal only. */
@@ -94,7 +95,7 @@ describe.each([
     return follower
   }
 
-  test('is removed when metadata has it elsewhere, and begins anew when it is back', async () => {
+  test('is removed when it is reassigned, and starts empty when it is back', async () => {
     const follower = await moved()
     await follower.until(() => !follower.node.disk.names.has(`${DIRECTORY}/partition.metadata`))
     follower.move(HERE)
@@ -107,7 +108,7 @@ describe.each([
     expect(await follower.offsetsOnDisk()).toEqual([0, 1, 2])
   })
 
-  test('begins anew when it is back before its files are gone', async () => {
+  test('starts empty when it is back before its files are gone', async () => {
     const follower = await moved()
     follower.move(HERE)
     expect(follower.isOpen).toBe(false)
@@ -117,7 +118,7 @@ describe.each([
     expect(await follower.offsetsOnDisk()).toEqual([0])
   })
 
-  test('begins anew after a crash, whenever that came and if it came back meanwhile', async () => {
+  test('is complete or empty after a crash at any moment, if it came back meanwhile', async () => {
     const follower = await moved()
     const random = seededRandom(7)
     for (let ticks = 0; ticks < 60; ticks += 3) {
@@ -125,7 +126,7 @@ describe.each([
       const { disk } = follower.node
       for (const left of [disk.afterProcessKill(), disk.afterPowerCut(random)]) {
         const { node } = await new Follower(configs).start(left)
-        // A start finds all of it, or nothing.
+        // Recovery finds all of it, or nothing.
         expect([0, 6], `after ${ticks} ticks`).toContain(node.logOf('t', 0).endOffset)
       }
     }
@@ -146,7 +147,7 @@ describe.each([
   })
 })
 
-test('a replica that a start has set aside does not take the place of the one that came later', async () => {
+test('a replica that recovery has set aside does not replace one that was assigned later', async () => {
   const follower = await new Follower({}).start(undefined, AWAY)
   follower.move(HERE)
   await follower.until(() => follower.isOpen)

@@ -1,4 +1,4 @@
-// Opens a log as a start does: what is not given is as after a stop.
+// Opens a log as recovery does. The defaults are those after a clean shutdown.
 import type { TopicSettings } from '../../src/config/topic-configs.ts'
 import { segmentPath } from '../../src/log/segment/segment.ts'
 import { type RecoveryOptions, recoverLog } from '../../src/storage/recovery/log-recovery.ts'
@@ -7,7 +7,7 @@ import type { FakeDisk } from '../raft/fake-disk.ts'
 
 export const IDENTITY = { topic: 't', topicId: 'AAAAAAAAAAAAAAAAAAAAEQ', partition: 0, directory: 'data/t-0' }
 
-/** Of a segment's file. */
+/** The path of a segment's file. */
 export const pathOf = (base: number, kind = 'log') => segmentPath(IDENTITY.directory, base, kind)
 
 export function recover(disk: FakeDisk, some: Partial<RecoveryOptions> = {}) {
@@ -19,7 +19,7 @@ export function recover(disk: FakeDisk, some: Partial<RecoveryOptions> = {}) {
     checkpointRow: undefined,
     logStartOffset: 0,
     cutOffset: Number.POSITIVE_INFINITY,
-    restartOffset: null,
+    fullTruncationOffset: null,
     mayHaveGaps: false,
     syncedOffset: 0,
     crc32c,

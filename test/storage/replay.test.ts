@@ -1,4 +1,4 @@
-// What a start takes from the journal, where little is left of a log's files.
+// What recovery takes from the journal when little is left of a log's files.
 import { expect, test } from 'vitest'
 import { LogStartCheckpoint } from '../../src/storage/disk/log-start-checkpoint.ts'
 import { batchOf } from '../kit/batches.ts'
@@ -14,11 +14,11 @@ async function startOn(disk: FakeDisk, run: number, durability: string): Promise
   return node
 }
 
-test('a log that begins within a batch has all of that batch, when its file was not durable', async () => {
+test('a log that starts within a batch recovers all of that batch, if its file was not durable', async () => {
   const disk = new FakeDisk()
   const node = await startOn(disk, 1, 'durable')
   await node.settle(node.append(0, 't', 0, batchOf(['one', 'two'])))
-  // From the journal it goes to a file that nobody has synced yet.
+  // The batch is drained to a file that is not fsynced yet.
   const records = [configRecord('t', 'millrace.durability', 'os')]
   node.shards[0]!.applyMetadata({ offset: 11, epoch: 1, records })
   for (let i = 0; i < 100; i++) await node.tick()

@@ -17,7 +17,7 @@ function shardsOf(routes: Routes, image: TopicImage): number[] {
   return [0, 1, 2].map((partition) => routes.addPartition(image, partition).shard)
 }
 
-test('a topic that is made again lives where the one before it did', () => {
+test('a recreated topic gets the same shards as before', () => {
   const routes = new Routes(SHARDS)
   const images = Array.from({ length: 50 }, (_, i) => topic(`topic-${i}`, i))
   const first = images.map((image) => shardsOf(routes, image))
@@ -26,7 +26,7 @@ test('a topic that is made again lives where the one before it did', () => {
   expect(again.toReversed()).toEqual(first)
 })
 
-test('the first partitions begin together, but not those of internal topics, and none after a move', () => {
+test('the first partitions start on one shard, but not those of internal topics, and none after a move', () => {
   const routes = new Routes(SHARDS)
   routes.beginTogether(7)
   expect(shardsOf(routes, topic('__consumer_offsets', 1))).toEqual([0, 1, 2])
@@ -38,7 +38,7 @@ test('the first partitions begin together, but not those of internal topics, and
   expect(shardsOf(routes, topic('first', 5))).toEqual([0, 0, 0])
 })
 
-test('partitions beyond those that begin together are spread', () => {
+test('partitions beyond those that start on one shard are spread', () => {
   const routes = new Routes(SHARDS)
   routes.beginTogether(1)
   expect(shardsOf(routes, topic('wide', 1))).toEqual([0, 1, 2])
@@ -57,21 +57,24 @@ test('a few topics are spread evenly, many nearly so', () => {
 const [FIRST, SECOND, THEIRS] = [uuid(101), uuid(102), uuid(200)]
 
 test.each([
-  ['its own directory, be it the second replica', [2, 1], [THEIRS, SECOND], 'here', 1],
-  ['a directory that it has no more', [2, 1], [SECOND, uuid(103)], 'offline', 0],
+  ['a local directory, for the second replica', [2, 1], [THEIRS, SECOND], 'here', 1],
+  ['a directory that it no longer has', [2, 1], [SECOND, uuid(103)], 'offline', 0],
   ['one that was lost', [1], [LOST], 'offline', 0],
   ['no directory yet', [1], [UNASSIGNED], 'here', 0],
   ['none, as in old metadata', [2, 1], [ZERO_UUID, ZERO_UUID], 'here', 0],
-  ['none at all, as in older', [1], [], 'here', 0],
+  ['none at all, as in still older metadata', [1], [], 'here', 0],
   ['other brokers only', [2, 3], [FIRST, SECOND], 'elsewhere', 0],
-] as const)('metadata names %s: node 1 finds its replica by that', (_, replicas, directories, placement, directory) => {
-  const record = partitionRecord(1, 0, { replicas: [...replicas], directories: [...directories] })
-  const image = imageOf(topicRecord('t', 1), record).topics.byName('t')!
-  const routes = new Routes(SHARDS, () => null, [FIRST, SECOND], 1)
-  routes.addTopic(image)
-  const route = routes.addPartition(image, 0)
-  expect([route.placement, route.shard % 2]).toEqual([placement, directory])
-})
+] as const)(
+  'metadata names %s: node 1 places its replica accordingly',
+  (_, replicas, directories, placement, directory) => {
+    const record = partitionRecord(1, 0, { replicas: [...replicas], directories: [...directories] })
+    const image = imageOf(topicRecord('t', 1), record).topics.byName('t')!
+    const routes = new Routes(SHARDS, () => null, [FIRST, SECOND], 1)
+    routes.addTopic(image)
+    const route = routes.addPartition(image, 0)
+    expect([route.placement, route.shard % 2]).toEqual([placement, directory])
+  },
+)
 
 test('in a cluster a replica without a directory is here when the metadata names one, unless there is only one', () => {
   const record = partitionRecord(1, 0, { replicas: [1], directories: [UNASSIGNED] })

@@ -1,4 +1,4 @@
-// Rows for a checkpoint: as of one moment, while the logs go on.
+// Checkpoint rows are a snapshot of one moment, while the logs go on changing.
 import { expect, test } from 'vitest'
 import type { TopicSettings } from '../../src/config/topic-configs.ts'
 import { Batch } from '../../src/log/batch.ts'
@@ -45,7 +45,7 @@ function append(log: PartitionLog, sequence: number): Batch {
   return batch
 }
 
-/** As the drainer does it. */
+/** Drains one batch, as the drainer does. */
 function drain(log: PartitionLog): void {
   rows.changing(log)
   log.tail!.shift()
@@ -59,7 +59,7 @@ function taken(snapshot: RowSnapshot): string[] {
   return all.sort()
 }
 
-test('a row is of the moment of its snapshot, whenever it is taken', () => {
+test('a row shows the moment of its snapshot, whenever it is taken', () => {
   const [one, two, three] = [logWith(1, 5), logWith(2, 5), logWith(3, 5)]
   drain(one)
   drain(two)
@@ -69,7 +69,7 @@ test('a row is of the moment of its snapshot, whenever it is taken', () => {
   append(two, 2)
   expect(taken(snapshot)).toEqual(['2: 1 at 100'])
   rows.end()
-  // What went on meanwhile is in the next.
+  // The changes made meanwhile are in the next snapshot.
   drain(one)
   expect(taken(rows.begin(null))).toEqual(['1: 3 at 300', '2: 3 at 300', '3: 1 at 100'])
   rows.end()
@@ -77,7 +77,7 @@ test('a row is of the moment of its snapshot, whenever it is taken', () => {
   rows.end()
 })
 
-test('a snapshot of all has those that have not changed, too, and what is made while it is taken', () => {
+test('a full snapshot also has unchanged logs, and logs that are created while it is taken', () => {
   const logs = new Set([logWith(1, 2), logWith(2, 2)])
   const [one, two] = [...logs]
   const snapshot = rows.begin(logs)
@@ -90,11 +90,11 @@ test('a snapshot of all has those that have not changed, too, and what is made w
   rows.end()
 })
 
-test('a deleted log is taken away, once', () => {
+test('a deleted log is listed as removed, once', () => {
   const [one, two] = [logWith(1, 2), logWith(2, 2)]
   drain(one)
   const before = rows.begin(null)
-  // Deleted before its row was taken: that is still the row of the moment.
+  // The log is deleted before its row was taken, so the snapshot still has the row.
   one.close(ErrorCode.UnknownTopicOrPartition)
   two.close(ErrorCode.UnknownTopicOrPartition)
   expect([taken(before), before.removed]).toEqual([['1: 1 at 100'], []])
@@ -106,7 +106,7 @@ test('a deleted log is taken away, once', () => {
   rows.end()
 })
 
-test('dirty logs stand in the order in which the journal lets go of them', () => {
+test('dirty logs are ordered as the journal frees their writes', () => {
   let unsynced = 1
   const dirty = new DirtyLogs(() => unsynced)
   const logs = [logWith(0, 0), logWith(1, 0), logWith(2, 0), logWith(3, 0)]
@@ -118,18 +118,18 @@ test('dirty logs stand in the order in which the journal lets go of them', () =>
     unsynced += 10
   }
   expect([dirty.oldestSequence(), before(1), before(12), before(99)]).toEqual([1, [], [0, 1], [0, 1, 2, 3]])
-  // The first one is carried into the group that was synced last, the second is drained but for what came since.
+  // The first log is carried into the last fsynced write. The second is drained, except for a new batch.
   logs[0]!.tail!.at(0).sequence = 40
   dirty.addCarried(logs[0]!, 40)
   append(logs[1]!, 0)
   logs[1]!.tail!.shift()
   dirty.add(logs[1]!)
   expect([dirty.oldestSequence(), before(40), before(41), before(99)]).toEqual([21, [2, 3], [2, 3, 0], [2, 3, 0, 1]])
-  // Half drained it stands where it stood, and is not needed that far back.
+  // A half-drained log keeps its place, but no longer needs the older write.
   append(logs[2]!, 35)
   logs[2]!.tail!.shift()
   expect([dirty.oldestSequence(), before(35)]).toEqual([31, [3]])
-  // Of a deleted log nothing is needed.
+  // A deleted log needs nothing.
   logs[3]!.close(ErrorCode.UnknownTopicOrPartition)
   expect([dirty.oldestSequence(), before(99)]).toEqual([35, [2, 0, 1]])
   dirty.delete(logs[2]!)

@@ -1,4 +1,4 @@
-// A log that streams is synced while it is written: one sync after the other, and never too far behind.
+// A streaming log is fsynced while it is written: one fsync after the other, and never too far behind.
 import { expect, test } from 'vitest'
 import type { PartitionLog } from '../../src/log/partition-log.ts'
 import type { Segment } from '../../src/log/segment/segment.ts'
@@ -11,9 +11,9 @@ const BOUNDS = {
   untoldBytesMax: 500,
 }
 
-/** A log of which each byte is a record, on a disk whose syncs end when told to. */
+/** A log with one byte for each record, on a disk whose fsyncs complete when the test says so. */
 function world() {
-  const told: string[] = []
+  const events: string[] = []
   const ends: ((failure?: Error) => void)[] = []
   const log = {
     isClosed: false,
@@ -25,7 +25,7 @@ function world() {
       log.durableOffset = offset
     },
     writes: new WriteState(),
-    commit: () => told.push(`committed ${log.durableOffset}`),
+    commit: () => events.push(`committed ${log.durableOffset}`),
   }
   const options = {
     syncs: {
@@ -33,12 +33,12 @@ function world() {
         return new Promise<void>((resolve, reject) => ends.push((failure) => (failure ? reject(failure) : resolve())))
       },
     },
-    bypass: { onSynced: (_log: unknown, bytes: number) => told.push(`${bytes} a sync`) },
-    records: { write: async (_log: unknown, _kind: number, offset: number) => told.push(`journal knows ${offset}`) },
+    bypass: { onSynced: (_log: unknown, bytes: number) => events.push(`${bytes} a sync`) },
+    entries: { write: async (_log: unknown, _kind: number, offset: number) => events.push(`journal knows ${offset}`) },
     bounds: BOUNDS,
     onSynced: () => undefined,
-    onResumed: () => told.push('resumed'),
-    onFailure: (error: Error) => told.push(error.message),
+    onResumed: () => events.push('resumed'),
+    onFailure: (error: Error) => events.push(error.message),
     wake: () => undefined,
   } as unknown as StreamSyncsOptions
   const syncs = new StreamSyncs(options)
@@ -54,17 +54,17 @@ function world() {
       segment.drainedBytes += bytes
       syncs.onWritten(partition, segment, offset, bytes)
     },
-    /** The sync that is under way ends; what was told till then. */
+    /** Completes the fsync in flight, and returns the events so far. */
     async end(failure?: Error): Promise<string[]> {
       expect(ends).toHaveLength(1)
       ends.pop()!(failure)
       await new Promise((resolve) => setImmediate(resolve))
-      return told.splice(0)
+      return events.splice(0)
     },
   }
 }
 
-test('what is written during a sync is the next one', async () => {
+test('bytes written during an fsync go into the next one', async () => {
   const { log, syncs, write, end } = world()
   write(10)
   write(20)
@@ -79,7 +79,7 @@ test('what is written during a sync is the next one', async () => {
   expect([syncs.isIdle, log.writes.syncedEnd]).toEqual([true, null])
 })
 
-test('while nobody waits more is let come, but not for long, and not very much', async () => {
+test('an fsync lingers while no request waits, within limits of time and size', async () => {
   const { log, syncs, write, end } = world()
   log.waits.commits.isEmpty = true
   syncs.run(100)
@@ -101,7 +101,7 @@ test('while nobody waits more is let come, but not for long, and not very much',
   expect(syncs.isIdle).toBe(true)
 })
 
-test('who comes to wait while more is let come has the sync begin at once', async () => {
+test('a request that starts to wait ends the lingering at once', async () => {
   const { log, partition, syncs, write, end } = world()
   log.waits.commits.isEmpty = true
   syncs.syncSoon(partition)
@@ -114,7 +114,7 @@ test('who comes to wait while more is let come has the sync begin at once', asyn
   expect(await end()).toEqual(['committed 10', '10 a sync'])
 })
 
-test('a follower lets no more come: its next fetch waits for the sync', async () => {
+test('a follower does not linger, because its next fetch waits for the fsync', async () => {
   const { log, write, end } = world()
   log.waits.commits.isEmpty = true
   log.partition.isLeader = false
@@ -122,7 +122,7 @@ test('a follower lets no more come: its next fetch waits for the sync', async ()
   expect(await end()).toEqual(['committed 10', '10 a sync'])
 })
 
-test('writes wait when syncs fall behind; the journal is told now and then', async () => {
+test('writes wait when fsyncs fall behind, and the journal gets an entry from time to time', async () => {
   const { partition, syncs, write, end } = world()
   write(600)
   expect(syncs.isBehind(partition)).toBe(false)
@@ -133,7 +133,7 @@ test('writes wait when syncs fall behind; the journal is told now and then', asy
   expect(await end()).toEqual(['committed 1000', '400 a sync'])
 })
 
-test('a log that is deleted is not synced any more, and lets its write go', async () => {
+test('a deleted log is no longer fsynced, and its blocked write is resumed', async () => {
   const { log, partition, syncs, write, end } = world()
   write(1000)
   write(1000)
@@ -145,7 +145,7 @@ test('a log that is deleted is not synced any more, and lets its write go', asyn
   expect(syncs.isIdle).toBe(true)
 })
 
-test('a sync that fails is told, and nobody waits for it any more', async () => {
+test('a failed fsync is reported, and releases those who wait for it', async () => {
   const { partition, syncs, write, end } = world()
   write(10)
   const settled = syncs.whenIdle(partition)

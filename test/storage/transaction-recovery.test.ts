@@ -1,7 +1,7 @@
-// A start finds the transactions of a log as they were, whatever is left of the `.txnindex` files.
+// Recovery restores a log's transactions, whatever is left of the `.txnindex` files.
 import { expect, test } from 'vitest'
-import type { PartitionCheckpoint } from '../../src/journal/checkpoint.ts'
 import { decodeBody, encodeRow, type PartHeader, rowBytes } from '../../src/journal/checkpoint-part.ts'
+import type { PartitionCheckpoint } from '../../src/journal/checkpoint-row.ts'
 import { decodeAbortedTransactions } from '../../src/log/producers/aborted-transactions.ts'
 import { transactionalBatches } from '../log/transactional-batches.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
@@ -21,7 +21,7 @@ async function diskOfKafka(): Promise<FakeDisk> {
   return disk
 }
 
-/** As the next start reads it. */
+/** The row as the next recovery decodes it. */
 function stored(checkpointRow: PartitionCheckpoint): PartitionCheckpoint {
   const body = new Uint8Array(rowBytes(checkpointRow))
   encodeRow(new DataView(body.buffer), 0, checkpointRow)
@@ -55,7 +55,7 @@ test('a walk over the segments of another broker finds open transactions, and in
   expect(abortedIn(disk)).toEqual(ABORTED)
 })
 
-test('a later start takes them from the checkpoint, and indexes that are missing or damaged are made again', async () => {
+test('a later recovery takes them from the checkpoint, and rebuilds missing or corrupt indexes', async () => {
   const harms: ((disk: FakeDisk) => unknown)[] = [
     () => undefined,
     (disk) => disk.remove(pathOf(0, 'txnindex')),
@@ -76,14 +76,14 @@ test('a later start takes them from the checkpoint, and indexes that are missing
   }
 })
 
-test('a row from before transactions were known has them found from the log', async () => {
+test('with a row from before transactions were tracked, they are rebuilt from the log', async () => {
   const { disk, checkpointRow } = await taken()
   const { transactions: _, ...older } = checkpointRow
   const { transactions } = await recover(disk, { checkpointRow: older })
   expect(transactions!.firstUnstableOffset(12)).toBe(4)
 })
 
-test('also where none was aborted, if Apache Kafka has left its topic for transactions', async () => {
+test('they are also rebuilt where none was aborted, if Apache Kafka has left a __transaction_state topic', async () => {
   const open = async (row: Partial<PartitionCheckpoint>, topic: string) => {
     const { disk, checkpointRow: known } = await taken()
     await disk.open(`data/${topic}-7/leader-epoch-checkpoint`, 'write')
@@ -96,12 +96,12 @@ test('also where none was aborted, if Apache Kafka has left its topic for transa
     return transactions?.firstUnstableOffset(5)
   }
   expect(await open({}, '__transaction_state')).toBe(2)
-  // Nothing is read for it where there can be none, or when the row would have told.
+  // The log is not read if there can be no transactions, or if the row would have had them.
   expect(await open({}, 'other')).toBe(undefined)
   expect(await open({ followsTransactions: true }, '__transaction_state')).toBe(undefined)
 })
 
-test('where a log was cut its transactions are open again, and later aborts are gone', async () => {
+test('a truncation reopens transactions, and removes later aborts', async () => {
   const { disk, checkpointRow } = await taken()
   const { transactions } = await recover(disk, { checkpointRow, cutOffset: 10 })
   expect(Array.from(transactions!.open, ({ producerId }) => producerId)).toEqual([3, 4])

@@ -1,4 +1,4 @@
-// A log is cut, as a follower's is when its leader never had what it has: what is left is known as well as before.
+// Truncation, as on a follower with records that its leader never had. The state of what is left is fully restored.
 import { describe, expect, test } from 'vitest'
 import type { ProducerState } from '../../src/log/producers/producer-state.ts'
 import { producersAt } from '../../src/log/read/producers-at.ts'
@@ -14,11 +14,11 @@ const DIRECTORY = 'data/t-0'
 describe.each([
   ['durable', {}],
   ['os', { 'millrace.durability': 'os' }],
-])('a topic that is %s, whose producers have written much since', (_name, durability) => {
+])('a topic that is %s, whose producers have written much after the truncation offset', (_name, durability) => {
   const first = { producerId: 1, producerEpoch: 0, baseSequence: 0 }
   const fencing = { producerId: 2, producerEpoch: 1, baseSequence: 0 }
 
-  /** Offset 0 is of producer 1, offset 2 of the second epoch of producer 2. */
+  /** Producer 1 wrote offset 0, and producer 2 wrote offset 2 in its second epoch. */
   async function written(): Promise<World> {
     const world = await new World({ ...durability, 'segment.bytes': '300' }).start()
     await world.sent('a', -1, first)
@@ -41,7 +41,7 @@ describe.each([
     expect(world.log.endOffset).toBe(3)
   }
 
-  test('knows retries and fenced epochs after a cut', async () => {
+  test('detects retries and fenced epochs after a truncation', async () => {
     const world = await written()
     expect(await world.node.settle(world.node.truncate('t', 0, 3))).toBe(3)
     await expectKnown(world)
@@ -49,18 +49,18 @@ describe.each([
     expect(world.log.endOffset).toBe(4)
   })
 
-  test('knows them when a crash came before any file was cut', async () => {
+  test('detects them after a crash before any file was truncated', async () => {
     const world = await written()
-    const cutting = world.node.truncate('t', 0, 3)
+    const truncating = world.node.truncate('t', 0, 3)
     await world.until(() => world.log.endOffset === 3)
     const disk = world.node.disk.afterProcessKill()
-    await world.node.settle(cutting)
+    await world.node.settle(truncating)
     await world.start(disk)
     await expectKnown(world)
   })
 })
 
-test('records that only memory and the journal have are cut there, and no file is written', async () => {
+test('records that are only in memory and in the journal are truncated there, and no file is written', async () => {
   const world = await new World({}).start()
   const batch = (baseSequence: number) => ({ producerId: 7, producerEpoch: 0, baseSequence })
   for (const [i, value] of ['a', 'b', 'c', 'd'].entries()) await world.sent(value, -1, batch(i))
@@ -77,21 +77,24 @@ test('records that only memory and the journal have are cut there, and no file i
 })
 
 test.each([
-  [5, 'all that it can have under way', 0],
+  [5, 'all that it can have in flight', 0],
   [6, 'all that are remembered', 2],
-])('a producer of whom %i batches are cut, %s, goes on with the next sequence', async (count, _, drainedOffset) => {
-  const world = await new World({}).start()
-  const batch = (baseSequence: number) => ({ producerId: 7, producerEpoch: 0, baseSequence })
-  for (let i = 0; i < 2 + count; i++) await world.sent('v', -1, batch(i))
-  expect(await world.node.settle(world.node.truncate('t', 0, 2))).toBe(2)
-  expect(world.log.drainedOffset).toBe(drainedOffset)
-  const early = await world.node.settle(world.send('early', -1, batch(3)))
-  expect(early.error).toBe(ErrorCode.OutOfOrderSequenceNumber)
-  expect(await world.sent('v', -1, batch(1)), 'a retry').toBe(1)
-  expect(await world.sent('next', -1, batch(2))).toBe(2)
-})
+])(
+  'a producer that loses %i batches to a truncation, %s, continues with the next sequence',
+  async (count, _, drainedOffset) => {
+    const world = await new World({}).start()
+    const batch = (baseSequence: number) => ({ producerId: 7, producerEpoch: 0, baseSequence })
+    for (let i = 0; i < 2 + count; i++) await world.sent('v', -1, batch(i))
+    expect(await world.node.settle(world.node.truncate('t', 0, 2))).toBe(2)
+    expect(world.log.drainedOffset).toBe(drainedOffset)
+    const early = await world.node.settle(world.send('early', -1, batch(3)))
+    expect(early.error).toBe(ErrorCode.OutOfOrderSequenceNumber)
+    expect(await world.sent('v', -1, batch(1)), 'a retry').toBe(1)
+    expect(await world.sent('next', -1, batch(2))).toBe(2)
+  },
+)
 
-test('a producer whose new epoch is cut goes on in its old one', async () => {
+test('a producer whose new epoch is truncated continues in its old one', async () => {
   const world = await new World({}).start()
   await world.sent('old', -1, { producerId: 7, producerEpoch: 0, baseSequence: 0 })
   await world.sent('new', -1, { producerId: 7, producerEpoch: 1, baseSequence: 0 })
@@ -99,7 +102,7 @@ test('a producer whose new epoch is cut goes on in its old one', async () => {
   expect(await world.sent('next', -1, { producerId: 7, producerEpoch: 0, baseSequence: 1 })).toBe(1)
 })
 
-describe('a log begins anew', () => {
+describe('a log is truncated fully', () => {
   async function fourRecordsFrom2(): Promise<World> {
     const world = await new World({ 'segment.bytes': '160' }).start()
     for (const value of ['a', 'b', 'c', 'd']) await world.sent(value)
@@ -107,7 +110,7 @@ describe('a log begins anew', () => {
     return world
   }
 
-  /** Also after a crash, before and after more has come. */
+  /** Checks the start offset, also after a crash, before and after another append. */
   async function expectToBeginAt(world: World, offset: number): Promise<void> {
     const span = () => [world.log.logStartOffset, world.log.highWatermark, world.log.endOffset]
     expect(span()).toEqual([offset, offset, offset])
@@ -119,20 +122,20 @@ describe('a log begins anew', () => {
     expect(world.values()).toEqual(['new'])
   }
 
-  test('when its leader has it cut before its start', async () => {
+  test('when it is truncated to before its start', async () => {
     const world = await fourRecordsFrom2()
     expect(await world.node.settle(world.node.truncate('t', 0, 1))).toBe(1)
     await expectToBeginAt(world, 1)
   })
 
-  test('when its leader begins beyond its end', async () => {
+  test('when its leader starts beyond its end', async () => {
     const world = await fourRecordsFrom2()
     await world.node.settle(world.node.shards[0]!.truncations.restart(world.log, 9))
     await expectToBeginAt(world, 9)
   })
 })
 
-describe('what was known of producers at an offset', () => {
+describe('the producer state at an offset', () => {
   const batch = (baseOffset: number, producerId: number) =>
     batchOf(['v'], { baseOffset, producerId, producerEpoch: 0, baseSequence: baseOffset })
 
@@ -182,7 +185,7 @@ test.each(['index', 'timeindex'])(
     }
     const truncation = node.truncate('t', 0, 2)
     await world.until(() => create !== null)
-    // To find out how quick its disk is, a shard writes checkpoints.
+    // To measure its disk, a shard writes checkpoints.
     const checkpoint = node.shards[0]!.mayMovePartitions(30)
     for (let ticks = 0; ticks < 20; ticks++) await node.tick()
     create!()

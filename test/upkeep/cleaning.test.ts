@@ -1,4 +1,4 @@
-// A pass of compaction, and the log that it is at.
+// A compaction pass over a log that is deleted meanwhile.
 import { expect, test } from 'vitest'
 import { Cleaning, type CleaningOptions } from '../../src/upkeep/cleaning.ts'
 import { logOf } from '../log/segmented-log.ts'
@@ -19,20 +19,20 @@ test.each([
       [1000, 1],
     ],
   )
-  let asked = 0
+  let checkpoints = 0
   let drained = () => {}
   const draining = new Promise<void>((resolve) => {
     drained = resolve
   })
   const options = {
     logs: () => new Set([log]),
-    guard: { look: () => 1 },
+    guard: { now: () => 1 },
     isEnabled: true,
     backoffMs: 0,
     drainer: { drainTo: () => (isDraining ? draining : Promise.resolve()) },
-    // It waits for the directory of the next topic of that name, which waits for this log to leave.
-    checkpoint: () => new Promise<void>(() => asked++),
-    retentionHolds: { learn: async () => undefined },
+    // The checkpoint waits for the directory of the next topic of that name, which waits for this log to leave.
+    checkpoint: () => new Promise<void>(() => checkpoints++),
+    retentionHolds: { refreshOffsets: async () => undefined },
     onFailure: (error: Error) => expect.unreachable(error.message),
     wake: () => undefined,
   }
@@ -40,7 +40,7 @@ test.each([
   cleaning.open(0)
   cleaning.run(1, 1)
   await Promise.resolve()
-  expect(asked).toBe(isDraining ? 0 : 1)
+  expect(checkpoints).toBe(isDraining ? 0 : 1)
   const left = cleaning.leave(log)
   drained()
   await left

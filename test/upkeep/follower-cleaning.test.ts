@@ -1,4 +1,4 @@
-// Compaction of a log that another broker leads: it takes nothing that a replica may still need.
+// Compaction on a follower removes nothing that a replica may still need.
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { LogStartCheckpoint } from '../../src/storage/disk/log-start-checkpoint.ts'
@@ -12,7 +12,7 @@ import { batchesIn } from '../simulation/storage/scan.ts'
 const text = new TextEncoder()
 const COMPACT = { 'cleanup.policy': 'compact', 'min.cleanable.dirty.ratio': '0', 'delete.retention.ms': '0' }
 
-/** `segmentBytes`: a replica's segments may begin elsewhere than its leader's. */
+/** `segmentBytes` varies, because a follower's segments may roll elsewhere than its leader's. */
 async function followerWith(segmentBytes: number, isr = [2, 1]): Promise<SmallNode> {
   const disk = new FakeDisk()
   const configs = { ...COMPACT, 'segment.bytes': `${segmentBytes}` }
@@ -28,7 +28,7 @@ async function followerWith(segmentBytes: number, isr = [2, 1]): Promise<SmallNo
   return node
 }
 
-/** Each a batch of one record, which are committed up to `committed`. */
+/** Appends a batch for each record, and sets the high watermark to `committed`. */
 async function follow(
   node: SmallNode,
   records: [key: string, value: string | null][],
@@ -52,7 +52,7 @@ async function cleaned(node: SmallNode): Promise<number[]> {
   return paths.flatMap((path) => batchesIn(node.disk.bytesOf(path), path).flatMap(({ offsets }) => offsets))
 }
 
-test.each([100, 250, 400])('with segments of %i bytes, records stay that are not committed', async (segmentBytes) => {
+test.each([100, 250, 400])('with segments of %i bytes, uncommitted records are retained', async (segmentBytes) => {
   const node = await followerWith(segmentBytes)
   await follow(node, Array(9).fill(['key', 'v']), 0)
   expect(await cleaned(node)).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8])
@@ -63,8 +63,8 @@ test.each([100, 250, 400])('with segments of %i bytes, records stay that are not
 })
 
 test.each([
-  ['goes once every replica has it', [2, 1], false],
-  ['stays while a replica may lack it', [2], true],
+  ['is removed once every replica has it', [2, 1], false],
+  ['is retained while a replica may lack it', [2], true],
 ] as const)('a tombstone %s', async (_, isr, stays) => {
   const node = await followerWith(100, [...isr])
   await follow(

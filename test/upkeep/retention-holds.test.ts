@@ -1,4 +1,4 @@
-// Where groups read on, asked of coordinators that only seem to be there.
+// Retention holds fetch committed offsets from fake coordinators.
 import { expect, test } from 'vitest'
 import type { CoordinatorAnswer, CoordinatorCalls } from '../../src/api/coordinator-calls.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
@@ -8,20 +8,23 @@ import { RetentionHolds } from '../../src/upkeep/retention-holds.ts'
 import type { OffsetFetchRequest, OffsetFetchResponse } from '../../src/wire/generated/09-offset-fetch.ts'
 import { logOf, NEVER } from '../log/segmented-log.ts'
 
-/** Offsets by group, of every partition; null: the coordinator does not say; undefined: it never answers. */
+/**
+ * The committed offset of each group, for every partition. With null the coordinator returns an error, and with
+ * undefined it never responds.
+ */
 function stage(committed: Record<string, number | null | undefined>) {
-  const asked: string[] = []
+  const requested: string[] = []
   const ask = (_codec: unknown, groupId: string, request: OffsetFetchRequest) => {
-    asked.push(groupId)
+    requested.push(groupId)
     const committedOffset = committed[groupId]
     if (committedOffset === undefined) return new Promise(() => undefined)
     const topics = request.groups[0]!.topics!.map(({ name, partitionIndexes }) => ({
       name,
       partitions: partitionIndexes.map((partitionIndex) => ({ partitionIndex, committedOffset })),
     }))
-    const answer = { response: { groups: [{ groupId, topics }] } as unknown as OffsetFetchResponse, error: null }
+    const success = { response: { groups: [{ groupId, topics }] } as unknown as OffsetFetchResponse, error: null }
     const none = { response: null, error: ErrorCode.CoordinatorLoadInProgress }
-    return Promise.resolve<CoordinatorAnswer<OffsetFetchResponse>>(committedOffset === null ? none : answer)
+    return Promise.resolve<CoordinatorAnswer<OffsetFetchResponse>>(committedOffset === null ? none : success)
   }
   const logs = [['a', 'b'], ['b'], []].map((groups) => {
     const log = logOf({ retentionHold: { groups, bytes: NEVER, ms: NEVER } }, [[100, 1000]])
@@ -35,41 +38,41 @@ function stage(committed: Record<string, number | null | undefined>) {
     log: createLog({ level: 'fatal', thread: 'test' }),
   })
   const readOffsets = () => logs.map(({ retentionHold }) => retentionHold?.readOffset)
-  return { asked, logs, holds, readOffsets }
+  return { requested, logs, holds, readOffsets }
 }
 
-test('the slowest group counts, and each is asked once', async () => {
+test('the slowest group counts, and each group gets one request', async () => {
   const committed = { a: 7, b: 9 }
-  const { asked, logs, holds, readOffsets } = stage(committed)
-  await holds.learn(logs)
-  expect([readOffsets(), asked]).toEqual([
+  const { requested, logs, holds, readOffsets } = stage(committed)
+  await holds.refreshOffsets(logs)
+  expect([readOffsets(), requested]).toEqual([
     [7, 9, undefined],
     ['a', 'b'],
   ])
   // Nothing is committed, or no longer.
   committed.b = -1
-  await holds.learn(logs)
+  await holds.refreshOffsets(logs)
   expect(readOffsets()).toEqual([0, 0, undefined])
 })
 
-test('a coordinator that does not say leaves what was known', async () => {
+test('an unavailable coordinator leaves the last known offset', async () => {
   const committed: Record<string, number | null> = { a: null, b: 9 }
   const { logs, holds, readOffsets } = stage(committed)
-  await holds.learn(logs)
+  await holds.refreshOffsets(logs)
   expect(readOffsets()).toEqual([0, 9, undefined])
   committed.a = 5
-  await holds.learn(logs)
+  await holds.refreshOffsets(logs)
   committed.a = null
   committed.b = 3
-  await holds.learn(logs)
+  await holds.refreshOffsets(logs)
   expect(readOffsets()).toEqual([5, 3, undefined])
 })
 
-test('who waits for a coordinator waits no longer than the shard is there', async () => {
+test('closing the shard ends the wait for a coordinator', async () => {
   const { logs, holds, readOffsets } = stage({ b: 9 })
-  const learning = holds.learn(logs)
+  const refreshing = holds.refreshOffsets(logs)
   holds.close()
-  await learning
-  await holds.learn(logs)
+  await refreshing
+  await holds.refreshOffsets(logs)
   expect(readOffsets()).toEqual([0, 0, undefined])
 })

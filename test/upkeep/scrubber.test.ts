@@ -1,7 +1,7 @@
-// The scrubber on a shard that is ticked by hand: sealed segments get their checksums, and what the disk changes in one is
-// found within the interval, whatever it is, with nothing cut or rewritten.
+// The scrubber, on a shard that is ticked by hand. Sealed segments get their checksums, any corruption in one is found
+// within the interval, and nothing is truncated or rewritten.
 //
-//   SCRUBBED_STEP=1 npx vitest run test/shard/scrubber.test.ts --testTimeout 7200000      every byte, instead of a few
+//   SCRUBBED_STEP=1 npx vitest run test/upkeep/scrubber.test.ts --testTimeout 7200000      every byte, instead of a few
 import { expect, test } from 'vitest'
 import { COUNTER } from '../../src/observe/counters.ts'
 import { batchOf } from '../kit/batches.ts'
@@ -24,7 +24,10 @@ async function nodeOn(disk: FakeDisk, run: number): Promise<SmallNode> {
   return node
 }
 
-/** In the first batch: its offset, its leader epoch, its CRC, a record; then somewhere, and the last byte. Or each `STEP`th. */
+/**
+ * The positions to corrupt: the first batch's offset, leader epoch, CRC and a record, one in the middle, and the last
+ * byte. With `STEP`, every so many bytes.
+ */
 function positionsOf(length: number): number[] {
   if (STEP === 0) return [7, 15, 18, 200, 40_000, length - 1]
   return Array.from({ length: Math.ceil(length / STEP) }, (_, i) => i * STEP)
@@ -40,7 +43,7 @@ async function scrub(node: SmallNode): Promise<void> {
   for (let i = 0; i < 20; i++) await node.tick()
 }
 
-test('what changes in a sealed segment is found, and nothing is cut for it', async () => {
+test('corruption in a sealed segment is found, and nothing is truncated', async () => {
   const disk = new FakeDisk()
   let node = await nodeOn(disk, 1)
   // Each takes a block of the arena.
@@ -55,20 +58,20 @@ test('what changes in a sealed segment is found, and nothing is cut for it', asy
   expect(counted(node, COUNTER.damagedSegments)).toBe(0)
   const whole = node.disk.bytesOf(SEGMENT).slice()
   for (const position of positionsOf(whole.length)) {
-    const damaged = whole.slice()
-    damaged[position]! ^= 0x10
-    node.disk.setBytes(SEGMENT, damaged)
+    const corrupt = whole.slice()
+    corrupt[position]! ^= 0x10
+    node.disk.setBytes(SEGMENT, corrupt)
     await scrub(node)
     expect(counted(node, COUNTER.damagedSegments), `${position}`).toBe(1)
     const log = node.logOf('t', 0)
     const [range] = log.segments[0]!.damages!
     expect(range!.from <= position && position < range!.to).toBe(true)
     expect([log.logStartOffset, log.endOffset, log.segments.length]).toEqual([0, COUNT, 2])
-    expect(Buffer.compare(node.disk.bytesOf(SEGMENT), damaged)).toBe(0)
-    // A start cuts nothing either, and finds it again.
+    expect(Buffer.compare(node.disk.bytesOf(SEGMENT), corrupt)).toBe(0)
+    // Recovery truncates nothing either, and the scrubber finds it again.
     await node.close()
     node = await nodeOn(node.disk.afterProcessKill(), 3 + position)
-    expect(Buffer.compare(node.disk.bytesOf(SEGMENT), damaged)).toBe(0)
+    expect(Buffer.compare(node.disk.bytesOf(SEGMENT), corrupt)).toBe(0)
     expect(node.logOf('t', 0).endOffset).toBe(COUNT)
     node.disk.setBytes(SEGMENT, whole)
     await scrub(node)

@@ -1,4 +1,4 @@
-// What is kept of the clock over restarts.
+// The trusted wall-clock time is kept across restarts.
 import { expect, test } from 'vitest'
 import { TrustedTime } from '../../src/upkeep/trusted-time.ts'
 import { seededRandom } from '../kit/random.ts'
@@ -7,7 +7,7 @@ import { FakeDisk } from '../raft/fake-disk.ts'
 const T = 1_700_000_000_000
 const MINUTE = 60_000
 
-test('the last time, about, is there after a power cut; a write comes every ten minutes at most', async () => {
+test('roughly the last time survives a power cut, with one write in ten minutes at most', async () => {
   const disk = new FakeDisk()
   const time = await TrustedTime.open(disk, 'data')
   expect(time.lastMs).toBeNull()
@@ -19,14 +19,17 @@ test('the last time, about, is there after a power cut; a write comes every ten 
   expect(disk.syncs).toBe(syncs + 1)
   const after = await TrustedTime.open(disk.afterPowerCut(seededRandom(1)), 'data')
   expect(after.lastMs).toBe(T + 10 * MINUTE)
-  // A clock that was believed though it went back.
+  // A clock was trusted although it went back.
   await after.store(T)
   expect(after.lastMs).toBe(T)
 })
 
-test.each(['', 'x', '17', '-5\n', '1'.repeat(16)])('a file that says %j says nothing', async (text) => {
-  const disk = new FakeDisk()
-  const file = await disk.open('data/millrace-trusted-time', 'write')
-  await file.write(new TextEncoder().encode(text), 0)
-  expect((await TrustedTime.open(disk, 'data')).lastMs).toBeNull()
-})
+test.each(['a file with %j counts as absent', 'x', '17', '-5\n', '1'.repeat(16)])(
+  'a file that says %j says nothing',
+  async (text) => {
+    const disk = new FakeDisk()
+    const file = await disk.open('data/millrace-trusted-time', 'write')
+    await file.write(new TextEncoder().encode(text), 0)
+    expect((await TrustedTime.open(disk, 'data')).lastMs).toBeNull()
+  },
+)

@@ -1,4 +1,4 @@
-// Which clocks are believed: histories of what both clocks say and which time retention goes by.
+// Which wall clocks are trusted: histories of both clocks, and the time that retention gets.
 import { describe, expect, test } from 'vitest'
 import { WallClockGuard } from '../../src/upkeep/wall-clock-guard.ts'
 
@@ -6,13 +6,13 @@ const MINUTE = 60_000
 const HOUR = 60 * MINUTE
 const DAY = 24 * HOUR
 const YEAR = 365 * DAY
-/** Some time of day. */
+/** An arbitrary wall-clock time. */
 const T = 1_700_000_000_000
 
-/** A machine that looks every five minutes, unless it is told otherwise. */
+/** A machine that reads the guard every five minutes by default. */
 class Machine {
   readonly guard: WallClockGuard
-  /** What the guard has said of jumps. */
+  /** The jumps that the guard has reported. */
   readonly jumps: number[] = []
   nowMs = 17
   /** How far the clock is off. */
@@ -26,44 +26,44 @@ class Machine {
     return T + this.nowMs
   }
 
-  /** How far the time that retention goes by is ahead of the truth. */
-  look(): number {
-    return this.guard.look(this.nowMs, this.trueMs + this.offMs) - this.trueMs
+  /** How far retention's time is ahead of the true time. */
+  lead(): number {
+    return this.guard.now(this.nowMs, this.trueMs + this.offMs) - this.trueMs
   }
 
-  /** The greatest that `look` says while so much time passes. */
+  /** Lets `ms` pass, and returns the largest lead seen meanwhile. */
   pass(ms: number, everyMs = 5 * MINUTE): number {
     let ahead = Number.NEGATIVE_INFINITY
     for (const endMs = this.nowMs + ms; this.nowMs < endMs; ) {
       this.nowMs += Math.min(everyMs, endMs - this.nowMs)
-      ahead = Math.max(ahead, this.look())
+      ahead = Math.max(ahead, this.lead())
     }
     return ahead
   }
 }
 
 describe('while it runs', () => {
-  test('a clock that goes on is believed, and one that is set by less than an hour', () => {
+  test('a steady clock is trusted, and so is one that is set by less than an hour', () => {
     const machine = new Machine()
     for (const offMs of [0, 59 * MINUTE, -59 * MINUTE, 59 * MINUTE, 0]) {
       machine.offMs = offMs
-      expect([machine.look(), machine.guard.isDoubted]).toEqual([offMs, false])
+      expect([machine.lead(), machine.guard.isDoubted]).toEqual([offMs, false])
       machine.pass(HOUR)
     }
   })
 
   test.each([HOUR + 1, 2 * HOUR, 30 * DAY, 10 * YEAR])(
-    'a jump of %i ms makes nothing old, till it is corrected',
+    'a jump of %i ms expires nothing, and is forgotten when it is corrected',
     (jump) => {
       const machine = new Machine()
-      machine.look()
+      machine.lead()
       machine.offMs = jump
-      expect(machine.look()).toBe(0)
+      expect(machine.lead()).toBe(0)
       expect([machine.guard.isDoubted, machine.jumps]).toEqual([true, [jump]])
-      // Time goes on, and records grow old with it.
+      // Time passes, and records age with it.
       expect(machine.pass(50 * MINUTE)).toBe(0)
       machine.offMs = 0
-      expect([machine.look(), machine.guard.isDoubted, machine.jumps]).toEqual([0, false, [jump, 0]])
+      expect([machine.lead(), machine.guard.isDoubted, machine.jumps]).toEqual([0, false, [jump, 0]])
     },
   )
 
@@ -72,11 +72,11 @@ describe('while it runs', () => {
     [8 * HOUR, 8 * HOUR],
     [30 * DAY, DAY],
     [10 * YEAR, DAY],
-  ])('a jump of %i ms that stays is believed after %i ms', (jump, heldMs) => {
+  ])('a jump of %i ms that stays is trusted after %i ms', (jump, heldMs) => {
     const machine = new Machine()
     machine.pass(DAY)
     machine.offMs = jump
-    machine.look()
+    machine.lead()
     expect(machine.pass(heldMs - 1)).toBeLessThanOrEqual(0)
     expect(machine.guard.isDoubted).toBe(true)
     expect(machine.pass(1)).toBe(jump)
@@ -84,25 +84,25 @@ describe('while it runs', () => {
     expect(machine.pass(DAY)).toBe(jump)
   })
 
-  test('a clock that jumps on and on is never believed', () => {
+  test('a clock that keeps jumping is never trusted', () => {
     const machine = new Machine()
-    machine.look()
+    machine.lead()
     for (let i = 0; i < 100; i++) {
       machine.offMs += 2 * HOUR
       expect(machine.pass(HOUR)).toBe(0)
     }
   })
 
-  test('nor one that creeps', () => {
+  test('a clock that creeps ahead is not trusted', () => {
     const machine = new Machine()
-    machine.look()
+    machine.lead()
     for (let i = 0; i < 1000; i++) {
       machine.offMs += 4 * MINUTE
       expect(machine.pass(5 * MINUTE)).toBeLessThanOrEqual(HOUR + 10 * MINUTE)
     }
   })
 
-  test('but one that drifts as clocks do, for years', () => {
+  test('a clock with normal drift is trusted for years', () => {
     const machine = new Machine()
     for (let day = 0; day < 1000; day++) {
       machine.offMs += 0.0002 * DAY
@@ -112,58 +112,61 @@ describe('while it runs', () => {
     expect(machine.offMs).toBeGreaterThan(4 * HOUR)
   })
 
-  test('a clock that stands still, or is set back, makes nothing old, and is believed when it is back', () => {
+  test('a clock that stands still or is set back expires nothing, and is trusted when it is corrected', () => {
     const machine = new Machine()
-    machine.look()
+    machine.lead()
     for (let i = 0; i < 30; i++) {
       machine.offMs -= 5 * MINUTE
       expect(machine.pass(5 * MINUTE)).toBe(machine.offMs)
     }
     expect(machine.guard.isDoubted).toBe(true)
     machine.offMs = 0
-    expect([machine.look(), machine.guard.isDoubted]).toEqual([0, false])
+    expect([machine.lead(), machine.guard.isDoubted]).toEqual([0, false])
   })
 
-  test('an operator who knows better has it believed', () => {
+  test('the largest limit for jumps makes every clock trusted', () => {
     const machine = new Machine(null, Number(2n ** 63n - 1n))
-    machine.look()
+    machine.lead()
     machine.offMs = 10 * YEAR
-    expect([machine.look(), machine.guard.isDoubted]).toEqual([10 * YEAR, false])
+    expect([machine.lead(), machine.guard.isDoubted]).toEqual([10 * YEAR, false])
   })
 })
 
-describe('at a start', () => {
-  test.each([0, -HOUR, 5 * MINUTE, 30 * DAY, YEAR])('a clock %i ms later than the last is believed', (offMs) => {
-    const machine = new Machine(T)
-    machine.offMs = offMs - 17
-    expect([machine.look(), machine.guard.isDoubted]).toEqual([offMs - 17, false])
-    expect(machine.pass(DAY)).toBe(offMs - 17)
-    // From then on it is held to what passes.
-    machine.offMs += 2 * HOUR
-    expect(machine.look()).toBe(offMs - 17)
-  })
+describe('at startup', () => {
+  test.each([0, -HOUR, 5 * MINUTE, 30 * DAY, YEAR])(
+    'a clock %i ms later than the last trusted time is trusted',
+    (offMs) => {
+      const machine = new Machine(T)
+      machine.offMs = offMs - 17
+      expect([machine.lead(), machine.guard.isDoubted]).toEqual([offMs - 17, false])
+      expect(machine.pass(DAY)).toBe(offMs - 17)
+      // From then on it must keep pace with the monotonic clock.
+      machine.offMs += 2 * HOUR
+      expect(machine.lead()).toBe(offMs - 17)
+    },
+  )
 
-  test('where there was none before, every clock is', () => {
+  test('without a stored time every clock is trusted', () => {
     const machine = new Machine(null)
     machine.offMs = 100 * YEAR
-    expect(machine.look()).toBe(100 * YEAR)
+    expect(machine.lead()).toBe(100 * YEAR)
   })
 
-  test('one that is years ahead makes nothing old for a day, but what passes', () => {
+  test('a clock that is years ahead is doubted for a day, while records age normally', () => {
     const machine = new Machine(T + 17)
     machine.offMs = 2 * YEAR
-    expect(machine.look()).toBe(0)
+    expect(machine.lead()).toBe(0)
     expect(machine.pass(DAY - 1)).toBe(0)
     expect(machine.pass(1)).toBe(2 * YEAR)
   })
 
-  test('one that has lost its battery is believed as soon as it is set, be the machine off for a month', () => {
+  test('a clock that lost its battery is trusted as soon as it is set, even after a month of downtime', () => {
     const machine = new Machine(T - 30 * DAY)
     machine.offMs = -T
-    expect(machine.look()).toBe(-T)
+    expect(machine.lead()).toBe(-T)
     expect(machine.pass(HOUR)).toBe(-T)
     expect(machine.guard.isDoubted).toBe(true)
     machine.offMs = 0
-    expect([machine.look(), machine.guard.isDoubted]).toEqual([0, false])
+    expect([machine.lead(), machine.guard.isDoubted]).toEqual([0, false])
   })
 })

@@ -13,7 +13,7 @@ export async function cleanedBySelf({ crc32c, batch }, job, deleteRetentionMs) {
   const { cleaningJob } = await fromDist('cleaner/cleaning-job.js')
   const { cleanLog } = await fromDist('cleaner/clean-log.js')
   const { KeyHash } = await fromDist('cleaner/key-hash.js')
-  const { decideSwap, finishSwap, replacementOf } = await fromDist('cleaner/segment-swap.js')
+  const { commitSwap, finishSwap, replacementOf } = await fromDist('cleaner/segment-swap.js')
   const { disk, random } = realEnv()
   const identity = { topic: 'log', topicId: 'AAAAAAAAAAAAAAAAAAAAEQ', partition: 0, directory: job.ours }
   const config = {
@@ -28,7 +28,7 @@ export async function cleanedBySelf({ crc32c, batch }, job, deleteRetentionMs) {
   }
   const state = await recoverLog({
     ...{ disk, identity, config, crc32c, isBatchIntact, leaderEpoch: 0, row: undefined, logStartOffset: 0 },
-    ...{ cutOffset: NEVER, restartOffset: null, mayHaveGaps: false, syncedOffset: 0, nowMs: Date.now() },
+    ...{ cutOffset: NEVER, fullTruncationOffset: null, mayHaveGaps: false, syncedOffset: 0, nowMs: Date.now() },
   })
   const log = new PartitionLog(identity, new Int32Array(4), config, state, { wallMs: 0, chance: () => 0 })
   // Another replica has no more than that, so no more is committed.
@@ -42,7 +42,7 @@ export async function cleanedBySelf({ crc32c, batch }, job, deleteRetentionMs) {
     signal: new AbortController().signal,
     swapIn: async (change) => {
       const replaced = log.segments.filter(({ baseOffset }) => change.replaced.includes(baseOffset))
-      await decideSwap(disk, identity.directory, change)
+      await commitSwap(disk, identity.directory, change)
       log.replaceSegments(replaced, replacementOf(identity, change))
       await finishSwap(disk, identity.directory, change, change.replaced)
       return true

@@ -30,8 +30,8 @@ import { topicIdIn } from '../../storage/disk/renamed-directories.ts'
 import { listStrays, STRAYS_KEPT_MS } from '../../storage/disk/stray-directories.ts'
 import { recoverLog } from '../../storage/recovery/log-recovery.ts'
 import { Replay } from '../../storage/recovery/replay.ts'
-import { beginAgain, type Rows, rowsOf, trustedCheckpoints } from '../../storage/recovery/shard-recovery.ts'
-import { type ControlsByPartition, logStartOf, NO_CONTROLS } from '../../storage/write/journal-entries.ts'
+import { type Rows, restoreLogStart, rowsOf, trustedCheckpoints } from '../../storage/recovery/shard-recovery.ts'
+import { type EntriesByPartition, logStartOf, NO_ENTRIES } from '../../storage/write/journal-entries.ts'
 import { isBatchIntact } from '../../wire/record-batch.ts'
 import { withFile } from './dump-context.ts'
 import { checkSegments } from './segment-check.ts'
@@ -107,7 +107,7 @@ class DirectoryCheck {
     let checkpoints: Checkpoint[] = []
     const arena = await this.#arena()
     const journal = new JournalCheck(arena, this.#native, this.#disk, this.#directory, this.#logs)
-    let controls: ControlsByPartition = new PartitionMap()
+    let controls: EntriesByPartition = new PartitionMap()
     const isJournalReadable = await this.#attempt('journal', async () => {
       const broker = this.#image.brokers.get(this.#nodeId)
       const { isForeign } = await Incarnations.open(this.#disk, this.#firstDirectory, broker?.incarnationId ?? null)
@@ -117,12 +117,12 @@ class DirectoryCheck {
         return null
       }
       checkpoints = await trustedCheckpoints(this.#disk, this.#directory, this.#native)
-      for (const { damagedPath, generation } of checkpoints) {
-        if (damagedPath === null) continue
+      for (const { corruptPath, generation } of checkpoints) {
+        if (corruptPath === null) continue
         const detail = `its copy is intact, and the next start uses that: generation ${generation}`
-        this.#report({ log: damagedPath.slice(this.#directory.length + 1), verdict: 'damaged', detail })
+        this.#report({ log: corruptPath.slice(this.#directory.length + 1), verdict: 'damaged', detail })
       }
-      controls = await journal.replay.controls(checkpoints)
+      controls = await journal.replay.collectEntries(checkpoints)
       return null
     })
     const rows = rowsOf(checkpoints)
@@ -140,8 +140,8 @@ class DirectoryCheck {
           return log ?? null
         })
         for (const log of this.#logs.values()) {
-          const control = controls.get(log.identity.topicId, log.identity.partition) ?? NO_CONTROLS
-          await beginAgain(NOTHING_DRAINS, log, this.#starts, control, rows)
+          const control = controls.get(log.identity.topicId, log.identity.partition) ?? NO_ENTRIES
+          await restoreLogStart(NOTHING_DRAINS, log, this.#starts, control, rows)
         }
         const { batches, bytes } = journal.replay
         return `${batches} batches with ${bytes} bytes that are not in a segment yet`
@@ -202,7 +202,7 @@ class DirectoryCheck {
     topic: TopicImage,
     partition: number,
     rows: Rows,
-    controls: ControlsByPartition,
+    controls: EntriesByPartition,
   ): Promise<string | null> {
     const { name, topicId } = topic
     const { leaderEpoch } = topic.partitions[partition]!
@@ -213,8 +213,8 @@ class DirectoryCheck {
       partition,
       directory: `${this.#directory}/${name}-${partition}`,
     }
-    const control = controls.get(topicId, partition) ?? NO_CONTROLS
-    const { syncedOffset, cutOffset, restartOffset } = control
+    const control = controls.get(topicId, partition) ?? NO_ENTRIES
+    const { syncedOffset, cutOffset, fullTruncationOffset } = control
     const hasGaps = config.cleanupPolicy.compact || (this.#cleanOffsets.get(`${name} ${partition}`) ?? 0) > 0
     this.#disk.reset()
     const recovered = await recoverLog({
@@ -226,7 +226,7 @@ class DirectoryCheck {
       checkpointRow: rows.get(topicId, partition),
       logStartOffset: logStartOf(control, this.#starts.get(`${name} ${partition}`) ?? 0),
       cutOffset,
-      restartOffset,
+      fullTruncationOffset,
       syncedOffset: Math.max(syncedOffset, this.#recoveryPoints.get(`${name} ${partition}`) ?? 0),
       crc32c: this.#native.crc32c,
       isBatchIntact: (bytes) => isBatchIntact(bytes, this.#native.crc32c),
@@ -329,13 +329,13 @@ class JournalCheck {
       arena,
       native,
       drainer: { onAppended: () => undefined },
-      makeRoom: () => this.#letGo(),
+      makeRoom: () => this.#releaseWrite(),
       batches: new Pool(() => new Batch()),
       nowMs: 0,
     })
   }
 
-  async #letGo(): Promise<void> {
+  async #releaseWrite(): Promise<void> {
     for (const { tail } of this.#logs.values()) {
       while (tail !== null && tail.count > 0) this.#arena.release(tail.shift().block)
     }

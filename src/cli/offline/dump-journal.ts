@@ -2,15 +2,15 @@
 import { partsIn } from '../../journal/checkpoint.ts'
 import { decodeBody, PART_BASE } from '../../journal/checkpoint-part.ts'
 import {
-  GROUP_ALIGNMENT,
-  GROUP_ENTRY_BYTES,
-  GROUP_HEADER_BYTES,
-  type GroupHeader,
+  decodeEntry,
+  decodeWriteHeader,
   isTableIntact,
+  JOURNAL_ENTRY_BYTES,
   paddedLength,
-  readEntry,
-  readGroupHeader,
-} from '../../journal/group.ts'
+  WRITE_ALIGNMENT,
+  WRITE_HEADER_BYTES,
+  type WriteHeader,
+} from '../../journal/write-format.ts'
 import type { DiskFile } from '../../lib/env.ts'
 import {
   ENTRY_APPEND,
@@ -51,24 +51,24 @@ export function dumpJournal(context: DumpContext, path: string): Promise<null> {
 
 /** Resolves to the distance to the next position at which a journal write may begin. */
 async function dumpGroup(context: DumpContext, file: DiskFile, position: number, size: number): Promise<number> {
-  const head = new Uint8Array(GROUP_HEADER_BYTES)
+  const head = new Uint8Array(WRITE_HEADER_BYTES)
   await file.read(head, position)
-  const header = readGroupHeader(new Int32Array(head.buffer), 0, size - position)
-  if (header === null || header.byteLength > LONGEST_BATCH_BYTES) return GROUP_ALIGNMENT
+  const header = decodeWriteHeader(new Int32Array(head.buffer), 0, size - position)
+  if (header === null || header.byteLength > LONGEST_BATCH_BYTES) return WRITE_ALIGNMENT
   const bytes = new Uint8Array(paddedLength(header.byteLength))
   await file.read(bytes, position)
   const words = new Int32Array(bytes.buffer)
-  if (!isTableIntact(bytes, words, 0, header, context.crc32c)) return GROUP_ALIGNMENT
+  if (!isTableIntact(bytes, words, 0, header, context.crc32c)) return WRITE_ALIGNMENT
   context.emit({ position, ...header })
   dumpEntries(context, bytes, words, header)
   return bytes.length
 }
 
-function dumpEntries(context: DumpContext, bytes: Uint8Array, words: Int32Array, { entries, byteLength }: GroupHeader) {
-  let offset = GROUP_HEADER_BYTES + entries * GROUP_ENTRY_BYTES
+function dumpEntries(context: DumpContext, bytes: Uint8Array, words: Int32Array, { entries, byteLength }: WriteHeader) {
+  let offset = WRITE_HEADER_BYTES + entries * JOURNAL_ENTRY_BYTES
   for (let i = 0; i < entries; i++) {
-    const start = GROUP_HEADER_BYTES + i * GROUP_ENTRY_BYTES
-    const { kind, partition, baseOffset, length, offsetCount, gap, leaderEpoch } = readEntry(words, start)
+    const start = WRITE_HEADER_BYTES + i * JOURNAL_ENTRY_BYTES
+    const { kind, partition, baseOffset, length, offsetCount, gap, leaderEpoch } = decodeEntry(words, start)
     const entry = { kind: KINDS[kind] ?? kind, topicId: uuidFromBytes(bytes.subarray(start, start + 16)), partition }
     if (!isBatchEntry(kind)) {
       context.emit({ ...entry, offset: baseOffset, ...(kind === ENTRY_LEADER_EPOCH ? { leaderEpoch } : {}) })

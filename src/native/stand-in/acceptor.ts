@@ -69,7 +69,7 @@ export class StandInAcceptor implements Acceptor {
 
   rest(ms: number): void {
     clearTimeout(this.#restTimer)
-    this.#restTimer = setTimeout(() => this.#goOn(), ms)
+    this.#restTimer = setTimeout(() => this.#advance(), ms)
   }
 
   close(): void {
@@ -78,7 +78,7 @@ export class StandInAcceptor implements Acceptor {
     for (const server of this.#servers.splice(0)) server.close()
   }
 
-  #goOn(): void {
+  #advance(): void {
     this.#restTimer = undefined
     for (const handOver of this.#resting.splice(0)) handOver()
   }

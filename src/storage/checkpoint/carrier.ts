@@ -1,20 +1,24 @@
-// Carries logs with few batches forward. When a journal file is to be freed, their batches are written once more at the journal's
-// head, which is cheaper than a segment write for each log.
+// Carries logs with few batches forward. When a journal file must be freed, their batches are written again at the
+// journal's head, which is cheaper than a segment write for each log.
 //
-// Owner: the shard. The journal asks when it begins a group; every group before that one is synced. A log's whole tail is carried, in
-// order. Batches that no group has yet are left out: they follow in this group or a later one.
+// Owner: the shard. The journal calls it when it starts a write; all earlier writes are fsynced by then. A log's whole
+// tail is carried, in order, except for batches that are not journaled yet: those follow in this write or a later one.
 //
-// Why replay finds everything, however often a batch was carried. The copy of a batch in the latest group is its last copy.
-//   - The last copies of a log's batches are in order, because a carry takes all batches that are in groups, behind those groups.
-//   - The last copy of a batch that is not drained is always there, because a file is freed only when its batches lie durably in a
-//     later group too.
-// Replay appends a batch that begins where its log ends. When it comes to a last copy, it has all batches before that one (by
-// induction), so it appends the batch unless an older copy did. Batches that it skips are older copies, or follow a batch whose last
-// copy is still to come.
+// Replay finds everything, however often a batch was carried. Call the copy of a batch in the latest write its last
+// copy.
+// - The last copies of a log's batches are in order, because a carry takes all journaled batches and puts them after
+//   their earlier copies.
+// - The last copy of an undrained batch always exists, because a file is freed only when its batches are durable in a
+//   later write too.
+// Replay appends a batch that begins at its log's end. When it reaches a last copy, it has all earlier batches (by
+// induction), so it appends the batch unless an older copy did. The batches that it skips are older copies, or follow a
+// batch whose last copy is still to come.
 //
-// A carried batch moves to memory that only carried batches share. Otherwise each would keep the whole block it was received into.
-import { GROUP_ENTRY_BYTES } from '../../journal/group.ts'
+// A carried batch moves to memory that only carried batches share. Otherwise each would pin the whole block that it was
+// received into.
+
 import type { CarriedBatches, Journal } from '../../journal/journal.ts'
+import { JOURNAL_ENTRY_BYTES } from '../../journal/write-format.ts'
 import { List, removeFirst } from '../../lib/list.ts'
 import { type Batch, KEPT } from '../../log/batch.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
@@ -23,15 +27,15 @@ import { Pieces } from '../../memory/pieces.ts'
 import type { Drainer } from '../write/drainer.ts'
 
 export interface CarrierOptions {
-  /** The own arena's number. */
+  /** Also the number of `arena`. */
   shardIndex: number
   arena: Arena
   arenas: readonly ArenaView[]
   drainer: Drainer
-  /** The most that one group carries, so no log with more is carried. */
-  groupBytesMax: number
+  /** The most that one journal write carries. A log with more is drained instead. */
+  writeBytesMax: number
   onCarried: (batches: number, bytes: number) => void
-  /** Has the journal look soon. */
+  /** Schedules a tick, in which the journal starts its next write. */
   wake: () => void
 }
 
@@ -39,7 +43,10 @@ export class Carrier implements CarriedBatches {
   readonly #options: CarrierOptions
   readonly #pieces: Pieces
   readonly #waiting: PartitionLog[] = []
-  /** The group in flight: the logs in it, where the carried batches of each end, and the blocks that are held for its write. */
+  /**
+   * The logs in the write in flight, the end offsets of their carried batches, and the blocks that are held for the
+   * write.
+   */
   readonly #logs = new List<PartitionLog>()
   readonly #ends: number[] = []
   readonly #blocks: number[] = []
@@ -64,7 +71,10 @@ export class Carrier implements CarriedBatches {
     return new Promise((resolve) => this.#awaiting.push(resolve))
   }
 
-  /** Recovery only. Keeps the log's batches in memory, without the block they were read into. False if there is no room. */
+  /**
+   * Recovery only. Keeps the log's batches in memory, and releases the block that they were read into. Returns false if
+   * there is no room.
+   */
   keep(log: PartitionLog): boolean {
     const tail = log.tail!
     for (let i = 0; i < tail.count; i++) {
@@ -77,41 +87,41 @@ export class Carrier implements CarriedBatches {
     return true
   }
 
-  onGroupStarting(journal: Journal, sequence: number, bytesMax: number): void {
-    const { drainer, groupBytesMax } = this.#options
-    const limit = Math.min(groupBytesMax, bytesMax)
+  onWriteStarting(journal: Journal, sequence: number, bytesMax: number): void {
+    const { drainer, writeBytesMax } = this.#options
+    const limit = Math.min(writeBytesMax, bytesMax)
     let bytes = 0
     let count = 0
     for (; count < this.#waiting.length; count++) {
       const log = this.#waiting[count]!
       if (log.isClosed || drainer.isDraining(log)) continue
-      // Behind the record of the cut its batches would come back.
+      // Carried after the truncation's journal entry, the truncated batches would come back on replay.
       if (log.isTruncating) {
         drainer.start(log)
         continue
       }
       const logBytes = carriedBytesOf(log, sequence)
       if (logBytes === 0) continue
-      if (bytes + logBytes > limit && logBytes <= groupBytesMax) break
-      if (logBytes > groupBytesMax || !this.#move(log, sequence)) drainer.start(log)
+      if (bytes + logBytes > limit && logBytes <= writeBytesMax) break
+      if (logBytes > writeBytesMax || !this.#move(log, sequence)) drainer.start(log)
       else {
         this.#carry(journal, log, sequence)
         bytes += logBytes
       }
     }
     removeFirst(this.#waiting, count)
-    if (this.#waiting.length === 0 && this.#logs.count === 0) this.#tellCarried()
+    if (this.#waiting.length === 0 && this.#logs.count === 0) this.#resolveCarried()
   }
 
-  /** The journal has no file for the group. A file becomes free only when these logs are drained instead. */
+  /** The journal has no file for the write. One becomes free only if these logs are drained instead. */
   onNoRoom(): void {
     for (let i = 0; i < this.#logs.count; i++) this.#options.drainer.start(this.#logs.at(i))
     for (const log of this.#waiting.splice(0)) this.#options.drainer.start(log)
-    this.#letGo()
-    this.#tellCarried()
+    this.#releaseWrite()
+    this.#resolveCarried()
   }
 
-  onGroupDurable(sequence: number): void {
+  onWriteDurable(sequence: number): void {
     if (this.#logs.count === 0 && this.#awaiting.length === 0) return
     const { drainer, onCarried } = this.#options
     let batches = 0
@@ -129,17 +139,17 @@ export class Carrier implements CarriedBatches {
       drainer.onCarried(log, sequence)
     }
     if (this.#logs.count > 0) onCarried(batches, this.#bytes)
-    this.#letGo()
-    if (this.#waiting.length === 0) this.#tellCarried()
+    this.#releaseWrite()
+    if (this.#waiting.length === 0) this.#resolveCarried()
   }
 
   #carry(journal: Journal, log: PartitionLog, sequence: number): void {
     const tail = log.tail!
     let end = 0
-    for (let i = 0; i < tail.count && isGrouped(tail.at(i), sequence); i++) {
+    for (let i = 0; i < tail.count && isJournaled(tail.at(i), sequence); i++) {
       const batch = tail.at(i)
       journal.addCarried(batch)
-      // The batch may be drained, and its memory given back, before the disk has read it.
+      // The batch may be drained, and its memory released, before the disk has read it.
       this.#options.arena.hold(batch.block)
       this.#blocks.push(batch.block)
       this.#bytes += batch.length
@@ -149,10 +159,13 @@ export class Carrier implements CarriedBatches {
     this.#ends.push(end)
   }
 
-  /** Moves the carried batches to their own memory. False if there is no room. No write reads the old place by now. */
+  /**
+   * Moves the batches to the memory for carried batches. Returns false if there is no room. No write reads the old
+   * place any more.
+   */
   #move(log: PartitionLog, sequence: number): boolean {
     const tail = log.tail!
-    for (let i = 0; i < tail.count && isGrouped(tail.at(i), sequence); i++) {
+    for (let i = 0; i < tail.count && isJournaled(tail.at(i), sequence); i++) {
       if (!this.#moveBatch(tail.at(i))) return false
     }
     return true
@@ -170,7 +183,7 @@ export class Carrier implements CarriedBatches {
     return true
   }
 
-  #letGo(): void {
+  #releaseWrite(): void {
     for (const block of this.#blocks) this.#options.arena.release(block)
     this.#blocks.length = 0
     this.#ends.length = 0
@@ -178,21 +191,21 @@ export class Carrier implements CarriedBatches {
     this.#bytes = 0
   }
 
-  #tellCarried(): void {
+  #resolveCarried(): void {
     for (const resolve of this.#awaiting.splice(0)) resolve()
   }
 }
 
-/** The bytes that the log takes in a group when it is carried. */
+/** The bytes that the log takes in a journal write when it is carried. */
 function carriedBytesOf({ tail }: PartitionLog, sequence: number): number {
   let bytes = 0
-  for (let i = 0; tail !== null && i < tail.count && isGrouped(tail.at(i), sequence); i++) {
-    bytes += GROUP_ENTRY_BYTES + tail.at(i).length
+  for (let i = 0; tail !== null && i < tail.count && isJournaled(tail.at(i), sequence); i++) {
+    bytes += JOURNAL_ENTRY_BYTES + tail.at(i).length
   }
   return bytes
 }
 
-/** Whether the batch lies in a group before `sequence`, or was kept by recovery. */
-function isGrouped(batch: Batch, sequence: number): boolean {
+/** Whether the batch is in a journal write before `sequence`, or was kept by recovery. */
+function isJournaled(batch: Batch, sequence: number): boolean {
   return batch.sequence !== 0 && batch.sequence < sequence
 }

@@ -1,12 +1,13 @@
-// Frees journal files, so that they can be written again: syncs the segments, and writes a checkpoint that says so. It does that when the
-// journal is short of files and the oldest is cleared (journal-clearer.ts), when many segments wait to be synced, and at a clean stop.
+// Frees journal files for reuse: fsyncs the segments, and writes a checkpoint that says so. It runs when the journal is
+// short of files and the oldest is cleared (journal-clearer.ts), when many segments wait for an fsync, and at a clean
+// shutdown.
 //
-// Owner: the shard. There is one checkpoint at a time.
+// Owner: the shard. One checkpoint is in flight at most.
 //
-// Invariant: a journal file is free when each of its batches is in a synced segment that a checkpoint knows, or lies durably in a
-//            later group too.
+// Invariant: a journal file is free when each of its batches is in an fsynced segment that a checkpoint covers, or is
+// durable in a later journal write too.
 import { type CarryBounds, LIMITS } from '../../config/limits.ts'
-import type { PartitionCheckpoint } from '../../journal/checkpoint.ts'
+import type { PartitionCheckpoint } from '../../journal/checkpoint-row.ts'
 import type { CheckpointWriter } from '../../journal/checkpoint-writer.ts'
 import { forEachLimited } from '../../lib/limited.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
@@ -23,16 +24,22 @@ export interface CheckpointerOptions {
   writer: CheckpointWriter
   logs: () => Iterable<PartitionLog>
   sleepingRows: () => Iterable<PartitionCheckpoint>
-  /** The journal needs the files of the groups before this one; 0 if it has free files. */
+  /** The journal needs the files of the writes before this sequence; 0 if it has free files. */
   sequenceToFree: () => number
-  /** Every journal group before it is synced. */
+  /** Every journal write before this sequence is fsynced. */
   unsyncedSequence: () => number
   storeLeaderEpochs: (log: PartitionLog) => Promise<void>
-  /** Writes Kafka's own checkpoint, which is for its tools. Our checkpoint and the journal have the starts before. */
+  /**
+   * Writes Kafka's `log-start-offset-checkpoint`, for Kafka's tools. The journal and the shard's checkpoint have the
+   * offsets earlier.
+   */
   storeLogStarts: (changes: readonly OffsetChange[]) => Promise<void>
-  /** The log's row is durable: `isWalked` if it says that recovery believes its segments. */
+  /** Called when the log's row is durable. `isWalked` is the row's flag that recovery keeps what the segments have. */
   onRow: (log: PartitionLog, isWalked: boolean) => void
-  /** A checkpoint is durable: journal groups before `replayFromSequence` are not needed any more. It has synced so many segments. */
+  /**
+   * Called when a checkpoint is durable, with the first journal write that is still needed and the number of segments
+   * that it fsynced.
+   */
   onCheckpoint: (replayFromSequence: number, segments: number) => void
   onFailure: (error: Error) => void
 }
@@ -49,7 +56,7 @@ export class Checkpointer {
     this.#options = options
   }
 
-  /** Begins a checkpoint in the background if one is needed. It looks again after each. */
+  /** Starts a checkpoint in the background if one is needed, and checks again after each. */
   start(): void {
     if (this.#failure !== null || this.#running !== null || !this.#isNeeded()) return
     this.#isDue = false
@@ -57,20 +64,20 @@ export class Checkpointer {
   }
 
   /**
-   * The disk has failed somewhere in this shard, so no checkpoint follows. A sync after a failed one succeeds, and does not tell that
-   * bytes were lost.
+   * Prevents further checkpoints after a disk failure in this shard. An fsync after a failed one succeeds, and would
+   * hide that bytes were lost.
    */
   fail(error: Error): void {
     this.#failure ??= error
   }
 
-  /** As `start`, but with one checkpoint at least. */
+  /** Like `start`, but writes at least one checkpoint. */
   startDue(): void {
     this.#isDue = true
     this.start()
   }
 
-  /** Resolves when a checkpoint is durable that was begun later. */
+  /** Resolves when a checkpoint that began after the call is durable. */
   checkpoint(): Promise<void> {
     return new Promise((resolve) => {
       this.#awaiting.push(resolve)
@@ -96,8 +103,8 @@ export class Checkpointer {
   }
 
   /**
-   * Clean stop: drains everything that is durable, and writes a checkpoint. Each log needs a directory for that. So if there are more
-   * than `logsMax`, the logs with little stay in the journal. Resolves to how many stay.
+   * For a clean shutdown: drains everything that is durable, and writes a checkpoint. Each log needs a directory for
+   * that, so if there are more than `logsMax`, the small ones stay in the journal. Resolves to how many stay.
    */
   async finish(logsMax: number): Promise<number> {
     // A checkpoint may begin between the end of the wait and this task's next step. Two would write one file.
@@ -139,23 +146,23 @@ export class Checkpointer {
     const awaiting = this.#awaiting
     this.#awaiting = []
     const unsyncedSequence = this.#options.unsyncedSequence()
-    // The rows have what is drained at this moment, which is synced below. They also have the batches that recovery kept in memory,
-    // since no journal group has those.
+    // The rows cover what is drained at this moment, which is fsynced below. They also have the batches that recovery
+    // kept in memory, since the journal does not have those.
     const replayFromSequence = Math.max(1, drainer.oldestSequence)
     const isBase = writer.isBaseDue
     const snapshot = isBase ? rows.begin(logs(), this.#options.sleepingRows()) : rows.begin(null)
     const written = [...snapshot.changed]
-      // A durable topic's logs have syncs of their own: see stream-syncs.ts.
+      // stream-syncs.ts fsyncs the direct logs of durable topics.
       .filter(({ isDirect, config }) => isDirect && !config.durable)
       .map((log) => [log, log.drainedOffset] as const)
     const segments = drainer.unsyncedSegments
     await drainer.syncAll()
     for (const [log, offset] of written) {
-      // A log that is journaled by now is synced, and may have been cut.
+      // A log that is journaled by now is fsynced, and may have been truncated.
       if (log.isDirect && !log.config.durable && offset > log.durableOffset) log.advanceDurable(offset)
     }
     await forEachLimited(snapshot.changed, FILES_AT_ONCE, storeLeaderEpochs)
-    // A base has all logs, since Kafka's file may have lost starts that recovery found.
+    // A base stores the start offsets of all logs, since Kafka's file may lack some that recovery found.
     const logStarts = logStartChanges(isBase ? logs() : snapshot.changed)
     if (logStarts.length > 0) await storeLogStarts(logStarts)
     if (this.#failure !== null) throw this.#failure
@@ -166,11 +173,14 @@ export class Checkpointer {
       onRow(log, snapshot.walked.has(log))
     }
     onCheckpoint(replayFromSequence, segments)
-    for (const tell of awaiting) tell()
+    for (const resolve of awaiting) resolve()
   }
 }
 
-/** The caller stores them at once: the start of a log that is deleted later must not come back into the file. */
+/**
+ * The caller must store the result at once, or the start offset of a log that is deleted meanwhile would return to the
+ * file.
+ */
 function logStartChanges(logs: Iterable<PartitionLog>): OffsetChange[] {
   const changes: OffsetChange[] = []
   for (const log of logs) {

@@ -1,9 +1,10 @@
-// Writes at a clean stop the files that Apache Kafka reads if it runs on the data directory next. They say that nothing has to be
-// recovered, how far each log is synced and committed, and which epoch the broker had (KIP-966).
+// The files that Apache Kafka reads if it runs on the data directory after a clean shutdown. They say that no recovery
+// is needed, give each log's recovery point and high watermark, and give the broker epoch (KIP-966).
 //
-// If journals have records that no segment has, there is a file of ours instead: the stop lost nothing, but only millrace can tell.
+// If the journals have records that no segment has, `millrace.clean-stop` is written instead: the shutdown lost
+// nothing, but only millrace can recover those records.
 //
-// Control thread. While a broker runs, neither file is there.
+// Thread: control. While a broker runs, neither marker file exists.
 import type { Disk } from '../../lib/env.ts'
 import { readSmallFile, replaceSmallFile } from '../../lib/files.ts'
 import { join } from '../../lib/paths.ts'
@@ -15,7 +16,7 @@ const RECOVERY_POINTS = 'recovery-point-offset-checkpoint'
 const HIGH_WATERMARKS = 'replication-offset-checkpoint'
 const VERSION = 0
 
-/** From now on a stop is unclean, till `writeCleanShutdown` or `writeCleanStop`. */
+/** From now on a shutdown counts as unclean, until `writeCleanShutdown` or `writeCleanStop`. */
 export async function removeCleanShutdown(disk: Disk, directory: string): Promise<void> {
   let isRemoved = false
   for (const name of [CLEAN_SHUTDOWN, CLEAN_WITH_JOURNALS]) {
@@ -27,7 +28,7 @@ export async function removeCleanShutdown(disk: Disk, directory: string): Promis
   if (isRemoved) await disk.syncDirectory(directory)
 }
 
-/** All logs are synced up to `ends`, and committed up to there. */
+/** All logs must be fsynced and committed up to `ends`. */
 export async function writeCleanShutdown(
   disk: Disk,
   directory: string,
@@ -40,14 +41,14 @@ export async function writeCleanShutdown(
   await replaceSmallFile(disk, join(directory, CLEAN_SHUTDOWN), JSON.stringify({ version: VERSION, brokerEpoch }))
 }
 
-/** Everything acknowledged is synced, and some of it only in journals. */
+/** For a shutdown after which every acknowledged record is fsynced, but some only in journals. */
 export async function writeCleanStop(disk: Disk, directory: string, brokerEpoch: number): Promise<void> {
   await replaceSmallFile(disk, join(directory, CLEAN_WITH_JOURNALS), JSON.stringify({ version: VERSION, brokerEpoch }))
 }
 
-/** The epoch that the broker had at its clean stop, whichever broker it was; null if the last stop was none. */
+/** The broker epoch at the last shutdown, be it of millrace or Kafka; null if that shutdown was unclean. */
 export async function readCleanShutdown(disk: Disk, directory: string): Promise<number | null> {
-  // Whoever came after us wrote the first.
+  // Kafka's file comes first, because Kafka may have run after millrace.
   const text =
     (await readSmallFile(disk, join(directory, CLEAN_SHUTDOWN))) ??
     (await readSmallFile(disk, join(directory, CLEAN_WITH_JOURNALS)))
@@ -60,7 +61,7 @@ export async function readCleanShutdown(disk: Disk, directory: string): Promise<
   }
 }
 
-/** How far another broker had synced its logs. */
+/** Reads how far another broker had fsynced its logs. */
 export function readRecoveryPoints(disk: Disk, directory: string): Promise<Map<string, number>> {
   return readOffsets(disk, join(directory, RECOVERY_POINTS))
 }

@@ -1,18 +1,18 @@
-// Takes the batches of old journal files out of memory: drains them to their segments, or carries them forward. It syncs nothing. A
-// checkpoint does that later, when the journal needs the files again (checkpointer.ts).
+// Clears old journal files: drains their batches to segments, or carries them forward. It fsyncs nothing. A checkpoint
+// does that later, when the journal needs the files again (checkpointer.ts).
 //
-// Owner: the shard. There is one run at a time, in rounds with a bounded number of logs each.
+// Owner: the shard. It works in rounds, one at a time, each with a bounded number of logs.
 import { type CarryBounds, LIMITS } from '../../config/limits.ts'
-import { GROUP_ENTRY_BYTES } from '../../journal/group.ts'
+import { JOURNAL_ENTRY_BYTES } from '../../journal/write-format.ts'
 import { assert } from '../../lib/assert.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { Drainer } from '../write/drainer.ts'
 import type { Carrier } from './carrier.ts'
 import type { Checkpointer } from './checkpointer.ts'
 
-/** A log takes at most this part of what can still be carried, so that there is room for small logs. */
+/** A log may take one part in this many of the remaining carry budget, which leaves room for small logs. */
 const CARRY_SHARE = 8
-/** A drain into a file that is open costs less, so such a log is carried only with this part of the bytes. */
+/** A drain into an open file is cheaper, so such a log is carried only up to this share of the usual size. */
 const OPEN_SHARE = 1 / 8
 
 export interface JournalClearerOptions {
@@ -20,9 +20,9 @@ export interface JournalClearerOptions {
   carrier: Carrier
   checkpointer: Checkpointer
   bounds: CarryBounds
-  /** The batches of the groups before this one shall leave; 0 if none have to. */
+  /** The batches of the journal writes before this sequence must be cleared; 0 if none have to. */
   sequenceToDrain: () => number
-  /** Has a tick run soon. */
+  /** Schedules a tick. */
   wake: () => void
   onFailure: (error: Error) => void
 }
@@ -31,9 +31,9 @@ export class JournalClearer {
   readonly #options: JournalClearerOptions
   #running: Promise<void> | null = null
   #isStopped = false
-  /** The caller of `clearBefore` waits. There is one at a time. */
-  #asked: { readonly sequence: number; readonly resolve: () => void } | null = null
-  /** The file that is being cleared, by the sequence at which its groups end, and how much may still be carried out of it. */
+  /** The pending call of `clearBefore`. There is one at a time. */
+  #pending: { readonly sequence: number; readonly resolve: () => void } | null = null
+  /** The end sequence of the file that is being cleared, and how many bytes may still be carried out of it. */
   #carriedFor = 0
   #carryBytesLeft = 0
 
@@ -41,16 +41,16 @@ export class JournalClearer {
     this.#options = options
   }
 
-  /** Clears what the journal asks for, in the background, and has a checkpoint follow if one is needed. */
+  /** Clears what the journal needs, in the background, and starts a checkpoint if one is needed. */
   start(): void {
     if (this.#running !== null || this.#isStopped) return
     const { drainer, checkpointer, sequenceToDrain, wake, onFailure } = this.#options
     checkpointer.start()
-    if (this.#asked !== null && drainer.oldestSequence >= this.#asked.sequence) {
-      this.#asked.resolve()
-      this.#asked = null
+    if (this.#pending !== null && drainer.oldestSequence >= this.#pending.sequence) {
+      this.#pending.resolve()
+      this.#pending = null
     }
-    const sequence = Math.max(sequenceToDrain(), this.#asked?.sequence ?? 0)
+    const sequence = Math.max(sequenceToDrain(), this.#pending?.sequence ?? 0)
     if (sequence === 0 || drainer.oldestSequence >= sequence) return
     this.#running = this.#round(sequence).then(() => {
       this.#running = null
@@ -60,10 +60,13 @@ export class JournalClearer {
     }, onFailure)
   }
 
-  /** Resolves when no batch in memory has its last copy in a group before `sequence`. All those groups are synced. */
+  /**
+   * Resolves when no undrained batch has its last copy in a journal write before `sequence`. All those writes must be
+   * fsynced.
+   */
   clearBefore(sequence: number): Promise<void> {
     return new Promise((resolve) => {
-      this.#asked = { sequence, resolve }
+      this.#pending = { sequence, resolve }
       this.start()
     })
   }
@@ -74,10 +77,10 @@ export class JournalClearer {
     await this.#running
   }
 
-  /** Carries or drains logs that have batches in journal groups before `sequence`, the oldest first. */
+  /** Carries or drains the logs with batches in journal writes before `sequence`, the oldest first. */
   async #round(sequence: number): Promise<void> {
     const { drainer, carrier, checkpointer, bounds } = this.#options
-    // A file that is closed before it is synced has to be opened once more.
+    // A file that is closed before its fsync has to be reopened.
     const drainsMax = Math.min(LIMITS.checkpointDrainsMax, LIMITS.checkpointSegmentsMax - drainer.unsyncedSegments)
     if (drainsMax <= 0) return checkpointer.whenWritten()
     if (this.#carriedFor !== sequence) {
@@ -90,7 +93,7 @@ export class JournalClearer {
     for (const log of drainer.dirtyBefore(sequence)) {
       if (carried.length === LIMITS.checkpointCarriesMax || drained.length === drainsMax) break
       const { byteLength, count, timesCarried } = log.tail!
-      const bytes = byteLength + count * GROUP_ENTRY_BYTES
+      const bytes = byteLength + count * JOURNAL_ENTRY_BYTES
       const isAged = timesCarried >= LIMITS.carriesMax && agedDrains++ < LIMITS.agedDrainsMax
       const bytesMax = log.active.slot < 0 ? bounds.logBytesMax : bounds.logBytesMax * OPEN_SHARE
       const isFew = bytes <= bytesMax && bytes * CARRY_SHARE <= this.#carryBytesLeft
@@ -100,7 +103,7 @@ export class JournalClearer {
         carried.push(log)
       }
     }
-    // The rounds would never end, nor let anything else run.
+    // Otherwise the rounds would loop forever, and starve the event loop.
     assert(carried.length + drained.length > 0, 'some log has the batches that keep a journal file')
     await Promise.all([carrier.carry(carried), drainer.drainBefore(drained, sequence)])
   }

@@ -1,7 +1,8 @@
-// Lets the journal grow while a load keeps it busy, and shrinks it again afterwards.
+// Grows the journal while load keeps it busy, and shrinks it afterwards.
 //
-// Owner: the shard. A checkpoint syncs every segment that was written, and the journal needs one each time it comes round. So the journal
-// grows by one file, and by `LIMITS.journalBytesASegment` for each of those segments. It grows no further, because a start replays it.
+// Owner: the shard. A checkpoint fsyncs every segment that was written, and the journal needs one each time it wraps
+// around. So the journal grows by one file, plus `LIMITS.journalBytesASegment` for each of those segments. It grows no
+// further, because recovery must replay it.
 import { LIMITS } from '../../config/limits.ts'
 import type { JournalFiles } from '../../journal/files.ts'
 import type { Journal } from '../../journal/journal.ts'
@@ -9,7 +10,7 @@ import type { DiskSpace } from '../disk/disk-space.ts'
 
 /** A journal is busy while it fills a file within this time. */
 const BUSY_FILE_MS = 1000
-/** It shrinks when it has not needed its size for so long. */
+/** The journal shrinks when it has not been busy for this long. */
 const SHRINK_MS = 120_000
 
 export interface JournalGrowthOptions {
@@ -18,7 +19,7 @@ export interface JournalGrowthOptions {
   space: DiskSpace
   fileBytes: number
   filesMax: number
-  /** The journal has retired files, which are to be cleared. It is called each tick until they are. */
+  /** Called each tick while the journal has retired files that must be cleared. */
   onRetiring: () => void
   onResized: () => void
 }
@@ -29,14 +30,14 @@ export class JournalGrowth {
   #nowMs = 0
   #fileFullAtMs = Number.NEGATIVE_INFINITY
   #shrinkAtMs = Number.POSITIVE_INFINITY
-  /** The last checkpoint has synced so many. */
+  /** The number of segments that the last checkpoint fsynced. */
   #segments = 0
 
   constructor(options: JournalGrowthOptions) {
     this.#options = options
   }
 
-  /** The journal goes on in its next file. If it is too small, it gets one more. */
+  /** The journal has moved to its next file. Adds a file if it is too small. */
   onFileFull(): void {
     const { files, space, fileBytes, filesMax } = this.#options
     const isBusy = this.#nowMs - this.#fileFullAtMs <= BUSY_FILE_MS
@@ -47,13 +48,13 @@ export class JournalGrowth {
     if (this.#state === 'steady' && files.count < wanted && space.canSpare(fileBytes)) this.#change(files.grow())
   }
 
-  /** A checkpoint has synced so many segments, and released what it could of the journal. */
+  /** A checkpoint has fsynced this many segments, and released what it could of the journal. */
   onCheckpoint(segments: number): void {
     this.#segments = segments
     this.#shrinkIfFree()
   }
 
-  /** Once a tick. A full disk gets its room back at once. */
+  /** Called once a tick. The journal shrinks at once when the disk is full. */
   run(nowMs: number): void {
     this.#nowMs = nowMs
     const { journal, files, space, onRetiring } = this.#options
@@ -73,7 +74,7 @@ export class JournalGrowth {
     return this.#state === 'steady' ? this.#shrinkAtMs : Number.POSITIVE_INFINITY
   }
 
-  /** How many files the journal wants, if its checkpoints sync so many segments. */
+  /** The number of files that the journal should have if its checkpoints fsync this many segments. */
   #filesFor(segments: number): number {
     return Math.ceil((segments * LIMITS.journalBytesASegment) / this.#options.fileBytes) + LIMITS.journalFiles + 1
   }

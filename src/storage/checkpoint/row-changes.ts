@@ -1,10 +1,10 @@
 // Finds the logs that changed since the last checkpoint, and copies their rows as of one moment while appends continue
 // (copy-on-write).
 //
-// Owner: the shard. `changing` is called before anything changes that a log's row contains (`PartitionLog.beforeRowChange`). If the
-// checkpoint under way has no row of the log yet, it takes the row then. Appends change no row, because a row ends where the log is
-// drained.
-import type { PartitionCheckpoint } from '../../journal/checkpoint.ts'
+// Owner: the shard. `changing` is called before anything in a log's row changes (`PartitionLog.beforeRowChange`). If
+// the checkpoint in flight has no row for the log yet, it takes the row then. Appends change no row, because a row ends
+// at the drained offset.
+import type { PartitionCheckpoint } from '../../journal/checkpoint-row.ts'
 import type { CheckpointRows } from '../../journal/checkpoint-writer.ts'
 import { KEPT } from '../../log/batch.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
@@ -39,7 +39,7 @@ export class RowChanges {
     return this.#snapshot
   }
 
-  /** The checkpoint is written. */
+  /** Called when the checkpoint is written. */
   end(): void {
     this.#snapshot = null
   }
@@ -51,7 +51,7 @@ export class RowSnapshot implements CheckpointRows {
   readonly removed: PartitionLog['identity'][] = []
   /** The logs whose rows are in the snapshot. */
   readonly taken: PartitionLog[] = []
-  /** The logs whose rows say that recovery believes their segments. */
+  /** The logs whose rows tell recovery to keep what their segments have. */
   readonly walked = new Set<PartitionLog>()
   readonly #arenas: readonly ArenaView[]
   readonly #number: number
@@ -78,7 +78,8 @@ export class RowSnapshot implements CheckpointRows {
   }
 
   next(): PartitionCheckpoint | null {
-    // Sleeping logs come first. One that wakes meanwhile joins the open logs: it may get two rows with the same batches, but never none.
+    // Sleeping logs come first. One that wakes meanwhile joins the open logs, so it may get two equal rows, but never
+    // none.
     const sleeping = this.#sleeping.next()
     if (sleeping.done !== true) return sleeping.value
     for (let next = this.#logs.next(); next.done !== true; next = this.#logs.next()) {
@@ -92,7 +93,7 @@ export class RowSnapshot implements CheckpointRows {
     if ((this.#isWhole || this.changed.has(log)) && this.#mark(log)) this.#kept.push(rowOf(log, this.#arenas))
   }
 
-  /** False if the snapshot has the log's row, or needs none because the log is closed. */
+  /** Returns false if the snapshot already has the log's row, or needs none because the log is closed. */
   #mark(log: PartitionLog): boolean {
     if (log.isClosed || log.checkpoint.isIn(this.#number)) return false
     log.checkpoint.onRowTaken(this.#number, firstUndrained(log).baseOffset)
@@ -103,8 +104,9 @@ export class RowSnapshot implements CheckpointRows {
 }
 
 /**
- * Whether recovery shall believe the log's segments. It shall if the log is direct, or about to be (storage/write/direct-writes.ts); not
- * while the log is being cut, because the files may still have records that are gone.
+ * Whether recovery must keep what the log's segments have. It must if the log is direct or about to be
+ * (storage/write/direct-writes.ts). A truncation in flight rules that out, because the files may still have the
+ * truncated records.
  */
 function isWalked(log: PartitionLog): boolean {
   return log.isDirect || log.wantsDirect
@@ -115,7 +117,7 @@ function firstUndrained({ tail, active }: PartitionLog): Segment {
   return tail !== null && tail.count > 0 ? tail.at(0).segment : active
 }
 
-/** The row of a log as far as it is drained now. It is true once that is synced. */
+/** Builds the log's row as of its drained offset. The row is valid once the segments are fsynced. */
 export function rowOf(log: PartitionLog, arenas: readonly ArenaView[]): PartitionCheckpoint {
   const { drainedOffset, logStartOffset } = log
   const oldest = log.tail !== null && log.tail.count > 0 ? log.tail.at(0) : null
@@ -128,13 +130,13 @@ export function rowOf(log: PartitionLog, arenas: readonly ArenaView[]): Partitio
     logStartOffset,
     drainedOffset,
     highWatermark: log.highWatermark,
-    // The segment may begin behind a gap, with a batch that a crash takes.
+    // The segment may begin after a gap, with a batch that a crash loses.
     segmentBaseOffset: Math.min(segment.baseOffset, drainedOffset),
     segmentBytes: oldest?.position ?? segment.appendedBytes,
     segmentFirstTimestamp: segment.firstTimestamp,
     segmentLargestTimestamp: segment.largestTimestamp,
     segmentLargestTimestampOffset: segment.largestTimestampOffset,
-    // The last epoch may have no record yet. In a log without records it begins where the log does.
+    // The last epoch may have no record yet. In an empty log it begins at the log start.
     leaderEpochs: log.leaderEpochs
       .pairs()
       .filter(([, startOffset]) => startOffset <= knownOffset || startOffset <= logStartOffset),
@@ -155,14 +157,14 @@ function keptEndOf({ tail, drainedOffset }: PartitionLog): number {
 }
 
 function transactionsOf({ drainedOffset, segments }: PartitionLog, transactions: Transactions) {
-  // Drained batches are stored before the row counts.
+  // The `.txnindex` entries of drained batches are stored before the row is durable.
   const isStored = ({ aborted }: Segment) =>
     aborted === null || (aborted[0]?.lastOffset ?? drainedOffset) < drainedOffset
   const abortedSegments = segments.filter(isStored).map(({ baseOffset }) => baseOffset)
   return { producers: transactions.asOf(drainedOffset), abortedSegments }
 }
 
-/** The batches that recovery kept in memory, and that no journal group has taken since. */
+/** The batches that recovery kept in memory, and that have not been journaled since. */
 function keptOf({ tail }: PartitionLog, arenas: readonly ArenaView[]): Uint8Array {
   const batches: Uint8Array[] = []
   for (let i = 0; i < tail!.count && tail!.at(i).sequence === KEPT; i++) {

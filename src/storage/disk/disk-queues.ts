@@ -1,5 +1,5 @@
-// The threads that write and sync for one shard: one for the journal, one for segments, and a few that only sync, since a sync may
-// take long and no write may wait behind it.
+// The I/O threads of one shard: one for the journal, one for segment writes, and a few for segment fsyncs, because an
+// fsync may take long and no write may wait behind it.
 //
 // Owner: the shard. `poll` runs once a tick.
 import { LIMITS } from '../../config/limits.ts'
@@ -34,7 +34,7 @@ export class DiskQueues {
     this.syncers = Array.from({ length: LIMITS.segmentSyncThreads }, () => this.#newWriter('sync'))
   }
 
-  /** Tells what is written and synced. */
+  /** Reports completed writes and fsyncs. */
   poll(): void {
     this.writer.poll()
     for (let i = 0; i < this.syncers.length; i++) this.syncers[i]!.poll()
@@ -45,23 +45,23 @@ export class DiskQueues {
     for (const writer of this.syncers) writer.close()
   }
 
-  /** The journal's own queue, whose progress is the first. The journal closes it, and the ring. */
-  openJournalQueue(groupBytesMax: number): DiskQueue {
+  /** Opens the journal's queue, which uses `progress[0]`. The journal closes it, and the ring too. */
+  openJournalQueue(writeBytesMax: number): DiskQueue {
     const { native, doorbell } = this.#options
-    return native.createDiskQueue(this.#arenaBytes, this.progress[0]!, doorbell, groupBytesMax)
+    return native.createDiskQueue(this.#arenaBytes, this.progress[0]!, doorbell, writeBytesMax)
   }
 
-  /** Null where io_uring is not to be had: then a thread writes every group. */
+  /** Returns null if io_uring is unavailable. The journal's thread then does every write. */
   openRing(): DiskRing | null {
     const { shardIndex, isRingWanted, native, doorbell, log } = this.#options
     if (!isRingWanted) return null
     try {
       const ring = native.createDiskRing(this.#arenaBytes, doorbell)
-      if (shardIndex === 0) log.info('io_uring syncs small appends')
+      if (shardIndex === 0) log.info('io_uring fsyncs small appends')
       return ring
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException
-      if (shardIndex === 0) log.info({ code }, 'no io_uring here: threads sync small appends too, which takes longer')
+      if (shardIndex === 0) log.info({ code }, 'no io_uring here: threads fsync small appends too, which takes longer')
       return null
     }
   }

@@ -1,17 +1,17 @@
-// Decides whether the log directory takes more records.
+// Decides whether the log directory has room for more records.
 //
-// Acknowledged records are in the journal, whose files have their full length from the start; but they have to go on to segments. So room
-// is kept for that: producers are refused, and followers stop copying, while there still is some. If other programs take that room, writes
-// wait until there is more, and nothing is lost.
+// Acknowledged records are in the journal, whose files are preallocated, but they must still be drained to segments. So
+// a reserve is kept: produce requests are rejected, and followers stop replicating, while some space is still free. If
+// other programs take the reserve, writes wait until there is space again, and nothing is lost.
 //
-// Owner: the shard. `run` is called once a tick. While nothing is appended nobody looks.
+// Owner: the shard. `run` is called once a tick. Free space is not checked while nothing is appended.
 import type { PatientDisk } from '../../lib/patient-disk.ts'
 import { PROGRESS_PATIENT, PROGRESS_WAITING } from '../../native/contract.ts'
 
 const CHECKED_EVERY_MS = 1000
-/** Between checks no more than this part of what is kept may be appended. */
+/** At most one part in this many of the reserve may be appended between two checks. */
 const CHECKED_PARTS = 8
-/** Room is to spare while so many times what is kept stays free. */
+/** Space can be spared while this multiple of the reserve stays free. */
 const SPARE_RESERVES = 4
 
 export interface DiskSpaceOptions {
@@ -21,46 +21,46 @@ export interface DiskSpaceOptions {
   progress: readonly Int32Array[]
   /** The bytes that are kept free. */
   reserveBytes: number
-  /** It begins or ceases to take records. `freeBytes` as it was last seen. */
+  /** Called when the directory stops or resumes accepting records, with the free space at the last check. */
   onChange: (isShort: boolean, freeBytes: number) => void
-  /** For so long nothing could be written that those who wait should be told. */
+  /** Called when writes have waited for space so long that their requests should fail. */
   onStuck: () => void
   onFailure: (error: Error) => void
 }
 
 export class DiskSpace {
   readonly #options: DiskSpaceOptions
-  /** No more records are taken. */
+  /** Whether new records are rejected. */
   isShort = false
   #freeBytes = Number.POSITIVE_INFINITY
   #isChecking = false
   #checkAtMs = 0
   #checkedAppended = 0
-  /** Since when something waits for room. */
+  /** The time since which a write has been waiting for space. */
   #waitingSinceMs = Number.POSITIVE_INFINITY
 
   constructor(options: DiskSpaceOptions) {
     this.#options = options
   }
 
-  /** Whether what finds no room waits for it; else it fails. */
+  /** Sets whether a write to a full disk waits for space or fails. */
   setPatient(isPatient: boolean): void {
     this.#options.disk.isPatient = isPatient
     for (const words of this.#options.progress) Atomics.store(words, PROGRESS_PATIENT, isPatient ? 1 : 0)
   }
 
-  /** Looks before the first record is taken. Else each restart would take some of the room that is kept. */
+  /** Checks before the first record is accepted. Otherwise each restart would use up some of the reserve. */
   async open(): Promise<void> {
     const { disk, directory } = this.#options
     this.#freeBytes = await disk.freeBytes(directory)
   }
 
-  /** Whether so many bytes can be taken for something that is only useful. */
+  /** Whether `bytes` can be spared for something optional. */
   canSpare(bytes: number): boolean {
     return !this.isShort && this.#freeBytes - bytes >= SPARE_RESERVES * this.#options.reserveBytes
   }
 
-  /** `appendedBytes`: of all records since the start, from producers and from leaders. */
+  /** `appendedBytes` is the total since startup, from producers and from leaders. */
   run(nowMs: number, appendedBytes: number): void {
     const { reserveBytes, onChange, onStuck } = this.#options
     const appended = appendedBytes - this.#checkedAppended

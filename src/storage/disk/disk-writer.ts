@@ -1,21 +1,21 @@
-// A disk queue that tells what is done: by promise, for writes of a megabyte or so and for syncs; by a call, where a promise
-// for each would be too much. Not for the journal's groups.
+// Wraps a disk queue and reports its completions: by promise for fsyncs and writes of about a megabyte, and by callback
+// where a promise for each write would cost too much. The journal does not use it.
 //
-// Thread: the one that made it; `poll` is called once a tick. Order: as submitted. After the first failure every call
-// rejects, for good: a sync that failed is never tried again.
+// Thread: the one that created it, which calls `poll` once a tick. Tasks complete in the order of submission. After the
+// first failure every call rejects: a failed fsync is never retried.
 import { DiskError } from '../../lib/env.ts'
 import { errnoName } from '../../lib/errno.ts'
 import { type DiskQueue, PROGRESS_DONE, PROGRESS_ERRNO, SLICE_WORDS } from '../../native/contract.ts'
 
-/** Is told, in `poll`, what became of a write. */
+/** Receives the result of a write, during `poll`. */
 export interface DiskTask {
-  /** The writer's; 0 until the queue has taken it. */
+  /** Set by the writer; 0 until the queue has accepted the task. */
   ticket: number
   onDone(): void
   onFailed(error: Error): void
 }
 
-/** One that the queue has no room for yet, with what it needs then. */
+/** A task with its arguments, so that it can wait for room in the queue. */
 interface PromisedTask extends DiskTask {
   descriptor: number
   position: number
@@ -34,7 +34,7 @@ export class DiskWriter {
   /** Tasks that the queue has no room for yet, in order. */
   readonly #waiting: PromisedTask[] = []
 
-  /** `operation`: what a failure is called. */
+  /** `operation` names the call in error messages. */
   constructor(queue: DiskQueue, progress: Int32Array, name: string, operation: 'write' | 'sync') {
     this.#queue = queue
     this.#progress = progress
@@ -42,18 +42,21 @@ export class DiskWriter {
     this.#operation = operation
   }
 
-  /** Resolves when the slices are written (and synced, by `flags`). They are read till then; the table is not. */
+  /**
+   * Resolves when the slices are written, and fsynced if `flags` say so. Their bytes must not change until then; the
+   * table may.
+   */
   write(descriptor: number, position: number, slices: Int32Array, sliceCount: number, flags: number): Promise<void> {
     return new Promise((resolve, reject) => {
-      const told = { ticket: 0, onDone: resolve, onFailed: reject }
-      if (this.submit(descriptor, position, slices, sliceCount, flags, told)) return
-      // The caller may fill its table again.
+      const callbacks = { ticket: 0, onDone: resolve, onFailed: reject }
+      if (this.submit(descriptor, position, slices, sliceCount, flags, callbacks)) return
+      // The caller may reuse its table.
       const table = slices.slice(0, sliceCount * SLICE_WORDS)
-      this.#waiting.push({ ...told, descriptor, position, slices: table, sliceCount, flags })
+      this.#waiting.push({ ...callbacks, descriptor, position, slices: table, sliceCount, flags })
     })
   }
 
-  /** As `write`, and `task` is told. False: there is no room now, and nothing was taken. */
+  /** Like `write`, but reports to `task`. Returns false, and submits nothing, if the queue is full. */
   submit(
     descriptor: number,
     position: number,
@@ -69,7 +72,7 @@ export class DiskWriter {
     return true
   }
 
-  /** Tells what is done. */
+  /** Reports completed tasks. */
   poll(): void {
     if (this.#tasks.length === 0) return
     const errno = Atomics.load(this.#progress, PROGRESS_ERRNO)
@@ -79,7 +82,7 @@ export class DiskWriter {
     else this.#submitWaiting()
   }
 
-  /** Waits for the write that is under way; what comes after it is never done. */
+  /** Waits for the write in flight, and cancels the later ones. */
   close(): void {
     this.#queue.close()
     this.#rejectAll(new DiskError('write', this.#name, 'ECANCELED'))

@@ -1,4 +1,4 @@
-// Lets one change at a time remove, cut or replace the files of a log's segments, in the order in which they were asked for. A reader
+// Serializes the changes that remove, truncate or replace a log's segment files, in the order of the calls. A reader
 // that goes through all segments of a log takes its turn too, so that it misses none.
 //
 // Owner: the shard.

@@ -1,5 +1,5 @@
-// Makes the directory of a partition when there is something to store, and renames and removes it when the partition is deleted. A topic
-// that is made again under the same name waits until the old directory is out of the way.
+// Creates a partition's directory when there is something to store, and renames and removes it when the partition is
+// deleted. A topic that is recreated under the same name waits until the old directory is gone.
 //
 // Owner: the shard.
 
@@ -12,7 +12,10 @@ import { METADATA_FILE, removeDirectory, setAside, topicIdIn } from './renamed-d
 
 const encoder = new TextEncoder()
 
-/** Sets the directory aside if it is of another topic of that name, which metadata may not know. True if it was. */
+/**
+ * Sets the directory aside if it belongs to another topic of the same name, which metadata may not know. Returns
+ * whether it did.
+ */
 export async function clearOtherTopic(
   disk: Disk,
   { directory, topicId }: Pick<LogIdentity, 'directory' | 'topicId'>,
@@ -23,12 +26,12 @@ export async function clearOtherTopic(
   return true
 }
 
-/** A partition's time at its path, from `ensure` or `leave` on. */
+/** A partition's use of its path, from `ensure` or `leave` on. */
 interface Tenant {
   topicId: string
-  /** Resolves when the directory is there, durable. */
+  /** Resolves when the directory exists durably. */
   made: Promise<void> | null
-  /** Once it is deleted: resolves when the name is free. */
+  /** Set when the partition is deleted. Resolves when the name is free. */
   left: Promise<void> | null
   clear: () => void
   /** The partition that had the path before, and may not have left it yet. */
@@ -38,7 +41,7 @@ interface Tenant {
 export class LogDirectories {
   readonly #disk: Disk
   readonly #root: string
-  /** The latest by path. */
+  /** The latest tenant of each path. */
   readonly #tenants = new Map<string, Tenant>()
 
   constructor(disk: Disk, root: string) {
@@ -56,15 +59,18 @@ export class LogDirectories {
     return tenant.made
   }
 
-  /** Kafka's `leader-epoch-checkpoint`, if there is news and the directory is there, or about to be. */
+  /**
+   * Writes Kafka's `leader-epoch-checkpoint`, if the epochs have changed and the directory exists or is being created.
+   */
   async storeLeaderEpochs({ identity, leaderEpochs }: PartitionLog): Promise<void> {
     const tenant = this.#tenants.get(identity.directory)
     if (leaderEpochs.storedCount === leaderEpochs.count || tenant?.topicId !== identity.topicId) return
     if (tenant.made === null || tenant.left !== null) return
-    // The next checkpoint does it. This one must not wait for the partition that still has the path, which may wait for it.
+    // Left to the next checkpoint. The previous tenant may be waiting for this checkpoint, so waiting for it would
+    // deadlock.
     if (tenant.before !== null) return
     const path = `${identity.directory}/leader-epoch-checkpoint`
-    // A deletion waits for it.
+    // Chained here, so that a deletion waits for the write.
     tenant.made = tenant.made.then(() => {
       // A truncation during the write resets the count, so that the next checkpoint stores the epochs again.
       leaderEpochs.storedCount = leaderEpochs.count
@@ -73,12 +79,12 @@ export class LogDirectories {
     await tenant.made
   }
 
-  /** The partition is another shard's, and its directory too. */
+  /** Forgets a partition that has moved to another shard. */
   forget({ directory, topicId }: LogIdentity): void {
     if (this.#tenants.get(directory)?.topicId === topicId) this.#tenants.delete(directory)
   }
 
-  /** The partition is deleted: from now on the next one at this path waits for `remove`. */
+  /** Marks the partition as deleted. From now on the next partition at this path waits for `remove`. */
   leave(identity: LogIdentity): void {
     const tenant = this.#tenantOf(identity)
     tenant.left = new Promise((resolve) => {
@@ -86,7 +92,7 @@ export class LogDirectories {
     })
   }
 
-  /** After `leave`, once nothing uses the files any more. */
+  /** Call it after `leave`, once nothing uses the files any more. */
   async remove(identity: LogIdentity): Promise<void> {
     const { directory, topicId } = identity
     const tenant = this.#find(identity)
@@ -117,7 +123,7 @@ export class LogDirectories {
       await tenant.before.left
     }
     const hasCleared = await clearOtherTopic(this.#disk, { directory, topicId })
-    // Else a crash could leave what is written here under the name of the directory that was there.
+    // Otherwise a crash could leave the new files under the name of the old directory.
     if (hasCleared || tenant.before !== null) await this.#disk.syncDirectory(this.#root)
     tenant.before = null
     await this.#disk.makeDirectory(directory)

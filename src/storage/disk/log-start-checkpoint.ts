@@ -1,8 +1,8 @@
-// Kafka's `log-start-offset-checkpoint`: the offsets at which partitions begin since records were deleted. It is for Kafka and its tools.
-// A shard's journal and checkpoint have the starts first, and this file has them at checkpoints and clean stops. A start goes back only
-// when a log begins anew.
+// Kafka's `log-start-offset-checkpoint`: the log start offsets of partitions from which records were deleted. It is
+// written for Kafka and its tools, at checkpoints and clean shutdowns; a shard's journal and checkpoint have the
+// offsets first. A start offset decreases only when a log is truncated fully.
 //
-// Owned by the control thread.
+// Owner: the control thread.
 import type { Disk } from '../../lib/env.ts'
 import { type OffsetChange, OffsetCheckpoint, type PartitionOffset } from './offset-checkpoint.ts'
 
@@ -27,7 +27,7 @@ export class LogStartCheckpoint {
     return this.#checkpoint.offsets
   }
 
-  /** Durable when it resolves. Rejects for good once a write has failed. */
+  /** Resolves when the changes are durable. After a failed write every call rejects. */
   store(changes: readonly OffsetChange[]): Promise<void> {
     return this.#checkpoint.store(changes)
   }

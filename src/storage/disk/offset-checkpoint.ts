@@ -1,10 +1,10 @@
-// A file of Kafka's with an offset for each partition of a data directory, a line each.
+// An offset checkpoint file in Kafka's format: one line for each partition of a data directory.
 //
-// Owned by the control thread, since all partitions are in one file; the shards ask it, and go on when it is durable. What
-// is asked while a write is under way goes into the next one.
+// Owner: the control thread, since all partitions share one file. Shards send it their changes, and continue when those
+// are durable. Changes that arrive while a write is in flight go into the next one.
 //
-// The file has names and no ids. So a line is only believed while the partition's directory is that of the topic of now: a
-// deleted partition's line is gone before its directory is.
+// The file has topic names and no ids. So a line counts only while the partition's directory belongs to the current
+// topic of that name, and a deleted partition's line is removed before its directory.
 import type { Disk } from '../../lib/env.ts'
 import { readSmallFile, replaceSmallFile } from '../../lib/files.ts'
 import { forEachLimited } from '../../lib/limited.ts'
@@ -16,7 +16,7 @@ export const CLEAN_OFFSETS_FILE = 'cleaner-offset-checkpoint'
 
 const VERSION = '0'
 const READS_AT_ONCE = 64
-/** A line for each of a million partitions with the longest of names. */
+/** Enough for a million partitions with the longest topic names. */
 const BYTES_MAX = 2 ** 29
 
 export interface PartitionOffset {
@@ -25,19 +25,19 @@ export interface PartitionOffset {
   readonly offset: number
 }
 
-/** Null: the partition is deleted. */
+/** A null offset removes the partition's line. */
 export type OffsetChange = Omit<PartitionOffset, 'offset'> & { readonly offset: number | null }
 
 export class OffsetCheckpoint {
   readonly #disk: Disk
   readonly #path: string
-  /** By partition, as it is written. */
+  /** The offsets by `topic partition`. */
   readonly #offsets: Map<string, number>
   #writing: Promise<void> = Promise.resolve()
-  /** Begins after the one that is under way. */
+  /** The write that follows the one in flight. */
   #next: Promise<void> | null = null
 
-  /** Drops the lines of partitions that are no more. `topicIdOf`: undefined if there is no such topic. */
+  /** Drops the lines of partitions that no longer exist. `topicIdOf` returns undefined for an unknown topic. */
   static async open(
     disk: Disk,
     path: string,
@@ -66,12 +66,12 @@ export class OffsetCheckpoint {
     return partitionOffsetsOf(this.#offsets)
   }
 
-  /** 0 if the file does not say. */
+  /** Returns 0 if the file has no line for the partition. */
   offsetOf({ topic, partition }: Omit<PartitionOffset, 'offset'>): number {
     return this.#offsets.get(`${topic} ${partition}`) ?? 0
   }
 
-  /** Durable when it resolves. Rejects for good once a write has failed. */
+  /** Resolves when the changes are durable. After a failed write every call rejects. */
   store(changes: readonly OffsetChange[]): Promise<void> {
     for (const { topic, partition, offset } of changes) {
       const key = `${topic} ${partition}`
@@ -94,18 +94,18 @@ export function partitionOffsetsOf(offsets: ReadonlyMap<string, number>): Partit
   })
 }
 
-/** What such a file says, by `topic partition`; nothing if there is none. */
+/** Reads the offsets by `topic partition`. The map is empty if the file does not exist. */
 export async function readOffsets(disk: Disk, path: string): Promise<Map<string, number>> {
   return decode(path, (await readSmallFile(disk, path, BYTES_MAX)) ?? '')
 }
 
-/** Durable when it resolves. */
+/** Resolves when the file is durable. */
 export function writeOffsets(disk: Disk, path: string, offsets: ReadonlyMap<string, number>): Promise<void> {
   const lines = Array.from(offsets, ([partition, offset]) => `${partition} ${offset}\n`)
   return replaceSmallFile(disk, path, `${VERSION}\n${lines.length}\n${lines.join('')}`)
 }
 
-/** Kafka makes the file empty before it writes it. */
+/** An empty file is valid, because Kafka creates the file before it writes it. */
 function decode(path: string, text: string): Map<string, number> {
   const offsets = new Map<string, number>()
   if (text === '') return offsets
@@ -117,6 +117,6 @@ function decode(path: string, text: string): Map<string, number> {
     if (!Number.isSafeInteger(offset)) throw new Error(`${path}: '${line}' is not a topic, a partition and an offset`)
     offsets.set(`${topic} ${Number(partition)}`, offset)
   }
-  if (Number(count) !== lines.length) throw new Error(`${path}: ${lines.length} lines where ${count} are due`)
+  if (Number(count) !== lines.length) throw new Error(`${path}: ${lines.length} lines where ${count} are expected`)
   return offsets
 }

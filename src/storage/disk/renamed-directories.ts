@@ -1,5 +1,5 @@
-// A partition's directory that is its own no more gets another name first, in Apache Kafka's form, so that a broker of either
-// kind knows on start what to make of it: `topic-0.id-delete` goes, `topic-0.id-stray` is kept for a while
+// A directory that no longer belongs to its partition is renamed first, as Apache Kafka does it, so that either broker
+// knows at startup what to do: `topic-0.id-delete` is removed, and `topic-0.id-stray` is kept for a while
 // (stray-directories.ts).
 import type { Disk } from '../../lib/env.ts'
 import { readSmallFile } from '../../lib/files.ts'
@@ -7,52 +7,52 @@ import { dirname } from '../../lib/paths.ts'
 import type { Uuid } from '../../model/uuid.ts'
 
 export const METADATA_FILE = 'partition.metadata'
-const DOOMED = '-delete'
+const DELETE_SUFFIX = '-delete'
 export const STRAY = '-stray'
 const NAME_BYTES_MAX = 255
 
-/** Removes what an earlier run had renamed to be removed. At start, before any log is opened. */
+/** Removes the directories that an earlier run renamed for deletion. Runs at startup, before any log is opened. */
 export async function removeDoomed(disk: Disk, root: string): Promise<void> {
   for (const name of await disk.list(root)) {
     if (/-\d+\.[0-9A-Za-z]+-delete$/.test(name)) await disk.remove(`${root}/${name}`)
   }
 }
 
-/** The id of the topic whose directory this is; null if the directory is not there, or does not say. */
+/** Reads the topic id from `partition.metadata`. Returns null if the directory or the id is missing. */
 export async function topicIdIn(disk: Disk, directory: string): Promise<string | null> {
   const written = await readSmallFile(disk, `${directory}/${METADATA_FILE}`)
   return (written !== null && /^topic_id: (\S+)$/m.exec(written)?.[1]) || null
 }
 
-/** Renamed first: a crash leaves all of it under its name, or none. */
+/** Renames the directory first, so that a crash leaves either all of it under its name or nothing. */
 export async function removeDirectory(
   disk: Disk,
   directory: string,
   topicId: string,
   onRenamed = () => {},
 ): Promise<void> {
-  const doomed = renamedDirectory(directory, topicId.replaceAll(/[-_]/g, ''), DOOMED)
-  await disk.rename(directory, doomed)
+  const renamed = renamedDirectory(directory, topicId.replaceAll(/[-_]/g, ''), DELETE_SUFFIX)
+  await disk.rename(directory, renamed)
   onRenamed()
-  await disk.remove(doomed)
+  await disk.remove(renamed)
 }
 
-/** Kafka's form of such names, `topic-0.id-suffix`: of a long topic's name as much as fits. */
+/** Builds Kafka's name `topic-0.id-suffix`. A long topic name is shortened to fit. */
 export function renamedDirectory(directory: string, id: string, suffix: string): string {
   const root = dirname(directory)
-  // One that is set aside has such a name already.
+  // A stray directory has such a suffix already.
   const name = directory.slice(root.length + 1).replace(/\.[0-9A-Za-z]+-stray$/, '')
   const dash = name.lastIndexOf('-')
   const end = `${name.slice(dash)}.${id}${suffix}`
   return `${root}/${name.slice(0, Math.min(dash, NAME_BYTES_MAX - end.length))}${end}`
 }
 
-/** Another topic's directory was in the way, or metadata has no such partition. */
+/** Renames a directory as a stray, because it belongs to another topic, or metadata has no such partition. */
 export async function setAside(disk: Disk, directory: string, topicId: Uuid): Promise<void> {
   await disk.rename(directory, strayPath(directory, topicId))
 }
 
-/** Where what would lie in `directory` is kept until it is whole. */
+/** The name of a stray directory until recovery has completed it. */
 export function strayPath(directory: string, topicId: Uuid): string {
   return renamedDirectory(directory, topicId.replaceAll(/[-_]/g, ''), STRAY)
 }

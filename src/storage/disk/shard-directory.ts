@@ -6,24 +6,24 @@ import { DiskError } from '../../lib/env.ts'
 import type { Uuid } from '../../model/uuid.ts'
 
 export interface ShardDirectories {
-  /** Of all of them, in the order of the shards; '' for one that could not be opened. */
+  /** The ids of all log directories, in the order of the shards; '' for one that could not be opened. */
   readonly ids: readonly Uuid[]
-  /** How many shards have the same one as this, which counts too. */
+  /** The number of shards that use this shard's directory, including this one. */
   readonly shards: number
-  /** The metadata log is there: if it fails, the broker ends. */
+  /** Whether the directory has the metadata log, so that its failure ends the broker. */
   readonly isNeeded: boolean
-  /** It has failed before the shard began. */
+  /** Whether the directory failed before the shard started. */
   readonly isLost: boolean
 }
 
 export interface ShardDirectoryOptions {
-  /** Undefined: there is one log directory. */
+  /** Undefined if there is only one log directory. */
   directories: ShardDirectories | undefined
-  /** Lets go of all that is there: once. */
-  letGo: () => void
-  /** It has failed here first: others may have it too. */
+  /** Releases everything in the directory. Called once. */
+  release: () => void
+  /** Called if this shard is the first to see the failure. Other shards may use the directory too. */
   onLost: (error: Error) => void
-  /** The broker can't go on. */
+  /** Called if the broker cannot continue. */
   onFatal: (error: Error) => void
 }
 
@@ -35,9 +35,9 @@ export class ShardDirectory {
     this.#options = options
   }
 
-  /** A file in the directory has failed. */
+  /** Handles the failure of a file in the directory. */
   onFailure(error: Error): void {
-    if (!this.#mayGoOnAfter(error)) this.#options.onFatal(error)
+    if (!this.#canContinueAfter(error)) this.#options.onFatal(error)
     else {
       this.#options.onLost(error)
       this.lose()
@@ -47,23 +47,23 @@ export class ShardDirectory {
   lose(): void {
     if (this.isLost) return
     this.isLost = true
-    this.#options.letGo()
+    this.#options.release()
   }
 
-  /** Work that needs it: undefined if it has failed, before or meanwhile. */
+  /** Runs work that needs the directory. Resolves to undefined if it has failed, before or meanwhile. */
   async use<Result>(work: () => Promise<Result>): Promise<Result | undefined> {
     if (this.isLost) return undefined
     try {
       return await work()
     } catch (error) {
       if (this.isLost) return undefined
-      if (!this.#mayGoOnAfter(error)) throw error
+      if (!this.#canContinueAfter(error)) throw error
       this.onFailure(error as Error)
       return undefined
     }
   }
 
-  #mayGoOnAfter(error: unknown): boolean {
+  #canContinueAfter(error: unknown): boolean {
     return error instanceof DiskError && this.#options.directories?.isNeeded === false
   }
 }

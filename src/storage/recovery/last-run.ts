@@ -1,14 +1,17 @@
-// Tells a start what the run before it may have lost, also when that run was killed or lost its power.
+// Tells a starting broker what its previous run may have lost, even after a kill or a power cut.
 //
-//   - A clean stop lost nothing: see clean-shutdown.ts.
-//   - After any other stop, records of durable topics are there: they were synced before they were acknowledged, and a start that
-//     does not find them fails. Records of other topics are there if the machine still runs, because its kernel has them. If it does not,
-//     the controllers ask others, and transactions that wrote to such topics before can only be aborted.
+// - A clean shutdown lost nothing: see storage/checkpoint/clean-shutdown.ts.
+// - After an unclean one, durable topics have their records: those were fsynced before they were acknowledged, and
+//   recovery fails if it does not find them. Other topics have theirs if the machine has not rebooted, because the page
+//   cache kept them. After a reboot the controllers turn to other replicas, and transactions that wrote to such topics
+//   can only be aborted.
 //
-// For that, `millrace.last-run` says in each log directory which run is here, on which start of the machine, and which topics it acknowledges
-// before they are synced. A node that is alone writes it only if it has such topics. The broker keeps it up to date: broker/directories/run-record.ts.
-// A run that ends before it opened a log acknowledged nothing. It registers all the same, and leaves the record of the run before it, with
-// its own name. Control thread.
+// For this, `millrace.last-run` in each log directory names the run, the machine's boot id, and the topics that the run
+// acknowledges before an fsync. A standalone node writes it only if it has such topics.
+// broker/directories/run-record.ts keeps it up to date. A run that ends before it opens a log has acknowledged nothing.
+// It has registered all the same, so it adds its incarnation id to the previous run's record.
+//
+// Thread: control.
 import type { Disk } from '../../lib/env.ts'
 import { readSmallFile, replaceSmallFile } from '../../lib/files.ts'
 import { join } from '../../lib/paths.ts'
@@ -19,30 +22,30 @@ import { readCleanShutdown } from '../checkpoint/clean-shutdown.ts'
 const FILE = 'millrace.last-run'
 
 export interface RunRecord {
-  /** Of the run's registration. */
+  /** The epoch of the run's registration. */
   readonly brokerEpoch: number
-  /** Of the machine's kernel; '' if nobody knows. */
+  /** The kernel's boot id; '' if it is unknown. */
   readonly bootId: string
-  /** The topics whose records may not be synced. */
+  /** The topics whose records may not be fsynced. */
   readonly unsyncedTopics: readonly Uuid[]
-  /** Incarnations that came after it, and opened no log. */
+  /** Later incarnations that opened no log. */
   readonly idleRuns?: readonly Uuid[]
   /** See `LastRun`. */
   readonly lossMs?: number
 }
 
 export interface LastRun {
-  /** Of its registration; -1 if nobody knows what it lost. */
+  /** The epoch of the run's registration; -1 if it is unknown what the run lost. */
   readonly brokerEpoch: number
-  /** Topics whose logs may lack records here that the run acknowledged. */
+  /** Topics whose local logs may lack records that the run acknowledged. */
   readonly unprovenTopics: readonly Uuid[]
-  /** Topics with records that may not be synced yet, though they are there. */
+  /** Topics with records that exist but may not be fsynced yet. */
   readonly unsyncedTopics: readonly Uuid[]
-  /** Incarnations that came after it, and acknowledged nothing. */
+  /** Later incarnations that acknowledged nothing. */
   readonly idleRuns: readonly Uuid[]
   /**
-   * When the first run after the last power cut began, by the wall clock, if the cut may have taken records that were acknowledged before
-   * they were synced. -1: none is known. It is never later than this run's start, although the clock may have been ahead then.
+   * The wall-clock start of the first run after the last power cut that may have lost acknowledged records; -1 if none
+   * is known. It is never later than this run's start, even if the clock was ahead then.
    */
   readonly lossMs: number
 }
@@ -61,7 +64,7 @@ export function writeRunRecord(disk: Disk, directory: string, record: RunRecord)
   return replaceSmallFile(disk, join(directory, FILE), `${JSON.stringify(record)}\n`)
 }
 
-/** `bootId`: of the machine's kernel now. `wallMs`: when this run begins. */
+/** `bootId` is the kernel's current boot id, and `wallMs` the start of this run. */
 export async function readLastRun(disk: Disk, directory: string, bootId: string, wallMs: number): Promise<LastRun> {
   const record = await readRecord(disk, directory)
   if (record === null) return UNKNOWN_RUN
@@ -72,7 +75,7 @@ export async function readLastRun(disk: Disk, directory: string, bootId: string,
   return { brokerEpoch, unsyncedTopics, idleRuns, unprovenTopics, lossMs }
 }
 
-/** This incarnation is about to register. */
+/** Adds this incarnation to the record, before it registers. */
 export async function announceToLastRun(disk: Disk, directory: string, incarnationId: Uuid): Promise<void> {
   const record = await readRecord(disk, directory)
   if (record === null) return
@@ -80,7 +83,10 @@ export async function announceToLastRun(disk: Disk, directory: string, incarnati
   await writeRunRecord(disk, directory, { ...record, idleRuns })
 }
 
-/** Null if nothing is known of the last run. A clean stop tells of itself, and its record says who came after it. */
+/**
+ * Returns null if nothing is known about the last run. After a clean shutdown the marker file gives the epoch, and the
+ * record the later incarnations.
+ */
 async function readRecord(disk: Disk, directory: string): Promise<RunRecord | null> {
   const record = parse(await readSmallFile(disk, join(directory, FILE)))
   const cleanEpoch = await readCleanShutdown(disk, directory)
@@ -89,7 +95,7 @@ async function readRecord(disk: Disk, directory: string): Promise<RunRecord | nu
   return { brokerEpoch: cleanEpoch, bootId: '', unsyncedTopics: [], idleRuns, lossMs: record?.lossMs ?? NO_LOSS }
 }
 
-/** What all directories say together. One that has missed a run knows nothing of it. */
+/** Merges the records of all log directories. If one has missed a run, the last run counts as unknown. */
 export function lastRunOfAll(runs: readonly LastRun[]): LastRun {
   const epochs = new Set(runs.map(({ brokerEpoch }) => brokerEpoch))
   const lossMs = Math.max(NO_LOSS, ...runs.map((run) => run.lossMs))
@@ -99,13 +105,13 @@ export function lastRunOfAll(runs: readonly LastRun[]): LastRun {
     brokerEpoch: runs[0]!.brokerEpoch,
     unprovenTopics: all(({ unprovenTopics }) => unprovenTopics),
     unsyncedTopics: all(({ unsyncedTopics }) => unsyncedTopics),
-    // One that has missed an incarnation was not there for it, and so has nothing of it.
+    // A directory that has missed an incarnation was offline for it, and so has none of its data.
     idleRuns: all(({ idleRuns }) => idleRuns),
     lossMs,
   }
 }
 
-/** Null if it is none: then the last run counts as one that lost something. */
+/** Returns null for a missing or malformed file. The last run then counts as one that lost data. */
 function parse(text: string | null): RunRecord | null {
   try {
     const { brokerEpoch, bootId, unsyncedTopics, idleRuns = [], lossMs } = JSON.parse(text ?? '') as Partial<RunRecord>

@@ -1,17 +1,19 @@
-// Opens a partition's log at a start: from its checkpoint row if there is one, else by walking its segments.
+// Opens a partition's log during recovery: from its checkpoint row if there is one, else by walking its segments.
 //
-// With a row, the files are believed up to `drainedOffset`, because everything before it was synced. Bytes beyond are
+// With a row, the files are trusted up to `drainedOffset`, because everything before it was fsynced. The bytes beyond
+// are
 //
-//   - cut, for a journaled log: the journal has these batches;
-//   - walked, for a direct log: the batches are kept as far as they are whole;
-//   - cut where the log was cut, if the journal says that this was after the row was taken: it has the later batches too.
+// - truncated for a journaled log, since the journal has those batches;
+// - walked for a direct log, and kept as far as the batches are intact;
+// - truncated to where the log was, if the journal has a truncation that is newer than the row. It has the later
+//   batches too.
 //
-// Without a row (a partition newer than the last checkpoint, or files of another broker) all segments are walked. The journal is
-// replayed on top later. Its batches begin where the synced part of the segments ends, or before.
+// Without a row (a partition newer than the last checkpoint, or another broker's files) all segments are walked. The
+// journal is replayed on top afterwards. Its batches begin at or before the end of the fsynced part of the segments.
 
-import { settleSwaps } from '../../cleaner/segment-swap.ts'
+import { recoverSwaps } from '../../cleaner/segment-swap.ts'
 import type { TopicSettings } from '../../config/topic-configs.ts'
-import type { PartitionCheckpoint } from '../../journal/checkpoint.ts'
+import type { PartitionCheckpoint } from '../../journal/checkpoint-row.ts'
 import type { Crc32c } from '../../lib/crc32c.ts'
 import type { Disk } from '../../lib/env.ts'
 import { dirname } from '../../lib/paths.ts'
@@ -33,27 +35,30 @@ export interface RecoveryOptions extends WalkOptions {
   crc32c: Crc32c
   leaderEpoch: number
   checkpointRow: PartitionCheckpoint | undefined
-  /** Records before it are deleted, and segments without others may be gone. */
+  /** Earlier records are deleted, and segments that had only those may be gone. */
   logStartOffset: number
   /** See `JournalEntries`. */
-  restartOffset: number | null
-  /** The caller has seen that the log has no directory, so none is looked for. */
+  fullTruncationOffset: number | null
+  /** The caller knows that the log has no directory, which saves the lookup. */
   hasNoDirectory?: boolean
 }
 
 export async function recoverLog(options: RecoveryOptions): Promise<RecoveredLog> {
-  const { disk, checkpointRow, restartOffset } = options
+  const { disk, checkpointRow, fullTruncationOffset } = options
   const { directory } = options.identity
   const isThere = !options.hasNoDirectory && (await disk.exists(directory))
-  const names = isThere ? await settleSwaps(disk, directory, await disk.list(directory)) : []
-  if (restartOffset !== null) return recoverRestarted(options, names, restartOffset)
+  const names = isThere ? await recoverSwaps(disk, directory, await disk.list(directory)) : []
+  if (fullTruncationOffset !== null) return recoverFullyTruncated(options, names, fullTruncationOffset)
   const recovered = await recoverFiles(checkpointRow?.isSparse ? { ...options, isSparse: true } : options, names)
   await removeLaterSnapshots(disk, directory, names, recovered.endOffset)
   return checkpointRow?.isSparse ? { ...recovered, isSparse: true } : recovered
 }
 
-/** The log began anew after its row was taken. Its files do not count, since the journal has all later batches. */
-async function recoverRestarted(
+/**
+ * Recovers a log that was truncated fully after its row was taken. Its files are removed, since the journal has all
+ * later batches.
+ */
+async function recoverFullyTruncated(
   { disk, identity, leaderEpoch }: RecoveryOptions,
   names: readonly string[],
   offset: number,
@@ -73,14 +78,16 @@ async function recoverFiles(options: RecoveryOptions, names: readonly string[]):
     return recoverOnward(options, names, bases, checkpointRow)
   const isCut = options.cutOffset < checkpointRow.drainedOffset
   const found = isCut
-    ? await recoverCut(options, bases, checkpointRow)
+    ? await recoverTruncated(options, bases, checkpointRow)
     : await recoverFromRow(options, bases, checkpointRow)
   found.transactions = await recoverTransactions({ disk, names, checkpointRow, isCut, ...found })
   return found
 }
 
-/** The log was cut after its row was taken. Recovers it from the row, without the state of the records that went. */
-async function recoverCut(
+/**
+ * Recovers a log that was truncated after its row was taken: from the row, without the state of the truncated records.
+ */
+async function recoverTruncated(
   options: RecoveryOptions,
   bases: number[],
   checkpointRow: PartitionCheckpoint,
@@ -88,7 +95,7 @@ async function recoverCut(
   const { cutOffset, logStartOffset } = options
   const base = bases.findLast((each) => each <= cutOffset)
   if (base === undefined && cutOffset > Math.max(logStartOffset, checkpointRow.logStartOffset)) {
-    throw new Error(`${options.identity.directory}: no segment holds offset ${cutOffset}, where the log was cut`)
+    throw new Error(`${options.identity.directory}: no segment holds offset ${cutOffset}, where the log was truncated`)
   }
   const position = base === undefined ? 0 : await positionOf(options, base, cutOffset)
   // The row's timestamps are those of the segment that was active then.
@@ -111,7 +118,7 @@ async function positionOf({ disk, identity }: RecoveryOptions, base: number, off
   try {
     const end = await endBefore(file, base, await file.size(), offset)
     if (end.offset === offset) return end.position
-    throw new Error(`${path}: the log was cut at offset ${offset}, but its batches end at ${end.offset}`)
+    throw new Error(`${path}: the log was truncated at offset ${offset}, but its batches end at ${end.offset}`)
   } finally {
     await file.close()
   }
@@ -127,7 +134,7 @@ async function recoverFromRow(
   const segments: Segment[] = []
   const beyond = bases.filter((base) => base > checkpointRow.segmentBaseOffset)
   for (const base of beyond) await removeSegmentFiles(disk, directory, base)
-  // The removed files must not come back between later segments.
+  // A power cut must not bring the removed files back among later segments.
   if (beyond.length > 0) await disk.syncDirectory(directory)
   for (const base of bases.filter((each) => each < checkpointRow.segmentBaseOffset)) {
     segments.push(new Segment(identity, base, await disk.sizeOf(segmentPath(directory, base, 'log'))))
@@ -144,7 +151,7 @@ async function recoverFromRow(
   }
 }
 
-/** Recovers the segment that has `checkpointRow.drainedOffset`, as it was then. */
+/** Recovers the segment that contains `checkpointRow.drainedOffset`, as it was at the checkpoint. */
 async function recoverActive(
   options: RecoveryOptions,
   bases: number[],
@@ -164,7 +171,7 @@ async function recoverActive(
 function segmentOf(identity: LogIdentity, checkpointRow: PartitionCheckpoint): Segment {
   const segment = new Segment(identity, checkpointRow.segmentBaseOffset, checkpointRow.segmentBytes)
   segment.firstTimestamp = checkpointRow.segmentFirstTimestamp
-  // The largest timestamp may be of a batch that was appended and not drained, and which may be lost.
+  // The largest timestamp may belong to a batch that was not drained yet, and may be lost.
   if (checkpointRow.segmentBaseOffset + checkpointRow.segmentLargestTimestampOffset < checkpointRow.drainedOffset) {
     segment.largestTimestamp = checkpointRow.segmentLargestTimestamp
     segment.largestTimestampOffset = checkpointRow.segmentLargestTimestampOffset
@@ -177,17 +184,18 @@ async function openActive(
   segment: Segment,
   endOffset: number,
   config: TopicSettings,
-  isCut: boolean,
+  mustTruncate: boolean,
 ): Promise<void> {
   const file = await disk.open(segment.path, 'write')
   try {
     const size = await file.size()
     if (size < segment.drainedBytes) {
-      throw new Error(`${segment.path}: ${size} bytes, but ${segment.drainedBytes} were synced`)
+      throw new Error(`${segment.path}: ${size} bytes, but ${segment.drainedBytes} were fsynced`)
     }
-    if (isCut) {
+    if (mustTruncate) {
       if (size > segment.drainedBytes) await file.truncate(segment.drainedBytes)
-      // The size of a sealed segment says where it ends. An earlier start may have cut the file, and been killed before the sync.
+      // A sealed segment ends where its file does. An earlier recovery may have truncated the file, and been killed
+      // before the fsync.
       await file.sync()
     }
     await loadIndexes(disk, segment, file, config.indexIntervalBytes, endOffset)
@@ -196,7 +204,7 @@ async function openActive(
   }
 }
 
-/** Recovers a direct log: the part that the row says is synced, and the batches that can be walked from there. */
+/** Recovers a direct log: the part that the row says is fsynced, and the intact batches after it. */
 async function recoverOnward(
   options: RecoveryOptions,
   names: readonly string[],
@@ -237,7 +245,10 @@ async function recoverOnward(
   return recovered(leaderEpoch, checkpointRow.logStartOffset, walked)
 }
 
-/** Removes the last segment if it began behind a large gap, and a power cut took its batches: the log continues where it ends. */
+/**
+ * Removes the last segment if it began after a large gap and a power cut took its batches. The log continues at its end
+ * offset.
+ */
 async function leaveLostSegment({ disk, identity }: RecoveryOptions, { segments, endOffset }: Walked): Promise<void> {
   const last = segments.at(-1)
   if (last === undefined || last.baseOffset <= endOffset) return
@@ -250,20 +261,23 @@ async function leaveLostSegment({ disk, identity }: RecoveryOptions, { segments,
 
 async function recoverByWalking(options: RecoveryOptions, bases: number[]): Promise<RecoveredLog> {
   const { identity, leaderEpoch, cutOffset } = options
-  // A start before this one may have removed only some of the segments that were cut.
+  // An earlier recovery may have removed only some of the truncated segments.
   const logStartOffset = Math.min(bases[0] ?? 0, cutOffset)
   const leaderEpochs = new LeaderEpochs()
   const producers = new ProducerState()
   const walked: Walked = { endOffset: logStartOffset, segments: [], leaderEpochs, producers, transactions: null }
   await walkSegments(options, walked, bases)
   if (walked.segments.length === 0) walked.segments.push(new Segment(identity, walked.endOffset, 0))
-  // Only the name of a segment says where the log goes on.
+  // Only the name of an empty segment says at which offset the log continues.
   const isNamedOnly = walked.endOffset === logStartOffset && logStartOffset > options.logStartOffset
   if (isNamedOnly) await keepName(options.disk, identity.directory, logStartOffset)
   return recovered(leaderEpoch, logStartOffset, walked)
 }
 
-/** Has an empty segment there, durably: what the journal takes for the log must not outlive the name that says where that goes. */
+/**
+ * Creates the empty segment durably, because the batches that are journaled from now on must not outlive the name that
+ * gives their offset.
+ */
 async function keepName(disk: Disk, directory: string, baseOffset: number): Promise<void> {
   const file = await disk.open(segmentPath(directory, baseOffset, 'log'), 'write')
   await file.close()
@@ -285,8 +299,9 @@ function recovered(leaderEpoch: number, logStartOffset: number, walked: Walked):
 }
 
 /**
- * The producers as of `checkpointRow.drainedOffset`. The row lacks producers of whom only later batches were remembered. The journal, or a
- * walk, brings those batches again; but not all of them if the log was cut, so then the log's files are read.
+ * The producer state as of `checkpointRow.drainedOffset`. The row lacks producers whose remembered batches were all
+ * later. Replay or a walk brings those batches back, but not all of them after a truncation, so in that case the log's
+ * files are read.
  */
 async function producersOf(
   { disk, identity, cutOffset, crc32c, nowMs }: RecoveryOptions,

@@ -1,22 +1,22 @@
-// Reads the journals at a start: appends the batches that the segments do not have, and finds the control records.
+// Replays the journals during recovery: appends the batches that the segments do not have.
 //
-// Owner: the shard, at its start. There are two passes. The first finds the control records (journal-entries.ts), and logs are
-// opened with what they say. The second appends batches.
+// Owner: the shard, at startup. There are two passes. The first collects the entries without a batch
+// (storage/write/journal-entries.ts), by which the logs are opened. The second appends batches.
 //
-// The journal may hold a batch twice and out of order, because the carrier copies old batches forward. A batch is appended only if it
-// starts where its log ends, and skipped otherwise. A batch that was truncated later is skipped too.
+// The journal may hold a batch twice and out of order, because the carrier copies old batches forward. A batch is
+// appended only if it starts at its log's end, and skipped otherwise. A batch that was truncated later is skipped too.
 //
-// Damage is found at the end: a log that still ends before a batch that was skipped, or a journal that ends before a group that the
-// checkpoint knew as synced.
+// Corruption shows at the end: a log still ends before a batch that was skipped, or a journal ends before a write that
+// the checkpoint knew as fsynced.
 import { BatchCheck } from '../../journal/batch-check.ts'
 import type { Checkpoint } from '../../journal/checkpoint.ts'
-import type { GroupEntry } from '../../journal/group.ts'
 import {
+  CorruptJournalError,
   checkHeadlessFiles,
-  DamagedJournalError,
   type ReplayOptions as JournalReplayOptions,
   replayJournal,
 } from '../../journal/replay.ts'
+import type { JournalEntry } from '../../journal/write-format.ts'
 import type { Disk } from '../../lib/env.ts'
 import {
   ENTRY_APPEND,
@@ -41,12 +41,12 @@ import {
   batchRecordCount,
 } from '../../wire/record-batch.ts'
 import type { PartitionRoute } from '../routes.ts'
-import { type ControlsByPartition, ControlsFound } from '../write/journal-entries.ts'
+import { type EntriesByPartition, EntryCollector } from '../write/journal-entries.ts'
 import { appendReplayed, type ReplayTarget } from './replayed-batch.ts'
 import type { SleepingLogs } from './sleeping-logs.ts'
 
 export interface ReplayOptions extends ReplayTarget {
-  /** Shards in all, now. */
+  /** The number of shards in this run. */
   shards: number
   disk: Disk
   directory: string
@@ -65,12 +65,12 @@ export interface Sleepers {
 export class Replay {
   readonly #options: ReplayOptions
   readonly #check: BatchCheck
-  readonly #controls = new ControlsFound()
+  readonly #collector = new EntryCollector()
   /** Logs that ended before a batch which was skipped, and where they must end at least. */
   readonly #seen = new PartitionMap<number>()
   batches = 0
   bytes = 0
-  /** Skipped, because the batches before them were still to come. */
+  /** The number of batches that were skipped because their predecessors were still to come. */
   batchesAhead = 0
 
   constructor(options: ReplayOptions) {
@@ -78,28 +78,30 @@ export class Replay {
     this.#check = new BatchCheck(options.native, options.arena)
   }
 
-  /** The first pass. Batches are only looked at where there is a control record to be believed. */
-  async controls(checkpoints: readonly Checkpoint[]): Promise<ControlsByPartition> {
+  /**
+   * The first pass. It validates batches only in a journal that has entries without one, to know which of those count.
+   */
+  async collectEntries(checkpoints: readonly Checkpoint[]): Promise<EntriesByPartition> {
     for (const checkpoint of checkpoints) {
-      let hasControls = false
-      const look = (entry: GroupEntry) => {
-        if (!isBatchEntry(entry.kind)) hasControls = true
+      let hasBatchless = false
+      const detect = (entry: JournalEntry) => {
+        if (!isBatchEntry(entry.kind)) hasBatchless = true
       }
-      await replayJournal({ ...this.#journalOf(checkpoint), isBatchIntact: () => true, onEntry: look })
-      if (!hasControls) continue
-      const note = (entry: GroupEntry, _offset: number, _block: number, sequence: number) => {
-        // The rows have the records that were durable when they were taken.
-        this.#controls.note(entry, sequence < checkpoint.unsyncedSequence)
+      await replayJournal({ ...this.#journalOf(checkpoint), isBatchIntact: () => true, onEntry: detect })
+      if (!hasBatchless) continue
+      const note = (entry: JournalEntry, _offset: number, _block: number, sequence: number) => {
+        // The rows reflect the entries that were durable when they were taken.
+        this.#collector.note(entry, sequence < checkpoint.unsyncedSequence)
       }
       await replayJournal({ ...this.#journalOf(checkpoint), onEntry: note })
     }
-    return this.#controls.byPartition
+    return this.#collector.byPartition
   }
 
-  /** The lowest offset that journals and rows have of each partition. */
+  /** The lowest offset of each partition in the journals and rows. */
   async firstOffsets(checkpoints: readonly Checkpoint[]): Promise<ReadonlyPartitionMap<number>> {
     const first = new PartitionMap<number>()
-    const note = ({ kind, topicIdWords, partition, baseOffset }: GroupEntry): void => {
+    const note = ({ kind, topicIdWords, partition, baseOffset }: JournalEntry): void => {
       if (!isBatchEntry(kind)) return
       const topicId = uuidFromWords(topicIdWords)
       first.set(topicId, partition, Math.min(baseOffset, first.get(topicId, partition) ?? baseOffset))
@@ -112,8 +114,8 @@ export class Replay {
   }
 
   /**
-   * The second pass, for all of the checkpoints. `logOf` gives logs of this shard, opened with what `controls` said; null for
-   * another shard's, or a deleted topic's.
+   * The second pass, over all checkpoints. `logOf` returns this shard's logs, opened by the result of the first pass,
+   * and null for another shard's or a deleted topic's.
    */
   async run(
     checkpoints: readonly Checkpoint[],
@@ -121,13 +123,13 @@ export class Replay {
     sleepers: Sleepers | null = null,
   ): Promise<void> {
     const { shardIndex, shards, makeRoom } = this.#options
-    const cuts = this.#controls.cuts()
-    const take = (entry: GroupEntry, offset: number, block: number): void => {
+    const truncations = this.#collector.pendingTruncations()
+    const take = (entry: JournalEntry, offset: number, block: number): void => {
       const { topicIdWords, partition, kind, baseOffset } = entry
       const topicId = uuidFromWords(topicIdWords)
-      const cut = cuts.get(topicId, partition)
-      if (kind === ENTRY_TRUNCATE || kind === ENTRY_RESTART) cut!.pass()
-      if (!isBatchEntry(kind) || cut?.isCut(baseOffset)) return
+      const pending = truncations.get(topicId, partition)
+      if (kind === ENTRY_TRUNCATE || kind === ENTRY_RESTART) pending!.pass()
+      if (!isBatchEntry(kind) || pending?.isTruncated(baseOffset)) return
       const route = sleepers?.routeOf(topicId, partition)
       if (route && this.#takeAsleep(sleepers!.logs, route, entry, offset)) return
       const log = logOf(topicId, partition)
@@ -139,10 +141,10 @@ export class Replay {
       const journal = this.#journalOf(checkpoint)
       const next = await replayJournal({ ...journal, onEntry: take, onFileEnd: makeRoom })
       const { shard, unsyncedSequence } = checkpoint
-      // One shard is enough to look at what is most often empty.
+      // One shard is enough to check files that are usually empty.
       if (shard % shards === shardIndex) await checkHeadlessFiles(journal, next)
       if (next < unsyncedSequence) {
-        throw new DamagedJournalError(`journal of shard ${shard}: group ${next} was synced, and is not there`)
+        throw new CorruptJournalError(`journal of shard ${shard}: write ${next} was fsynced, but is missing`)
       }
     }
     this.#seen.forEach((end, topicId, partition) => {
@@ -150,7 +152,7 @@ export class Replay {
       if (route && sleepers!.logs.endOffsetOf(route) >= end) return
       const { identity, endOffset } = logOf(topicId, partition)!
       if (endOffset >= end) return
-      throw new DamagedJournalError(
+      throw new CorruptJournalError(
         `${identity.topic}-${partition}: ends at offset ${endOffset}, but the journal has batches up to ${end}`,
       )
     })
@@ -167,7 +169,7 @@ export class Replay {
       fromSequence: replayFromSequence,
       arena,
       checksum: native.crc32c,
-      onGroup: (end) => this.#check.beginGroup(end),
+      onWrite: (end) => this.#check.beginWrite(end),
       isBatchIntact: (offset, entry) => this.#check.isIntact(offset, entry),
       onEntry: () => undefined,
       onFileEnd: async () => undefined,
@@ -177,7 +179,7 @@ export class Replay {
   /** Takes the batches that are in the checkpoint's rows, as if a journal had them. */
   #takeKept(
     checkpoints: readonly Checkpoint[],
-    take: (entry: GroupEntry, offset: number, block: number) => void,
+    take: (entry: JournalEntry, offset: number, block: number) => void,
   ): void {
     const { arena } = this.#options
     const pieces = new Pieces(arena)
@@ -190,7 +192,7 @@ export class Replay {
       const start = pieces.put(kept)
       if (start < 0) throw new Error(`no ${kept.length} bytes free in the arena to recover from the checkpoint`)
       const block = arena.blockOf(start)
-      // A row leaves none out: what is missing between two of them is a gap.
+      // A row omits no batch, so missing offsets between two batches are a gap in the log.
       let end = drainedOffset
       for (let offset = start; offset < start + kept.length; offset += batchBytes(arena.view, offset)) {
         const baseOffset = batchBaseOffset(arena.view, offset)
@@ -217,12 +219,12 @@ export class Replay {
     pieces.close()
   }
 
-  #take(log: PartitionLog, entry: GroupEntry, offset: number, block: number): void {
+  #take(log: PartitionLog, entry: JournalEntry, offset: number, block: number): void {
     const end = batchLastOffset(this.#options.arena.view, offset) + 1
-    // Without a row the log seems to begin with its first segment, and that may begin behind a large gap.
+    // Without a row the log seems to start at its first segment, which may begin after a large gap.
     if (entry.gap > SEGMENT_GAP_MAX && log.logStartOffset === entry.baseOffset) log.beginBefore(entry.gap)
     if (entry.baseOffset < log.endOffset) {
-      // In the segments, or taken before.
+      // The batch is in the segments, or was replayed before.
       if (end <= log.endOffset) return
       log.stepBackTo(entry.baseOffset)
     }
@@ -233,8 +235,8 @@ export class Replay {
     }
   }
 
-  /** As `#take`. False if the batch needs an open log. */
-  #takeAsleep(logs: SleepingLogs, route: PartitionRoute, entry: GroupEntry, offset: number): boolean {
+  /** Like `#take`, for a sleeping log. Returns false if the batch needs an open log. */
+  #takeAsleep(logs: SleepingLogs, route: PartitionRoute, entry: JournalEntry, offset: number): boolean {
     const { view, bytes } = this.#options.arena
     const { kind, baseOffset, offsetCount, length } = entry
     const end = baseOffset + offsetCount
@@ -253,7 +255,7 @@ export class Replay {
     this.batchesAhead++
   }
 
-  #count({ length }: GroupEntry): void {
+  #count({ length }: JournalEntry): void {
     this.batches++
     this.bytes += length
   }

@@ -1,4 +1,4 @@
-// Appends a batch that a start has found in a journal or a checkpoint. Such a batch is durable already.
+// Appends a batch that recovery has found in a journal or a checkpoint. Such a batch is durable already.
 //
 // Owner: the shard.
 import type { Pool } from '../../lib/pool.ts'
@@ -24,11 +24,11 @@ export interface ReplayTarget {
   arena: Arena
   batches: Pool<Batch>
   drainer: Pick<Drainer, 'onAppended'>
-  /** The time of day of the start. Producers of replayed batches count as last seen then. */
+  /** The wall-clock time of startup. Producers of replayed batches count as last seen then. */
   nowMs: number
 }
 
-/** The batch lies at `offset` of the arena, and takes a hold of its own on `block`. */
+/** The batch is at `offset` of the arena, and takes its own hold on `block`. */
 export function appendReplayed(target: ReplayTarget, log: PartitionLog, offset: number, block: number): Batch {
   const { shardIndex, arena, batches, drainer, nowMs } = target
   const { view } = arena

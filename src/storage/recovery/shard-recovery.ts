@@ -1,12 +1,14 @@
-// Recovers a shard's logs at a start: opens them as checkpoints and segments say, then replays the journals on top.
+// Recovers a shard's logs at startup: opens them from checkpoints and segments, then replays the journals on top.
 //
-// Each shard reads all checkpoints and journals of the last run, because the number of shards may have changed, and keeps the records of
-// its own partitions. Nothing of the last run is overwritten before all shards have recovered. The control thread holds them at two
-// barriers: before their first checkpoints, which hide those of the last run, and before their journals.
+// Each shard reads all checkpoints and journals of the last run, because the number of shards may have changed, and
+// keeps the records of its partitions. Nothing of the last run is overwritten until all shards have recovered. The
+// control thread holds them at two barriers: before their first checkpoints, which supersede the last run's, and before
+// they open their journals.
 
 import { LIMITS } from '../../config/limits.ts'
-import { type Checkpoint, type PartitionCheckpoint, readCheckpoints, shardsOnDisk } from '../../journal/checkpoint.ts'
+import { type Checkpoint, readCheckpoints, shardsOnDisk } from '../../journal/checkpoint.ts'
 import type { IsWanted, TakeBare } from '../../journal/checkpoint-part.ts'
+import type { PartitionCheckpoint } from '../../journal/checkpoint-row.ts'
 import { lastJournalRun } from '../../journal/replay.ts'
 import type { Disk } from '../../lib/env.ts'
 import { forEachLimited } from '../../lib/limited.ts'
@@ -24,11 +26,11 @@ import type { PartitionRoute } from '../routes.ts'
 import type { UnknownPartition } from '../unknown-partition.ts'
 import type { Drainer } from '../write/drainer.ts'
 import {
-  type ControlsByPartition,
   concernsFiles,
+  type EntriesByPartition,
   type JournalEntries,
   logStartOf,
-  NO_CONTROLS,
+  NO_ENTRIES,
 } from '../write/journal-entries.ts'
 import { recoverLog } from './log-recovery.ts'
 import { Replay } from './replay.ts'
@@ -41,7 +43,7 @@ export type Rows = ReadonlyPartitionMap<PartitionCheckpoint>
 
 export interface ShardRecoveryOptions {
   shardIndex: number
-  /** Shards in all, now. */
+  /** The number of shards in this run. */
   shards: number
   disk: Disk
   directory: string
@@ -50,14 +52,14 @@ export interface ShardRecoveryOptions {
   manager: LogManager
   sleeping: SleepingLogs
   drainer: Drainer
-  /** Keeps the replayed batches of a log in memory, for the first checkpoint to have them. False if there is no room. */
+  /** Keeps a log's replayed batches in memory, for the first checkpoint to store. Returns false if there is no room. */
   keep: (log: PartitionLog) => boolean
   batches: Pool<Batch>
-  /** Where partitions begin. Those of other shards are there, too. */
+  /** The log start offsets from Kafka's checkpoint file, including those of other shards. */
   logStarts: readonly PartitionOffset[]
-  /** Up to where compaction has been. */
+  /** How far each log is compacted. */
   cleanOffsets: readonly PartitionOffset[]
-  /** How far another broker had synced them. */
+  /** How far another broker had fsynced each log. */
   recoveryPoints: readonly PartitionOffset[]
   nowMs: number
 }
@@ -68,13 +70,13 @@ export interface RecoveryReport {
   logs: number
   replayedBatches: number
   replayedBytes: number
-  /** Batches that the journal has before older ones of their log, which were carried forward. */
+  /** Batches that the journal has ahead of their predecessors, which were carried forward. */
   batchesAhead: number
-  /** The generation of this shard's own last checkpoint; 0 if there was none. */
+  /** The generation of this shard's last checkpoint; 0 if there was none. */
   lastGeneration: number
-  /** The slot it lies in; -1 if there was none. */
+  /** That checkpoint's slot; -1 if there was none. */
   lastSlot: number
-  /** Files of checkpoints that are damaged, though they were synced. Other files had the same rows. */
+  /** Checkpoint files that are corrupt although they were fsynced. Their twins had the same rows. */
   damagedPaths: readonly string[]
   /** Partitions that journals and checkpoints know, and metadata does not. */
   unknownPartitions: readonly UnknownPartition[]
@@ -94,21 +96,21 @@ export const NOTHING_RECOVERED: RecoveryReport = {
 
 export async function recoverShard(options: ShardRecoveryOptions): Promise<RecoveryReport> {
   const { disk, directory, native, manager, sleeping } = options
-  const isOwn: IsWanted = (topicId, partition) => manager.isOwn(topicId, partition)
+  const isLocal: IsWanted = (topicId, partition) => manager.isOwn(topicId, partition)
   const sleepOn: TakeBare = (topicId, partition, batches) => {
     const route = manager.sleeperOf(topicId, partition)
     return route !== null && sleeping.add(route, batches)
   }
-  const checkpoints = await trustedCheckpoints(disk, directory, native, isOwn, sleepOn)
+  const checkpoints = await trustedCheckpoints(disk, directory, native, isLocal, sleepOn)
   const starts = byPartition(options.logStarts)
   const makeRoom = () => drainReplayed(options)
   const replay = new Replay({ ...options, makeRoom })
-  const controls = await replay.controls(checkpoints)
+  const journalEntries = await replay.collectEntries(checkpoints)
   const rows = rowsOf(checkpoints)
-  const ownRoutes = manager.ownRoutes()
-  const onDisk = await routesOnDisk(options, ownRoutes, rows, starts, controls)
+  const localRoutes = manager.ownRoutes()
+  const onDisk = await routesOnDisk(options, localRoutes, rows, starts, journalEntries)
   for (const route of onDisk.keys()) if (sleeping.has(route)) addRow(checkpoints[0]!, rows, sleeping.giveUp(route))
-  await openLogs(options, onDisk, checkpoints.length === 0, rows, starts, controls)
+  await openLogs(options, onDisk, checkpoints.length === 0, rows, starts, journalEntries)
   await replay.run(
     checkpoints,
     (topicId, partition) => manager.openForReplay(topicId, partition, rows.get(topicId, partition)?.highWatermark ?? 0),
@@ -122,21 +124,21 @@ export async function recoverShard(options: ShardRecoveryOptions): Promise<Recov
   await options.drainer.syncAll()
   for (const log of manager.logs) {
     const { topicId, partition } = log.identity
-    const control = controls.get(topicId, partition) ?? NO_CONTROLS
-    if (starts.size > 0 || control.logStartOffset > 0) await beginAgain(options, log, starts, control, rows)
-    takeLastEpoch(log, rows.get(topicId, partition), control)
+    const entries = journalEntries.get(topicId, partition) ?? NO_ENTRIES
+    if (starts.size > 0 || entries.logStartOffset > 0) await restoreLogStart(options, log, starts, entries, rows)
+    takeLastEpoch(log, rows.get(topicId, partition), entries)
   }
   manager.beginEpochs()
-  const own = checkpoints.find(({ shard }) => shard === options.shardIndex)
+  const local = checkpoints.find(({ shard }) => shard === options.shardIndex)
   return {
-    partitions: ownRoutes.length,
+    partitions: localRoutes.length,
     logs: manager.logs.size + sleeping.count,
     replayedBatches: replay.batches,
     replayedBytes: replay.bytes,
     batchesAhead: replay.batchesAhead,
-    lastGeneration: own?.generation ?? 0,
-    lastSlot: own?.slot ?? -1,
-    damagedPaths: checkpoints.flatMap(({ damagedPath }) => damagedPath ?? []),
+    lastGeneration: local?.generation ?? 0,
+    lastSlot: local?.slot ?? -1,
+    damagedPaths: checkpoints.flatMap(({ corruptPath }) => corruptPath ?? []),
     unknownPartitions: manager.takeUnknown(),
   }
 }
@@ -164,8 +166,8 @@ export async function trustedCheckpoints(
 }
 
 /**
- * Drains the replayed batches to segments. For very many logs that would take minutes. Then logs with little stay in
- * memory, and the first checkpoint has their batches.
+ * Drains the replayed batches to segments. With very many logs that would take minutes, so small logs then stay in
+ * memory, and the first checkpoint stores their batches.
  */
 async function drainReplayed(options: ShardRecoveryOptions): Promise<void> {
   const { drainer, keep } = options
@@ -173,35 +175,36 @@ async function drainReplayed(options: ShardRecoveryOptions): Promise<void> {
   await drainer.drainInTurns(areFew(options) ? logs : logs.filter((log) => !keep(log)))
 }
 
-/** Whether so few logs have replayed batches that all can be drained. Until there are more, no log sleeps. */
+/** Whether so few logs have replayed batches that all can be drained. No log sleeps until there are more. */
 function areFew({ drainer, sleeping }: ShardRecoveryOptions): boolean {
   return sleeping.count === 0 && drainer.dirtyCount <= LIMITS.checkpointDrainsMax
 }
 
 /**
- * Deletes records again that the journal brought back, or whose files were about to go. The files go after the first checkpoint,
- * because until then they may be all that says where the log ends.
+ * Restores the log start offset, which deletes again the records that the journal brought back or whose files were
+ * about to be removed. The files go after the first checkpoint, because until then they may be the only evidence of the
+ * log end.
  */
-export async function beginAgain(
+export async function restoreLogStart(
   { drainer }: { drainer: Pick<Drainer, 'drainTo'> },
   log: PartitionLog,
   starts: ReadonlyMap<string, number>,
-  control: JournalEntries,
+  entries: JournalEntries,
   rows: Rows,
 ): Promise<void> {
   const { topic, topicId, partition } = log.identity
   const storedStart = starts.get(`${topic} ${partition}`) ?? 0
-  const start = logStartOf(control, storedStart)
+  const start = logStartOf(entries, storedStart)
   if (start > log.logStartOffset) await drainer.drainTo(log, log.endOffset)
   if (start > log.endOffset) {
     const checkpointRow = rows.get(topicId, partition)
     if (checkpointRow !== undefined && !checkpointRow.isWalked) {
-      throw new Error(`${topic}-${partition}: it was told to begin at offset ${start}, but ends at ${log.endOffset}`)
+      throw new Error(`${topic}-${partition}: the log start offset is ${start}, but the log ends at ${log.endOffset}`)
     }
     log.skipTo(start)
   }
   log.checkpoint.storeLogStart(storedStart)
-  // Nothing is deleted that was not committed.
+  // Only committed records are ever deleted.
   log.partition.learnCommitted(start)
   log.advanceLogStart(start)
 }
@@ -210,16 +213,17 @@ export async function beginAgain(
 function takeLastEpoch(
   log: PartitionLog,
   checkpointRow: PartitionCheckpoint | undefined,
-  controls: JournalEntries,
+  journalEntries: JournalEntries,
 ): void {
   const { endOffset, leaderEpochs } = log
-  const isInRow = checkpointRow !== undefined && controls.restartOffset === null && endOffset <= controls.cutOffset
-  for (const last of [isInRow ? checkpointRow.leaderEpochs.at(-1) : undefined, controls.leaderEpoch]) {
+  const isInRow =
+    checkpointRow !== undefined && journalEntries.fullTruncationOffset === null && endOffset <= journalEntries.cutOffset
+  for (const last of [isInRow ? checkpointRow.leaderEpochs.at(-1) : undefined, journalEntries.leaderEpoch]) {
     if (last?.[1] === endOffset && last[0] > leaderEpochs.latest()) leaderEpochs.assign(last[0], endOffset)
   }
 }
 
-/** By `topic partition`. */
+/** Keys the offsets by `topic partition`. */
 function byPartition(offsets: readonly PartitionOffset[]): Map<string, number> {
   return new Map(offsets.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]))
 }
@@ -232,7 +236,10 @@ export function rowsOf(checkpoints: Checkpoint[]): PartitionMap<PartitionCheckpo
   return rows
 }
 
-/** The log may have a later row already: if it woke while the base was written, or went to another shard. That row has all of this one. */
+/**
+ * The log may already have a later row, if it woke while the base was written or moved to another shard. That row
+ * includes this one.
+ */
 function addRow(checkpoint: Checkpoint, rows: PartitionMap<PartitionCheckpoint>, row: PartitionCheckpoint): void {
   if (rows.get(row.topicId, row.partition) !== undefined) return
   rows.set(row.topicId, row.partition, row)
@@ -245,7 +252,7 @@ async function routesOnDisk(
   routes: readonly PartitionRoute[],
   rows: Rows,
   starts: ReadonlyMap<string, number>,
-  controls: ControlsByPartition,
+  journalEntries: EntriesByPartition,
 ): Promise<Map<PartitionRoute, boolean>> {
   const present = new Set(await disk.list(directory))
   const topicsPresent = new Set(Array.from(present, (name) => name.slice(0, name.lastIndexOf('-'))))
@@ -256,21 +263,21 @@ async function routesOnDisk(
     const hasDirectory = topicsPresent.has(name) && present.has(`${name}-${partition}`)
     const hasStart = starts.size > 0 && starts.has(`${name} ${partition}`)
     const wasDrained = (rows.get(topicId, partition)?.drainedOffset ?? 0) > 0
-    if (hasDirectory || hasStart || wasDrained || concernsFiles(controls.get(topicId, partition) ?? NO_CONTROLS)) {
+    if (hasDirectory || hasStart || wasDrained || concernsFiles(journalEntries.get(topicId, partition) ?? NO_ENTRIES)) {
       found.set(route, hasDirectory)
     }
   }
   return found
 }
 
-/** `isForeign`: there is no checkpoint of ours, so files, if there are any, are another broker's. */
+/** `isForeign` says that there is no checkpoint, so any files are another broker's. */
 async function openLogs(
   options: ShardRecoveryOptions,
   onDisk: ReadonlyMap<PartitionRoute, boolean>,
   isForeign: boolean,
   rows: Rows,
   starts: ReadonlyMap<string, number>,
-  controls: ControlsByPartition,
+  journalEntries: EntriesByPartition,
 ): Promise<void> {
   const { disk, manager, native, nowMs } = options
   const cleanOffsets = byPartition(options.cleanOffsets)
@@ -278,9 +285,9 @@ async function openLogs(
   await forEachLimited(onDisk, LOGS_AT_ONCE, async ([route, hasDirectory]) => {
     const identity = manager.identityOf(route)
     const checkpointRow = rows.get(identity.topicId, identity.partition)
-    const control = controls.get(identity.topicId, identity.partition) ?? NO_CONTROLS
-    const { syncedOffset, cutOffset, restartOffset } = control
-    // If a row says that something was drained, the directory is this topic's for sure.
+    const entries = journalEntries.get(identity.topicId, identity.partition) ?? NO_ENTRIES
+    const { syncedOffset, cutOffset, fullTruncationOffset } = entries
+    // If the row says that something was drained, the directory is certainly this topic's.
     const mayBeOther = hasDirectory && (checkpointRow?.drainedOffset ?? 0) === 0
     const isNew = mayBeOther && (await clearOtherTopic(disk, identity))
     const recoveryPoint = isNew ? 0 : (recoveryPoints.get(`${identity.topic} ${identity.partition}`) ?? 0)
@@ -293,16 +300,16 @@ async function openLogs(
       mayHaveGaps: isForeign && (config.cleanupPolicy.compact || cleanOffset > 0),
       leaderEpoch: 0,
       checkpointRow,
-      logStartOffset: logStartOf(control, starts.get(`${identity.topic} ${identity.partition}`) ?? 0),
+      logStartOffset: logStartOf(entries, starts.get(`${identity.topic} ${identity.partition}`) ?? 0),
       cutOffset,
-      restartOffset,
+      fullTruncationOffset,
       hasNoDirectory: !hasDirectory,
       syncedOffset: Math.max(syncedOffset, recoveryPoint),
       crc32c: native.crc32c,
       isBatchIntact: (bytes) => isBatchIntact(bytes, native.crc32c),
       nowMs,
     })
-    const highWatermark = restartOffset ?? Math.min(checkpointRow?.highWatermark ?? 0, cutOffset)
+    const highWatermark = fullTruncationOffset ?? Math.min(checkpointRow?.highWatermark ?? 0, cutOffset)
     const log = manager.open(route, state, highWatermark)
     log.markClean(cleanOffset)
   })

@@ -1,13 +1,13 @@
-// Holds the batches of small logs that a start has not opened. An open log is dozens of objects, and making those for 100,000
-// partitions takes seconds. A sleeping log is one object, and one more for each batch that the journal adds.
+// Holds the batches of small logs that recovery has not opened. An open log is dozens of objects, and creating those
+// for 100,000 partitions takes seconds. A sleeping log is one object, plus one for each batch that the journal adds.
 //
-// Owner: the shard. A log falls asleep only during recovery. It wakes when somebody asks for it, and at the latest
-// when retention first looks at all logs.
+// Owner: the shard. A log falls asleep only during recovery. It wakes on first use, and at the latest at the first
+// retention check.
 //
-// Invariants: a sleeping log has no file. Its batches begin at offset 0, leave no offset out, and belong to no transaction. Every base
-//             of a checkpoint has them, so no journal file is kept for them.
+// Invariants: a sleeping log has no file. Its batches begin at offset 0, have no gaps, and belong to no transaction.
+// Every checkpoint base has them, so no journal file is kept for them.
 import type { TopicSettings } from '../../config/topic-configs.ts'
-import type { PartitionCheckpoint } from '../../journal/checkpoint.ts'
+import type { PartitionCheckpoint } from '../../journal/checkpoint-row.ts'
 import { KEPT } from '../../log/batch.ts'
 import type { LogSummary } from '../../log/log-summary.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
@@ -17,22 +17,22 @@ import type { PartitionRoute } from '../routes.ts'
 import { appendReplayed, type ReplayTarget } from './replayed-batch.ts'
 
 export interface SleepingLogsOptions extends ReplayTarget {
-  /** The most that one log may have, and that all may have together. */
+  /** The size limits for one log and for all together. */
   logBytesMax: number
   bytesMax: number
 }
 
-/** Batches that lie side by side in the arena, with one hold on their block. */
+/** Contiguous batches in the arena, with one hold on their block. */
 interface Piece {
   readonly offset: number
   readonly length: number
-  /** Where the log ends with this piece, and how many bytes it has then. */
+  /** The log's end offset and size, including this piece. */
   readonly endOffset: number
   readonly logBytes: number
   readonly before: Piece | null
 }
 
-/** A log may sleep if it is durable, and if no coordinator, cleaner or group looks at it by itself. */
+/** A log may sleep if it is durable, and if no coordinator, cleaner or retention hold needs it without a request. */
 export function maySleep({ topic }: PartitionRoute, { durable, cleanupPolicy, retentionHold }: TopicSettings): boolean {
   return durable && !topic.isInternal && !cleanupPolicy.compact && retentionHold.groups.length === 0
 }
@@ -60,12 +60,12 @@ export class SleepingLogs {
     return this.#lastPieces.keys()
   }
 
-  /** 0 if the partition has no sleeping log. */
+  /** Returns 0 if the partition has no sleeping log. */
   endOffsetOf(route: PartitionRoute): number {
     return this.#lastPieces.get(route)?.endOffset ?? 0
   }
 
-  /** Copies the batches, which go on where the log ends. False if there is no room for them. */
+  /** Copies batches that continue the log. Returns false if there is no room for them. */
   add(route: PartitionRoute, batches: Uint8Array): boolean {
     const { arena, logBytesMax, bytesMax } = this.#options
     const { length } = batches
@@ -102,7 +102,9 @@ export class SleepingLogs {
     this.#forget(route, last)
   }
 
-  /** Recovery only. The log has files after all, so it is opened as others are: by the row that this returns. */
+  /**
+   * Recovery only. Gives up a log that has files after all. It is then opened like the others, from the returned row.
+   */
   giveUp(route: PartitionRoute): PartitionCheckpoint {
     const last = this.#lastPieces.get(route)!
     const row = this.#rowOf(route, last)
@@ -128,7 +130,7 @@ export class SleepingLogs {
     }
   }
 
-  /** The next start learns leader epochs, timestamps and producers from the batches. */
+  /** The next recovery learns leader epochs, timestamps and producers from the batches. */
   #rowOf({ topic, partition }: PartitionRoute, last: Piece): PartitionCheckpoint {
     const { bytes } = this.#options.arena
     // The log may wake and be drained before its row is encoded, so the row gets a copy.
@@ -162,7 +164,7 @@ export class SleepingLogs {
   }
 }
 
-/** Oldest first. */
+/** Returns the pieces, oldest first. */
 function piecesUpTo(last: Piece): Piece[] {
   const pieces = [last]
   for (let piece = last.before; piece !== null; piece = piece.before) pieces.push(piece)

@@ -1,9 +1,9 @@
-// Keeps the records that journals and checkpoints have of partitions which metadata does not know. They were acknowledged, so they go
-// into segments, in directories that are set aside (storage/disk/stray-directories.ts).
+// Saves the records that journals and checkpoints have for partitions which metadata does not know. They were
+// acknowledged, so they are written to segments in stray directories (storage/disk/stray-directories.ts).
 //
-// Owner: the first shard of each log directory, at a start that has found some; after all shards have recovered, and before any
-// writes a checkpoint. A start that ends before that finds the same again, and goes over the same directories.
-import { DamagedJournalError } from '../../journal/replay.ts'
+// Owner: the first shard of each log directory. It runs after all shards have recovered and before any writes a
+// checkpoint. If the broker crashes before that, the next start finds the same records and reuses the same directories.
+import { CorruptJournalError } from '../../journal/replay.ts'
 import { DiskError } from '../../lib/env.ts'
 import { emptyLogAt } from '../../log/empty-log.ts'
 import type { LogIdentity } from '../../log/identity.ts'
@@ -15,14 +15,14 @@ import { isBatchIntact } from '../../wire/record-batch.ts'
 import { strayPath } from '../disk/renamed-directories.ts'
 import { listStrays } from '../disk/stray-directories.ts'
 import type { UnknownPartition } from '../unknown-partition.ts'
-import { type ControlsByPartition, NO_CONTROLS } from '../write/journal-entries.ts'
+import { type EntriesByPartition, NO_ENTRIES } from '../write/journal-entries.ts'
 import { recoverLog } from './log-recovery.ts'
 import { Replay } from './replay.ts'
 import { type Rows, rowsOf, type ShardRecoveryOptions, trustedCheckpoints } from './shard-recovery.ts'
 
 export interface StrayRecoveryOptions extends ShardRecoveryOptions {
   readonly files: SegmentFiles
-  /** Something of a partition could not be taken from the journals, or added to what its directory has. */
+  /** Called if some of a partition's records could not be replayed, or added to its directory. */
   readonly onIncomplete: (error: Error) => void
 }
 
@@ -39,21 +39,21 @@ export async function recoverStrays(
   )
   const replay = new Replay({ ...options, makeRoom })
   const firstOffsets = await replay.firstOffsets(checkpoints)
-  const controls = await replay.controls(checkpoints)
+  const entries = await replay.collectEntries(checkpoints)
   const rows = rowsOf(checkpoints)
-  const opener = new StrayOpener(options, controls, rows)
+  const opener = new StrayOpener(options, entries, rows)
   await opener.findDirectories()
   for (const each of partitions) {
     const firstOffset = firstOffsets.get(each.topicId, each.partition)
-    // Then its segments have all there is.
+    // Without a first offset, the segments already have everything.
     if (firstOffset !== undefined) logs.set(each.topicId, each.partition, await opener.open(each, firstOffset))
   }
   if (logs.isEmpty) return
   try {
     await replay.run(checkpoints, (topicId, partition) => logs.get(topicId, partition) ?? null)
   } catch (error) {
-    // The shards have read the same journals: only strays lack something.
-    if (!(error instanceof DamagedJournalError)) throw error
+    // The shards have replayed the same journals, so only strays can lack something.
+    if (!(error instanceof CorruptJournalError)) throw error
     onIncomplete(error)
   }
   await makeRoom()
@@ -65,14 +65,14 @@ export async function recoverStrays(
 
 class StrayOpener {
   readonly #options: StrayRecoveryOptions
-  readonly #controls: ControlsByPartition
+  readonly #entries: EntriesByPartition
   readonly #rows: Rows
-  /** By topic id and partition, of those that may not be whole. */
+  /** The paths of strays that may be incomplete, by topic id and partition. */
   readonly #directories = new Map<string, string>()
 
-  constructor(options: StrayRecoveryOptions, controls: ControlsByPartition, rows: Rows) {
+  constructor(options: StrayRecoveryOptions, entries: EntriesByPartition, rows: Rows) {
     this.#options = options
-    this.#controls = controls
+    this.#entries = entries
     this.#rows = rows
   }
 
@@ -83,13 +83,13 @@ class StrayOpener {
     }
   }
 
-  /** `firstOffset`: the first that the journals have, where a log begins of which no segment was ever written. */
+  /** `firstOffset` is the first offset in the journals. A log that never had a segment starts there. */
   async open({ topicId, partition }: UnknownPartition, firstOffset: number): Promise<PartitionLog> {
     const { directory, manager, onIncomplete } = this.#options
     const config = { ...manager.configOf(''), durable: true }
     const words = uuidToWords(topicId)
     const found = this.#directories.get(`${topicId}:${partition}`)
-    // Metadata had its name, which is in no other place.
+    // Only metadata had the topic's name, so the directory is named by the id.
     const made = strayPath(`${directory}/${topicId}-${partition}`, topicId)
     const identityAt = (path: string): LogIdentity => ({ topic: topicId, topicId, partition, directory: path })
     const rolls = { wallMs: this.#options.nowMs, chance: () => 0 }
@@ -102,7 +102,7 @@ class StrayOpener {
         return new PartitionLog(identity, words, config, from, rolls)
       } catch (error) {
         if (error instanceof DiskError || found === made) throw error
-        // It stays as it is, and what the journals have lies beside it.
+        // The directory stays as it is, and the journals' records go into a second one.
         onIncomplete(error as Error)
       }
     }
@@ -111,7 +111,7 @@ class StrayOpener {
 
   #recover(identity: LogIdentity, config: PartitionLog['config']): Promise<RecoveredLog> {
     const { disk, native, nowMs } = this.#options
-    const controls = this.#controls.get(identity.topicId, identity.partition) ?? NO_CONTROLS
+    const entries = this.#entries.get(identity.topicId, identity.partition) ?? NO_ENTRIES
     return recoverLog({
       disk,
       identity,
@@ -119,10 +119,10 @@ class StrayOpener {
       mayHaveGaps: true,
       leaderEpoch: 0,
       checkpointRow: this.#rows.get(identity.topicId, identity.partition),
-      logStartOffset: controls.logStartOffset,
-      cutOffset: controls.cutOffset,
-      restartOffset: controls.restartOffset,
-      syncedOffset: controls.syncedOffset,
+      logStartOffset: entries.logStartOffset,
+      cutOffset: entries.cutOffset,
+      fullTruncationOffset: entries.fullTruncationOffset,
+      syncedOffset: entries.syncedOffset,
       crc32c: native.crc32c,
       isBatchIntact: (bytes) => isBatchIntact(bytes, native.crc32c),
       nowMs,

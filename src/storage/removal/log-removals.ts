@@ -1,10 +1,12 @@
-// Removes the files of partitions that are not here any more. Their topic was deleted, or other brokers have it now.
+// Removes the files of partitions that were deleted, or reassigned to other brokers.
 //
-// Owner: the shard. A replica that was moved away may come back at any time. It begins anew then, so nothing of the old one may count:
+// Owner: the shard. A reassigned replica may come back at any time. It then starts empty, so nothing of the old one may
+// survive:
 //
-//   1. The journal gets a record that the log begins anew. Older checkpoints and batches do not count from then on.
+//   1. A journal entry truncates the log fully. Older checkpoint rows and batches do not count from then on.
 //   2. The directory is removed, durably.
-//   3. A checkpoint follows that knows of the record. Until then a start takes no segment for the new log's, and it cannot be opened.
+//   3. A checkpoint follows that covers the entry. Until then recovery would drop any segment of the new log, so it
+//      cannot be opened.
 import type { Disk } from '../../lib/env.ts'
 import { dirname } from '../../lib/paths.ts'
 import type { LogIdentity } from '../../log/identity.ts'
@@ -26,11 +28,11 @@ export interface LogRemovalsOptions {
   fileChanges: FileChanges
   storeLogStarts: (changes: readonly OffsetChange[]) => Promise<void>
   storeCleanOffsets: (changes: readonly OffsetChange[]) => Promise<void>
-  /** A log is closed for deletion: resolves when others have let go of its files. */
+  /** Called for a log that is closed for deletion. Resolves when others have released its files. */
   onLeaving: (log: PartitionLog) => Promise<void>
-  /** There is a journal, and not only recovery. */
+  /** Whether recovery is over and the journal is open. */
   isOpen: () => boolean
-  /** Resolves when it is durable that nothing counts which is on disk of the log. */
+  /** Resolves when a durable journal entry has voided everything that is on disk for the log. */
   forget: (log: PartitionLog) => Promise<void>
   /** Resolves when a checkpoint is durable that began after this call. */
   checkpoint: () => Promise<void>
@@ -55,17 +57,17 @@ export class LogRemovals {
     return this.#busy.get(directory) === topicId
   }
 
-  /** The log is closed. `run` has its files removed. */
+  /** Queues a closed log. `run` removes its files. */
   add(log: PartitionLog): void {
     this.#options.directories.leave(log.identity)
     this.#busy.set(log.identity.directory, log.identity.topicId)
     this.#waiting.add(log)
   }
 
-  /** Removes the closed logs whose batches the journal is done with. After each journal group. */
+  /** Removes the closed logs whose batches the journal has finished with. Called after each journal write. */
   run(): void {
     const { isOpen, onFailure } = this.#options
-    // What the last run has left counts until then.
+    // Until the journal is open, recovery still depends on the last run's files.
     if (this.#waiting.size === 0 || !isOpen()) return
     for (const log of this.#waiting) {
       if (log.durableOffset < log.journaledOffset) continue
@@ -75,8 +77,9 @@ export class LogRemovals {
   }
 
   /**
-   * A replica comes to this node, where a start may have set an earlier one aside. The next start would put that one back if its place
-   * were empty. So the new one has a directory before it has a record.
+   * Prepares for a replica that is assigned to this node, where an earlier one may have been set aside as a stray. The
+   * next start would move the stray back if its place were empty. So the new replica gets its directory before its
+   * first record.
    */
   prepare(identity: LogIdentity): void {
     if (this.isBusy(identity)) return
@@ -91,31 +94,32 @@ export class LogRemovals {
     await directWrites.whenIdle(log)
     const mayReturn = hasTopic(log.identity.topicId)
     if (mayReturn) {
-      // A change under way writes records to the journal, too.
+      // A file change in flight may write journal entries too.
       await fileChanges.whenIdle(log)
       await forget(log)
     }
     await drainer.discard(log)
-    // Its directory may be another topic's as soon as it is gone.
+    // Once the log is gone, its directory may belong to another topic.
     await fileChanges.whenIdle(log)
     for (const segment of log.segments) await files.forget(segment)
     const { topic, partition, directory } = log.identity
     const isStored = log.checkpoint.logStart > 0 || log.cleanOffset > 0
-    // On a full disk the writes below wait for room, which these files may have.
+    // On a full disk the writes below wait for space, which removing these files may free.
     if (isStored) for (const { baseOffset } of log.segments) await removeSegmentFiles(disk, directory, baseOffset)
-    // Before the directory is removed, because a stored start is believed by the topic that the directory is of.
+    // This comes before the directory is removed, because the directory's topic id tells which topic a stored offset
+    // belongs to.
     if (log.checkpoint.logStart > 0) await storeLogStarts([{ topic, partition, offset: null }])
     if (log.cleanOffset > 0) await storeCleanOffsets([{ topic, partition, offset: null }])
     await directories.remove(log.identity)
     if (mayReturn) {
-      // After the checkpoint a start would believe what a power cut has brought back of it.
+      // After the checkpoint, recovery would trust a directory that a power cut has brought back.
       await disk.syncDirectory(dirname(directory))
       await checkpoint()
     }
     await this.#makeRoom(log.identity)
   }
 
-  /** From now on the log can be opened. If it is to be here, its directory is made first. */
+  /** Allows the log to be opened again. If the replica is assigned here, its directory is created first. */
   async #makeRoom(identity: LogIdentity): Promise<void> {
     const { directories, isHere } = this.#options
     if (isHere(identity)) await directories.ensure(identity)

@@ -1,5 +1,6 @@
-// Cuts a log whose last records are in memory and in the journal only, as those are that a new leader does not have. That takes one sync,
-// and no file changes, while producers with acks=all wait. Any other cut is made by truncations.ts.
+// Truncates a log whose last records are only in memory and in the journal, which is typical of records that a new
+// leader lacks. Producers with acks=all wait meanwhile, so this path costs one fsync and changes no file.
+// truncations.ts handles all other cases.
 //
 // Owner: the shard. Nothing is appended meanwhile, and everything is durable.
 import type { DiskFile } from '../../lib/env.ts'
@@ -12,19 +13,23 @@ import type { Drainer } from '../write/drainer.ts'
 import type { JournalEntryWriter } from '../write/journal-entry-writer.ts'
 
 export interface TailTruncationsOptions {
-  readonly drainer: Pick<Drainer, 'isWriting' | 'onCut'>
-  readonly records: Pick<JournalEntryWriter, 'write'>
-  /** Null if the segment is gone. */
+  readonly drainer: Pick<Drainer, 'isWriting' | 'onTruncated'>
+  readonly entries: Pick<JournalEntryWriter, 'write'>
+  /** Resolves to null if the segment is gone. */
   readonly withFile: <Result>(segment: Segment, use: (file: DiskFile) => Promise<Result>) => Promise<Result | null>
 }
 
-/** Cuts the log before the batch that holds `offset`. Resolves to false if that takes more. */
-export async function cutTail(log: PartitionLog, offset: number, options: TailTruncationsOptions): Promise<boolean> {
-  const { drainer, records } = options
+/** Truncates the log before the batch that contains `offset`. Resolves to false if that needs the full procedure. */
+export async function truncateTail(
+  log: PartitionLog,
+  offset: number,
+  options: TailTruncationsOptions,
+): Promise<boolean> {
+  const { drainer, entries } = options
   const { tail, active } = log
   const index = tail?.indexOf(offset) ?? -1
-  // Of transactions, and of offsets that are missing, the files know more.
-  if (tail === null || index < 0 || log.isSparse || log.transactions !== null || !isCuttable(active, tail, index)) {
+  // Transactions and offset gaps need what the files know.
+  if (tail === null || index < 0 || log.isSparse || log.transactions !== null || !canTruncate(active, tail, index)) {
     return false
   }
   const { baseOffset, position } = tail.at(index)
@@ -32,24 +37,27 @@ export async function cutTail(log: PartitionLog, offset: number, options: TailTr
   const times = await timesBefore(active, tail, index, options)
   if (times === null) return false
   let isDone = false
-  await records.write(log, ENTRY_TRUNCATE, baseOffset, () => {
-    // The files may have the records by now, or their index entries. The journal's record holds for them, too.
+  await entries.write(log, ENTRY_TRUNCATE, baseOffset, () => {
+    // The files may have the records or their index entries by now. The journal entry covers them too.
     const isInFiles = log.drainedOffset > baseOffset || active.hasStoredBeyond(position, baseOffset)
     if (log.isClosed || drainer.isWriting(log) || isInFiles) return
     isDone = true
-    drainer.onCut(log, log.cutTail(baseOffset, position, times))
+    drainer.onTruncated(log, log.cutTail(baseOffset, position, times))
   })
   return isDone
 }
 
-/** The batches from `index` on are in the active segment, behind others, and in the journal; and no index file has an entry of them. */
-function isCuttable(active: Segment, tail: Tail, index: number): boolean {
+/**
+ * Whether the batches from `index` on are journaled, are in the active segment but not its first, and are in no index
+ * file.
+ */
+function canTruncate(active: Segment, tail: Tail, index: number): boolean {
   const first = tail.at(index)
   for (let i = index; i < tail.count; i++) if (tail.at(i).sequence <= 0) return false
   return first.segment === active && first.position > 0 && !active.hasStoredBeyond(first.position, first.baseOffset)
 }
 
-/** A segment that has counted the timestamps of the active one before the batch at `index`. Null if the log is gone. */
+/** Returns a segment with the timestamps of the active one before the batch at `index`, or null if the log is gone. */
 async function timesBefore(active: Segment, tail: Tail, index: number, { withFile }: TailTruncationsOptions) {
   const { baseOffset, position } = tail.at(index)
   const counted = new Segment(active.identity, active.baseOffset, 0)
@@ -62,7 +70,7 @@ async function timesBefore(active: Segment, tail: Tail, index: number, { withFil
     const { segment, maxTimestamp, nextOffset } = tail.at(i)
     if (segment === active) counted.countTimestamp(maxTimestamp, nextOffset - 1 - active.baseOffset)
   }
-  // What is in the file, and came after the last entry of its indexes.
+  // Count the batches in the file that follow the last index entry.
   const { drainedBytes } = active
   const start = active.offsetIndex!.floorBoundary(position - 1)
   if (start >= drainedBytes) return counted

@@ -1,18 +1,18 @@
-// Cuts a log: removes the records at and behind an offset. A follower does that with records which its leader never had.
+// Truncates a log: removes the records from an offset on. A follower does that with records that its leader never had.
 //
 // Owner: the shard. Nothing is appended meanwhile. The steps:
 //
 //   1. A direct log is journaled from now on.
-//   2. All records are drained, and synced up to the cut.
-//   3. The journal gets a record of the cut. In the moment in which it is durable, the log ends there.
-//   4. The files are cut.
+//   2. All records are drained, and fsynced up to the new end.
+//   3. A journal entry records the truncation, which takes effect at the moment when the entry is durable.
+//   4. The files are truncated.
 //
-// If no file has the records that go, the third step is enough: see tail-truncations.ts.
+// If no file has the truncated records, the third step is enough: see tail-truncations.ts.
 //
-// A crash may come at any step, because recovery cuts the files too, and takes from the journal only batches behind the record. The next
-// checkpoint has a row that knows of the cut, and lets the log be direct again.
+// A crash at any step is safe, because recovery truncates the files too, and does not replay the truncated batches. The
+// next checkpoint has a row that reflects the truncation, and lets the log be direct again.
 //
-// A log whose records all go begins anew in the same way: its record says where, and all of its files go.
+// A full truncation works the same way: its entry has the new start offset, and all files are removed.
 
 import type { Crc32c } from '../../lib/crc32c.ts'
 import type { Disk, DiskFile } from '../../lib/env.ts'
@@ -37,27 +37,27 @@ import type { FileChanges } from '../disk/file-changes.ts'
 import { rebuildTransactions } from '../transaction-recovery.ts'
 import type { Drainer } from '../write/drainer.ts'
 import type { JournalEntryWriter } from '../write/journal-entry-writer.ts'
-import { cutTail, type TailTruncationsOptions } from './tail-truncations.ts'
+import { type TailTruncationsOptions, truncateTail } from './tail-truncations.ts'
 
 export interface TruncationsOptions {
   disk: Disk
   crc32c: Crc32c
-  /** Time of day. */
+  /** The wall-clock time. */
   wallMs: () => number
   files: SegmentFiles
   holds: DescriptorHolds
   drainer: Drainer
   fileChanges: FileChanges
-  records: JournalEntryWriter
+  entries: JournalEntryWriter
   /** Resolves when the log is journaled. */
   journaled: (log: PartitionLog) => Promise<void>
-  /** The log may be direct again. */
+  /** Called when the log may become direct again. */
   onRouteChanged: () => void
-  /** The log directory is lost for this process. */
+  /** Takes the log directory offline. */
   onFailure: (error: Error) => void
 }
 
-interface SegmentCut {
+interface TruncatedSegment {
   readonly segment: Segment
   readonly endOffset: number
   readonly indexes: FoundIndexes
@@ -65,52 +65,56 @@ interface SegmentCut {
 
 export class Truncations {
   readonly #options: TruncationsOptions
-  readonly #tailCuts: TailTruncationsOptions
+  readonly #tailOptions: TailTruncationsOptions
 
   constructor(options: TruncationsOptions) {
     this.#options = options
-    const { drainer, records } = options
-    this.#tailCuts = { drainer, records, withFile: (segment, use) => this.#withFile(segment, use) }
+    const { drainer, entries } = options
+    this.#tailOptions = { drainer, entries, withFile: (segment, use) => this.#withFile(segment, use) }
   }
 
   /**
-   * Cuts the log before the batch that holds `offset`, and resolves to the log's new end. A log that begins behind `offset` is emptied:
-   * see `restart`. Rejects when the disk fails, after `onFailure`.
+   * Truncates the log before the batch that contains `offset`, and resolves to the new log end. A log that starts after
+   * `offset` is truncated fully. If the disk fails, it calls `onFailure` and rejects.
    */
   async truncate(log: PartitionLog, offset: number): Promise<number> {
     if (offset >= log.endOffset) return log.endOffset
-    const cut = () => (offset < log.logStartOffset ? this.#restart(log, offset) : this.#cut(log, offset))
-    return this.#change(log, cut, () => cutTail(log, offset, this.#tailCuts))
+    const truncated = () =>
+      offset < log.logStartOffset ? this.#truncateFully(log, offset) : this.#truncate(log, offset)
+    return this.#change(log, truncated, () => truncateTail(log, offset, this.#tailOptions))
   }
 
-  /** Empties the log, which begins at `offset` from then on, before or behind the records that it had. Resolves as `truncate`. */
+  /**
+   * Empties the log and starts it at `offset`, which may be before or after its old records. Resolves like `truncate`.
+   */
   restart(log: PartitionLog, offset: number): Promise<number> {
-    return this.#change(log, () => this.#restart(log, offset))
+    return this.#change(log, () => this.#truncateFully(log, offset))
   }
 
-  async #cut(log: PartitionLog, offset: number): Promise<void> {
-    const cut = await this.#segmentCut(log, log.segmentOf(offset), offset)
-    if (cut === null) return
-    // The log's start is within the batch that goes, so nothing is left.
-    if (cut.endOffset < log.logStartOffset) return this.#restart(log, cut.endOffset)
-    // The log begins with a gap, and the cut takes every batch behind it. The log then ends where it begins, as after a crash.
-    const { segment } = cut
+  async #truncate(log: PartitionLog, offset: number): Promise<void> {
+    const truncated = await this.#truncateSegment(log, log.segmentOf(offset), offset)
+    if (truncated === null) return
+    // The log start is within the truncated batch, so nothing is left.
+    if (truncated.endOffset < log.logStartOffset) return this.#truncateFully(log, truncated.endOffset)
+    // The log begins with a gap, and every batch after it is truncated. The log then ends at its start, as after a
+    // crash.
+    const { segment } = truncated
     const isEmptied = segment.drainedBytes === 0 && segment.baseOffset === log.segments[0]!.baseOffset
-    if (isEmptied && segment.baseOffset > log.logStartOffset) return this.#restart(log, log.logStartOffset)
-    const producers = await this.#producersAt(log, cut.endOffset)
+    if (isEmptied && segment.baseOffset > log.logStartOffset) return this.#truncateFully(log, log.logStartOffset)
+    const producers = await this.#producersAt(log, truncated.endOffset)
     let gone: Segment[] = []
-    await this.#options.records.write(log, ENTRY_TRUNCATE, cut.endOffset, () => {
-      if (!log.isClosed) gone = log.truncateTo(cut.endOffset, cut.segment, producers)
+    await this.#options.entries.write(log, ENTRY_TRUNCATE, truncated.endOffset, () => {
+      if (!log.isClosed) gone = log.truncateTo(truncated.endOffset, truncated.segment, producers)
     })
     if (gone.length === 0) return
-    await this.#cutFiles(log, gone, cut)
+    await this.#truncateFiles(log, gone, truncated)
     await this.#recoverTransactions(log)
   }
 
-  async #restart(log: PartitionLog, offset: number): Promise<void> {
-    const { disk, drainer, files, records } = this.#options
+  async #truncateFully(log: PartitionLog, offset: number): Promise<void> {
+    const { disk, drainer, files, entries } = this.#options
     let gone: Segment[] = []
-    await records.write(log, ENTRY_RESTART, offset, () => {
+    await entries.write(log, ENTRY_RESTART, offset, () => {
       if (!log.isClosed) gone = log.restartAt(offset)
     })
     if (gone.length === 0) return
@@ -122,9 +126,9 @@ export class Truncations {
     if (await disk.exists(directory)) await removeAllSegments(disk, directory, await disk.list(directory))
   }
 
-  /** Keeps appends away while `change` runs, and drains the log before, unless `quickChange` could do without that. */
+  /** Blocks appends while `change` runs. Drains the log first, unless `quickChange` succeeds. */
   async #change(log: PartitionLog, change: () => Promise<void>, quickChange = async () => false): Promise<number> {
-    const { drainer, fileChanges, records, journaled, onRouteChanged, onFailure } = this.#options
+    const { drainer, fileChanges, entries, journaled, onRouteChanged, onFailure } = this.#options
     log.beginTruncation()
     const end = await fileChanges.begin(log)
     try {
@@ -133,8 +137,8 @@ export class Truncations {
       await log.durable(log.endOffset)
       if (await quickChange()) return log.endOffset
       await drainer.drainTo(log, log.endOffset)
-      // It follows the records of earlier deletions, so the log's start does not move any more.
-      await records.write(log, ENTRY_LOG_START, log.logStartOffset, () => undefined)
+      // This entry follows those of earlier deletions, so the log start offset no longer moves after it.
+      await entries.write(log, ENTRY_LOG_START, log.logStartOffset, () => undefined)
       await change()
       return log.endOffset
     } catch (error) {
@@ -155,23 +159,24 @@ export class Truncations {
   }
 
   /**
-   * Resolves to what is left of the segment, its bytes synced; null if the log is closed. Of a segment that began behind a gap nothing
-   * may be left: then the log ends where the one before does, as it would after a crash.
+   * Resolves to what is left of the segment, fsynced; null if the log is closed. If nothing is left of a segment that
+   * began after a gap, the log ends where the previous segment does, as it would after a crash.
    */
-  async #segmentCut(log: PartitionLog, old: Segment, offset: number): Promise<SegmentCut | null> {
-    const cut = await this.#cutWithin(log, old, offset)
+  async #truncateSegment(log: PartitionLog, old: Segment, offset: number): Promise<TruncatedSegment | null> {
+    const truncated = await this.#truncateWithin(log, old, offset)
     const before = log.segments[log.segments.indexOf(old) - 1]
-    if (cut === null || cut.segment.drainedBytes > 0 || before === undefined || !log.isSparse) return cut
-    const earlier = await this.#segmentCut(log, before, offset)
-    return earlier !== null && earlier.endOffset >= log.logStartOffset ? earlier : cut
+    if (truncated === null || truncated.segment.drainedBytes > 0 || before === undefined || !log.isSparse)
+      return truncated
+    const earlier = await this.#truncateSegment(log, before, offset)
+    return earlier !== null && earlier.endOffset >= log.logStartOffset ? earlier : truncated
   }
 
-  async #cutWithin(log: PartitionLog, old: Segment, offset: number): Promise<SegmentCut | null> {
+  async #truncateWithin(log: PartitionLog, old: Segment, offset: number): Promise<TruncatedSegment | null> {
     const { disk } = this.#options
     await storeIndexes(disk, old)
     return this.#withFile(old, async (file) => {
       await file.sync()
-      // The old segment's file is not synced by anybody else any more.
+      // Nothing else will fsync the old segment any more.
       if (!old.isNameDurable) await disk.syncDirectory(log.identity.directory)
       const end = await endBefore(file, old.baseOffset, old.drainedBytes, offset)
       const segment = new Segment(old.identity, old.baseOffset, end.position)
@@ -185,26 +190,29 @@ export class Truncations {
     })
   }
 
-  /** Cuts the file of the first segment, and removes the files of the others. */
-  async #cutFiles(log: PartitionLog, gone: readonly Segment[], cut: SegmentCut): Promise<void> {
+  /** Truncates the file of the first segment, and removes the files of the others. */
+  async #truncateFiles(log: PartitionLog, gone: readonly Segment[], truncated: TruncatedSegment): Promise<void> {
     const { disk, files, drainer } = this.#options
     for (const segment of gone.toReversed()) {
       await drainer.leave(segment)
       await files.forget(segment)
       if (segment !== gone[0]) await removeSegmentFiles(disk, log.identity.directory, segment.baseOffset)
     }
-    // The removed files must not come back between later segments.
+    // A power cut must not bring the removed files back among later segments.
     const { directory } = log.identity
     if (gone.length > 1) await disk.syncDirectory(directory)
     await removeLaterSnapshots(disk, directory, await disk.list(directory), log.endOffset)
-    await storeTruncatedIndexes(disk, cut.segment, cut.indexes)
+    await storeTruncatedIndexes(disk, truncated.segment, truncated.indexes)
     await this.#withFile(log.active, async (file) => {
       await file.truncate(log.active.drainedBytes)
       await file.sync()
     })
   }
 
-  /** Cuts the index of aborted transactions. If it lacks some that ended before the cut, the log is read for them. */
+  /**
+   * Truncates the index of aborted transactions. If that cannot restore the transaction state, it is rebuilt from the
+   * log.
+   */
   async #recoverTransactions(log: PartitionLog): Promise<void> {
     const { disk } = this.#options
     const { transactions, segments, active, endOffset } = log
@@ -216,7 +224,7 @@ export class Truncations {
     if (!isKnown) log.restoreTransactions(await rebuildTransactions(disk, segments, endOffset))
   }
 
-  /** Null if the segment is gone. */
+  /** Resolves to null if the segment is gone. */
   async #withFile<Result>(segment: Segment, use: (file: DiskFile) => Promise<Result>): Promise<Result | null> {
     const { files, holds } = this.#options
     const file = await files.open(segment)

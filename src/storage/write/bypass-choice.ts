@@ -1,32 +1,37 @@
 // Decides for a whole shard whether its busiest logs bypass the journal.
 //
-// Pure: bytes and times in, a choice out. The journal shares one sync among all logs, but has every byte written twice. A bypass writes
-// once, but syncs each log by itself. Disks differ too much for a rule, so the shard measures both:
+// Pure: bytes and times in, a choice out. The journal shares one fsync among all logs, but writes every byte twice. A
+// bypass writes once, but fsyncs each log separately. Disks differ too much for a fixed rule, so the shard measures
+// both:
 //
-//   1. The disk is the limit: batches wait for it nearly all the time. The journal's rate tells what a second copy costs.
-//   2. Most bytes are of logs whose second copy takes longer than a sync of their own might. Those logs bypass the journal, as a trial,
-//      which tells what their syncs cost.
-//   3. They go on while the shard takes in more than it did with the journal. After a trial that failed, the next one waits longer.
+//   1. The disk is the bottleneck: batches wait for it nearly all the time. The journal's rate gives the cost of a
+//      second copy.
+//   2. Most bytes belong to logs whose second copy may take longer than a separate fsync. Those logs bypass the
+//      journal as a trial, which gives the cost of their fsyncs.
+//   3. They continue while throughput is higher than with the journal. After a failed trial, the backoff grows.
 
-/** Rates are taken over windows of this length. The first window of either way is left out, since it pays for what came before. */
+/**
+ * Rates are measured over windows of this length. The first window after a switch is ignored, since it pays for what
+ * came before.
+ */
 const WINDOW_MS = 150
 const WINDOWS_JUDGED = 3
-/** A rate is the mean of about so many windows. A single one may lie between two checkpoints, or within one. */
+/** A rate is the mean of about this many windows, since a single one may or may not include a checkpoint. */
 const WINDOWS_AVERAGED = 8
-/** The disk is the limit if batches wait for a sync for this part of the time. */
+/** The disk is the bottleneck if batches wait for an fsync for this share of the time. */
 const BUSY_SHARE = 0.8
-/** No disk is expected to spend less on a segment's sync, which writes the file's size and its blocks too. */
+/** A lower bound for a segment's fsync, which also writes the file's size and extents. */
 const SEGMENT_SYNC_MS_MIN = 0.4
-/** A log with fewer bytes for each sync is never tried, and one with more always is. */
-const BYTES_A_SYNC_MIN = 32 << 10
-const BYTES_A_SYNC_MAX = 96 << 10
-/** A log that bypasses goes on down to this part of the bytes that let it begin. */
+/** A log with fewer bytes per fsync than the minimum is never tried, and one above the maximum always is. */
+const BYTES_PER_SYNC_MIN = 32 << 10
+const BYTES_PER_SYNC_MAX = 96 << 10
+/** A log keeps bypassing until it falls below this share of the threshold. */
 const STAYING_SHARE = 1 / 4
-/** The bypass has to be so much faster. */
+/** The bypass must be faster by this factor. */
 const GAIN_MIN = 1.05
-/** The journal's best rate counts for so long: a disk that stalls for a moment says nothing. */
+/** The journal's best rate counts for this long, so that a brief stall of the disk changes nothing. */
 const BEST_MS = 30_000
-/** A bypass ends after a while, which grows, so that the journal's rate is measured anew. */
+/** A bypass ends after a period that grows each time, so that the journal's rate is measured again. */
 const BYPASS_MS_MIN = 10_000
 const BYPASS_MS_MAX = 160_000
 const RETRY_MS_MIN = 5000
@@ -34,7 +39,7 @@ const RETRY_MS_MAX = 300_000
 
 export class BypassChoice {
   #state: 'journal' | 'trial' | 'bypass' = 'journal'
-  #bytesASync = BYTES_A_SYNC_MAX
+  #bytesPerSync = BYTES_PER_SYNC_MAX
   /** The window that is being measured. */
   #beganMs = Number.NEGATIVE_INFINITY
   #bytes = 0
@@ -43,38 +48,41 @@ export class BypassChoice {
   #busyMs = 0
   /** The last tick, if the shard was busy after it. */
   #busySinceMs = Number.POSITIVE_INFINITY
-  /** Windows in a row in which the disk was the limit, and most bytes went the chosen way. Logs switch only at a checkpoint. */
+  /**
+   * Consecutive windows in which the disk was the bottleneck and most bytes went the chosen way. Logs switch only at a
+   * checkpoint.
+   */
   #windows = 0
   /** Sums over those windows, in which older ones weigh less. */
   #meanBytes = 0
   #meanMs = 0
-  /** Bytes a millisecond of the journal: before the trial, and at its best. */
+  /** The journal's rate in bytes per millisecond: before the trial, and at its best. */
   #journalRate = 0
   #bestRate = 0
   #bestAtMs = 0
-  /** The next trial begins no earlier, or the bypass ends. */
+  /** The earliest start of the next trial, or the end of the bypass. */
   #changeAtMs = 0
   #retryMs = RETRY_MS_MIN
   #bypassMs = BYPASS_MS_MIN
 
-  /** Whether a log shall bypass the journal, of which each sync carries so many bytes on average. */
-  admits(bytesASync: number, isBypassing: boolean): boolean {
-    return this.#state !== 'journal' && bytesASync >= this.#bytesASync * (isBypassing ? STAYING_SHARE : 1)
+  /** Whether a log should bypass the journal, given its average bytes per fsync. */
+  admits(bytesPerSync: number, isBypassing: boolean): boolean {
+    return this.#state !== 'journal' && bytesPerSync >= this.#bytesPerSync * (isBypassing ? STAYING_SHARE : 1)
   }
 
-  /** So many bytes of a log are synced: in its segment if `isBypassed`, or else by the journal. */
-  onSynced(bytes: number, bytesASync: number, isBypassed: boolean): void {
+  /** Counts bytes of a log that were fsynced: in its segment if `isBypassed`, else in the journal. */
+  onSynced(bytes: number, bytesPerSync: number, isBypassed: boolean): void {
     this.#bytes += bytes
-    if (bytesASync >= this.#bytesASync) this.#heavyBytes += bytes
+    if (bytesPerSync >= this.#bytesPerSync) this.#heavyBytes += bytes
     if (isBypassed) this.#bypassedBytes += bytes
   }
 
-  /** Once a tick. The shard is busy while a batch waits for its sync. */
+  /** Called once a tick. The shard is busy while a batch waits for its fsync. */
   run(nowMs: number, isBusy: boolean): void {
     this.#busyMs += Math.max(nowMs - this.#busySinceMs, 0)
     this.#busySinceMs = isBusy ? nowMs : Number.POSITIVE_INFINITY
     const ms = nowMs - this.#beganMs
-    // A disk that stalls makes up for it afterwards, so both belong to one window.
+    // A disk that stalls catches up afterwards, so both belong in one window.
     if (ms < WINDOW_MS || (isBusy && this.#bytes === 0 && this.#busyMs >= ms * BUSY_SHARE)) return
     const isBypassed = this.#bypassedBytes * 2 > this.#bytes
     const counts = this.#busyMs >= ms * BUSY_SHARE && isBypassed === (this.#state !== 'journal')
@@ -97,8 +105,8 @@ export class BypassChoice {
       this.#bestAtMs = nowMs
     }
     // The disk has written every byte twice at this rate.
-    const bytesASync = SEGMENT_SYNC_MS_MIN * 2 * this.#bestRate
-    this.#bytesASync = Math.min(Math.max(bytesASync, BYTES_A_SYNC_MIN), BYTES_A_SYNC_MAX)
+    const bytesPerSync = SEGMENT_SYNC_MS_MIN * 2 * this.#bestRate
+    this.#bytesPerSync = Math.min(Math.max(bytesPerSync, BYTES_PER_SYNC_MIN), BYTES_PER_SYNC_MAX)
     if (nowMs < this.#changeAtMs || this.#heavyBytes * 2 <= this.#bytes) return
     this.#journalRate = rate
     this.#change('trial', nowMs + this.#bypassMs)
@@ -116,7 +124,7 @@ export class BypassChoice {
     this.#bypassMs = BYPASS_MS_MIN
   }
 
-  /** Nothing has spoken against the bypass. */
+  /** Ends a bypass that has lasted its full period. */
   #expire(nowMs: number): void {
     this.#bypassMs = Math.min(this.#bypassMs * 2, BYPASS_MS_MAX)
     this.#change('journal', nowMs)

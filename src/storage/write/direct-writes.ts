@@ -1,20 +1,20 @@
 // Writes direct logs: their batches go straight to the segment, and never to the journal.
 //
-// A topic with `millrace.durability=os` has direct logs only. Its producers are answered when the kernel has their batches, as in
-// Apache Kafka: the records survive the process, and a power cut takes what was not synced. A durable topic has direct logs where
-// they stream (journal-bypass.ts), or where its batches may be too long for the journal. There acks=all and readers wait for a sync
-// (stream-syncs.ts).
+// A topic with `millrace.durability=os` has direct logs only. Its batches are acknowledged when the kernel has them, as
+// in Apache Kafka: they survive a crash of the process, and a power cut loses what was not fsynced. A durable topic's
+// log is direct if it streams (journal-bypass.ts), or if its batches may be too large for the journal. Then acks=all
+// and readers wait for an fsync (stream-syncs.ts).
 //
-// Owner: the shard. The drain queue's thread writes, or the shard's own thread if the write is small. Each log has one write under
-// way; what is appended meanwhile is the next write. All of this happens by calls within the tick. There is a promise only where a
-// file is opened or synced.
+// Owner: the shard. The drain queue's thread does the write, or the shard's thread if it is small. Each log has one
+// write in flight, and whatever is appended meanwhile forms the next. All of this runs by callbacks within the tick.
+// Only opening and fsyncing a file take a promise.
 //
-// A log switches between journaled and direct only at a checkpoint. So after a crash the checkpoint always says which to believe,
-// the segments (direct) or the journal:
+// A log switches between journaled and direct only at a checkpoint. So after a crash the checkpoint always says which
+// to trust, the segments (direct) or the journal:
 //
 //   to direct      once a durable row says so. Journaled batches are drained before the first direct write.
-//   to journaled   from the change on, every write is synced before it is answered. Once there is a row, the next batches go to
-//                  the journal. Everything before them is synced at that moment, so the journal has no gap.
+//   to journaled   from the change on, every write is fsynced before it is acknowledged. Once there is a row, the
+//                  next batches go to the journal. Everything before them is fsynced then, so the journal has no gap.
 import { List } from '../../lib/list.ts'
 import { Pool } from '../../lib/pool.ts'
 import type { Batch } from '../../log/batch.ts'
@@ -32,8 +32,8 @@ import type { SegmentSyncs } from './segment-syncs.ts'
 import type { StreamSyncs } from './stream-syncs.ts'
 import { TimedFlushes } from './timed-flushes.ts'
 
-/** The shard's own thread does so many small writes a tick: that is faster than waking another thread. */
-const HERE_MAX = 8
+/** The shard's thread does up to this many small writes a tick, which is faster than waking another thread. */
+const INLINE_WRITES_MAX = 8
 
 export interface DirectWritesOptions {
   writer: DiskWriter
@@ -47,39 +47,39 @@ export interface DirectWritesOptions {
   tick: TickClock
   /** Sets `tick` to the present time. */
   readClock: () => void
-  /** A checkpoint is due after so many bytes of durable logs. */
+  /** A checkpoint is due after this many bytes of durable logs. */
   checkpointBytes: number
-  /** A checkpoint is due after so many bytes of other logs. */
+  /** A checkpoint is due after this many bytes of other logs. */
   cachedCheckpointBytes: number
-  /** A checkpoint is due so long after a write. */
+  /** A checkpoint is due this long after a write. */
   checkpointMs: number
   onWritten: (bytes: number) => void
   onCheckpointDue: () => void
-  /** The journal takes no longer batch. */
+  /** The size of the largest batch that the journal accepts. */
   journalBatchBytesMax: number
-  /** The batch's log is journaled again. */
+  /** Hands a batch to the journal, because its log is journaled again. */
   toJournal: (batch: Batch) => void
   onFailure: (error: Error) => void
-  /** Has a tick run soon. */
+  /** Schedules a tick. */
   wake: () => void
 }
 
 export class DirectWrites {
   readonly #options: DirectWritesOptions
-  /** Logs with batches and no write under way; and the ones whose writes this tick begins. */
+  /** The logs with batches and no write in flight, and those whose writes this tick begins. */
   #ready = new List<PartitionLog>()
   #beginning = new List<PartitionLog>()
   readonly #pool: Pool<DirectWrite> = new Pool(() => new DirectWrite(this))
   readonly #slices = new Int32Array(SLICES_A_WRITE * SLICE_WORDS)
   /** How many writes this tick has begun. */
   #beganCount = 0
-  /** Logs whose writes are busy. */
+  /** The number of logs whose writes are busy. */
   #writingCount = 0
-  /** Callbacks that wait until a log has no write under way. */
-  readonly #awaitingRest = new Map<PartitionLog, (() => void)[]>()
+  /** Callbacks that wait until a log has no write in flight. */
+  readonly #awaitingWritten = new Map<PartitionLog, (() => void)[]>()
   readonly #flushes: TimedFlushes
   #nowMs = 0
-  /** Each write adds to this its part of the bytes that a checkpoint waits for. A checkpoint is due at 1. */
+  /** Each write adds its share of the bytes that make a checkpoint due. One is due at 1. */
   #checkpointShare = 0
   #checkpointAtMs = Number.POSITIVE_INFINITY
 
@@ -88,25 +88,25 @@ export class DirectWrites {
     this.#flushes = new TimedFlushes(options)
   }
 
-  /** Nothing that was appended waits for a write, or for the sync that is to follow it. */
+  /** Whether no appended batch waits for its write, or for the fsync after it. */
   get isIdle(): boolean {
     return this.#writingCount === 0 && this.#options.streamSyncs.isIdle
   }
 
-  /** The log, which is direct, has a batch more. */
+  /** Called when a batch is appended to a direct log. */
   onAppended(log: PartitionLog): void {
     if (log.writes.isBusy) return
     this.#occupy(log)
     this.#ready.push(log)
   }
 
-  /** Begins what has gathered. Once a tick, after the writer was polled. */
+  /** Begins the writes that have gathered. Called once a tick, after the writer was polled. */
   run(nowMs: number): void {
     this.#nowMs = nowMs
     this.#options.streamSyncs.run(nowMs)
     if (this.#ready.count > 0) {
       this.#beginAll()
-      this.#tellWritten()
+      this.#pollInline()
     }
     this.#flushes.run(nowMs)
     if (nowMs >= this.#checkpointAtMs) this.#checkpoint()
@@ -117,59 +117,65 @@ export class DirectWrites {
     return Math.min(this.#flushes.nextDeadlineMs(), this.#checkpointAtMs, this.#options.streamSyncs.nextDeadlineMs())
   }
 
-  /** A checkpoint that is durable has a row of the log: `isWalked` says that recovery believes its segments. */
+  /** Called when the log's checkpoint row is durable. `isWalked` says that recovery keeps what its segments have. */
   onRow(log: PartitionLog, isWalked: boolean): void {
     if (log.isClosed) return
-    // With a row of before a cut, recovery cuts again, and takes what came after from the journal.
-    const isCut = log.isTruncating || log.checkpoint.isBeforeCut
+    // With a row from before a truncation, recovery truncates again, and takes the later batches from the journal.
+    const hasTruncation = log.isTruncating || log.checkpoint.isBeforeCut
     if (log.isDirect && !log.wantsDirect) this.#leave(log)
-    else if (!log.isDirect && log.wantsDirect && isWalked && !isCut && log.checkpoint.hasSparseRow === log.isSparse)
+    else if (
+      !log.isDirect &&
+      log.wantsDirect &&
+      isWalked &&
+      !hasTruncation &&
+      log.checkpoint.hasSparseRow === log.isSparse
+    )
       this.#enter(log)
   }
 
-  /** A batch came that only a direct log can take. This log is about to be one. */
+  /** Called for a batch that is too large for the journal. The next checkpoint makes the log direct. */
   onTooLong(log: PartitionLog): void {
     log.beforeRowChange()
     this.#options.onCheckpointDue()
   }
 
-  /** A sparse batch came. The log takes it once its row says that offsets may be missing. */
+  /** Called for a sparse batch. The log accepts it once its row says that offsets may be missing. */
   onSparse(log: PartitionLog): void {
     log.beSparse()
     this.#options.onCheckpointDue()
   }
 
-  /** Somebody waits for the log's last records: see `StreamSyncs`. */
+  /** Called when a request waits for the log's last records: see `StreamSyncs`. */
   syncSoon(log: PartitionLog): void {
     this.#options.streamSyncs.syncSoon(log)
   }
 
-  /** Resolves when all that was acknowledged of the log survives a power cut. That of a durable one does already. */
+  /** Resolves when all acknowledged records of the log survive a power cut. Those of a durable log already do. */
   async sync(log: PartitionLog): Promise<void> {
     if (!log.config.durable) await this.#flushes.sync(log)
   }
 
-  /** More of the log may be written: see `StreamSyncs`. */
+  /** Called when the log may be written again: see `StreamSyncs`. */
   onResumed(log: PartitionLog): void {
     this.#ready.push(log)
   }
 
-  /** Resolves when no batch of the log is read here, and none of its files synced. Nothing is appended meanwhile. */
+  /** Resolves when no write or fsync of the log is in flight here. Nothing may be appended meanwhile. */
   async whenIdle(log: PartitionLog): Promise<void> {
     await this.#flushes.whenIdle(log)
     await this.#options.streamSyncs.whenIdle(log)
     await this.rested(log)
   }
 
-  /** Resolves when no write of the log is under way, nor one about to be. */
+  /** Resolves when no write of the log is in flight or queued. */
   async rested(log: PartitionLog): Promise<void> {
     if (!log.writes.isBusy) return
     await new Promise<void>((resolve) => {
-      this.#awaitingRest.set(log, [...(this.#awaitingRest.get(log) ?? []), resolve])
+      this.#awaitingWritten.set(log, [...(this.#awaitingWritten.get(log) ?? []), resolve])
     })
   }
 
-  /** The kernel has the write's bytes. */
+  /** Called when the kernel has the write's bytes. */
   onWritten(write: DirectWrite): void {
     const { log, nextOffset } = write
     const { syncs } = this.#options
@@ -188,14 +194,14 @@ export class DirectWrites {
     this.#options.onFailure(error)
   }
 
-  /** Small writes are done by now, and ring no doorbell: this finds them. */
-  #tellWritten(): void {
+  /** Polls for the small writes, which are done by now and ring no doorbell. */
+  #pollInline(): void {
     const { writer, readClock, wake } = this.#options
-    // These wait for a full queue, which will ring.
-    const refusedCount = this.#ready.count
+    // These logs wait for a full queue, which will ring the doorbell.
+    const blockedCount = this.#ready.count
     readClock()
     writer.poll()
-    if (this.#ready.count > refusedCount) wake()
+    if (this.#ready.count > blockedCount) wake()
   }
 
   #beginAll(): void {
@@ -210,7 +216,7 @@ export class DirectWrites {
   /** Writes the oldest batches of one segment, as many as fit. */
   #begin(log: PartitionLog): void {
     if (log.isClosed) {
-      this.#rest(log)
+      this.#vacate(log)
       return
     }
     const { files, writer, syncs, holds, tick, streamSyncs, pageCache } = this.#options
@@ -229,13 +235,13 @@ export class DirectWrites {
     const { durable } = log.config
     const isJoined = durable && log.wantsDirect && segment.isNameDurable && streamSyncs.canJoin(log)
     const queue = isJoined ? syncs.beginWrite(holder) : writer
-    // The files of durable logs are being synced nearly always, which a write may have to wait for.
-    const isHere = !durable && this.#beganCount++ < HERE_MAX
+    // A durable log's file is nearly always being fsynced, which could block a write on the shard's thread.
+    const isInline = !durable && this.#beganCount++ < INLINE_WRITES_MAX
     const bytes = last.endPosition - position
-    const flags = (isJoined ? DISK_SYNC : 0) | (isHere ? DISK_HERE : pageCache.flagsOf(log, bytes))
+    const flags = (isJoined ? DISK_SYNC : 0) | (isInline ? DISK_HERE : pageCache.flagsOf(log, bytes))
     if (!queue.submit(file.descriptor, position, this.#slices, count, flags, write)) {
       if (isJoined) syncs.endWrite(holder)
-      // The next tick finds more of it.
+      // The queue is full. The next tick retries, with whatever was appended meanwhile.
       this.#pool.give(write)
       this.#ready.push(log)
       return
@@ -257,7 +263,7 @@ export class DirectWrites {
     this.#options.holds.release(write.holder)
     if (log.isClosed) {
       this.#pool.give(write)
-      this.#rest(log)
+      this.#vacate(log)
       return
     }
     log.beforeRowChange()
@@ -267,7 +273,7 @@ export class DirectWrites {
     if (isSynced) segment.syncedBytes = segment.drainedBytes
     this.#options.drainer.onWritten(segment)
     this.#options.onWritten(bytes)
-    this.#giveBack(write)
+    this.#recycle(write)
     log.advanceWritten(nextOffset)
     if (isSynced) {
       log.writes.allSynced()
@@ -278,10 +284,10 @@ export class DirectWrites {
     if (isJoined) this.#options.streamSyncs.onJoined(log, segment, bytes)
     else if (!isSynced && log.config.durable) this.#options.streamSyncs.onWritten(log, segment, drainedOffset, bytes)
     else this.#flushes.schedule(log, this.#nowMs)
-    this.#goOn(log)
+    this.#advance(log)
   }
 
-  #giveBack(write: DirectWrite): void {
+  #recycle(write: DirectWrite): void {
     const { drainer, histograms, tick } = this.#options
     const tail = write.log.tail!
     for (let i = 0; i < write.count; i++) {
@@ -293,13 +299,13 @@ export class DirectWrites {
     this.#pool.give(write)
   }
 
-  /** Nothing of the log is under way. */
-  #goOn(log: PartitionLog): void {
+  /** Decides what follows when the log has nothing in flight. */
+  #advance(log: PartitionLog): void {
     const mayLeave =
       !log.wantsDirect && log.checkpoint.hasRow && log.durableOffset === log.drainedOffset && this.#fitsJournal(log)
     if (mayLeave && !log.isClosed) this.#handOver(log)
     else if (!log.isClosed && log.tail !== null && log.tail.count > 0) this.#ready.push(log)
-    else this.#rest(log)
+    else this.#vacate(log)
   }
 
   #occupy(log: PartitionLog): void {
@@ -307,13 +313,13 @@ export class DirectWrites {
     this.#writingCount++
   }
 
-  #rest(log: PartitionLog): void {
+  #vacate(log: PartitionLog): void {
     log.writes.end()
     this.#writingCount--
-    const awaiting = this.#awaitingRest.get(log)
+    const awaiting = this.#awaitingWritten.get(log)
     if (awaiting === undefined) return
-    this.#awaitingRest.delete(log)
-    for (const tell of awaiting) tell()
+    this.#awaitingWritten.delete(log)
+    for (const resolve of awaiting) resolve()
   }
 
   // --- between journaled and direct ---------------------------------------------------------------------------------
@@ -322,7 +328,7 @@ export class DirectWrites {
     log.beforeRowChange()
     log.goDirect()
     this.#occupy(log)
-    this.#inBackground(this.#drainJournaled(log).then(() => this.#goOn(log)))
+    this.#inBackground(this.#drainJournaled(log).then(() => this.#advance(log)))
   }
 
   async #drainJournaled(log: PartitionLog): Promise<void> {
@@ -332,7 +338,7 @@ export class DirectWrites {
   }
 
   #leave(log: PartitionLog): void {
-    // The write under way is synced before it is answered, and calls `#goOn`.
+    // The write in flight is fsynced before it is acknowledged, and calls `#advance`.
     if (log.writes.isBusy) return
     this.#occupy(log)
     const { drainedOffset } = log
@@ -341,12 +347,12 @@ export class DirectWrites {
         log.writes.allSynced()
         log.advanceDurable(Math.max(log.durableOffset, drainedOffset))
         log.commit()
-        this.#goOn(log)
+        this.#advance(log)
       }),
     )
   }
 
-  /** Whether the journal takes all that waits to be written. */
+  /** Whether every waiting batch is small enough for the journal. */
   #fitsJournal({ tail }: PartitionLog): boolean {
     for (let i = 0; tail !== null && i < tail.count; i++) {
       if (tail.at(i).length > this.#options.journalBatchBytesMax) return false
@@ -357,7 +363,7 @@ export class DirectWrites {
   #handOver(log: PartitionLog): void {
     log.beforeRowChange()
     log.goJournaled()
-    this.#rest(log)
+    this.#vacate(log)
     this.#options.drainer.onJournaled(log)
     for (let i = 0; log.tail !== null && i < log.tail.count; i++) this.#options.toJournal(log.tail.at(i))
   }
@@ -379,7 +385,7 @@ export class DirectWrites {
     this.#options.onCheckpointDue()
   }
 
-  /** Has a tick run when the work is done. */
+  /** Schedules a tick when the work is done. */
   #inBackground(work: Promise<unknown>): Promise<void> {
     const { wake, onFailure } = this.#options
     return work.then(wake, onFailure)
@@ -396,7 +402,7 @@ class DirectWrite implements DiskTask {
   bytes = 0
   nextOffset = 0
   holder = 0
-  /** One thread writes and syncs. */
+  /** Whether one thread does both the write and the fsync. */
   isJoined = false
   /** A reading of the shard's TickClock. */
   startedAt = 0

@@ -1,9 +1,9 @@
-// The logs with batches that no segment has, in the order in which the journal frees their groups.
+// The logs with undrained batches, in the order in which the journal frees their writes.
 //
-// Owner: the shard. Each log has a journal sequence; its oldest batch is in that group or a later one.
+// Owner: the shard. Each log has a journal sequence; its oldest batch is in that write or a later one.
 //
-// Invariant: sequences never fall from front to back. A log joins at the back: with the first sequence that is not synced when its
-//            oldest batch is new, and with the group's own sequence when that group has just carried it.
+// Invariant: sequences never decrease from front to back. A log joins at the back: with the first sequence that is not
+// fsynced if its oldest batch is new, or with the sequence of the write that has just carried it.
 import { KEPT } from '../../log/batch.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 
@@ -11,7 +11,7 @@ export class DirtyLogs {
   readonly #since = new Map<PartitionLog, number>()
   readonly #unsyncedSequence: () => number
 
-  /** `unsyncedSequence`: every journal group before it is synced. */
+  /** Every journal write before `unsyncedSequence` is fsynced. */
   constructor(unsyncedSequence: () => number) {
     this.#unsyncedSequence = unsyncedSequence
   }
@@ -24,12 +24,12 @@ export class DirtyLogs {
     return this.#since.keys()
   }
 
-  /** The log's oldest batch is not durable yet. */
+  /** Adds a log whose oldest batch is not durable yet. */
   add(log: PartitionLog): void {
     this.addCarried(log, this.#unsyncedSequence())
   }
 
-  /** All durable batches of the log lie in the group `sequence`, or behind. */
+  /** Adds a log whose durable batches are all in the write `sequence` or later. */
   addCarried(log: PartitionLog, sequence: number): void {
     this.#since.delete(log)
     this.#since.set(log, sequence)
@@ -39,7 +39,7 @@ export class DirtyLogs {
     this.#since.delete(log)
   }
 
-  /** The first group that may have a batch which no segment has. */
+  /** The first journal write that may have an undrained batch. */
   oldestSequence(): number {
     let oldest = this.#unsyncedSequence()
     for (const [log, since] of this.#since) {
@@ -49,7 +49,7 @@ export class DirtyLogs {
     return oldest
   }
 
-  /** Logs with a batch in a group before `sequence`, oldest first. */
+  /** Yields the logs with a batch in a journal write before `sequence`, oldest first. */
   *before(sequence: number): Generator<PartitionLog> {
     for (const [log, since] of this.#since) {
       if (since >= sequence) break
@@ -57,11 +57,11 @@ export class DirtyLogs {
     }
   }
 
-  /** The group of the log's oldest batch. Nothing is needed of a log that is deleted. */
+  /** The sequence of the log's oldest batch. A deleted log needs none of its batches. */
   #oldestOf(log: PartitionLog, since: number): number {
     if (log.isClosed || log.tail === null || log.tail.count === 0) return Number.POSITIVE_INFINITY
     const { sequence } = log.tail.at(0)
-    // No group has a kept batch. The batches behind it came after the log joined.
+    // A kept batch is in no journal write. The batches after it came after the log joined.
     if (sequence === KEPT) return since
     return sequence || this.#unsyncedSequence()
   }

@@ -1,14 +1,15 @@
-// Moves batches from memory to their segments, in large sequential writes on the drain queue's own thread.
+// Moves batches from memory to their segments, in large sequential writes on the drain queue's thread.
 //
-// Owner: the shard. Only batches that the journal has synced are drained, so a segment never holds what recovery could not account
-// for. A log is drained when
+// Owner: the shard. Only batches that the journal has fsynced are drained, so a segment never holds what recovery could
+// not account for. A log is drained when
 //
-//   - it has `drainBytes` in memory,
-//   - a journal file is to be cleared, and has more of the log than can be carried forward, or
-//   - memory runs short: then all logs are.
+// - it has `drainBytes` in memory,
+// - a journal file must be cleared, and has more of the log than can be carried forward, or
+// - memory runs short: then all logs are.
 //
-// Until then a log with few batches costs no file and no write. In the first two cases a log that is being read keeps its newest batches,
-// so that readers at its end need no file. Direct logs are written by storage/write/direct-writes.ts, and only synced here.
+// Until then a log with few batches costs no file and no write. In the first two cases a log that is being read keeps
+// its newest batches, so that readers at its end need no file. direct-writes.ts writes direct logs; they are only
+// fsynced here.
 import { type DrainBounds, LIMITS } from '../../config/limits.ts'
 import { assert } from '../../lib/assert.ts'
 import type { Crc32c } from '../../lib/crc32c.ts'
@@ -32,9 +33,9 @@ import { IndexStores } from './index-stores.ts'
 import type { PageCacheUse } from './page-cache-use.ts'
 import type { SegmentSyncs } from './segment-syncs.ts'
 
-/** So many logs are drained, or segments synced, at once: each needs an open file. */
+/** The number of logs drained, or segments fsynced, concurrently. Each needs an open file. */
 const AT_ONCE = 64
-/** When a journal file is cleared, a log keeps at most this part of its tail for its readers. */
+/** When a journal file is cleared, a log keeps at most this share of its tail for its readers. */
 const FOLLOWED_SHARE = 1 / 4
 
 export interface DrainerOptions {
@@ -49,10 +50,10 @@ export interface DrainerOptions {
   batches: Pool<Batch>
   bounds: DrainBounds
   pageCache: PageCacheUse
-  /** Every journal group before it is synced. */
+  /** Every journal write before this sequence is fsynced. */
   unsyncedSequence: () => number
   onDrained: (bytes: number) => void
-  /** A write failed: the log directory is lost for this process. */
+  /** Called when a write fails. Takes the log directory offline. */
   onFailure: (error: Error) => void
 }
 
@@ -61,15 +62,15 @@ export class Drainer {
   readonly #dirty: DirtyLogs
   readonly #indexStores: IndexStores
   readonly #draining = new Map<PartitionLog, Promise<void>>()
-  /** Segments with bytes in the file that are not synced. */
+  /** Segments with bytes in the file that are not fsynced. */
   readonly #unsynced = new Set<Segment>()
   readonly #syncing = new Map<Segment, Promise<void>>()
-  /** The first write's that failed: nothing is drained any more. */
+  /** The error of the first failed write. Nothing is drained after it. */
   #failure: Error | null = null
   #isRelieving = false
   readonly #slices = new Int32Array(SLICES_A_WRITE * SLICE_WORDS)
   bytesInMemory = 0
-  /** All that was appended since the start, to logs that lead and to those that follow. */
+  /** The bytes appended since startup, as leader and as follower. */
   appendedBytes = 0
 
   constructor(options: DrainerOptions) {
@@ -78,12 +79,12 @@ export class Drainer {
     this.#indexStores = new IndexStores(options.disk, options.bounds.unindexedBytes)
   }
 
-  /** Segments with bytes in the file that are not synced. */
+  /** Segments with bytes in the file that are not fsynced. */
   get unsyncedSegments(): number {
     return this.#unsynced.size
   }
 
-  /** Logs with batches that no segment has. */
+  /** The logs with undrained batches. */
   get dirty(): Iterable<PartitionLog> {
     return this.#dirty
   }
@@ -92,12 +93,12 @@ export class Drainer {
     return this.#dirty.size
   }
 
-  /** No journal group before it has a batch that no segment has. */
+  /** No journal write before this sequence has an undrained batch. */
   get oldestSequence(): number {
     return this.#dirty.oldestSequence()
   }
 
-  /** Logs with batches in journal groups before `sequence`, oldest first. */
+  /** The logs with batches in journal writes before `sequence`, oldest first. */
   dirtyBefore(sequence: number): Iterable<PartitionLog> {
     return this.#dirty.before(sequence)
   }
@@ -114,23 +115,23 @@ export class Drainer {
     if (!log.isDirect && log.tail!.count === 1) this.#dirty.add(log)
   }
 
-  /** The segment's last index entries are to be stored, though its file may be written and synced already. */
+  /** A sealed segment's last index entries must be stored, even if its file is already written and fsynced. */
   #onSealed(segment: Segment): void {
     const { drainedBytes, appendedBytes } = segment
     if (drainedBytes === appendedBytes && appendedBytes > 0) this.onWritten(segment)
   }
 
-  /** Something is being written to the log's last segment, or to its indexes. */
+  /** Whether the log's active segment or its indexes are being written. */
   isWriting(log: PartitionLog): boolean {
     return this.#draining.has(log) || this.#syncing.has(log.active)
   }
 
-  /** The log was direct. Batches in its tail go to the journal now. */
+  /** Called when a direct log becomes journaled. The batches in its tail go to the journal now. */
   onJournaled(log: PartitionLog): void {
     if (log.tail !== null && log.tail.count > 0) this.#dirty.add(log)
   }
 
-  /** The log's durable batches lie in the journal group `sequence` now, which is synced. */
+  /** Called when the journal write `sequence` has carried the log's durable batches, and is fsynced. */
   onCarried(log: PartitionLog, sequence: number): void {
     this.#dirty.addCarried(log, sequence)
   }
@@ -143,20 +144,20 @@ export class Drainer {
     if (tail.byteLength >= drainBytes + keptBytes) this.start(log, tail.startOfNewest(keptBytes, 0))
   }
 
-  /** The segment's files have, or are about to have, bytes that are not synced. */
+  /** The segment's files have, or are about to have, bytes that are not fsynced. */
   onWritten(segment: Segment): void {
     this.#unsynced.add(segment)
   }
 
-  /** The log has ended before these batches since a cut. */
-  onCut(log: PartitionLog, gone: readonly Batch[]): void {
+  /** Releases the batches that a truncation removed from the log's tail. */
+  onTruncated(log: PartitionLog, gone: readonly Batch[]): void {
     for (const batch of gone) this.recycle(batch)
     if (log.tail !== null && log.tail.count > 0) return
     this.#dirty.delete(log)
     log.dropEmptyTail()
   }
 
-  /** Gives back the memory of a batch that is in its segment, or never will be. */
+  /** Releases the memory of a batch that is in its segment, or never will be. */
   recycle(batch: Batch): void {
     this.bytesInMemory -= batch.length
     this.#options.arenas[batch.arena]!.release(batch.block)
@@ -164,7 +165,10 @@ export class Drainer {
     this.#options.batches.give(batch)
   }
 
-  /** Drains what is durable of the log before `endOffset`, in the background. Nothing more happens while a drain of it is in flight. */
+  /**
+   * Drains the log's durable batches before `endOffset`, in the background. If a drain of the log is in flight, returns
+   * that one.
+   */
   start(log: PartitionLog, endOffset = log.endOffset): Promise<void> {
     let draining = this.#draining.get(log)
     if (draining === undefined) {
@@ -176,7 +180,7 @@ export class Drainer {
     return draining
   }
 
-  /** Drains everything that is durable, in the background, but for carried batches: they keep no block that connections need. */
+  /** Drains everything durable in the background, except carried batches, which pin no block that connections need. */
   startAll(): void {
     if (this.#isRelieving) return
     this.#isRelieving = true
@@ -186,14 +190,17 @@ export class Drainer {
     })
   }
 
-  /** Resolves when the batches of the logs that are durable now are in segments, and all segments are synced and indexed. */
+  /** Resolves when the logs' currently durable batches are in segments, and all segments are fsynced and indexed. */
   async drainAndSync(logs: readonly PartitionLog[]): Promise<void> {
     await this.drainInTurns(logs)
     await this.syncAll()
     await this.#indexStores.storeWaiting()
   }
 
-  /** As `drainEach`, for any number of logs. It syncs only where it must: a file that is closed before its sync has to be opened again. */
+  /**
+   * Like `drainEach`, for any number of logs. It fsyncs only when it must, before files would be closed and have to be
+   * reopened.
+   */
   async drainInTurns(logs: readonly PartitionLog[]): Promise<void> {
     for (let first = 0; first < logs.length; ) {
       if (this.#unsynced.size >= LIMITS.checkpointSegmentsMax) await this.syncAll()
@@ -203,12 +210,12 @@ export class Drainer {
     }
   }
 
-  /** Resolves when the batches of the logs that are durable now are in segments. The first logs come first. */
+  /** Resolves when the logs' currently durable batches are in segments. Logs are started in the given order. */
   drainEach(logs: Iterable<PartitionLog>): Promise<void> {
     return forEachLimited(logs, AT_ONCE, (log) => this.drainTo(log, log.durableOffset))
   }
 
-  /** As `drainEach`, for the batches of the journal groups before `sequence` at least. */
+  /** Like `drainEach`, for at least the batches of the journal writes before `sequence`. */
   drainBefore(logs: Iterable<PartitionLog>, sequence: number): Promise<void> {
     return forEachLimited(logs, AT_ONCE, async (log) => {
       const { tail } = log
@@ -219,19 +226,22 @@ export class Drainer {
     })
   }
 
-  /** Resolves when everything that is in segments at the call is synced. */
+  /** Resolves when everything that is in segments at the call is fsynced. */
   syncAll(): Promise<void> {
     const segments = new Set([...this.#syncing.keys(), ...this.#unsynced])
     return forEachLimited(segments, AT_ONCE, (segment) => this.#sync(segment))
   }
 
-  /** Resolves when everything that is in the log's segments at the call is synced and indexed. */
+  /** Resolves when everything that is in the log's segments at the call is fsynced and indexed. */
   async syncLog(log: PartitionLog): Promise<void> {
     for (const segment of log.segments) await this.#sync(segment)
     await this.#indexStores.storeWaiting(log.segments)
   }
 
-  /** The log is closed for deletion. Gives its batches back when no write reads them, and resolves when its files rest. */
+  /**
+   * Discards a log that is closed for deletion. Releases its batches once no write reads them, and resolves when its
+   * files are idle.
+   */
   async discard(log: PartitionLog): Promise<void> {
     await this.#draining.get(log)
     for (const segment of log.segments) await this.leave(segment)
@@ -239,7 +249,10 @@ export class Drainer {
     this.#dirty.delete(log)
   }
 
-  /** The segment is gone. Resolves when no task syncs it or writes its indexes any more, so that its files are the caller's. */
+  /**
+   * Forgets a segment that is gone. Resolves when no task fsyncs it or writes its indexes, so that the caller owns its
+   * files.
+   */
   async leave(segment: Segment): Promise<void> {
     this.#unsynced.delete(segment)
     await this.#syncing.get(segment)
@@ -248,13 +261,13 @@ export class Drainer {
   }
 
   /**
-   * Resolves when everything before `offset`, which is durable, is in segments. What is before `endOffset` goes along. Rejects after a
-   * failed write.
+   * Resolves when everything before `offset`, which must be durable, is in segments. Batches up to `endOffset` are
+   * drained along with it. Rejects after a failed write.
    */
   async drainTo(log: PartitionLog, offset: number, endOffset = Number.POSITIVE_INFINITY): Promise<void> {
     while (log.drainedOffset < offset && !log.isClosed) {
       if (this.#failure !== null) throw this.#failure
-      // The loop would never end, nor let anything else run.
+      // Otherwise the loop would spin forever, and starve the event loop.
       assert(log.drainedOffset < log.durableOffset, 'only what is durable is drained')
       await this.start(log, endOffset)
     }
@@ -287,11 +300,11 @@ export class Drainer {
     const { files, writer, holds, syncs, pageCache } = this.#options
     const tail = log.tail!
     const { segment, position, gap } = tail.at(0)
-    // A start that walks segments believes one that begins behind a large gap: so nothing before the gap may be missing.
+    // A recovery walk trusts a segment that begins after a large gap, so nothing before the gap may be missing.
     if (gap > SEGMENT_GAP_MAX) await syncs.syncTo(log, log.drainedOffset)
     const file = files.fileOf(segment) ?? (await files.open(segment))
     if (file === null) return
-    // The log directory was lost meanwhile.
+    // The log directory went offline meanwhile.
     if (tail.count === 0) return
     const count = tail.gather(this.#slices, Math.min(endOffset, log.durableOffset))
     const end = tail.at(count - 1).endPosition
@@ -312,7 +325,9 @@ export class Drainer {
     this.#options.onDrained(end - position)
   }
 
-  /** A segment has one sync at a time. One that is in flight may have begun before the last write. */
+  /**
+   * A segment has one fsync at a time. The one in flight may have begun before the last write, so it does not count.
+   */
   async #sync(segment: Segment): Promise<void> {
     while (this.#syncing.has(segment)) await this.#syncing.get(segment)
     if (!this.#unsynced.delete(segment)) return

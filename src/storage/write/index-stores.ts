@@ -1,8 +1,8 @@
-// Stores a segment's indexes when the segment is synced, but lets a few new entries of the active one wait for later syncs. With hundreds
-// of busy partitions, two more files for each cost a checkpoint more CPU than its fsyncs.
+// Stores a segment's indexes when the segment is fsynced, but defers a few new entries of the active segment to later
+// fsyncs. With hundreds of busy partitions, two more files for each would cost a checkpoint more CPU than its fsyncs.
 //
-// Owner: the shard. After a kill the entries that waited are missing, as they may be after any power cut. A reader then walks the batch
-// headers from the last entry before them.
+// Owner: the shard. After a kill the deferred entries are missing, as they may be after any power cut. A reader then
+// walks the batch headers from the last stored entry.
 import type { Disk } from '../../lib/env.ts'
 import { forEachLimited } from '../../lib/limited.ts'
 import { storeAborted } from '../../log/segment/aborted-index.ts'
@@ -16,7 +16,7 @@ export class IndexStores {
   readonly #unindexedBytesMax: number
   readonly #waiting = new Set<Segment>()
 
-  /** The stored entries of a segment end less than `unindexedBytesMax` before its synced end. */
+  /** The stored entries of a segment end less than `unindexedBytesMax` before its fsynced end. */
   constructor(disk: Disk, unindexedBytesMax: number) {
     this.#disk = disk
     this.#unindexedBytesMax = unindexedBytesMax
@@ -39,7 +39,7 @@ export class IndexStores {
     this.#waiting.delete(segment)
   }
 
-  /** The first entries never wait, because a start would build an empty index anew. */
+  /** The first entries never wait, because recovery would rebuild an empty index. */
   #mayWait({ isSealed, offsetIndex, storedOffsetEntries, drainedBytes }: Segment): boolean {
     if (isSealed || offsetIndex === null || storedOffsetEntries === 0) return false
     return drainedBytes - offsetIndex.positionAt(storedOffsetEntries - 1) < this.#unindexedBytesMax

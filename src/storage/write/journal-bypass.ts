@@ -1,7 +1,7 @@
-// Lets durable logs bypass the journal, as the shard's `BypassChoice` says: their batches go straight to the segment, which is synced for
-// them alone.
+// Lets durable logs bypass the journal, as the shard's `BypassChoice` decides. Their batches go straight to the
+// segment, which gets its own fsync.
 //
-// Owner: the shard. A log follows the choice at its next sync.
+// Owner: the shard. A log follows the choice at its next fsync.
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { BypassChoice } from './bypass-choice.ts'
 
@@ -9,18 +9,18 @@ export class JournalBypass {
   readonly choice = new BypassChoice()
   readonly #onChanged: () => void
 
-  /** `onChanged`: a log shall change between journaled and direct, which the next checkpoint lets it do. */
+  /** `onChanged` is called when a log should switch between journaled and direct, which needs a checkpoint. */
   constructor(onChanged: () => void) {
     this.#onChanged = onChanged
   }
 
-  /** A sync has carried so many bytes of the log: the journal's sync, or the segment's. */
+  /** Counts bytes of the log that one fsync has covered, be it the journal's or the segment's. */
   onSynced(log: PartitionLog, bytes: number): void {
     if (!log.config.durable) return
     const { writes } = log
-    const bytesASync = writes.averageSync(bytes)
-    this.choice.onSynced(bytes, bytesASync, log.isDirect)
-    const isStreaming = this.choice.admits(bytesASync, writes.isStreaming)
+    const bytesPerSync = writes.averageSync(bytes)
+    this.choice.onSynced(bytes, bytesPerSync, log.isDirect)
+    const isStreaming = this.choice.admits(bytesPerSync, writes.isStreaming)
     if (isStreaming === writes.isStreaming) return
     log.beforeRowChange()
     writes.stream(isStreaming)

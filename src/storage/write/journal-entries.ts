@@ -1,7 +1,7 @@
-// The journal's control records: where logs begin, how far their segments are synced, and where they were cut.
+// Sums up the journal entries that have no batch: log start offsets, fsynced offsets, truncations and leader epochs.
 //
-// Recovery reads them before anything else, since they say what not to take from files and journals.
-import type { GroupEntry } from '../../journal/group.ts'
+// Recovery reads them before anything else, since they say what to ignore in files and journals.
+import type { JournalEntry } from '../../journal/write-format.ts'
 import {
   ENTRY_LEADER_EPOCH,
   ENTRY_LOG_START,
@@ -12,93 +12,96 @@ import {
 import { PartitionMap, type ReadonlyPartitionMap } from '../../model/partition-map.ts'
 import { type Uuid, uuidFromWords } from '../../model/uuid.ts'
 
-/** The control records of one partition, summed up. */
+/** The combined effect of one partition's entries. */
 export interface JournalEntries {
-  /** Where the log begins; 0 if nothing was deleted. */
+  /** The log start offset; 0 if nothing was deleted. */
   logStartOffset: number
-  /** How far the log's segments are synced, though no row says so; 0 if that is not known. */
+  /** How far the log's segments are fsynced, beyond what its row says; 0 if that is unknown. */
   syncedOffset: number
-  /** The offsets at which the log was cut, in order. */
+  /** The offsets to which the log was truncated, in order. */
   truncations: number[]
-  /** The lowest cut that the log's row does not know of; Infinity if there is none. */
+  /** The lowest truncation offset that is newer than the log's row; Infinity if there is none. */
   cutOffset: number
   /** The last leader epoch that began before it had a batch, and where it began; null if there is none. */
   leaderEpoch: readonly [epoch: number, startOffset: number] | null
-  /** The offset at which the log began anew, empty, if its row does not know of that: then its files do not count. Else null. */
-  restartOffset: number | null
+  /** The start offset after a full truncation that is newer than the log's row, which voids its files; else null. */
+  fullTruncationOffset: number | null
 }
 
-export const NO_CONTROLS: JournalEntries = {
+export const NO_ENTRIES: JournalEntries = {
   logStartOffset: 0,
   syncedOffset: 0,
   truncations: [],
   cutOffset: Number.POSITIVE_INFINITY,
   leaderEpoch: null,
-  restartOffset: null,
+  fullTruncationOffset: null,
 }
 
-/** Where the log begins. `storedStart` is what Kafka's file says: it may be from before a restart that only the journal knows. */
-export function logStartOf({ logStartOffset, restartOffset }: JournalEntries, storedStart: number): number {
-  return restartOffset === null ? Math.max(logStartOffset, storedStart) : logStartOffset
+/**
+ * The log start offset. `storedStart` comes from Kafka's file, and may predate a full truncation that only the journal
+ * knows.
+ */
+export function logStartOf({ logStartOffset, fullTruncationOffset }: JournalEntries, storedStart: number): number {
+  return fullTruncationOffset === null ? Math.max(logStartOffset, storedStart) : logStartOffset
 }
 
-/** Whether the records say something of the log's files. A leader epoch does not. */
+/** Whether the entries affect the log's files. A leader epoch does not. */
 export function concernsFiles({ logStartOffset, syncedOffset, truncations }: JournalEntries): boolean {
   return logStartOffset > 0 || syncedOffset > 0 || truncations.length > 0
 }
 
-export type ControlsByPartition = ReadonlyPartitionMap<JournalEntries>
+export type EntriesByPartition = ReadonlyPartitionMap<JournalEntries>
 
-/** Puts together what the records say, in the order of the journal. */
-export class ControlsFound {
+/** Collects the entries, in journal order. */
+export class EntryCollector {
   readonly #byPartition = new PartitionMap<JournalEntries>()
 
-  get byPartition(): ControlsByPartition {
+  get byPartition(): EntriesByPartition {
     return this.#byPartition
   }
 
-  /** The second pass uses these cuts. The map has only logs that were cut. */
-  cuts(): ReadonlyPartitionMap<Cuts> {
-    const cuts = new PartitionMap<Cuts>()
+  /** The truncations for the second pass of replay. The map has only logs that were truncated. */
+  pendingTruncations(): ReadonlyPartitionMap<PendingTruncations> {
+    const pendingTruncations = new PartitionMap<PendingTruncations>()
     this.#byPartition.forEach(({ truncations }, topicId, partition) => {
-      if (truncations.length > 0) cuts.set(topicId, partition, new Cuts(truncations))
+      if (truncations.length > 0) pendingTruncations.set(topicId, partition, new PendingTruncations(truncations))
     })
-    return cuts
+    return pendingTruncations
   }
 
-  /** `isInRows`: the checkpoint's rows are newer than the record. */
-  note({ kind, topicIdWords, partition, baseOffset, leaderEpoch }: GroupEntry, isInRows: boolean): void {
+  /** `isInRows` says that the checkpoint's rows are newer than the entry. */
+  note({ kind, topicIdWords, partition, baseOffset, leaderEpoch }: JournalEntry, isInRows: boolean): void {
     if (isBatchEntry(kind)) return
-    const controls = this.#of(uuidFromWords(topicIdWords), partition)
-    if (kind === ENTRY_LOG_START) controls.logStartOffset = Math.max(controls.logStartOffset, baseOffset)
+    const entries = this.#of(uuidFromWords(topicIdWords), partition)
+    if (kind === ENTRY_LOG_START) entries.logStartOffset = Math.max(entries.logStartOffset, baseOffset)
     else if (kind === ENTRY_RESTART) {
-      controls.logStartOffset = baseOffset
-      controls.syncedOffset = 0
-      controls.leaderEpoch = null
-      controls.truncations.push(0)
-      if (!isInRows) controls.restartOffset = baseOffset
-    } else if (kind === ENTRY_SYNCED) controls.syncedOffset = Math.max(controls.syncedOffset, baseOffset)
-    else if (kind === ENTRY_LEADER_EPOCH) controls.leaderEpoch = [leaderEpoch, baseOffset]
+      entries.logStartOffset = baseOffset
+      entries.syncedOffset = 0
+      entries.leaderEpoch = null
+      entries.truncations.push(0)
+      if (!isInRows) entries.fullTruncationOffset = baseOffset
+    } else if (kind === ENTRY_SYNCED) entries.syncedOffset = Math.max(entries.syncedOffset, baseOffset)
+    else if (kind === ENTRY_LEADER_EPOCH) entries.leaderEpoch = [leaderEpoch, baseOffset]
     else {
-      if (controls.leaderEpoch !== null && controls.leaderEpoch[1] >= baseOffset) controls.leaderEpoch = null
-      controls.syncedOffset = Math.min(controls.syncedOffset, baseOffset)
-      controls.truncations.push(baseOffset)
-      if (!isInRows) controls.cutOffset = Math.min(controls.cutOffset, baseOffset)
+      if (entries.leaderEpoch !== null && entries.leaderEpoch[1] >= baseOffset) entries.leaderEpoch = null
+      entries.syncedOffset = Math.min(entries.syncedOffset, baseOffset)
+      entries.truncations.push(baseOffset)
+      if (!isInRows) entries.cutOffset = Math.min(entries.cutOffset, baseOffset)
     }
   }
 
   #of(topicId: Uuid, partition: number): JournalEntries {
-    let controls = this.#byPartition.get(topicId, partition)
-    if (controls === undefined) {
-      controls = { ...NO_CONTROLS, truncations: [] }
-      this.#byPartition.set(topicId, partition, controls)
+    let entries = this.#byPartition.get(topicId, partition)
+    if (entries === undefined) {
+      entries = { ...NO_ENTRIES, truncations: [] }
+      this.#byPartition.set(topicId, partition, entries)
     }
-    return controls
+    return entries
   }
 }
 
-/** The truncations of one log that the second pass has not come to yet. */
-export class Cuts {
+/** The truncations of one log that the second pass has not reached yet. */
+export class PendingTruncations {
   /** For each truncation, the lowest offset of it and all later ones. */
   readonly #lowest: number[]
   #passed = 0
@@ -110,13 +113,13 @@ export class Cuts {
     }
   }
 
-  /** The second pass has come to the next truncation. */
+  /** Called when the second pass reaches the next truncation. */
   pass(): void {
     this.#passed++
   }
 
-  /** A later truncation takes the batch at `baseOffset`. */
-  isCut(baseOffset: number): boolean {
+  /** Whether a later truncation removes the batch at `baseOffset`. */
+  isTruncated(baseOffset: number): boolean {
     return this.#passed < this.#lowest.length && baseOffset >= this.#lowest[this.#passed]!
   }
 }

@@ -1,8 +1,8 @@
-// Writes control records to the journal. They say where a log begins since records were deleted, where it was cut, where a leader
-// epoch began, and how far its segments are synced.
+// Writes the journal entries that have no batch: a new log start offset, a truncation, the start of a leader epoch, or
+// how far a log's segments are fsynced.
 //
-// Owner: the shard. `apply` is called in the moment in which the record is known to be durable. So each row of a checkpoint has either
-// been taken before, and the record is replayed on top, or has the change already.
+// Owner: the shard. `apply` is called at the moment when the entry is known to be durable. So a checkpoint row was
+// either taken earlier, and the entry is replayed on top of it, or already has the change.
 import type { Journal } from '../../journal/journal.ts'
 import type { Pool } from '../../lib/pool.ts'
 import type { Batch } from '../../log/batch.ts'
@@ -11,7 +11,7 @@ import type { PartitionLog } from '../../log/partition-log.ts'
 export interface JournalEntryWriterOptions {
   journal: () => Journal
   batches: Pool<Batch>
-  /** Has the journal look soon. */
+  /** Schedules a tick, in which the journal starts its next write. */
   wake: () => void
 }
 
@@ -22,25 +22,25 @@ export class JournalEntryWriter {
     this.#options = options
   }
 
-  /** `kind` is an ENTRY_ constant of log/entry-kinds.ts. Resolves once the record is durable and applied. */
+  /** `kind` is an ENTRY_ constant of log/entry-kinds.ts. Resolves once the entry is durable and applied. */
   write(log: PartitionLog, kind: number, offset: number, apply: () => void, leaderEpoch = 0): Promise<void> {
     const { journal, batches, wake } = this.#options
     return new Promise((resolve) => {
-      const record = batches.take()
-      record.log = log
-      record.kind = kind
-      record.baseOffset = offset
-      record.nextOffset = offset
-      record.length = 0
-      record.leaderEpoch = leaderEpoch
-      record.crc = 0
-      record.onDurable = () => {
+      const entry = batches.take()
+      entry.log = log
+      entry.kind = kind
+      entry.baseOffset = offset
+      entry.nextOffset = offset
+      entry.length = 0
+      entry.leaderEpoch = leaderEpoch
+      entry.crc = 0
+      entry.onDurable = () => {
         apply()
-        record.clear()
-        batches.give(record)
+        entry.clear()
+        batches.give(entry)
         resolve()
       }
-      journal().enqueue(record)
+      journal().enqueue(entry)
       wake()
     })
   }

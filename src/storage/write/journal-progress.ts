@@ -1,6 +1,6 @@
-// Tells logs what the journal has written and synced of them, and those who wait for it.
+// Passes the journal's progress on to the logs and to the requests that wait for them.
 //
-// Owner: the shard. The journal calls it, group by group.
+// Owner: the shard. The journal calls it for each write.
 import type { Journal, JournalListener } from '../../journal/journal.ts'
 import { List } from '../../lib/list.ts'
 import type { Batch } from '../../log/batch.ts'
@@ -18,29 +18,29 @@ export interface JournalProgressOptions {
   counters: Counters
   histograms: Histograms
   tick: TickClock
-  /** The journal has synced what it had of some logs. */
-  onGroupDurable: () => void
+  /** Called after a journal write is fsynced and its logs are updated. */
+  onWriteDurable: () => void
   onFileFull: () => void
   onFailure: (error: Error) => void
 }
 
 export class JournalProgress implements JournalListener {
   readonly #options: JournalProgressOptions
-  /** Logs of which the group that was synced has batches. One may be there more than once. */
+  /** The logs with batches in the write that was fsynced. A log may appear more than once. */
   readonly #touched = new List<PartitionLog>()
-  #groupStartedAt = 0
+  #writeStartedAt = 0
 
   constructor(options: JournalProgressOptions) {
     this.#options = options
   }
 
-  onGroupStarted(): void {
-    this.#groupStartedAt = this.#options.tick.micros
+  onWriteStarted(): void {
+    this.#writeStartedAt = this.#options.tick.micros
   }
 
   onWritten(batch: Batch): void {
     const { waiter, log } = batch
-    // A control record may name an offset that the log does not have.
+    // An entry without a batch may name an offset that the log does not have.
     if (isBatchEntry(batch.kind)) log.advanceWritten(batch.nextOffset)
     batch.waiter = null
     waiter?.onWritten()
@@ -49,29 +49,29 @@ export class JournalProgress implements JournalListener {
   onDurable(batch: Batch): void {
     const { histograms, tick } = this.#options
     const { log } = batch
-    histograms.observe(HISTOGRAM.append, batch.acceptedAt, this.#groupStartedAt)
-    histograms.observe(HISTOGRAM.sync, this.#groupStartedAt, tick.micros)
+    histograms.observe(HISTOGRAM.append, batch.acceptedAt, this.#writeStartedAt)
+    histograms.observe(HISTOGRAM.sync, this.#writeStartedAt, tick.micros)
     log.advanceDurable(batch.nextOffset)
     log.writes.addGroupBytes(batch.length)
     if (this.#touched.count === 0 || this.#touched.at(this.#touched.count - 1) !== log) this.#touched.push(log)
   }
 
-  onGroupDurable(): void {
-    const { journal, drainer, bypass, counters, histograms, tick, onGroupDurable } = this.#options
+  onWriteDurable(): void {
+    const { journal, drainer, bypass, counters, histograms, tick, onWriteDurable } = this.#options
     for (let i = 0; i < this.#touched.count; i++) {
       const log = this.#touched.at(i)
       log.commit()
       drainer.onDurable(log)
-      // A log that is there more than once is counted with the first.
+      // A log that appears more than once is counted the first time.
       const { groupBytes } = log.writes
       if (groupBytes > 0 && !log.isDirect) bypass.onSynced(log, groupBytes)
       log.writes.clearGroupBytes()
     }
     this.#touched.clear()
-    histograms.observe(HISTOGRAM.journalSync, this.#groupStartedAt, tick.micros)
-    counters.set(COUNTER.journalGroups, journal().groupsSynced)
+    histograms.observe(HISTOGRAM.journalSync, this.#writeStartedAt, tick.micros)
+    counters.set(COUNTER.journalGroups, journal().writesSynced)
     counters.set(COUNTER.journalBytes, journal().bytesWritten)
-    onGroupDurable()
+    onWriteDurable()
   }
 
   onFileFull(): void {

@@ -1,5 +1,5 @@
-// Syncs segment files on threads of their own. A sync takes long when the kernel has much to write back, so no write may wait behind
-// it. Several syncs at once share the disk's flushes.
+// Fsyncs segment files on dedicated threads. An fsync takes long when the kernel has much to write back, so no write
+// may wait behind it. Concurrent fsyncs share the disk's cache flushes.
 //
 // Owner: the shard.
 import type { Disk } from '../../lib/env.ts'
@@ -12,7 +12,7 @@ import type { DiskWriter } from '../disk/disk-writer.ts'
 
 const NOTHING = new Int32Array(0)
 
-/** One file's syncs that are under way, or wait for their turn. */
+/** One file's fsyncs that are in flight or queued. */
 interface Syncing {
   readonly writer: DiskWriter
   count: number
@@ -23,11 +23,11 @@ export class SegmentSyncs {
   readonly #writers: readonly DiskWriter[]
   readonly #files: SegmentFiles
   readonly #holds: DescriptorHolds
-  /** By the file's holder. */
+  /** Keyed by the file's holder. */
   readonly #syncing = new Map<number, Syncing>()
   #begun = 0
 
-  /** The queues of `writers` have syncs only. */
+  /** `writers` must be queues that are reserved for fsyncs. */
   constructor(disk: Disk, writers: readonly DiskWriter[], files: SegmentFiles, holds: DescriptorHolds) {
     this.#disk = disk
     this.#writers = writers
@@ -35,14 +35,14 @@ export class SegmentSyncs {
     this.#holds = holds
   }
 
-  /** Resolves when everything before `offset`, all of it written, survives a power cut. */
+  /** Resolves when everything before `offset`, which must be written, survives a power cut. */
   async syncTo(log: PartitionLog, offset: number): Promise<void> {
     for (const segment of unsynced(log, offset)) await this.sync(segment)
   }
 
   /**
-   * Resolves when everything written to the file by now survives a power cut, and so does its name. At once if the segment is gone.
-   * `flags` are the disk queue's.
+   * Resolves when everything written to the file so far survives a power cut, and so does its name; at once if the
+   * segment is gone. `flags` go to the disk queue.
    */
   async sync(segment: Segment, flags = 0): Promise<void> {
     const file = this.#files.fileOf(segment) ?? (await this.#files.open(segment))
@@ -62,8 +62,8 @@ export class SegmentSyncs {
   }
 
   /**
-   * The queue that syncs the holder's file. A write that is to be synced at once may go there: one thread does both, and tells the shard
-   * once. `endWrite` follows.
+   * Returns the queue that fsyncs the holder's file. A write that needs an immediate fsync may go there, so that one
+   * thread does both and wakes the shard once. `endWrite` must follow.
    */
   beginWrite(holder: number): DiskWriter {
     this.#holds.hold(holder)
@@ -74,7 +74,10 @@ export class SegmentSyncs {
     this.#end(holder, this.#syncing.get(holder)!)
   }
 
-  /** One file's syncs come one after the other: if two ran at once, only one would be told that the disk has lost bytes. */
+  /**
+   * One file's fsyncs run one after the other, because of two concurrent ones only one would report that the disk has
+   * lost bytes.
+   */
   #begin(holder: number): Syncing {
     let syncing = this.#syncing.get(holder)
     if (syncing === undefined) {
@@ -91,7 +94,10 @@ export class SegmentSyncs {
   }
 }
 
-/** The segments with bytes before `offset` that may not be synced, oldest first. Batches that only the journal has synced count too. */
+/**
+ * The segments that may have bytes before `offset` without an fsync, oldest first. Batches that are durable only in the
+ * journal count too.
+ */
 function unsynced(log: PartitionLog, offset: number): Segment[] {
   const segments: Segment[] = []
   for (let i = log.segments.length - 1; i >= 0; i--) {

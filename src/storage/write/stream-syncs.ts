@@ -1,10 +1,10 @@
-// Syncs the logs that stream (journal-bypass.ts) while more is written to them. What is synced is committed.
+// Fsyncs the logs that stream (journal-bypass.ts) while more is written to them, and commits what is fsynced.
 //
-// Owner: the shard. Each log has one sync at a time. While nobody waits for it, a sync lets more bytes come first, since it takes as
-// long for few as for many.
+// Owner: the shard. Each log has one fsync in flight. While no request waits for it, an fsync lingers to gather more
+// bytes, since it takes as long for few as for many.
 //
-// The journal is told now and then how far a log is synced. So a start can tell damage, which it reports, from what a power cut has
-// torn, which it cuts off.
+// From time to time a journal entry records how far a log is fsynced. That lets recovery tell corruption, which it
+// reports, from a write torn by a power cut, which it truncates.
 import type { StreamBounds } from '../../config/limits.ts'
 import { Deadlines, type Timed } from '../../lib/deadlines.ts'
 import { ENTRY_SYNCED } from '../../log/entry-kinds.ts'
@@ -18,39 +18,39 @@ import type { SegmentSyncs } from './segment-syncs.ts'
 export interface StreamSyncsOptions {
   syncs: SegmentSyncs
   bypass: JournalBypass
-  records: JournalEntryWriter
+  entries: JournalEntryWriter
   bounds: StreamBounds
   onSynced: () => void
-  /** The log may be written again, after `isBehind`. */
+  /** Called when the log may be written again, after `isBehind`. */
   onResumed: (log: PartitionLog) => void
   onFailure: (error: Error) => void
-  /** Has a tick run soon. */
+  /** Schedules a tick. */
   wake: () => void
 }
 
-/** The longest that a sync lets more come first. */
-const PAUSE_MS = 5
+/** The longest that an fsync lingers. */
+const LINGER_MS = 5
 
 interface Stream extends Timed {
   readonly log: PartitionLog
   /** The log was last written to this segment. */
   segment: Segment
-  /** Written, and not known to be synced. */
+  /** Bytes that are written but not known to be fsynced. */
   unsyncedBytes: number
-  /** Synced since the journal was told. */
-  untoldBytes: number
-  /** A write waits for it. */
+  /** Bytes fsynced since the last journal entry. */
+  unrecordedBytes: number
+  /** Whether a write waits for the fsync. */
   isAwaited: boolean
-  /** Null while no sync is under way. */
+  /** Null while no fsync is in flight. */
   syncing: Promise<void> | null
 }
 
 export class StreamSyncs {
   readonly #options: StreamSyncsOptions
   readonly #streams = new Map<PartitionLog, Stream>()
-  /** Streams that let more come before their next sync. */
-  readonly #pauses = new Deadlines<Stream>()
-  /** Streams with something that is not synced. */
+  /** The streams whose next fsync lingers. */
+  readonly #lingering = new Deadlines<Stream>()
+  /** The number of streams with bytes that are not fsynced. */
   #busyCount = 0
   #nowMs = 0
 
@@ -62,11 +62,11 @@ export class StreamSyncs {
     return this.#busyCount === 0
   }
 
-  /** So many bytes were written to the segment, from the record at `offset` on. */
+  /** Called when `bytes` were written to the segment, starting with the record at `offset`. */
   onWritten(log: PartitionLog, segment: Segment, offset: number, bytes: number): void {
     const stream = this.#streams.get(log) ?? this.#open(log, segment)
     if (stream.unsyncedBytes === 0) this.#busyCount++
-    // Everything before this write is synced.
+    // Everything before this write is fsynced.
     if (log.writes.syncedEnd === null) {
       log.writes.syncedTo({ offset, segment, bytes: segment.drainedBytes - bytes })
     }
@@ -75,19 +75,22 @@ export class StreamSyncs {
     if (stream.syncing === null) this.#syncSoon(stream)
   }
 
-  /** Whether the log's next write and its sync can be one: nothing before it has to be synced, and nobody waits for the write alone. */
+  /**
+   * Whether the log's next write and its fsync can be joined: nothing earlier needs an fsync, and no request waits for
+   * the write alone.
+   */
   canJoin(log: PartitionLog): boolean {
     return log.writes.syncedEnd === null && log.waits.areForSync && this.#streams.get(log)?.syncing == null
   }
 
-  /** So many bytes of the log were written and synced as one, and nothing else of it is to be synced. */
+  /** Called when `bytes` were written and fsynced together, and nothing else of the log needs an fsync. */
   onJoined(log: PartitionLog, segment: Segment, bytes: number): void {
     const stream = this.#streams.get(log) ?? this.#open(log, segment)
     this.#options.onSynced()
-    this.#tell(stream, log.durableOffset, bytes)
+    this.#report(stream, log.durableOffset, bytes)
   }
 
-  /** Whether so much waits to be synced that the log's next write has to wait too. `onResumed` ends that. */
+  /** Whether so much waits for an fsync that the log's next write must wait too. `onResumed` ends that. */
   isBehind(log: PartitionLog): boolean {
     const stream = this.#streams.get(log)
     if (stream === undefined || stream.unsyncedBytes < this.#options.bounds.unsyncedBytesMax) return false
@@ -95,51 +98,59 @@ export class StreamSyncs {
     return true
   }
 
-  /** Somebody waits for the log's last records: its next sync begins now, and lets no more come first. */
+  /** Ends the lingering, because a request waits for the log's last records. */
   syncSoon(log: PartitionLog): void {
     const stream = this.#streams.get(log)
     if (stream !== undefined && stream.heapIndex >= 0) this.#syncSoon(stream)
   }
 
-  /** Once a tick. */
+  /** Called once a tick. */
   run(nowMs: number): void {
     this.#nowMs = nowMs
-    for (let due = this.#pauses.popDue(nowMs); due !== undefined; due = this.#pauses.popDue(nowMs)) this.#begin(due)
+    for (let due = this.#lingering.popDue(nowMs); due !== undefined; due = this.#lingering.popDue(nowMs))
+      this.#begin(due)
   }
 
   /** When `run` must be called at the latest: Infinity for never. */
   nextDeadlineMs(): number {
-    return this.#pauses.nextMs()
+    return this.#lingering.nextMs()
   }
 
-  /** Resolves when no file of the log is synced here, nor will be. Nothing is appended to the log meanwhile. */
+  /** Resolves when no fsync of the log is in flight or scheduled here. Nothing may be appended meanwhile. */
   async whenIdle(log: PartitionLog): Promise<void> {
     const stream = this.#streams.get(log)
     if (stream === undefined) return
     while (stream.syncing !== null) await stream.syncing
-    this.#pauses.remove(stream)
+    this.#lingering.remove(stream)
     this.#streams.delete(log)
     if (stream.unsyncedBytes > 0) this.#busyCount--
   }
 
   #open(log: PartitionLog, segment: Segment): Stream {
-    const nothing = { unsyncedBytes: 0, untoldBytes: 0, isAwaited: false, syncing: null, deadlineMs: 0, heapIndex: -1 }
+    const nothing = {
+      unsyncedBytes: 0,
+      unrecordedBytes: 0,
+      isAwaited: false,
+      syncing: null,
+      deadlineMs: 0,
+      heapIndex: -1,
+    }
     const stream: Stream = { log, segment, ...nothing }
     this.#streams.set(log, stream)
     return stream
   }
 
-  /** Begins a sync: at once if somebody waits for it, or if there is much to sync; else after a pause. */
+  /** Begins an fsync: at once if a request waits for it or many bytes have gathered, else after lingering. */
   #syncSoon(stream: Stream): void {
     const { log, unsyncedBytes, heapIndex } = stream
     // A follower's next fetch waits, and with it the leader's producers.
     const isAwaited = !log.partition.isLeader || !log.waits.commits.isEmpty || !log.waits.consumers.isEmpty
     if (isAwaited || unsyncedBytes >= this.#options.bounds.pausedBytesMax) {
-      this.#pauses.remove(stream)
+      this.#lingering.remove(stream)
       this.#begin(stream)
     } else if (heapIndex < 0) {
-      stream.deadlineMs = this.#nowMs + PAUSE_MS
-      this.#pauses.add(stream)
+      stream.deadlineMs = this.#nowMs + LINGER_MS
+      this.#lingering.add(stream)
     }
   }
 
@@ -172,24 +183,24 @@ export class StreamSyncs {
   #commit(stream: Stream, offset: number, end: SegmentEnd, bytes: number): void {
     const { log } = stream
     if (stream.unsyncedBytes === 0) log.writes.allSynced()
-    // A write that was synced at once may have overtaken this sync.
+    // A joined write and fsync may have overtaken this one.
     if (offset > log.durableOffset) {
       if (stream.unsyncedBytes > 0) log.writes.syncedTo(end)
       log.advanceDurable(offset)
     }
     log.commit()
-    this.#tell(stream, offset, bytes)
+    this.#report(stream, offset, bytes)
   }
 
-  /** So many bytes of the log are synced, up to `offset`. */
-  #tell(stream: Stream, offset: number, bytes: number): void {
-    const { bypass, records, bounds, onFailure } = this.#options
+  /** Reports that `bytes` more of the log are fsynced, up to `offset`. */
+  #report(stream: Stream, offset: number, bytes: number): void {
+    const { bypass, entries, bounds, onFailure } = this.#options
     const { log } = stream
     bypass.onSynced(log, bytes)
-    stream.untoldBytes += bytes
-    if (stream.untoldBytes < bounds.untoldBytesMax) return
-    stream.untoldBytes = 0
-    // Nobody waits for the record, and the next one comes soon.
-    records.write(log, ENTRY_SYNCED, offset, () => undefined).catch(onFailure)
+    stream.unrecordedBytes += bytes
+    if (stream.unrecordedBytes < bounds.untoldBytesMax) return
+    stream.unrecordedBytes = 0
+    // Nothing waits for this entry, and the next one comes soon.
+    entries.write(log, ENTRY_SYNCED, offset, () => undefined).catch(onFailure)
   }
 }

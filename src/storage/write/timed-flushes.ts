@@ -1,4 +1,4 @@
-// Syncs direct logs of `os` topics in time, as their `flush.ms` says, or when somebody asks for it.
+// Fsyncs the direct logs of `os` topics as their `flush.ms` says, or on request.
 //
 // Owner: the shard.
 import { Deadlines, type Timed } from '../../lib/deadlines.ts'
@@ -8,20 +8,20 @@ import type { SegmentSyncs } from './segment-syncs.ts'
 export interface TimedFlushesOptions {
   syncs: SegmentSyncs
   onFailure: (error: Error) => void
-  /** Has a tick run soon. */
+  /** Schedules a tick. */
   wake: () => void
 }
 
 interface Flush extends Timed {
   readonly log: PartitionLog
-  /** Null until its time has come. */
+  /** Null until the fsync begins. */
   syncing: Promise<void> | null
 }
 
 export class TimedFlushes {
   readonly #options: TimedFlushesOptions
   readonly #deadlines = new Deadlines<Flush>()
-  /** One for each log that has a deadline, or is being synced for it. */
+  /** One flush for each log that has a deadline or an fsync in flight. */
   readonly #flushes = new Map<PartitionLog, Flush>()
   #nowMs = 0
 
@@ -29,7 +29,7 @@ export class TimedFlushes {
     this.#options = options
   }
 
-  /** The log was written: it is synced within `flush.ms`. */
+  /** Called after a write. The log is then fsynced within `flush.ms`. */
   schedule(log: PartitionLog, nowMs: number): void {
     const { flushMs, durable } = log.config
     const isSynced = durable || log.durableOffset === log.drainedOffset
@@ -39,10 +39,10 @@ export class TimedFlushes {
     this.#deadlines.add(flush)
   }
 
-  /** Resolves when all that was written of the log by now survives a power cut. Throws if it could not be synced. */
+  /** Resolves when everything written to the log so far survives a power cut. Rejects if it could not be fsynced. */
   async sync(log: PartitionLog): Promise<void> {
     const { drainedOffset } = log
-    // One that is under way may have begun before the last write.
+    // The fsync in flight may have begun before the last write.
     await this.#flushes.get(log)?.syncing
     if (log.durableOffset >= drainedOffset) return
     if (log.isTruncating) throw new Error('the log is being truncated')
@@ -53,10 +53,10 @@ export class TimedFlushes {
       this.#flush(flush)
     }
     await flush.syncing
-    if (log.durableOffset < drainedOffset) throw new Error('the log could not be synced')
+    if (log.durableOffset < drainedOffset) throw new Error('the log could not be fsynced')
   }
 
-  /** Once a tick. */
+  /** Called once a tick. */
   run(nowMs: number): void {
     this.#nowMs = nowMs
     for (let due = this.#deadlines.popDue(nowMs); due !== undefined; due = this.#deadlines.popDue(nowMs)) {
@@ -69,7 +69,7 @@ export class TimedFlushes {
     return this.#deadlines.nextMs()
   }
 
-  /** Resolves when the log's files are not being synced here. */
+  /** Resolves when the log's files are not being fsynced here. */
   async whenIdle(log: PartitionLog): Promise<void> {
     await this.#flushes.get(log)?.syncing
   }
@@ -77,7 +77,7 @@ export class TimedFlushes {
   #flush(flush: Flush): void {
     const { log } = flush
     const { drainedOffset } = log
-    // Other syncs take care of a topic that is durable now, and of a log that is journaled.
+    // Other code fsyncs a log that is durable or journaled by now.
     if (log.isClosed || log.config.durable || !log.isDirect) {
       this.#flushes.delete(log)
       return

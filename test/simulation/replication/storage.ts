@@ -41,17 +41,17 @@ export class Storage {
   #isBusy = false
   appendedBatches = 0
 
-  constructor(host: StorageHost, onGroupDurable: () => void) {
+  constructor(host: StorageHost, onWriteDurable: () => void) {
     this.#host = host
     const nothing = () => undefined
     this.#progress = new JournalProgress({
-      journal: () => ({ groupsSynced: 0, bytesWritten: 0 }),
+      journal: () => ({ writesSynced: 0, bytesWritten: 0 }),
       drainer: { onDurable: nothing },
       bypass: { onSynced: nothing, choice: { onGroup: nothing } },
       counters: { set: nothing },
       histograms: { observe: nothing },
       tick: { micros: 0 },
-      onGroupDurable,
+      onWriteDurable,
       onFileFull: nothing,
       onFailure: nothing,
     } as unknown as JournalProgressOptions)
@@ -218,7 +218,7 @@ export class Storage {
       file.syncedCount = Math.max(file.syncedCount, file.batches.indexOf(stored!) + 1)
       this.#progress.onDurable(batch)
     }
-    this.#progress.onGroupDurable()
+    this.#progress.onWriteDurable()
     for (const { onSynced } of group) onSynced?.()
     this.#isBusy = false
   }

@@ -1,6 +1,6 @@
-// One seed's run: a node lives through a history on a disk that loses what is not synced, and at moments all along it a crash is
-// tried, without disturbing it: what the disk would be left with, and what had been promised by then, is put aside. Then a node
-// starts on each of these disks, is checked, and may go on and crash again, also while it recovers.
+// One seed's run. A node plays a history on a disk that loses whatever is not fsynced. All along, crashes are sampled
+// without disturbing it: the disk as a crash would leave it is saved, with what had been acknowledged by then. Then a
+// node starts on each of these disks, is checked, and may go on and crash again, also while it recovers.
 //
 // Everything comes from the seed: the same seed is the same run.
 import { JournalFiles, syncLastRun } from '../../../src/journal/files.ts'
@@ -12,7 +12,7 @@ import { seededRandom } from '../../kit/random.ts'
 import { FakeDisk, fakeEnv } from '../../raft/fake-disk.ts'
 import { forceBypass } from '../forced-bypass.ts'
 import { replaceMethod } from '../replace-method.ts'
-import { GrowingNode, noDeeds, SmallNode } from '../small-node.ts'
+import { GrowingNode, noEvents, SmallNode } from '../small-node.ts'
 import { check, checkStopped, type Found, Violation } from './check.ts'
 import { breakDisk, fillDisk, slowDisk } from './faults.ts'
 import { History, KIND_NAMES } from './history.ts'
@@ -24,50 +24,50 @@ const TICKS_AFTER_FAILURE = 30
 const DIRECTORY = 'data'
 const CLEANER_BACKOFF = 'log.cleaner.backoff.ms=15'
 const ARENA_BYTES = 16 << 20
-/** A start takes longer the more there are. */
+/** Startup takes longer with more shards. */
 const SHARD_COUNTS = [1, 1, 2, 3] as const
-/** Crashes that are tried in one history, about. */
+/** Roughly how many crashes are sampled in one history. */
 const POINTS = 150
 const OPERATIONS_A_STEP = 8
-/** Crashes after a crash, before anything is well again. */
+/** The largest number of crashes in a row. */
 const DEPTH_MAX = 3
 const ROTTEN_DISKS = 5
-/** One history of so many has a slow disk. */
+/** One in this many histories has a slow disk. */
 const SLOW_EVERY = 3
-/** Where logs bypass the journal, the shard chooses against that for the last part of so many syncs. */
+/** In histories with a bypass, it is on for the first BYPASS_SYNCS of every CHOICE_SYNCS fsyncs. */
 const CHOICE_SYNCS = 60
 const BYPASS_SYNCS = 45
 
 export interface Outcome {
   /** Crashes that a node has recovered from, or had to report. */
   points: number
-  /** Of these, where the node had crashed while, or soon after, it recovered from another crash. */
+  /** The crashes among those that came during, or soon after, recovery from another crash. */
   repeated: number
-  /** Nodes that a sync or a write has ended; and such that had no room for a while. */
+  /** Nodes that a failed fsync or write has ended, and nodes whose disk was full for a while. */
   faults: number
   full: number
   /** Nodes that were stopped, and started again. */
   stops: number
-  /** Disks with damage, and starts that reported it. */
+  /** Corrupted disks, and starts that reported the corruption. */
   rotten: number
   reported: number
-  /** Batches that were carried forward in the journal, and such that came before what they follow at a replay. */
+  /** Batches that were carried forward in the journal, and batches that replay saw ahead of their predecessors. */
   carriedBatches: number
   batchesAhead: number
   /** Passes of compaction. */
   cleanedLogs: number
-  /** Syncs of durable logs that went past the journal. */
+  /** Fsyncs of durable logs that bypassed the journal. */
   streamSyncs: number
-  /** Bytes that went to segments past the page cache. */
+  /** Bytes written to segments that bypassed the page cache. */
   uncachedBytes: number
   /** Crashes with a journal that had grown, and journals that shrank again. */
   grown: number
   shrunk: number
-  /** Truncations that took something. */
+  /** Truncations that removed something. */
   truncations: number
   /** Partitions that went to another shard. */
   moves: number
-  /** Crashes after which a log had a gap, or an empty batch, of its leader's. */
+  /** Crashes after which a log had a gap, or an empty batch, from its leader. */
   gaps: number
   emptyBatches: number
   /** Crashes of nodes that followed the leader of a topic: a compacted one, an `os` one, and one with transactions. */
@@ -76,7 +76,7 @@ export interface Outcome {
   transactionalFollowers: number
 }
 
-export function nothingYet(): Outcome {
+export function emptyOutcome(): Outcome {
   return {
     points: 0,
     repeated: 0,
@@ -107,12 +107,12 @@ interface Point {
   readonly number: number
   readonly disk: FakeDisk
   readonly history: History
-  /** Which operation came next. */
+  /** The number of the disk operation that came next. */
   readonly operation: number
 }
 
 export class Campaign {
-  readonly outcome = nothingYet()
+  readonly outcome = emptyOutcome()
   readonly #seed: number
   readonly #steps: number
   readonly #journalBytes: number
@@ -130,7 +130,7 @@ export class Campaign {
   async run(): Promise<Outcome> {
     const { outcome } = this
     let syncs = 0
-    // In half of the histories nothing goes past the journal, so that it comes round.
+    // In half of the histories nothing bypasses the journal, so that it wraps around.
     const isChosen = () => this.#seed % 2 === 0 && syncs++ % CHOICE_SYNCS < BYPASS_SYNCS
     const undoBypass = forceBypass(this.#journalBytes / 256, isChosen)
     const undoCount = replaceMethod(
@@ -161,11 +161,11 @@ export class Campaign {
       node = await this.#start(disk, history, random)
       await new Workload(node, history, random, this.#valueBytesMax).run(this.#steps)
     } catch (error) {
-      // No room ends a start, and nothing else.
+      // A full disk may fail a start, but never a running node.
       const mayEnd = disk.hasFailed || (disk.hasBeenFull && node === null)
       if (!mayEnd || error instanceof Violation || disk.conflict !== null)
         throw this.#located(error, 'before any crash')
-      // What is answered now is a promise as any other.
+      // Whatever is acknowledged after the failure must survive too.
       await node?.pass(CHECKPOINT_MS).catch(() => undefined)
       for (let i = 0; i < TICKS_AFTER_FAILURE; i++) await node?.tick().catch(() => undefined)
       this.outcome.faults++
@@ -173,7 +173,7 @@ export class Campaign {
     disk.watch = null
     if (disk.hasBeenFull) this.outcome.full++
     if (node !== null) this.#discard(node)
-    // At the end, too.
+    // One more crash comes at the end.
     points.push(this.#crash(disk, history, points.length, random))
     for (const point of points) await this.#tryPoint(point, 0, `${point.number}`)
     for (let i = 0; !disk.hasFailed && i < ROTTEN_DISKS; i++)
@@ -181,7 +181,7 @@ export class Campaign {
     return this.outcome
   }
 
-  /** What is damaged is reported, or does no harm. */
+  /** Corruption must be reported, or do no harm. */
   async #tryRot({ disk, history }: Point, random: () => number): Promise<void> {
     if (!rot(disk, random)) return
     this.outcome.rotten++
@@ -193,7 +193,7 @@ export class Campaign {
       return
     }
     await check(node, history, false).catch((error) => {
-      throw this.#located(error, 'with damage that was not reported')
+      throw this.#located(error, 'with corruption that was not reported')
     })
     this.#discard(node)
   }
@@ -222,7 +222,7 @@ export class Campaign {
     for (const next of later) await this.#tryPoint(next, depth + 1, `${path}.${next.number}`)
   }
 
-  /** Everything is in segments then, and Apache Kafka's own files say what ours do. */
+  /** After a clean shutdown everything is in segments, and Apache Kafka's checkpoint files agree with the shards'. */
   async #stopAndStart(node: SmallNode, history: History, random: () => number): Promise<SmallNode> {
     const { disk } = node
     await node.close()
@@ -234,7 +234,7 @@ export class Campaign {
     return next
   }
 
-  /** Puts a crash aside at every operation that `isPoint` says yes to. */
+  /** Samples a crash at every operation for which `isPoint` is true. */
   #watch(disk: FakeDisk, history: History, isPoint: () => boolean): Point[] {
     const points: Point[] = []
     disk.watch = () => {
@@ -258,7 +258,7 @@ export class Campaign {
     disk.watch = watch
   }
 
-  /** As a broker starts. */
+  /** Starts a node as a broker does. */
   async #start(disk: FakeDisk, history: History, random: () => number): Promise<SmallNode> {
     const { topics } = history
     const runEpoch = history.beginRun()
@@ -270,7 +270,7 @@ export class Campaign {
       isDeleted: () => true,
       onUnknown: () => undefined,
     })
-    // The control thread's: it waits for room, too.
+    // The control thread's disk, which waits for space too.
     const patient = new PatientDisk(fakeEnv(disk, runEpoch))
     const starts = await LogStartCheckpoint.open(
       patient,
@@ -285,22 +285,22 @@ export class Campaign {
     const node = new Node(disk, shards, runEpoch, this.#journalBytes, metadata, starts, overrides, ARENA_BYTES)
     node.isDiskQuick = runEpoch % 2 === 0
     await node.start()
-    // As the control thread does: of each of them metadata has the deletion.
+    // Strays are removed as the control thread would, since metadata has the deletion of each.
     for (const { path, topicId } of await listStrays(disk, DIRECTORY)) await removeDirectory(disk, path, topicId)
     patient.isPatient = true
     return node
   }
 
   #discard(node: SmallNode): void {
-    const deeds = noDeeds()
-    node.count(deeds)
-    this.outcome.carriedBatches += deeds.carriedBatches
-    this.outcome.batchesAhead += deeds.batchesAhead
-    this.outcome.cleanedLogs += deeds.cleanedLogs
-    this.outcome.streamSyncs += deeds.streamSyncs
-    this.outcome.uncachedBytes += deeds.uncachedBytes
-    this.outcome.moves += deeds.moves
-    this.outcome.truncations += deeds.truncations
+    const counts = noEvents()
+    node.count(counts)
+    this.outcome.carriedBatches += counts.carriedBatches
+    this.outcome.batchesAhead += counts.batchesAhead
+    this.outcome.cleanedLogs += counts.cleanedLogs
+    this.outcome.streamSyncs += counts.streamSyncs
+    this.outcome.uncachedBytes += counts.uncachedBytes
+    this.outcome.moves += counts.moves
+    this.outcome.truncations += counts.truncations
     node.discard()
   }
 

@@ -1,4 +1,4 @@
-// Bugs put into the storage on purpose. Each must be found, or the campaign looks the wrong way.
+// Bugs that are injected into the storage on purpose. Each must be found, or the campaign checks the wrong things.
 
 import { FileRotation } from '../../../src/journal/file-rotation.ts'
 import { Journal } from '../../../src/journal/journal.ts'
@@ -27,18 +27,18 @@ import { replaceMethod } from '../replace-method.ts'
 import { History } from './history.ts'
 
 export interface Canary {
-  /** Crash points within which it is found. */
+  /** The number of crash points within which it must be found. */
   readonly points: number
-  /** The suite begins with this seed, which finds it at once: 1 if it is not given. */
+  /** The seed that the suite begins with, because it finds the bug at once. The default is 1. */
   readonly firstSeed?: number
   /** Returns how to undo it. */
   install(): () => void
 }
 
 const nothing = () => (): void => undefined
-const nothingYet = () => async (): Promise<void> => undefined
+const asyncNothing = () => async (): Promise<void> => undefined
 
-/** Files of other paths are never synced, whatever is said. */
+/** Makes fsync do nothing for all other paths. */
 const syncOnly = (isSynced: (path: string) => boolean) =>
   replaceMethod(
     FakeFile.prototype,
@@ -50,21 +50,21 @@ const syncOnly = (isSynced: (path: string) => boolean) =>
   )
 
 export const CANARIES: Readonly<Record<string, Canary>> = {
-  'answered-before-sync': {
+  'acknowledged-before-fsync': {
     points: 500,
     install: () => syncOnly((path) => !path.includes('.journal-')),
   },
-  'checkpoint-before-segment-sync': {
+  'checkpoint-before-segment-fsync': {
     points: 500,
-    install: () => replaceMethod(Drainer.prototype, 'syncAll', nothingYet),
+    install: () => replaceMethod(Drainer.prototype, 'syncAll', asyncNothing),
   },
-  'flush-without-sync': {
+  'flush-without-fsync': {
     points: 500,
-    install: () => replaceMethod(SegmentSyncs.prototype, 'sync', nothingYet),
+    install: () => replaceMethod(SegmentSyncs.prototype, 'sync', asyncNothing),
   },
-  'stream-answered-before-sync': {
+  'stream-acknowledged-before-fsync': {
     points: 2000,
-    install: () => replaceMethod(SegmentSyncs.prototype, 'syncTo', nothingYet),
+    install: () => replaceMethod(SegmentSyncs.prototype, 'syncTo', asyncNothing),
   },
   'joined-write-not-synced': {
     points: 2000,
@@ -146,7 +146,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'moved-log-left-in-the-old-journal': {
     points: 20_000,
-    install: () => replaceMethod(Storage.prototype, 'passJournal', nothingYet),
+    install: () => replaceMethod(Storage.prototype, 'passJournal', asyncNothing),
   },
   'directory-not-synced': {
     points: 500,
@@ -160,7 +160,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
           },
       ),
   },
-  'stale-groups-replayed': {
+  'stale-journal-writes-replayed': {
     points: 500,
     install: () => replaceMethod(History.prototype, 'beginRun', () => () => 1),
   },
@@ -199,7 +199,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
           },
       ),
   },
-  'recovery-cuts-without-sync': {
+  'recovery-truncates-without-fsync': {
     points: 500,
     install: () =>
       replaceMethod(
@@ -220,7 +220,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     firstSeed: 3,
     install: () => replaceMethod(DiskSpace.prototype, 'setPatient', nothing),
   },
-  'cut-within-a-batch': {
+  'truncation-within-a-batch': {
     points: 1000,
     install: () =>
       replaceMethod(
@@ -232,7 +232,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
           },
       ),
   },
-  'cut-forgets-producers': {
+  'truncation-forgets-producers': {
     points: 1000,
     install: () =>
       replaceMethod(
@@ -244,7 +244,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
           },
       ),
   },
-  'cut-remembers-five-batches': {
+  'truncation-remembers-five-batches': {
     points: 1000,
     firstSeed: 2,
     install: () =>
@@ -265,7 +265,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
           },
       ),
   },
-  'cut-marker-still-ends-its-transaction': {
+  'truncated-marker-still-ends-its-transaction': {
     points: 2000,
     install: () => replaceMethod(Transactions.prototype, 'truncateFrom', nothing),
   },
@@ -288,7 +288,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
           },
       ),
   },
-  'snapshots-outlive-a-cut': {
+  'snapshots-outlive-a-truncation': {
     points: 5000,
     install: () =>
       replaceMethod(
@@ -320,7 +320,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       return () => void Reflect.deleteProperty(indexTurns, 'run')
     },
   },
-  'topic-made-again-elsewhere': {
+  'topic-recreated-elsewhere': {
     points: 5000,
     install: () =>
       replaceMethod(

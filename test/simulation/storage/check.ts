@@ -1,5 +1,5 @@
-// What holds after every start: what was promised is there, in order and without a gap; what the node knows of its logs is what
-// a scan of their files finds; and all of it is synced, for it is served from now on.
+// The invariants after every start. Every acknowledged record is there, in order and without a gap. The node's state of
+// its logs matches a scan of their files. All of it is fsynced, because it is served from now on.
 
 import type { PartitionLog } from '../../../src/log/partition-log.ts'
 import { type AbortedTransaction, readAbortedTransactions } from '../../../src/log/producers/aborted-transactions.ts'
@@ -13,7 +13,7 @@ import type { FakeDisk } from '../../raft/fake-disk.ts'
 import type { Inode } from '../../raft/fake-inode.ts'
 import type { SmallNode } from '../small-node.ts'
 import {
-  type Answered,
+  type Acknowledged,
   type History,
   isTombstone,
   type Kind,
@@ -32,38 +32,39 @@ function must(holds: boolean, what: () => string): void {
   if (!holds) throw new Violation(what())
 }
 
-/** What the logs have of compaction at their leaders. */
+/** The traces of their leaders' compaction that the logs have. */
 export interface Found {
   gaps: number
   emptyBatches: number
-  /** Kinds of topics that follow and have records. */
+  /** The kinds of followed topics that have records. */
   readonly following: Set<Kind>
 }
 
-/** From here on the history has what is there: it was served. */
+/** Checks the node, and updates the history to what was found, since that is served from now on. */
 export async function check(node: SmallNode, history: History, isThorough: boolean): Promise<Found> {
   const found: Found = { gaps: 0, emptyBatches: 0, following: new Set() }
   const names = node.disk.names
   checkDirectories(names, history)
   const durable = node.disk.durableNames
   for (const topic of history.topics) {
-    for (const told of topic.partitions) {
-      const log = node.logOf(topic.name, told.partition)
-      const name = `${topic.name}-${told.partition} (${topic.kind})`
+    for (const promised of topic.partitions) {
+      const log = node.logOf(topic.name, promised.partition)
+      const name = `${topic.name}-${promised.partition} (${topic.kind})`
       const batches = scanLog(log, names, durable, topic, name)
       const isLed = topic.isLedIn(history.runs)
-      const { restart } = told
-      if (restart !== null && log.logStartOffset === restart && log.endOffset === restart) told.beginAt(restart)
+      const { fullTruncation } = promised
+      if (fullTruncation !== null && log.logStartOffset === fullTruncation && log.endOffset === fullTruncation)
+        promised.beginAt(fullTruncation)
       checkState(log, batches, isLed, name)
-      told.mayForget ||= topic.isFollowing
-      checkProducers(log, batches, told.mayForget, name)
+      promised.mayForget ||= topic.isFollowing
+      checkProducers(log, batches, promised.mayForget, name)
       checkTransactions(node.disk, log, batches, name)
       if (topic.isFollowing) {
-        checkReplica(told, log, batches[0]?.baseOffset ?? log.endOffset, isLed, name)
-        checkFollowed(topic, told, log, batches, history.isPowerCut, found, name)
+        checkReplica(promised, log, batches[0]?.baseOffset ?? log.endOffset, isLed, name)
+        checkFollowed(topic, promised, log, batches, history.isPowerCut, found, name)
         if (batches.length > 0) found.following.add(topic.kind)
       }
-      checkPromises(topic, told, log, batches, history.isPowerCut, name)
+      checkPromises(topic, promised, log, batches, history.isPowerCut, name)
       if (isThorough) await checkIndexFiles(node, log, name)
     }
   }
@@ -71,10 +72,13 @@ export async function check(node: SmallNode, history: History, isThorough: boole
   return found
 }
 
-/** Every batch that a leader sent is there up to the log's end, byte for byte, and else only what this node took while it led. */
+/**
+ * Every batch that a leader sent is there up to the log end, byte for byte. Any other batch was appended while this
+ * node led.
+ */
 function checkFollowed(
   topic: TopicHistory,
-  told: PartitionHistory,
+  promised: PartitionHistory,
   { endOffset, logStartOffset }: PartitionLog,
   batches: readonly ScannedBatch[],
   isPowerCut: boolean,
@@ -82,8 +86,8 @@ function checkFollowed(
   name: string,
 ): void {
   must(
-    isPowerCut || endOffset >= told.written || told.isCutAt(endOffset),
-    () => `${name} ends at ${endOffset}, but was written to ${told.written}`,
+    isPowerCut || endOffset >= promised.written || promised.isTruncatedAt(endOffset),
+    () => `${name} ends at ${endOffset}, but was written to ${promised.written}`,
   )
   const there = new Map<number, Uint8Array>()
   let end = batches[0]?.baseOffset ?? 0
@@ -92,19 +96,19 @@ function checkFollowed(
     if (values.length === 0 && !isControl) found.emptyBatches++
     end = lastOffset + 1
     there.set(baseOffset, bytes)
-    const sent = told.followed.get(baseOffset)
+    const sent = promised.followed.get(baseOffset)
     const isSame = sent === undefined ? topic.isLedIn(leaderEpoch) : Buffer.compare(sent, bytes) === 0
     must(isSame || lastOffset < logStartOffset, () => `${name}: the batch at ${baseOffset} is not what the leader sent`)
   }
-  for (const baseOffset of told.followed.keys()) {
+  for (const baseOffset of promised.followed.keys()) {
     const isDue = baseOffset >= logStartOffset && baseOffset < endOffset
     must(!isDue || there.has(baseOffset), () => `${name}: the leader's batch at ${baseOffset} is missing`)
   }
-  told.followed = there
-  told.written = endOffset
+  promised.followed = there
+  promised.written = endOffset
 }
 
-/** After a clean stop: what Apache Kafka would read of us. */
+/** Checks what Apache Kafka would read after a clean shutdown. */
 export function checkStopped(disk: FakeDisk, history: History): void {
   const path = 'data/log-start-offset-checkpoint'
   const text = disk.names.has(path) ? new TextDecoder().decode(disk.bytesOf(path)) : ''
@@ -128,7 +132,7 @@ function checkDirectories(names: ReadonlyMap<string, Inode>, history: History): 
   }
 }
 
-/** The log's batches by its files, from the first one on. */
+/** Reads all of the log's batches from its files. */
 function scanLog(
   { segments, logStartOffset, identity }: PartitionLog,
   names: ReadonlyMap<string, Inode>,
@@ -150,13 +154,13 @@ function scanLog(
     must(bytes.length === drainedBytes && drainedBytes === appendedBytes, () => {
       return `${path} has ${bytes.length} bytes, not ${drainedBytes} of ${appendedBytes}`
     })
-    // Below the start there may be anything: it is deleted.
+    // Gaps below the log start do not matter.
     must(baseOffset === end || (baseOffset > end && (hasGaps || baseOffset <= logStartOffset)), () => {
       return `${path} follows on ${end}`
     })
     end = baseOffset
     if (file === undefined || bytes.length === 0) continue
-    // A start goes on from a swap that was decided: the name that it had then is as good.
+    // Recovery completes a committed swap, so a durable `.swap` name is enough.
     const isSwap = isCompacted && [...durable].some(([name, each]) => each === file && name.endsWith('.swap'))
     must(file.isSynced && (isSwap || durable.get(path) === file), () => `${path} is served, but not durable`)
     for (const batch of batchesIn(bytes, path)) {
@@ -169,7 +173,7 @@ function scanLog(
   }
   for (const path of names.keys()) {
     if (!path.startsWith(`${identity.directory}/`) || !path.endsWith('.log')) continue
-    // A segment without records may leave its file behind: the next start takes it for what it is.
+    // An empty segment may leave its file behind, which the next recovery handles.
     const isEmpty = names.get(path)!.live.length === 0
     must(known.has(path) || isEmpty, () => `${name} does not know of ${path}`)
   }
@@ -199,34 +203,35 @@ export function checkState(log: PartitionLog, batches: readonly ScannedBatch[], 
 }
 
 /**
- * What a replica knows of its leader: not more than it was told, nor less than when it started the last time. Before the first record,
- * at `firstOffset`, there is nothing to be committed.
+ * A follower's high watermark is at most what its leader sent, and at least what it was at the last start. Before the
+ * first record, at `firstOffset`, there is nothing to commit.
  */
 function checkReplica(
-  told: PartitionHistory,
+  promised: PartitionHistory,
   log: PartitionLog,
   firstOffset: number,
   isLed: boolean,
   name: string,
 ): void {
   const { highWatermark, endOffset, leaderEpochs } = log
-  must(isLed || highWatermark <= Math.max(told.committed, firstOffset), () => {
-    return `${name}: committed up to ${highWatermark}, but the leader said ${told.committed}`
+  must(isLed || highWatermark <= Math.max(promised.committed, firstOffset), () => {
+    return `${name}: committed up to ${highWatermark}, but the leader said ${promised.committed}`
   })
-  const least = told.isCutAt(endOffset) ? 0 : Math.min(told.committedAtStart, endOffset)
+  const least = promised.isTruncatedAt(endOffset) ? 0 : Math.min(promised.committedAtStart, endOffset)
   must(highWatermark >= least, () => `${name}: committed up to ${highWatermark}, but that was ${least}`)
-  if (told.led !== null && told.led[1] === endOffset) {
-    const [epoch] = told.led
+  if (promised.led !== null && promised.led[1] === endOffset) {
+    const [epoch] = promised.led
     must(leaderEpochs.latest() >= epoch, () => `${name}: epoch ${epoch}, which began at ${endOffset}, is not known`)
   }
-  told.committed = isLed ? Number.POSITIVE_INFINITY : highWatermark
-  told.committedAtStart = highWatermark
-  told.led = isLed && endOffset > 0 ? [leaderEpochs.latest(), endOffset] : null
+  promised.committed = isLed ? Number.POSITIVE_INFINITY : highWatermark
+  promised.committedAtStart = highWatermark
+  promised.led = isLed && endOffset > 0 ? [leaderEpochs.latest(), endOffset] : null
 }
 
 /**
- * A retry of the last batch of each producer is known for what it is. `mayForget`: a leader sends more batches at once than are
- * remembered of a producer, and when a crash takes all of these, the one before them is forgotten too. Its epoch is known all the same.
+ * A retry of each producer's last batch is detected as a duplicate. `mayForget` allows for a leader that sends more
+ * batches at once than are remembered per producer: if a crash loses all of those, the one before them is forgotten
+ * too. The epoch must still be known.
  */
 export function checkProducers(
   { logStartOffset, producers }: PartitionLog,
@@ -253,7 +258,7 @@ export function checkProducers(
   }
 }
 
-/** Which transactions are open, which were aborted, and where readers of committed records stop. */
+/** Checks the open and aborted transactions, and the last stable offset. */
 export function checkTransactions(
   disk: FakeDisk,
   log: PartitionLog,
@@ -266,11 +271,11 @@ export function checkTransactions(
   const isWhole = logStartOffset <= first
   const open = firstOpenOffset(producers)
   const most = Math.max(logStartOffset, Math.min(highWatermark, open))
-  // What ended beyond the high watermark may count as open or not: how it ends is decided.
+  // A transaction that ended beyond the high watermark may count as open or not, since its outcome is decided.
   const undecided = ended.filter(({ lastOffset }) => lastOffset >= highWatermark).map(({ firstOffset }) => firstOffset)
   const least = Math.max(logStartOffset, Math.min(most, ...undecided))
   const isRight = lastStableOffset <= most && lastStableOffset >= least
-  // Of a transaction that began in what is deleted, batches don't tell everything.
+  // The batches do not tell everything about a transaction that began in the deleted part.
   must(isRight || (!isWhole && lastStableOffset === logStartOffset), () => {
     return `${name}: committed records end at ${lastStableOffset}, not at ${least === most ? most : `${least} to ${most}`}`
   })
@@ -278,7 +283,7 @@ export function checkTransactions(
     const path = segment.indexPath('txnindex')
     if (segment.aborted !== null) return [...segment.aborted]
     const stored = disk.names.has(path) ? readAbortedTransactions(disk.bytesOf(path), segment.baseOffset) : []
-    must(stored !== null, () => `${path} is damaged`)
+    must(stored !== null, () => `${path} is corrupt`)
     return stored!
   })
   const expected = ended.filter(({ isCommit }) => !isCommit)
@@ -297,39 +302,46 @@ export function checkTransactions(
   }
 }
 
-/** After a cut, while the node goes on: the last batches may be in memory only. Clients go on from there. */
-export function checkCut({ disk, arenas }: SmallNode, log: PartitionLog, told: PartitionHistory, name: string): void {
-  // Copied, for a file that is not synced may change.
+/**
+ * Checks a running node after a truncation, when the last batches may be in memory only. Clients continue from there.
+ */
+export function checkTruncation(
+  { disk, arenas }: SmallNode,
+  log: PartitionLog,
+  promised: PartitionHistory,
+  name: string,
+): void {
+  // The bytes are copied, because a file that is not fsynced may change.
   const inFiles = log.segments.flatMap(({ path }) => {
     return disk.names.has(path) ? batchesIn(disk.bytesOf(path).slice(), path) : []
   })
   const end = inFiles.at(-1)?.lastOffset ?? -1
-  must(end < log.endOffset, () => `${name} is cut at ${log.endOffset}, and its files go on to ${end}`)
+  must(end < log.endOffset, () => `${name} is truncated to ${log.endOffset}, and its files go on to ${end}`)
   const batches = [...inFiles]
   for (let i = 0; i < (log.tail?.count ?? 0); i++) {
     const { baseOffset, arena, offset, length } = log.tail!.at(i)
     if (baseOffset > end) batches.push(...batchesIn(arenas[arena]!.bytes.slice(offset, offset + length), name))
   }
-  checkProducers(log, batches, told.mayForget, name)
+  checkProducers(log, batches, promised.mayForget, name)
   checkTransactions(disk, log, batches, name)
-  told.goOnAfter(batches)
+  promised.continueAfter(batches)
 }
 
-/** Every entry is of a batch. */
+/** Every index entry points at a batch. */
 function checkIndexes(
   { path, baseOffset }: Segment,
   offsets: OffsetIndex,
   times: TimeIndex,
   batches: readonly ScannedBatch[],
 ): void {
-  const own = new Map<number, ScannedBatch>()
-  for (const batch of batches) if (batch.baseOffset >= baseOffset) own.set(batch.lastOffset, batch)
+  const inSegment = new Map<number, ScannedBatch>()
+  for (const batch of batches) if (batch.baseOffset >= baseOffset) inSegment.set(batch.lastOffset, batch)
   // A torn entry may point into the batch, as Apache Kafka's do: a search begins there, and misses nothing.
   const holderOf = (offset: number) => batches.find((batch) => batch.baseOffset <= offset && offset <= batch.lastOffset)
   for (let i = 0; i < offsets.count; i++) {
     const offset = baseOffset + offsets.offsetAt(i)
-    must(own.get(offset)?.position === offsets.positionAt(i), () => {
-      return `${path}: the index has ${offset} at ${offsets.positionAt(i)}, not ${own.get(offset)?.position}`
+    must(inSegment.get(offset)?.position === offsets.positionAt(i), () => {
+      return `${path}: the index has ${offset} at ${offsets.positionAt(i)}, not ${inSegment.get(offset)?.position}`
     })
   }
   const entries = new DataView(times.encode(0).buffer)
@@ -340,7 +352,7 @@ function checkIndexes(
   }
 }
 
-/** What a reader of a sealed segment gets. */
+/** Checks the indexes that a reader of a sealed segment gets. */
 async function checkIndexFiles({ disk }: SmallNode, log: PartitionLog, name: string): Promise<void> {
   for (const { baseOffset, drainedBytes, path } of log.segments.slice(0, -1)) {
     if (drainedBytes === 0) continue
@@ -360,7 +372,7 @@ async function checkIndexFiles({ disk }: SmallNode, log: PartitionLog, name: str
 
 function checkPromises(
   topic: TopicHistory,
-  told: PartitionHistory,
+  promised: PartitionHistory,
   { logStartOffset, endOffset }: PartitionLog,
   batches: readonly ScannedBatch[],
   isPowerCut: boolean,
@@ -368,62 +380,65 @@ function checkPromises(
 ): void {
   const isRetained = topic.kind === 'retained'
   must(
-    logStartOffset >= told.start,
-    () => `${name} begins at ${logStartOffset}: what was deleted to ${told.start} is back`,
+    logStartOffset >= promised.start,
+    () => `${name} begins at ${logStartOffset}: what was deleted to ${promised.start} is back`,
   )
-  // After a start a log begins with its first record, as at Apache Kafka. A leader's first may be far behind its start.
-  const known = [...told.followed.keys(), ...told.answered.keys()]
+  // After recovery a log starts at its first record, as in Apache Kafka. A leader's first record may be far after its
+  // start offset.
+  const known = [...promised.followed.keys(), ...promised.acknowledged.keys()]
   const isFirst = topic.isFollowing && known.every((offset) => offset >= logStartOffset)
-  must(isRetained || isFirst || logStartOffset <= told.askedStart, () => {
-    return `${name} begins at ${logStartOffset}: not asked for`
+  must(isRetained || isFirst || logStartOffset <= promised.requestedStart, () => {
+    return `${name} begins at ${logStartOffset}: no request asked for that`
   })
-  const isCut = told.isCutAt(endOffset)
-  const least = isCut ? 0 : told.synced
+  const isTruncated = promised.isTruncatedAt(endOffset)
+  const least = isTruncated ? 0 : promised.synced
   must(endOffset >= least, () => `${name} ends at ${endOffset}, but was synced to ${least}`)
-  const found = new Map<number, Answered>()
+  const found = new Map<number, Acknowledged>()
   for (const batch of batches) {
     for (const [i, value] of batch.values.entries()) {
-      must(value.startsWith(`${topic.number}.${told.partition}.`), () => `${name}: ${value} is another's`)
+      must(value.startsWith(`${topic.number}.${promised.partition}.`), () => `${name}: ${value} is another's`)
       const offset = batch.offsets[i]!
       if (offset >= logStartOffset) found.set(offset, { value, baseOffset: batch.baseOffset, isPromised: true })
     }
   }
   const values = new Set(Array.from(found.values(), ({ value }) => value))
   must(values.size === found.size, () => `${name}: something is there twice`)
-  const isGone = topic.isCompacted ? compactedAway(told, found) : () => false
-  for (const [offset, { value, isPromised }] of told.answered) {
-    if (offset < logStartOffset || (isCut && offset >= endOffset)) continue
+  const isGone = topic.isCompacted ? compactedAway(promised, found) : () => false
+  for (const [offset, { value, isPromised }] of promised.acknowledged) {
+    if (offset < logStartOffset || (isTruncated && offset >= endOffset)) continue
     const isDue = offset < endOffset || isPromised || !isPowerCut
     const there = found.get(offset)?.value
     must(!isDue || there === value || (there === undefined && isGone(offset, value)), () => {
       return `${name}: ${value} is not at ${offset}, but ${there}`
     })
   }
-  told.answered = found
-  told.doubtfulKeys.clear()
-  told.synced = endOffset
-  told.start = logStartOffset
-  told.askedStart = logStartOffset
-  told.cut = null
-  told.restart = null
-  told.goOnAfter(batches)
+  promised.acknowledged = found
+  promised.doubtfulKeys.clear()
+  promised.synced = endOffset
+  promised.start = logStartOffset
+  promised.requestedStart = logStartOffset
+  promised.truncation = null
+  promised.fullTruncation = null
+  promised.continueAfter(batches)
 }
 
-/** Whether compaction may have taken a record: a later one of its key is there, or a tombstone that has deleted all of it. */
+/**
+ * Whether compaction may have removed a record: a later one with its key exists, or a tombstone has deleted the key.
+ */
 function compactedAway(
-  told: PartitionHistory,
-  found: ReadonlyMap<number, Answered>,
+  promised: PartitionHistory,
+  found: ReadonlyMap<number, Acknowledged>,
 ): (offset: number, value: string) => boolean {
   const last = new Map<string, number>()
   for (const [offset, { value }] of found) last.set(keyOf(value), Math.max(offset, last.get(keyOf(value)) ?? -1))
   const tombstones = new Map<string, number>()
-  for (const [offset, { value }] of told.answered) {
+  for (const [offset, { value }] of promised.acknowledged) {
     if (isTombstone(value)) tombstones.set(keyOf(value), Math.max(offset, tombstones.get(keyOf(value)) ?? -1))
   }
   return (offset, value) => {
     const key = keyOf(value)
     const lastOffset = last.get(key)
     if (lastOffset !== undefined) return lastOffset > offset
-    return (tombstones.get(key) ?? -1) >= offset || told.doubtfulKeys.has(key)
+    return (tombstones.get(key) ?? -1) >= offset || promised.doubtfulKeys.has(key)
   }
 }

@@ -1,31 +1,33 @@
-// What the disk of a living node does: it fails, it is slow, or it has no room for a while.
+// Faults of a running node's disk: it fails, is slow, or is full for a while.
 import type { DiskOperation, FakeDisk } from '../../raft/fake-disk.ts'
 
 const FIRST_OPERATION = 100
 const OPERATIONS = 500
-const REFUSALS_MAX = 60
+const FAILURES_MAX = 60
 const SLOW_OPEN_TICKS_MAX = 12
 const NEEDS_ROOM: readonly DiskOperation[] = ['open', 'write', 'rename']
 
-/** From some moment on operations fail, or one does: then the next sync says nothing of what was lost. */
+/**
+ * Fails one operation, or all from some moment on. After a single failure the next fsync does not report what was lost.
+ */
 export function breakDisk(disk: FakeDisk, random: () => number): void {
   const from = FIRST_OPERATION + (random() % OPERATIONS)
-  const isOfSegments = random() % 2 === 0
+  const isSegmentsOnly = random() % 2 === 0
   const operations = [['write', 'fdatasync', 'fsync'], ['fdatasync'], ['write']][random() % 3]!
   const isLasting = random() % 2 === 0
   let hasStruck = false
   disk.fault = (operation, path) => {
     if (disk.operations < from || !operations.includes(operation) || (hasStruck && !isLasting)) return null
-    if (isOfSegments && !path.endsWith('.log')) return null
+    if (isSegmentsOnly && !path.endsWith('.log')) return null
     hasStruck = true
     return 'EIO'
   }
 }
 
-/** From some moment on there is no room but in the journal's files, until so many have asked for it. */
+/** From some moment on, only the journal's files have room, until a random number of operations have failed. */
 export function fillDisk(disk: FakeDisk, random: () => number): void {
   const from = FIRST_OPERATION + (random() % OPERATIONS)
-  let left = 1 + (random() % REFUSALS_MAX)
+  let left = 1 + (random() % FAILURES_MAX)
   disk.fault = (operation, path) => {
     if (disk.operations < from || !NEEDS_ROOM.includes(operation) || /\.journal-\d+$/.test(path)) return null
     if (left-- === 0) {

@@ -1,5 +1,5 @@
-// What clients were told of a node's partitions, and so what must be there after whatever happens to the node. It is copied at
-// every moment that a crash is tried at.
+// What clients were told about a node's partitions, and so what must survive whatever happens to the node. It is copied
+// at every sampled crash.
 import type { PartitionLog } from '../../../src/log/partition-log.ts'
 import type { MetadataRecord, PartitionRecord } from '../../../src/wire/generated/metadata-records.ts'
 import { configRecord, partitionRecord, topicRecord, uuid } from '../../metadata/records.ts'
@@ -7,41 +7,41 @@ import { producersIn } from './producers.ts'
 import type { ScannedBatch } from './scan.ts'
 
 const COMPACTED = { 'cleanup.policy': 'compact', 'min.cleanable.dirty.ratio': '0', 'delete.retention.ms': '50' }
-/** What no journal here takes, and what each does. */
+/** A batch size that no journal here accepts, and one that each does. */
 const LONG_BATCH_BYTES_MAX = 80_000
 const SHORT_BATCH_BYTES_MAX = 8000
-/** Of compacted topics. */
+/** The number of keys in a compacted topic. */
 const KEYS = 7
 const TOMBSTONE_EVERY = 4
 const RUNS_A_LEADERSHIP = 3
-/** Where a batch has it. */
+/** The position of this field in a batch. */
 const LAST_OFFSET_DELTA = 23
-/** Of the other replica of topics that follow. */
+/** The other replica of followed topics. */
 export const OTHER_NODE = 2
 
-/** What topics are like; the configs are what is special about them. */
+/** The kinds of topics, each with the configs that set it apart. */
 export const KINDS = {
   durable: {},
-  /** As Apache Kafka promises it. */
+  /** Has Apache Kafka's durability. */
   os: { 'millrace.durability': 'os' },
   synced: { 'millrace.durability': 'os', 'flush.messages': '1' },
   timed: { 'millrace.durability': 'os', 'flush.ms': '3' },
   compacted: COMPACTED,
   compactedOs: { ...COMPACTED, 'millrace.durability': 'os' },
-  /** From durable to os and back. */
+  /** Switches between durable and os. */
   moving: {},
   /** Loses its oldest segments. */
   retained: { 'retention.bytes': '12000' },
-  /** Is cut, as a follower is by its leader. */
+  /** Is truncated, as a follower is. */
   cut: {},
   cutOs: { 'millrace.durability': 'os' },
-  /** Comes in large batches for a while, then in small ones: past the journal, and by way of it. */
+  /** Gets large batches for a while, then small ones, so it alternates between bypass and journal. */
   surging: {},
-  /** Takes batches that are too long for the journal, and now and then it does not. */
+  /** Accepts batches that are too large for the journal, but not all the time. */
   long: { 'segment.bytes': '160000' },
   /** Follows a leader that compacts; here nothing is compacted, so that every byte can be compared. */
   following: { 'cleanup.policy': 'compact', 'min.compaction.lag.ms': '1000000000000' },
-  /** Its leader compacted once, and does not any more. */
+  /** Its leader was compacted once, and no longer is. */
   followingOs: { 'millrace.durability': 'os' },
   /** Its leader's records come in transactions, too. */
   followingTransactional: {},
@@ -50,7 +50,7 @@ export const KINDS = {
 export type Kind = keyof typeof KINDS
 export const KIND_NAMES = Object.keys(KINDS) as Kind[]
 
-/** Of a compacted topic: the value says it. */
+/** The key of a record in a compacted topic, which its value determines. */
 export function keyOf(value: string): string {
   return `key${numberOf(value) % KEYS}`
 }
@@ -63,11 +63,11 @@ function numberOf(value: string): number {
   return Number(value.slice(value.lastIndexOf('.') + 1))
 }
 
-export interface Answered {
+export interface Acknowledged {
   readonly value: string
-  /** Of the batch that it came in. */
+  /** The base offset of its batch. */
   readonly baseOffset: number
-  /** It is there after a power cut too. */
+  /** Whether it must survive a power cut too. */
   readonly isPromised: boolean
 }
 
@@ -81,35 +81,35 @@ export interface LeaderProducer {
 
 export class PartitionHistory {
   readonly partition: number
-  /** By offset. */
-  answered = new Map<number, Answered>()
-  /** Known to be synced up to here. */
+  /** The acknowledged records, by offset. */
+  acknowledged = new Map<number, Acknowledged>()
+  /** Known to be fsynced up to here. */
   synced = 0
-  /** The log begins here, or not later than there. */
+  /** The log start offset is at least `start` and at most `askedStart`. */
   start = 0
-  askedStart = 0
-  /** Where it is being cut, between two batches; null when it is not. */
-  cut: number | null = null
-  /** Where the last batch before the cut ends. */
-  cutFrom = 0
-  /** Where it is about to begin anew, with nothing of what it had; null when it is not. */
-  restart: number | null = null
+  requestedStart = 0
+  /** The batch boundary to which a truncation is in flight; null if none is. */
+  truncation: number | null = null
+  /** The end of the last batch before that boundary. */
+  truncationFrom = 0
+  /** The start offset of a full truncation in flight; null if none is. */
+  fullTruncation: number | null = null
   producerId: number
   nextSequence = 0
-  /** What a leader has sent and the log has taken, by base offset. */
+  /** The leader's batches that the log has accepted, by base offset. */
   followed = new Map<number, Uint8Array>()
-  /** By id, of all that has been followed. */
+  /** The producers of all followed batches, by id. */
   producers = new Map<number, LeaderProducer>()
   /** Known to survive the process up to here. */
   written = 0
-  /** Its leader has said that it is committed up to here; and had said so when the node started. */
+  /** The high watermark that its leader has sent, and what it was when the node started. */
   committed = 0
   committedAtStart = 0
-  /** Since a crash: see `checkProducers`. */
+  /** Set after a crash: see `checkProducers`. */
   mayForget = false
-  /** The last epoch that this node led in, and where it began; null if a batch came since, or a cut. */
+  /** The last epoch that this node led in, and its start offset; null after a later batch or a truncation. */
   led: readonly [epoch: number, startOffset: number] | null = null
-  /** Of tombstones that nobody knows to be there or not: what they would delete may be gone. */
+  /** The keys of tombstones that may or may not have been appended, so that their records may be gone. */
   doubtfulKeys = new Set<string>()
 
   constructor(partition: number, producerId: number) {
@@ -117,9 +117,9 @@ export class PartitionHistory {
     this.producerId = producerId
   }
 
-  /** It is empty, and begins there. */
+  /** Records that the log is empty and starts at `offset`. */
   beginAt(offset: number): void {
-    this.answered.clear()
+    this.acknowledged.clear()
     this.followed.clear()
     this.producers.clear()
     this.written = offset
@@ -129,68 +129,69 @@ export class PartitionHistory {
     this.mayForget = false
     this.synced = offset
     this.start = offset
-    this.askedStart = offset
-    this.restart = null
+    this.requestedStart = offset
+    this.fullTruncation = null
   }
 
   /**
-   * It is about to be cut at `offset`. False if nobody knows what that offset is in: it is not answered yet, or the answer was that the
-   * disk is full.
+   * Records a truncation to `offset` that is about to begin. Returns false if the batch at that offset is unknown: it
+   * is not acknowledged yet, or failed on a full disk.
    */
-  beginCut(offset: number, log: PartitionLog): boolean {
+  beginTruncation(offset: number, log: PartitionLog): boolean {
     if (this.followed.size === 0) {
-      this.cut = this.answered.get(offset)?.baseOffset ?? null
-      this.cutFrom = this.cut ?? 0
-      return this.cut !== null
+      this.truncation = this.acknowledged.get(offset)?.baseOffset ?? null
+      this.truncationFrom = this.truncation ?? 0
+      return this.truncation !== null
     }
-    this.cutFrom = 0
+    this.truncationFrom = 0
     for (const [baseOffset, bytes] of this.followed) {
       const nextOffset = baseOffset + new DataView(bytes.buffer, bytes.byteOffset).getInt32(LAST_OFFSET_DELTA) + 1
-      if (nextOffset <= offset) this.cutFrom = Math.max(this.cutFrom, nextOffset)
+      if (nextOffset <= offset) this.truncationFrom = Math.max(this.truncationFrom, nextOffset)
     }
-    this.cut = Math.max(this.cutFrom, log.segments[0]!.baseOffset)
-    // The log may begin in the gap, or within the batch that goes.
-    if (this.cut < log.logStartOffset) this.cut = Math.max(this.cut, log.segmentOf(offset).baseOffset)
-    // The log begins with a gap, and the cut takes every batch behind it.
-    else if (this.cutFrom <= log.logStartOffset && log.segments[0]!.baseOffset > log.logStartOffset) {
-      this.cut = log.logStartOffset
+    this.truncation = Math.max(this.truncationFrom, log.segments[0]!.baseOffset)
+    // The log may start in the gap, or within the truncated batch.
+    if (this.truncation < log.logStartOffset)
+      this.truncation = Math.max(this.truncation, log.segmentOf(offset).baseOffset)
+    // The log begins with a gap, and every batch after it is truncated.
+    else if (this.truncationFrom <= log.logStartOffset && log.segments[0]!.baseOffset > log.logStartOffset) {
+      this.truncation = log.logStartOffset
     }
     return true
   }
 
-  /** Whether a cut that is under way may have the log end there: anywhere in the gap before what goes. */
-  isCutAt(endOffset: number): boolean {
-    return this.cut !== null && endOffset >= this.cutFrom && endOffset <= this.cut
+  /** Whether the truncation in flight may make the log end there: anywhere in the gap before the truncated batches. */
+  isTruncatedAt(endOffset: number): boolean {
+    return this.truncation !== null && endOffset >= this.truncationFrom && endOffset <= this.truncation
   }
 
-  /** It was cut there. Of a cut at its end the log knows nothing new. */
+  /** Records that the log was truncated to `offset`. */
   endAt(offset: number): void {
-    for (const each of this.answered.keys()) if (each >= offset) this.answered.delete(each)
+    for (const each of this.acknowledged.keys()) if (each >= offset) this.acknowledged.delete(each)
     for (const each of this.followed.keys()) if (each >= offset) this.followed.delete(each)
     this.synced = Math.min(this.synced, offset)
     this.written = Math.min(this.written, offset)
     this.committed = Math.min(this.committed, offset)
     this.committedAtStart = Math.min(this.committedAtStart, offset)
     this.led = null
-    this.cut = null
+    this.truncation = null
   }
 
-  /** Its producer goes on after the last of its batches that is there; another one writes if there is none. */
-  goOnAfter(batches: readonly ScannedBatch[]): void {
+  /** Lets the producer continue after its last surviving batch. If there is none, a new producer writes. */
+  continueAfter(batches: readonly ScannedBatch[]): void {
     const { producers } = producersIn(batches)
     this.producers.clear()
     for (const [id, { epoch, nextSequence, firstOffset }] of producers) {
       this.producers.set(id, { epoch, nextSequence, isOpen: firstOffset >= 0 })
     }
-    const own = producers.get(this.producerId)
-    if (own === undefined) this.producerId++
-    this.nextSequence = own?.nextSequence ?? 0
+    const current = producers.get(this.producerId)
+    if (current === undefined) this.producerId++
+    this.nextSequence = current?.nextSequence ?? 0
   }
 
   copy(): PartitionHistory {
     const copy = new PartitionHistory(this.partition, this.producerId)
     return Object.assign(copy, this, {
-      answered: new Map(this.answered),
+      answered: new Map(this.acknowledged),
       followed: new Map(this.followed),
       producers: new Map(this.producers),
       doubtfulKeys: new Set(this.doubtfulKeys),
@@ -201,12 +202,12 @@ export class PartitionHistory {
 export class TopicHistory {
   readonly name: string
   readonly kind: Kind
-  /** Another one when it is made again under its name. */
+  /** A recreated topic gets a new number. */
   readonly number: number
   readonly configs: Readonly<Record<string, string>>
-  /** Of a topic that moves. */
+  /** For the kind `moving`. */
   isDurable = true
-  /** Of a topic with long batches. */
+  /** For the kind `long`. */
   takesLong = true
   partitions: PartitionHistory[]
 
@@ -231,8 +232,8 @@ export class TopicHistory {
     return uuid(this.number)
   }
 
-  /** Nothing of a leader's log is ever cut. */
-  isCutIn(run: number): boolean {
+  /** A leader's log is never truncated, except in the kinds that exist for it. */
+  isTruncatedIn(run: number): boolean {
     return this.kind === 'cut' || this.kind === 'cutOs' || !this.isLedIn(run)
   }
 
@@ -248,12 +249,12 @@ export class TopicHistory {
     return this.kind.startsWith('followingTransactional')
   }
 
-  /** A topic that follows comes to be led by this node now and then. */
+  /** This node leads a followed topic in some runs. */
   isLedIn(run: number): boolean {
     return !this.isFollowing || run % RUNS_A_LEADERSHIP === 0
   }
 
-  /** Whether an answer says that the batch survives a power cut. */
+  /** Whether an acknowledgement means that the batch survives a power cut. */
   promises(acks: number): boolean {
     if (this.kind === 'synced') return true
     const isDurable = this.kind === 'moving' ? this.isDurable : !('millrace.durability' in KINDS[this.kind])
@@ -299,23 +300,24 @@ function replicasOf(topic: TopicHistory, run: number): Partial<PartitionRecord> 
 
 export class History {
   topics: TopicHistory[] = []
-  /** Topics that ever were. */
+  /** The number of topics that were ever created. */
   topicCount = 0
-  /** Values: each is sent once. */
+  /** The number of values sent. Each is sent once. */
   sent = 0
   /** Starts of the node. */
   runs = 0
   metadataOffset = 10
-  /** Since the last check: then only what is promised must be there. */
+  /** Whether the power was cut since the last check. Then only what was promised to survive that must be there. */
   isPowerCut = false
 
   /** The number of the run that begins now. */
   beginRun(): number {
     const before = this.runs++
     for (const topic of this.topics) {
-      // The node decides itself what is committed while it leads. In the run that ended the topic may have been made anew.
+      // While it leads, the node sets the high watermark itself. The topic may have been recreated in the run that
+      // ended.
       if (!topic.isLedIn(before) && !topic.isLedIn(this.runs)) continue
-      for (const told of topic.partitions) told.committed = Number.POSITIVE_INFINITY
+      for (const promised of topic.partitions) promised.committed = Number.POSITIVE_INFINITY
     }
     return this.runs
   }

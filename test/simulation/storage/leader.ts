@@ -1,4 +1,5 @@
-// The leader that a log follows: its batches as compaction has left them, behind gaps, thinned out or empty, and in transactions.
+// The leader that a log follows. Its batches are as compaction has left them: after gaps, thinned out or empty, and in
+// transactions.
 import { markerBatch } from '../../../src/log/producers/transaction-marker.ts'
 import { setBatchBaseOffset, setBatchLeaderEpoch, TRANSACTIONAL } from '../../../src/wire/record-batch.ts'
 import { RecordBatchBuilder } from '../../../src/wire/record-batch-builder.ts'
@@ -6,10 +7,10 @@ import { leaderBatch } from '../../log/leader-batches.ts'
 import { crc32c } from '../../raft/crc32c.ts'
 import type { LeaderProducer, PartitionHistory } from './history.ts'
 
-/** No segment spans it. */
+/** A gap that no segment can span. */
 const FAR = 2 ** 31 + 5
 const TRANSACTIONAL_PRODUCERS = 3
-/** Their ids begin behind those of others. */
+/** Transactional producer ids begin after the others. */
 const TRANSACTIONAL_FROM = 1e9
 const builder = new RecordBatchBuilder(crc32c)
 const text = new TextEncoder()
@@ -19,12 +20,12 @@ export interface LeaderBatch {
   readonly nextOffset: number
   readonly bytes: Buffer
   readonly producerId: number
-  /** The producer once the batch is there. */
+  /** The producer's state after the batch. */
   readonly producer: LeaderProducer
 }
 
 export interface LeaderOptions {
-  readonly told: PartitionHistory
+  readonly promised: PartitionHistory
   readonly endOffset: number
   readonly leaderEpoch: number
   readonly isTransactional: boolean
@@ -36,14 +37,16 @@ export interface LeaderOptions {
 
 /** Some batches that follow on `endOffset`. */
 export function leaderBatches(options: LeaderOptions): LeaderBatch[] {
-  const { told, random } = options
-  const producers = new Map(told.producers)
+  const { promised, random } = options
+  const producers = new Map(promised.producers)
   const batches: LeaderBatch[] = []
   let { endOffset } = options
   for (let i = 2 + (random() % 4); i > 0; i--) {
     const gap = random() % 3 > 0 ? 0 : random() % 20 === 0 ? FAR : 1 + (random() % 40)
     const isTransactional = options.isTransactional && random() % 4 > 0
-    const producerId = isTransactional ? transactionalId(told, random() % TRANSACTIONAL_PRODUCERS) : told.producerId
+    const producerId = isTransactional
+      ? transactionalId(promised, random() % TRANSACTIONAL_PRODUCERS)
+      : promised.producerId
     const producer = producers.get(producerId) ?? { epoch: 0, nextSequence: 0, isOpen: false }
     const isMarker = isTransactional && random() % (producer.isOpen ? 3 : 10) === 0
     const next = isMarker ? marker : records
@@ -84,7 +87,7 @@ function records(
   }
 }
 
-/** It may begin a new epoch, and there may be no transaction that it ends: coordinators ask again when they get no answer. */
+/** A marker may bump the epoch, and may end no transaction, since coordinators retry when they get no response. */
 function marker(
   { leaderEpoch, timestampMs, random }: LeaderOptions,
   baseOffset: number,

@@ -1,14 +1,15 @@
 // Crashes by the hundred thousand, on every core. Its own command, because it takes minutes:
 //
-//   npm run simulate:storage -- --points 200000            so many crashes at least, from seed 1 on
+//   npm run simulate:storage -- --points 200000            at least this many crashes, from seed 1 on
 //   npm run simulate:storage -- --seed 4711                 that seed again, exactly
-//   npm run simulate:storage -- --canary answered-before-sync   with a bug: how soon is it found?
+//   npm run simulate:storage -- --canary acknowledged-before-fsync   with a bug: how soon is it found?
 //
-// Stopped with Ctrl-C, it ends with the seed that is under way, and says how far it came. Ends with 1 if something was found; with a canary, if nothing was.
+// After Ctrl-C it finishes the seeds in flight, and reports how far it came. Exits with 1 if it found a violation; with
+// a canary, if it found none.
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
-import { answerSeeds, playOnEveryCore } from '../every-core.ts'
-import { Campaign, nothingYet, type Outcome } from './campaign.ts'
+import { playOnEveryCore, serveSeeds } from '../every-core.ts'
+import { Campaign, emptyOutcome, type Outcome } from './campaign.ts'
 import { CANARIES } from './canaries.ts'
 
 const VIOLATIONS_SHOWN = 10
@@ -28,13 +29,13 @@ const { values } = parseArgs({
   },
 })
 
-/** One seed is run again: to see what is wrong. */
+/** Whether a single seed is replayed, to debug it. */
 const isAgain = values.seed !== undefined && values.points === undefined && values.canary === undefined
 
 if (process.send === undefined) await lead()
 else {
   if (values.canary !== undefined) CANARIES[values.canary]!.install()
-  answerSeeds(play)
+  serveSeeds(play)
 }
 
 async function play(seed: number): Promise<Report> {
@@ -54,7 +55,7 @@ async function lead(): Promise<void> {
   const first = Number(values.seed ?? 1)
   const pointsMin = Number(values.points ?? 10_000)
   const workers = isAgain ? 1 : Number(values.workers ?? availableParallelism())
-  const sum = nothingYet()
+  const sum = emptyOutcome()
   const violations: string[] = []
   const startedAt = performance.now()
   const isDone = (next: number) => {
@@ -73,9 +74,9 @@ async function lead(): Promise<void> {
   const lines = [
     `seeds ${first} to ${next - 1}: ${sum.points} crashes, ${sum.repeated} of them after another`,
     `${sum.faults} nodes ended by a disk, ${sum.full} without room for a while, ${sum.stops} stopped`,
-    `${sum.reported} of ${sum.rotten} damages reported`,
+    `${sum.reported} of ${sum.rotten} corruptions reported`,
     `${sum.carriedBatches} batches carried forward, ${sum.batchesAhead} ahead of others at a replay, ${sum.cleanedLogs} logs compacted`,
-    `${sum.streamSyncs} syncs of logs that went past the journal, ${sum.uncachedBytes} bytes past the page cache`,
+    `${sum.streamSyncs} fsyncs of logs that bypassed the journal, ${sum.uncachedBytes} bytes past the page cache`,
     `${sum.grown} crashes with a journal that had grown, ${sum.shrunk} journals shrank, ${sum.moves} partitions changed shards`,
     `${Math.round(sum.points / seconds)} crashes a second`,
     `followers of a compacted topic in ${sum.compactedFollowers} crashes, of an os topic in ${sum.osFollowers}, of a transactional one in ${sum.transactionalFollowers}`,

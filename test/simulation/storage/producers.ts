@@ -1,11 +1,11 @@
-// What a log's batches say of its producers and their transactions, found out by nothing that the node itself uses.
+// The producers and transactions that a log's batches imply, computed without any of the node's code.
 import type { AbortedTransaction } from '../../../src/log/producers/aborted-transactions.ts'
 import type { ScannedBatch } from './scan.ts'
 
-/** A producer behind some batches. */
+/** A producer's state after some batches. */
 export interface ScannedProducer {
   readonly epoch: number
-  /** Of its next batch. */
+  /** The sequence of its next batch. */
   readonly nextSequence: number
   /** Its last batch with records in this epoch; null if there is none. */
   readonly last: ScannedBatch | null
@@ -19,7 +19,7 @@ export interface ScannedTransaction extends AbortedTransaction {
 
 export interface ScannedProducers {
   readonly producers: ReadonlyMap<number, ScannedProducer>
-  /** Those that have ended, in the order of their markers. */
+  /** The completed transactions, in the order of their markers. */
   readonly ended: readonly ScannedTransaction[]
 }
 

@@ -1,11 +1,11 @@
-// Synced bytes that are not any more what they were. Where a start needs them it must say so, or do without.
+// Corrupts fsynced bytes. If recovery needs them, it must report that or do without.
 import { CHECKPOINT_SLOTS } from '../../../src/journal/checkpoint.ts'
 import { decodePartHeader, PART_HEADER_BYTES } from '../../../src/journal/checkpoint-part.ts'
-import { GROUP_ALIGNMENT, isTableIntact, paddedLength, readGroupHeader } from '../../../src/journal/group.ts'
+import { decodeWriteHeader, isTableIntact, paddedLength, WRITE_ALIGNMENT } from '../../../src/journal/write-format.ts'
 import { crc32c } from '../../raft/crc32c.ts'
 import type { FakeDisk } from '../../raft/fake-disk.ts'
 
-interface Group {
+interface JournalWrite {
   readonly path: string
   readonly position: number
   readonly byteLength: number
@@ -18,13 +18,14 @@ interface Place {
   readonly path: string
   readonly from: number
   readonly length: number
-  /** Another file with the same bytes, which may be damaged too: that must be found. */
+  /** Another file with the same bytes, which is corrupted too. Recovery must detect that. */
   readonly copy?: string
 }
 
 /**
- * Turns a bit in a journal's group, or in a checkpoint, or in both files of one that the journal knows of. Not in the last
- * group: of that nobody can tell whether it was whole before the crash. False if there is nothing to damage.
+ * Flips a bit in a journal write, in a checkpoint file, or in both files of a checkpoint that the journal names. The
+ * last write is spared, since corruption there cannot be told from a torn write. Returns false if there is nothing to
+ * corrupt.
  */
 export function rot(disk: FakeDisk, random: () => number): boolean {
   const paths = [...disk.names.keys()]
@@ -33,10 +34,10 @@ export function rot(disk: FakeDisk, random: () => number): boolean {
   )
   const places: Place[] = []
   for (const journal of journals) {
-    const groups = paths.filter((path) => path.startsWith(`${journal}-`)).flatMap((path) => groupsIn(disk, path))
-    const run = Math.max(...groups.map(({ runEpoch }) => runEpoch))
-    const last = Math.max(...groups.filter(({ runEpoch }) => runEpoch === run).map(({ sequence }) => sequence))
-    const whole = groups.filter(({ runEpoch, sequence }) => runEpoch === run && sequence < last)
+    const writes = paths.filter((path) => path.startsWith(`${journal}-`)).flatMap((path) => writesIn(disk, path))
+    const run = Math.max(...writes.map(({ runEpoch }) => runEpoch))
+    const last = Math.max(...writes.filter(({ runEpoch }) => runEpoch === run).map(({ sequence }) => sequence))
+    const whole = writes.filter(({ runEpoch, sequence }) => runEpoch === run && sequence < last)
     for (const { path, position, byteLength } of whole) places.push({ path, from: position, length: byteLength })
     const generation = Math.max(...whole.map(({ checkpointGeneration }) => checkpointGeneration))
     for (const path of paths.filter((each) => each.startsWith(journal.replace('journal', 'checkpoint')))) {
@@ -78,15 +79,15 @@ function isWhole(copy: Uint8Array, bytes: Uint8Array, from: number, length: numb
   return Buffer.compare(copy.subarray(from, from + length), bytes.subarray(from, from + length)) === 0
 }
 
-function groupsIn(disk: FakeDisk, path: string): Group[] {
-  const groups: Group[] = []
+function writesIn(disk: FakeDisk, path: string): JournalWrite[] {
+  const writes: JournalWrite[] = []
   const bytes = disk.bytesOf(path).slice()
   const words = new Int32Array(bytes.buffer)
   for (let position = 0; position < bytes.length; ) {
-    const header = readGroupHeader(words, position, bytes.length)
-    const isGroup = header !== null && isTableIntact(bytes, words, position, header, crc32c)
-    if (isGroup) groups.push({ path, position, ...header })
-    position += isGroup ? paddedLength(header.byteLength) : GROUP_ALIGNMENT
+    const header = decodeWriteHeader(words, position, bytes.length)
+    const isWrite = header !== null && isTableIntact(bytes, words, position, header, crc32c)
+    if (isWrite) writes.push({ path, position, ...header })
+    position += isWrite ? paddedLength(header.byteLength) : WRITE_ALIGNMENT
   }
-  return groups
+  return writes
 }

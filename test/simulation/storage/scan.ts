@@ -1,4 +1,4 @@
-// The batches of a segment file, read by nothing that the node itself reads with but the walk through a batch's records.
+// Reads the batches of a segment file. It shares only the record cursor with the node's code.
 import { RecordCursor } from '../../../src/wire/record-cursor.ts'
 import { crc32c } from '../../raft/crc32c.ts'
 
@@ -17,7 +17,7 @@ export interface ScannedBatch {
   readonly isControl: boolean
   /** What a control batch says of its producer's transaction. */
   readonly ends: 'commit' | 'abort' | null
-  /** A tombstone has it in a header. */
+  /** A tombstone carries its value in a header. */
   readonly values: readonly string[]
   readonly offsets: readonly number[]
 }
@@ -28,10 +28,10 @@ const CONTROL = 0x20
 const ABORT = 0
 const text = new TextDecoder()
 const cursor = new RecordCursor()
-/** By the bytes, which the fake disk never changes once they are synced. */
+/** A cache by the bytes, which the fake disk never changes once they are fsynced. */
 const scanned = new WeakMap<Uint8Array, readonly ScannedBatch[]>()
 
-/** Throws when there is anything else in it. `bytes` never change. */
+/** Throws if the file has anything but valid batches. `bytes` must never change. */
 export function batchesIn(bytes: Uint8Array, path: string): readonly ScannedBatch[] {
   const known = scanned.get(bytes)
   if (known !== undefined) return known

@@ -1,22 +1,22 @@
-// A small part of the campaign (main.ts), and proof that it bites: bugs that are put in are found.
+// A small part of the campaign (main.ts), and proof that it works: injected bugs are found.
 import { describe, expect, test } from 'vitest'
-import { Campaign, nothingYet, type Outcome } from './campaign.ts'
+import { Campaign, emptyOutcome, type Outcome } from './campaign.ts'
 import { CANARIES } from './canaries.ts'
 
 /** Together they do everything that is counted. */
 const SEEDS = [4, 30]
-/** What takes more crashes to find is for the command: `npm run simulate:storage -- --canary` and its name. */
+/** Canaries that take more crashes to find are left to `npm run simulate:storage -- --canary NAME`. */
 const CANARY_POINTS_MAX = 1000
 
 test('nothing that was promised is lost, whenever the node crashes', async () => {
-  const sum = nothingYet()
+  const sum = emptyOutcome()
   for (const seed of SEEDS) {
     const outcome = await new Campaign(seed).run()
     for (const key of Object.keys(sum) as (keyof Outcome)[]) sum[key] += outcome[key]
   }
   process.stdout.write(`${JSON.stringify(sum)}\n`)
   expect(sum.points).toBeGreaterThan(SEEDS.length * 50)
-  // Few disks fail, and of few batches the next ones come first in a journal: power-cut.test.ts has many of these.
+  // Few disks fail here, and few batches are replayed out of order. power-cut.test.ts has many of those.
   const { faults: _faults, batchesAhead: _ahead, ...deeds } = sum
   for (const [deed, count] of Object.entries(deeds)) expect(count, deed).toBeGreaterThan(0)
 })

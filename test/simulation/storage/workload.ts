@@ -1,10 +1,10 @@
-// What clients, operators and time do to a node, by chance. What they are told goes into the history.
+// The random actions of clients, operators and time on a node. The responses go into the history.
 import type { PartitionLog } from '../../../src/log/partition-log.ts'
 import { ErrorCode } from '../../../src/model/error-codes.ts'
 import { RecordBatchBuilder } from '../../../src/wire/record-batch-builder.ts'
 import { crc32c } from '../../raft/crc32c.ts'
 import type { SmallNode } from '../small-node.ts'
-import { checkCut, Violation } from './check.ts'
+import { checkTruncation, Violation } from './check.ts'
 import {
   type History,
   isTombstone,
@@ -17,7 +17,7 @@ import {
 } from './history.ts'
 import { leaderBatches } from './leader.ts'
 
-/** Kinds whose records are synced before anybody reads them. */
+/** Kinds whose records are fsynced before anybody reads them. */
 const SYNCED: ReadonlySet<Kind> = new Set([
   'durable',
   'synced',
@@ -32,13 +32,15 @@ export const CHECKPOINT_MS = 60_000
 /** By then a journal that has grown shrinks. */
 const SHRINK_MS = 120_000
 const PENDING_MAX = 6
-/** Of one producer: of more a partition would forget the last batch before, which then nobody sends again. */
+/**
+ * The limit for one producer. With more, a partition would forget the last batch before them, which no client retries.
+ */
 const IN_FLIGHT_MAX = 4
-/** Of what waits in memory while the journal goes round. */
+/** The value size of logs that stay in memory while the journal wraps around. */
 const SMALL_BYTES_MAX = 20
-/** Of a topic that surges: so many values are large, then as many small. */
+/** In a surging topic this many values are large, then as many small. */
 const SURGE = 100
-/** Two of them are a batch that fits no journal here, more often than not. */
+/** Two such values usually make a batch that fits no journal here. */
 const LONG_VALUE_BYTES_MAX = 39_000
 /** By then a node has seen that its disk has room. */
 const ROOM_MS = 1000
@@ -51,7 +53,7 @@ export class Workload {
   readonly #random: () => number
   readonly #valueBytesMax: number
   #pending: Promise<void>[] = []
-  /** Batches since nothing was pending. */
+  /** The number of batches sent since nothing was pending. */
   readonly #inFlight = new Map<PartitionHistory, number>()
   #hasGivenUp = false
 
@@ -62,7 +64,10 @@ export class Workload {
     this.#valueBytesMax = valueBytesMax
   }
 
-  /** Does `count` things, several at a time; resolves when all are answered. Rejects with what ended the node. */
+  /**
+   * Does `count` actions, several at a time, and resolves when all are complete. Rejects with the error that ended the
+   * node.
+   */
   async run(count: number): Promise<void> {
     for (let i = 0; i < count; i++) {
       await this.#act()
@@ -78,22 +83,22 @@ export class Workload {
   async #act(): Promise<void> {
     const { topics } = this.#history
     const topic = topics[this.#random() % topics.length]!
-    // The others get little, now and then, and wait in memory while the journal goes round.
-    const told = topic.partitions[this.#random() % 3 === 0 ? this.#random() % topic.partitions.length : 0]!
+    // The other partitions get a little now and then, which stays in memory while the journal wraps around.
+    const promised = topic.partitions[this.#random() % 3 === 0 ? this.#random() % topic.partitions.length : 0]!
     const dice = this.#random() % 60
     // A reader changes what a drain leaves in memory, and how it writes.
-    if (dice > 50) this.#node.logOf(topic.name, told.partition).writes.onRead(dice === 59)
+    if (dice > 50) this.#node.logOf(topic.name, promised.partition).writes.onRead(dice === 59)
     if (dice > 54 && this.#node.isInGrownFile) await this.#node.pass(SHRINK_MS)
-    if (dice >= 15 && dice < 25) await this.#changeShard(topic, told)
+    if (dice >= 15 && dice < 25) await this.#changeShard(topic, promised)
     if (dice === 0) await this.#node.pass(CHECKPOINT_MS)
     else if (dice < 3) this.#relieve()
-    else if (dice < 5) this.#pending.push(this.#deleteRecords(topic, told))
+    else if (dice < 5) this.#pending.push(this.#deleteRecords(topic, promised))
     else if (dice < 7) await this.#replaceTopic(topic)
     else if (dice < 10 && topic.kind === 'moving') this.#move(topic)
     else if (dice < 10 && topic.kind === 'long') await this.#changeLength(topic)
-    else if (dice < 20 && topic.isCutIn(this.#history.runs)) await this.#cut(topic, told)
-    else if (!topic.isLedIn(this.#history.runs)) this.#follow(topic, told)
-    else await this.#append(topic, told)
+    else if (dice < 20 && topic.isTruncatedIn(this.#history.runs)) await this.#truncate(topic, promised)
+    else if (!topic.isLedIn(this.#history.runs)) this.#follow(topic, promised)
+    else await this.#append(topic, promised)
   }
 
   async #settle(): Promise<void> {
@@ -107,11 +112,11 @@ export class Workload {
     for (const shard of this.#node.shards) shard.relieve()
   }
 
-  /** What a log says is synced is promised; where it begins it begins for good. */
+  /** Records the logs' durable offsets and start offsets, which must never go back. */
   #observe(): void {
     for (const { name, kind, partitions } of this.#history.topics) {
-      for (const told of partitions) {
-        const log = this.#node.logOf(name, told.partition)
+      for (const promised of partitions) {
+        const log = this.#node.logOf(name, promised.partition)
         const { durableOffset, highWatermark, writtenOffset, endOffset } = log
         const isSynced = SYNCED.has(kind)
         const isInOrder =
@@ -120,84 +125,85 @@ export class Workload {
           highWatermark <= (isSynced ? durableOffset : writtenOffset)
         if (!isInOrder) {
           const offsets = `synced to ${durableOffset}, written to ${writtenOffset}, and read to ${highWatermark}`
-          throw new Violation(`${name}-${told.partition} (${kind}), which ends at ${endOffset}, is ${offsets}`)
+          throw new Violation(`${name}-${promised.partition} (${kind}), which ends at ${endOffset}, is ${offsets}`)
         }
-        told.synced = Math.max(told.synced, durableOffset)
-        told.written = Math.max(told.written, writtenOffset)
-        told.start = Math.max(told.start, log.logStartOffset)
+        promised.synced = Math.max(promised.synced, durableOffset)
+        promised.written = Math.max(promised.written, writtenOffset)
+        promised.start = Math.max(promised.start, log.logStartOffset)
       }
     }
   }
 
-  async #append(topic: TopicHistory, told: PartitionHistory): Promise<void> {
+  async #append(topic: TopicHistory, promised: PartitionHistory): Promise<void> {
     const node = this.#node
-    if (this.#inFlight.get(told) === IN_FLIGHT_MAX) await this.#settle()
-    this.#inFlight.set(told, (this.#inFlight.get(told) ?? 0) + 1)
-    // One way for all batches of a partition: else they would overtake each other.
-    const via = told.partition % node.shards.length
+    if (this.#inFlight.get(promised) === IN_FLIGHT_MAX) await this.#settle()
+    this.#inFlight.set(promised, (this.#inFlight.get(promised) ?? 0) + 1)
+    // All batches of a partition go through one shard, or they would overtake each other.
+    const via = promised.partition % node.shards.length
     while (!node.hasRoom(via)) {
       this.#relieve()
       await node.tick()
     }
-    const values = Array.from({ length: 1 + (this.#random() % 2) }, () => this.#newValue(topic, told))
+    const values = Array.from({ length: 1 + (this.#random() % 2) }, () => this.#newValue(topic, promised))
     const acks = this.#random() % 2 === 0 ? 1 : -1
     const wasPromised = topic.promises(acks)
-    const { producerId } = told
-    const isBusy = told === topic.partitions[0]
+    const { producerId } = promised
+    const isBusy = promised === topic.partitions[0]
     const isLarge = isBusy && (topic.kind !== 'surging' || this.#history.sent % (2 * SURGE) < SURGE)
     const isLong = topic.kind === 'long' && topic.takesLong && isBusy && this.#random() % 8 === 0
     const padding = this.#random() % (isLong ? LONG_VALUE_BYTES_MAX : isLarge ? this.#valueBytesMax : SMALL_BYTES_MAX)
-    const bytes = batchOf(topic, told, values, node.wallMs, padding)
-    told.nextSequence += values.length
-    // Not awaited here: the answer comes with a later tick.
+    const bytes = batchOf(topic, promised, values, node.wallMs, padding)
+    promised.nextSequence += values.length
+    // Not awaited here: the response comes in a later tick.
     this.#pending.push(
-      node.append(via, topic.name, told.partition, bytes, acks).then(({ error, baseOffset }) => {
+      node.append(via, topic.name, promised.partition, bytes, acks).then(({ error, baseOffset }) => {
         const hasFailed = error !== ErrorCode.None
         if (!this.#isThere(topic) || (hasFailed && node.failure !== null)) return
-        if (hasFailed && node.disk.hasBeenFull) return this.#giveUp(told, producerId, values)
-        if (hasFailed) throw new Violation(`${topic.name}-${told.partition}: an append gets error ${error}`)
-        // What counts for a topic that has moved meanwhile is the weaker promise.
+        if (hasFailed && node.disk.hasBeenFull) return this.#giveUp(promised, producerId, values)
+        if (hasFailed) throw new Violation(`${topic.name}-${promised.partition}: an append gets error ${error}`)
+        // If the topic's durability has changed meanwhile, the weaker promise counts.
         const isPromised = wasPromised && topic.promises(acks)
-        for (const [i, value] of values.entries()) told.answered.set(baseOffset + i, { value, baseOffset, isPromised })
+        for (const [i, value] of values.entries())
+          promised.acknowledged.set(baseOffset + i, { value, baseOffset, isPromised })
       }),
     )
   }
 
-  /** Takes some batches of the leader, as many as come. */
-  #follow(topic: TopicHistory, told: PartitionHistory): void {
+  /** Appends some batches from the leader. */
+  #follow(topic: TopicHistory, promised: PartitionHistory): void {
     const node = this.#node
     const random = this.#random
-    const log = node.logOf(topic.name, told.partition)
+    const log = node.logOf(topic.name, promised.partition)
     const { endOffset } = log
     const batches = leaderBatches({
-      told,
+      promised,
       endOffset,
       leaderEpoch: this.#leaderEpoch(topic, log),
       isTransactional: topic.isTransactional,
       timestampMs: node.wallMs,
-      valueBytesMax: told === topic.partitions[0] ? this.#valueBytesMax : SMALL_BYTES_MAX,
-      newValue: () => this.#newValue(topic, told),
+      valueBytesMax: promised === topic.partitions[0] ? this.#valueBytesMax : SMALL_BYTES_MAX,
+      newValue: () => this.#newValue(topic, promised),
       random,
     })
-    const error = node.follow(topic.name, told.partition, Buffer.concat(batches.map(({ bytes }) => bytes)))
+    const error = node.follow(topic.name, promised.partition, Buffer.concat(batches.map(({ bytes }) => bytes)))
     if (error === -1) this.#relieve()
     else if (error !== ErrorCode.None && error !== ErrorCode.NotLeaderOrFollower && !log.isClosed) {
-      throw new Violation(`${topic.name}-${told.partition}: a leader's batches get error ${error}`)
+      throw new Violation(`${topic.name}-${promised.partition}: a leader's batches get error ${error}`)
     }
     for (const { baseOffset, nextOffset, bytes, producerId, producer } of batches) {
       if (nextOffset > log.endOffset) break
-      told.followed.set(baseOffset, bytes)
-      told.producers.set(producerId, producer)
-      if (producerId === told.producerId) told.nextSequence = producer.nextSequence
-      told.led = null
+      promised.followed.set(baseOffset, bytes)
+      promised.producers.set(producerId, producer)
+      if (producerId === promised.producerId) promised.nextSequence = producer.nextSequence
+      promised.led = null
     }
-    // The leader tells with its next answer how far it is committed.
+    // The leader's next fetch response has its high watermark.
     if (random() % 2 === 0) return
-    told.committed = Math.max(told.committed, endOffset)
+    promised.committed = Math.max(promised.committed, endOffset)
     log.partition.onReplicaFetched(OTHER_NODE, endOffset)
   }
 
-  /** Of a batch to come: the leader's own, or one of before that the log does not know to be over. */
+  /** The epoch of the next batch: the current one, or an earlier one that the log does not know to be over. */
   #leaderEpoch(topic: TopicHistory, { partition, lastRecordEpoch }: PartitionLog): number {
     const { leaderEpoch } = partition
     const earlier = leaderEpoch - (this.#random() % 3)
@@ -205,12 +211,15 @@ export class Workload {
     return isOver ? leaderEpoch : earlier
   }
 
-  /** The disk was full: what was sent may be there or not, and the client begins anew when there is room. */
-  async #giveUp(told: PartitionHistory, producerId: number, values: readonly string[]): Promise<void> {
-    for (const value of values) if (isTombstone(value)) told.doubtfulKeys.add(keyOf(value))
-    if (told.producerId !== producerId) return
-    told.producerId++
-    told.nextSequence = 0
+  /**
+   * The disk was full, so the batch may or may not be there. The client starts over with a new producer id when there
+   * is room.
+   */
+  async #giveUp(promised: PartitionHistory, producerId: number, values: readonly string[]): Promise<void> {
+    for (const value of values) if (isTombstone(value)) promised.doubtfulKeys.add(keyOf(value))
+    if (promised.producerId !== producerId) return
+    promised.producerId++
+    promised.nextSequence = 0
     this.#node.disk.bytesFree = Number.POSITIVE_INFINITY
     this.#hasGivenUp = true
   }
@@ -219,24 +228,24 @@ export class Workload {
     return `${topic.number}.${partition}.${this.#history.sent++}`
   }
 
-  async #deleteRecords(topic: TopicHistory, told: PartitionHistory): Promise<void> {
-    const { highWatermark, logStartOffset, config } = this.#node.logOf(topic.name, told.partition)
-    // A follower hears of it from the leader.
+  async #deleteRecords(topic: TopicHistory, promised: PartitionHistory): Promise<void> {
+    const { highWatermark, logStartOffset, config } = this.#node.logOf(topic.name, promised.partition)
+    // A follower learns of deletions from its leader.
     if (!config.cleanupPolicy.delete || !topic.isLedIn(this.#history.runs)) return
     const isAll = this.#random() % 4 === 0
     const target = isAll ? -1 : logStartOffset + (this.#random() % (highWatermark - logStartOffset + 1))
-    // By the time that it is read there may be more.
-    told.askedStart = isAll ? Number.POSITIVE_INFINITY : Math.max(told.askedStart, target)
+    // The high watermark may have advanced by the time that the shard reads it.
+    promised.requestedStart = isAll ? Number.POSITIVE_INFINITY : Math.max(promised.requestedStart, target)
     const via = this.#random() % this.#node.shards.length
-    const answer = await this.#node.deleteBefore(via, topic.name, told.partition, target)
+    const response = await this.#node.deleteBefore(via, topic.name, promised.partition, target)
     if (this.#node.failure !== null || !this.#isThere(topic)) return
-    if (answer.error !== ErrorCode.None) {
-      throw new Violation(`${topic.name}-${told.partition}: a deletion gets error ${answer.error}`)
+    if (response.error !== ErrorCode.None) {
+      throw new Violation(`${topic.name}-${promised.partition}: a deletion gets error ${response.error}`)
     }
-    told.start = Math.max(told.start, answer.logStartOffset)
+    promised.start = Math.max(promised.start, response.logStartOffset)
   }
 
-  /** Deleted, and made again at once under its name. */
+  /** Deletes the topic, and recreates it at once under the same name. */
   async #replaceTopic(topic: TopicHistory): Promise<void> {
     const history = this.#history
     const { name, configs, id, partitions } = topic
@@ -248,11 +257,11 @@ export class Workload {
   }
 
   /** The partition goes to another shard, if it can. No metadata comes meanwhile. */
-  async #changeShard({ name }: TopicHistory, { partition, askedStart }: PartitionHistory): Promise<void> {
+  async #changeShard({ name }: TopicHistory, { partition, requestedStart }: PartitionHistory): Promise<void> {
     const node = this.#node
     if (node.shards.length === 1 || node.disk.fault !== null) return
-    // A deletion that a move overtakes is refused, and its client tries again.
-    if (askedStart > 0) await this.#settle()
+    // A deletion that a move overtakes is rejected, and its client retries.
+    if (requestedStart > 0) await this.#settle()
     await node.settle(node.move(name, partition, this.#random() % node.shards.length))
   }
 
@@ -261,9 +270,9 @@ export class Workload {
     this.#apply([topic.durability()])
   }
 
-  /** Clients try again till the log is past the journal: so long nothing long comes. */
+  /** Switches max.message.bytes. Clients would retry until the log is direct, so no large batch is sent before that. */
   async #changeLength(topic: TopicHistory): Promise<void> {
-    // What was sent has come, written or not.
+    // After a tick everything that was sent has arrived, written or not.
     await this.#node.tick()
     topic.takesLong = !topic.takesLong
     this.#apply([topic.batchBytesMax()])
@@ -271,37 +280,38 @@ export class Workload {
     while (topic.takesLong && !logs.every(({ isDirect }) => isDirect)) await this.#node.tick()
   }
 
-  /** Nobody writes meanwhile, but what was written before may be under way. */
-  async #cut(topic: TopicHistory, told: PartitionHistory): Promise<void> {
+  /** Nothing is appended meanwhile, but earlier appends may be in flight. */
+  async #truncate(topic: TopicHistory, promised: PartitionHistory): Promise<void> {
     const node = this.#node
-    const isDeleting = told.askedStart > node.logOf(topic.name, told.partition).logStartOffset
+    const isDeleting = promised.requestedStart > node.logOf(topic.name, promised.partition).logStartOffset
     if (this.#random() % 2 === 0 || isDeleting) await this.#settle()
-    // All of it has come to its shard then.
+    // After these ticks every append has reached its shard.
     else for (let i = 0; i < node.shards.length; i++) await node.tick()
-    const log = node.logOf(topic.name, told.partition)
+    const log = node.logOf(topic.name, promised.partition)
     const { logStartOffset, endOffset } = log
-    if (this.#random() % 8 === 0) return this.#restart(topic, told, this.#random() % (endOffset + 5))
-    const asked = this.#cutOffset(told, logStartOffset, endOffset)
-    if (asked < endOffset && !told.beginCut(asked, log)) return
-    // It goes as a whole. The log may begin within that batch, or with a gap before it: nothing is left then.
-    const expected = told.cut ?? endOffset
+    if (this.#random() % 8 === 0) return this.#truncateFully(topic, promised, this.#random() % (endOffset + 5))
+    const target = this.#truncationOffset(promised, logStartOffset, endOffset)
+    if (target < endOffset && !promised.beginTruncation(target, log)) return
+    // The batch is removed as a whole. If the log starts within it, or with a gap before it, nothing is left.
+    const expected = promised.truncation ?? endOffset
     const beginsWithGap = log.segments[0]!.baseOffset > logStartOffset
     const isEmptied = expected < logStartOffset || (expected === logStartOffset && beginsWithGap)
-    if (isEmptied) told.restart = expected
-    // A shard that is asked this writes checkpoints, which meet the cut in the log's files.
+    if (isEmptied) promised.fullTruncation = expected
+    // This call makes a shard write checkpoints, which race with the truncation in the log's files.
     if (this.#random() % 2 === 0) for (const shard of node.shards) shard.mayMovePartitions(-1).catch(() => undefined)
-    const end = await node.settle(node.truncate(topic.name, told.partition, asked))
-    if (end !== expected) throw new Violation(`${topic.name}-${told.partition} is cut at ${end}, not ${expected}`)
+    const end = await node.settle(node.truncate(topic.name, promised.partition, target))
+    if (end !== expected)
+      throw new Violation(`${topic.name}-${promised.partition} is truncated to ${end}, not ${expected}`)
     await this.#settle()
-    if (isEmptied) told.beginAt(end)
-    told.endAt(end)
-    // A cut at its end leaves the log as it is, part of it in memory.
-    if (asked < endOffset)
-      checkCut(node, node.logOf(topic.name, told.partition), told, `${topic.name}-${told.partition}`)
+    if (isEmptied) promised.beginAt(end)
+    promised.endAt(end)
+    // A truncation to the log end leaves the log as it is, part of it in memory.
+    if (target < endOffset)
+      checkTruncation(node, node.logOf(topic.name, promised.partition), promised, `${topic.name}-${promised.partition}`)
   }
 
-  /** Most often near the end: behind a large gap there are few batches to be found by chance. */
-  #cutOffset({ followed }: PartitionHistory, logStartOffset: number, endOffset: number): number {
+  /** Usually picks an offset near a batch, because after a large gap a random offset would rarely hit one. */
+  #truncationOffset({ followed }: PartitionHistory, logStartOffset: number, endOffset: number): number {
     const random = this.#random
     const bases = [...followed.keys()].filter((base) => base >= logStartOffset)
     const base = bases[random() % Math.max(bases.length, 1)]
@@ -309,21 +319,26 @@ export class Workload {
     return logStartOffset + (random() % (endOffset - logStartOffset + 1))
   }
 
-  /** As a replica that has nothing of what its leader has. */
-  async #restart(topic: TopicHistory, told: PartitionHistory, offset: number): Promise<void> {
+  /** Truncates fully, like a replica that has nothing in common with its leader. */
+  async #truncateFully(topic: TopicHistory, promised: PartitionHistory, offset: number): Promise<void> {
     await this.#settle()
-    told.restart = offset
-    const end = await this.#node.settle(this.#node.restart(topic.name, told.partition, offset))
-    if (end !== offset) throw new Violation(`${topic.name}-${told.partition} begins at ${end}, not ${offset}`)
-    told.beginAt(offset)
-    checkCut(this.#node, this.#node.logOf(topic.name, told.partition), told, `${topic.name}-${told.partition}`)
+    promised.fullTruncation = offset
+    const end = await this.#node.settle(this.#node.truncateFully(topic.name, promised.partition, offset))
+    if (end !== offset) throw new Violation(`${topic.name}-${promised.partition} begins at ${end}, not ${offset}`)
+    promised.beginAt(offset)
+    checkTruncation(
+      this.#node,
+      this.#node.logOf(topic.name, promised.partition),
+      promised,
+      `${topic.name}-${promised.partition}`,
+    )
   }
 
   #isThere(topic: TopicHistory): boolean {
     return this.#history.topics.includes(topic)
   }
 
-  /** It is durable before any shard hears of it. */
+  /** Metadata is durable before any shard applies it. */
   #apply(records: ReturnType<TopicHistory['records']>): void {
     this.#history.metadataOffset++
     const batch = { offset: this.#history.metadataOffset, epoch: 1, records }

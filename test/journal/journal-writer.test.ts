@@ -1,6 +1,6 @@
-// Which way a group takes to the disk, and what is known of it on the way. The ring and the queue are played by the test.
+// Which path a journal write takes to the disk, and what is reported on the way. The ring and the queue are fakes.
 import { beforeEach, expect, test } from 'vitest'
-import { GroupWriter } from '../../src/journal/group-writer.ts'
+import { JournalWriter } from '../../src/journal/journal-writer.ts'
 import {
   DISK_ALIGNED,
   DISK_RING_WRITTEN,
@@ -22,7 +22,7 @@ const SLICES = Int32Array.of(0, 64, 100)
 let submitted: string[]
 let progress: Int32Array
 let status: number
-let writer: GroupWriter
+let writer: JournalWriter
 
 beforeEach(() => {
   submitted = []
@@ -33,7 +33,7 @@ beforeEach(() => {
       submitted.push(`${way} ${descriptor} at ${position}: ${slices.subarray(0, count * 3)}, flags ${flags}`)
   const queue = { submit: note('queue'), close: () => submitted.push('queue closed') }
   const ring = { submit: note('ring'), poll: () => status, close: () => submitted.push('ring closed') }
-  writer = new GroupWriter(queue as never, progress, ring as never)
+  writer = new JournalWriter(queue as never, progress, ring as never)
 })
 
 function known(): [isWritten: boolean, isSynced: boolean, errno: number] {
@@ -41,7 +41,7 @@ function known(): [isWritten: boolean, isSynced: boolean, errno: number] {
   return [writer.isWritten, writer.isSynced, writer.errno]
 }
 
-test('a small group goes by the ring', () => {
+test('a small write goes through the ring', () => {
   writer.submit(FILE, 8192, SLICES, 1, RING_BYTES_MAX, true)
   expect(submitted).toEqual([`ring 5 at 8192: 0,64,100, flags ${DISK_RING_WRITTEN}`])
   expect(known()).toEqual([false, false, 0])
@@ -57,7 +57,7 @@ test('a small group goes by the ring', () => {
   expect(known()).toEqual([false, false, 5])
 })
 
-test('a large one goes by the queue', () => {
+test('a large write goes through the queue', () => {
   writer.submit(FILE, 0, SLICES, 1, RING_BYTES_MAX + 1, false)
   expect(submitted).toEqual([`queue 5 at 0: 0,64,100, flags ${DISK_ALIGNED | DISK_SYNC}`])
   status = RING_SYNCED
@@ -68,7 +68,7 @@ test('a large one goes by the queue', () => {
   expect(known()).toEqual([true, true, 0])
 })
 
-test('what the ring refuses the queue takes whole: it can wait for room', () => {
+test('a write that the ring rejects goes to the queue, which can wait for disk space', () => {
   writer.submit(FILE, 4096, SLICES, 1, 100, true)
   status = RING_REFUSED
   expect(known()).toEqual([false, false, 0])

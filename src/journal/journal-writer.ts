@@ -1,7 +1,7 @@
-// Takes the journal's groups to the disk, one at a time: small ones by the ring, where there is one, since no thread is
-// woken for them; larger ones by the queue, whose thread copies them on another core.
+// Submits journal writes to the disk, one at a time. Small ones go through io_uring where it is available, which wakes
+// no thread. Larger ones go through the disk queue, whose thread copies them on another core.
 //
-// Owner: the shard. What a group is made of stays as it was submitted till it is synced.
+// Owner: the shard. The submitted bytes must not change until the write is fsynced.
 import { assert } from '../lib/assert.ts'
 import {
   DISK_ALIGNED,
@@ -19,21 +19,21 @@ import {
   RING_WRITTEN,
 } from '../native/contract.ts'
 
-export class GroupWriter {
+export class JournalWriter {
   readonly #queue: DiskQueue
   readonly #progress: Int32Array
   readonly #ring: DiskRing | null
-  /** The group in flight. */
+  /** The write in flight. */
   #descriptor = -1
   #position = 0
   #slices: Int32Array = new Int32Array(0)
   #sliceCount = 0
   #flags = 0
-  /** The queue's ticket for the write; 0 while the ring has the group. */
+  /** The queue's ticket for the write; 0 while the ring has it. */
   #ticket = 0
   isWritten = false
   isSynced = false
-  /** Why the group will never be synced; 0 if it may. */
+  /** The error that failed the write or its fsync; 0 if there is none. */
   errno = 0
 
   constructor(queue: DiskQueue, progress: Int32Array, ring: DiskRing | null) {
@@ -42,15 +42,16 @@ export class GroupWriter {
     this.#ring = ring
   }
 
-  /** Whether a group of so many bytes can be waited for. */
+  /** Whether the shard can block on a write of this size. */
   canWait(bytes: number): boolean {
     return this.#ring !== null && bytes <= RING_BYTES_MAX
   }
 
   /**
-   * `bytes`: of all slices. `tellsWritten`: the doorbell rings when the group is written, too. `manner`: with DISK_WAIT this
-   * returns when there is something to tell, or after a while; the doorbell may miss what comes then. With DISK_QUIET it misses what
-   * comes before the next `poll`. Both need `canWait`.
+   * `bytes` is the total of all slices. With `notifiesWritten` the doorbell also rings after the write, before the
+   * fsync.
+   * In `mode` DISK_WAIT the call blocks until there is progress or a timeout, and the doorbell may miss later progress.
+   * In DISK_QUIET the doorbell misses progress until the next `poll`. Both modes need `canWait`.
    */
   submit(
     descriptor: number,
@@ -58,26 +59,26 @@ export class GroupWriter {
     slices: Int32Array,
     sliceCount: number,
     bytes: number,
-    tellsWritten: boolean,
-    manner = 0,
+    notifiesWritten: boolean,
+    mode = 0,
   ): void {
     this.#descriptor = descriptor
     this.#position = position
     this.#slices = slices
     this.#sliceCount = sliceCount
-    this.#flags = tellsWritten ? DISK_RING_WRITTEN : 0
+    this.#flags = notifiesWritten ? DISK_RING_WRITTEN : 0
     this.#ticket = 0
     this.isWritten = false
     this.isSynced = false
     if (this.#ring === null || bytes > RING_BYTES_MAX) this.#enqueue()
     else {
-      this.#ring.submit(descriptor, position, slices, sliceCount, this.#flags | manner)
-      // The kernel never tells of an entry that it did not take.
-      if (manner !== DISK_QUIET) this.#pollRing()
+      this.#ring.submit(descriptor, position, slices, sliceCount, this.#flags | mode)
+      // The kernel posts no completion for an entry that it did not accept.
+      if (mode !== DISK_QUIET) this.#pollRing()
     }
   }
 
-  /** Looks how far the group is. */
+  /** Updates `isWritten`, `isSynced` and `errno`. */
   poll(): void {
     if (this.#ticket === 0) this.#pollRing()
     else this.#pollQueue()
@@ -91,7 +92,7 @@ export class GroupWriter {
   #enqueue(): void {
     const flags = this.#flags | DISK_ALIGNED | DISK_SYNC
     this.#ticket = this.#queue.submit(this.#descriptor, this.#position, this.#slices, this.#sliceCount, flags)
-    assert(this.#ticket !== 0, 'one group in flight always fits the queue')
+    assert(this.#ticket !== 0, 'the queue always has room for the one write in flight')
   }
 
   #pollRing(): void {
@@ -104,7 +105,7 @@ export class GroupWriter {
 
   #pollQueue(): void {
     this.errno = Atomics.load(this.#progress, PROGRESS_ERRNO)
-    // Before `written`: what is done by now must be seen as written too.
+    // Load `done` before `written`, so that a write that is seen as fsynced is also seen as written.
     this.isSynced = isReached(Atomics.load(this.#progress, PROGRESS_DONE), this.#ticket)
     this.isWritten = isReached(Atomics.load(this.#progress, PROGRESS_WRITTEN), this.#ticket)
   }

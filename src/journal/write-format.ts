@@ -1,41 +1,41 @@
-// The bytes of a journal group: a header, a table of entries, then the batches themselves, padded to 4 KiB.
+// The format of a journal write: a header, a table of entries, then the batches, padded to 4 KiB.
 //
 //   header   64 bytes, little-endian          entry   48 bytes, little-endian
 //     0  u32  magic "MJG1"                      0  16 bytes  topic id
 //     4  u32  CRC-32C of header and table,     16  i32  partition
 //             taken with this word zero        20  u32  kind
 //     8  u64  sequence                         24  u64  base offset
-//    16  u64  last synced sequence before      32  u32  length
+//    16  u64  last fsynced sequence            32  u32  length
 //    24  u32  run epoch                        36  u32  offsets that the batch uses
 //    28  u32  shard                            40  i32  leader epoch
 //    32  u32  entries                          44  u32  the batch's own CRC
-//    36  u32  bytes in all, unpadded
-//    40  u64  generation of the last durable checkpoint before; 0 in groups of older versions
+//    36  u32  total bytes, unpadded
+//    40  u64  generation of the last durable checkpoint; 0 in writes of older releases
 //
-// A control record has an entry and no batch: its base offset is what it speaks of, and the other fields are 0, but for the epoch
-// of ENTRY_LEADER_EPOCH.
+// Some entries have no batch: a new log start, a truncation and the like. The base offset is their argument. Their
+// other fields are 0, except for the epoch of ENTRY_LEADER_EPOCH.
 //
-// ENTRY_APPEND_SPARSE is a batch as a follower has it from the leader of a compacted topic. In place of the offsets that it uses,
-// which the batch says itself, its entry has the gap: how many offsets are missing between the batch before and this one. The
-// low 32 bits are at 36, the rest is in the upper 24 bits of the kind. Releases that do not know this kind, or ENTRY_LEADER_EPOCH,
-// refuse to start with such a journal, and change nothing.
+// ENTRY_APPEND_SPARSE is a batch that a follower fetched from the leader of a compacted topic. Its entry has no offset
+// count, which the batch has anyway, but the gap: the number of offsets missing between the previous batch and this
+// one. The low 32 bits are at 36, and the rest is in the upper 24 bits of the kind. Releases that do not know this
+// kind, or ENTRY_LEADER_EPOCH, fail to start with such a journal, and change nothing.
 //
-// The group's CRC guards the table, and each batch's own CRC guards its body: together they cover every byte that
-// counts, and no payload is read twice. A group is whole only if every batch in it matches its entry.
+// The write's CRC covers header and table, and each batch's CRC covers its body. Together they cover every byte that
+// matters, and no payload is read twice. A write is intact only if every batch in it matches its entry.
 import type { Crc32c } from '../lib/crc32c.ts'
 import { fromWords, highWord, lowWord } from '../lib/int64.ts'
 import type { Batch } from '../log/batch.ts'
 import { ENTRY_APPEND_SPARSE } from '../log/entry-kinds.ts'
 
-export const GROUP_MAGIC = 0x31474a4d
-export const GROUP_HEADER_BYTES = 64
-export const GROUP_ENTRY_BYTES = 48
-export const GROUP_ALIGNMENT = 4096
+export const WRITE_MAGIC = 0x31474a4d
+export const WRITE_HEADER_BYTES = 64
+export const JOURNAL_ENTRY_BYTES = 48
+export const WRITE_ALIGNMENT = 4096
 /** The lower bits of the kind word; in a sparse entry the upper ones are the high part of its gap. */
 const KIND_BITS = 8
 const KIND_MASK = 0xff
 
-export interface GroupHeader {
+export interface WriteHeader {
   sequence: number
   syncedBefore: number
   runEpoch: number
@@ -46,19 +46,19 @@ export interface GroupHeader {
 }
 
 export function paddedLength(byteLength: number): number {
-  return Math.ceil(byteLength / GROUP_ALIGNMENT) * GROUP_ALIGNMENT
+  return Math.ceil(byteLength / WRITE_ALIGNMENT) * WRITE_ALIGNMENT
 }
 
-/** `words` is the memory of `bytes`; the table of entries at `start + 64` is already there. */
-export function writeGroupHeader(
+/** `words` views the same memory as `bytes`. The table of entries at `start + 64` must already be filled. */
+export function encodeWriteHeader(
   bytes: Uint8Array,
   words: Int32Array,
   start: number,
-  header: GroupHeader,
+  header: WriteHeader,
   checksum: Crc32c,
 ): void {
   const at = start >> 2
-  words[at] = GROUP_MAGIC
+  words[at] = WRITE_MAGIC
   words[at + 1] = 0
   words[at + 2] = lowWord(header.sequence)
   words[at + 3] = highWord(header.sequence)
@@ -71,10 +71,10 @@ export function writeGroupHeader(
   words[at + 10] = lowWord(header.checkpointGeneration)
   words[at + 11] = highWord(header.checkpointGeneration)
   words.fill(0, at + 12, at + 16)
-  words[at + 1] = checksum(bytes, start, GROUP_HEADER_BYTES + header.entries * GROUP_ENTRY_BYTES, 0) | 0
+  words[at + 1] = checksum(bytes, start, WRITE_HEADER_BYTES + header.entries * JOURNAL_ENTRY_BYTES, 0) | 0
 }
 
-export function writeEntry(words: Int32Array, start: number, batch: Batch): void {
+export function encodeEntry(words: Int32Array, start: number, batch: Batch): void {
   const at = start >> 2
   const log = batch.log
   words[at] = log.topicIdWords[0]!
@@ -94,14 +94,14 @@ export function writeEntry(words: Int32Array, start: number, batch: Batch): void
   words[at + 9] = lowWord(batch.gap)
 }
 
-/** The header at `start`, or null when no group of ours can begin there. Looks at shape only; see `isTableIntact`. */
-export function readGroupHeader(words: Int32Array, start: number, end: number): GroupHeader | null {
-  if (start + GROUP_HEADER_BYTES > end) return null
+/** Returns the header at `start`, or null if no journal write can begin there. Checks no CRC: see `isTableIntact`. */
+export function decodeWriteHeader(words: Int32Array, start: number, end: number): WriteHeader | null {
+  if (start + WRITE_HEADER_BYTES > end) return null
   const at = start >> 2
-  if (words[at] !== GROUP_MAGIC) return null
+  if (words[at] !== WRITE_MAGIC) return null
   const entries = words[at + 8]!
   const byteLength = words[at + 9]!
-  const tableBytes = GROUP_HEADER_BYTES + entries * GROUP_ENTRY_BYTES
+  const tableBytes = WRITE_HEADER_BYTES + entries * JOURNAL_ENTRY_BYTES
   if (entries < 1 || byteLength < tableBytes || start + byteLength > end) return null
   return {
     sequence: fromWords(words[at + 2]!, words[at + 3]!),
@@ -118,24 +118,24 @@ export function isTableIntact(
   bytes: Uint8Array,
   words: Int32Array,
   start: number,
-  header: GroupHeader,
+  header: WriteHeader,
   checksum: Crc32c,
 ): boolean {
   const at = start >> 2
   const expected = words[at + 1]!
   words[at + 1] = 0
-  const actual = checksum(bytes, start, GROUP_HEADER_BYTES + header.entries * GROUP_ENTRY_BYTES, 0) | 0
+  const actual = checksum(bytes, start, WRITE_HEADER_BYTES + header.entries * JOURNAL_ENTRY_BYTES, 0) | 0
   words[at + 1] = expected
   return actual === expected
 }
 
-export interface GroupEntry {
+export interface JournalEntry {
   topicIdWords: Int32Array
   partition: number
   kind: number
   baseOffset: number
   length: number
-  /** How many offsets the batch uses; 0 where only the batch says it. */
+  /** The number of offsets that the batch uses; 0 in a sparse entry. */
   offsetCount: number
   /** How many offsets are missing before the batch. */
   gap: number
@@ -143,8 +143,8 @@ export interface GroupEntry {
   crc: number
 }
 
-/** One that `readEntry` may fill, again and again. */
-export function newEntry(): GroupEntry {
+/** Returns an entry for `decodeEntry` to reuse. */
+export function newEntry(): JournalEntry {
   return {
     topicIdWords: new Int32Array(4),
     partition: 0,
@@ -158,7 +158,7 @@ export function newEntry(): GroupEntry {
   }
 }
 
-export function readEntry(words: Int32Array, start: number, into = newEntry()): GroupEntry {
+export function decodeEntry(words: Int32Array, start: number, into = newEntry()): JournalEntry {
   const at = start >> 2
   for (let i = 0; i < 4; i++) into.topicIdWords[i] = words[at + i]!
   into.partition = words[at + 4]!

@@ -1,0 +1,34 @@
+// A partition's row in a checkpoint. checkpoint-part.ts encodes it.
+import type { ProducerBatch } from '../log/producers/producer-state.ts'
+import type { TransactionalProducer } from '../log/producers/transactions.ts'
+
+export interface PartitionCheckpoint {
+  topicId: string
+  partition: number
+  /**
+   * If set, the journal may lack the batches beyond `drainedOffset`, so recovery keeps the segments as far as they are
+   * intact. If not set, the journal has everything beyond.
+   */
+  isWalked?: true
+  /** Offsets may be missing between and within its batches. */
+  isSparse?: true
+  logStartOffset: number
+  /** All records before this offset are in fsynced segments. */
+  drainedOffset: number
+  /** A lower bound of the high watermark, which may have advanced since. */
+  highWatermark: number
+  /** The base offset of the segment that contains `drainedOffset`, and that offset's position in the file. */
+  segmentBaseOffset: number
+  segmentBytes: number
+  segmentFirstTimestamp: number
+  segmentLargestTimestamp: number
+  segmentLargestTimestampOffset: number
+  leaderEpochs: [number, number][]
+  producers: { producerId: number; epoch: number; lastTimestamp: number; batches: ProducerBatch[] }[]
+  /** The release that wrote the row tracks transactions. Earlier ones did not, so their rows say nothing about them. */
+  followsTransactions?: boolean
+  /** The transaction state at the drained offset. Only a log that had transactions has it. */
+  transactions?: { producers: readonly TransactionalProducer[]; abortedSegments: readonly number[] }
+  /** Batches after the drained offset that exist only in this row. They were recovered from the last run's journal. */
+  kept?: Uint8Array
+}
