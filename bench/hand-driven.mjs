@@ -7,24 +7,21 @@ import { join } from 'node:path'
 import { fromDist } from './micro.mjs'
 import { topicRecords } from './topic-records.mjs'
 
-const { brokerApis } = await fromDist('api/table')
+const { openGate } = await fromDist('api/gate')
 const { requestFrame } = await fromDist('client/frames')
 const { loadSettings } = await fromDist('config/settings')
 const { realEnv } = await fromDist('lib/real-env')
 const { Arena } = await fromDist('memory/arena')
 const { loadNative } = await fromDist('native/load')
 const native = await fromDist('native/contract')
-const { Callers } = await fromDist('net/callers')
 const { ShardRequests } = await fromDist('net/cold-requests')
 const { connectionLimits } = await fromDist('net/connection-limits')
 const { FrameLoop } = await fromDist('net/frame-loop')
-const { Introductions } = await fromDist('net/introductions')
 const { Requests } = await fromDist('net/requests')
 const { Counters } = await fromDist('observe/counters')
 const { ErrorCounts } = await fromDist('observe/error-counts')
 const { LimitedLog } = await fromDist('observe/limited-log')
 const { createLog } = await fromDist('observe/log')
-const { allowAll } = await fromDist('security/authorizer')
 const { Shard } = await fromDist('shard/shard')
 const { createSharedMemory } = await fromDist('shard/shared-memory')
 
@@ -98,7 +95,7 @@ export class HandDriven {
     const onEnded = () => undefined
     this.#loop = new FrameLoop({
       shardIndex: 0,
-      apis: [brokerApis],
+      listenerNames: ['PLAINTEXT'],
       native: border,
       arena,
       arenas,
@@ -124,13 +121,8 @@ export class HandDriven {
       onAccepted: () => undefined,
       onTimeTrusted: () => undefined,
     })
-    const listeners = [{ name: 'PLAINTEXT', kind: 'broker' }]
-    const listenerNames = ['PLAINTEXT']
-    const cold = new ShardRequests(this.#shard, { ...shardSettings, clusterId: 'bench', listeners }, allowAll, null)
-    const introductions = new Introductions(clientLog, listenerNames)
-    const callers = new Callers(listenerNames)
-    const options = { shard: this.#shard, cold, authorizer: allowAll, callers, introductions, log: clientLog }
-    this.#loop.attach(this.#shard, new Requests(options))
+    const cold = new ShardRequests(this.#shard, { ...shardSettings, clusterId: 'bench' }, openGate, null)
+    this.#loop.attach(this.#shard, new Requests({ shard: this.#shard, cold, gate: openGate, log: clientLog }))
     this.#shard.applyMetadata({ offset: 1, epoch: 1, records: topicRecords(TOPIC, TOPIC_ID, partitions) })
   }
 

@@ -3,10 +3,16 @@
 import { emitFunction, groupByCondition, inlineParts, isInPlace, nameRuns, underCondition } from './layout.mjs'
 import { capital, condition, defaultOf, flexibleWord, indent, inlineBytes } from './text.mjs'
 
+/** Handlers leave throttle_time_ms to the gate. Hot messages are class instances, which always have it. */
+const isOptional = ({ name }, hot) => name === 'throttleTimeMs' && !hot
+
+const fieldValue = (field, hot) => `value.${field.name}${isOptional(field, hot) ? ' ?? 0' : ''}`
+
 /** A number written in place, as lines; 64-bit arithmetic as in the reader. */
-function setter({ name, scalar }, at, offset, hot) {
+function setter(field, at, offset, hot) {
+  const { scalar } = field
   const place = (by) => (by === 0 ? at : `${at} + ${by}`)
-  const value = `value.${name}`
+  const value = fieldValue(field, hot)
   if (scalar === 'bool') return [`writer.view.setInt8(${place(offset)}, ${value} ? 1 : 0)`]
   if (scalar !== 'int64') return [`writer.view.set${capital(scalar)}(${place(offset)}, ${value})`]
   if (!hot) return [`setInt64(writer.view, ${place(offset)}, ${value})`]
@@ -24,7 +30,10 @@ export function emitWriter(struct) {
   )
   body.push(...writeTags(struct, block.flexible))
   const value = body.some((line) => /\bvalue\b/.test(line)) ? 'value' : '_value'
-  const parameters = `writer: Writer, version: number, ${value}: ${name}`
+  const type = struct.fields.some((field) => isOptional(field, block.hot))
+    ? `Unthrottled<${name}> & Partial<${name}>`
+    : name
+  const parameters = `writer: Writer, version: number, ${value}: ${type}`
   return emitFunction(struct, `${root ? 'export ' : ''}function write${name}(${parameters}): void {`, body)
 }
 
@@ -51,7 +60,7 @@ function writeFields(struct, fields, nextAt) {
 function writeField(struct, field) {
   const { hot, flexible } = struct.block
   const compact = field.plain ? 'false' : flexibleWord(field.versions, flexible)
-  const value = `value.${field.name}`
+  const value = fieldValue(field, hot)
   if (field.array) return writeArray(field, hot, value, compact)
   if (field.struct && field.nullable) {
     return [

@@ -105,7 +105,7 @@ function emitImports(body) {
   }
   from('../model/uuid', 'ZERO_UUID')
   from('../lib/int64', 'getInt64', 'setInt64', 'TWO_32')
-  from('codec', 'codecOf')
+  from('codec', 'codecOf', 'type Unthrottled')
   from('reader', 'type Reader', 'readItems')
   from('rows', 'type Row', 'RowStore', 'Rows')
   from('writer', 'present', 'type RecordsSource', 'type Writer')

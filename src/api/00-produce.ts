@@ -12,7 +12,7 @@ import { List } from '../lib/list.ts'
 import type { BrokersImage } from '../metadata/brokers.ts'
 import type { PartitionImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { type Authorizer, Operation, ResourceType } from '../security/authorizer.ts'
+import { Operation, ResourceType } from '../security/authorizer.ts'
 import type { PartitionRoute, Routes, TopicRoute } from '../storage/routes.ts'
 import {
   type PartitionProduceResponse,
@@ -26,6 +26,7 @@ import type { Writer } from '../wire/writer.ts'
 import { Call } from './call.ts'
 import type { CallPool } from './call-pool.ts'
 import { nameLeader } from './current-leader.ts'
+import type { Gate } from './gate.ts'
 import { errorOfRecords, isOfRecords, nameRecords } from './record-errors.ts'
 
 const TOPIC_IDS_FROM = 13
@@ -54,7 +55,7 @@ export class ProduceCall extends Call {
   readonly request = new ProduceRequest()
   readonly #response = new ProduceResponse()
   readonly #pool: CallPool<ProduceCall>
-  readonly #authorizer: Authorizer
+  readonly #gate: Gate
   /** The answer's partitions in request order: `answerIndex` counts through them. */
   readonly #rows = new List<PartitionProduceResponse>()
   #context!: ProduceContext
@@ -65,10 +66,10 @@ export class ProduceCall extends Call {
   /** Where the request begins in it, after its header: with the transactional id. */
   bodyOffset = 0
 
-  constructor(pool: CallPool<ProduceCall>, authorizer: Authorizer) {
+  constructor(pool: CallPool<ProduceCall>, gate: Gate) {
     super()
     this.#pool = pool
-    this.#authorizer = authorizer
+    this.#gate = gate
   }
 
   get acks(): number {
@@ -115,6 +116,7 @@ export class ProduceCall extends Call {
   }
 
   override encode(writer: Writer): void {
+    this.#response.throttleTimeMs = this.#gate.throttleTimeMs(this.caller!, this.apiKey)
     writeProduceResponse(writer, this.apiVersion, this.#response)
   }
 
@@ -153,11 +155,16 @@ export class ProduceCall extends Call {
     const caller = this.caller!
     const isOwnId =
       transactionalId === null ||
-      this.#authorizer.allows(caller, Operation.Write, ResourceType.TransactionalId, transactionalId)
+      this.#gate.authorizer.allows(caller, Operation.Write, ResourceType.TransactionalId, transactionalId)
     if (!isOwnId) return ErrorCode.TransactionalIdAuthorizationFailed
     // An id that no topic has is no secret, and there is no name to ask about.
     if (topic === undefined && this.apiVersion >= TOPIC_IDS_FROM) return ErrorCode.None
-    const isAllowed = this.#authorizer.allows(caller, Operation.Write, ResourceType.Topic, topic?.image.name ?? name)
+    const isAllowed = this.#gate.authorizer.allows(
+      caller,
+      Operation.Write,
+      ResourceType.Topic,
+      topic?.image.name ?? name,
+    )
     return isAllowed ? ErrorCode.None : ErrorCode.TopicAuthorizationFailed
   }
 

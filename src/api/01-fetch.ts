@@ -13,7 +13,7 @@ import type { Timed } from '../lib/deadlines.ts'
 import { type FetchIsolation, HIGH_WATERMARK, LOG_END, TXN_COMMITTED } from '../log/read/commit-limit.ts'
 import type { BrokersImage } from '../metadata/brokers.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { type Authorizer, CLUSTER_NAME, Operation, ResourceType } from '../security/authorizer.ts'
+import { CLUSTER_NAME, Operation, ResourceType } from '../security/authorizer.ts'
 import type { Routes } from '../storage/routes.ts'
 import { FetchRequest, FetchResponse, writeFetchResponse } from '../wire/generated/01-fetch.ts'
 import type { Writer } from '../wire/writer.ts'
@@ -24,6 +24,7 @@ import { FetchParts } from './fetch-parts.ts'
 import { fillResponse } from './fetch-response.ts'
 import type { SessionUser } from './fetch-session.ts'
 import { type FetchSessions, INITIAL_EPOCH } from './fetch-sessions.ts'
+import type { Gate } from './gate.ts'
 import { READ_COMMITTED } from './isolation-level.ts'
 import { leaderEpochError } from './leader-error.ts'
 import type { PartitionWatcher } from './partition-watcher.ts'
@@ -87,7 +88,7 @@ export class FetchCall extends Call implements Timed, SessionUser {
   readonly request = new FetchRequest()
   readonly #response = new FetchResponse()
   readonly #pool: CallPool<FetchCall>
-  readonly #authorizer: Authorizer
+  readonly #gate: Gate
   readonly #parts = new FetchParts(this)
   #context!: FetchContext
   #state: State = 'idle'
@@ -109,10 +110,10 @@ export class FetchCall extends Call implements Timed, SessionUser {
   deadlineMs = 0
   heapIndex = -1
 
-  constructor(pool: CallPool<FetchCall>, authorizer: Authorizer) {
+  constructor(pool: CallPool<FetchCall>, gate: Gate) {
     super()
     this.#pool = pool
-    this.#authorizer = authorizer
+    this.#gate = gate
   }
 
   get takesZstd(): boolean {
@@ -221,6 +222,7 @@ export class FetchCall extends Call implements Timed, SessionUser {
   }
 
   override encode(writer: Writer): void {
+    this.#response.throttleTimeMs = this.#gate.throttleTimeMs(this.caller!, this.apiKey)
     writeFetchResponse(writer, this.apiVersion, this.#response)
   }
 
@@ -293,8 +295,8 @@ export class FetchCall extends Call implements Timed, SessionUser {
   /** Followers are other brokers: they may read every topic or none. */
   #mayRead(topic: string): boolean {
     return this.replicaId >= 0
-      ? this.#authorizer.allows(this.caller!, Operation.ClusterAction, ResourceType.Cluster, CLUSTER_NAME)
-      : this.#authorizer.allows(this.caller!, Operation.Read, ResourceType.Topic, topic)
+      ? this.#gate.authorizer.allows(this.caller!, Operation.ClusterAction, ResourceType.Cluster, CLUSTER_NAME)
+      : this.#gate.authorizer.allows(this.caller!, Operation.Read, ResourceType.Topic, topic)
   }
 
   #evaluate(): void {

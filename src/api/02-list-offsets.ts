@@ -22,7 +22,6 @@ import {
   type ListOffsetsPartition,
   type ListOffsetsPartitionResponse,
   type ListOffsetsRequest,
-  type ListOffsetsResponse,
   type ListOffsetsTopic,
   listOffsetsCodec,
 } from '../wire/generated/02-list-offsets.ts'
@@ -50,14 +49,14 @@ const MARKED_FROM = new Map([
   [REPLICA_SYNCED, 1],
 ])
 
-export const listOffsets = defineShardApi(listOffsetsCodec, async (request, context): Promise<ListOffsetsResponse> => {
+export const listOffsets = defineShardApi(listOffsetsCodec, async (request, context) => {
   const topics = Array.from(byPartition(request.topics), async ([name, partitions]) => ({
     name,
     partitions: await Promise.all(
       Array.from(partitions.values(), (asked) => answerTo(name, asked, readerKindOf(request), context)),
     ),
   }))
-  return { throttleTimeMs: 0, topics: await Promise.all(topics) }
+  return { topics: await Promise.all(topics) }
 })
 
 /** Brokers that follow, and Apache Kafka's debugging tools, ask for the log's own end. */

@@ -10,15 +10,14 @@ import { isInternalTopic, topicNameRefusal } from '../controller/topic-names.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { ZERO_UUID } from '../model/uuid.ts'
-import { CLUSTER_NAME, Operation, ResourceType } from '../security/authorizer.ts'
+import { Operation, ResourceType } from '../security/authorizer.ts'
 import {
   type MetadataRequest,
   type MetadataRequestTopic,
-  type MetadataResponse,
   type MetadataResponseTopic,
   metadataCodec,
 } from '../wire/generated/03-metadata.ts'
-import { authorizedOperations, OPERATIONS_NOT_ASKED } from './authorized-operations.ts'
+import { authorizedOperations, clusterOperations, OPERATIONS_NOT_ASKED } from './authorized-operations.ts'
 import { controllerForClients } from './controller-for-clients.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { partitionStates } from './partition-states.ts'
@@ -29,12 +28,11 @@ const TOPIC_ID_VERSION = 12
 /** From here on a leader without the client's listener has an error of its own. */
 const LISTENER_NOT_FOUND_VERSION = 6
 
-export const metadata = defineShardApi(metadataCodec, async (request, context): Promise<MetadataResponse> => {
+export const metadata = defineShardApi(metadataCodec, async (request, context) => {
   const asked = topicsAsked(request, context.apiVersion)
   const refused = asked === null ? noErrors : await createMissing(asked, request, context)
   const { brokers } = context.image
   return {
-    throttleTimeMs: 0,
     brokers: [...brokers.all()].flatMap(({ id, rack }) => {
       const endPoint = brokers.endPoint(id, context.caller.listenerName)
       if (endPoint === undefined || !context.isShown(id)) return []
@@ -145,10 +143,4 @@ function found(topic: TopicImage, request: MetadataRequest, context: ShardContex
 function topicOperations(name: string, request: MetadataRequest, context: ShardContext): number {
   if (!request.includeTopicAuthorizedOperations) return OPERATIONS_NOT_ASKED
   return authorizedOperations(context, ResourceType.Topic, name)
-}
-
-function clusterOperations(request: MetadataRequest, context: ShardContext): number {
-  if (!request.includeClusterAuthorizedOperations) return OPERATIONS_NOT_ASKED
-  if (!isClusterAllowed(context, Operation.Describe)) return 0
-  return authorizedOperations(context, ResourceType.Cluster, CLUSTER_NAME)
 }

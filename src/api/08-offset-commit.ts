@@ -22,7 +22,6 @@ export const offsetCommit = defineShardApi(offsetCommitCodec, async (request, co
   const errors = answer?.response?.topics.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode))
   let next = 0
   return {
-    throttleTimeMs: 0,
     topics: request.topics.map(({ name, topicId, partitions }, topic) => ({
       name,
       topicId,

@@ -5,6 +5,7 @@
 import { ErrorCode } from '../model/error-codes.ts'
 import type { Uuid } from '../model/uuid.ts'
 import { Operation } from '../security/authorizer.ts'
+import type { Unthrottled } from '../wire/codec.ts'
 import {
   type OffsetFetchRequest,
   type OffsetFetchRequestGroup,
@@ -27,10 +28,10 @@ export const offsetFetch = defineShardApi(offsetFetchCodec, async (request, cont
   if (context.apiVersion < SEVERAL_GROUPS_VERSION) return fetchOne(request, context)
   const asked = new Map(request.groups.map((group) => [group.groupId, group]))
   const groups = await askForEach([...asked.values()], (group) => fetchGroup(group, request, context))
-  return { throttleTimeMs: 0, topics: [], errorCode: ErrorCode.None, groups }
+  return { topics: [], errorCode: ErrorCode.None, groups }
 })
 
-async function fetchOne(request: OffsetFetchRequest, context: ShardContext): Promise<OffsetFetchResponse> {
+async function fetchOne(request: OffsetFetchRequest, context: ShardContext): Promise<Unthrottled<OffsetFetchResponse>> {
   const refusals = request.topics?.map((topic) => topicRefusal(topic, context)) ?? null
   const asked = { ...request, topics: withoutRefused(request.topics, refusals) }
   const { response, error } = await askGroup(context, Operation.Describe, offsetFetchCodec, request.groupId, asked)
@@ -40,7 +41,6 @@ async function fetchOne(request: OffsetFetchRequest, context: ShardContext): Pro
   }
   const topics = context.apiVersion < GROUP_ERROR_VERSION ? (request.topics ?? []) : []
   return {
-    throttleTimeMs: 0,
     topics: topics.map(({ name, partitionIndexes }) => ({ name, partitions: without(partitionIndexes, error) })),
     errorCode: error,
     groups: [],

@@ -9,11 +9,7 @@ import { coordinatorPartition } from '../model/coordinator-partition.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { NO_BROKER, OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../model/ids.ts'
 import { Operation } from '../security/authorizer.ts'
-import {
-  type Coordinator,
-  type FindCoordinatorResponse,
-  findCoordinatorCodec,
-} from '../wire/generated/10-find-coordinator.ts'
+import { type Coordinator, findCoordinatorCodec } from '../wire/generated/10-find-coordinator.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { groupDenied, isGroupAllowed, isTransactionalIdAllowed, transactionalIdDenied } from './permissions.ts'
 
@@ -26,29 +22,25 @@ const topics: ReadonlyMap<number, string> = new Map([
 ])
 const SEVERAL_KEYS_VERSION = 4
 
-export const findCoordinator = defineShardApi(
-  findCoordinatorCodec,
-  async (request, context): Promise<FindCoordinatorResponse> => {
-    const hasSeveral = context.apiVersion >= SEVERAL_KEYS_VERSION
-    const keys = hasSeveral ? request.coordinatorKeys : [request.key]
-    const topic = topics.get(request.keyType)
-    const isMissing = topic !== undefined && context.image.topics.byName(topic) === undefined
-    const isAllowed = keys.some((key) => denialOf(request.keyType, key, context) === null)
-    if (isMissing && isAllowed) await context.createInternalTopic(topic)
-    const coordinators = keys.map((key) => coordinatorOf(request.keyType, key, context))
-    const { errorCode, errorMessage, nodeId, host, port } = coordinators[0] ?? nowhere('', ErrorCode.InvalidRequest)
-    if (!hasSeveral) return { throttleTimeMs: 0, errorCode, errorMessage, nodeId, host, port, coordinators: [] }
-    return {
-      throttleTimeMs: 0,
-      errorCode: ErrorCode.None,
-      errorMessage: null,
-      nodeId: NO_BROKER,
-      host: '',
-      port: -1,
-      coordinators,
-    }
-  },
-)
+export const findCoordinator = defineShardApi(findCoordinatorCodec, async (request, context) => {
+  const hasSeveral = context.apiVersion >= SEVERAL_KEYS_VERSION
+  const keys = hasSeveral ? request.coordinatorKeys : [request.key]
+  const topic = topics.get(request.keyType)
+  const isMissing = topic !== undefined && context.image.topics.byName(topic) === undefined
+  const isAllowed = keys.some((key) => denialOf(request.keyType, key, context) === null)
+  if (isMissing && isAllowed) await context.createInternalTopic(topic)
+  const coordinators = keys.map((key) => coordinatorOf(request.keyType, key, context))
+  const { errorCode, errorMessage, nodeId, host, port } = coordinators[0] ?? nowhere('', ErrorCode.InvalidRequest)
+  if (!hasSeveral) return { errorCode, errorMessage, nodeId, host, port, coordinators: [] }
+  return {
+    errorCode: ErrorCode.None,
+    errorMessage: null,
+    nodeId: NO_BROKER,
+    host: '',
+    port: -1,
+    coordinators,
+  }
+})
 
 function denialOf(keyType: number, key: string, context: ShardContext): ApiError | null {
   if (keyType === GROUP) return isGroupAllowed(context, Operation.Describe, key) ? null : groupDenied

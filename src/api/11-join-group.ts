@@ -16,7 +16,6 @@ export const joinGroup = defineShardApi(joinGroupCodec, async (request, context)
   const { response, error } = await askGroup(context, Operation.Read, joinGroupCodec, request.groupId, request)
   if (response !== null) return response
   return {
-    throttleTimeMs: 0,
     errorCode: error,
     generationId: NO_GENERATION,
     protocolType: null,

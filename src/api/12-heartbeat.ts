@@ -12,5 +12,5 @@ export const heartbeat = defineShardApi(heartbeatCodec, async (request, context)
   if (response !== null) return response
   // While the group is loaded no session of its members ends: as in Kafka, a member need not know.
   const isLoading = error === ErrorCode.CoordinatorLoadInProgress
-  return { throttleTimeMs: 0, errorCode: isLoading ? ErrorCode.None : error }
+  return { errorCode: isLoading ? ErrorCode.None : error }
 })

@@ -9,5 +9,5 @@ import { askGroup } from './group-calls.ts'
 
 export const leaveGroup = defineShardApi(leaveGroupCodec, async (request, context) => {
   const { response, error } = await askGroup(context, Operation.Read, leaveGroupCodec, request.groupId, request)
-  return response ?? { throttleTimeMs: 0, errorCode: error, members: [] }
+  return response ?? { errorCode: error, members: [] }
 })

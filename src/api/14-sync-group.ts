@@ -10,5 +10,5 @@ import { askGroup } from './group-calls.ts'
 export const syncGroup = defineShardApi(syncGroupCodec, async (request, context) => {
   const { response, error } = await askGroup(context, Operation.Read, syncGroupCodec, request.groupId, request)
   if (response !== null) return response
-  return { throttleTimeMs: 0, errorCode: error, protocolType: null, protocolName: null, assignment: new Uint8Array(0) }
+  return { errorCode: error, protocolType: null, protocolName: null, assignment: new Uint8Array(0) }
 })

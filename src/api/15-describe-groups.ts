@@ -15,7 +15,7 @@ export const describeGroups = defineShardApi(describeGroupsCodec, async (request
   const { includeAuthorizedOperations } = request
   const ids = [...new Set(request.groups)]
   const groups = await askForEach(ids, (groupId) => describe(groupId, includeAuthorizedOperations, context))
-  return { throttleTimeMs: 0, groups }
+  return { groups }
 })
 
 async function describe(

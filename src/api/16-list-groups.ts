@@ -12,11 +12,11 @@ export const listGroups = defineShardApi(listGroupsCodec, async (request, contex
   const answers = await context.groups.askAll(listGroupsCodec, request)
   // What is coordinated elsewhere is for others to list; what can't be told now makes the whole list wrong.
   const error = answers.find((answer) => answer.error !== null && answer.error !== ErrorCode.NotCoordinator)?.error
-  if (error) return { throttleTimeMs: 0, errorCode: error, groups: [] }
+  if (error) return { errorCode: error, groups: [] }
   const refused = answers.find(({ response }) => response !== null && response.errorCode !== ErrorCode.None)?.response
   if (refused) return refused
   const groups = answers.flatMap(({ response }) => response?.groups ?? [])
   const isTold = ({ groupId }: { groupId: string }) => isGroupAllowed(context, Operation.Describe, groupId)
   const isToldAll = isClusterAllowed(context, Operation.Describe)
-  return { throttleTimeMs: 0, errorCode: ErrorCode.None, groups: isToldAll ? groups : groups.filter(isTold) }
+  return { errorCode: ErrorCode.None, groups: isToldAll ? groups : groups.filter(isTold) }
 })

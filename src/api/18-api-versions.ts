@@ -1,49 +1,61 @@
 // ApiVersions (key 18), versions 0-4: which APIs in which versions, and which features. The first request of most
-// clients, and the only one that may come in a version that we don't know: see `unsupportedApiVersions`.
+// clients, and the only one that may come in a version that we don't know: see `writeUnsupportedApiVersions`.
 //
 //   v3  flexible encoding, client software, features       v4  features whose lowest version is 0 are no longer left out
 //
 // The response's header is never flexible (responseHeaderVersion knows), so that a client can read it in any version.
 import { servedFeatures } from '../controller/features.ts'
 import { ErrorCode } from '../model/error-codes.ts'
+import type { Unthrottled } from '../wire/codec.ts'
 import {
   type ApiVersionsRequest,
   type ApiVersionsResponse,
-  apiVersionsApi,
   apiVersionsCodec,
 } from '../wire/generated/18-api-versions.ts'
-import { defineShardApi, type ShardContext } from './define-api.ts'
+import type { Writer } from '../wire/writer.ts'
+import { type AdvertisedApi, defineShardApi } from './define-api.ts'
 
 const SOFTWARE_VERSION = 3
 const SOFTWARE_CHARACTERS_MAX = 200
 /** Older clients fail to decode a lowest version of 0 (KAFKA-17011). */
 const ZERO_MIN_VERSION = 4
 
-export const apiVersions = defineShardApi(apiVersionsCodec, (request, context): ApiVersionsResponse => {
-  if (context.apiVersion >= SOFTWARE_VERSION && !isClientSoftware(request)) return failed(ErrorCode.InvalidRequest)
-  return {
-    ...failed(ErrorCode.None),
-    apiKeys: context.advertisedApis.map(({ key, minVersion, maxVersion }) => ({ apiKey: key, minVersion, maxVersion })),
-    ...features(context),
-  }
-})
+export type Features = Pick<ApiVersionsResponse, 'supportedFeatures' | 'finalizedFeaturesEpoch' | 'finalizedFeatures'>
 
-/** To be written in version 0, whatever was asked for: the client then knows what to ask for. The request is not parsed. */
-export function unsupportedApiVersions(): ApiVersionsResponse {
-  const { key: apiKey, minVersion, maxVersion } = apiVersionsApi
-  return { ...failed(ErrorCode.UnsupportedVersion), apiKeys: [{ apiKey, minVersion, maxVersion }] }
-}
-
-function features({ apiVersion, image, supportedFeatures }: ShardContext) {
-  return {
-    supportedFeatures: supportedFeatures.filter(({ minVersion }) => minVersion > 0 || apiVersion >= ZERO_MIN_VERSION),
+export const apiVersions = defineShardApi(apiVersionsCodec, (request, context) => {
+  const { apiVersion, advertisedApis, supportedFeatures, image } = context
+  if (apiVersion >= SOFTWARE_VERSION && !isClientSoftware(request)) return emptyResponse(ErrorCode.InvalidRequest)
+  return apiVersionsResponse(apiVersion, advertisedApis, {
+    supportedFeatures: [...supportedFeatures],
     finalizedFeaturesEpoch: image.offset,
     finalizedFeatures: servedFeatures(image.features).map(([name, level]) => ({
       name,
       maxVersionLevel: level,
       minVersionLevel: level,
     })),
+  })
+})
+
+export function apiVersionsResponse(
+  apiVersion: number,
+  apis: readonly AdvertisedApi[],
+  features: Features,
+): Unthrottled<ApiVersionsResponse> {
+  return {
+    ...emptyResponse(ErrorCode.None),
+    ...features,
+    apiKeys: apis.map(({ key, minVersion, maxVersion }) => ({ apiKey: key, minVersion, maxVersion })),
+    supportedFeatures: features.supportedFeatures.filter(
+      ({ minVersion }) => minVersion > 0 || apiVersion >= ZERO_MIN_VERSION,
+    ),
   }
+}
+
+/** Responds to an unknown version, whose request is not parsed. Every client can read version 0, and learns which version to send. */
+export function writeUnsupportedApiVersions(writer: Writer): void {
+  const { key: apiKey, minVersion, maxVersion } = apiVersionsCodec
+  const apiKeys = [{ apiKey, minVersion, maxVersion }]
+  apiVersionsCodec.writeResponse(writer, 0, { ...emptyResponse(ErrorCode.UnsupportedVersion), apiKeys })
 }
 
 /** Kept as long as the connection is open: empty if it is not said, or not in so many words. */
@@ -59,11 +71,10 @@ function isClientSoftware({ clientSoftwareName, clientSoftwareVersion }: ApiVers
   return pattern.test(clientSoftwareName) && pattern.test(clientSoftwareVersion)
 }
 
-function failed(errorCode: ErrorCode): ApiVersionsResponse {
+function emptyResponse(errorCode: ErrorCode): Unthrottled<ApiVersionsResponse> {
   return {
     errorCode,
     apiKeys: [],
-    throttleTimeMs: 0,
     supportedFeatures: [],
     finalizedFeaturesEpoch: -1,
     finalizedFeatures: [],

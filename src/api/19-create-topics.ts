@@ -10,7 +10,6 @@ import { Operation } from '../security/authorizer.ts'
 import {
   type CreatableTopic,
   type CreatableTopicResult,
-  type CreateTopicsResponse,
   createTopicsCodec,
 } from '../wire/generated/19-create-topics.ts'
 import { type BrokerConfig, configsInForce } from './broker-config.ts'
@@ -19,25 +18,22 @@ import { errorFields, noTimeLeft } from './errors.ts'
 import { divide, isClusterAllowed, isTopicAllowed, topicDenied } from './permissions.ts'
 import { topicConfigEntries } from './topic-config-entries.ts'
 
-export const createTopics = defineControlApi(
-  createTopicsCodec,
-  async (request, context): Promise<CreateTopicsResponse> => {
-    const { validateOnly, timeoutMs } = request
-    const mayCreateAll = isClusterAllowed(context, Operation.Create)
-    const { allowed, denied } = divide(
-      request.topics,
-      ({ name }) => mayCreateAll || isTopicAllowed(context, Operation.Create, name),
-    )
-    const topics = allowed.map((topic) => newTopic(topic, context.newUuid()))
-    const created =
-      timeoutMs > 0
-        ? await context.submit('create-topics', { topics, validateOnly })
-        : topics.map((topic) => ({ ...topic, refusal: noTimeLeft }))
-    const answers = [...created, ...denied.map(({ name }) => ({ name, refusal: topicDenied }))]
-    const brokerConfigs = configsInForce(context)
-    return { throttleTimeMs: 0, topics: answers.map((topic) => result(topic, validateOnly, brokerConfigs, context)) }
-  },
-)
+export const createTopics = defineControlApi(createTopicsCodec, async (request, context) => {
+  const { validateOnly, timeoutMs } = request
+  const mayCreateAll = isClusterAllowed(context, Operation.Create)
+  const { allowed, denied } = divide(
+    request.topics,
+    ({ name }) => mayCreateAll || isTopicAllowed(context, Operation.Create, name),
+  )
+  const topics = allowed.map((topic) => newTopic(topic, context.newUuid()))
+  const created =
+    timeoutMs > 0
+      ? await context.submit('create-topics', { topics, validateOnly })
+      : topics.map((topic) => ({ ...topic, refusal: noTimeLeft }))
+  const answers = [...created, ...denied.map(({ name }) => ({ name, refusal: topicDenied }))]
+  const brokerConfigs = configsInForce(context)
+  return { topics: answers.map((topic) => result(topic, validateOnly, brokerConfigs, context)) }
+})
 
 function newTopic(topic: CreatableTopic, topicId: string): NewTopic {
   return {

@@ -6,11 +6,7 @@ import type { DeletedTopic, TopicReference } from '../controller/commands.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { ZERO_UUID } from '../model/uuid.ts'
 import { Operation } from '../security/authorizer.ts'
-import {
-  type DeleteTopicsRequest,
-  type DeleteTopicsResponse,
-  deleteTopicsCodec,
-} from '../wire/generated/20-delete-topics.ts'
+import { type DeleteTopicsRequest, deleteTopicsCodec } from '../wire/generated/20-delete-topics.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
 import { errorFields, noTimeLeft } from './errors.ts'
 import { isClusterAllowed, isTopicAllowed, topicDenied } from './permissions.ts'
@@ -19,30 +15,27 @@ const TOPIC_ID_VERSION = 6
 /** Before this version clients don't know TOPIC_DELETION_DISABLED. */
 const DELETION_DISABLED_VERSION = 3
 
-export const deleteTopics = defineControlApi(
-  deleteTopicsCodec,
-  async (request, context): Promise<DeleteTopicsResponse> => {
-    const asked = references(request, context.apiVersion)
-    const denials = asked.map((topic) => denialOf(topic, context))
-    const topics = asked.filter((_, i) => denials[i] === null)
-    const deleted =
-      request.timeoutMs > 0
-        ? await context.submit('delete-topics', { topics })
-        : topics.map((topic) => ({ ...topic, refusal: noTimeLeft }))
-    const answers = [...deleted, ...denials.filter((denial) => denial !== null)]
-    const responses = answers.map(({ name, topicId, refusal }) => ({
-      name,
-      topicId: topicId ?? ZERO_UUID,
-      ...errorFields(refusal),
-    }))
-    if (context.apiVersion < DELETION_DISABLED_VERSION) {
-      for (const each of responses) {
-        if (each.errorCode === ErrorCode.TopicDeletionDisabled) each.errorCode = ErrorCode.InvalidRequest
-      }
+export const deleteTopics = defineControlApi(deleteTopicsCodec, async (request, context) => {
+  const asked = references(request, context.apiVersion)
+  const denials = asked.map((topic) => denialOf(topic, context))
+  const topics = asked.filter((_, i) => denials[i] === null)
+  const deleted =
+    request.timeoutMs > 0
+      ? await context.submit('delete-topics', { topics })
+      : topics.map((topic) => ({ ...topic, refusal: noTimeLeft }))
+  const answers = [...deleted, ...denials.filter((denial) => denial !== null)]
+  const responses = answers.map(({ name, topicId, refusal }) => ({
+    name,
+    topicId: topicId ?? ZERO_UUID,
+    ...errorFields(refusal),
+  }))
+  if (context.apiVersion < DELETION_DISABLED_VERSION) {
+    for (const each of responses) {
+      if (each.errorCode === ErrorCode.TopicDeletionDisabled) each.errorCode = ErrorCode.InvalidRequest
     }
-    return { throttleTimeMs: 0, responses }
-  },
-)
+  }
+  return { responses }
+})
 
 /** The answer for a topic that the caller may not delete; null if the controller is to answer. */
 function denialOf(topic: TopicReference, context: ControlContext): DeletedTopic | null {

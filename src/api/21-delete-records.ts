@@ -7,7 +7,6 @@ import { Operation } from '../security/authorizer.ts'
 import {
   type DeleteRecordsPartition,
   type DeleteRecordsPartitionResult,
-  type DeleteRecordsResponse,
   type DeleteRecordsTopic,
   type DeleteRecordsTopicResult,
   deleteRecordsCodec,
@@ -18,24 +17,21 @@ import { isTopicAllowed } from './permissions.ts'
 
 const DELETIONS_AT_ONCE = 64
 
-export const deleteRecords = defineShardApi(
-  deleteRecordsCodec,
-  async (request, context): Promise<DeleteRecordsResponse> => {
-    const topics: DeleteRecordsTopicResult[] = []
-    const deletions: (() => Promise<void>)[] = []
-    for (const [name, offsets] of lastOf(request.topics)) {
-      const partitions: DeleteRecordsPartitionResult[] = []
-      topics.push({ name, partitions })
-      for (const [at, [partitionIndex, offset]] of [...offsets].entries()) {
-        deletions.push(async () => {
-          partitions[at] = await answerTo(name, { partitionIndex, offset }, request.timeoutMs, context)
-        })
-      }
+export const deleteRecords = defineShardApi(deleteRecordsCodec, async (request, context) => {
+  const topics: DeleteRecordsTopicResult[] = []
+  const deletions: (() => Promise<void>)[] = []
+  for (const [name, offsets] of lastOf(request.topics)) {
+    const partitions: DeleteRecordsPartitionResult[] = []
+    topics.push({ name, partitions })
+    for (const [at, [partitionIndex, offset]] of [...offsets].entries()) {
+      deletions.push(async () => {
+        partitions[at] = await answerTo(name, { partitionIndex, offset }, request.timeoutMs, context)
+      })
     }
-    await forEachLimited(deletions, DELETIONS_AT_ONCE, (run) => run())
-    return { throttleTimeMs: 0, topics }
-  },
-)
+  }
+  await forEachLimited(deletions, DELETIONS_AT_ONCE, (run) => run())
+  return { topics }
+})
 
 /** Of a partition that is named again the last offset counts, and there is one answer. */
 function lastOf(topics: readonly DeleteRecordsTopic[]): Map<string, Map<number, number>> {

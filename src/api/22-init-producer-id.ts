@@ -4,6 +4,7 @@
 //   v3  a producer may name the id and epoch it has; without a transactional id it gets a new id all the same
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation, ResourceType } from '../security/authorizer.ts'
+import type { Unthrottled } from '../wire/codec.ts'
 import { type InitProducerIdResponse, initProducerIdCodec } from '../wire/generated/22-init-producer-id.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { isClusterAllowed, isTransactionalIdAllowed } from './permissions.ts'
@@ -37,9 +38,8 @@ function denialOf(transactionalId: string | null, context: ShardContext): ErrorC
   return isAllowed ? null : ErrorCode.ClusterAuthorizationFailed
 }
 
-function refused(errorCode: ErrorCode): InitProducerIdResponse {
+function refused(errorCode: ErrorCode): Unthrottled<InitProducerIdResponse> {
   return {
-    throttleTimeMs: 0,
     errorCode,
     producerId: NONE,
     producerEpoch: NONE,

@@ -7,7 +7,6 @@ import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
 import {
   type EpochEndOffset,
-  type OffsetForLeaderEpochResponse,
   type OffsetForLeaderPartition,
   offsetForLeaderEpochCodec,
 } from '../wire/generated/23-offset-for-leader-epoch.ts'
@@ -15,16 +14,13 @@ import { defineShardApi, type ShardContext } from './define-api.ts'
 import { patientLeaderRefusal } from './leader-error.ts'
 import { isClusterAllowed, isTopicAllowed } from './permissions.ts'
 
-export const offsetForLeaderEpoch = defineShardApi(
-  offsetForLeaderEpochCodec,
-  async (request, context): Promise<OffsetForLeaderEpochResponse> => {
-    const topics = request.topics.map(async ({ topic, partitions }) => ({
-      topic,
-      partitions: await Promise.all(partitions.map((asked) => answerTo(topic, asked, context))),
-    }))
-    return { throttleTimeMs: 0, topics: await Promise.all(topics) }
-  },
-)
+export const offsetForLeaderEpoch = defineShardApi(offsetForLeaderEpochCodec, async (request, context) => {
+  const topics = request.topics.map(async ({ topic, partitions }) => ({
+    topic,
+    partitions: await Promise.all(partitions.map((asked) => answerTo(topic, asked, context))),
+  }))
+  return { topics: await Promise.all(topics) }
+})
 
 async function answerTo(
   topic: string,

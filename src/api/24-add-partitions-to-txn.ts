@@ -5,6 +5,7 @@
 import { isInternalTopic } from '../controller/topic-names.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
+import type { Unthrottled } from '../wire/codec.ts'
 import {
   type AddPartitionsToTxnRequest,
   type AddPartitionsToTxnResponse,
@@ -91,6 +92,6 @@ function resultsOf(
   }))
 }
 
-function answer(errorCode: ErrorCode): AddPartitionsToTxnResponse {
-  return { throttleTimeMs: 0, errorCode, resultsByTransaction: [], resultsByTopicV3AndBelow: [] }
+function answer(errorCode: ErrorCode): Unthrottled<AddPartitionsToTxnResponse> {
+  return { errorCode, resultsByTransaction: [], resultsByTopicV3AndBelow: [] }
 }

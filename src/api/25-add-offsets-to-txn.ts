@@ -12,7 +12,7 @@ export const addOffsetsToTxn = defineShardApi(addOffsetsToTxnCodec, async (reque
   const isDenied =
     isTransactionalIdAllowed(context, Operation.Write, transactionalId) &&
     !isGroupAllowed(context, Operation.Read, groupId)
-  if (isDenied) return { throttleTimeMs: 0, errorCode: ErrorCode.GroupAuthorizationFailed }
+  if (isDenied) return { errorCode: ErrorCode.GroupAuthorizationFailed }
   const { response, error } = await askTransaction(
     context,
     Operation.Write,
@@ -20,5 +20,5 @@ export const addOffsetsToTxn = defineShardApi(addOffsetsToTxnCodec, async (reque
     transactionalId,
     request,
   )
-  return response ?? { throttleTimeMs: 0, errorCode: error }
+  return response ?? { errorCode: error }
 })

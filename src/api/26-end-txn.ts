@@ -17,5 +17,5 @@ export const endTxn = defineShardApi(endTxnCodec, async (request, context) => {
     request.transactionalId,
     request,
   )
-  return response ?? { throttleTimeMs: 0, errorCode: error, producerId: NONE, producerEpoch: NONE }
+  return response ?? { errorCode: error, producerId: NONE, producerEpoch: NONE }
 })

@@ -9,7 +9,6 @@ import { Operation } from '../security/authorizer.ts'
 import {
   type WritableTxnMarker,
   type WritableTxnMarkerResult,
-  type WriteTxnMarkersResponse,
   writeTxnMarkersCodec,
 } from '../wire/generated/27-write-txn-markers.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
@@ -31,32 +30,29 @@ const UNDERSTOOD: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.TransactionCoordinatorFenced,
 ])
 
-export const writeTxnMarkers = defineShardApi(
-  writeTxnMarkersCodec,
-  async ({ markers }, context): Promise<WriteTxnMarkersResponse> => {
-    const writes: (() => Promise<void>)[] = []
-    // Kafka's coordinator reads only the last result of a producer, and a request may have several markers of one.
-    const results = new Map<number, WritableTxnMarkerResult>()
-    for (const marker of markers) {
-      const { producerId } = marker
-      const result = results.get(producerId) ?? { producerId, topics: [] }
-      results.set(producerId, result)
-      const topics = marker.topics.map(({ name, partitionIndexes }) => ({
-        name,
-        partitions: partitionIndexes.map((partitionIndex) => {
-          const answer = { partitionIndex, errorCode: ErrorCode.None as ErrorCode }
-          writes.push(async () => {
-            answer.errorCode = await write(name, partitionIndex, marker, context)
-          })
-          return answer
-        }),
-      }))
-      for (const topic of topics) result.topics.push(topic)
-    }
-    await forEachLimited(writes, MARKERS_AT_ONCE, (run) => run())
-    return { markers: [...results.values()] }
-  },
-)
+export const writeTxnMarkers = defineShardApi(writeTxnMarkersCodec, async ({ markers }, context) => {
+  const writes: (() => Promise<void>)[] = []
+  // Kafka's coordinator reads only the last result of a producer, and a request may have several markers of one.
+  const results = new Map<number, WritableTxnMarkerResult>()
+  for (const marker of markers) {
+    const { producerId } = marker
+    const result = results.get(producerId) ?? { producerId, topics: [] }
+    results.set(producerId, result)
+    const topics = marker.topics.map(({ name, partitionIndexes }) => ({
+      name,
+      partitions: partitionIndexes.map((partitionIndex) => {
+        const answer = { partitionIndex, errorCode: ErrorCode.None as ErrorCode }
+        writes.push(async () => {
+          answer.errorCode = await write(name, partitionIndex, marker, context)
+        })
+        return answer
+      }),
+    }))
+    for (const topic of topics) result.topics.push(topic)
+  }
+  await forEachLimited(writes, MARKERS_AT_ONCE, (run) => run())
+  return { markers: [...results.values()] }
+})
 
 async function write(
   topic: string,

@@ -25,7 +25,6 @@ export const txnOffsetCommit = defineShardApi(txnOffsetCommitCodec, async (reque
   const errors = answer?.response?.topics.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode))
   let next = 0
   return {
-    throttleTimeMs: 0,
     topics: request.topics.map(({ name, partitions }, topic) => ({
       name,
       partitions: partitions.map(({ partitionIndex }, i) => {

@@ -17,7 +17,6 @@ import {
   type DescribeConfigsRequest,
   type DescribeConfigsResource,
   type DescribeConfigsResourceResult,
-  type DescribeConfigsResponse,
   type DescribeConfigsResult,
   describeConfigsCodec,
 } from '../wire/generated/32-describe-configs.ts'
@@ -40,10 +39,9 @@ const typeNumbers: Readonly<Record<ValueType, number>> = {
   PASSWORD: 9,
 }
 
-export const describeConfigs = defineControlApi(describeConfigsCodec, (request, context): DescribeConfigsResponse => {
+export const describeConfigs = defineControlApi(describeConfigsCodec, (request, context) => {
   const brokerConfigs = configsInForce(context)
   return {
-    throttleTimeMs: 0,
     results: firstOfEach(request.resources).map((resource): DescribeConfigsResult => {
       const described = describe(resource, context, brokerConfigs)
       const { resourceType, resourceName } = resource

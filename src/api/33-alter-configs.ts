@@ -1,17 +1,17 @@
 // AlterConfigs (key 33), versions 0-2: a resource's whole configuration anew. Runs on the control thread; answered when
 // the change is committed.
-import { type AlterConfigsResponse, alterConfigsCodec } from '../wire/generated/33-alter-configs.ts'
+import { alterConfigsCodec } from '../wire/generated/33-alter-configs.ts'
 import { alterConfigs as alter, refuseProtective, SET } from './alter-configs.ts'
 import { defineControlApi } from './define-api.ts'
 
 export const alterConfigs = defineControlApi(
   alterConfigsCodec,
-  async ({ resources, validateOnly }, context): Promise<AlterConfigsResponse> => {
+  async ({ resources, validateOnly }, context) => {
     const altered = resources.map((resource) => ({
       ...resource,
       configs: resource.configs.map((config) => ({ ...config, configOperation: SET })),
     }))
-    return { throttleTimeMs: 0, responses: await alter(altered, true, validateOnly, context) }
+    return { responses: await alter(altered, true, validateOnly, context) }
   },
-  refuseProtective,
+  { rejectForwarding: refuseProtective },
 )

@@ -9,14 +9,10 @@ import {
   describeLogDirsCodec,
 } from '../wire/generated/35-describe-log-dirs.ts'
 import { defineControlApi, type LogSize } from './define-api.ts'
-import { clusterDenied, isClusterAllowed } from './permissions.ts'
 
 export const describeLogDirs = defineControlApi(
   describeLogDirsCodec,
-  async (request, context): Promise<DescribeLogDirsResponse> => {
-    if (!isClusterAllowed(context, Operation.Describe)) {
-      return { throttleTimeMs: 0, errorCode: clusterDenied.error, results: [] }
-    }
+  async (request, context) => {
     const isAsked = askedOf(request)
     const directories = await context.describeLogDirs()
     const results = directories.map(({ path, hasFailed, totalBytes, usableBytes, logs }) => ({
@@ -27,8 +23,9 @@ export const describeLogDirs = defineControlApi(
       usableBytes,
       isCordoned: false,
     }))
-    return { throttleTimeMs: 0, errorCode: ErrorCode.None, results }
+    return { errorCode: ErrorCode.None, results }
   },
+  { clusterOperation: Operation.Describe, errorResponse: ({ error }) => ({ errorCode: error, results: [] }) },
 )
 
 function askedOf({ topics }: DescribeLogDirsRequest): (log: LogSize) => boolean {

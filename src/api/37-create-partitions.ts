@@ -1,25 +1,22 @@
 // CreatePartitions (key 37), versions 0-3. Runs on the control thread; answered when the partitions are committed.
 import { Operation } from '../security/authorizer.ts'
-import { type CreatePartitionsResponse, createPartitionsCodec } from '../wire/generated/37-create-partitions.ts'
+import { createPartitionsCodec } from '../wire/generated/37-create-partitions.ts'
 import { defineControlApi } from './define-api.ts'
 import { errorFields, noTimeLeft } from './errors.ts'
 import { divide, isTopicAllowed, topicDenied } from './permissions.ts'
 
-export const createPartitions = defineControlApi(
-  createPartitionsCodec,
-  async (request, context): Promise<CreatePartitionsResponse> => {
-    const { allowed, denied } = divide(request.topics, ({ name }) => isTopicAllowed(context, Operation.Alter, name))
-    const topics = allowed.map(({ name, count, assignments }) => ({
-      name,
-      count,
-      assignments: assignments?.map(({ brokerIds }) => brokerIds) ?? null,
-    }))
-    const { validateOnly, timeoutMs } = request
-    const answer =
-      timeoutMs > 0
-        ? await context.submit('create-partitions', { topics, validateOnly })
-        : topics.map(({ name }) => ({ name, refusal: noTimeLeft }))
-    const answers = [...answer, ...denied.map(({ name }) => ({ name, refusal: topicDenied }))]
-    return { throttleTimeMs: 0, results: answers.map(({ name, refusal }) => ({ name, ...errorFields(refusal) })) }
-  },
-)
+export const createPartitions = defineControlApi(createPartitionsCodec, async (request, context) => {
+  const { allowed, denied } = divide(request.topics, ({ name }) => isTopicAllowed(context, Operation.Alter, name))
+  const topics = allowed.map(({ name, count, assignments }) => ({
+    name,
+    count,
+    assignments: assignments?.map(({ brokerIds }) => brokerIds) ?? null,
+  }))
+  const { validateOnly, timeoutMs } = request
+  const answer =
+    timeoutMs > 0
+      ? await context.submit('create-partitions', { topics, validateOnly })
+      : topics.map(({ name }) => ({ name, refusal: noTimeLeft }))
+  const answers = [...answer, ...denied.map(({ name }) => ({ name, refusal: topicDenied }))]
+  return { results: answers.map(({ name, refusal }) => ({ name, ...errorFields(refusal) })) }
+})

@@ -13,5 +13,5 @@ export const deleteGroups = defineShardApi(deleteGroupsCodec, async (request, co
     })
     return response?.results[0] ?? { groupId, errorCode: error! }
   })
-  return { throttleTimeMs: 0, results }
+  return { results }
 })

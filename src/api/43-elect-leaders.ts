@@ -4,6 +4,7 @@
 import type { ApiError } from '../controller/commands.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
+import type { Unthrottled } from '../wire/codec.ts'
 import {
   type ElectLeadersRequest,
   type ElectLeadersResponse,
@@ -11,19 +12,20 @@ import {
 } from '../wire/generated/43-elect-leaders.ts'
 import { defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
-import { clusterDenied, isClusterAllowed } from './permissions.ts'
 
 /** By their numbers on the wire. */
 const ELECTIONS = ['preferred', 'unclean'] as const
 
 export const electLeaders = defineControlApi(
   electLeadersCodec,
-  async (request, context): Promise<ElectLeadersResponse> => {
-    if (!isClusterAllowed(context, Operation.Alter)) return refused(request, clusterDenied)
+  async (request, context) => {
     const { electionType, topicPartitions: partitions } = request
     const election = ELECTIONS[electionType]
     if (election === undefined) {
-      return refused(request, { error: ErrorCode.InvalidRequest, message: `Unknown election type ${electionType}` })
+      return errorResponse(
+        { error: ErrorCode.InvalidRequest, message: `Unknown election type ${electionType}` },
+        request,
+      )
     }
     const answer = await context.submit('elect-leaders', { election, partitions })
     const replicaElectionResults = answer.map(({ topic, partitions }) => ({
@@ -33,14 +35,15 @@ export const electLeaders = defineControlApi(
         ...errorFields(refusal),
       })),
     }))
-    return { throttleTimeMs: 0, errorCode: ErrorCode.None, replicaElectionResults }
+    return { errorCode: ErrorCode.None, replicaElectionResults }
   },
+  { clusterOperation: Operation.Alter, errorResponse },
 )
 
-function refused({ topicPartitions }: ElectLeadersRequest, refusal: ApiError): ElectLeadersResponse {
+function errorResponse(refusal: ApiError, { topicPartitions }: ElectLeadersRequest): Unthrottled<ElectLeadersResponse> {
   const replicaElectionResults = (topicPartitions ?? []).map(({ topic, partitions }) => ({
     topic,
     partitionResult: partitions.map((partitionId) => ({ partitionId, ...errorFields(refusal) })),
   }))
-  return { throttleTimeMs: 0, errorCode: refusal.error, replicaElectionResults }
+  return { errorCode: refusal.error, replicaElectionResults }
 }

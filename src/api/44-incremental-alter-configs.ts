@@ -1,16 +1,13 @@
 // IncrementalAlterConfigs (key 44), versions 0-1: single configs of a resource. Runs on the control thread; answered when
 // the change is committed.
-import {
-  type IncrementalAlterConfigsResponse,
-  incrementalAlterConfigsCodec,
-} from '../wire/generated/44-incremental-alter-configs.ts'
+import { incrementalAlterConfigsCodec } from '../wire/generated/44-incremental-alter-configs.ts'
 import { alterConfigs, refuseProtective } from './alter-configs.ts'
 import { defineControlApi } from './define-api.ts'
 
 export const incrementalAlterConfigs = defineControlApi(
   incrementalAlterConfigsCodec,
-  async ({ resources, validateOnly }, context): Promise<IncrementalAlterConfigsResponse> => {
-    return { throttleTimeMs: 0, responses: await alterConfigs(resources, false, validateOnly, context) }
+  async ({ resources, validateOnly }, context) => {
+    return { responses: await alterConfigs(resources, false, validateOnly, context) }
   },
-  refuseProtective,
+  { rejectForwarding: refuseProtective },
 )

@@ -2,41 +2,37 @@
 // moves have begun.
 //
 //   v1  whether the number of replicas may change
+
+import type { ApiError } from '../controller/commands.ts'
 import { Operation } from '../security/authorizer.ts'
 import {
-  type AlterPartitionReassignmentsResponse,
+  type AlterPartitionReassignmentsRequest,
   alterPartitionReassignmentsCodec,
 } from '../wire/generated/45-alter-partition-reassignments.ts'
 import { defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
-import { clusterDenied, isClusterAllowed } from './permissions.ts'
 
 export const alterPartitionReassignments = defineControlApi(
   alterPartitionReassignmentsCodec,
-  async ({ topics, allowReplicationFactorChange }, context): Promise<AlterPartitionReassignmentsResponse> => {
+  async ({ topics, allowReplicationFactorChange }, context) => {
     const asked = topics.map(({ name, partitions }) => ({
       name,
       partitions: partitions.map(({ partitionIndex, replicas }) => ({ partition: partitionIndex, replicas })),
     }))
-    const denial = isClusterAllowed(context, Operation.Alter) ? null : clusterDenied
-    const answer =
-      denial === null
-        ? await context.submit('alter-reassignments', { topics: asked, allowReplicationFactorChange })
-        : asked.map(({ name, partitions }) => ({
-            name,
-            partitions: partitions.map(({ partition }) => ({ partition, refusal: denial })),
-          }))
-    return {
-      throttleTimeMs: 0,
-      allowReplicationFactorChange,
-      ...errorFields(denial),
-      responses: answer.map(({ name, partitions }) => ({
-        name,
-        partitions: partitions.map(({ partition, refusal }) => ({
-          partitionIndex: partition,
-          ...errorFields(refusal),
-        })),
-      })),
-    }
+    const results = await context.submit('alter-reassignments', { topics: asked, allowReplicationFactorChange })
+    const responses = results.map(({ name, partitions }) => ({
+      name,
+      partitions: partitions.map(({ partition, refusal }) => ({ partitionIndex: partition, ...errorFields(refusal) })),
+    }))
+    return { allowReplicationFactorChange, ...errorFields(null), responses }
   },
+  { clusterOperation: Operation.Alter, errorResponse },
 )
+
+function errorResponse(error: ApiError, { topics, allowReplicationFactorChange }: AlterPartitionReassignmentsRequest) {
+  const responses = topics.map(({ name, partitions }) => ({
+    name,
+    partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, ...errorFields(error) })),
+  }))
+  return { allowReplicationFactorChange, ...errorFields(error), responses }
+}

@@ -1,20 +1,13 @@
 // ListPartitionReassignments (key 46), version 0: the moves under way. Runs on the control thread, from its image.
 import { isReassigned } from '../controller/reassignments.ts'
 import { Operation } from '../security/authorizer.ts'
-import {
-  type ListPartitionReassignmentsResponse,
-  listPartitionReassignmentsCodec,
-} from '../wire/generated/46-list-partition-reassignments.ts'
+import { listPartitionReassignmentsCodec } from '../wire/generated/46-list-partition-reassignments.ts'
 import { defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
-import { clusterDenied, isClusterAllowed } from './permissions.ts'
 
 export const listPartitionReassignments = defineControlApi(
   listPartitionReassignmentsCodec,
-  ({ topics }, context): ListPartitionReassignmentsResponse => {
-    if (!isClusterAllowed(context, Operation.Describe)) {
-      return { throttleTimeMs: 0, ...errorFields(clusterDenied), topics: [] }
-    }
+  ({ topics }, context) => {
     const all = context.image.topics
     const asked =
       topics?.map(({ name, partitionIndexes }) => ({ topic: all.byName(name), partitions: partitionIndexes })) ??
@@ -35,6 +28,7 @@ export const listPartitionReassignments = defineControlApi(
         ]
       }),
     }))
-    return { throttleTimeMs: 0, ...errorFields(null), topics: moving.filter(({ partitions }) => partitions.length > 0) }
+    return { ...errorFields(null), topics: moving.filter(({ partitions }) => partitions.length > 0) }
   },
+  { clusterOperation: Operation.Describe, errorResponse: (error) => ({ ...errorFields(error), topics: [] }) },
 )

@@ -13,13 +13,12 @@ export const offsetDelete = defineShardApi(offsetDeleteCodec, async (request, co
   // Also without a topic: whether the group is there is for its coordinator to say.
   const asked = { ...request, topics }
   const { response, error } = await askGroup(context, Operation.Delete, offsetDeleteCodec, request.groupId, asked)
-  if (response === null) return { errorCode: error, throttleTimeMs: 0, topics: [] }
+  if (response === null) return { errorCode: error, topics: [] }
   if (response.errorCode !== ErrorCode.None) return response
   const errors = response.topics.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode))
   let next = 0
   return {
     errorCode: ErrorCode.None,
-    throttleTimeMs: 0,
     topics: request.topics.map(({ name, partitions }, topic) => ({
       name,
       partitions: partitions.map(({ partitionIndex }, i) => {

@@ -5,30 +5,36 @@ import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
 import { scramUsers } from '../security/scram-records.ts'
 import {
-  type DescribeUserScramCredentialsResponse,
+  type DescribeUserScramCredentialsRequest,
   describeUserScramCredentialsCodec,
 } from '../wire/generated/50-describe-user-scram-credentials.ts'
 import { defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
-import { clusterDenied, isClusterAllowed } from './permissions.ts'
 
 export const describeUserScramCredentials = defineControlApi(
   describeUserScramCredentialsCodec,
-  ({ users }, context): DescribeUserScramCredentialsResponse => {
-    const denial = isClusterAllowed(context, Operation.Describe) ? null : clusterDenied
-    const known = denial === null ? scramUsers(context.image.kept) : new Map<string, never>()
+  ({ users }, context) => {
+    const known = scramUsers(context.image.kept)
     const asked = users === null || users.length === 0 ? known.keys() : new Set(users.map(({ name }) => name))
     return {
-      throttleTimeMs: 0,
-      ...errorFields(denial),
+      ...errorFields(null),
       results: Array.from(asked, (user) => ({
         user,
-        ...errorFields(denial ?? (known.has(user) ? null : unknownUser(user))),
+        ...errorFields(known.has(user) ? null : unknownUser(user)),
         credentialInfos: Array.from(known.get(user) ?? [], ([mechanism, iterations]) => ({ mechanism, iterations })),
       })),
     }
   },
+  { clusterOperation: Operation.Describe, errorResponse },
 )
+
+function errorResponse(error: ApiError, { users }: DescribeUserScramCredentialsRequest) {
+  const names = new Set(users?.map(({ name }) => name))
+  return {
+    ...errorFields(error),
+    results: Array.from(names, (user) => ({ user, ...errorFields(error), credentialInfos: [] })),
+  }
+}
 
 function unknownUser(user: string): ApiError {
   const message = `Attempt to describe a user credential that does not exist: ${user}`

@@ -14,25 +14,30 @@ import {
 } from '../wire/generated/55-describe-quorum.ts'
 import { defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
-import { clusterDenied, isClusterAllowed } from './permissions.ts'
 
-export const describeQuorum = defineControlApi(describeQuorumCodec, (request, context): DescribeQuorumResponse => {
-  if (!isClusterAllowed(context, Operation.Describe)) return { ...errorFields(clusterDenied), topics: [], nodes: [] }
-  const quorum = asksForMetadata(request) ? context.quorum() : null
-  const described = quorum === null ? noQuorum : metadataQuorum(quorum, context.nodeId)
-  return {
-    ...errorFields(null),
-    topics: request.topics.map(({ topicName, partitions }) => ({
-      topicName,
-      partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, ...described })),
-    })),
-    // Nobody can connect to the controller of a node that is alone, so it has no listeners.
-    nodes: (quorum?.voters ?? []).map(({ id: nodeId, endpoints }) => ({
-      nodeId,
-      listeners: endpoints.map(({ name, host, port }) => ({ name, host, port })),
-    })),
-  }
-})
+export const describeQuorum = defineControlApi(
+  describeQuorumCodec,
+  (request, context) => {
+    const quorum = asksForMetadata(request) ? context.quorum() : null
+    const described = quorum === null ? noQuorum : metadataQuorum(quorum, context.nodeId)
+    return {
+      ...errorFields(null),
+      topics: request.topics.map(({ topicName, partitions }) => ({
+        topicName,
+        partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, ...described })),
+      })),
+      // Nobody can connect to the controller of a node that is alone, so it has no listeners.
+      nodes: (quorum?.voters ?? []).map(({ id: nodeId, endpoints }) => ({
+        nodeId,
+        listeners: endpoints.map(({ name, host, port }) => ({ name, host, port })),
+      })),
+    }
+  },
+  {
+    clusterOperation: Operation.Describe,
+    errorResponse: (error) => ({ ...errorFields(error), topics: [], nodes: [] }),
+  },
+)
 
 type Described = Omit<DescribeQuorumResponse['topics'][number]['partitions'][number], 'partitionIndex'>
 

@@ -4,10 +4,9 @@
 import type { CommandOf, FeatureUpdate, ResultOf } from '../controller/commands.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
-import { type UpdateFeaturesResponse, updateFeaturesCodec } from '../wire/generated/57-update-features.ts'
+import { updateFeaturesCodec } from '../wire/generated/57-update-features.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
-import { clusterDenied, isClusterAllowed } from './permissions.ts'
 
 const RESULTS_VERSION_MAX = 1
 /** By their numbers on the wire. */
@@ -15,10 +14,7 @@ const DIRECTIONS: readonly FeatureUpdate['direction'][] = ['unknown', 'upgrade',
 
 export const updateFeatures = defineControlApi(
   updateFeaturesCodec,
-  async ({ featureUpdates, validateOnly }, context): Promise<UpdateFeaturesResponse> => {
-    if (!isClusterAllowed(context, Operation.Alter)) {
-      return { throttleTimeMs: 0, ...errorFields(clusterDenied), results: [] }
-    }
+  async ({ featureUpdates, validateOnly }, context) => {
     const updates = featureUpdates.map(({ feature, maxVersionLevel, upgradeType }) => ({
       name: feature,
       level: maxVersionLevel,
@@ -29,12 +25,13 @@ export const updateFeatures = defineControlApi(
     const { refusal } = await update({ updates, validateOnly, voterIds }, context)
     if (refusal !== null) {
       const message = `The update failed for all features since the following feature had an error: ${refusal.message}`
-      return { throttleTimeMs: 0, ...errorFields({ error: refusal.error, message }), results: [] }
+      return { ...errorFields({ error: refusal.error, message }), results: [] }
     }
     const hasResults = context.apiVersion <= RESULTS_VERSION_MAX
     const results = hasResults ? updates.map(({ name }) => ({ feature: name, ...errorFields(null) })) : []
-    return { throttleTimeMs: 0, errorCode: ErrorCode.None, errorMessage: null, results }
+    return { errorCode: ErrorCode.None, errorMessage: null, results }
   },
+  { clusterOperation: Operation.Alter, errorResponse: (error) => ({ ...errorFields(error), results: [] }) },
 )
 
 /** The quorum keeps kraft.version itself. All updates are made, or none: so it is raised when the controller has agreed to everything. */

@@ -9,19 +9,21 @@ import { DecodeError } from '../wire/errors.ts'
 import { type EnvelopeRequest, type EnvelopeResponse, envelopeCodec } from '../wire/generated/58-envelope.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
 import { isForwarded, readClientHost, readPrincipal, unwrapRequest, wrapAnswer } from './envelope.ts'
-import { isClusterAllowed } from './permissions.ts'
 
-export const envelope = defineControlApi(envelopeCodec, async (request, context): Promise<EnvelopeResponse> => {
-  if (!isClusterAllowed(context, Operation.ClusterAction)) return refused(ErrorCode.ClusterAuthorizationFailed)
-  const caller = callerOf(request, context)
-  if (typeof caller === 'number') return refused(caller)
-  const wrapped = decoded(() => unwrapRequest(request.requestData, caller))
-  if (wrapped === null) return refused(ErrorCode.UnsupportedVersion)
-  if (!isForwarded(wrapped.apiKey)) return refused(ErrorCode.InvalidRequest)
-  const answer = await context.answerForwarded(wrapped)
-  if (typeof answer === 'number') return refused(answer)
-  return { responseData: wrapAnswer(wrapped, answer), errorCode: ErrorCode.None }
-})
+export const envelope = defineControlApi(
+  envelopeCodec,
+  async (request, context) => {
+    const caller = callerOf(request, context)
+    if (typeof caller === 'number') return refused(caller)
+    const wrapped = decoded(() => unwrapRequest(request.requestData, caller))
+    if (wrapped === null) return refused(ErrorCode.UnsupportedVersion)
+    if (!isForwarded(wrapped.apiKey)) return refused(ErrorCode.InvalidRequest)
+    const answer = await context.answerForwarded(wrapped)
+    if (typeof answer === 'number') return refused(answer)
+    return { responseData: wrapAnswer(wrapped, answer), errorCode: ErrorCode.None }
+  },
+  { clusterOperation: Operation.ClusterAction, errorResponse: ({ error }) => refused(error) },
+)
 
 /** The client behind the broker; an error if the envelope does not say who it is. */
 function callerOf(

@@ -6,68 +6,61 @@
 import type { ApiError } from '../controller/commands.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { NO_BROKER } from '../model/ids.ts'
-import { CLUSTER_NAME, Operation, ResourceType } from '../security/authorizer.ts'
-import { type DescribeClusterResponse, describeClusterCodec } from '../wire/generated/60-describe-cluster.ts'
-import { authorizedOperations, OPERATIONS_NOT_ASKED } from './authorized-operations.ts'
+import { Operation } from '../security/authorizer.ts'
+import { describeClusterCodec } from '../wire/generated/60-describe-cluster.ts'
+import { clusterOperations, OPERATIONS_NOT_ASKED } from './authorized-operations.ts'
 import { controllerForClients } from './controller-for-clients.ts'
-import { defineControlApi, defineShardApi, type RequestContext } from './define-api.ts'
+import { defineControlApi, defineShardApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
-import { isClusterAllowed } from './permissions.ts'
 
 const BROKERS = 1
 const CONTROLLERS = 2
 
-export const describeCluster = defineShardApi(describeClusterCodec, (request, context): DescribeClusterResponse => {
+export const describeCluster = defineShardApi(describeClusterCodec, (request, context) => {
+  const error = endpointTypeRefusal(request.endpointType, BROKERS)
+  if (error !== null) return errorResponse(error, BROKERS)
   const { brokers } = context.image
-  const refusal = endpointTypeRefusal(request.endpointType, BROKERS)
   const shown = [...brokers.all()].filter(({ fenced }) => !fenced || request.includeFencedBrokers)
-  const describes = refusal === null
   return {
-    throttleTimeMs: 0,
-    ...errorFields(refusal),
+    ...errorFields(null),
     endpointType: BROKERS,
-    clusterId: describes ? context.clusterId : '',
-    controllerId: describes ? controllerForClients(context) : NO_BROKER,
-    brokers: (describes ? shown : []).flatMap(({ id, rack, fenced }) => {
+    clusterId: context.clusterId,
+    controllerId: controllerForClients(context),
+    brokers: shown.flatMap(({ id, rack, fenced }) => {
       const endPoint = brokers.endPoint(id, context.caller.listenerName)
-      return endPoint === undefined
-        ? []
-        : [{ brokerId: id, host: endPoint.host, port: endPoint.port, rack, isFenced: fenced }]
+      if (endPoint === undefined) return []
+      return { brokerId: id, host: endPoint.host, port: endPoint.port, rack, isFenced: fenced }
     }),
-    clusterAuthorizedOperations:
-      describes && request.includeClusterAuthorizedOperations ? clusterOperations(context) : OPERATIONS_NOT_ASKED,
+    clusterAuthorizedOperations: clusterOperations(request, context),
   }
 })
 
-/** Tools that are given the address of a controller find the others, and the active one, by it. */
+/** Tools that bootstrap from one controller use it to find the others and the active one (KIP-919). As in Kafka, it requires Alter. */
 export const describeControllers = defineControlApi(
   describeClusterCodec,
-  (request, context): DescribeClusterResponse => {
+  (request, context) => {
+    const error = endpointTypeRefusal(request.endpointType, CONTROLLERS)
+    if (error !== null) return errorResponse(error, CONTROLLERS)
     const { image, caller, clusterId } = context
-    const refusal = endpointTypeRefusal(request.endpointType, CONTROLLERS)
-    const controllers = refusal === null ? [...image.controllers.values()] : []
     return {
-      throttleTimeMs: 0,
-      ...errorFields(refusal),
+      ...errorFields(null),
       endpointType: CONTROLLERS,
-      clusterId: refusal === null ? clusterId : '',
-      controllerId: refusal === null ? context.quorum().leaderId : NO_BROKER,
-      brokers: controllers.flatMap(({ controllerId, endPoints }) => {
+      clusterId,
+      controllerId: context.quorum().leaderId,
+      brokers: [...image.controllers.values()].flatMap(({ controllerId, endPoints }) => {
         const endPoint = endPoints.find(({ name }) => name === caller.listenerName)
         if (endPoint === undefined) return []
         return { brokerId: controllerId, host: endPoint.host, port: endPoint.port, rack: null, isFenced: false }
       }),
-      clusterAuthorizedOperations:
-        refusal === null && request.includeClusterAuthorizedOperations
-          ? clusterOperations(context)
-          : OPERATIONS_NOT_ASKED,
+      clusterAuthorizedOperations: clusterOperations(request, context),
     }
   },
+  { clusterOperation: Operation.Alter, errorResponse: (error) => errorResponse(error, CONTROLLERS) },
 )
 
-function clusterOperations(context: RequestContext): number {
-  if (!isClusterAllowed(context, Operation.Describe)) return 0
-  return authorizedOperations(context, ResourceType.Cluster, CLUSTER_NAME)
+function errorResponse(error: ApiError, endpointType: number) {
+  const nothing = { clusterId: '', controllerId: NO_BROKER, brokers: [] }
+  return { ...errorFields(error), endpointType, ...nothing, clusterAuthorizedOperations: OPERATIONS_NOT_ASKED }
 }
 
 function endpointTypeRefusal(asked: number, served: number): ApiError | null {

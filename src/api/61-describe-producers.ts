@@ -6,39 +6,31 @@ import type { ApiError } from '../controller/commands.ts'
 import { topicNameRefusal } from '../controller/topic-names.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
-import {
-  type DescribeProducersRequest,
-  type DescribeProducersResponse,
-  describeProducersCodec,
-} from '../wire/generated/61-describe-producers.ts'
+import { type DescribeProducersRequest, describeProducersCodec } from '../wire/generated/61-describe-producers.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
 import { isTopicAllowed, topicDenied } from './permissions.ts'
 
-export const describeProducers = defineControlApi(
-  describeProducersCodec,
-  async (request, context): Promise<DescribeProducersResponse> => {
-    const asked = [...partitionsOf(request)]
-    const names = asked.flatMap(([topic, partitions]) => Array.from(partitions, (partition) => ({ topic, partition })))
-    const producers = await context.activeProducers(names)
-    let next = 0
-    return {
-      throttleTimeMs: 0,
-      topics: asked.map(([name, partitions]) => ({
-        name,
-        partitions: Array.from(partitions, (partitionIndex) => {
-          const refusal = partitionRefusal(name, partitionIndex, context)
-          const found = producers[next++]!
-          return {
-            partitionIndex,
-            ...errorFields(refusal),
-            activeProducers: refusal === null ? [...found] : [],
-          }
-        }),
-      })),
-    }
-  },
-)
+export const describeProducers = defineControlApi(describeProducersCodec, async (request, context) => {
+  const asked = [...partitionsOf(request)]
+  const names = asked.flatMap(([topic, partitions]) => Array.from(partitions, (partition) => ({ topic, partition })))
+  const producers = await context.activeProducers(names)
+  let next = 0
+  return {
+    topics: asked.map(([name, partitions]) => ({
+      name,
+      partitions: Array.from(partitions, (partitionIndex) => {
+        const refusal = partitionRefusal(name, partitionIndex, context)
+        const found = producers[next++]!
+        return {
+          partitionIndex,
+          ...errorFields(refusal),
+          activeProducers: refusal === null ? [...found] : [],
+        }
+      }),
+    })),
+  }
+})
 
 function partitionsOf({ topics }: DescribeProducersRequest): Map<string, Set<number>> {
   const asked = new Map(topics.map(({ name }) => [name, new Set<number>()]))

@@ -9,7 +9,7 @@ import { askTransaction } from './transaction-calls.ts'
 
 export const describeTransactions = defineShardApi(describeTransactionsCodec, async (request, context) => {
   const ids = [...new Set(request.transactionalIds)]
-  return { throttleTimeMs: 0, transactionStates: await askForEach(ids, (id) => describe(id, context)) }
+  return { transactionStates: await askForEach(ids, (id) => describe(id, context)) }
 })
 
 async function describe(transactionalId: string, context: ShardContext): Promise<TransactionState> {

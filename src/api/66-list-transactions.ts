@@ -24,12 +24,12 @@ export const listTransactions = defineShardApi(listTransactionsCodec, async (req
   const answers = await context.transactions.askAll(listTransactionsCodec, request)
   // What is coordinated elsewhere is for others to list; what can't be told now makes the whole list wrong.
   const error = answers.find((answer) => answer.error !== null && answer.error !== ErrorCode.NotCoordinator)?.error
-  if (error) return { throttleTimeMs: 0, errorCode: error, unknownStateFilters: [], transactionStates: [] }
+  if (error) return { errorCode: error, unknownStateFilters: [], transactionStates: [] }
   const refused = answers.find(({ response }) => response !== null && response.errorCode !== ErrorCode.None)?.response
   if (refused) return refused
   const states = answers.flatMap(({ response }) => response?.transactionStates ?? [])
   const transactionStates = states.filter(({ transactionalId }) =>
     isTransactionalIdAllowed(context, Operation.Describe, transactionalId),
   )
-  return { throttleTimeMs: 0, errorCode: ErrorCode.None, unknownStateFilters, transactionStates }
+  return { errorCode: ErrorCode.None, unknownStateFilters, transactionStates }
 })

@@ -6,12 +6,8 @@
 import { RESOURCE_BROKER, RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, RESOURCE_TOPIC } from '../metadata/configs.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
-import {
-  type ListConfigResourcesResponse,
-  listConfigResourcesCodec,
-} from '../wire/generated/74-list-config-resources.ts'
+import { listConfigResourcesCodec } from '../wire/generated/74-list-config-resources.ts'
 import { defineShardApi } from './define-api.ts'
-import { clusterDenied, isClusterAllowed } from './permissions.ts'
 
 const RESOURCE_BROKER_LOGGER = 8
 const ANY_KIND_VERSION = 1
@@ -26,25 +22,25 @@ const kinds: ReadonlySet<number> = new Set([
 
 export const listConfigResources = defineShardApi(
   listConfigResourcesCodec,
-  ({ resourceTypes }, context): ListConfigResourcesResponse => {
+  ({ resourceTypes }, context) => {
     const { image, apiVersion } = context
-    if (!isClusterAllowed(context, Operation.DescribeConfigs)) {
-      return { throttleTimeMs: 0, errorCode: clusterDenied.error, configResources: [] }
-    }
     const asked = apiVersion < ANY_KIND_VERSION ? [RESOURCE_CLIENT_METRICS] : resourceTypes
     if (asked.some((type) => !kinds.has(type))) {
-      return { throttleTimeMs: 0, errorCode: ErrorCode.UnsupportedVersion, configResources: [] }
+      return { errorCode: ErrorCode.UnsupportedVersion, configResources: [] }
     }
     const isAsked = (type: number) => asked.length === 0 || asked.includes(type)
     const brokers = isAsked(RESOURCE_BROKER) ? [...image.brokers.all()].filter(({ fenced }) => !fenced) : []
     const topics = isAsked(RESOURCE_TOPIC) ? [...image.topics.all()] : []
     return {
-      throttleTimeMs: 0,
       errorCode: ErrorCode.None,
       configResources: [
         ...brokers.map(({ id }) => ({ resourceName: `${id}`, resourceType: RESOURCE_BROKER })),
         ...topics.map(({ name }) => ({ resourceName: name, resourceType: RESOURCE_TOPIC })),
       ],
     }
+  },
+  {
+    clusterOperation: Operation.DescribeConfigs,
+    errorResponse: ({ error }) => ({ errorCode: error, configResources: [] }),
   },
 )

@@ -9,7 +9,6 @@ import {
   type Cursor,
   type DescribedTopic,
   type DescribeTopicPartitionsRequest,
-  type DescribeTopicPartitionsResponse,
   describeTopicPartitionsCodec,
 } from '../wire/generated/75-describe-topic-partitions.ts'
 import { authorizedOperations, OPERATIONS_NOT_ASKED } from './authorized-operations.ts'
@@ -20,17 +19,14 @@ import { isTopicAllowed } from './permissions.ts'
 /** As Kafka's max.request.partition.size.limit by default. */
 const PARTITIONS_MAX = 2000
 
-export const describeTopicPartitions = defineShardApi(
-  describeTopicPartitionsCodec,
-  (request, context): DescribeTopicPartitionsResponse => {
-    const names = namesFrom(request, context)
-    if (!isCursorOf(names, request)) {
-      const topics = request.topics.map(({ name }) => withoutPartitions(name, ErrorCode.InvalidRequest))
-      return { throttleTimeMs: 0, topics, nextCursor: null }
-    }
-    return { throttleTimeMs: 0, ...page(names, request, context) }
-  },
-)
+export const describeTopicPartitions = defineShardApi(describeTopicPartitionsCodec, (request, context) => {
+  const names = namesFrom(request, context)
+  if (!isCursorOf(names, request)) {
+    const topics = request.topics.map(({ name }) => withoutPartitions(name, ErrorCode.InvalidRequest))
+    return { topics, nextCursor: null }
+  }
+  return page(names, request, context)
+})
 
 /** In order, from the cursor on. A request that names no topic asks for all that the caller may describe. */
 function namesFrom({ topics, cursor }: DescribeTopicPartitionsRequest, context: ShardContext): string[] {

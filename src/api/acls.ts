@@ -6,33 +6,34 @@
 import type { ApiError } from '../controller/commands.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
-import { type DescribeAclsResponse, describeAclsCodec } from '../wire/generated/29-describe-acls.ts'
-import { type CreateAclsResponse, createAclsCodec } from '../wire/generated/30-create-acls.ts'
-import { type DeleteAclsResponse, deleteAclsCodec } from '../wire/generated/31-delete-acls.ts'
-import { defineShardApi, type ShardContext } from './define-api.ts'
+import { describeAclsCodec } from '../wire/generated/29-describe-acls.ts'
+import { type CreateAclsRequest, createAclsCodec } from '../wire/generated/30-create-acls.ts'
+import { type DeleteAclsRequest, deleteAclsCodec } from '../wire/generated/31-delete-acls.ts'
+import { defineShardApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
-import { clusterDenied, isClusterAllowed } from './permissions.ts'
 
-function refusal(operation: Operation, context: ShardContext, message = 'No Authorizer is configured.') {
-  const disabled: ApiError = { error: ErrorCode.SecurityDisabled, message }
-  return errorFields(isClusterAllowed(context, operation) ? disabled : clusterDenied)
-}
+const disabled: ApiError = { error: ErrorCode.SecurityDisabled, message: 'No Authorizer is configured.' }
+
+const describeError = (error: ApiError) => ({ ...errorFields(error), resources: [] })
+const createError = (error: ApiError, { creations }: CreateAclsRequest) => ({
+  results: creations.map(() => errorFields(error)),
+})
+const deleteError = (error: ApiError, { filters }: DeleteAclsRequest) => ({
+  filterResults: filters.map(() => ({ ...errorFields(error), matchingAcls: [] })),
+})
 
 export const describeAcls = defineShardApi(
   describeAclsCodec,
-  (_request, context): DescribeAclsResponse => ({
-    throttleTimeMs: 0,
-    ...refusal(Operation.Describe, context, 'No Authorizer is configured on the broker'),
-    resources: [],
-  }),
+  () => describeError({ ...disabled, message: 'No Authorizer is configured on the broker' }),
+  { clusterOperation: Operation.Describe, errorResponse: describeError },
 )
 
-export const createAcls = defineShardApi(createAclsCodec, ({ creations }, context): CreateAclsResponse => {
-  const refused = refusal(Operation.Alter, context)
-  return { throttleTimeMs: 0, results: creations.map(() => refused) }
+export const createAcls = defineShardApi(createAclsCodec, (request) => createError(disabled, request), {
+  clusterOperation: Operation.Alter,
+  errorResponse: createError,
 })
 
-export const deleteAcls = defineShardApi(deleteAclsCodec, ({ filters }, context): DeleteAclsResponse => {
-  const refused = refusal(Operation.Alter, context)
-  return { throttleTimeMs: 0, filterResults: filters.map(() => ({ ...refused, matchingAcls: [] })) }
+export const deleteAcls = defineShardApi(deleteAclsCodec, (request) => deleteError(disabled, request), {
+  clusterOperation: Operation.Alter,
+  errorResponse: deleteError,
 })

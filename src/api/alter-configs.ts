@@ -87,7 +87,7 @@ export async function alterConfigs(
 export function refuseProtective(
   { resources }: { resources: readonly NamedConfigs[] },
   { nodeId, brokerConfigs }: ForwardingContext,
-): { throttleTimeMs: number; responses: AlteredResourceResult[] } | null {
+): { responses: AlteredResourceResult[] } | null {
   const inFile = (name: string) =>
     brokerConfigs.find((each) => each.name === name && !each.isDefault)?.value ?? undefined
   const isOwn = ({ resourceType, resourceName }: NamedConfigs) =>
@@ -98,7 +98,7 @@ export function refuseProtective(
     if (words === null) continue
     const error = errorFields(invalid(`Nothing was altered: ${name} ${words}`))
     const responses = resources.map(({ resourceType, resourceName }) => ({ ...error, resourceType, resourceName }))
-    return { throttleTimeMs: 0, responses }
+    return { responses }
   }
   return null
 }

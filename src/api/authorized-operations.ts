@@ -1,6 +1,6 @@
 // The operations that a client may do with a resource, as bits by Kafka's operation numbers. Pure.
-import { Operation, ResourceType } from '../security/authorizer.ts'
-import type { Asking } from './permissions.ts'
+import { CLUSTER_NAME, Operation, ResourceType } from '../security/authorizer.ts'
+import { type Asking, isClusterAllowed } from './permissions.ts'
 
 /** In an answer to a client that did not ask for them. */
 export const OPERATIONS_NOT_ASKED = -2147483648
@@ -44,4 +44,11 @@ export function authorizedOperations({ authorizer, caller }: Asking, type: Resou
     if (authorizer.allows(caller, operation, type, name)) bits |= 1 << operation
   }
   return bits
+}
+
+/** The cluster_authorized_operations of a Metadata or DescribeCluster response. */
+export function clusterOperations(request: { includeClusterAuthorizedOperations: boolean }, context: Asking): number {
+  if (!request.includeClusterAuthorizedOperations) return OPERATIONS_NOT_ASKED
+  if (!isClusterAllowed(context, Operation.Describe)) return 0
+  return authorizedOperations(context, ResourceType.Cluster, CLUSTER_NAME)
 }

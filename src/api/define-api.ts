@@ -13,23 +13,15 @@ import type { Caller } from '../model/caller.ts'
 import type { ErrorCode } from '../model/error-codes.ts'
 import type { Uuid } from '../model/uuid.ts'
 import type { QuorumDescription } from '../raft/machine/quorum-description.ts'
-import type { ChangeVotersRequest } from '../raft/machine/quorum-messages.ts'
-import type { Cluster } from '../raft/messages/quorum-api.ts'
-import type { Authorizer } from '../security/authorizer.ts'
+import type { ChangeVotersRequest, QuorumRequest, QuorumResponse } from '../raft/machine/quorum-messages.ts'
+import type { Cluster, ServedQuorumApi } from '../raft/messages/quorum-api.ts'
+import type { Authorizer, Operation } from '../security/authorizer.ts'
 import type { PartitionRoute, Routes } from '../storage/routes.ts'
-import type { Codec } from '../wire/codec.ts'
+import type { Codec, Unthrottled } from '../wire/codec.ts'
+import type { Api } from '../wire/generated/apis.ts'
 import type { BrokerConfig } from './broker-config.ts'
 import type { CoordinatorCalls } from './coordinator-calls.ts'
 import type { BareRequest } from './envelope.ts'
-
-/** An API's key, name and versions, as generated from its schema. */
-export interface ApiSchema {
-  readonly key: number
-  readonly name: string
-  readonly minVersion: number
-  readonly maxVersion: number
-  readonly flexibleFrom: number
-}
 
 /** A row of ApiVersions' answer. */
 export interface AdvertisedApi {
@@ -192,33 +184,52 @@ export interface InternalTopic {
 
 export type InternalTopics = Pick<ReadonlyMap<string, InternalTopic>, 'get'>
 
-export interface ShardApi<Request, Response> extends Codec<Request, Response> {
+/** The permission that the gate checks before an API is served. */
+export interface Guarded {
+  /** The operation on the cluster that the whole request requires. If there is none, the handler authorizes each resource. */
+  readonly clusterOperation?: Operation
+}
+
+export interface HandledApi<Request, Response, Context> extends Codec<Request, Response>, Guarded {
+  handle(request: Request, context: Context): Unthrottled<Response> | Promise<Unthrottled<Response>>
+  /** The response that rejects the whole request. An API with a `clusterOperation` has one. */
+  errorResponse?(error: ApiError, request: Request): Unthrottled<Response>
+}
+
+export interface ShardApi<Request, Response> extends HandledApi<Request, Response, ShardContext> {
   readonly runsOn: 'shard'
-  handle(request: Request, context: ShardContext): Response | Promise<Response>
 }
 
-export interface ControlApi<Request, Response> extends Codec<Request, Response> {
+export interface ControlApi<Request, Response> extends HandledApi<Request, Response, ControlContext> {
   readonly runsOn: 'control'
-  handle(request: Request, context: ControlContext): Response | Promise<Response>
-  /** A broker calls it before it forwards the request to the active controller, which may be Apache Kafka's. Null lets it go on. */
-  refuseForwarding?(request: Request, context: ForwardingContext): Response | null
+  /** Runs on a broker before it forwards the request to the active controller, which may be Apache Kafka's. Null lets it pass. */
+  rejectForwarding?(request: Request, context: ForwardingContext): Unthrottled<Response> | null
 }
 
-/** What the table holds: only the API itself knows its request from its response. */
-// biome-ignore lint/suspicious/noExplicitAny: see above; `readRequest`, `handle` and `writeResponse` of one API fit together by construction.
+/** An entry of the table. Only the API itself knows its message types. */
+// biome-ignore lint/suspicious/noExplicitAny: the codec and the handler of one API fit together by construction.
 export type ColdApi = ShardApi<any, any> | ControlApi<any, any>
+
+/** An API that the quorum's driver serves. */
+export interface QuorumApi extends Api, Required<Guarded> {
+  readonly messages: ServedQuorumApi<QuorumRequest, QuorumResponse>
+}
+
+type Guard<Request, Response> = Required<Pick<ShardApi<Request, Response>, 'clusterOperation' | 'errorResponse'>>
 
 export function defineShardApi<Request, Response>(
   codec: Codec<Request, Response>,
-  handle: ShardApi<Request, Response>['handle'],
+  handle: NoInfer<ShardApi<Request, Response>['handle']>,
+  guard?: NoInfer<Guard<Request, Response>>,
 ): ShardApi<Request, Response> {
-  return { ...codec, runsOn: 'shard', handle }
+  return { ...codec, ...guard, runsOn: 'shard', handle }
 }
 
+/* @__NO_SIDE_EFFECTS__ */
 export function defineControlApi<Request, Response>(
   codec: Codec<Request, Response>,
-  handle: ControlApi<Request, Response>['handle'],
-  refuseForwarding?: NoInfer<ControlApi<Request, Response>['refuseForwarding']>,
+  handle: NoInfer<ControlApi<Request, Response>['handle']>,
+  options?: NoInfer<Guard<Request, Response> | Required<Pick<ControlApi<Request, Response>, 'rejectForwarding'>>>,
 ): ControlApi<Request, Response> {
-  return { ...codec, runsOn: 'control', handle, ...(refuseForwarding && { refuseForwarding }) }
+  return { ...codec, ...options, runsOn: 'control', handle }
 }

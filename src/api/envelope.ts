@@ -34,6 +34,14 @@ export interface BareRequest {
   readonly body: Uint8Array
 }
 
+/** A response without its header. */
+export interface BareResponse {
+  /** Empty if the request failed, which closes the connection. */
+  readonly body: Uint8Array
+  /** The reason, if the request failed because it was malformed. */
+  readonly decodeError: string | null
+}
+
 /** Correlation ids tell the answers of a connection apart. In an envelope there is one. */
 const CORRELATION_ID = 0
 

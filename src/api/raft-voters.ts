@@ -10,18 +10,22 @@ import { addRaftVoterCodec } from '../wire/generated/80-add-raft-voter.ts'
 import { removeRaftVoterCodec } from '../wire/generated/81-remove-raft-voter.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
-import { clusterDenied, isClusterAllowed } from './permissions.ts'
 
-export const addRaftVoter = defineControlApi(addRaftVoterCodec, (request, context) =>
-  change(voterToAdd(request, context.quorumName), context),
+const guard = { clusterOperation: Operation.Alter, errorResponse: errorFields }
+
+export const addRaftVoter = defineControlApi(
+  addRaftVoterCodec,
+  (request, context) => change(voterToAdd(request, context.quorumName), context),
+  guard,
 )
 
-export const removeRaftVoter = defineControlApi(removeRaftVoterCodec, (request, context) =>
-  change(voterToRemove(request, context.quorumName), context),
+export const removeRaftVoter = defineControlApi(
+  removeRaftVoterCodec,
+  (request, context) => change(voterToRemove(request, context.quorumName), context),
+  guard,
 )
 
 async function change(request: ChangeVotersRequest | ErrorCode, context: ControlContext) {
-  if (!isClusterAllowed(context, Operation.Alter)) return { throttleTimeMs: 0, ...errorFields(clusterDenied) }
-  if (typeof request === 'number') return { throttleTimeMs: 0, errorCode: request, errorMessage: null }
-  return { throttleTimeMs: 0, ...errorFields(await context.changeVoters(request)) }
+  if (typeof request === 'number') return { errorCode: request, errorMessage: null }
+  return errorFields(await context.changeVoters(request))
 }

@@ -1,6 +1,7 @@
 // The APIs that each kind of listener serves, and what ApiVersions tells clients there.
 import { produceApi } from '../wire/generated/00-produce.ts'
 import { fetchApi } from '../wire/generated/01-fetch.ts'
+import type { Api } from '../wire/generated/apis.ts'
 import { listOffsets } from './02-list-offsets.ts'
 import { metadata } from './03-metadata.ts'
 import { offsetCommit } from './08-offset-commit.ts'
@@ -52,7 +53,8 @@ import { assignReplicasToDirs } from './73-assign-replicas-to-dirs.ts'
 import { listConfigResources } from './74-list-config-resources.ts'
 import { describeTopicPartitions } from './75-describe-topic-partitions.ts'
 import { createAcls, deleteAcls, describeAcls } from './acls.ts'
-import type { AdvertisedApi, ApiSchema, ColdApi } from './define-api.ts'
+import type { AdvertisedApi, ColdApi, QuorumApi } from './define-api.ts'
+import { quorumApis } from './quorum.ts'
 import { addRaftVoter, removeRaftVoter } from './raft-voters.ts'
 
 const coldOfBroker: readonly ColdApi[] = [
@@ -106,8 +108,9 @@ const coldOfBroker: readonly ColdApi[] = [
   removeRaftVoter,
 ]
 
-/** What brokers ask of the active controller, or forward to it. The quorum's own requests are not among them. */
+/** The requests that brokers send or forward to the active controller. AddRaftVoter and RemoveRaftVoter come here inside an Envelope. */
 const coldOfController: readonly ColdApi[] = [
+  apiVersions,
   envelope,
   alterPartition,
   brokerRegistration,
@@ -135,51 +138,50 @@ const coldOfController: readonly ColdApi[] = [
   removeRaftVoter,
 ]
 
-/** Decides what a client may ask on a listener. */
 export type ListenerKind = 'broker' | 'controller'
-
-/** A listener as shards know it, by its number. */
-export interface ServedListener {
-  readonly name: string
-  readonly kind: ListenerKind
-}
 
 export class ApiTable {
   readonly kind: ListenerKind
-  /** The shard's loop starts these itself, on pooled calls (00-produce.ts, 01-fetch.ts). */
-  readonly hot: ReadonlyMap<number, ApiSchema>
-  /** By key. */
+  /** Every API of the listener, with its name and version range. All maps are by API key. */
+  readonly all: ReadonlyMap<number, Api>
+  /** Produce and Fetch, which the shard's loop starts on pooled calls (00-produce.ts, 01-fetch.ts). */
+  readonly hot: ReadonlyMap<number, Api>
+  /** The APIs that have a handler. */
   readonly cold: ReadonlyMap<number, ColdApi>
-  /** By key. Produce is advertised from 0, and 0-2 are refused: librdkafka takes a higher one for "no compression". */
+  /** The APIs that go to the quorum's driver (quorum.ts). */
+  readonly quorum: ReadonlyMap<number, QuorumApi>
+  /** Sorted by key. Produce is advertised from v0 though v0-2 are rejected: with a higher minimum, librdkafka disables compression. */
   readonly advertised: readonly AdvertisedApi[]
 
-  constructor(kind: ListenerKind, hot: readonly ApiSchema[], cold: readonly ColdApi[]) {
+  constructor(kind: ListenerKind, hot: readonly Api[], cold: readonly ColdApi[], quorum: readonly QuorumApi[] = []) {
     this.kind = kind
-    this.hot = new Map(hot.map((api) => [api.key, api]))
-    this.cold = new Map(cold.map((api) => [api.key, api]))
-    this.advertised = [...hot, ...cold]
-      .map(({ key, minVersion, maxVersion }) => ({
-        key,
-        minVersion: key === produceApi.key ? 0 : minVersion,
-        maxVersion,
-      }))
-      .sort((a, b) => a.key - b.key)
+    this.all = byKey([...hot, ...cold, ...quorum].sort((a, b) => a.key - b.key))
+    this.hot = byKey(hot)
+    this.cold = byKey(cold)
+    this.quorum = byKey(quorum)
+    this.advertised = Array.from(this.all.values(), ({ key, minVersion, maxVersion }) => ({
+      key,
+      minVersion: key === produceApi.key ? 0 : minVersion,
+      maxVersion,
+    }))
   }
 
-  /**
-   * What to do with a request: 'serve' it; answer 'unsupported-api-versions' (18-api-versions.ts); or 'refuse' it, which
-   * is to close the connection and say so in the log, with client id and versions.
-   */
-  admit(apiKey: number, apiVersion: number): 'serve' | 'unsupported-api-versions' | 'refuse' {
-    const api = this.hot.get(apiKey) ?? this.cold.get(apiKey)
-    if (api !== undefined && apiVersion >= api.minVersion && apiVersion <= api.maxVersion) return 'serve'
-    return apiKey === apiVersions.key ? 'unsupported-api-versions' : 'refuse'
+  serves(apiKey: number, apiVersion: number): boolean {
+    const api = this.all.get(apiKey)
+    return api !== undefined && apiVersion >= api.minVersion && apiVersion <= api.maxVersion
   }
+}
+
+function byKey<Entry extends Api>(apis: readonly Entry[]): Map<number, Entry> {
+  return new Map(apis.map((api) => [api.key, api]))
 }
 
 export const brokerApis = new ApiTable('broker', [produceApi, fetchApi], coldOfBroker)
 
-/** On the controllers' listener, which the control thread serves. */
-export const controllerApis = new ApiTable('controller', [], coldOfController)
-
-export const apisOf: Readonly<Record<ListenerKind, ApiTable>> = { broker: brokerApis, controller: controllerApis }
+/** The control thread serves the controller listener. The annotations keep these APIs out of the shard's bundle. */
+export const controllerApis = /* @__PURE__ */ new ApiTable(
+  'controller',
+  [],
+  coldOfController,
+  /* @__PURE__ */ quorumApis(),
+)

@@ -2,18 +2,18 @@
 // the control thread.
 //
 // Owner: the shard's loop.
-import { clientSoftware, unsupportedApiVersions } from '../api/18-api-versions.ts'
+import { clientSoftware, writeUnsupportedApiVersions } from '../api/18-api-versions.ts'
 import type { ColdApi, ShardContext } from '../api/define-api.ts'
-import type { BareRequest } from '../api/envelope.ts'
-import type { ListenerKind } from '../api/table.ts'
+import type { BareRequest, BareResponse } from '../api/envelope.ts'
+import type { Gate } from '../api/gate.ts'
+import { brokerApis } from '../api/table.ts'
 import type { Settings } from '../config/settings.ts'
 import { supportedFeatures } from '../controller/features.ts'
 import type { Caller } from '../model/caller.ts'
 import type { ErrorCode } from '../model/error-codes.ts'
 import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../model/ids.ts'
-import type { Authorizer } from '../security/authorizer.ts'
 import type { Shard } from '../shard/shard.ts'
-import { apiVersionsApi, writeApiVersionsResponse } from '../wire/generated/18-api-versions.ts'
+import { apiVersionsApi } from '../wire/generated/18-api-versions.ts'
 import type { Reader } from '../wire/reader.ts'
 import type { Writer } from '../wire/writer.ts'
 import { type ColdRequest, type ColdRequests, RefusedError } from './requests.ts'
@@ -22,8 +22,7 @@ type WriteBody = (writer: Writer) => void
 
 /** The work that a shard leaves to the control thread. Both resolve once every shard has the metadata that they changed. */
 export interface ControlThreadRequests {
-  /** Resolves to the body of the response, which is empty if the handler failed. `refusal` says why a request is malformed. */
-  handleRequest(listener: ListenerKind, request: BareRequest): Promise<{ body: Uint8Array; refusal: string | null }>
+  handleRequest(request: BareRequest): Promise<BareResponse>
   /** Resolves to the errors by topic name. */
   createTopics(names: readonly string[], caller: Caller): Promise<ReadonlyMap<string, ErrorCode>>
 }
@@ -37,26 +36,21 @@ interface NodeData {
 export class ShardRequests implements ColdRequests {
   readonly #shard: Shard
   readonly #data: NodeData
-  readonly #authorizer: Authorizer
+  readonly #gate: Gate
   readonly #control: ControlThreadRequests
 
-  constructor(shard: Shard, data: NodeData, authorizer: Authorizer, control: ControlThreadRequests) {
+  constructor(shard: Shard, data: NodeData, gate: Gate, control: ControlThreadRequests) {
     this.#shard = shard
     this.#data = data
-    this.#authorizer = authorizer
+    this.#gate = gate
     this.#control = control
   }
 
-  handle(request: ColdRequest, reader: Reader): Promise<WriteBody> | null {
-    const { apiKey, apiVersion, connection } = request
-    switch (connection.apis.admit(apiKey, apiVersion)) {
-      case 'refuse':
-        return null
-      case 'unsupported-api-versions':
-        // The request is not parsed; the answer is in version 0, which every client can read.
-        return Promise.resolve((writer) => writeApiVersionsResponse(writer, 0, unsupportedApiVersions()))
-    }
-    const api = connection.apis.cold.get(apiKey)!
+  handle(request: ColdRequest, reader: Reader): Promise<WriteBody> {
+    const { apiKey, apiVersion } = request
+    // Only ApiVersions passes the gate in a version that is not served.
+    if (!brokerApis.serves(apiKey, apiVersion)) return Promise.resolve(writeUnsupportedApiVersions)
+    const api = brokerApis.cold.get(apiKey)!
     if (api.runsOn === 'control') return this.#forward(request, reader)
     const decoded = api.readRequest(reader, apiVersion)
     return this.#handleHere(api, request, decoded)
@@ -69,29 +63,29 @@ export class ShardRequests implements ColdRequests {
   ): Promise<WriteBody> {
     const { apiVersion, connection } = request
     if (api.key === apiVersionsApi.key) connection.clientSoftware = clientSoftware(apiVersion, decoded)
-    const response = await api.handle(decoded, this.#context(request))
+    const response = await this.#gate.serve(api, decoded, this.#context(request))
     return (writer) => api.writeResponse(writer, apiVersion, response)
   }
 
-  async #forward({ apiKey, apiVersion, caller, connection }: ColdRequest, reader: Reader): Promise<WriteBody> {
+  async #forward({ apiKey, apiVersion, caller }: ColdRequest, reader: Reader): Promise<WriteBody> {
     const request = { apiKey, apiVersion, caller, body: reader.bytes.slice(reader.position, reader.end) }
-    const { body, refusal } = await this.#control.handleRequest(connection.apis.kind, request)
-    if (refusal !== null) throw new RefusedError(refusal)
+    const { body, decodeError } = await this.#control.handleRequest(request)
+    if (decodeError !== null) throw new RefusedError(decodeError)
     if (body.length === 0) throw new Error('the control thread could not handle it')
     return (writer) => writer.writeRaw(body)
   }
 
-  #context({ apiVersion, caller, connection, call }: ColdRequest): ShardContext {
+  #context({ apiVersion, caller, call }: ColdRequest): ShardContext {
     const { settings, clusterId, nodeId } = this.#data
     return {
       apiVersion,
       caller,
-      authorizer: this.#authorizer,
+      authorizer: this.#gate.authorizer,
       image: this.#shard.image,
       nodeId,
       isAlone: settings.cluster === null,
       clusterId,
-      advertisedApis: connection.apis.advertised,
+      advertisedApis: brokerApis.advertised,
       supportedFeatures,
       routes: this.#shard.routes,
       queries: this.#shard.queries,

@@ -3,20 +3,28 @@
 // Owner: the shard's loop. Produce and fetch requests run beside each other; any other request has the connection to
 // itself, as in Kafka, so that what it changes is there for the next one. Frames that come too early wait where they lie.
 import type { Call, CallOwner } from '../api/call.ts'
-import type { ApiTable } from '../api/table.ts'
-import type { CallerSource, KnownCaller } from './callers.ts'
+import { Session } from '../security/session.ts'
 import type { ConnectionHome } from './connection-home.ts'
-import type { FrameLoop } from './frame-loop.ts'
 
-export class Connection implements CallOwner, CallerSource {
+/** The shard's loop (frame-loop.ts), as a connection uses it. */
+export interface ConnectionLoop {
+  /** The memory that the requests in flight take, over all connections. */
+  requestBytes: number
+  nowMicros(): number
+  peerOf(connection: Connection): string
+  answer(connection: Connection, call: Call): void
+  onCallGone(connection: Connection): void
+}
+
+export class Connection implements CallOwner {
   readonly number: number
   readonly listener: number
-  /** The APIs that its listener serves. */
-  readonly apis: ApiTable
+  readonly listenerName: string
   /** Where its end is counted (address-counts.ts); below zero for nowhere. */
   readonly addressSlot: number
   readonly home: ConnectionHome
-  readonly #loop: FrameLoop
+  readonly #loop: ConnectionLoop
+  #session: Session | null = null
   #first: Call | null = null
   #last: Call | null = null
   /** Calls in the line, and answers whose slices have not left. */
@@ -39,7 +47,6 @@ export class Connection implements CallOwner, CallerSource {
   arrivedAt = 0
   /** (offset, length, arrival) of frames that wait, their blocks held. */
   readonly deferred: number[] = []
-  known: KnownCaller | null = null
   /** Of the client, as ApiVersions said (KIP-511). */
   clientSoftware = ''
   /** Its line is written (introductions.ts); until then, what it has spoken. */
@@ -47,19 +54,25 @@ export class Connection implements CallOwner, CallerSource {
   readonly versions: string[] = []
 
   constructor(
-    loop: FrameLoop,
+    loop: ConnectionLoop,
     number: number,
     listener: number,
-    apis: ApiTable,
+    listenerName: string,
     addressSlot: number,
     home: ConnectionHome,
   ) {
     this.#loop = loop
     this.number = number
     this.listener = listener
-    this.apis = apis
+    this.listenerName = listenerName
     this.addressSlot = addressSlot
     this.home = home
+  }
+
+  /** Created with the first request. It stays behind when the connection moves to another shard. */
+  get session(): Session {
+    this.#session ??= new Session(this.listenerName, addressOf(this.peer))
+    return this.#session
   }
 
   pin(): void {
@@ -173,4 +186,9 @@ export class Connection implements CallOwner, CallerSource {
       return
     }
   }
+}
+
+/** The address in `address:port` or `[address]:port`. */
+function addressOf(peer: string): string {
+  return peer.slice(0, Math.max(0, peer.lastIndexOf(':'))).replace(/^\[|\]$/g, '')
 }

@@ -2,20 +2,18 @@
 //
 // Owner: the shard's loop. A number is one connection's until the reactor is told to forget it.
 
-import type { ApiTable } from '../api/table.ts'
 import type { Reactor } from '../native/contract.ts'
 import { COUNTER, type Counters } from '../observe/counters.ts'
 import type { LimitedLog } from '../observe/limited-log.ts'
-import { Connection } from './connection.ts'
+import { Connection, type ConnectionLoop } from './connection.ts'
 import { ConnectionHome } from './connection-home.ts'
-import type { FrameLoop } from './frame-loop.ts'
 import type { Output } from './output.ts'
 
 export interface ConnectionsOptions {
   shardIndex: number
-  loop: FrameLoop
-  /** The APIs of each listener, by its number. */
-  apis: readonly ApiTable[]
+  loop: ConnectionLoop
+  /** By listener number. */
+  listenerNames: readonly string[]
   reactor: Reactor
   output: Output
   counters: Counters
@@ -40,13 +38,13 @@ export class Connections {
 
   /** Takes over an accepted socket. `isKnown`: another shard has served it before, and gives it away for good. */
   accept(descriptor: number, listener: number, addressSlot: number, isKnown = false): void {
-    const { shardIndex, loop, apis, reactor, counters, log, mayMove } = this.#options
+    const { shardIndex, loop, listenerNames, reactor, counters, log, mayMove } = this.#options
     // It was given to the other one, which has counted it as ended.
     if (isKnown) counters.add(COUNTER.connectionsEnded, -1)
     try {
       const number = reactor.add(descriptor, isKnown)
       const home = new ConnectionHome(shardIndex, isKnown || !mayMove)
-      const connection = new Connection(loop, number, listener, apis[listener]!, addressSlot, home)
+      const connection = new Connection(loop, number, listener, listenerNames[listener]!, addressSlot, home)
       this.#byNumber[number] = connection
       connection.isTrusted = isKnown
       connection.isIntroduced = isKnown

@@ -3,7 +3,7 @@
 //
 // Thread: the shard's worker. It sleeps only after it said so and looked at its rings once more (ring/sleep.ts).
 import type { Call } from '../api/call.ts'
-import type { ApiTable } from '../api/table.ts'
+import { brokerApis } from '../api/table.ts'
 import { LIMITS } from '../config/limits.ts'
 import type { Clock } from '../lib/env.ts'
 import { fromWords } from '../lib/int64.ts'
@@ -63,8 +63,8 @@ const TIMER_MS_MAX = 2 ** 31 - 1
 
 export interface FrameLoopOptions {
   shardIndex: number
-  /** The APIs of each listener, by its number. */
-  apis: readonly ApiTable[]
+  /** By listener number. */
+  listenerNames: readonly string[]
   native: Native
   arena: Arena
   arenas: readonly ArenaView[]
@@ -171,7 +171,7 @@ export class FrameLoop {
     this.connections = new Connections({
       shardIndex,
       loop: this,
-      apis: options.apis,
+      listenerNames: options.listenerNames,
       reactor: this.#reactor,
       output: this.#output,
       counters,
@@ -347,11 +347,11 @@ export class FrameLoop {
   }
 
   /** Answers leave in order, so a request that wants the connection to itself loses nothing by waiting for those before. */
-  #mayBegin({ apis, exclusive, inFlight, inFlightBytes }: Connection, offset: number): boolean {
+  #mayBegin({ exclusive, inFlight, inFlightBytes }: Connection, offset: number): boolean {
     const { requestsMax, requestBytesMax } = this.#options.limits
     if (inFlight === 0) return true
     if (exclusive !== null || inFlight >= requestsMax || inFlightBytes >= requestBytesMax) return false
-    return apis.hot.has(this.#options.arena.view.getInt16(offset))
+    return brokerApis.hot.has(this.#options.arena.view.getInt16(offset))
   }
 
   #begin(connection: Connection, offset: number, length: number, arrivedAt: number): void {

@@ -18,11 +18,9 @@ const names: ReadonlyMap<number, string> = new Map(apis.map(({ key, name }) => [
 
 export class Introductions {
   readonly #log: LimitedLog
-  readonly #listenerNames: readonly string[]
 
-  constructor(log: LimitedLog, listenerNames: readonly string[]) {
+  constructor(log: LimitedLog) {
     this.#log = log
-    this.#listenerNames = listenerNames
   }
 
   /** A request of a connection that `isIntroduced` is not true of yet. */
@@ -38,7 +36,7 @@ export class Introductions {
       () => ({
         clientSoftware: connection.clientSoftware.slice(0, NAME_LENGTH_MAX),
         clientId: clientId?.slice(0, NAME_LENGTH_MAX) ?? null,
-        listener: this.#listenerNames[connection.listener],
+        listener: connection.listenerName,
         peer: connection.peer,
         versions: connection.versions,
       }),

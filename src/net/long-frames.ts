@@ -3,6 +3,8 @@
 // Thread: the shard's, which owns it with its loop.
 //
 // Invariant: runs are given in the order they were asked for, so none waits for ever behind shorter ones.
+
+import { brokerApis } from '../api/table.ts'
 import { LIMITS } from '../config/limits.ts'
 import type { Arena } from '../memory/arena.ts'
 import type { LimitedLog } from '../observe/limited-log.ts'
@@ -34,7 +36,7 @@ export class LongFrames {
   ask(connection: Connection, length: number, key: number, nowMs: number): void {
     const apiKey = key >> 16
     const apiVersion = (key << 16) >> 16
-    if (connection.isTrusted || connection.apis.admit(apiKey, apiVersion) === 'serve') {
+    if (connection.isTrusted || brokerApis.serves(apiKey, apiVersion)) {
       connection.isAsking = true
       this.#needs.push({ connection, length, deadlineMs: nowMs + LIMITS.longRequestWaitMsMax })
       return

@@ -8,10 +8,11 @@ import { FetchCall } from '../api/01-fetch.ts'
 import type { Call } from '../api/call.ts'
 import { CallPool } from '../api/call-pool.ts'
 import { ColdCall } from '../api/cold-call.ts'
+import type { Gate } from '../api/gate.ts'
+import { brokerApis } from '../api/table.ts'
 import { LIMITS } from '../config/limits.ts'
 import type { Caller } from '../model/caller.ts'
 import type { LimitedLog } from '../observe/limited-log.ts'
-import type { Authorizer } from '../security/authorizer.ts'
 import type { Shard } from '../shard/shard.ts'
 import { DecodeError } from '../wire/errors.ts'
 import { produceApi, readProduceRequest } from '../wire/generated/00-produce.ts'
@@ -19,17 +20,16 @@ import { fetchApi, readFetchRequest } from '../wire/generated/01-fetch.ts'
 import { Reader } from '../wire/reader.ts'
 import { RequestHeader, readRequestHeader, shownClientId } from '../wire/request-header.ts'
 import type { Writer } from '../wire/writer.ts'
-import type { Callers } from './callers.ts'
 import type { Connection } from './connection.ts'
-import type { Introductions } from './introductions.ts'
+import { Introductions } from './introductions.ts'
 
 /** Who serves the requests that are neither Produce nor Fetch. */
 export interface ColdRequests {
   /**
    * Decodes and handles the request that `reader` stands at; the reader is somebody else's when this returns. Throws
-   * DecodeError; the promise may reject with RefusedError. Null when the API or its version is not served.
+   * DecodeError; the promise may reject with RefusedError.
    */
-  handle(request: ColdRequest, reader: Reader): Promise<(writer: Writer) => void> | null
+  handle(request: ColdRequest, reader: Reader): Promise<(writer: Writer) => void>
 }
 
 export interface ColdRequest {
@@ -43,9 +43,7 @@ export interface ColdRequest {
 export interface RequestsOptions {
   shard: Shard
   cold: ColdRequests
-  authorizer: Authorizer
-  callers: Callers
-  introductions: Introductions
+  gate: Gate
   log: LimitedLog
 }
 
@@ -63,7 +61,7 @@ export class Requests {
   readonly #cold: ColdRequests
   readonly #log: LimitedLog
   readonly #introductions: Introductions
-  readonly #callers: Callers
+  readonly #gate: Gate
   readonly #reader: Reader
   readonly #header = new RequestHeader()
   readonly #produces: CallPool<ProduceCall>
@@ -72,14 +70,14 @@ export class Requests {
   #frameBytes = 0
   #budgetBytes = 0
 
-  constructor({ shard, cold, authorizer, callers, introductions, log }: RequestsOptions) {
+  constructor({ shard, cold, gate, log }: RequestsOptions) {
     this.#shard = shard
     this.#cold = cold
-    this.#callers = callers
+    this.#gate = gate
     this.#log = log
-    this.#introductions = introductions
-    this.#produces = new CallPool(() => new ProduceCall(this.#produces, authorizer), KEPT_CALLS)
-    this.#fetches = new CallPool(() => new FetchCall(this.#fetches, authorizer), KEPT_CALLS)
+    this.#introductions = new Introductions(log)
+    this.#produces = new CallPool(() => new ProduceCall(this.#produces, gate), KEPT_CALLS)
+    this.#fetches = new CallPool(() => new FetchCall(this.#fetches, gate), KEPT_CALLS)
     this.#reader = new Reader(shard.names, shard.topicIds)
   }
 
@@ -97,19 +95,22 @@ export class Requests {
     try {
       readRequestHeader(reader, header)
       if (!hasRoom) return this.#refuse(connection, 'millrace.shard.request.bytes.max are in flight')
-      const isBegun = this.#start(connection, arena.blockOf(offset))
-      if (isBegun && !connection.isIntroduced) this.#introduce(connection)
-      return isBegun
+      const caller = this.#gate.authenticate(connection.session, brokerApis, reader, header)
+      if (caller === null) return this.#refuseVersion(connection)
+      this.#start(connection, caller, arena.blockOf(offset))
+      if (!connection.isIntroduced) this.#introduce(connection)
+      return true
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error
       return this.#refuse(connection, error.message)
     }
   }
 
-  #start(connection: Connection, block: number): boolean {
+  #start(connection: Connection, caller: Caller, block: number): void {
     const { requestApiKey } = this.#header
-    if (!connection.apis.hot.has(requestApiKey)) return this.#beginCold(connection)
-    return requestApiKey === produceApi.key ? this.#beginProduce(connection, block) : this.#beginFetch(connection)
+    if (requestApiKey === produceApi.key) this.#beginProduce(connection, caller, block)
+    else if (requestApiKey === fetchApi.key) this.#beginFetch(connection, caller)
+    else this.#beginCold(connection, caller)
   }
 
   #introduce(connection: Connection): void {
@@ -118,12 +119,8 @@ export class Requests {
     this.#introductions.onRequest(connection, requestApiKey, requestApiVersion, clientId)
   }
 
-  #beginProduce(connection: Connection, block: number): boolean {
+  #beginProduce(connection: Connection, caller: Caller, block: number): void {
     const { requestApiVersion, correlationId } = this.#header
-    if (requestApiVersion < produceApi.minVersion || requestApiVersion > produceApi.maxVersion) {
-      return this.#refuseVersion(connection)
-    }
-    const caller = this.#callers.of(connection, this.#reader, this.#header)
     const call = this.#produces.take()
     call.caller = caller
     call.apiKey = produceApi.key
@@ -141,15 +138,10 @@ export class Requests {
     this.#charge(call)
     connection.add(call)
     call.start(this.#shard.produces)
-    return true
   }
 
-  #beginFetch(connection: Connection): boolean {
+  #beginFetch(connection: Connection, caller: Caller): void {
     const { requestApiVersion, correlationId } = this.#header
-    if (requestApiVersion < fetchApi.minVersion || requestApiVersion > fetchApi.maxVersion) {
-      return this.#refuseVersion(connection)
-    }
-    const caller = this.#callers.of(connection, this.#reader, this.#header)
     const call = this.#fetches.take()
     call.caller = caller
     call.apiKey = fetchApi.key
@@ -165,16 +157,13 @@ export class Requests {
     this.#charge(call, call.partBytes(this.#shard.fetches))
     connection.add(call)
     call.start(this.#shard.fetches)
-    return true
   }
 
-  #beginCold(connection: Connection): boolean {
+  #beginCold(connection: Connection, caller: Caller): void {
     const { requestApiKey: apiKey, requestApiVersion: apiVersion, correlationId } = this.#header
-    const caller = this.#callers.of(connection, this.#reader, this.#header)
     const call = new ColdCall()
     const request = { apiKey, apiVersion, caller, connection, call }
     const answer = this.#cold.handle(request, this.#reader)
-    if (answer === null) return this.#refuseVersion(connection)
     call.apiKey = apiKey
     call.apiVersion = apiVersion
     call.correlationId = correlationId
@@ -191,7 +180,6 @@ export class Requests {
         this.#log.write('warn', () => fields, `${error.message}: the connection is closed`)
       } else this.#log.write('error', () => ({ err: error, ...fields }), 'a request could not be handled')
     })
-    return true
   }
 
   /** Loudly: a client that does this does not work, and its own log seldom says why. */

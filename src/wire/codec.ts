@@ -9,11 +9,14 @@ import type { Writer } from './writer.ts'
 type Read<Message> = (reader: Reader, version: number) => Message
 type Write<Message> = (writer: Writer, version: number, message: Message) => void
 
+/** A response as a handler returns it. The gate (api/gate.ts) adds throttle_time_ms; without one, 0 is encoded. */
+export type Unthrottled<Response> = Omit<Response, 'throttleTimeMs'>
+
 export interface Codec<Request, Response> extends Api {
   readRequest(reader: Reader, version: number): Request
   writeRequest(writer: Writer, version: number, request: Request): void
   readResponse(reader: Reader, version: number): Response
-  writeResponse(writer: Writer, version: number, response: Response): void
+  writeResponse(writer: Writer, version: number, response: Response | Unthrottled<Response>): void
 }
 
 /** An entry of a table of codecs. Only the codec itself knows its message types. */
@@ -23,7 +26,7 @@ export type AnyCodec = Codec<any, any>
 export function codecOf<Request, Response>(
   { write, read, ...api }: Api & { readonly write: Write<Request>; readonly read: Read<Response> },
   readRequest: Read<Request>,
-  writeResponse: Write<Response>,
+  writeResponse: Write<Unthrottled<NoInfer<Response>>>,
 ): Codec<Request, Response> {
   return { ...api, readRequest, writeRequest: write, readResponse: read, writeResponse }
 }

@@ -1,12 +1,8 @@
 import { expect, test } from 'vitest'
-import { apiVersions, clientSoftware, unsupportedApiVersions } from '../../src/api/18-api-versions.ts'
+import { apiVersions, clientSoftware, writeUnsupportedApiVersions } from '../../src/api/18-api-versions.ts'
 import { ApiTable, brokerApis, controllerApis } from '../../src/api/table.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import {
-  apiVersionsApi,
-  readApiVersionsResponse,
-  writeApiVersionsResponse,
-} from '../../src/wire/generated/18-api-versions.ts'
+import { apiVersionsApi, readApiVersionsResponse } from '../../src/wire/generated/18-api-versions.ts'
 import { responseHeaderVersion } from '../../src/wire/generated/apis.ts'
 import { Writer } from '../../src/wire/writer.ts'
 import { client, decode, imageOf, shardContext, versionsOf } from './harness.ts'
@@ -25,18 +21,17 @@ test.each(versionsOf(apiVersionsApi))('v%i tells which APIs there are', async (v
 
 test('Produce is advertised from 0, and 0 to 2 are refused', () => {
   expect(brokerApis.advertised[0]).toMatchObject({ key: 0, minVersion: 0 })
-  expect([0, 1, 2].map((version) => brokerApis.admit(0, version))).toEqual(['refuse', 'refuse', 'refuse'])
-  expect(brokerApis.admit(0, 3)).toBe('serve')
+  expect([0, 1, 2].map((version) => brokerApis.serves(0, version))).toEqual([false, false, false])
+  expect(brokerApis.serves(0, 3)).toBe(true)
 })
 
 test('what is advertised is served, and nothing else', () => {
-  for (const api of [...brokerApis.cold.values(), ...brokerApis.hot.values()]) {
-    for (const version of versionsOf(api)) expect(brokerApis.admit(api.key, version)).toBe('serve')
-    const beyond = api.key === apiVersionsApi.key ? 'unsupported-api-versions' : 'refuse'
-    expect(brokerApis.admit(api.key, api.maxVersion + 1)).toBe(beyond)
-    expect(brokerApis.admit(api.key, -1)).toBe(beyond)
+  for (const api of brokerApis.all.values()) {
+    for (const version of versionsOf(api)) expect(brokerApis.serves(api.key, version)).toBe(true)
+    expect(brokerApis.serves(api.key, api.maxVersion + 1)).toBe(false)
+    expect(brokerApis.serves(api.key, -1)).toBe(false)
   }
-  expect(brokerApis.admit(4711, 0)).toBe('refuse')
+  expect(brokerApis.serves(4711, 0)).toBe(false)
   const ofData = [0, 1, 2, 3, 8, 9, 10, 11, 12, 13, 14, 15, 16, 18, 19, 20, 21, 22, 23, 24, 25, 26]
   const ofTools = [
     27, 28, 29, 30, 31, 32, 33, 35, 37, 42, 43, 44, 45, 46, 47, 48, 50, 55, 57, 60, 61, 64, 65, 66, 74, 75, 80, 81,
@@ -45,13 +40,13 @@ test('what is advertised is served, and nothing else', () => {
 })
 
 test('tools that are given the address of a controller may ask for configs and ACLs', () => {
-  expect([29, 32].map((key) => controllerApis.admit(key, 3))).toEqual(['serve', 'serve'])
+  expect([29, 32].map((key) => controllerApis.serves(key, 3))).toEqual([true, true])
 })
 
 test('another kind of listener advertises and serves the APIs of its own table', () => {
   const table = new ApiTable('broker', [], [apiVersions])
   expect(table.advertised).toEqual([{ key: 18, minVersion: 0, maxVersion: apiVersions.maxVersion }])
-  expect([table.admit(18, 0), table.admit(1, 12)]).toEqual(['serve', 'refuse'])
+  expect([table.serves(18, 0), table.serves(1, 12)]).toEqual([true, false])
 })
 
 test('topic ids come with all APIs of the data plane together', () => {
@@ -61,7 +56,7 @@ test('topic ids come with all APIs of the data plane together', () => {
 
 test('a version that is not known is answered in v0, with error 35 and the range of ApiVersions itself', () => {
   const writer = new Writer()
-  writeApiVersionsResponse(writer, 0, unsupportedApiVersions())
+  writeUnsupportedApiVersions(writer)
   expect(Buffer.from(writer.written()).toString('hex')).toBe('0023' + '00000001' + '0012' + '0000' + '0004')
   expect(decode(writer.written().slice(), readApiVersionsResponse, 0).errorCode).toBe(ErrorCode.UnsupportedVersion)
 })

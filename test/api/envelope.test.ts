@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { envelope } from '../../src/api/58-envelope.ts'
 import type { ControlContext } from '../../src/api/define-api.ts'
 import { isForwarded, unwrapAnswer, unwrapRequest, wrapAnswer, wrapRequest } from '../../src/api/envelope.ts'
+import { Gate } from '../../src/api/gate.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { allowAll } from '../../src/security/authorizer.ts'
 
@@ -80,10 +81,10 @@ test.each([
   expect(await envelope.handle(request, context(answer))).toEqual({ responseData: null, errorCode })
 })
 
-test('who may not act for the cluster may not speak for clients', async () => {
+test('a broker without ClusterAction may not forward requests', async () => {
   const nobody = { allows: () => false, allowsSome: () => false }
-  const refused = { responseData: null, errorCode: ErrorCode.ClusterAuthorizationFailed }
-  expect(await envelope.handle(wrapped, context(0, nobody))).toEqual(refused)
+  const rejected = { responseData: null, errorCode: ErrorCode.ClusterAuthorizationFailed }
+  expect(await new Gate(nobody).serve(envelope, wrapped, context(0, nobody))).toMatchObject(rejected)
 })
 
 test('CreateTopics goes to the active controller, InitProducerId and DescribeConfigs stay', () => {

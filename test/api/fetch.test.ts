@@ -5,6 +5,7 @@ import { FetchCall, type FetchContext, OFFSETS_ONLY } from '../../src/api/01-fet
 import { CallPool } from '../../src/api/call-pool.ts'
 import type { FetchPart } from '../../src/api/fetch-part.ts'
 import { FetchSessions } from '../../src/api/fetch-sessions.ts'
+import { Gate } from '../../src/api/gate.ts'
 import type { PartitionWatcher } from '../../src/api/partition-watcher.ts'
 import { LIMITS } from '../../src/config/limits.ts'
 import { Deadlines } from '../../src/lib/deadlines.ts'
@@ -39,6 +40,7 @@ class World implements FetchContext {
   readonly sessions: FetchSessions
   readonly nodeId = 1
   authorizer: Authorizer = allowAll
+  throttleTimeMs = 0
   readonly fetchBytesMax = 10_000
   readonly metadataWaitMsMax = 500
   selectsByRack = false
@@ -57,10 +59,13 @@ class World implements FetchContext {
   isSlow = false
   held = 0
   readonly resuming: FetchCall[] = []
-  readonly pool: CallPool<FetchCall> = new CallPool(() => new FetchCall(this.pool, this.authorizer), {
-    callsMax: 10,
-    bytesMax: 1 << 20,
-  })
+  readonly pool: CallPool<FetchCall> = new CallPool(
+    () => new FetchCall(this.pool, new Gate(this.authorizer, () => this.throttleTimeMs)),
+    {
+      callsMax: 10,
+      bytesMax: 1 << 20,
+    },
+  )
 
   constructor(sessionsMax = 2) {
     const random = seededRandom(1)
@@ -309,6 +314,7 @@ function begin(world: World, asked: Asked) {
 interface Answer {
   error: number
   sessionId: number
+  throttleTimeMs: number
   parts: string[]
   /** `t2-3: 9 in epoch 4`, then `9 at host9:9092`. */
   leaders: string[]
@@ -317,7 +323,11 @@ interface Answer {
 function decode(bytes: Uint8Array, version: number): Answer {
   const reader = new Reader()
   reader.reset(bytes, new DataView(bytes.buffer, bytes.byteOffset, bytes.length), 0, bytes.length, 1 << 20)
-  const { errorCode, sessionId, responses, nodeEndpoints } = readFetchResponse(reader, version, new FetchResponse())
+  const { errorCode, sessionId, throttleTimeMs, responses, nodeEndpoints } = readFetchResponse(
+    reader,
+    version,
+    new FetchResponse(),
+  )
   const parts: string[] = []
   const leaders: string[] = []
   for (let i = 0; i < responses.count; i++) {
@@ -336,7 +346,7 @@ function decode(bytes: Uint8Array, version: number): Answer {
     const { nodeId, host, port } = nodeEndpoints.at(i)
     leaders.push(`${nodeId} at ${host}:${port}`)
   }
-  return { error: errorCode, sessionId, parts, leaders }
+  return { error: errorCode, sessionId, throttleTimeMs, parts, leaders }
 }
 
 /** The answer to what is not waited for. */
@@ -750,4 +760,9 @@ describe('a session', () => {
     expect(next(id, 1, { topics }).parts).toEqual([`t1-2147483646 !${ErrorCode.UnknownTopicOrPartition}`])
     expect(next(id, 2, { forgotten: { t1: [2147483646, -1, 5] } }).parts).toEqual([])
   })
+})
+
+test('the response has the throttle time that the gate gives', () => {
+  world.throttleTimeMs = 250
+  expect(begin(world, { topics: { t1: { 0: 0 } }, maxWaitMs: 0 }).answer()!.throttleTimeMs).toBe(250)
 })

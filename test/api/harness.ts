@@ -1,5 +1,14 @@
 // Calls a handler as a connection does: the request as bytes in, the response as bytes out, in a given version.
-import type { AdvertisedApi, ControlApi, ControlContext, ShardApi, ShardContext } from '../../src/api/define-api.ts'
+import type {
+  AdvertisedApi,
+  ControlApi,
+  ControlContext,
+  HandledApi,
+  RequestContext,
+  ShardApi,
+  ShardContext,
+} from '../../src/api/define-api.ts'
+import { Gate } from '../../src/api/gate.ts'
 import { ControlPlane } from '../../src/broker/control/control-plane.ts'
 import { featureRanges } from '../../src/broker/registration.ts'
 import { Controller } from '../../src/controller/controller.ts'
@@ -29,6 +38,16 @@ export function decode<T>(bytes: Uint8Array, read: (reader: Reader, version: num
   return value
 }
 
+/** Passes a decoded request through a gate that has the context's authorizer. The context is the one that the API's test made for it. */
+export function serve<Request, Response>(
+  api: ShardApi<Request, Response> | ControlApi<Request, Response>,
+  request: Request,
+  context: object,
+): Promise<Response> {
+  const known = context as RequestContext
+  return new Gate(known.authorizer).serve(api as HandledApi<Request, Response, RequestContext>, request, known)
+}
+
 /** A client of one API. */
 export function client<Request, Response>(api: ShardApi<Request, Response> | ControlApi<Request, Response>) {
   return async (version: number, request: Request, context: object): Promise<Response> => {
@@ -36,8 +55,7 @@ export function client<Request, Response>(api: ShardApi<Request, Response> | Con
     api.writeRequest(sent, version, request)
     const received = decode(sent.written().slice(), api.readRequest, version)
     const answered = new Writer()
-    // biome-ignore lint/suspicious/noExplicitAny: the context is the one that the API's test made for it.
-    api.writeResponse(answered, version, await api.handle(received, { ...context, apiVersion: version } as any))
+    api.writeResponse(answered, version, await serve(api, received, { ...context, apiVersion: version }))
     return decode(answered.written().slice(), api.readResponse, version)
   }
 }

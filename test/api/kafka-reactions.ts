@@ -110,7 +110,7 @@ export const REACTIONS: readonly Reactions[] = [
   {
     request: 'Envelope',
     handler: "ForwardingManager: it fails the client's request, or closes the client's connection",
-    sources: ['api/58-envelope.ts', 'broker/control/control-requests.ts'],
+    sources: ['api/58-envelope.ts', 'api/permissions.ts', 'broker/control/control-requests.ts'],
     grave: [
       'ClusterAuthorizationFailed',
       'InvalidRequest',
@@ -131,6 +131,7 @@ export const REACTIONS: readonly Reactions[] = [
     request: 'Vote, BeginQuorumEpoch, EndQuorumEpoch, Fetch, FetchSnapshot and UpdateRaftVoter',
     handler: 'KafkaRaftClient: it throws, which ends the process',
     sources: [
+      'broker/control/controller-dispatch.ts',
       'raft/machine/quorum-machine.ts',
       'raft/machine/leading.ts',
       'raft/machine/voter-changes.ts',
@@ -138,6 +139,7 @@ export const REACTIONS: readonly Reactions[] = [
     ],
     grave: ['ClusterAuthorizationFailed', 'InvalidRequest'],
     sent: {
+      ClusterAuthorizationFailed: 'The node lacks ClusterAction, as in Kafka.',
       InvalidRequest:
         'An id, offset or epoch is impossible, or kraft.version is not supported: the conditions are those of Kafka.',
     },

@@ -7,7 +7,7 @@ import { ErrorCode } from '../../src/model/error-codes.ts'
 import { ZERO_UUID } from '../../src/model/uuid.ts'
 import type { Authorizer } from '../../src/security/authorizer.ts'
 import { brokerRecord, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
-import { controlContext, imageOf, shardContext } from './harness.ts'
+import { controlContext, imageOf, serve, shardContext } from './harness.ts'
 import { Strict } from './strict-authorizer.ts'
 
 const {
@@ -42,8 +42,7 @@ async function ask(key: number, request: object, authorizer: Authorizer, coordin
           apiVersion: api.maxVersion,
         })
       : await controlContext({ authorizer, image, apiVersion: api.maxVersion })
-  // biome-ignore lint/suspicious/noExplicitAny: request and context are those of the API.
-  return api.handle(request as any, context as any)
+  return serve(api, request, context)
 }
 
 const partitions = [{ partitionIndex: 0 }]

@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { ProduceCall, type ProduceContext } from '../../src/api/00-produce.ts'
 import type { Call } from '../../src/api/call.ts'
 import { CallPool } from '../../src/api/call-pool.ts'
+import { Gate } from '../../src/api/gate.ts'
 import { RECORDS_UNTIMELY, RECORDS_WITHOUT_KEY } from '../../src/api/record-errors.ts'
 import { compressedBatch } from '../../src/compression/record-batches.ts'
 import { type TopicSettings, topicSettings } from '../../src/config/topic-configs.ts'
@@ -41,14 +42,18 @@ class World implements ProduceContext {
   readonly brokers: BrokersImage
   readonly isCandidate = ({ leader }: PartitionImage) => leader === 1
   authorizer: Authorizer = allowAll
+  throttleTimeMs = 0
   /** What the records of a request are read from; they begin at 0. */
   arena = arenaOf(new Uint8Array(0))
   readonly asked: Asked[] = []
   readonly ready: Call[] = []
-  readonly pool: CallPool<ProduceCall> = new CallPool(() => new ProduceCall(this.pool, this.authorizer), {
-    callsMax: 10,
-    bytesMax: 1 << 20,
-  })
+  readonly pool: CallPool<ProduceCall> = new CallPool(
+    () => new ProduceCall(this.pool, new Gate(this.authorizer, () => this.throttleTimeMs)),
+    {
+      callsMax: 10,
+      bytesMax: 1 << 20,
+    },
+  )
   /** Answers an append before it returns. */
   isQuick = false
   readonly configs = new Map<string, string>()
@@ -364,4 +369,10 @@ describe('a produce request', () => {
     world.answer(world.asked[1]!, 44)
     expect(told(second)).toEqual(['t2-1 0 44'])
   })
+})
+
+test('the response has the throttle time that the gate gives', () => {
+  const throttled = new World()
+  throttled.throttleTimeMs = 250
+  expect(responseOf(throttled.start(['t9-0'])).throttleTimeMs).toBe(250)
 })

@@ -1,13 +1,17 @@
 // The controller's listener, asked by strangers: who is slow, hostile, or simply another version.
 import { connect, type Socket } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
+import { Gate, openGate } from '../../src/api/gate.ts'
+import { controllerApis } from '../../src/api/table.ts'
 import { ControllerPort, type ControllerPortOptions } from '../../src/broker/control/controller-port.ts'
 import { Client, RefusedError } from '../../src/client/client.ts'
 import { Connection } from '../../src/client/connection.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import type { QuorumRequest, QuorumResponse, VoteRequest } from '../../src/raft/machine/quorum-messages.ts'
+import { sentApiOf } from '../../src/raft/messages/quorum-apis.ts'
 import { vote } from '../../src/raft/messages/vote.ts'
 import { readApiVersionsResponse, writeApiVersionsRequest } from '../../src/wire/generated/18-api-versions.ts'
+import { Strict } from '../api/strict-authorizer.ts'
 import { uuid } from '../metadata/records.ts'
 
 const LISTENER = 'CONTROLLER'
@@ -40,7 +44,8 @@ async function listen(options: Partial<ControllerPortOptions> = {}): Promise<{ h
             asked.push({ request, answer: (isGranted) => resolve({ type: 'vote', ...standing, isGranted }) })
           }),
       },
-      apis: [{ key: 60, minVersion: 0, maxVersion: 2 }],
+      apis: controllerApis,
+      gate: openGate,
       features: () => ({
         supportedFeatures: [{ name: 'kraft.version', minVersion: 0, maxVersion: 1 }],
         finalizedFeaturesEpoch: 7,
@@ -48,7 +53,7 @@ async function listen(options: Partial<ControllerPortOptions> = {}): Promise<{ h
       }),
       handle: async ({ apiKey, apiVersion, body }) => ({
         body: Uint8Array.of(apiKey, apiVersion, ...body),
-        refusal: null,
+        decodeError: null,
       }),
       onProblem: (what) => problems.push(what),
       requestBytesMax: 1 << 20,
@@ -95,7 +100,10 @@ test('it says what it serves: the quorum, ApiVersions, and what others handle', 
   for (const version of [0, 3, 4]) {
     const reader = await connection.request(18, version, (writer) => writeApiVersionsRequest(writer, version, software))
     const response = readApiVersionsResponse(reader, version)
-    expect(response.apiKeys.map(({ apiKey }) => apiKey)).toEqual([1, 18, 52, 53, 54, 59, 60, 80, 81, 82])
+    expect(response.apiKeys.map(({ apiKey }) => apiKey)).toEqual([
+      1, 18, 19, 20, 29, 30, 31, 32, 33, 37, 43, 44, 45, 46, 52, 53, 54, 55, 56, 57, 58, 59, 60, 62, 63, 64, 67, 70, 73,
+      80, 81, 82,
+    ])
     expect(response.supportedFeatures.length).toBe(version === 4 ? 1 : 0)
   }
   const reader = await connection.request(18, 99, () => undefined)
@@ -129,6 +137,50 @@ test('a request of another cluster is refused, and the machine does not hear of 
   expect((await client.request(other, request)).error).toBe(ErrorCode.InconsistentClusterId)
   expect(asked).toEqual([])
   client.close()
+})
+
+const replica = { id: 2, directoryId: uuid(2) }
+const leader = { epoch: 4, leaderId: 2, leaderEndpoints: [] }
+const voter = { ...replica, endpoints: [{ name: LISTENER, host: 'host2', port: 9093 }] }
+const change = { type: 'change-voters', voter, isAnsweredAtOnce: false } as const
+
+test.each<[string, string, QuorumRequest]>([
+  ['Vote', 'ClusterAction', request],
+  ['BeginQuorumEpoch', 'ClusterAction', { type: 'begin-epoch', ...leader, voter: null }],
+  ['EndQuorumEpoch', 'ClusterAction', { type: 'end-epoch', ...leader, preferred: [] }],
+  [
+    'Fetch',
+    'ClusterAction',
+    { type: 'fetch', epoch: 4, replica, offset: 0, lastEpoch: 0, highWatermark: 0, waitMs: 0 },
+  ],
+  [
+    'FetchSnapshot',
+    'ClusterAction',
+    { type: 'fetch-snapshot', epoch: 4, replica, id: { endOffset: 1, epoch: 1 }, position: 0, bytesMax: 1 },
+  ],
+  ['UpdateRaftVoter', 'ClusterAction', { ...change, change: 'update' }],
+  ['AddRaftVoter', 'Alter', { ...change, change: 'add' }],
+  ['RemoveRaftVoter', 'Alter', { ...change, change: 'remove' }],
+])('%s reaches the quorum only with %s on the cluster', async (_name, operation, sent) => {
+  const allowed = new Set<string>()
+  const authorizer = new Strict()
+  const gate = new Gate({
+    allows: (caller, ...what) => authorizer.allows(caller, ...what) || allowed.has(caller.clientId),
+    allowsSome: () => false,
+  })
+  const connection = await Connection.open(await listen({ gate }), 'node-2', 5000)
+  const messages = sentApiOf(sent)
+  const { key, maxVersion } = messages.api
+  const send = () =>
+    connection.request(key, maxVersion, (writer) => messages.writeRequest(writer, maxVersion, sent, cluster))
+  expect(messages.readAnswer(await send(), maxVersion, cluster).error).toBe(ErrorCode.ClusterAuthorizationFailed)
+  expect([authorizer.asked, asked]).toEqual([[`${operation} Cluster kafka-cluster`], []])
+  allowed.add('node-2')
+  const waiting = send()
+  await arrived(1)
+  expect(asked[0]!.request.type).toBe(sent.type)
+  connection.close()
+  await expect(waiting).rejects.toThrow()
 })
 
 test('other requests go to their handler with header and caller taken off', async () => {

@@ -1,5 +1,9 @@
 // A leader that sends what no leader may: nothing of it reaches the log, and the node goes on asking.
 import { expect, test } from 'vitest'
+import { apiVersions } from '../../src/api/18-api-versions.ts'
+import { openGate } from '../../src/api/gate.ts'
+import { quorumApis } from '../../src/api/quorum.ts'
+import { ApiTable } from '../../src/api/table.ts'
 import { ControllerPort } from '../../src/broker/control/controller-port.ts'
 import { realDisk } from '../../src/lib/real-env.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
@@ -40,7 +44,8 @@ async function startLeader(quorum: TestQuorum, replies: Reply[]) {
           return { type: request.type, ...standing, ...nothing, ...reply(request) } as QuorumResponse
         },
       },
-      apis: [],
+      apis: new ApiTable('controller', [], [apiVersions], quorumApis()),
+      gate: openGate,
       features: () => ({ supportedFeatures: [], finalizedFeaturesEpoch: -1, finalizedFeatures: [] }),
       handle: () => Promise.reject(new Error('there are no other APIs here')),
       onProblem: () => undefined,

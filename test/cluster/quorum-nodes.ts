@@ -2,6 +2,10 @@
 
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { apiVersions } from '../../src/api/18-api-versions.ts'
+import { openGate } from '../../src/api/gate.ts'
+import { quorumApis } from '../../src/api/quorum.ts'
+import { ApiTable } from '../../src/api/table.ts'
 import { ControllerPort } from '../../src/broker/control/controller-port.ts'
 import { realEnv } from '../../src/lib/real-env.ts'
 import type { MetadataBatch } from '../../src/metadata/image.ts'
@@ -49,7 +53,8 @@ export class QuorumNode {
       {
         cluster: { clusterId: CLUSTER_ID, listenerName: LISTENER },
         quorum: { ask: (request) => this.driver?.ask(request) ?? Promise.reject(new Error('it has not started')) },
-        apis: [],
+        apis: new ApiTable('controller', [], [apiVersions], quorumApis()),
+        gate: openGate,
         features: () => ({ supportedFeatures: this.features, finalizedFeaturesEpoch: -1, finalizedFeatures: [] }),
         handle: () => Promise.reject(new Error('there are no other APIs here')),
         onProblem: (what) => this.problems.push(what),

@@ -14,12 +14,12 @@ function stage() {
     stream: { write: (line) => void lines.push(JSON.parse(line)) },
   })
   const limited = new LimitedLog(log, 10, () => 0)
-  return { lines, introductions: new Introductions(limited, ['PLAINTEXT', 'INSIDE']) }
+  return { lines, introductions: new Introductions(limited) }
 }
 
 function connection(clientSoftware = 'librdkafka 2.8.0'): Connection {
   return {
-    listener: 1,
+    listenerName: 'INSIDE',
     clientSoftware,
     peer: '127.0.0.1:5',
     versions: [],

@@ -1,42 +1,35 @@
 import { expect, test } from 'vitest'
-import { apiVersions } from '../../src/api/18-api-versions.ts'
-import { ApiTable, brokerApis } from '../../src/api/table.ts'
-import { Callers } from '../../src/net/callers.ts'
+import { openGate } from '../../src/api/gate.ts'
+import { Connection, type ConnectionLoop } from '../../src/net/connection.ts'
+import { ConnectionHome } from '../../src/net/connection-home.ts'
 import { type ColdRequest, Requests, type RequestsOptions } from '../../src/net/requests.ts'
-import { allowAll } from '../../src/security/authorizer.ts'
 import { RequestHeader, writeRequestHeader } from '../../src/wire/request-header.ts'
 import { Writer } from '../../src/wire/writer.ts'
 
-const FETCH = 1
+const [FETCH, METADATA, VOTE] = [1, 3, 52] as const
 
-/** Sends Fetch on a listener with these APIs. Returns the cold requests that it was taken for. */
-function fetchOn(apis: ApiTable): ColdRequest[] {
+/** Sends a request header from an IPv6 client. Returns whether the connection stays open, and what reached the cold handlers. */
+function send(requestApiKey: number, requestApiVersion: number): [boolean, ColdRequest[]] {
   const writer = new Writer()
-  const header = new RequestHeader()
-  header.requestApiKey = FETCH
-  header.requestApiVersion = 12
-  writeRequestHeader(writer, 2, header)
+  writeRequestHeader(writer, 2, Object.assign(new RequestHeader(), { requestApiKey, requestApiVersion }))
   const bytes = writer.written().slice()
   const cold: ColdRequest[] = []
   const requests = new Requests({
     shard: { arena: { bytes, view: new DataView(bytes.buffer), blockOf: () => 0 } },
-    cold: {
-      handle(request: ColdRequest) {
-        cold.push(request)
-        return null
-      },
-    },
-    authorizer: allowAll,
-    callers: new Callers(['CONTROLLER']),
+    cold: { handle: (request: ColdRequest) => new Promise(() => cold.push(request)) },
+    gate: openGate,
     log: { write: () => {} },
   } as unknown as RequestsOptions)
-  requests.begin({ apis, listener: 0, peer: '127.0.0.1:9', known: null } as never, 0, bytes.length, true)
-  return cold
+  const loop = { requestBytes: 0, nowMicros: () => 0, peerOf: () => '[::1]:40312' } as unknown as ConnectionLoop
+  const connection = new Connection(loop, 0, 0, 'INSIDE', -1, new ConnectionHome(0, true))
+  return [requests.begin(connection, 0, bytes.length, true), cold]
 }
 
-test('Fetch is a pooled call on a listener of a broker, and a cold request on one that does not serve it so', () => {
-  expect(fetchOn(brokerApis)).toEqual([])
-  const [request, ...more] = fetchOn(new ApiTable('broker', [], [apiVersions]))
-  // Its answer is encoded as any other's: by its call, not by its key.
-  expect([request!.apiKey, request!.call.lendsRecords, more]).toEqual([FETCH, false, []])
+test("a request reaches its handler with the connection's caller; an IPv6 host has no brackets", () => {
+  const caller = { principal: 'User:ANONYMOUS', clientHost: '/::1', listenerName: 'INSIDE' }
+  expect(send(METADATA, 12)).toMatchObject([true, [{ apiKey: METADATA, caller, call: { lendsRecords: false } }]])
+})
+
+test('Fetch never reaches the cold handlers, nor does an API or a version that brokers do not serve', () => {
+  expect([send(FETCH, 12), send(VOTE, 0), send(METADATA, 99)]).toEqual(Array(3).fill([false, []]))
 })

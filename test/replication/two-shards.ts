@@ -101,7 +101,7 @@ export class TwoShards {
         clusterId: 'the-cluster',
         runEpoch: 1,
         settings,
-        listeners: [{ name: 'PLAINTEXT', kind: 'broker' as const }],
+        listenerNames: ['PLAINTEXT'],
         shared,
         image: this.#image.copy(),
         recoveryPoints: [],

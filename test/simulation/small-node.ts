@@ -2,7 +2,7 @@
 // cut at every write, and what is recovered can be compared with what was acknowledged.
 import type { ProduceCall } from '../../src/api/00-produce.ts'
 import type { DeletionAnswer } from '../../src/api/define-api.ts'
-import { apisOf } from '../../src/api/table.ts'
+import { openGate } from '../../src/api/gate.ts'
 import { movePartition } from '../../src/broker/threads/partition-mover.ts'
 import { cleanLog } from '../../src/cleaner/clean-log.ts'
 import { KeyHash } from '../../src/cleaner/key-hash.ts'
@@ -17,11 +17,9 @@ import { Arena, ArenaView } from '../../src/memory/arena.ts'
 import type { ImageCopy, MetadataBatch } from '../../src/metadata/image.ts'
 import type { Native } from '../../src/native/contract.ts'
 import { standIn } from '../../src/native/stand-in/stand-in.ts'
-import { Callers } from '../../src/net/callers.ts'
 import { ShardRequests } from '../../src/net/cold-requests.ts'
 import { connectionLimits } from '../../src/net/connection-limits.ts'
 import { FrameLoop } from '../../src/net/frame-loop.ts'
-import { Introductions } from '../../src/net/introductions.ts'
 import { Requests } from '../../src/net/requests.ts'
 import { COUNTER, Counters } from '../../src/observe/counters.ts'
 import { ErrorCounts } from '../../src/observe/error-counts.ts'
@@ -29,7 +27,6 @@ import { LimitedLog } from '../../src/observe/limited-log.ts'
 import { createLog } from '../../src/observe/log.ts'
 import type { IsrChange } from '../../src/replication/isr-tracker.ts'
 import { SLOTS_WORD } from '../../src/ring/descriptor.ts'
-import { allowAll } from '../../src/security/authorizer.ts'
 import type { Background } from '../../src/shard/background.ts'
 import { recompressAll } from '../../src/shard/produce/recompress.ts'
 import { Shard } from '../../src/shard/shard.ts'
@@ -251,7 +248,7 @@ export class SmallNode {
     let reactor: SimulatedReactor | null = null
     const loop = new FrameLoop({
       shardIndex,
-      apis: [apisOf.broker],
+      listenerNames: [LISTENER],
       native: {
         ...native,
         createReactor: (tables, onTick) => {
@@ -284,10 +281,8 @@ export class SmallNode {
       this.failure ??= new Error('a shard calls the control thread, and there is none here')
       return new Promise<never>(() => undefined)
     }
-    const cold = new ShardRequests(shard, data, allowAll, { handleRequest: fail, createTopics: fail })
-    const names = [LISTENER]
-    const [callers, introductions] = [new Callers(names), new Introductions(clientLog, names)]
-    loop.attach(shard, new Requests({ shard, cold, authorizer: allowAll, callers, introductions, log: clientLog }))
+    const cold = new ShardRequests(shard, data, openGate, { handleRequest: fail, createTopics: fail })
+    loop.attach(shard, new Requests({ shard, cold, gate: openGate, log: clientLog }))
   }
 
   /** Accepts a connection, on the shards in turn. */

@@ -2,6 +2,7 @@
 //
 // Owner: the control thread.
 import type { ControlContext, PartitionName } from '../../api/define-api.ts'
+import { type Gate, openGate } from '../../api/gate.ts'
 import { describeSettings } from '../../config/describe.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { ApiError } from '../../controller/commands.ts'
@@ -11,7 +12,6 @@ import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import { randomUuid } from '../../model/uuid.ts'
 import type { ChangeVotersAnswer } from '../../raft/machine/quorum-messages.ts'
 import { NotLeaderError } from '../../raft/proposals.ts'
-import { allowAll } from '../../security/authorizer.ts'
 import type { DataDirectories } from '../directories/data-directories.ts'
 import { internalTopics } from '../internal-topics.ts'
 import type { ControlPlane } from './control-plane.ts'
@@ -33,13 +33,14 @@ export interface ControlContextOptions {
 }
 
 /** What all requests share. */
-export type SharedContext = Omit<ControlContext, 'apiVersion' | 'caller' | 'answerForwarded'>
+export type SharedContext = Omit<ControlContext, 'apiVersion' | 'caller' | 'answerForwarded'> & { readonly gate: Gate }
 
 export function controlContext(options: ControlContextOptions): SharedContext {
   const { env, settings, plane, directories, shards, allocateProducerIds } = options
   const { nodeId, clusterId } = directories.metadata
   return {
-    authorizer: allowAll,
+    gate: openGate,
+    authorizer: openGate.authorizer,
     image: plane.image,
     nodeId,
     clusterId,

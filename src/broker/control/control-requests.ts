@@ -4,7 +4,7 @@
 // Owner: the control thread. It never sees a record batch.
 import { autoCreateTopics } from '../../api/auto-create-topics.ts'
 import type { ColdApi } from '../../api/define-api.ts'
-import { type BareRequest, isForwarded } from '../../api/envelope.ts'
+import { type BareRequest, type BareResponse, isForwarded } from '../../api/envelope.ts'
 import type { ApiTable } from '../../api/table.ts'
 import { LIMITS } from '../../config/limits.ts'
 import { isInternalTopic } from '../../controller/topic-names.ts'
@@ -37,12 +37,6 @@ export interface ControlRequestsOptions {
   readonly log: LimitedLog
 }
 
-/** `body`: the answer's; empty if there is none, which closes the connection. `refusal`: what came is no request. */
-export interface Answer {
-  readonly body: Uint8Array
-  readonly refusal: string | null
-}
-
 const NO_ANSWER = new Uint8Array(0)
 
 export class ControlRequests {
@@ -55,16 +49,16 @@ export class ControlRequests {
   }
 
   /** Never rejects. `apis`: of the listener that the request came to. */
-  async answer(apis: ApiTable, request: BareRequest): Promise<Answer> {
+  async answer(apis: ApiTable, request: BareRequest): Promise<BareResponse> {
     const { counters, log } = this.#options
     const { apiKey, apiVersion, body } = request
     counters.add(COUNTER.controlRequestBytes, body.length)
     try {
-      return { body: await this.#bodyOf(apis, request), refusal: null }
+      return { body: await this.#bodyOf(apis, request), decodeError: null }
     } catch (error) {
-      if (error instanceof DecodeError) return { body: NO_ANSWER, refusal: error.message }
+      if (error instanceof DecodeError) return { body: NO_ANSWER, decodeError: error.message }
       log.write('error', () => ({ err: error, apiKey, apiVersion }), 'a request could not be handled')
-      return { body: NO_ANSWER, refusal: null }
+      return { body: NO_ANSWER, decodeError: null }
     }
   }
 
@@ -105,7 +99,7 @@ export class ControlRequests {
     // Also what others answer: nobody forwards what is no request.
     const decoded = api.readRequest(reader, apiVersion)
     const isForController = apis.kind === 'broker' && forwarding !== null && isForwarded(apiKey)
-    const refusal = isForController ? (api.refuseForwarding?.(decoded, shared) ?? null) : null
+    const refusal = isForController ? (api.rejectForwarding?.(decoded, shared) ?? null) : null
     if (isForController && refusal === null) {
       const answer = await forwarding.answer(request)
       // The state of the quorum is not in the metadata.
@@ -114,7 +108,8 @@ export class ControlRequests {
     }
     const answerForwarded = (inner: BareRequest) => this.#answerForwarded(apis, inner)
     const submit = apis.kind === 'controller' ? notControllerSubmit(shared.submit) : shared.submit
-    const response = refusal ?? (await api.handle(decoded, { ...shared, submit, apiVersion, caller, answerForwarded }))
+    const response =
+      refusal ?? (await shared.gate.serve(api, decoded, { ...shared, submit, apiVersion, caller, answerForwarded }))
     const writer = new AnswerWriter(errors, apiKey)
     api.writeResponse(writer, apiVersion, response)
     return writer.written()
@@ -129,7 +124,7 @@ export class ControlRequests {
   async #answerForwarded(apis: ApiTable, request: BareRequest): Promise<Uint8Array | ErrorCode> {
     const { quorum, nodeId } = this.#options.shared
     if (quorum().leaderId !== nodeId) return ErrorCode.NotController
-    if (apis.admit(request.apiKey, request.apiVersion) !== 'serve') return ErrorCode.UnsupportedVersion
+    if (!apis.serves(request.apiKey, request.apiVersion)) return ErrorCode.UnsupportedVersion
     try {
       return await this.#bodyOf(apis, request)
     } catch (error) {

@@ -1,58 +1,66 @@
-// One connection to the controller's listener. Requests are worked on side by side, and answered in the order in which they came.
+// One connection to the controller listener. Its requests are handled concurrently, and the responses leave in request order.
 //
-// Whoever connects is a stranger: its first request is short, each has a limit, and it is not read from while it does not take its
-// answers. Owner: the control thread.
+// The client is untrusted: its first request must be short, every request has a size limit, and the socket is not read while the client
+// leaves its responses unread. Owner: the control thread.
 import type { Socket } from 'node:net'
 import { Frames } from '../../client/frames.ts'
 import { LIMITS } from '../../config/limits.ts'
-import { ANONYMOUS, type Caller } from '../../model/caller.ts'
-import { ErrorCode } from '../../model/error-codes.ts'
-import { servedQuorumApis } from '../../raft/messages/quorum-apis.ts'
-import {
-  type ApiVersionsResponse,
-  apiVersionsApi,
-  writeApiVersionsResponse,
-} from '../../wire/generated/18-api-versions.ts'
+import { Session } from '../../security/session.ts'
 import { responseHeaderVersion } from '../../wire/generated/apis.ts'
 import { Reader } from '../../wire/reader.ts'
 import { RequestHeader, ResponseHeader, readRequestHeader, writeResponseHeader } from '../../wire/request-header.ts'
 import { Writer } from '../../wire/writer.ts'
-import type { ControllerPort } from './controller-port.ts'
+import { type ControllerServices, dispatch, type WriteBody } from './controller-dispatch.ts'
 
 const SIZE_BYTES = 4
-/** Requests of one connection that are not answered yet. */
+/** The limit on one connection's requests in flight. */
 const REQUESTS_MAX = 32
-/** Answers that the other side has not taken yet. */
+/** The limit on response bytes that the client has not read yet. */
 const UNSENT_BYTES_MAX = 16 << 20
-/** Older clients cannot decode a lowest version of 0 (KAFKA-17011). */
-const ZERO_MIN_VERSION = 4
 
-/** A request in its place among the others. `answer`: null until it is there. */
+/** Hears when a client connects and disconnects. The client id is that of the connection's first request. */
+export interface ClientWatch {
+  opened(clientId: string): void
+  closed(clientId: string): void
+}
+
+export interface ControllerConnectionOptions extends ControllerServices {
+  readonly clients?: ClientWatch
+  /** Receives a line for the node's log. It may be called often. */
+  onProblem(what: string): void
+  readonly requestBytesMax: number
+  /** A connection that is idle for this long is closed. */
+  readonly idleMsMax: number
+}
+
+/** The listener (controller-port.ts), as a connection uses it. */
+interface Port {
+  readonly options: ControllerConnectionOptions
+  countInFlight(bytes: number): void
+  hasRoom(connection: ControllerConnection): boolean
+  forget(connection: ControllerConnection): void
+}
+
+/** A request's place in the order of responses. `response` is null until it is ready. */
 interface Slot {
-  answer: Uint8Array | null
+  response: Uint8Array | null
   readonly byteLength: number
 }
 
-interface Request {
-  readonly apiKey: number
-  readonly apiVersion: number
-  readonly correlationId: number
-}
-
 export class ControllerConnection {
-  readonly #port: ControllerPort
+  readonly #port: Port
   readonly #socket: Socket
   readonly #frames = new Frames(LIMITS.firstFrameBytesMax)
   readonly #slots: Slot[] = []
-  readonly #clientHost: string
-  /** Null before its first request. */
+  readonly #session: Session
+  /** Null before the first request. */
   #clientId: string | null = null
   #isClosed = false
 
-  constructor(port: ControllerPort, socket: Socket) {
+  constructor(port: Port, socket: Socket) {
     this.#port = port
     this.#socket = socket
-    this.#clientHost = `/${socket.remoteAddress ?? ''}`
+    this.#session = new Session(port.options.cluster.listenerName, socket.remoteAddress ?? '')
     socket.setTimeout(port.options.idleMsMax, () => this.#idle())
     socket.on('data', (bytes) => this.#onData(bytes))
     socket.on('drain', () => this.resume())
@@ -69,7 +77,7 @@ export class ControllerConnection {
     if (this.#clientId !== null) this.#port.options.clients?.closed(this.#clientId)
   }
 
-  /** Reads on, if there is room for more. */
+  /** Resumes reading if there is room for more requests. */
   resume(): void {
     const isSlow = this.#socket.writableLength > UNSENT_BYTES_MAX
     if (this.#isClosed || isSlow || this.#slots.length >= REQUESTS_MAX) return
@@ -84,7 +92,7 @@ export class ControllerConnection {
     try {
       this.#frames.take(bytes, (frame) => this.#onFrame(frame))
     } catch (error) {
-      this.#refuse((error as Error).message)
+      this.#reject((error as Error).message)
     }
     this.#socket.pause()
     this.resume()
@@ -97,99 +105,51 @@ export class ControllerConnection {
     reader.reset(frame, view, 0, frame.length, LIMITS.requestDecodeBytesMax)
     const header = new RequestHeader()
     readRequestHeader(reader, header)
-    const { requestApiKey: apiKey, requestApiVersion: apiVersion, correlationId } = header
+    const { options } = this.#port
+    const caller = options.gate.authenticate(this.#session, options.apis, reader, header)
+    if (caller === null)
+      throw new Error(`API ${header.requestApiKey} is not served here in version ${header.requestApiVersion}`)
     if (this.#clientId === null) {
-      this.#clientId = clientIdOf(reader, header)
-      this.#port.options.clients?.opened(this.#clientId)
+      this.#clientId = caller.clientId
+      options.clients?.opened(caller.clientId)
     }
-    const slot: Slot = { answer: null, byteLength: Math.max(frame.length, LIMITS.requestBytesMin) }
+    const slot: Slot = { response: null, byteLength: Math.max(frame.length, LIMITS.requestBytesMin) }
     this.#slots.push(slot)
     this.#port.countInFlight(slot.byteLength)
-    this.#answer(reader, header, { apiKey, apiVersion, correlationId }).then(
-      (answer) => this.#onAnswer(slot, answer),
-      (error: Error) => this.#refuse(error.message),
-    )
-    // It speaks the protocol.
-    this.#frames.bytesMax = this.#port.options.requestBytesMax
+    dispatch(options, caller, header, reader)
+      .then((writeBody) => responseFrame(header, writeBody))
+      .then(
+        (response) => this.#onResponse(slot, response),
+        (error: Error) => this.#reject(error.message),
+      )
+    // The client speaks the protocol, so the limit on first requests is lifted.
+    this.#frames.bytesMax = options.requestBytesMax
   }
 
-  /** Rejects if the connection must end. */
-  async #answer(reader: Reader, header: RequestHeader, request: Request): Promise<Uint8Array> {
-    const { apiKey, apiVersion } = request
-    if (apiKey === apiVersionsApi.key) return this.#apiVersions(request)
-    const served = this.#port.served.get(apiKey)
-    if (served === undefined || apiVersion < served.minVersion || apiVersion > served.maxVersion) {
-      throw new Error(`API ${apiKey} is not served here in version ${apiVersion}`)
-    }
-    const { cluster, quorum, handle } = this.#port.options
-    const api = servedQuorumApis.get(apiKey)
-    if (api !== undefined) {
-      const asked = api.readRequest(reader, apiVersion, cluster)
-      if (typeof asked === 'number')
-        return answerFrame(request, (writer) => api.writeRefusal(writer, apiVersion, asked))
-      const answer = await quorum.ask(asked)
-      return answerFrame(request, (writer) => api.writeAnswer(writer, apiVersion, answer))
-    }
-    const caller = this.#callerOf(clientIdOf(reader, header))
-    const answer = await handle({ apiKey, apiVersion, caller, body: reader.bytes.subarray(reader.position) })
-    if (answer.body.length === 0) throw new Error(answer.refusal ?? 'a request could not be handled')
-    return answerFrame(request, (writer) => writer.writeRaw(answer.body))
-  }
-
-  /** It may come in a version that is not known: the answer in version 0 says which are. */
-  #apiVersions(request: Request): Uint8Array {
-    const { served, options } = this.#port
-    const isKnown = request.apiVersion >= 0 && request.apiVersion <= apiVersionsApi.maxVersion
-    const version = isKnown ? request.apiVersion : 0
-    const apis = [...served.values()].filter(({ key }) => isKnown || key === apiVersionsApi.key)
-    const { supportedFeatures, ...features } = options.features()
-    const response: ApiVersionsResponse = {
-      errorCode: isKnown ? ErrorCode.None : ErrorCode.UnsupportedVersion,
-      apiKeys: apis
-        .toSorted((a, b) => a.key - b.key)
-        .map(({ key: apiKey, minVersion, maxVersion }) => ({ apiKey, minVersion, maxVersion })),
-      throttleTimeMs: 0,
-      supportedFeatures: supportedFeatures.filter((each) => each.minVersion > 0 || version >= ZERO_MIN_VERSION),
-      ...features,
-      zkMigrationReady: false,
-    }
-    return answerFrame(request, (writer) => writeApiVersionsResponse(writer, version, response))
-  }
-
-  #callerOf(clientId: string): Caller {
-    return {
-      principal: ANONYMOUS,
-      clientId,
-      clientHost: this.#clientHost,
-      listenerName: this.#port.options.cluster.listenerName,
-    }
-  }
-
-  #onAnswer(slot: Slot, answer: Uint8Array): void {
+  #onResponse(slot: Slot, response: Uint8Array): void {
     if (this.#isClosed) return
-    slot.answer = answer
+    slot.response = response
     const slots = this.#slots
-    while (slots.length > 0 && slots[0]!.answer !== null) {
-      const { answer: next, byteLength } = slots.shift()!
+    while (slots.length > 0 && slots[0]!.response !== null) {
+      const { response: next, byteLength } = slots.shift()!
       this.#socket.write(next!)
       this.#port.countInFlight(-byteLength)
     }
     this.resume()
   }
 
-  #refuse(why: string): void {
+  #reject(why: string): void {
     if (this.#isClosed) return
-    this.#port.options.onProblem(`the connection from ${this.#clientHost} to the controller was closed: ${why}`)
+    this.#port.options.onProblem(`the connection from ${this.#session.clientHost} to the controller was closed: ${why}`)
     this.close()
   }
 }
 
-function clientIdOf(reader: Reader, { clientIdOffset, clientIdLength }: RequestHeader): string {
-  return clientIdLength > 0 ? reader.textAt(clientIdOffset, clientIdLength) : ''
-}
-
-/** A whole answer, its length included. */
-function answerFrame({ apiKey, apiVersion, correlationId }: Request, writeBody: (writer: Writer) => void): Uint8Array {
+/** A whole response, including its size field. */
+function responseFrame(
+  { requestApiKey: apiKey, requestApiVersion: apiVersion, correlationId }: RequestHeader,
+  writeBody: WriteBody,
+): Uint8Array {
   const writer = new Writer()
   const header = new ResponseHeader()
   header.correlationId = correlationId

@@ -3,6 +3,8 @@
 //
 // Owner: the control thread.
 import { lookup } from 'node:dns/promises'
+import type { Features } from '../../api/18-api-versions.ts'
+import { openGate } from '../../api/gate.ts'
 import { controllerApis } from '../../api/table.ts'
 import { isWildcard } from '../../config/listeners.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -22,7 +24,7 @@ import { featureRanges, registeredListeners } from '../registration.ts'
 import type { ControlPlane } from './control-plane.ts'
 import type { ControlRequests } from './control-requests.ts'
 import { ControllerChannel } from './controller-channel.ts'
-import { ControllerPort, type ServedFeatures } from './controller-port.ts'
+import { ControllerPort } from './controller-port.ts'
 import { ControllerRegistrar } from './controller-registrar.ts'
 import { DeadBrokers } from './dead-brokers.ts'
 import { ReachedBrokers } from './reached-brokers.ts'
@@ -179,7 +181,8 @@ export class ControllerListeners {
     return ControllerPort.listen(address, {
       cluster: { clusterId: metadata.clusterId, listenerName },
       quorum: { ask: async (request) => (await this.#serving).plane.quorum.ask(request) },
-      apis: controllerApis.advertised,
+      apis: controllerApis,
+      gate: openGate,
       features: () => this.#features(),
       clients: this.#deadBrokers,
       handle: async (request) => (await this.#serving).requests.answer(controllerApis, request),
@@ -192,7 +195,7 @@ export class ControllerListeners {
     })
   }
 
-  #features(): ServedFeatures {
+  #features(): Features {
     const { image, quorum } = this.#served?.plane ?? {}
     const levels = new Map(image?.features)
     // It is in no record that an image has.

@@ -1,67 +1,18 @@
-// The controller's listener: other controllers, brokers and tools speak to this node's controller here, over Node's own sockets. So it
-// needs nothing of the shards, and answers while they are busy.
-//
-// Requests of the quorum go to its driver; ApiVersions is answered here; all others go to `handle`. Owner: the control thread.
+// The controller listener, on which other controllers, brokers and tools reach this node's controller. It uses Node's own sockets and
+// needs nothing from the shards, so it responds while they are busy. Owner: the control thread.
 import { createServer, type Server, type Socket } from 'node:net'
-import type { Caller } from '../../model/caller.ts'
-import type { QuorumRequest, QuorumResponse } from '../../raft/machine/quorum-messages.ts'
-import type { Cluster } from '../../raft/messages/quorum-api.ts'
-import { servedQuorumApis } from '../../raft/messages/quorum-apis.ts'
-import { type ApiVersionsResponse, apiVersionsApi } from '../../wire/generated/18-api-versions.ts'
-import { ControllerConnection } from './controller-connection.ts'
+import { ControllerConnection, type ControllerConnectionOptions } from './controller-connection.ts'
 
-export interface ServedVersions {
-  readonly key: number
-  readonly minVersion: number
-  readonly maxVersion: number
-}
-
-/** A request that is none of the quorum's. */
-export interface ControllerRequest {
-  readonly apiKey: number
-  readonly apiVersion: number
-  readonly caller: Caller
-  /** Behind the header. */
-  readonly body: Uint8Array
-}
-
-export type ServedFeatures = Pick<
-  ApiVersionsResponse,
-  'supportedFeatures' | 'finalizedFeaturesEpoch' | 'finalizedFeatures'
->
-
-/** Told of each client by the id that it says with its first request. */
-export interface ClientWatch {
-  opened(clientId: string): void
-  closed(clientId: string): void
-}
-
-export interface ControllerPortOptions {
-  readonly cluster: Cluster
-  /** The quorum's driver. */
-  readonly quorum: { ask(request: QuorumRequest): Promise<QuorumResponse> }
-  /** `handle` serves these. */
-  readonly apis: readonly ServedVersions[]
-  features(): ServedFeatures
-  /** Resolves to the answer's body. An empty one closes the connection; `refusal` says why, if the request was malformed. */
-  handle(request: ControllerRequest): Promise<{ readonly body: Uint8Array; readonly refusal: string | null }>
-  readonly clients?: ClientWatch
-  /** Something for the node's log. It may come often. */
-  onProblem(what: string): void
-  readonly requestBytesMax: number
+export interface ControllerPortOptions extends ControllerConnectionOptions {
   readonly connectionsMax: number
-  /** Whether a numeric address may not connect at all. */
+  /** Whether an IP address may not connect at all. */
   readonly isShutOut?: (address: string) => boolean
-  /** Requests that are not answered yet may take so much, all connections together. */
+  /** The limit on the size of the requests in flight, over all connections. */
   readonly bytesInFlightMax: number
-  /** A connection that says nothing for so long is closed. */
-  readonly idleMsMax: number
 }
 
 export class ControllerPort {
   readonly options: ControllerPortOptions
-  /** By API key: all that this listener serves. */
-  readonly served: ReadonlyMap<number, ServedVersions>
   readonly #server: Server
   readonly #connections = new Set<ControllerConnection>()
   /** Connections that are not read from until there is room again. */
@@ -70,8 +21,6 @@ export class ControllerPort {
 
   private constructor(options: ControllerPortOptions) {
     this.options = options
-    const ofQuorum = [...servedQuorumApis.values()].map(({ api }) => api)
-    this.served = new Map([...options.apis, ...ofQuorum, apiVersionsApi].map((api) => [api.key, api]))
     this.#server = createServer({ noDelay: true }, (socket) => this.#accept(socket))
   }
 

@@ -4,7 +4,7 @@
 // Thread: control. All take a step of the start before any takes the next: they recover, from what each shard of the last run
 // has left; they write a checkpoint; they open their journals.
 import type { ActiveProducer, LogSize, PartitionName } from '../../api/define-api.ts'
-import { apisOf } from '../../api/table.ts'
+import { brokerApis } from '../../api/table.ts'
 import { CleanerPool } from '../../cleaner/cleaner-pool.ts'
 import type { Settings } from '../../config/settings.ts'
 import { DiskError, type Env } from '../../lib/env.ts'
@@ -268,7 +268,7 @@ export class BrokerShards {
       const directory = directories.ofShard(shardIndex)
       const onDirectoryLost = (error: Error) => directories.lose(directory, error)
       const shard: ShardHandle = new ShardHandle(thread, {
-        handleRequest: (listener, request) => whenApplied(requests.answer(apisOf[listener], request)),
+        handleRequest: (request) => whenApplied(requests.answer(brokerApis, request)),
         createTopics: (names, caller) => whenApplied(requests.createTopics(names, caller)),
         takeProducerId: () => requests.takeProducerId(),
         storeLogStarts: (changes) => directory.logStarts!.store(changes).catch(onDirectoryLost),
@@ -300,7 +300,7 @@ export class BrokerShards {
         clusterId,
         runEpoch,
         settings,
-        listeners: listenerNames.map((name) => ({ name, kind: 'broker' })),
+        listenerNames,
         shared,
         image,
         recoveryPoints,

@@ -2,7 +2,7 @@
 // for a broker that runs in one thread. The work of a running shard is in net/frame-loop.ts and shard/shard.ts.
 
 import type { MessagePort } from 'node:worker_threads'
-import { apisOf } from '../../api/table.ts'
+import { openGate } from '../../api/gate.ts'
 import { LIMITS, replicationBytes } from '../../config/limits.ts'
 import { cpuOf } from '../../lib/allowed-cpus.ts'
 import { DirectoryTurns } from '../../lib/directory-turns.ts'
@@ -15,18 +15,15 @@ import { kernelThreadId } from '../../lib/thread-time.ts'
 import { Arena, ArenaView } from '../../memory/arena.ts'
 import { loadNative } from '../../native/load.ts'
 import { AddressEnds } from '../../net/address-counts.ts'
-import { Callers } from '../../net/callers.ts'
 import { ShardRequests } from '../../net/cold-requests.ts'
 import { connectionLimits } from '../../net/connection-limits.ts'
 import { FrameLoop } from '../../net/frame-loop.ts'
-import { Introductions } from '../../net/introductions.ts'
 import { Requests } from '../../net/requests.ts'
 import { COUNTER, Counters } from '../../observe/counters.ts'
 import { ErrorCounts } from '../../observe/error-counts.ts'
 import { LimitedLog } from '../../observe/limited-log.ts'
 import { createLog } from '../../observe/log.ts'
 import { unpackMetadata } from '../../raft/packed-metadata.ts'
-import { allowAll } from '../../security/authorizer.ts'
 import { BackgroundPool } from '../../shard/background-pool.ts'
 import { activeProducers } from '../../shard/reports/active-producers.ts'
 import { Shard } from '../../shard/shard.ts'
@@ -71,7 +68,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false)
   const openCountOf = (shard: number) => counters[shard]!.get(COUNTER.openConnections)
   const loop = new FrameLoop({
     shardIndex,
-    apis: data.listeners.map(({ kind }) => apisOf[kind]),
+    listenerNames: data.listenerNames,
     native,
     arena,
     arenas,
@@ -101,7 +98,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false)
     nodeId: data.nodeId,
     hasFollowers: data.hasFollowers,
     beginsTogether: data.beginsTogether,
-    hasOnlyPeers: ownsThread && data.listeners.length === 0,
+    hasOnlyPeers: ownsThread && data.listenerNames.length === 0,
     links: loop.links,
     runEpoch: data.runEpoch,
     directory: data.directory,
@@ -134,11 +131,8 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false)
     onRelieve: () => loop.evictSlowReaders(env.clock.nowMs()),
     onAccepted: (...accepted) => loop.connections.accept(...accepted),
   })
-  const cold = new ShardRequests(shard, data, allowAll, control.call)
-  const listenerNames = data.listeners.map(({ name }) => name)
-  const introductions = new Introductions(clientLog, listenerNames)
-  const callers = new Callers(listenerNames)
-  loop.attach(shard, new Requests({ shard, cold, authorizer: allowAll, callers, introductions, log: clientLog }))
+  const cold = new ShardRequests(shard, data, openGate, control.call)
+  loop.attach(shard, new Requests({ shard, cold, gate: openGate, log: clientLog }))
   const acceptor = native.createAcceptor((descriptor, listener) =>
     loop.connections.accept(descriptor, listener, NO_SLOT),
   )

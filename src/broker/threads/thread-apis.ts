@@ -5,7 +5,6 @@
 // of `ControlApi`, implemented in broker-shards.ts. An error that a method throws ends the broker, unless its comment says "Rejects".
 import type { MessagePort } from 'node:worker_threads'
 import type { ActiveProducer, LogSize, PartitionName } from '../../api/define-api.ts'
-import type { ServedListener } from '../../api/table.ts'
 import type { CleaningReport } from '../../cleaner/clean-log.ts'
 import type { CleaningJob } from '../../cleaner/cleaning-job.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -39,7 +38,7 @@ export interface ShardData {
   directories: ShardDirectories
   settings: Settings
   /** The index of a listener is its number. */
-  listeners: readonly ServedListener[]
+  listenerNames: readonly string[]
   shared: SharedMemory
   image: ImageCopy
   logStarts: readonly PartitionOffset[]

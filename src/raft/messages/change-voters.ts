@@ -32,10 +32,10 @@ export const addVoter: ChangeVotersApi = {
   readRequest: (reader, version, cluster) => voterToAdd(addRaftVoterCodec.readRequest(reader, version), cluster),
 
   writeAnswer: (writer, version, { error: errorCode, message: errorMessage }) =>
-    addRaftVoterCodec.writeResponse(writer, version, { throttleTimeMs: 0, errorCode, errorMessage }),
+    addRaftVoterCodec.writeResponse(writer, version, { errorCode, errorMessage }),
 
   writeRefusal: (writer, version, errorCode) =>
-    addRaftVoterCodec.writeResponse(writer, version, { throttleTimeMs: 0, errorCode, errorMessage: null }),
+    addRaftVoterCodec.writeResponse(writer, version, { errorCode, errorMessage: null }),
 }
 
 export const removeVoter: ChangeVotersApi = {
@@ -53,10 +53,10 @@ export const removeVoter: ChangeVotersApi = {
   readRequest: (reader, version, cluster) => voterToRemove(removeRaftVoterCodec.readRequest(reader, version), cluster),
 
   writeAnswer: (writer, version, { error: errorCode, message: errorMessage }) =>
-    removeRaftVoterCodec.writeResponse(writer, version, { throttleTimeMs: 0, errorCode, errorMessage }),
+    removeRaftVoterCodec.writeResponse(writer, version, { errorCode, errorMessage }),
 
   writeRefusal: (writer, version, errorCode) =>
-    removeRaftVoterCodec.writeResponse(writer, version, { throttleTimeMs: 0, errorCode, errorMessage: null }),
+    removeRaftVoterCodec.writeResponse(writer, version, { errorCode, errorMessage: null }),
 }
 
 export const updateVoter: ChangeVotersApi = {
@@ -88,12 +88,12 @@ export const updateVoter: ChangeVotersApi = {
   writeAnswer(writer, version, { error: errorCode, leaderId, epoch: leaderEpoch, leaderEndpoints }) {
     const { host = '', port = 0 } = leaderEndpoints[0] ?? {}
     const currentLeader = { leaderId, leaderEpoch, host, port }
-    updateRaftVoterCodec.writeResponse(writer, version, { throttleTimeMs: 0, errorCode, currentLeader })
+    updateRaftVoterCodec.writeResponse(writer, version, { errorCode, currentLeader })
   },
 
   writeRefusal(writer, version, errorCode) {
     const currentLeader = { leaderId: -1, leaderEpoch: -1, host: '', port: 0 }
-    updateRaftVoterCodec.writeResponse(writer, version, { throttleTimeMs: 0, errorCode, currentLeader })
+    updateRaftVoterCodec.writeResponse(writer, version, { errorCode, currentLeader })
   },
 
   readAnswer(reader, version, { listenerName: name }) {

@@ -54,7 +54,6 @@ export const fetchSnapshot: QuorumApi<FetchSnapshotRequest, FetchSnapshotAnswer>
       unalignedRecords: bytes,
     }
     fetchSnapshotCodec.writeResponse(writer, version, {
-      throttleTimeMs: 0,
       errorCode: ErrorCode.None,
       topics: [{ name: METADATA_TOPIC, partitions: [partition] }],
       nodeEndpoints: nodeEndpointsOf(answer),
@@ -62,7 +61,7 @@ export const fetchSnapshot: QuorumApi<FetchSnapshotRequest, FetchSnapshotAnswer>
   },
 
   writeRefusal: (writer, version, errorCode) =>
-    fetchSnapshotCodec.writeResponse(writer, version, { throttleTimeMs: 0, errorCode, topics: [], nodeEndpoints: [] }),
+    fetchSnapshotCodec.writeResponse(writer, version, { errorCode, topics: [], nodeEndpoints: [] }),
 
   readAnswer(reader, version, cluster) {
     const { errorCode, topics, nodeEndpoints } = fetchSnapshotCodec.readResponse(reader, version)

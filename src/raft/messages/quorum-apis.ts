@@ -29,9 +29,8 @@ export function sentApiOf(request: QuorumRequest): AnyQuorumApi {
 }
 
 /** By API key. */
-export const servedQuorumApis: ReadonlyMap<number, AnyServedApi> = new Map(
-  [fetch, vote, beginEpoch, endEpoch, fetchSnapshot, addVoter, removeVoter, updateVoter].map((served) => [
-    served.api.key,
-    served as unknown as AnyServedApi,
-  ]),
+export const servedQuorumApis: ReadonlyMap<number, AnyServedApi> = /* @__PURE__ */ new Map(
+  /* @__PURE__ */ [fetch, vote, beginEpoch, endEpoch, fetchSnapshot, addVoter, removeVoter, updateVoter].map(
+    (served) => [served.api.key, served as unknown as AnyServedApi],
+  ),
 )

@@ -5,7 +5,7 @@
 // v11 earliest pending upload
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -125,9 +125,13 @@ export function readListOffsetsResponse(reader: Reader, version: number): ListOf
   return into
 }
 
-export function writeListOffsetsResponse(writer: Writer, version: number, value: ListOffsetsResponse): void {
+export function writeListOffsetsResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<ListOffsetsResponse> & Partial<ListOffsetsResponse>,
+): void {
   const flexible = version >= 6
-  if (version >= 2) writer.writeInt32(value.throttleTimeMs)
+  if (version >= 2) writer.writeInt32(value.throttleTimeMs ?? 0)
   writer.writeArrayCount(value.topics.length, flexible)
   for (const item of value.topics) writeListOffsetsTopicResponse(writer, version, item)
   if (flexible) writer.writeUnsignedVarint(0)

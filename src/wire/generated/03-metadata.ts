@@ -6,7 +6,7 @@
 // v12 name may be null
 
 import { ZERO_UUID } from '../../model/uuid.ts'
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import { present, type Writer } from '../writer.ts'
 
@@ -113,9 +113,13 @@ export function readMetadataResponse(reader: Reader, version: number): MetadataR
   return into
 }
 
-export function writeMetadataResponse(writer: Writer, version: number, value: MetadataResponse): void {
+export function writeMetadataResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<MetadataResponse> & Partial<MetadataResponse>,
+): void {
   const flexible = version >= 9
-  if (version >= 3) writer.writeInt32(value.throttleTimeMs)
+  if (version >= 3) writer.writeInt32(value.throttleTimeMs ?? 0)
   writer.writeArrayCount(value.brokers.length, flexible)
   for (const item of value.brokers) writeMetadataResponseBroker(writer, version, item)
   if (version >= 2) writer.writeNullableString(value.clusterId, flexible)

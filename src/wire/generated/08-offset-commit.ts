@@ -5,7 +5,7 @@
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -153,9 +153,13 @@ export function readOffsetCommitResponse(reader: Reader, version: number): Offse
   return into
 }
 
-export function writeOffsetCommitResponse(writer: Writer, version: number, value: OffsetCommitResponse): void {
+export function writeOffsetCommitResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<OffsetCommitResponse> & Partial<OffsetCommitResponse>,
+): void {
   const flexible = version >= 8
-  if (version >= 3) writer.writeInt32(value.throttleTimeMs)
+  if (version >= 3) writer.writeInt32(value.throttleTimeMs ?? 0)
   writer.writeArrayCount(value.topics.length, flexible)
   for (const item of value.topics) writeOffsetCommitResponseTopic(writer, version, item)
   if (flexible) writer.writeUnsignedVarint(0)

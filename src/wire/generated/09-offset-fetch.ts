@@ -6,7 +6,7 @@
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import { present, type Writer } from '../writer.ts'
 
@@ -186,9 +186,13 @@ export function readOffsetFetchResponse(reader: Reader, version: number): Offset
   return into
 }
 
-export function writeOffsetFetchResponse(writer: Writer, version: number, value: OffsetFetchResponse): void {
+export function writeOffsetFetchResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<OffsetFetchResponse> & Partial<OffsetFetchResponse>,
+): void {
   const flexible = version >= 6
-  if (version >= 3) writer.writeInt32(value.throttleTimeMs)
+  if (version >= 3) writer.writeInt32(value.throttleTimeMs ?? 0)
   if (version <= 7) {
     writer.writeArrayCount(value.topics.length, flexible)
     for (const item of value.topics) writeOffsetFetchResponseTopic(writer, version, item)

@@ -3,7 +3,7 @@
 //
 // v3 flexible   v4 several keys   v6 share partitions (KIP-932)
 
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -82,9 +82,13 @@ export function readFindCoordinatorResponse(reader: Reader, version: number): Fi
   return into
 }
 
-export function writeFindCoordinatorResponse(writer: Writer, version: number, value: FindCoordinatorResponse): void {
+export function writeFindCoordinatorResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<FindCoordinatorResponse> & Partial<FindCoordinatorResponse>,
+): void {
   const flexible = version >= 3
-  if (version >= 1) writer.writeInt32(value.throttleTimeMs)
+  if (version >= 1) writer.writeInt32(value.throttleTimeMs ?? 0)
   if (version <= 3) {
     writer.writeInt16(value.errorCode)
     if (value.errorCode !== 0) writer.noteError(value.errorCode)

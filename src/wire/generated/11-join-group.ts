@@ -4,7 +4,7 @@
 // v1 rebalance timeout   v4 MEMBER_ID_REQUIRED   v5 static members   v6 flexible   v7 protocol type in the answer
 // v8 reason   v9 a returning leader may skip the assignment (KIP-814)
 
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import { present, type Writer } from '../writer.ts'
 
@@ -127,9 +127,13 @@ export function readJoinGroupResponse(reader: Reader, version: number): JoinGrou
   return into
 }
 
-export function writeJoinGroupResponse(writer: Writer, version: number, value: JoinGroupResponse): void {
+export function writeJoinGroupResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<JoinGroupResponse> & Partial<JoinGroupResponse>,
+): void {
   const flexible = version >= 6
-  if (version >= 2) writer.writeInt32(value.throttleTimeMs)
+  if (version >= 2) writer.writeInt32(value.throttleTimeMs ?? 0)
   const at = writer.reserve(6)
   writer.view.setInt16(at, value.errorCode)
   writer.view.setInt32(at + 2, value.generationId)

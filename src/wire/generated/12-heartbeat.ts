@@ -3,7 +3,7 @@
 //
 // v3 static members   v4 flexible
 
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import type { Reader } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -62,9 +62,13 @@ export function readHeartbeatResponse(reader: Reader, version: number): Heartbea
   return into
 }
 
-export function writeHeartbeatResponse(writer: Writer, version: number, value: HeartbeatResponse): void {
+export function writeHeartbeatResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<HeartbeatResponse> & Partial<HeartbeatResponse>,
+): void {
   const flexible = version >= 4
-  if (version >= 1) writer.writeInt32(value.throttleTimeMs)
+  if (version >= 1) writer.writeInt32(value.throttleTimeMs ?? 0)
   writer.writeInt16(value.errorCode)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)
   if (flexible) writer.writeUnsignedVarint(0)

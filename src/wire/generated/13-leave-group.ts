@@ -3,7 +3,7 @@
 //
 // v3 several members, static ones by their instance id   v4 flexible   v5 reason
 
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -96,9 +96,13 @@ export function readLeaveGroupResponse(reader: Reader, version: number): LeaveGr
   return into
 }
 
-export function writeLeaveGroupResponse(writer: Writer, version: number, value: LeaveGroupResponse): void {
+export function writeLeaveGroupResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<LeaveGroupResponse> & Partial<LeaveGroupResponse>,
+): void {
   const flexible = version >= 4
-  if (version >= 1) writer.writeInt32(value.throttleTimeMs)
+  if (version >= 1) writer.writeInt32(value.throttleTimeMs ?? 0)
   writer.writeInt16(value.errorCode)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)
   if (version >= 3) {

@@ -3,7 +3,7 @@
 //
 // v3 static members   v4 flexible   v5 protocol type and name are checked
 
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -114,9 +114,13 @@ export function readSyncGroupResponse(reader: Reader, version: number): SyncGrou
   return into
 }
 
-export function writeSyncGroupResponse(writer: Writer, version: number, value: SyncGroupResponse): void {
+export function writeSyncGroupResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<SyncGroupResponse> & Partial<SyncGroupResponse>,
+): void {
   const flexible = version >= 4
-  if (version >= 1) writer.writeInt32(value.throttleTimeMs)
+  if (version >= 1) writer.writeInt32(value.throttleTimeMs ?? 0)
   writer.writeInt16(value.errorCode)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)
   if (version >= 5) {

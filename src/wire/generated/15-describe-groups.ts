@@ -3,7 +3,7 @@
 //
 // v3 authorized operations   v4 instance ids   v5 flexible   v6 GROUP_ID_NOT_FOUND with a message
 
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -59,9 +59,13 @@ export function readDescribeGroupsResponse(reader: Reader, version: number): Des
   return into
 }
 
-export function writeDescribeGroupsResponse(writer: Writer, version: number, value: DescribeGroupsResponse): void {
+export function writeDescribeGroupsResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<DescribeGroupsResponse> & Partial<DescribeGroupsResponse>,
+): void {
   const flexible = version >= 5
-  if (version >= 1) writer.writeInt32(value.throttleTimeMs)
+  if (version >= 1) writer.writeInt32(value.throttleTimeMs ?? 0)
   writer.writeArrayCount(value.groups.length, flexible)
   for (const item of value.groups) writeDescribedGroup(writer, version, item)
   if (flexible) writer.writeUnsignedVarint(0)

@@ -3,7 +3,7 @@
 //
 // v3 flexible   v4 filter by state   v5 filter by type
 
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -63,9 +63,13 @@ export function readListGroupsResponse(reader: Reader, version: number): ListGro
   return into
 }
 
-export function writeListGroupsResponse(writer: Writer, version: number, value: ListGroupsResponse): void {
+export function writeListGroupsResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<ListGroupsResponse> & Partial<ListGroupsResponse>,
+): void {
   const flexible = version >= 3
-  if (version >= 1) writer.writeInt32(value.throttleTimeMs)
+  if (version >= 1) writer.writeInt32(value.throttleTimeMs ?? 0)
   writer.writeInt16(value.errorCode)
   writer.writeArrayCount(value.groups.length, flexible)
   for (const item of value.groups) writeListedGroup(writer, version, item)

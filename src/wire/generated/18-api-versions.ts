@@ -5,7 +5,7 @@
 // v3 flexible, client software, features   v5 cluster and node id, to find a wrong address
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -92,13 +92,17 @@ export function readApiVersionsResponse(reader: Reader, version: number): ApiVer
   return into
 }
 
-export function writeApiVersionsResponse(writer: Writer, version: number, value: ApiVersionsResponse): void {
+export function writeApiVersionsResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<ApiVersionsResponse> & Partial<ApiVersionsResponse>,
+): void {
   const flexible = version >= 3
   writer.writeInt16(value.errorCode)
   writer.writeArrayCount(value.apiKeys.length, flexible)
   for (const item of value.apiKeys) writeApiVersion(writer, version, item)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)
-  if (version >= 1) writer.writeInt32(value.throttleTimeMs)
+  if (version >= 1) writer.writeInt32(value.throttleTimeMs ?? 0)
   if (flexible) {
     const tagsMark = writer.beginTags()
     let tags = 0

@@ -4,7 +4,7 @@
 // v5 flexible, configs in the answer   v7 topic id
 
 import { ZERO_UUID } from '../../model/uuid.ts'
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -157,9 +157,13 @@ export function readCreateTopicsResponse(reader: Reader, version: number): Creat
   return into
 }
 
-export function writeCreateTopicsResponse(writer: Writer, version: number, value: CreateTopicsResponse): void {
+export function writeCreateTopicsResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<CreateTopicsResponse> & Partial<CreateTopicsResponse>,
+): void {
   const flexible = version >= 5
-  writer.writeInt32(value.throttleTimeMs)
+  writer.writeInt32(value.throttleTimeMs ?? 0)
   writer.writeArrayCount(value.topics.length, flexible)
   for (const item of value.topics) writeCreatableTopicResult(writer, version, item)
   if (flexible) writer.writeUnsignedVarint(0)

@@ -2,7 +2,7 @@
 // DeleteTopics: by name, or from v6 by name or id.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import { present, type Writer } from '../writer.ts'
 
@@ -89,9 +89,13 @@ export function readDeleteTopicsResponse(reader: Reader, version: number): Delet
   return into
 }
 
-export function writeDeleteTopicsResponse(writer: Writer, version: number, value: DeleteTopicsResponse): void {
+export function writeDeleteTopicsResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<DeleteTopicsResponse> & Partial<DeleteTopicsResponse>,
+): void {
   const flexible = version >= 4
-  writer.writeInt32(value.throttleTimeMs)
+  writer.writeInt32(value.throttleTimeMs ?? 0)
   writer.writeArrayCount(value.responses.length, flexible)
   for (const item of value.responses) writeDeletableTopicResult(writer, version, item)
   if (flexible) writer.writeUnsignedVarint(0)

@@ -2,7 +2,7 @@
 // DeleteRecords: partitions lose what is before an offset.
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -110,9 +110,13 @@ export function readDeleteRecordsResponse(reader: Reader, version: number): Dele
   return into
 }
 
-export function writeDeleteRecordsResponse(writer: Writer, version: number, value: DeleteRecordsResponse): void {
+export function writeDeleteRecordsResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<DeleteRecordsResponse> & Partial<DeleteRecordsResponse>,
+): void {
   const flexible = version >= 2
-  writer.writeInt32(value.throttleTimeMs)
+  writer.writeInt32(value.throttleTimeMs ?? 0)
   writer.writeArrayCount(value.topics.length, flexible)
   for (const item of value.topics) writeDeleteRecordsTopicResult(writer, version, item)
   if (flexible) writer.writeUnsignedVarint(0)

@@ -4,7 +4,7 @@
 // v3 recovers an epoch   v6 two-phase commit (KIP-939), not yet released by Kafka, so not advertised
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import type { Reader } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -105,10 +105,14 @@ export function readInitProducerIdResponse(reader: Reader, version: number): Ini
   return into
 }
 
-export function writeInitProducerIdResponse(writer: Writer, version: number, value: InitProducerIdResponse): void {
+export function writeInitProducerIdResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<InitProducerIdResponse> & Partial<InitProducerIdResponse>,
+): void {
   const flexible = version >= 2
   const at = writer.reserve(16)
-  writer.view.setInt32(at, value.throttleTimeMs)
+  writer.view.setInt32(at, value.throttleTimeMs ?? 0)
   writer.view.setInt16(at + 4, value.errorCode)
   setInt64(writer.view, at + 6, value.producerId)
   writer.view.setInt16(at + 14, value.producerEpoch)

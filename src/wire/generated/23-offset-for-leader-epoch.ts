@@ -2,7 +2,7 @@
 // OffsetForLeaderEpoch: where a leader epoch ended, for a client or follower that looks for the point of divergence.
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -121,10 +121,10 @@ export function readOffsetForLeaderEpochResponse(reader: Reader, version: number
 export function writeOffsetForLeaderEpochResponse(
   writer: Writer,
   version: number,
-  value: OffsetForLeaderEpochResponse,
+  value: Unthrottled<OffsetForLeaderEpochResponse> & Partial<OffsetForLeaderEpochResponse>,
 ): void {
   const flexible = version >= 4
-  writer.writeInt32(value.throttleTimeMs)
+  writer.writeInt32(value.throttleTimeMs ?? 0)
   writer.writeArrayCount(value.topics.length, flexible)
   for (const item of value.topics) writeOffsetForLeaderTopicResult(writer, version, item)
   if (flexible) writer.writeUnsignedVarint(0)

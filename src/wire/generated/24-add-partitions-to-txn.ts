@@ -4,7 +4,7 @@
 // v2 PRODUCER_FENCED   v3 flexible   v4 several transactions, and questions that add nothing   v5 TRANSACTION_ABORTABLE
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -211,10 +211,10 @@ export function readAddPartitionsToTxnResponse(reader: Reader, version: number):
 export function writeAddPartitionsToTxnResponse(
   writer: Writer,
   version: number,
-  value: AddPartitionsToTxnResponse,
+  value: Unthrottled<AddPartitionsToTxnResponse> & Partial<AddPartitionsToTxnResponse>,
 ): void {
   const flexible = version >= 3
-  writer.writeInt32(value.throttleTimeMs)
+  writer.writeInt32(value.throttleTimeMs ?? 0)
   if (version >= 4) {
     writer.writeInt16(value.errorCode)
     writer.writeArrayCount(value.resultsByTransaction.length, true)

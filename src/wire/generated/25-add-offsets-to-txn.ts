@@ -4,7 +4,7 @@
 // v2 PRODUCER_FENCED   v3 flexible   v4 TRANSACTION_ABORTABLE (KIP-890)
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import type { Reader } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -72,10 +72,14 @@ export function readAddOffsetsToTxnResponse(reader: Reader, version: number): Ad
   return into
 }
 
-export function writeAddOffsetsToTxnResponse(writer: Writer, version: number, value: AddOffsetsToTxnResponse): void {
+export function writeAddOffsetsToTxnResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<AddOffsetsToTxnResponse> & Partial<AddOffsetsToTxnResponse>,
+): void {
   const flexible = version >= 3
   const at = writer.reserve(6)
-  writer.view.setInt32(at, value.throttleTimeMs)
+  writer.view.setInt32(at, value.throttleTimeMs ?? 0)
   writer.view.setInt16(at + 4, value.errorCode)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)
   if (flexible) writer.writeUnsignedVarint(0)

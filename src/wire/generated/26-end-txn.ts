@@ -4,7 +4,7 @@
 // v2 PRODUCER_FENCED   v3 flexible   v4 TRANSACTION_ABORTABLE   v5 every transaction has an epoch of its own (KIP-890)
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import type { Reader } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -77,10 +77,14 @@ export function readEndTxnResponse(reader: Reader, version: number): EndTxnRespo
   return into
 }
 
-export function writeEndTxnResponse(writer: Writer, version: number, value: EndTxnResponse): void {
+export function writeEndTxnResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<EndTxnResponse> & Partial<EndTxnResponse>,
+): void {
   const flexible = version >= 3
   const at = writer.reserve(6)
-  writer.view.setInt32(at, value.throttleTimeMs)
+  writer.view.setInt32(at, value.throttleTimeMs ?? 0)
   writer.view.setInt16(at + 4, value.errorCode)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)
   if (version >= 5) {

@@ -4,7 +4,7 @@
 // v2 leader epoch   v3 flexible; member and generation   v4 TRANSACTION_ABORTABLE   v5 adds the group
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -160,9 +160,13 @@ export function readTxnOffsetCommitResponse(reader: Reader, version: number): Tx
   return into
 }
 
-export function writeTxnOffsetCommitResponse(writer: Writer, version: number, value: TxnOffsetCommitResponse): void {
+export function writeTxnOffsetCommitResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<TxnOffsetCommitResponse> & Partial<TxnOffsetCommitResponse>,
+): void {
   const flexible = version >= 3
-  writer.writeInt32(value.throttleTimeMs)
+  writer.writeInt32(value.throttleTimeMs ?? 0)
   writer.writeArrayCount(value.topics.length, flexible)
   for (const item of value.topics) writeTxnOffsetCommitResponseTopic(writer, version, item)
   if (flexible) writer.writeUnsignedVarint(0)

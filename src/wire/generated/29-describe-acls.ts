@@ -3,7 +3,7 @@
 //
 // v2 flexible   v3 users as resources
 
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -89,10 +89,14 @@ export function readDescribeAclsResponse(reader: Reader, version: number): Descr
   return into
 }
 
-export function writeDescribeAclsResponse(writer: Writer, version: number, value: DescribeAclsResponse): void {
+export function writeDescribeAclsResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<DescribeAclsResponse> & Partial<DescribeAclsResponse>,
+): void {
   const flexible = version >= 2
   const at = writer.reserve(6)
-  writer.view.setInt32(at, value.throttleTimeMs)
+  writer.view.setInt32(at, value.throttleTimeMs ?? 0)
   writer.view.setInt16(at + 4, value.errorCode)
   writer.writeNullableString(value.errorMessage, flexible)
   writer.writeArrayCount(value.resources.length, flexible)

@@ -3,7 +3,7 @@
 //
 // v2 flexible   v3 users as resources
 
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -98,9 +98,13 @@ export function readCreateAclsResponse(reader: Reader, version: number): CreateA
   return into
 }
 
-export function writeCreateAclsResponse(writer: Writer, version: number, value: CreateAclsResponse): void {
+export function writeCreateAclsResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<CreateAclsResponse> & Partial<CreateAclsResponse>,
+): void {
   const flexible = version >= 2
-  writer.writeInt32(value.throttleTimeMs)
+  writer.writeInt32(value.throttleTimeMs ?? 0)
   writer.writeArrayCount(value.results.length, flexible)
   for (const item of value.results) writeAclCreationResult(writer, version, item)
   if (flexible) writer.writeUnsignedVarint(0)

@@ -3,7 +3,7 @@
 //
 // v2 flexible   v3 users as resources
 
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -98,9 +98,13 @@ export function readDeleteAclsResponse(reader: Reader, version: number): DeleteA
   return into
 }
 
-export function writeDeleteAclsResponse(writer: Writer, version: number, value: DeleteAclsResponse): void {
+export function writeDeleteAclsResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<DeleteAclsResponse> & Partial<DeleteAclsResponse>,
+): void {
   const flexible = version >= 2
-  writer.writeInt32(value.throttleTimeMs)
+  writer.writeInt32(value.throttleTimeMs ?? 0)
   writer.writeArrayCount(value.filterResults.length, flexible)
   for (const item of value.filterResults) writeDeleteAclsFilterResult(writer, version, item)
   if (flexible) writer.writeUnsignedVarint(0)

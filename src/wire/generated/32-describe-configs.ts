@@ -1,7 +1,7 @@
 // Generated from schema/32-describe-configs.schema by scripts/generate-codecs.mjs: change that.
 // DescribeConfigs: the configuration of topics and brokers, and where each value comes from.
 
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -91,9 +91,13 @@ export function readDescribeConfigsResponse(reader: Reader, version: number): De
   return into
 }
 
-export function writeDescribeConfigsResponse(writer: Writer, version: number, value: DescribeConfigsResponse): void {
+export function writeDescribeConfigsResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<DescribeConfigsResponse> & Partial<DescribeConfigsResponse>,
+): void {
   const flexible = version >= 4
-  writer.writeInt32(value.throttleTimeMs)
+  writer.writeInt32(value.throttleTimeMs ?? 0)
   writer.writeArrayCount(value.results.length, flexible)
   for (const item of value.results) writeDescribeConfigsResult(writer, version, item)
   if (flexible) writer.writeUnsignedVarint(0)

@@ -1,7 +1,7 @@
 // Generated from schema/33-alter-configs.schema by scripts/generate-codecs.mjs: change that.
 // AlterConfigs: a resource's whole configuration anew; what is not named goes back to its default.
 
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -110,9 +110,13 @@ export function readAlterConfigsResponse(reader: Reader, version: number): Alter
   return into
 }
 
-export function writeAlterConfigsResponse(writer: Writer, version: number, value: AlterConfigsResponse): void {
+export function writeAlterConfigsResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<AlterConfigsResponse> & Partial<AlterConfigsResponse>,
+): void {
   const flexible = version >= 2
-  writer.writeInt32(value.throttleTimeMs)
+  writer.writeInt32(value.throttleTimeMs ?? 0)
   writer.writeArrayCount(value.responses.length, flexible)
   for (const item of value.responses) writeAlterConfigsResourceResponse(writer, version, item)
   if (flexible) writer.writeUnsignedVarint(0)

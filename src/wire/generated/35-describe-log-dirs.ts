@@ -4,7 +4,7 @@
 // v2 flexible   v3 one error for all   v4 total and usable bytes   v5 cordoned directories
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -87,9 +87,13 @@ export function readDescribeLogDirsResponse(reader: Reader, version: number): De
   return into
 }
 
-export function writeDescribeLogDirsResponse(writer: Writer, version: number, value: DescribeLogDirsResponse): void {
+export function writeDescribeLogDirsResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<DescribeLogDirsResponse> & Partial<DescribeLogDirsResponse>,
+): void {
   const flexible = version >= 2
-  writer.writeInt32(value.throttleTimeMs)
+  writer.writeInt32(value.throttleTimeMs ?? 0)
   if (version >= 3) {
     writer.writeInt16(value.errorCode)
     if (value.errorCode !== 0) writer.noteError(value.errorCode)

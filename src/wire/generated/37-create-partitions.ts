@@ -1,7 +1,7 @@
 // Generated from schema/37-create-partitions.schema by scripts/generate-codecs.mjs: change that.
 // CreatePartitions: raise a topic's partition count.
 
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -120,9 +120,13 @@ export function readCreatePartitionsResponse(reader: Reader, version: number): C
   return into
 }
 
-export function writeCreatePartitionsResponse(writer: Writer, version: number, value: CreatePartitionsResponse): void {
+export function writeCreatePartitionsResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<CreatePartitionsResponse> & Partial<CreatePartitionsResponse>,
+): void {
   const flexible = version >= 2
-  writer.writeInt32(value.throttleTimeMs)
+  writer.writeInt32(value.throttleTimeMs ?? 0)
   writer.writeArrayCount(value.results.length, flexible)
   for (const item of value.results) writeCreatePartitionsTopicResult(writer, version, item)
   if (flexible) writer.writeUnsignedVarint(0)

@@ -3,7 +3,7 @@
 //
 // v2 flexible
 
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -55,9 +55,13 @@ export function readDeleteGroupsResponse(reader: Reader, version: number): Delet
   return into
 }
 
-export function writeDeleteGroupsResponse(writer: Writer, version: number, value: DeleteGroupsResponse): void {
+export function writeDeleteGroupsResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<DeleteGroupsResponse> & Partial<DeleteGroupsResponse>,
+): void {
   const flexible = version >= 2
-  writer.writeInt32(value.throttleTimeMs)
+  writer.writeInt32(value.throttleTimeMs ?? 0)
   writer.writeArrayCount(value.results.length, flexible)
   for (const item of value.results) writeDeletableGroupResult(writer, version, item)
   if (flexible) writer.writeUnsignedVarint(0)

@@ -3,7 +3,7 @@
 //
 // v1 the kind of election   v2 flexible
 
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -102,9 +102,13 @@ export function readElectLeadersResponse(reader: Reader, version: number): Elect
   return into
 }
 
-export function writeElectLeadersResponse(writer: Writer, version: number, value: ElectLeadersResponse): void {
+export function writeElectLeadersResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<ElectLeadersResponse> & Partial<ElectLeadersResponse>,
+): void {
   const flexible = version >= 2
-  writer.writeInt32(value.throttleTimeMs)
+  writer.writeInt32(value.throttleTimeMs ?? 0)
   if (version >= 1) {
     writer.writeInt16(value.errorCode)
     if (value.errorCode !== 0) writer.noteError(value.errorCode)

@@ -1,7 +1,7 @@
 // Generated from schema/44-incremental-alter-configs.schema by scripts/generate-codecs.mjs: change that.
 // IncrementalAlterConfigs: single configs of a resource set, deleted, or a list's items appended and subtracted.
 
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -135,10 +135,10 @@ export function readIncrementalAlterConfigsResponse(reader: Reader, version: num
 export function writeIncrementalAlterConfigsResponse(
   writer: Writer,
   version: number,
-  value: IncrementalAlterConfigsResponse,
+  value: Unthrottled<IncrementalAlterConfigsResponse> & Partial<IncrementalAlterConfigsResponse>,
 ): void {
   const flexible = version >= 1
-  writer.writeInt32(value.throttleTimeMs)
+  writer.writeInt32(value.throttleTimeMs ?? 0)
   writer.writeArrayCount(value.responses.length, flexible)
   for (const item of value.responses) writeIncrementalAlterConfigsResourceResponse(writer, version, item)
   if (flexible) writer.writeUnsignedVarint(0)

@@ -1,7 +1,7 @@
 // Generated from schema/45-alter-partition-reassignments.schema by scripts/generate-codecs.mjs: change that.
 // AlterPartitionReassignments: other replicas for partitions, or null to call a change off.
 
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -127,9 +127,9 @@ export function readAlterPartitionReassignmentsResponse(
 export function writeAlterPartitionReassignmentsResponse(
   writer: Writer,
   version: number,
-  value: AlterPartitionReassignmentsResponse,
+  value: Unthrottled<AlterPartitionReassignmentsResponse> & Partial<AlterPartitionReassignmentsResponse>,
 ): void {
-  writer.writeInt32(value.throttleTimeMs)
+  writer.writeInt32(value.throttleTimeMs ?? 0)
   if (version >= 1) writer.writeBool(value.allowReplicationFactorChange)
   writer.writeInt16(value.errorCode)
   writer.writeNullableString(value.errorMessage, true)

@@ -1,7 +1,7 @@
 // Generated from schema/46-list-partition-reassignments.schema by scripts/generate-codecs.mjs: change that.
 // ListPartitionReassignments: partitions whose replicas are changing.
 
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -105,10 +105,10 @@ export function readListPartitionReassignmentsResponse(
 export function writeListPartitionReassignmentsResponse(
   writer: Writer,
   version: number,
-  value: ListPartitionReassignmentsResponse,
+  value: Unthrottled<ListPartitionReassignmentsResponse> & Partial<ListPartitionReassignmentsResponse>,
 ): void {
   const at = writer.reserve(6)
-  writer.view.setInt32(at, value.throttleTimeMs)
+  writer.view.setInt32(at, value.throttleTimeMs ?? 0)
   writer.view.setInt16(at + 4, value.errorCode)
   writer.writeNullableString(value.errorMessage, true)
   writer.writeArrayCount(value.topics.length, true)

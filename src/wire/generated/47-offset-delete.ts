@@ -1,7 +1,7 @@
 // Generated from schema/47-offset-delete.schema by scripts/generate-codecs.mjs: change that.
 // OffsetDelete: committed positions of topics that a group does not consume now.
 
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -97,10 +97,14 @@ export function readOffsetDeleteResponse(reader: Reader, version: number): Offse
   return into
 }
 
-export function writeOffsetDeleteResponse(writer: Writer, version: number, value: OffsetDeleteResponse): void {
+export function writeOffsetDeleteResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<OffsetDeleteResponse> & Partial<OffsetDeleteResponse>,
+): void {
   const at = writer.reserve(6)
   writer.view.setInt16(at, value.errorCode)
-  writer.view.setInt32(at + 2, value.throttleTimeMs)
+  writer.view.setInt32(at + 2, value.throttleTimeMs ?? 0)
   writer.writeArrayCount(value.topics.length, false)
   for (const item of value.topics) writeOffsetDeleteResponseTopic(writer, version, item)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)

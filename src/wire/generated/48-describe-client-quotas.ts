@@ -3,7 +3,7 @@
 //
 // v1 flexible
 
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -103,11 +103,11 @@ export function readDescribeClientQuotasResponse(reader: Reader, version: number
 export function writeDescribeClientQuotasResponse(
   writer: Writer,
   version: number,
-  value: DescribeClientQuotasResponse,
+  value: Unthrottled<DescribeClientQuotasResponse> & Partial<DescribeClientQuotasResponse>,
 ): void {
   const flexible = version >= 1
   const at = writer.reserve(6)
-  writer.view.setInt32(at, value.throttleTimeMs)
+  writer.view.setInt32(at, value.throttleTimeMs ?? 0)
   writer.view.setInt16(at + 4, value.errorCode)
   writer.writeNullableString(value.errorMessage, flexible)
   writer.writeNullableArrayCount(value.entries === null ? -1 : value.entries.length, flexible)

@@ -1,7 +1,7 @@
 // Generated from schema/50-describe-user-scram-credentials.schema by scripts/generate-codecs.mjs: change that.
 // DescribeUserScramCredentials: which users have a SCRAM password, not the passwords.
 
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -92,10 +92,10 @@ export function readDescribeUserScramCredentialsResponse(
 export function writeDescribeUserScramCredentialsResponse(
   writer: Writer,
   version: number,
-  value: DescribeUserScramCredentialsResponse,
+  value: Unthrottled<DescribeUserScramCredentialsResponse> & Partial<DescribeUserScramCredentialsResponse>,
 ): void {
   const at = writer.reserve(6)
-  writer.view.setInt32(at, value.throttleTimeMs)
+  writer.view.setInt32(at, value.throttleTimeMs ?? 0)
   writer.view.setInt16(at + 4, value.errorCode)
   writer.writeNullableString(value.errorMessage, true)
   writer.writeArrayCount(value.results.length, true)

@@ -5,7 +5,7 @@
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -169,9 +169,13 @@ export function readAlterPartitionResponse(reader: Reader, version: number): Alt
   return into
 }
 
-export function writeAlterPartitionResponse(writer: Writer, version: number, value: AlterPartitionResponse): void {
+export function writeAlterPartitionResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<AlterPartitionResponse> & Partial<AlterPartitionResponse>,
+): void {
   const at = writer.reserve(6)
-  writer.view.setInt32(at, value.throttleTimeMs)
+  writer.view.setInt32(at, value.throttleTimeMs ?? 0)
   writer.view.setInt16(at + 4, value.errorCode)
   writer.writeArrayCount(value.topics.length, true)
   for (const item of value.topics) writeAnsweredTopic(writer, version, item)

@@ -3,7 +3,7 @@
 //
 // v1 dry runs, and downgrades by kind   v2 one error for all
 
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -100,9 +100,13 @@ export function readUpdateFeaturesResponse(reader: Reader, version: number): Upd
   return into
 }
 
-export function writeUpdateFeaturesResponse(writer: Writer, version: number, value: UpdateFeaturesResponse): void {
+export function writeUpdateFeaturesResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<UpdateFeaturesResponse> & Partial<UpdateFeaturesResponse>,
+): void {
   const at = writer.reserve(6)
-  writer.view.setInt32(at, value.throttleTimeMs)
+  writer.view.setInt32(at, value.throttleTimeMs ?? 0)
   writer.view.setInt16(at + 4, value.errorCode)
   writer.writeNullableString(value.errorMessage, true)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)

@@ -5,7 +5,7 @@
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -196,9 +196,13 @@ export function readFetchSnapshotResponse(reader: Reader, version: number): Fetc
   return into
 }
 
-export function writeFetchSnapshotResponse(writer: Writer, version: number, value: FetchSnapshotResponse): void {
+export function writeFetchSnapshotResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<FetchSnapshotResponse> & Partial<FetchSnapshotResponse>,
+): void {
   const at = writer.reserve(6)
-  writer.view.setInt32(at, value.throttleTimeMs)
+  writer.view.setInt32(at, value.throttleTimeMs ?? 0)
   writer.view.setInt16(at + 4, value.errorCode)
   writer.writeArrayCount(value.topics.length, true)
   for (const item of value.topics) writeAnsweredTopicSnapshot(writer, version, item)

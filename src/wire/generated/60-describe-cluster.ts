@@ -1,7 +1,7 @@
 // Generated from schema/60-describe-cluster.schema by scripts/generate-codecs.mjs: change that.
 // DescribeCluster: brokers or controllers, and the cluster's id.
 
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -77,9 +77,13 @@ export function readDescribeClusterResponse(reader: Reader, version: number): De
   return into
 }
 
-export function writeDescribeClusterResponse(writer: Writer, version: number, value: DescribeClusterResponse): void {
+export function writeDescribeClusterResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<DescribeClusterResponse> & Partial<DescribeClusterResponse>,
+): void {
   const at = writer.reserve(6)
-  writer.view.setInt32(at, value.throttleTimeMs)
+  writer.view.setInt32(at, value.throttleTimeMs ?? 0)
   writer.view.setInt16(at + 4, value.errorCode)
   writer.writeNullableString(value.errorMessage, true)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)

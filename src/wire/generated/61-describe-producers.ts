@@ -2,7 +2,7 @@
 // DescribeProducers: the idempotent producers that partitions remember, and how far each is.
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -77,9 +77,9 @@ export function readDescribeProducersResponse(reader: Reader, version: number): 
 export function writeDescribeProducersResponse(
   writer: Writer,
   version: number,
-  value: DescribeProducersResponse,
+  value: Unthrottled<DescribeProducersResponse> & Partial<DescribeProducersResponse>,
 ): void {
-  writer.writeInt32(value.throttleTimeMs)
+  writer.writeInt32(value.throttleTimeMs ?? 0)
   writer.writeArrayCount(value.topics.length, true)
   for (const item of value.topics) writeTopicResponse(writer, version, item)
   writer.writeUnsignedVarint(0)

@@ -7,7 +7,7 @@
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -214,10 +214,10 @@ export function readBrokerRegistrationResponse(reader: Reader, _version: number)
 export function writeBrokerRegistrationResponse(
   writer: Writer,
   _version: number,
-  value: BrokerRegistrationResponse,
+  value: Unthrottled<BrokerRegistrationResponse> & Partial<BrokerRegistrationResponse>,
 ): void {
   const at = writer.reserve(14)
-  writer.view.setInt32(at, value.throttleTimeMs)
+  writer.view.setInt32(at, value.throttleTimeMs ?? 0)
   writer.view.setInt16(at + 4, value.errorCode)
   setInt64(writer.view, at + 6, value.brokerEpoch)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)

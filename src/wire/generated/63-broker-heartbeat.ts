@@ -4,7 +4,7 @@
 // v1 log directories that have failed   v2 log directories that take no new partitions
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import type { Reader } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -112,9 +112,13 @@ export function readBrokerHeartbeatResponse(reader: Reader, _version: number): B
   return into
 }
 
-export function writeBrokerHeartbeatResponse(writer: Writer, _version: number, value: BrokerHeartbeatResponse): void {
+export function writeBrokerHeartbeatResponse(
+  writer: Writer,
+  _version: number,
+  value: Unthrottled<BrokerHeartbeatResponse> & Partial<BrokerHeartbeatResponse>,
+): void {
   const at = writer.reserve(9)
-  writer.view.setInt32(at, value.throttleTimeMs)
+  writer.view.setInt32(at, value.throttleTimeMs ?? 0)
   writer.view.setInt16(at + 4, value.errorCode)
   writer.view.setInt8(at + 6, value.isCaughtUp ? 1 : 0)
   writer.view.setInt8(at + 7, value.isFenced ? 1 : 0)

@@ -1,7 +1,7 @@
 // Generated from schema/64-unregister-broker.schema by scripts/generate-codecs.mjs: change that.
 // UnregisterBroker: forgets a broker that will not come back.
 
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import type { Reader } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -54,9 +54,13 @@ export function readUnregisterBrokerResponse(reader: Reader, _version: number): 
   return into
 }
 
-export function writeUnregisterBrokerResponse(writer: Writer, _version: number, value: UnregisterBrokerResponse): void {
+export function writeUnregisterBrokerResponse(
+  writer: Writer,
+  _version: number,
+  value: Unthrottled<UnregisterBrokerResponse> & Partial<UnregisterBrokerResponse>,
+): void {
   const at = writer.reserve(6)
-  writer.view.setInt32(at, value.throttleTimeMs)
+  writer.view.setInt32(at, value.throttleTimeMs ?? 0)
   writer.view.setInt16(at + 4, value.errorCode)
   writer.writeNullableString(value.errorMessage, true)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)

@@ -2,7 +2,7 @@
 // DescribeTransactions: the state of transactions, and the partitions that have no marker yet.
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -58,9 +58,9 @@ export function readDescribeTransactionsResponse(reader: Reader, version: number
 export function writeDescribeTransactionsResponse(
   writer: Writer,
   version: number,
-  value: DescribeTransactionsResponse,
+  value: Unthrottled<DescribeTransactionsResponse> & Partial<DescribeTransactionsResponse>,
 ): void {
-  writer.writeInt32(value.throttleTimeMs)
+  writer.writeInt32(value.throttleTimeMs ?? 0)
   writer.writeArrayCount(value.transactionStates.length, true)
   for (const item of value.transactionStates) writeTransactionState(writer, version, item)
   writer.writeUnsignedVarint(0)

@@ -4,7 +4,7 @@
 // v1 by age   v2 by a pattern of their ids
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -81,9 +81,13 @@ export function readListTransactionsResponse(reader: Reader, version: number): L
   return into
 }
 
-export function writeListTransactionsResponse(writer: Writer, version: number, value: ListTransactionsResponse): void {
+export function writeListTransactionsResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<ListTransactionsResponse> & Partial<ListTransactionsResponse>,
+): void {
   const at = writer.reserve(6)
-  writer.view.setInt32(at, value.throttleTimeMs)
+  writer.view.setInt32(at, value.throttleTimeMs ?? 0)
   writer.view.setInt16(at + 4, value.errorCode)
   writer.writeArrayCount(value.unknownStateFilters.length, true)
   writer.writeStrings(value.unknownStateFilters, true)

@@ -2,7 +2,7 @@
 // AllocateProducerIds: a broker takes a block of ids for its producers.
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import type { Reader } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -72,10 +72,10 @@ export function readAllocateProducerIdsResponse(reader: Reader, _version: number
 export function writeAllocateProducerIdsResponse(
   writer: Writer,
   _version: number,
-  value: AllocateProducerIdsResponse,
+  value: Unthrottled<AllocateProducerIdsResponse> & Partial<AllocateProducerIdsResponse>,
 ): void {
   const at = writer.reserve(18)
-  writer.view.setInt32(at, value.throttleTimeMs)
+  writer.view.setInt32(at, value.throttleTimeMs ?? 0)
   writer.view.setInt16(at + 4, value.errorCode)
   setInt64(writer.view, at + 6, value.producerIdStart)
   writer.view.setInt32(at + 14, value.producerIdLen)

@@ -2,7 +2,7 @@
 // ControllerRegistration: a controller that starts tells the active one who it is.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -142,10 +142,10 @@ export function readControllerRegistrationResponse(reader: Reader, _version: num
 export function writeControllerRegistrationResponse(
   writer: Writer,
   _version: number,
-  value: ControllerRegistrationResponse,
+  value: Unthrottled<ControllerRegistrationResponse> & Partial<ControllerRegistrationResponse>,
 ): void {
   const at = writer.reserve(6)
-  writer.view.setInt32(at, value.throttleTimeMs)
+  writer.view.setInt32(at, value.throttleTimeMs ?? 0)
   writer.view.setInt16(at + 4, value.errorCode)
   writer.writeNullableString(value.errorMessage, true)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)

@@ -3,7 +3,7 @@
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -139,10 +139,10 @@ export function readAssignReplicasToDirsResponse(reader: Reader, version: number
 export function writeAssignReplicasToDirsResponse(
   writer: Writer,
   version: number,
-  value: AssignReplicasToDirsResponse,
+  value: Unthrottled<AssignReplicasToDirsResponse> & Partial<AssignReplicasToDirsResponse>,
 ): void {
   const at = writer.reserve(6)
-  writer.view.setInt32(at, value.throttleTimeMs)
+  writer.view.setInt32(at, value.throttleTimeMs ?? 0)
   writer.view.setInt16(at + 4, value.errorCode)
   writer.writeArrayCount(value.directories.length, true)
   for (const item of value.directories) writeAnsweredDirectory(writer, version, item)

@@ -3,7 +3,7 @@
 //
 // v0 client metrics subscriptions only
 
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -66,10 +66,10 @@ export function readListConfigResourcesResponse(reader: Reader, version: number)
 export function writeListConfigResourcesResponse(
   writer: Writer,
   version: number,
-  value: ListConfigResourcesResponse,
+  value: Unthrottled<ListConfigResourcesResponse> & Partial<ListConfigResourcesResponse>,
 ): void {
   const at = writer.reserve(6)
-  writer.view.setInt32(at, value.throttleTimeMs)
+  writer.view.setInt32(at, value.throttleTimeMs ?? 0)
   writer.view.setInt16(at + 4, value.errorCode)
   writer.writeArrayCount(value.configResources.length, true)
   for (const item of value.configResources) writeConfigResource(writer, version, item)

@@ -2,7 +2,7 @@
 // DescribeTopicPartitions: topics and their partitions, so many an answer; the cursor says where the next goes on.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -110,9 +110,9 @@ export function readDescribeTopicPartitionsResponse(reader: Reader, version: num
 export function writeDescribeTopicPartitionsResponse(
   writer: Writer,
   version: number,
-  value: DescribeTopicPartitionsResponse,
+  value: Unthrottled<DescribeTopicPartitionsResponse> & Partial<DescribeTopicPartitionsResponse>,
 ): void {
-  writer.writeInt32(value.throttleTimeMs)
+  writer.writeInt32(value.throttleTimeMs ?? 0)
   writer.writeArrayCount(value.topics.length, true)
   for (const item of value.topics) writeDescribedTopic(writer, version, item)
   writer.writeInt8(value.nextCursor === null ? -1 : 1)

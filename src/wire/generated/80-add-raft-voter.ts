@@ -4,7 +4,7 @@
 // v1 answered before the change is committed, if asked so
 
 import { ZERO_UUID } from '../../model/uuid.ts'
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -107,9 +107,13 @@ export function readAddRaftVoterResponse(reader: Reader, _version: number): AddR
   return into
 }
 
-export function writeAddRaftVoterResponse(writer: Writer, _version: number, value: AddRaftVoterResponse): void {
+export function writeAddRaftVoterResponse(
+  writer: Writer,
+  _version: number,
+  value: Unthrottled<AddRaftVoterResponse> & Partial<AddRaftVoterResponse>,
+): void {
   const at = writer.reserve(6)
-  writer.view.setInt32(at, value.throttleTimeMs)
+  writer.view.setInt32(at, value.throttleTimeMs ?? 0)
   writer.view.setInt16(at + 4, value.errorCode)
   writer.writeNullableString(value.errorMessage, true)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)

@@ -2,7 +2,7 @@
 // RemoveRaftVoter: removes a voter from the quorum.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import type { Reader } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -63,9 +63,13 @@ export function readRemoveRaftVoterResponse(reader: Reader, _version: number): R
   return into
 }
 
-export function writeRemoveRaftVoterResponse(writer: Writer, _version: number, value: RemoveRaftVoterResponse): void {
+export function writeRemoveRaftVoterResponse(
+  writer: Writer,
+  _version: number,
+  value: Unthrottled<RemoveRaftVoterResponse> & Partial<RemoveRaftVoterResponse>,
+): void {
   const at = writer.reserve(6)
-  writer.view.setInt32(at, value.throttleTimeMs)
+  writer.view.setInt32(at, value.throttleTimeMs ?? 0)
   writer.view.setInt16(at + 4, value.errorCode)
   writer.writeNullableString(value.errorMessage, true)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)

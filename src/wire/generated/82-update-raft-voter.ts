@@ -2,7 +2,7 @@
 // UpdateRaftVoter: a voter tells the leader its addresses and the versions that it can work with.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
-import { codecOf } from '../codec.ts'
+import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
@@ -136,9 +136,13 @@ export function readUpdateRaftVoterResponse(reader: Reader, version: number): Up
   return into
 }
 
-export function writeUpdateRaftVoterResponse(writer: Writer, version: number, value: UpdateRaftVoterResponse): void {
+export function writeUpdateRaftVoterResponse(
+  writer: Writer,
+  version: number,
+  value: Unthrottled<UpdateRaftVoterResponse> & Partial<UpdateRaftVoterResponse>,
+): void {
   const at = writer.reserve(6)
-  writer.view.setInt32(at, value.throttleTimeMs)
+  writer.view.setInt32(at, value.throttleTimeMs ?? 0)
   writer.view.setInt16(at + 4, value.errorCode)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)
   const tagsMark = writer.beginTags()

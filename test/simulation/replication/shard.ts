@@ -5,6 +5,7 @@ import type { Call } from '../../../src/api/call.ts'
 import { CallPool } from '../../../src/api/call-pool.ts'
 import type { FetchPart } from '../../../src/api/fetch-part.ts'
 import { FetchSessions } from '../../../src/api/fetch-sessions.ts'
+import { openGate } from '../../../src/api/gate.ts'
 import { loadSettings, type Settings } from '../../../src/config/settings.ts'
 import { Pool } from '../../../src/lib/pool.ts'
 import { Batch } from '../../../src/log/batch.ts'
@@ -16,7 +17,6 @@ import { ErrorCode } from '../../../src/model/error-codes.ts'
 import { EARLIEST } from '../../../src/model/offset-marks.ts'
 import type { Counters, TotalCounters } from '../../../src/observe/counters.ts'
 import type { IsrChange } from '../../../src/replication/isr-tracker.ts'
-import { allowAll } from '../../../src/security/authorizer.ts'
 import { Fetches, type FetchesOptions } from '../../../src/shard/fetch/fetches.ts'
 import { PartitionReads, type PartitionReadsOptions } from '../../../src/shard/fetch/partition-reads.ts'
 import type { BrokerLinks } from '../../../src/shard/inter-broker/broker-links.ts'
@@ -231,7 +231,7 @@ export class Shard {
       counters: common.counters,
       wake,
     } as unknown as FetchesOptions)
-    this.#calls = new CallPool(() => new FetchCall(this.#calls, allowAll), { callsMax: 100, bytesMax: 1 << 30 })
+    this.#calls = new CallPool(() => new FetchCall(this.#calls, openGate), { callsMax: 100, bytesMax: 1 << 30 })
     this.#followers = new ReplicaFetcherManager({
       shardIndex: 0,
       nodeId,

@@ -1,15 +1,12 @@
 import { describe, expect, test } from 'vitest'
 import type { Caller } from '../../src/model/caller.ts'
-import { type CallerSource, Callers } from '../../src/net/callers.ts'
+import { Session } from '../../src/security/session.ts'
 import { Reader } from '../../src/wire/reader.ts'
 import { RequestHeader, readRequestHeader, writeRequestHeader } from '../../src/wire/request-header.ts'
 import { Writer } from '../../src/wire/writer.ts'
 
-class Client implements CallerSource {
-  readonly listener = 1
-  known: CallerSource['known'] = null
-  peer = '10.0.0.7:40312'
-  readonly #callers = new Callers(['PLAINTEXT', 'INSIDE'])
+class Client {
+  readonly session = new Session('INSIDE', '10.0.0.7')
 
   send(clientId: string | null, budgetBytes = 1 << 20): Caller {
     const writer = new Writer()
@@ -20,12 +17,12 @@ class Client implements CallerSource {
     const reader = new Reader()
     reader.reset(bytes, new DataView(bytes.buffer), 0, bytes.length, budgetBytes)
     readRequestHeader(reader, header)
-    return this.#callers.of(this, reader, header)
+    return this.session.callerOf(reader, header)
   }
 }
 
 describe('the caller of a connection', () => {
-  test('says who asks, from where, and on which listener', () => {
+  test('names the principal, client id, host and listener', () => {
     expect(new Client().send('shop')).toEqual({
       principal: 'User:ANONYMOUS',
       clientId: 'shop',
@@ -42,7 +39,7 @@ describe('the caller of a connection', () => {
     }
   })
 
-  test('is another one when the client changes its id, as a proxy does', () => {
+  test('is replaced when the client changes its id, as a proxy does', () => {
     const client = new Client()
     const first = client.send('shop')
     expect(client.send('shoq').clientId).toBe('shoq')
@@ -50,19 +47,19 @@ describe('the caller of a connection', () => {
     expect(client.send(null).clientId).toBe('')
   })
 
-  test('with a very long id is not kept', () => {
+  test('is not cached if its client id is very long', () => {
     const client = new Client()
     const long = 'x'.repeat(30_000)
-    expect(client.send(long).clientId).toBe(long)
-    expect(client.known).toBe(null)
+    expect(client.send(long)).not.toBe(client.send(long))
     const known = client.send('shop')
     expect(client.send(long).clientId).toBe(long)
     expect(client.send('shop')).toBe(known)
   })
 
-  test('has an IPv6 address without brackets', () => {
+  test('has the principal that the connection has now', () => {
     const client = new Client()
-    client.peer = '[::1]:40312'
-    expect(client.send('shop').clientHost).toBe('/::1')
+    client.send('shop')
+    client.session.principal = 'User:alice'
+    expect(['shop', 'other'].map((id) => client.send(id).principal)).toEqual(['User:alice', 'User:alice'])
   })
 })

@@ -1,0 +1,59 @@
+// The gate that every request passes, on a shard and on the controller listener. It has three steps:
+//
+//   1. `authenticate`, after the header is read, names the caller. The principal belongs to the connection's session.
+//   2. `authorize`, after the body is decoded, checks the cluster operation that the API requires in the table. Topics, groups and
+//      transactional ids are authorized one by one by the handler (permissions.ts), because each gets its own error code.
+//   3. `throttleTimeMs`, when the response is complete, gives its throttle_time_ms (KIP-219).
+//
+// `serve` runs steps 2 and 3 around a handler. Produce and Fetch have no handler and call the steps themselves, so no step allocates.
+import type { Caller } from '../model/caller.ts'
+import { type Authorizer, allowAll } from '../security/authorizer.ts'
+import type { Session } from '../security/session.ts'
+import { apiVersionsApi } from '../wire/generated/18-api-versions.ts'
+import type { Reader } from '../wire/reader.ts'
+import type { RequestHeader } from '../wire/request-header.ts'
+import type { Guarded, HandledApi, RequestContext } from './define-api.ts'
+import { clusterDenied, isClusterAllowed } from './permissions.ts'
+
+interface ServedApis {
+  serves(apiKey: number, apiVersion: number): boolean
+}
+
+export class Gate {
+  readonly authorizer: Authorizer
+  readonly throttleTimeMs: (caller: Caller, apiKey: number) => number
+
+  constructor(authorizer: Authorizer, throttleTimeMs: Gate['throttleTimeMs'] = () => 0) {
+    this.authorizer = authorizer
+    this.throttleTimeMs = throttleTimeMs
+  }
+
+  /**
+   * Returns the caller of the request whose header was just read, or null if the connection must be closed: the listener does not serve
+   * that API in that version. ApiVersions passes in any version, because its response tells the client which versions to use.
+   */
+  authenticate(session: Session, apis: ServedApis, reader: Reader, header: RequestHeader): Caller | null {
+    const { requestApiKey: apiKey, requestApiVersion: apiVersion } = header
+    if (!apis.serves(apiKey, apiVersion) && apiKey !== apiVersionsApi.key) return null
+    return session.callerOf(reader, header)
+  }
+
+  authorize(caller: Caller, { clusterOperation }: Guarded): boolean {
+    return clusterOperation === undefined || isClusterAllowed({ authorizer: this.authorizer, caller }, clusterOperation)
+  }
+
+  async serve<Request, Response, Context extends RequestContext>(
+    api: HandledApi<Request, Response, Context>,
+    request: Request,
+    context: Context,
+  ): Promise<Response> {
+    const { caller } = context
+    const response = this.authorize(caller, api)
+      ? await api.handle(request, context)
+      : api.errorResponse!(clusterDenied, request)
+    return { ...response, throttleTimeMs: this.throttleTimeMs(caller, api.key) } as Response
+  }
+}
+
+/** The gate in use: it allows everything and throttles nobody. */
+export const openGate = new Gate(allowAll)

@@ -1,0 +1,70 @@
+// Routes a request on the controller listener that the gate has authenticated. The quorum's requests go to its driver, ApiVersions is
+// served here, even while the node is still starting, and all other requests go to their handlers. Owner: the control thread.
+import { apiVersionsResponse, type Features, writeUnsupportedApiVersions } from '../../api/18-api-versions.ts'
+import type { QuorumApi } from '../../api/define-api.ts'
+import type { BareRequest, BareResponse } from '../../api/envelope.ts'
+import type { Gate } from '../../api/gate.ts'
+import type { ApiTable } from '../../api/table.ts'
+import type { Caller } from '../../model/caller.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import type { QuorumRequest, QuorumResponse } from '../../raft/machine/quorum-messages.ts'
+import type { Cluster } from '../../raft/messages/quorum-api.ts'
+import { apiVersionsCodec } from '../../wire/generated/18-api-versions.ts'
+import type { Reader } from '../../wire/reader.ts'
+import type { RequestHeader } from '../../wire/request-header.ts'
+import type { Writer } from '../../wire/writer.ts'
+
+export type WriteBody = (writer: Writer) => void
+
+export interface ControllerServices {
+  readonly cluster: Cluster
+  readonly apis: ApiTable
+  readonly gate: Gate
+  /** The quorum's driver. */
+  readonly quorum: { ask(request: QuorumRequest): Promise<QuorumResponse> }
+  features(): Features
+  handle(request: BareRequest): Promise<BareResponse>
+}
+
+/** `reader` is at the start of the body. Rejects if the connection must be closed. */
+export async function dispatch(
+  services: ControllerServices,
+  caller: Caller,
+  header: RequestHeader,
+  reader: Reader,
+): Promise<WriteBody> {
+  const { requestApiKey: apiKey, requestApiVersion: apiVersion } = header
+  if (apiKey === apiVersionsCodec.key) return serveApiVersions(services, caller, apiVersion)
+  const quorumApi = services.apis.quorum.get(apiKey)
+  if (quorumApi !== undefined) return serveQuorum(services, quorumApi, caller, apiVersion, reader)
+  const { body, decodeError } = await services.handle({
+    apiKey,
+    apiVersion,
+    caller,
+    body: reader.bytes.subarray(reader.position),
+  })
+  if (body.length === 0) throw new Error(decodeError ?? 'a request could not be handled')
+  return (writer) => writer.writeRaw(body)
+}
+
+function serveApiVersions({ apis, gate, features }: ControllerServices, caller: Caller, version: number): WriteBody {
+  if (!apis.serves(apiVersionsCodec.key, version)) return writeUnsupportedApiVersions
+  const response = apiVersionsResponse(version, apis.advertised, features())
+  const throttleTimeMs = gate.throttleTimeMs(caller, apiVersionsCodec.key)
+  return (writer) => apiVersionsCodec.writeResponse(writer, version, { ...response, throttleTimeMs })
+}
+
+async function serveQuorum(
+  { cluster, gate, quorum }: ControllerServices,
+  api: QuorumApi,
+  caller: Caller,
+  version: number,
+  reader: Reader,
+): Promise<WriteBody> {
+  const { messages } = api
+  const decoded = messages.readRequest(reader, version, cluster)
+  const request = gate.authorize(caller, api) ? decoded : ErrorCode.ClusterAuthorizationFailed
+  if (typeof request === 'number') return (writer) => messages.writeRefusal(writer, version, request)
+  const response = await quorum.ask(request)
+  return (writer) => messages.writeAnswer(writer, version, response)
+}

@@ -1,0 +1,46 @@
+// The identity of one connection: its principal, host and listener. All its requests share one `Caller` object.
+//
+// A request allocates nothing here unless the client id or the principal has changed. A very long client id is never cached, so that an
+// idle connection holds little memory.
+import { ANONYMOUS, type Caller } from '../model/caller.ts'
+import { sameBytes } from '../wire/intern.ts'
+import type { Reader } from '../wire/reader.ts'
+import type { RequestHeader } from '../wire/request-header.ts'
+
+const CACHED_ID_BYTES_MAX = 256
+
+export class Session {
+  /** Every listener is plaintext, so every client is anonymous. */
+  principal = ANONYMOUS
+  /** As Kafka shows it: "/127.0.0.1". */
+  readonly clientHost: string
+  readonly #listenerName: string
+  /** The last caller, and the encoded form of its client id. */
+  #cached: { readonly caller: Caller; readonly clientId: DataView } | null = null
+
+  constructor(listenerName: string, address: string) {
+    this.clientHost = `/${address}`
+    this.#listenerName = listenerName
+  }
+
+  /** The caller of the request whose header was just read. */
+  callerOf(reader: Reader, { clientIdOffset, clientIdLength }: RequestHeader): Caller {
+    const cached = this.#cached
+    // A null client id has the length -1.
+    const length = Math.max(0, clientIdLength)
+    const isCurrent = cached !== null && cached.caller.principal === this.principal
+    if (isCurrent && sameBytes(cached.clientId, reader.view, clientIdOffset, length)) return cached.caller
+    const caller: Caller = {
+      principal: this.principal,
+      clientId: length === 0 ? '' : reader.textAt(clientIdOffset, length),
+      clientHost: this.clientHost,
+      listenerName: this.#listenerName,
+    }
+    if (length <= CACHED_ID_BYTES_MAX) {
+      const clientId = new DataView(new ArrayBuffer(length))
+      for (let i = 0; i < length; i++) clientId.setUint8(i, reader.bytes[clientIdOffset + i]!)
+      this.#cached = { caller, clientId }
+    }
+    return caller
+  }
+}
