@@ -1,26 +1,25 @@
-// What groups take of a shard's memory: one count for the shard, in it one for each machine, in that one for each group.
+// Accounts for the memory that coordinators take on a shard. Accounts nest: the shard's, then a machine's, then a group's.
 //
-// Owner: the shard. What a log holds is loaded, whatever it takes, and what is there stays. What would be new is refused
-// for want of memory; a part is kept from it, in which what is there may grow: members that join again with a longer
-// subscription, assignments.
+// Owner: the shard. Loaded state is always accepted, and nothing is evicted. New state is rejected when memory is short. A part is
+// reserved so that existing state can still grow: a member that rejoins with a longer subscription, or an assignment.
 
-/** Of the memory, what only groups that are there may take. */
-const KEPT_PART = 1 / 8
+/** The share of the limit that only existing state may grow into. */
+const RESERVED_PART = 1 / 8
 
-/** A text or a typed array beside its content, with the objects that hold it. */
+/** The overhead of a string or a typed array, including the objects that hold it. */
 export const VALUE_BYTES = 256
 
 export class CoordinatorMemory {
   readonly #bytesMax: number
-  readonly #whole: CoordinatorMemory | null
+  readonly #parent: CoordinatorMemory | null
   #heldBytes = 0
 
-  constructor(bytesMax: number, whole: CoordinatorMemory | null = null) {
+  constructor(bytesMax: number, parent: CoordinatorMemory | null = null) {
     this.#bytesMax = bytesMax
-    this.#whole = whole
+    this.#parent = parent
   }
 
-  /** A count within this one. */
+  /** Returns a child account, whose bytes also count in this one. */
   part(): CoordinatorMemory {
     return new CoordinatorMemory(this.#bytesMax, this)
   }
@@ -29,34 +28,34 @@ export class CoordinatorMemory {
     return this.#heldBytes
   }
 
-  /** For something new. */
+  /** Returns whether new state of that size fits. */
   hasRoomFor(bytes: number): boolean {
-    return this.#fits(bytes, this.#bytesMax * (1 - KEPT_PART))
+    return this.#fits(bytes, this.#bytesMax * (1 - RESERVED_PART))
   }
 
-  /** For more of what is there. */
+  /** Returns whether existing state may grow by that much. */
   hasRoomToGrow(bytes: number): boolean {
     return this.#fits(bytes, this.#bytesMax)
   }
 
   #fits(bytes: number, bytesMax: number): boolean {
     if (bytes <= 0) return true
-    return this.#whole === null ? this.#heldBytes + bytes <= bytesMax : this.#whole.#fits(bytes, bytesMax)
+    return this.#parent === null ? this.#heldBytes + bytes <= bytesMax : this.#parent.#fits(bytes, bytesMax)
   }
 
-  /** Fewer than none: given back. */
+  /** A negative number releases memory. */
   add(bytes: number): void {
     this.#heldBytes += bytes
-    this.#whole?.add(bytes)
+    this.#parent?.add(bytes)
   }
 
-  /** All that it counts is gone. */
+  /** Releases everything in this account. */
   end(): void {
     this.add(-this.#heldBytes)
   }
 }
 
-/** A text may take two bytes a character. */
+/** A string may take two bytes per character. */
 export function textBytes(text: string | null): number {
   return text === null ? 0 : 2 * text.length
 }

@@ -1,9 +1,9 @@
-// Has a reader begin at the key or value of a coordinator's record.
+// Positions a reader at the key or value of a coordinator's record.
 //
-// While a coordinator loads, millions of them lie side by side in a few long arrays: one view serves all of an array.
+// During a load, millions of records lie side by side in a few large buffers, so one view is kept for the whole current buffer.
 import type { Reader } from '../wire/reader.ts'
 
-/** What decoding a record may allocate: so many times its bytes, and some. */
+/** Decoding a record may allocate this multiple of its size, plus the minimum below. */
 const DECODE_FACTOR = 64
 const DECODE_BYTES_MIN = 4096
 

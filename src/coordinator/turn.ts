@@ -78,7 +78,7 @@ export class Turn<Effects extends CoordinatorEffects = CoordinatorEffects> {
     onResult(result)
   }
 
-  /** Runs it when all that is being appended now has settled, one way or the other. */
+  /** Calls `run` once all appends now in flight have settled, with or without an error. */
   whenSettled(run: () => void): void {
     const last = this.#nextTicket - 1
     const waiting = this.#unsettled.get(last)

@@ -23,7 +23,7 @@ export interface GroupEffects extends CoordinatorEffects {
   appendMarker(ticket: number, marker: ReceivedMarker): void
 }
 
-/** The topics of this thread's metadata image. */
+/** Looks up topics in this thread's metadata image. */
 export interface TopicNames {
   idOf(name: string): Uuid | undefined
   nameOf(id: Uuid): string | undefined
@@ -31,13 +31,13 @@ export interface TopicNames {
 
 export type VisitCommitted = (groupId: string, topic: string, partition: number, offset: number) => void
 
-/** Kafka's settings of the same names. */
+/** Each member is the Kafka setting of the same name. */
 export interface GroupSettings {
   readonly groupMinSessionTimeoutMs: number
   readonly groupMaxSessionTimeoutMs: number
   readonly groupInitialRebalanceDelayMs: number
   readonly groupMaxSize: number
-  /** What the partition takes at once (message.max.bytes). */
+  /** `message.max.bytes` */
   readonly batchBytesMax: number
   readonly offsetMetadataMaxBytes: number
   readonly offsetsRetentionMs: number
@@ -47,12 +47,11 @@ export interface GroupSettings {
 export interface GroupMachineOptions {
   readonly settings: GroupSettings
   readonly topics: TopicNames
-  /** What this machine's groups take. */
   readonly memory: CoordinatorMemory
-  /** An id that was never given out before: the client's (or instance's) id unless it is long, a dash, something random. */
+  /** Returns a unique member id: the client id or instance id unless that is long, a dash, and a random suffix. */
   readonly newMemberId: (prefix: string) => string
-  /** What an operator may want to read: a group rebalances, a member was lost. */
+  /** Logs an event for operators, such as a rebalance or an expired session. */
   readonly log?: (message: string) => void
-  /** The time of day that offsets expire by, if it is not to be the wall clock's, which may jump. */
+  /** Returns the time that offsets expire by. The default is the wall clock, which may jump. */
   readonly trustedMs?: () => number
 }

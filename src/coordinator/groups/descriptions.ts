@@ -1,4 +1,4 @@
-// DescribeGroups and ListGroups: groups as operators see them.
+// DescribeGroups and ListGroups.
 
 import { ErrorCode } from '../../model/error-codes.ts'
 import type {
@@ -16,7 +16,7 @@ import type { Groups } from './groups.ts'
 const GROUP_ID_NOT_FOUND_FROM = 6
 const NO_AUTHORIZED_OPERATIONS = -2147483648
 const GROUP_TYPE = 'classic'
-/** Of an id in a message: with more words around it a text must fit where the id alone just did. */
+/** An error message shortens the group id, because the id alone may already be as long as a string can be. */
 const SHOWN_ID_CHARACTERS_MAX = 256
 
 export class Descriptions {
@@ -39,16 +39,17 @@ export class Descriptions {
   onList({ token, request }: RequestEvent<ListGroupsRequest, ListGroupsResponse>): void {
     const { statesFilter, typesFilter } = request
     const states = new Set(statesFilter.map((state) => state.trim().toLowerCase()))
-    const isAsked = typesFilter.length === 0 || typesFilter.some((type) => type.trim().toLowerCase() === GROUP_TYPE)
+    const isTypeListed =
+      typesFilter.length === 0 || typesFilter.some((type) => type.trim().toLowerCase() === GROUP_TYPE)
     const groups = []
-    for (const { id, protocolType, state } of isAsked ? this.#groups.all() : [])
+    for (const { id, protocolType, state } of isTypeListed ? this.#groups.all() : [])
       if (states.size === 0 || states.has(state.toLowerCase()))
         groups.push({ groupId: id, protocolType: protocolType ?? '', groupState: state, groupType: GROUP_TYPE })
     this.#turn.respond(token, { throttleTimeMs: 0, errorCode: ErrorCode.None, groups })
   }
 }
 
-/** What members subscribe to is told once there is a protocol that says which of their metadata counts. */
+/** Member metadata is returned only for a stable group, whose selected protocol says which metadata applies. */
 function described(group: Group): DescribedGroup {
   const isStable = group.state === 'Stable'
   return {

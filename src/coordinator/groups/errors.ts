@@ -3,7 +3,7 @@
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { Group } from './classic/group.ts'
 
-/** `None`, or why this is not a member of the group. A static member is also known by its instance. */
+/** Returns why this is not a member of the group, or None. A static member's id must also match its instance id (KIP-345). */
 export function validateMember(group: Group, memberId: string, instanceId: string | null): ErrorCode {
   if (instanceId !== null) {
     const current = group.memberIdOfInstance.get(instanceId)

@@ -1,12 +1,11 @@
-// The coordinator of classic groups for one partition of __consumer_offsets. Pure: events in, effects out; the driver on
-// the shard that owns the partition carries them out in order. This file only takes events to whom they concern:
+// The group coordinator's state machine for one partition of __consumer_offsets. Pure: see ../contract.ts. This file only dispatches:
 //
-//   joins.ts → rebalance.ts → syncs.ts → heartbeats.ts     the life of a generation
-//   offset-commits.ts, offset-fetches.ts, removals.ts      positions, and how they go
-//   transactional-commits.ts                               positions that wait for the end of a transaction
+//   classic/: joins.ts → rebalance.ts → syncs.ts → heartbeats.ts   a generation of a classic group
+//   offset-commits.ts, offset-fetches.ts, removals.ts              committed offsets and their removal
+//   transactional-commits.ts                                       offsets that wait for a transaction's marker
 //
-// Invariants: nothing is answered that the log does not hold yet if it claims to be durable. What the log holds, and
-//             nothing else, is the state after a restart: members, their generation and assignment, and offsets.
+// Invariants: a response that promises durability is sent only once the log holds the change. After a restart the state is exactly what
+//             the log holds: members, generations, assignments and offsets.
 
 import { offsetCommitCodec } from '../../wire/generated/08-offset-commit.ts'
 import { offsetFetchCodec } from '../../wire/generated/09-offset-fetch.ts'
@@ -87,7 +86,7 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
         this.#handlers.dispatch(event)
         return
       case 'gone':
-        // Who has asked to join has joined, whether or not the answer finds its way: the member asks again.
+        // A member has joined even if its response is lost. It retries.
         return
       case 'appended':
         this.#turn.settle(event.ticket, event.error)
@@ -109,7 +108,7 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
     return this.#turn.nextDeadlineMs()
   }
 
-  /** What is durable, of topics that are there. */
+  /** Visits the durable committed offsets of all existing topics. */
   forEachCommitted(visit: VisitCommitted): void {
     this.#fetches.forEachDurable(visit)
   }
@@ -126,18 +125,18 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
     else if (group) this.#forget(record.group)
   }
 
-  /** The same for a record of a transaction. */
+  /** Replays a record that belongs to a transaction. */
   replayPending(key: Uint8Array, value: Uint8Array | null, producerId: number): void {
     const record = readGroupRecord(key, value)
     if (record?.type === 'offset') this.#transactionalCommits.load(record.group, record, producerId)
   }
 
-  /** The same for the marker of a transaction. */
+  /** Replays a transaction's marker. */
   replayEnd(producerId: number, isCommit: boolean): void {
     this.#transactionalCommits.end(producerId, isCommit)
   }
 
-  /** All records are replayed: sessions begin anew. `areCommitted`: every replica in sync has the records too. */
+  /** Starts a new session for every loaded member. */
   loaded(nowMs: number, wallMs: number, effects: GroupEffects, areCommitted = true): void {
     this.#turn.begin(nowMs, wallMs, effects)
     // An empty append makes fetches of stable offsets wait until the loaded records are committed.
@@ -159,7 +158,7 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
     loadGroup(group, value, this.#rebalances)
   }
 
-  /** Its offsets, should there be any left, are those of a group without members. */
+  /** Replays a group's tombstone. Any offsets that remain belong to a group without members. */
   #forget(id: string): void {
     const group = this.#groups.find(id)!
     unloadGroup(group)

@@ -1,5 +1,4 @@
-// Records of __consumer_offsets between bytes and what they say: an int16 before the key says what it is, one before the
-// value its version.
+// Encodes and decodes the records of __consumer_offsets. A key begins with an int16 type, and a value with an int16 version.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import {
@@ -21,17 +20,17 @@ import type { Group } from './classic/group.ts'
 import type { GroupMember } from './classic/member.ts'
 import type { CommittedOffset, OffsetWrite } from './offsets.ts'
 
-/** Before Kafka 0.9; the same fields as a key of 1. */
+/** Kafka wrote this key before 0.9. It has the same fields as key 1. */
 const OLD_OFFSET_COMMIT_KEY = 0
 const OFFSET_COMMIT_KEY = 1
 const GROUP_METADATA_KEY = 2
-/** A group of another kind exists while its record of one of these keys does. Such a key has only the group's id. */
+/** A group of another kind exists as long as it has a record with one of these keys. Such a key holds only the group id. */
 const FOREIGN_KEYS: ReadonlyMap<number, ForeignKind> = new Map([
   [3, 'consumer'],
   [11, 'share'],
   [17, 'streams'],
 ])
-/** Versions that Kafka 4 writes; an offset that expires at a time of its own can be said in version 1 only. */
+/** These are the versions that Kafka 4 writes. Only version 1 can hold an offset's own expiry time. */
 const OFFSET_COMMIT_VERSION = 4
 const EXPIRING_OFFSET_COMMIT_VERSION = 1
 const GROUP_METADATA_VERSION = 3
@@ -48,7 +47,7 @@ export type ReplayedRecord =
 const reader = new Reader()
 const writer = new Writer()
 
-/** Undefined for the members and assignments of another kind of group. Throws a DecodeError for bytes that no Kafka wrote. */
+/** Returns undefined for the members and assignments of another kind of group. Throws a DecodeError for a corrupt record. */
 export function readGroupRecord(key: Uint8Array, value: Uint8Array | null): ReplayedRecord | undefined {
   openBytes(reader, key)
   const kind = reader.readInt16()
@@ -110,7 +109,7 @@ export function offsetRecord(group: string, { topic, partition, value }: OffsetW
   return { key, value: writer.written().slice() }
 }
 
-/** The group as it is, with these assignments. */
+/** Encodes the group's current state with the given assignments. */
 export function groupRecord(group: Group, assignmentOf: (member: GroupMember) => Uint8Array): CoordinatorRecord {
   const key = groupKey(group.id)
   writer.rewind()

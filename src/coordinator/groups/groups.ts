@@ -20,7 +20,7 @@ export class Groups {
     return this.#byId.get(id)
   }
 
-  /** Undefined: there is none, and no memory for another. */
+  /** Finds or creates the group. Returns undefined if it does not exist and there is no memory for it. */
   admit(id: string): Group | undefined {
     return this.#memory.hasRoomFor(GROUP_BYTES + textBytes(id)) ? this.ensure(id) : this.find(id)
   }
@@ -34,7 +34,7 @@ export class Groups {
     return group
   }
 
-  /** Replays the record that makes a group of another kind, or its tombstone. */
+  /** Replays the record that creates a group of another kind, or its tombstone. */
   loadForeign(id: string, kind: ForeignKind | null): void {
     if (this.#foreign.delete(id)) this.#memory.add(-VALUE_BYTES - textBytes(id))
     if (kind === null) return
@@ -42,7 +42,7 @@ export class Groups {
     this.#memory.add(VALUE_BYTES + textBytes(id))
   }
 
-  /** Undefined for a classic group. An id is classic again once classic members have joined under it, as in Kafka. */
+  /** Returns undefined for a classic group. As in Kafka, an id is classic again once classic members have joined under it. */
   foreignKindOf(id: string): ForeignKind | undefined {
     return (this.find(id)?.protocolType ?? null) === null ? this.#foreign.get(id) : undefined
   }

@@ -1,11 +1,11 @@
-// Groups out of the log: each record says all of a group but its offsets, the last one counts.
+// Rebuilds classic groups from the log. Each record holds the whole group except its offsets, and the last record wins.
 
 import type { GroupMetadataValue } from '../../wire/generated/group-records.ts'
 import type { Group } from './classic/group.ts'
 import type { Rebalances } from './classic/rebalance.ts'
 import type { GroupMachineOptions } from './contract.ts'
 
-/** Back to a group that nothing is known of but its offsets. */
+/** Resets everything but the group's offsets. */
 export function unloadGroup(group: Group): void {
   for (const member of [...group.members.values()]) group.remove(member)
   group.state = 'Empty'
@@ -14,7 +14,7 @@ export function unloadGroup(group: Group): void {
   group.protocolName = null
   group.leaderId = null
   group.stateSinceMs = -1
-  group.noteSubscriptions()
+  group.updateSubscriptions()
 }
 
 export function loadGroup(group: Group, value: GroupMetadataValue, rebalances: Rebalances): void {
@@ -37,16 +37,16 @@ export function loadGroup(group: Group, value: GroupMetadataValue, rebalances: R
   }
   if (value.leader !== null && group.members.has(value.leader)) group.leaderId = value.leader
   if (group.members.size > 0) group.state = 'Stable'
-  group.noteSubscriptions()
+  group.updateSubscriptions()
 }
 
-/** A session for each member. */
+/** Starts the members' sessions, and gives old offsets their topic ids. */
 export function startLoadedGroup(
   group: Group,
   rebalances: Rebalances,
   { settings, topics }: GroupMachineOptions,
 ): void {
   for (const member of group.members.values()) rebalances.renewSession(member)
-  group.offsets.identify(topics.idOf)
-  if (group.members.size > settings.groupMaxSize) rebalances.prepare(group, 'it is larger than groups may be now')
+  group.offsets.assignTopicIds(topics.idOf)
+  if (group.members.size > settings.groupMaxSize) rebalances.prepare(group, 'it is larger than group.max.size')
 }

@@ -1,5 +1,4 @@
-// OffsetCommit, OffsetFetch, OffsetDelete: a group's positions. What is fetched is durable; what is committed is answered
-// when it is.
+// OffsetCommit and OffsetDelete. The response is sent once the change is durable.
 
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { Uuid } from '../../model/uuid.ts'
@@ -23,8 +22,8 @@ import type { CommittedOffset, OffsetWrite } from './offsets.ts'
 const GROUP_ID_NOT_FOUND_FROM = 9
 const TOPIC_IDS_FROM = 10
 
-/** The positions of an OffsetCommit, or of one in a transaction. */
-type AskedPositions = Pick<OffsetCommitRequest, 'topics' | 'retentionTimeMs'>
+/** The offsets of an OffsetCommit or a TxnOffsetCommit. */
+type RequestedOffsets = Pick<OffsetCommitRequest, 'topics' | 'retentionTimeMs'>
 
 export class OffsetCommits {
   readonly #turn: Turn
@@ -42,35 +41,35 @@ export class OffsetCommits {
   onCommit(event: RequestEvent<OffsetCommitRequest, OffsetCommitResponse>): void {
     const { request } = event
     const group = this.#groupOf(request)
-    const refusal = refuseCommit(group, request, event.apiVersion)
+    const groupError = validateCommit(group, request, event.apiVersion)
     const growthOf = (write: OffsetWrite) => group!.offsets.growthOf(write)
-    const { errors, writes } = this.judge(group, refusal, request, event.apiVersion, growthOf)
-    const answer = (appendError: number): void => {
+    const { errors, writes } = this.validateOffsets(group, groupError, request, event.apiVersion, growthOf)
+    const respond = (writeError: number): void => {
       const topics = request.topics.map(({ name, topicId, partitions }, i) => ({
         name,
         topicId,
         partitions: partitions.map(({ partitionIndex }, j) => {
           const errorCode = errors[i]![j]!
-          return { partitionIndex, errorCode: errorCode === ErrorCode.None ? appendError : errorCode }
+          return { partitionIndex, errorCode: errorCode === ErrorCode.None ? writeError : errorCode }
         }),
       }))
       this.#turn.respond(event.token, { throttleTimeMs: 0, topics })
     }
-    if (!group || refusal !== ErrorCode.None) {
-      answer(ErrorCode.None)
+    if (!group || groupError !== ErrorCode.None) {
+      respond(ErrorCode.None)
       return
     }
-    this.#noteLife(group, request.memberId)
-    if (writes.length === 0) answer(ErrorCode.None)
-    else this.write(group, writes, (error) => answer(appendError(error)))
+    this.#renewSession(group, request.memberId)
+    if (writes.length === 0) respond(ErrorCode.None)
+    else this.write(group, writes, (error) => respond(appendError(error)))
     this.#groups.forgetIfBlank(group)
   }
 
-  /** Which of the positions may be written, and the errors of the others. `growthOf`: the memory that one takes. */
-  judge(
+  /** Returns the offsets that may be written, and an error for each partition. `growthOf` returns the memory that an offset needs. */
+  validateOffsets(
     group: Group | undefined,
-    refusal: ErrorCode,
-    { topics, retentionTimeMs }: AskedPositions,
+    groupError: ErrorCode,
+    { topics, retentionTimeMs }: RequestedOffsets,
     apiVersion: number,
     growthOf: (write: OffsetWrite) => number,
   ): { readonly errors: readonly (readonly ErrorCode[])[]; readonly writes: readonly OffsetWrite[] } {
@@ -80,7 +79,7 @@ export class OffsetCommits {
       const found = this.#topicOf(name, topicId, apiVersion)
       return partitions.map((partition) => {
         if (typeof found === 'number') return found
-        if (refusal !== ErrorCode.None) return refusal
+        if (groupError !== ErrorCode.None) return groupError
         if ((partition.committedMetadata ?? '').length > this.#options.settings.offsetMetadataMaxBytes)
           return ErrorCode.OffsetMetadataTooLarge
         const value = this.#valueOf(partition, found.id, retentionTimeMs)
@@ -98,9 +97,9 @@ export class OffsetCommits {
   onDelete(event: RequestEvent<OffsetDeleteRequest, OffsetDeleteResponse>): void {
     const { request } = event
     const group = this.#groups.find(request.groupId)
-    const refusal = request.groupId === '' ? ErrorCode.InvalidGroupId : refuseOffsetDelete(group)
-    if (!group || refusal !== ErrorCode.None) {
-      this.#turn.respond(event.token, { errorCode: refusal, throttleTimeMs: 0, topics: [] })
+    const groupError = request.groupId === '' ? ErrorCode.InvalidGroupId : validateOffsetDelete(group)
+    if (!group || groupError !== ErrorCode.None) {
+      this.#turn.respond(event.token, { errorCode: groupError, throttleTimeMs: 0, topics: [] })
       return
     }
     const writes: OffsetWrite[] = []
@@ -115,13 +114,13 @@ export class OffsetCommits {
         return { partitionIndex, errorCode }
       }),
     }))
-    const answer = (errorCode: number): void =>
+    const respond = (errorCode: number): void =>
       this.#turn.respond(event.token, { errorCode, throttleTimeMs: 0, topics: errorCode === 0 ? topics : [] })
-    if (writes.length === 0) answer(ErrorCode.None)
-    else this.write(group, writes, (error) => answer(appendError(error)))
+    if (writes.length === 0) respond(ErrorCode.None)
+    else this.write(group, writes, (error) => respond(appendError(error)))
   }
 
-  /** As one batch. */
+  /** Appends the writes as one batch. */
   write(group: Group, writes: readonly OffsetWrite[], settled: (error: number) => void): void {
     for (const write of writes) group.offsets.begin(write)
     const records = writes.map((write) => offsetRecord(group.id, write))
@@ -132,7 +131,7 @@ export class OffsetCommits {
     })
   }
 
-  /** Positions without a generation are committed by someone who assigns partitions on their own: the group is made. */
+  /** A commit without a generation comes from a consumer that assigns its own partitions, and creates the group. */
   #groupOf({ groupId, generationIdOrMemberEpoch }: OffsetCommitRequest): Group | undefined {
     return generationIdOrMemberEpoch < 0 ? this.#groups.admit(groupId) : this.#groups.find(groupId)
   }
@@ -140,11 +139,11 @@ export class OffsetCommits {
   #topicOf(name: string, id: Uuid, apiVersion: number): { name: string; id: Uuid } | ErrorCode {
     const { topics } = this.#options
     if (apiVersion >= TOPIC_IDS_FROM) {
-      const itsName = topics.nameOf(id)
-      return itsName === undefined ? ErrorCode.UnknownTopicId : { name: itsName, id }
+      const foundName = topics.nameOf(id)
+      return foundName === undefined ? ErrorCode.UnknownTopicId : { name: foundName, id }
     }
-    const itsId = topics.idOf(name)
-    return itsId === undefined ? ErrorCode.UnknownTopicOrPartition : { name, id: itsId }
+    const foundId = topics.idOf(name)
+    return foundId === undefined ? ErrorCode.UnknownTopicOrPartition : { name, id: foundId }
   }
 
   #valueOf(partition: OffsetCommitRequestPartition, topicId: Uuid, retentionTimeMs: number): CommittedOffset {
@@ -159,27 +158,27 @@ export class OffsetCommits {
     }
   }
 
-  /** Who commits lives, unless the assignment is waited for. */
-  #noteLife(group: Group, memberId: string): void {
+  /** A commit counts as a heartbeat, except while the group waits for its assignment. */
+  #renewSession(group: Group, memberId: string): void {
     const member = group.members.get(memberId)
     if (member && group.state !== 'CompletingRebalance') this.#rebalances.renewSession(member)
   }
 }
 
-function refuseCommit(group: Group | undefined, request: OffsetCommitRequest, apiVersion: number): ErrorCode {
+function validateCommit(group: Group | undefined, request: OffsetCommitRequest, apiVersion: number): ErrorCode {
   const { memberId, groupInstanceId, generationIdOrMemberEpoch: generation } = request
   if (!group && generation < 0) return ErrorCode.CoordinatorNotAvailable
   if (!group) return apiVersion >= GROUP_ID_NOT_FOUND_FROM ? ErrorCode.GroupIdNotFound : ErrorCode.IllegalGeneration
   if (group.state === 'Dead') return ErrorCode.CoordinatorNotAvailable
   if (generation < 0 && group.state === 'Empty') return ErrorCode.None
   if (generation < 0 && memberId === '' && groupInstanceId === null) return ErrorCode.UnknownMemberId
-  const refusal = validateMember(group, memberId, groupInstanceId)
-  if (refusal !== ErrorCode.None) return refusal
+  const error = validateMember(group, memberId, groupInstanceId)
+  if (error !== ErrorCode.None) return error
   if (generation !== group.generation) return ErrorCode.IllegalGeneration
   return group.state === 'CompletingRebalance' ? ErrorCode.RebalanceInProgress : ErrorCode.None
 }
 
-function refuseOffsetDelete(group: Group | undefined): ErrorCode {
+function validateOffsetDelete(group: Group | undefined): ErrorCode {
   if (!group) return ErrorCode.GroupIdNotFound
   if (group.state === 'Dead') return ErrorCode.CoordinatorNotAvailable
   return group.state === 'Empty' || group.usesConsumerProtocol ? ErrorCode.None : ErrorCode.NonEmptyGroup

@@ -1,4 +1,4 @@
-// OffsetFetch: what a group has durably committed. Asked to be stable, the answer waits for what is being written now.
+// OffsetFetch returns a group's durable committed offsets. With `requireStable` (KIP-447) it first waits for the appends in flight.
 
 import { ErrorCode } from '../../model/error-codes.ts'
 import { type Uuid, ZERO_UUID } from '../../model/uuid.ts'
@@ -17,12 +17,12 @@ import type { CommittedOffset } from './offsets.ts'
 
 const GROUPS_FROM = 8
 const TOPIC_IDS_FROM = 10
-/** In one answer: each is an object of its own until it is encoded. More than Kafka's largest clusters have. */
-const POSITIONS_MAX = 250_000
+/** The limit for one response, in which each offset is an object until it is encoded. Kafka's largest clusters have fewer partitions. */
+const OFFSETS_MAX = 250_000
 
 type FetchEvent = RequestEvent<OffsetFetchRequest, OffsetFetchResponse>
 
-interface AskedTopic {
+interface RequestedTopic {
   readonly name: string
   readonly topicId?: Uuid
   readonly partitionIndexes: readonly number[]
@@ -41,12 +41,12 @@ export class OffsetFetches {
 
   onRequest(event: FetchEvent): void {
     const { request } = event
-    if (positionsAsked(request) > POSITIONS_MAX) this.#refuse(event, ErrorCode.InvalidRequest)
-    else if (request.requireStable) this.#turn.whenSettled(() => this.#answer(event))
-    else this.#answer(event)
+    if (requestedCount(request) > OFFSETS_MAX) this.#reject(event, ErrorCode.InvalidRequest)
+    else if (request.requireStable) this.#turn.whenSettled(() => this.#respond(event))
+    else this.#respond(event)
   }
 
-  /** Every group's offsets in topics that are there. */
+  /** Visits every group's offsets in existing topics. */
   forEachDurable(visit: VisitCommitted): void {
     for (const group of this.#groups.all()) {
       for (const topic of group.offsets.topics()) {
@@ -59,44 +59,44 @@ export class OffsetFetches {
     }
   }
 
-  #answer({ token, apiVersion, request }: FetchEvent): void {
+  #respond({ token, apiVersion, request }: FetchEvent): void {
     const base = { throttleTimeMs: 0, topics: [], errorCode: ErrorCode.None, groups: [] }
     if (apiVersion < GROUPS_FROM) {
-      const topics = this.#positions(request.groupId, request.topics, apiVersion, request.requireStable)
+      const topics = this.#lookUp(request.groupId, request.topics, apiVersion, request.requireStable)
       this.#turn.respond(token, { ...base, topics })
       return
     }
     const groups = request.groups.map(({ groupId, topics }) => ({
       groupId,
-      topics: this.#positions(groupId, topics, apiVersion, request.requireStable),
+      topics: this.#lookUp(groupId, topics, apiVersion, request.requireStable),
       errorCode: ErrorCode.None,
     }))
     this.#turn.respond(token, { ...base, groups })
   }
 
-  #refuse({ token, request }: FetchEvent, errorCode: number): void {
-    const refused = request.groups.map(({ groupId }) => ({ groupId, topics: [], errorCode }))
-    this.#turn.respond(token, { throttleTimeMs: 0, topics: [], errorCode, groups: refused })
+  #reject({ token, request }: FetchEvent, errorCode: number): void {
+    const rejected = request.groups.map(({ groupId }) => ({ groupId, topics: [], errorCode }))
+    this.#turn.respond(token, { throttleTimeMs: 0, topics: [], errorCode, groups: rejected })
   }
 
-  /** `isStable`: not while a transaction may still change them. */
-  #positions(
+  /** With `isStable`, an offset that an open transaction may still change is returned as UNSTABLE_OFFSET_COMMIT. */
+  #lookUp(
     groupId: string,
-    asked: readonly AskedTopic[] | null,
+    requested: readonly RequestedTopic[] | null,
     apiVersion: number,
     isStable: boolean,
   ): OffsetFetchResponseTopics[] {
     const group = this.#groups.find(groupId)
     const byId = apiVersion >= TOPIC_IDS_FROM
-    if (asked === null) return group ? this.#all(group, byId, isStable) : []
-    return asked.map(({ name, topicId, partitionIndexes }) => {
+    if (requested === null) return group ? this.#all(group, byId, isStable) : []
+    return requested.map(({ name, topicId, partitionIndexes }) => {
       const known = byId ? this.#topics.nameOf(topicId!) : name
       const errorCode = known === undefined ? ErrorCode.UnknownTopicId : ErrorCode.None
       const currentId = byId ? topicId : this.#topics.idOf(name)
       const partitions = partitionIndexes.map((index) => {
         if (isStable && known !== undefined && group?.offsets.isPending(known, index)) return unstable(index)
         const value = known === undefined ? null : (group?.offsets.durable(known, index) ?? null)
-        return position(index, value && belongs(value, currentId) ? value : null, errorCode)
+        return partitionResult(index, value && belongs(value, currentId) ? value : null, errorCode)
       })
       return { name, topicId: topicId ?? ZERO_UUID, partitions }
     })
@@ -110,7 +110,7 @@ export class OffsetFetches {
       const partitions: OffsetFetchResponsePartitions[] = []
       group.offsets.forEachDurable(name, (index, value) => {
         if (isStable && group.offsets.isPending(name, index)) partitions.push(unstable(index))
-        else if (belongs(value, topicId)) partitions.push(position(index, value, ErrorCode.None))
+        else if (belongs(value, topicId)) partitions.push(partitionResult(index, value, ErrorCode.None))
       })
       if (partitions.length > 0) topics.push({ name, topicId: topicId ?? ZERO_UUID, partitions })
     }
@@ -118,22 +118,22 @@ export class OffsetFetches {
   }
 }
 
-function positionsAsked({ topics, groups }: OffsetFetchRequest): number {
-  const sum = (asked: readonly AskedTopic[] | null) =>
-    (asked ?? []).reduce((count, { partitionIndexes }) => count + partitionIndexes.length, 0)
+function requestedCount({ topics, groups }: OffsetFetchRequest): number {
+  const sum = (requested: readonly RequestedTopic[] | null) =>
+    (requested ?? []).reduce((count, { partitionIndexes }) => count + partitionIndexes.length, 0)
   return groups.reduce((count, group) => count + sum(group.topics), sum(topics))
 }
 
-/** Whether it was committed for the topic that has the name now; of one that nobody knows now, nothing else can be said. */
+/** Returns whether the offset was committed for the topic that has the name now. If no topic has it, the offset is assumed to belong. */
 function belongs(value: CommittedOffset, currentId: Uuid | undefined): boolean {
   return currentId === undefined || value.topicId === ZERO_UUID || value.topicId === currentId
 }
 
 function unstable(partitionIndex: number): OffsetFetchResponsePartitions {
-  return position(partitionIndex, null, ErrorCode.UnstableOffsetCommit)
+  return partitionResult(partitionIndex, null, ErrorCode.UnstableOffsetCommit)
 }
 
-function position(
+function partitionResult(
   partitionIndex: number,
   value: CommittedOffset | null,
   errorCode: number,

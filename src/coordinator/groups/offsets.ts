@@ -1,9 +1,7 @@
-// The committed offsets of one group: what is durable, which is what is answered; what is being written; and what belongs to transactions
-// that are open.
+// The committed offsets of one group: the durable ones, which fetches return, those being written, and those pending in open transactions.
 //
-// Invariants: `memory` counts what is there. What is durable changes only when an append settles, in the order of the
-//             log. `latest` is what the log will say when all appends have settled; a decision to delete goes by it.
-//             Offsets of open transactions are in the order of the log.
+// Invariants: `memory` accounts for every entry. `durable` changes only when an append settles, in log order. `latest` is what the log
+//             will hold once all appends have settled, and deletions are decided by it. Pending offsets are kept in log order.
 
 import { type Uuid, ZERO_UUID } from '../../model/uuid.ts'
 import { type CoordinatorMemory, textBytes, VALUE_BYTES } from '../memory.ts'
@@ -13,35 +11,35 @@ export interface CommittedOffset {
   readonly leaderEpoch: number
   readonly metadata: string
   readonly commitTimestampMs: number
-  /** Asked for by the client (OffsetCommit 2 to 4); -1: by the broker's retention. */
+  /** The expiry that the client requested (OffsetCommit v2 to v4), or -1 for `offsets.retention.minutes`. */
   readonly expireTimestampMs: number
-  /** The topic it belongs to: one created later under the same name does not inherit it. */
+  /** A topic that is later created under the same name does not inherit the offset. */
   readonly topicId: Uuid
 }
 
-/** What a topic and a position in it take beside their texts. */
+/** The memory overhead of a topic and of an entry, without their strings. */
 const TOPIC_BYTES = 512
 const ENTRY_BYTES = 128
-/** What an offset of an open transaction takes beside its value. */
+/** The memory overhead of a pending offset, without its value. */
 const PENDING_BYTES = 512
 
-/** What is known of one partition's offset. */
-export interface Position {
+/** The state of one partition's committed offset. */
+export interface OffsetState {
   readonly topic: string
   readonly partition: number
   readonly durable: CommittedOffset | null
   readonly latest: CommittedOffset | null
-  /** Writes on their way to the log. */
+  /** The number of writes in flight. */
   readonly unsettled: number
-  /** By producer id, what its open transaction has committed. Null in it: something was committed since, which stays. */
+  /** The offsets of open transactions, by producer id. A null value has been superseded by a later commit. */
   readonly pending: ReadonlyMap<number, CommittedOffset | null> | null
 }
 
-interface Entry extends Position {
+interface Entry extends OffsetState {
   durable: CommittedOffset | null
   latest: CommittedOffset | null
   unsettled: number
-  /** Those of them that belong to a transaction. */
+  /** The number of writes in flight that belong to a transaction. */
   unsettledPending: number
   pending: Map<number, CommittedOffset | null> | null
 }
@@ -49,13 +47,13 @@ interface Entry extends Position {
 export interface OffsetWrite {
   readonly topic: string
   readonly partition: number
-  /** Null: deleted. */
+  /** Null deletes the offset. */
   readonly value: CommittedOffset | null
 }
 
 export class GroupOffsets {
   readonly #topics = new Map<string, Map<number, Entry>>()
-  /** What each open transaction has written, by producer id. Null while there was none. */
+  /** The entries that each open transaction has written, by producer id. Null until the first transaction. */
   #transactions: Map<number, Set<Entry>> | null = null
   readonly #memory: CoordinatorMemory
 
@@ -71,18 +69,18 @@ export class GroupOffsets {
     return this.#topics.get(topic)?.get(partition)?.durable ?? null
   }
 
-  /** Whether a transaction has committed an offset that counts when the transaction does. */
+  /** Returns whether an open transaction has committed an offset for the partition. */
   isPending(topic: string, partition: number): boolean {
     return (this.#topics.get(topic)?.get(partition)?.pending ?? null) !== null
   }
 
-  /** Whether there will be anything when all is settled. */
+  /** Returns whether the partition will have an offset, committed or pending, once all appends have settled. */
   has(topic: string, partition: number): boolean {
     const entry = this.#topics.get(topic)?.get(partition)
     return entry !== undefined && (entry.latest !== null || entry.pending !== null || entry.unsettledPending > 0)
   }
 
-  /** By how much memory grows when it is durable. */
+  /** Returns the memory that the write adds once it is durable. */
   growthOf({ topic, partition, value }: OffsetWrite): number {
     const partitions = this.#topics.get(topic)
     const entry = partitions?.get(partition)
@@ -90,14 +88,14 @@ export class GroupOffsets {
     return (partitions ? 0 : topicBytes(topic)) + ENTRY_BYTES + valueBytes(value)
   }
 
-  /** The same for an offset of a transaction, until that ends. */
+  /** Returns the memory that a transactional write adds until its transaction ends. */
   pendingGrowthOf({ topic, partition, value }: OffsetWrite): number {
     const partitions = this.#topics.get(topic)
     const entryBytes = partitions?.has(partition) ? 0 : ENTRY_BYTES
     return (partitions ? 0 : topicBytes(topic)) + entryBytes + PENDING_BYTES + valueBytes(value)
   }
 
-  /** It is on its way to the log; `settle` follows. */
+  /** Records that a write is in flight. `settle` follows. */
   begin({ topic, partition, value }: OffsetWrite): void {
     const entry = this.#entry(topic, partition)
     this.#set(entry, entry.durable, value)
@@ -107,13 +105,13 @@ export class GroupOffsets {
   settle({ topic, partition, value }: OffsetWrite, error: number): void {
     const entry = this.#entry(topic, partition)
     entry.unsettled--
-    if (error === 0) this.#overtake(entry, value)
+    if (error === 0) this.#supersede(entry, value)
     const durable = error === 0 ? value : entry.durable
     this.#set(entry, durable, entry.unsettled === entry.unsettledPending ? durable : entry.latest)
-    this.#dropIfNothing(entry)
+    this.#dropIfEmpty(entry)
   }
 
-  /** It is on its way to the log as a part of a transaction; `settlePending` follows. */
+  /** Records that a transactional write is in flight. `settlePending` follows. */
   beginPending({ topic, partition }: OffsetWrite): void {
     const entry = this.#entry(topic, partition)
     entry.unsettled++
@@ -125,37 +123,37 @@ export class GroupOffsets {
     entry.unsettled--
     entry.unsettledPending--
     if (error === 0) this.#addPending(entry, producerId, write.value)
-    this.#dropIfNothing(entry)
+    this.#dropIfEmpty(entry)
   }
 
-  /** The producer's transaction has ended, for all that it has committed in this group. */
+  /** Commits or discards the producer's pending offsets in this group. */
   endTransaction(producerId: number, isCommit: boolean): void {
     for (const entry of this.#transactions?.get(producerId) ?? []) {
       const value = entry.pending!.get(producerId)!
       if (isCommit && value !== null) {
-        this.#overtakeBefore(entry, producerId)
+        this.#supersedeBefore(entry, producerId)
         this.#set(entry, value, entry.unsettled === entry.unsettledPending ? value : entry.latest)
       }
       this.#removePending(entry, producerId)
-      this.#dropIfNothing(entry)
+      this.#dropIfEmpty(entry)
     }
   }
 
-  /** Out of the log, at start. */
+  /** Replays a write. */
   load({ topic, partition, value }: OffsetWrite): void {
     const entry = this.#entry(topic, partition)
-    this.#overtake(entry, value)
+    this.#supersede(entry, value)
     this.#set(entry, value, value)
-    this.#dropIfNothing(entry)
+    this.#dropIfEmpty(entry)
   }
 
-  /** The same for what a transaction has written. */
+  /** Replays a transactional write. */
   loadPending({ topic, partition, value }: OffsetWrite, producerId: number): void {
     this.#addPending(this.#entry(topic, partition), producerId, value)
   }
 
-  /** All is loaded. Offsets of before there were topic ids are taken to be of the topic that there is now. */
-  identify(idOf: (topic: string) => Uuid | undefined): void {
+  /** Runs after the load. An offset that was stored without a topic id is assumed to belong to the topic that has its name now. */
+  assignTopicIds(idOf: (topic: string) => Uuid | undefined): void {
     for (const [topic, partitions] of this.#topics) {
       const topicId = idOf(topic)
       if (topicId === undefined) continue
@@ -172,7 +170,7 @@ export class GroupOffsets {
     return this.#topics.keys()
   }
 
-  forEach(visit: (position: Position) => void): void {
+  forEach(visit: (state: OffsetState) => void): void {
     for (const partitions of this.#topics.values()) for (const entry of partitions.values()) visit(entry)
   }
 
@@ -225,15 +223,15 @@ export class GroupOffsets {
     this.#memory.add(-PENDING_BYTES - valueBytes(value))
   }
 
-  /** A value was written outside of transactions: what they have written before does not replace it. A deletion takes it along. */
-  #overtake(entry: Entry, value: CommittedOffset | null): void {
+  /** A write outside any transaction supersedes the pending offsets before it. A deletion removes them. */
+  #supersede(entry: Entry, value: CommittedOffset | null): void {
     for (const producerId of [...(entry.pending?.keys() ?? [])]) {
       if (value === null) this.#removePending(entry, producerId)
       else this.#forgetPending(entry, producerId)
     }
   }
 
-  #overtakeBefore(entry: Entry, producerId: number): void {
+  #supersedeBefore(entry: Entry, producerId: number): void {
     for (const earlier of entry.pending!.keys()) {
       if (earlier === producerId) return
       this.#forgetPending(entry, earlier)
@@ -245,7 +243,7 @@ export class GroupOffsets {
     pending!.set(producerId, null)
   }
 
-  #dropIfNothing({ topic, partition, durable, unsettled, pending }: Entry): void {
+  #dropIfEmpty({ topic, partition, durable, unsettled, pending }: Entry): void {
     if (unsettled > 0 || durable !== null || pending !== null) return
     const partitions = this.#topics.get(topic)!
     partitions.delete(partition)

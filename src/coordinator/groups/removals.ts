@@ -1,9 +1,9 @@
-// Offsets and groups that go: expired by Kafka's rules (KIP-211), of deleted topics, or by DeleteGroups. Each leaves the
-// log by a tombstone, and memory when the tombstone is durable.
+// Removes offsets and groups: on expiry (KIP-211), when a topic is deleted, and for DeleteGroups. Each is removed from the log by a
+// tombstone, and from memory once the tombstone is durable.
 //
-// Invariant: a group is deleted only while nothing else of it is being written, or all of that is deleted with it; until
-//            its tombstone has settled it is Dead, and members are sent to ask again.
-//            A group of another kind is never expired or deleted: its members are unknown here.
+// Invariants: a group is deleted only if none of its writes is in flight, or all of them are deleted with it. Until its tombstone settles
+//             the group is Dead, and its members are told to retry. A group of another kind never expires and is never deleted, because
+//             its members are unknown here.
 
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { DeleteGroupsRequest, DeleteGroupsResponse } from '../../wire/generated/42-delete-groups.ts'
@@ -18,7 +18,7 @@ import type { Groups } from './groups.ts'
 import type { OffsetCommits } from './offset-commits.ts'
 import type { CommittedOffset, OffsetWrite } from './offsets.ts'
 
-/** What a tombstone takes in a batch beside its texts, of which a character takes three bytes at most. */
+/** The size of a tombstone in a batch, without its strings. A character takes at most three bytes. */
 const TOMBSTONE_BYTES = 64
 const CHARACTER_BYTES_MAX = 3
 
@@ -53,14 +53,14 @@ export class Removals {
   onDeleteGroup(event: RequestEvent<DeleteGroupsRequest, DeleteGroupsResponse>): void {
     const { request } = event
     const [groupId = ''] = request.groupsNames
-    const answer = (errorCode: number): void =>
+    const respond = (errorCode: number): void =>
       this.#turn.respond(event.token, { throttleTimeMs: 0, results: [{ groupId, errorCode }] })
     const group = this.#groups.find(groupId)
-    if (this.#groups.foreignKindOf(groupId) !== undefined) answer(ErrorCode.NonEmptyGroup)
-    else if (!group) answer(ErrorCode.GroupIdNotFound)
-    else if (group.state === 'Dead') answer(ErrorCode.CoordinatorNotAvailable)
-    else if (group.state !== 'Empty') answer(ErrorCode.NonEmptyGroup)
-    else this.#deleteGroup(group, (error) => answer(appendError(error)))
+    if (this.#groups.foreignKindOf(groupId) !== undefined) respond(ErrorCode.NonEmptyGroup)
+    else if (!group) respond(ErrorCode.GroupIdNotFound)
+    else if (group.state === 'Dead') respond(ErrorCode.CoordinatorNotAvailable)
+    else if (group.state !== 'Empty') respond(ErrorCode.NonEmptyGroup)
+    else this.#deleteGroup(group, (error) => respond(appendError(error)))
   }
 
   onMetadata({ deletedTopicIds }: MetadataEvent): void {
@@ -69,10 +69,10 @@ export class Removals {
     for (const group of this.#groups.all()) {
       const writes: OffsetWrite[] = []
       group.offsets.forEach(({ topic, partition, latest, pending }) => {
-        // What a transaction has committed goes along, and alone if there is nothing else.
+        // Pending offsets are deleted with the committed offset. Their topic ids decide only if there is none.
         const values = latest === null ? [...(pending?.values() ?? [])] : [latest]
-        const isOfDeleted = values.some((value) => value !== null && deleted.has(value.topicId))
-        if (isOfDeleted) writes.push({ topic, partition, value: null })
+        const isDeleted = values.some((value) => value !== null && deleted.has(value.topicId))
+        if (isDeleted) writes.push({ topic, partition, value: null })
       })
       this.#deleteOffsets(group, writes)
     }
@@ -98,7 +98,7 @@ export class Removals {
     else this.#deleteGroup(group, () => {})
   }
 
-  /** Counted from when the group lost its last member; while it lives, only for topics it has turned away from. */
+  /** Retention counts from when the group became empty. In an active group, only the offsets of unsubscribed topics expire. */
   #isExpired(group: Group, topic: string, value: CommittedOffset, timeMs: number): boolean {
     if (group.isSubscribedTo(topic)) return false
     let since = value.commitTimestampMs
@@ -126,7 +126,7 @@ export class Removals {
     if (batch.length > 0) this.#commits.write(group, batch, () => {})
   }
 
-  /** Its own tombstone is the last, and says that the others are there: appends settle in order. */
+  /** The group's tombstone is appended last. Appends settle in order, so by then the offsets' tombstones have settled. */
   #deleteGroup(group: Group, settled: (error: number) => void): void {
     const writes: OffsetWrite[] = []
     group.offsets.forEach(({ topic, partition }) => {

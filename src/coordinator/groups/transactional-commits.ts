@@ -1,7 +1,6 @@
-// TxnOffsetCommit: positions that count when their transaction is committed. They are in the log at once, and pending until the
-// transaction's marker is there, too.
+// TxnOffsetCommit, and the markers that end its transactions. The offsets are appended at once, and are pending until the marker is.
 //
-// Who asks has been to the transaction's coordinator before: the transaction is open, and this partition belongs to it.
+// The driver has already verified with the transaction coordinator that the transaction is open and includes this partition.
 
 import { ErrorCode } from '../../model/error-codes.ts'
 import { ZERO_UUID } from '../../model/uuid.ts'
@@ -18,7 +17,7 @@ import type { Groups } from './groups.ts'
 import type { OffsetCommits } from './offset-commits.ts'
 import type { OffsetWrite } from './offsets.ts'
 
-/** Topics are judged as by this version of OffsetCommit, which names them. */
+/** Topics are validated as in this version of OffsetCommit, which identifies them by name. */
 const BY_NAME_VERSION = 9
 
 export class TransactionalCommits {
@@ -26,7 +25,7 @@ export class TransactionalCommits {
   readonly #groups: Groups
   readonly #commits: OffsetCommits
   readonly #memory: CoordinatorMemory
-  /** The ids of groups for which an open transaction has committed offsets, by producer id. Some may be gone. */
+  /** The groups in which each open transaction has committed offsets, by producer id. Some may have been deleted since. */
   readonly #open = new Map<number, Set<string>>()
 
   constructor(turn: Turn<GroupEffects>, groups: Groups, commits: OffsetCommits, memory: CoordinatorMemory) {
@@ -39,27 +38,27 @@ export class TransactionalCommits {
   onCommit(event: RequestEvent<TxnOffsetCommitRequest, TxnOffsetCommitResponse>): void {
     const { request } = event
     const group = request.generationId < 0 ? this.#groups.admit(request.groupId) : this.#groups.find(request.groupId)
-    const refusal = refuseCommit(group, request)
+    const groupError = validateCommit(group, request)
     const topics = request.topics.map(({ name, partitions }) => ({ name, topicId: ZERO_UUID, partitions }))
-    const asked = { topics, retentionTimeMs: -1 }
+    const requested = { topics, retentionTimeMs: -1 }
     const growthOf = (write: OffsetWrite) => group!.offsets.pendingGrowthOf(write)
-    const { errors, writes } = this.#commits.judge(group, refusal, asked, BY_NAME_VERSION, growthOf)
-    const answer = (appendError: number): void => {
-      const answered = request.topics.map(({ name, partitions }, i) => ({
+    const { errors, writes } = this.#commits.validateOffsets(group, groupError, requested, BY_NAME_VERSION, growthOf)
+    const respond = (writeError: number): void => {
+      const results = request.topics.map(({ name, partitions }, i) => ({
         name,
         partitions: partitions.map(({ partitionIndex }, j) => ({
           partitionIndex,
-          errorCode: errors[i]![j]! === ErrorCode.None ? appendError : errors[i]![j]!,
+          errorCode: errors[i]![j]! === ErrorCode.None ? writeError : errors[i]![j]!,
         })),
       }))
-      this.#turn.respond(event.token, { throttleTimeMs: 0, topics: answered })
+      this.#turn.respond(event.token, { throttleTimeMs: 0, topics: results })
     }
-    if (writes.length === 0) answer(ErrorCode.None)
-    else this.#write(group!, writes, request, (error) => answer(appendError(error)))
+    if (writes.length === 0) respond(ErrorCode.None)
+    else this.#write(group!, writes, request, (error) => respond(appendError(error)))
     if (group) this.#groups.forgetIfBlank(group)
   }
 
-  /** The transaction has ended when its marker is in the log. Then whoever sent the marker is told. */
+  /** The transaction ends once its marker is committed. Only then does the sender get its response. */
   onMarker({ token, marker }: MarkerEvent): void {
     const settled = (error: number): void => {
       if (error === ErrorCode.None) this.end(marker.producerId, marker.isCommit)
@@ -68,15 +67,15 @@ export class TransactionalCommits {
     this.#turn.effects.appendMarker(this.#turn.expectAppend(settled), marker)
   }
 
-  /** Out of the log, at start. */
+  /** Replays a transactional write. */
   load(groupId: string, write: OffsetWrite, producerId: number): void {
     this.#groups.ensure(groupId).offsets.loadPending(write, producerId)
-    this.#note(producerId, groupId)
+    this.#track(producerId, groupId)
   }
 
   end(producerId: number, isCommit: boolean): void {
     for (const groupId of this.#open.get(producerId) ?? []) {
-      this.#memory.add(-notedBytes(groupId))
+      this.#memory.add(-trackedBytes(groupId))
       const group = this.#groups.find(groupId)
       if (group === undefined) continue
       group.offsets.endTransaction(producerId, isCommit)
@@ -85,7 +84,7 @@ export class TransactionalCommits {
     this.#open.delete(producerId)
   }
 
-  /** As one batch. */
+  /** Appends the writes as one batch. */
   #write(
     group: Group,
     writes: readonly OffsetWrite[],
@@ -96,34 +95,34 @@ export class TransactionalCommits {
     const records = writes.map((write) => offsetRecord(group.id, write))
     const onSettled = (error: number): void => {
       for (const write of writes) group.offsets.settlePending(write, producerId, error)
-      if (error === ErrorCode.None) this.#note(producerId, group.id)
+      if (error === ErrorCode.None) this.#track(producerId, group.id)
       settled(error)
       this.#groups.forgetIfBlank(group)
     }
     this.#turn.append(records, onSettled, { producerId, producerEpoch })
   }
 
-  #note(producerId: number, groupId: string): void {
+  #track(producerId: number, groupId: string): void {
     const groupIds = this.#open.get(producerId) ?? new Set()
     if (groupIds.has(groupId)) return
     this.#open.set(producerId, groupIds.add(groupId))
-    this.#memory.add(notedBytes(groupId))
+    this.#memory.add(trackedBytes(groupId))
   }
 }
 
-function notedBytes(groupId: string): number {
+function trackedBytes(groupId: string): number {
   return VALUE_BYTES + textBytes(groupId)
 }
 
-/** A rebalance is no reason: clients would take it for the end of their producer. */
-function refuseCommit(group: Group | undefined, request: TxnOffsetCommitRequest): ErrorCode {
+/** A rebalance in progress is no error here, because clients would treat it as fatal for the producer. */
+function validateCommit(group: Group | undefined, request: TxnOffsetCommitRequest): ErrorCode {
   const { groupId, memberId, groupInstanceId, generationId } = request
   if (groupId === '') return ErrorCode.InvalidGroupId
   if (!group) return generationId < 0 ? ErrorCode.CoordinatorNotAvailable : ErrorCode.IllegalGeneration
   if (group.state === 'Dead') return ErrorCode.CoordinatorNotAvailable
-  const isOfNobody = generationId < 0 && memberId === '' && groupInstanceId === null
-  if (isOfNobody || (generationId < 0 && group.state === 'Empty')) return ErrorCode.None
-  const refusal = validateMember(group, memberId, groupInstanceId)
-  if (refusal !== ErrorCode.None) return refusal
+  const isStandalone = generationId < 0 && memberId === '' && groupInstanceId === null
+  if (isStandalone || (generationId < 0 && group.state === 'Empty')) return ErrorCode.None
+  const error = validateMember(group, memberId, groupInstanceId)
+  if (error !== ErrorCode.None) return error
   return generationId === group.generation ? ErrorCode.None : ErrorCode.IllegalGeneration
 }

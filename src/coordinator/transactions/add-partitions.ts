@@ -1,5 +1,5 @@
-// AddPartitionsToTxn and AddOffsetsToTxn: the first partition opens a transaction. Up to version 3 clients ask. From version 4 on brokers
-// do, when a producer writes to a partition: to add it, or to learn whether its client has.
+// AddPartitionsToTxn and AddOffsetsToTxn. The first partition opens a transaction. Clients send versions up to 3. From version 4 on, the
+// partition's leader sends it when a producer writes: to add the partition, or to verify that the client has (KIP-890).
 
 import { ErrorCode } from '../../model/error-codes.ts'
 import { OFFSETS_TOPIC } from '../../model/ids.ts'
@@ -19,7 +19,7 @@ import { joined } from './partitions.ts'
 import { isPrepared, NO_PARTITIONS, Status, type TransactionState, withPartitions } from './transaction-state.ts'
 import type { TransactionalIds } from './transactional-ids.ts'
 
-const BROKERS_ASK_FROM = 4
+const BROKER_VERSIONS_FROM = 4
 const PRODUCER_FENCED_FROM = 2
 
 export class AddPartitions {
@@ -33,7 +33,7 @@ export class AddPartitions {
     this.#ids = ids
     this.#options = options
     this.#waits = new BusyWaits(turn, ({ settled }) => settled(ErrorCode.ConcurrentTransactions))
-    ids.onFree = (id) => this.#goOn(this.#waits.take(id))
+    ids.onFree = (id) => this.#resume(this.#waits.take(id))
   }
 
   onPartitions({
@@ -42,8 +42,8 @@ export class AddPartitions {
     caller,
     request,
   }: RequestEvent<AddPartitionsToTxnRequest, AddPartitionsToTxnResponse>): void {
-    if (apiVersion >= BROKERS_ASK_FROM) {
-      // Who asks over a connection has other questions behind this one.
+    if (apiVersion >= BROKER_VERSIONS_FROM) {
+      // A request that came over a connection must not wait, because it would block the requests behind it.
       const mayWait = caller.listenerName === ''
       this.#onTransactions(token, request.transactions, mayWait)
       return
@@ -70,21 +70,21 @@ export class AddPartitions {
     })
   }
 
-  /** One answer when all is known. */
+  /** Responds once every transaction has its result. */
   #onTransactions(
     token: Token<AddPartitionsToTxnResponse>,
     transactions: readonly AddPartitionsToTxnTransaction[],
     mayWait: boolean,
   ): void {
     const resultsByTransaction: { transactionalId: string; topicResults: AddPartitionsToTxnTopicResult[] }[] = []
-    const answer = (): void =>
+    const respond = (): void =>
       this.#turn.respond(token, { throttleTimeMs: 0, errorCode: 0, resultsByTransaction, resultsByTopicV3AndBelow: [] })
-    if (transactions.length === 0) answer()
+    if (transactions.length === 0) respond()
     for (const transaction of transactions) {
       const { transactionalId: id, topics, verifyOnly } = transaction
       const conclude = (errorOf: (topic: string, partition: number) => ErrorCode): void => {
         resultsByTransaction.push({ transactionalId: id, topicResults: resultsOf(topics, errorOf) })
-        if (resultsByTransaction.length === transactions.length) answer()
+        if (resultsByTransaction.length === transactions.length) respond()
       }
       const settled = (error: ErrorCode) => conclude(() => error)
       const partitions = topics.map(toSchema)
@@ -94,18 +94,18 @@ export class AddPartitions {
     }
   }
 
-  /** What one producer has waiting is one change. */
-  #goOn(additions: readonly Addition[]): void {
+  /** Writes all waiting additions of one producer as one change. */
+  #resume(additions: readonly Addition[]): void {
     const [first] = additions
     if (first === undefined) return
     const { producer } = first
-    const isOfFirst = ({ producer: { producerId, producerEpoch } }: Addition) =>
+    const isSameProducer = ({ producer: { producerId, producerEpoch } }: Addition) =>
       producerId === producer.producerId && producerEpoch === producer.producerEpoch
-    const own = additions.filter(isOfFirst)
-    for (const other of additions) if (!isOfFirst(other)) this.#waits.add(other)
-    const partitions = own.reduce((sum, each) => joined(sum, each.partitions), NO_PARTITIONS)
+    const batch = additions.filter(isSameProducer)
+    for (const other of additions) if (!isSameProducer(other)) this.#waits.add(other)
+    const partitions = batch.reduce((sum, each) => joined(sum, each.partitions), NO_PARTITIONS)
     this.#add(producer, partitions, 2, (error) => {
-      for (const { settled } of own) settled(error)
+      for (const { settled } of batch) settled(error)
     })
   }
 
@@ -118,7 +118,7 @@ export class AddPartitions {
     const { transactionalId: id } = producer
     const state = this.#ids.find(id)
     if (id === '') settled(ErrorCode.InvalidRequest)
-    // First, since while a change is under way the producer may have an id that the state has not yet.
+    // This check comes first: while a change is in flight, the producer may have an id that the state does not have yet.
     else if (state !== undefined && this.#ids.isBusy(id)) settled(ErrorCode.ConcurrentTransactions)
     else if (state?.producerId !== producer.producerId) settled(ErrorCode.InvalidProducerIdMapping)
     else if (state.epoch !== producer.producerEpoch) settled(ErrorCode.ProducerFenced)
@@ -135,13 +135,14 @@ export class AddPartitions {
     const partitions = joined(state.partitions, added)
     const next = withPartitions(state, partitions, version, this.#turn.wallMs)
     if (state.status === Status.Ongoing && partitions === state.partitions) settled(ErrorCode.None)
-    // The leader that asks may know of a higher transaction.version before this node does. UNSUPPORTED_VERSION would end its producer.
+    // The requesting leader may learn of a higher transaction.version before this node. UNSUPPORTED_VERSION would be fatal for its
+    // producer.
     else if (!this.#ids.canWrite(version)) settled(ErrorCode.CoordinatorNotAvailable)
     else if (!this.#ids.hasRoomToGrow(state, next)) settled(ErrorCode.CoordinatorNotAvailable)
     else this.#ids.change(id, next, settled)
   }
 
-  /** Looks only: whether a change is under way is seen again when the leader appends. */
+  /** Changes nothing. A change in flight is ignored, because the leader validates the transaction again when it appends. */
   #verify({
     transactionalId: id,
     producerId,

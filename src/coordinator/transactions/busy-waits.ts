@@ -1,12 +1,12 @@
-// Partitions that are to be added to a transaction while its id is busy. Most often the last transaction still ends, or the first partition
-// of this one is being written. They wait for that, for a moment at most, and are then added together.
+// Delays additions of partitions while their transactional id is busy. Usually the previous transaction is still ending, or the first
+// partition of this one is being written. The additions wait briefly and are then made together.
 
 import type { ErrorCode } from '../../model/error-codes.ts'
 import type { PartitionsSchema } from '../../wire/generated/transaction-records.ts'
 import { Timer } from '../turn.ts'
 import type { TransactionTurn } from './contract.ts'
 
-/** After that the producer is told to come again, as by Apache Kafka. */
+/** After this time the producer gets CONCURRENT_TRANSACTIONS, as from Apache Kafka. */
 const WAIT_MS_MAX = 100
 
 export interface Producer {
@@ -24,11 +24,11 @@ export interface Addition {
 export class BusyWaits {
   readonly #turn: TransactionTurn
   readonly #onLate: (addition: Addition) => void
-  /** By id, the one that waits longest first. */
+  /** The waiting additions by transactional id, oldest first. */
   readonly #waiting = new Map<string, { readonly untilMs: number; readonly additions: Addition[] }>()
   readonly #timer = new Timer(() => this.#endLate())
 
-  /** `onLate`: the id is still busy. */
+  /** `onLate` is called for an addition whose id is still busy after the wait. */
   constructor(turn: TransactionTurn, onLate: (addition: Addition) => void) {
     this.#turn = turn
     this.#onLate = onLate
@@ -45,7 +45,7 @@ export class BusyWaits {
     this.#waiting.set(id, { untilMs: this.#turn.nowMs + WAIT_MS_MAX, additions: [addition] })
   }
 
-  /** Those for the id wait no more. */
+  /** Removes and returns the id's waiting additions. */
   take(id: string): readonly Addition[] {
     const waiting = this.#waiting.get(id)
     if (waiting === undefined) return NOTHING

@@ -41,7 +41,6 @@ export interface TransactionEffects extends CoordinatorEffects {
   mark(ticket: number, marker: Marker, partitions: readonly TopicPartition[]): void
 }
 
-/** Kafka's settings of the same names, and the cluster's. */
 export interface TransactionSettings {
   /** transaction.max.timeout.ms */
   readonly timeoutMsMax: number
@@ -53,27 +52,26 @@ export interface TransactionSettings {
   readonly timeoutIntervalMs: number
   /** transaction.two.phase.commit.enable */
   readonly isTwoPhaseCommitEnabled: boolean
-  /** What the partition takes at once (message.max.bytes). */
+  /** message.max.bytes */
   readonly batchBytesMax: number
-  /** The finalized feature transaction.version, as it is now. */
+  /** Returns the current finalized level of the feature transaction.version. */
   readonly level: () => number
-  /** The leader epoch of the machine's partition, as it is now. */
+  /** Returns the current leader epoch of the machine's partition. */
   readonly coordinatorEpoch: () => number
 }
 
 export interface TransactionMachineOptions {
   readonly settings: TransactionSettings
-  /** What this machine's ids take. */
   readonly memory: CoordinatorMemory
-  /** The partition of __consumer_offsets that a group belongs to. */
+  /** Returns the partition of __consumer_offsets that a group belongs to. */
   readonly offsetsPartitionOf: (groupId: string) => number
-  /** What an operator has to know. */
-  readonly onMarkerRefused?: (refused: RefusedMarker) => void
-  /** The time of day that ids expire by, if it is not to be the wall clock's, which may jump. */
+  /** Reports a rejected marker to the operator. */
+  readonly onMarkerRefused?: (rejected: RefusedMarker) => void
+  /** Returns the time that ids expire by. The default is the wall clock, which may jump. */
   readonly trustedMs?: () => number
 }
 
-/** A marker that the partition's leader refuses. The id can't be used until the transaction is ended there. */
+/** A marker that the partition's leader rejects with a fencing error. The id is blocked until the transaction is ended there. */
 export interface RefusedMarker {
   readonly transactionalId: string
   readonly at: TopicPartition

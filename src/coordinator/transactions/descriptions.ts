@@ -1,4 +1,4 @@
-// DescribeTransactions: a transaction as an operator sees it.
+// DescribeTransactions (KIP-664).
 
 import { ErrorCode } from '../../model/error-codes.ts'
 import type {

@@ -1,6 +1,6 @@
-// EndTxn: a producer commits or aborts its transaction. From version 5 on each transaction has an epoch of its own.
+// EndTxn: a producer commits or aborts its transaction. From version 5 on, every transaction bumps the producer epoch (KIP-890).
 //
-// A client that got no answer asks again. In version 5 its epoch tells such a question from one about the next transaction.
+// A client retries if it gets no response. In version 5 the epoch distinguishes a retry from a request for the next transaction.
 
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { EndTxnRequest, EndTxnResponse } from '../../wire/generated/26-end-txn.ts'
@@ -11,11 +11,11 @@ import { abortableError, fencedError } from './errors.ts'
 import { CLIENT_EPOCH_MAX, producerAfter, Status, type TransactionState } from './transaction-state.ts'
 import type { TransactionalIds } from './transactional-ids.ts'
 
-const OWN_EPOCHS_FROM = 5
+const EPOCH_BUMP_FROM = 5
 const PRODUCER_FENCED_FROM = 2
 const ABORTABLE_FROM = 4
 
-/** What is to be done: end the transaction, or nothing but the answer. */
+/** Either the transaction ends, or the request only gets this error code. */
 type Decision = 'end' | ErrorCode
 
 export class EndTxn {
@@ -31,9 +31,9 @@ export class EndTxn {
 
   onRequest({ token, apiVersion, request }: RequestEvent<EndTxnRequest, EndTxnResponse>): void {
     const { transactionalId: id, committed } = request
-    const hasOwnEpochs = apiVersion >= OWN_EPOCHS_FROM
-    const answer = (error: ErrorCode): void => {
-      const state = error === ErrorCode.None && hasOwnEpochs ? this.#ids.find(id) : undefined
+    const bumpsEpoch = apiVersion >= EPOCH_BUMP_FROM
+    const respond = (error: ErrorCode): void => {
+      const state = error === ErrorCode.None && bumpsEpoch ? this.#ids.find(id) : undefined
       const next = state && producerAfter(state)
       this.#turn.respond(token, {
         throttleTimeMs: 0,
@@ -42,49 +42,49 @@ export class EndTxn {
         producerEpoch: next?.epoch ?? -1,
       })
     }
-    const version = hasOwnEpochs ? 2 : 0
-    const decision = this.#decide(request, hasOwnEpochs)
-    if (decision !== 'end') answer(decision)
-    else if (!this.#ids.canWrite(version)) answer(ErrorCode.UnsupportedVersion)
-    else this.#endings.end(id, { isCommit: committed, version, isFence: false }, answer)
+    const version = bumpsEpoch ? 2 : 0
+    const decision = this.#decide(request, bumpsEpoch)
+    if (decision !== 'end') respond(decision)
+    else if (!this.#ids.canWrite(version)) respond(ErrorCode.UnsupportedVersion)
+    else this.#endings.end(id, { isCommit: committed, version, isFence: false }, respond)
   }
 
-  #decide(request: EndTxnRequest, hasOwnEpochs: boolean): Decision {
+  #decide(request: EndTxnRequest, bumpsEpoch: boolean): Decision {
     const { transactionalId: id } = request
     if (id === '') return ErrorCode.InvalidRequest
     const state = this.#ids.find(id)
     if (state === undefined) return ErrorCode.InvalidProducerIdMapping
     const isBusy = this.#ids.isBusy(id)
-    return hasOwnEpochs ? decideByEpoch(state, request, isBusy) : decideByState(state, request, isBusy)
+    return bumpsEpoch ? decideByEpoch(state, request, isBusy) : decideByState(state, request, isBusy)
   }
 }
 
-/** One epoch for all of a producer's transactions: an answer that was lost can't be told from one that says the same again. */
+/** All of a producer's transactions share one epoch, so a retry cannot be distinguished from a new request with the same result. */
 function decideByState(state: TransactionState, request: EndTxnRequest, isBusy: boolean): Decision {
   if (request.producerId !== state.producerId) return ErrorCode.InvalidProducerIdMapping
   if (request.producerEpoch !== state.epoch) return ErrorCode.ProducerFenced
   if (isBusy) return ErrorCode.ConcurrentTransactions
   if (state.status === Status.Ongoing) return 'end'
-  const isRepeated = state.status === (request.committed ? Status.CompleteCommit : Status.CompleteAbort)
-  return isRepeated ? ErrorCode.None : ErrorCode.InvalidTxnState
+  const isRetry = state.status === (request.committed ? Status.CompleteCommit : Status.CompleteAbort)
+  return isRetry ? ErrorCode.None : ErrorCode.InvalidTxnState
 }
 
-/** While a change is under way the producer may have an id already that the state has not. So that is looked at first. */
+/** `isBusy` is checked first: while a change is in flight, the producer may have an id that the state does not have yet. */
 function decideByEpoch(state: TransactionState, request: EndTxnRequest, isBusy: boolean): Decision {
   const { producerId, producerEpoch, committed } = request
   if (isBusy) return ErrorCode.ConcurrentTransactions
-  const isRepeatedWithOldId =
+  const isRetryWithOldId =
     producerId === state.previousProducerId && producerEpoch === CLIENT_EPOCH_MAX && state.epoch === 0
-  if (producerId !== state.producerId && !isRepeatedWithOldId) return ErrorCode.InvalidProducerIdMapping
+  if (producerId !== state.producerId && !isRetryWithOldId) return ErrorCode.InvalidProducerIdMapping
   const isOver = state.status === Status.CompleteCommit || state.status === Status.CompleteAbort
-  // After a transaction of an older client the epoch before is that of a producer which was shut out. Apache Kafka lets it in again.
-  const isRepeatedWithOldEpoch = state.version >= 2 && producerEpoch === state.epoch - 1
-  const isRepeated = isOver && (isRepeatedWithOldId || isRepeatedWithOldEpoch)
-  if (!isRepeated && producerEpoch !== state.epoch) return ErrorCode.ProducerFenced
-  if (isRepeated) {
+  // After an older client's transaction, the previous epoch belongs to a fenced producer. Apache Kafka lets that producer back in.
+  const isRetryWithOldEpoch = state.version >= 2 && producerEpoch === state.epoch - 1
+  const isRetry = isOver && (isRetryWithOldId || isRetryWithOldEpoch)
+  if (!isRetry && producerEpoch !== state.epoch) return ErrorCode.ProducerFenced
+  if (isRetry) {
     const isSame = state.status === (committed ? Status.CompleteCommit : Status.CompleteAbort)
     return isSame ? ErrorCode.None : ErrorCode.InvalidTxnState
   }
-  // A client that does not know whether its transaction has begun aborts it all the same.
+  // A client may abort without knowing whether its transaction has begun.
   return state.status === Status.Ongoing || !committed ? 'end' : ErrorCode.InvalidTxnState
 }

@@ -1,18 +1,18 @@
-// How a transaction ends, whoever ends it: its producer, the next one of the same id, or time.
+// Ends a transaction, whether its producer, a new producer with the same transactional id, or a timeout ends it:
 //
-//   an id for the producer, if its epochs end → what it wrote is on disk → PREPARE… is in the log, and whoever asked hears of it → markers.ts
+//   new producer id, if the epoch is exhausted → fsync the partitions (commit only) → write Prepare… → respond → markers.ts
 //
-// Invariant: until PREPARE… is in the log nothing has happened, and the transaction may end otherwise.
+// Invariant: nothing is decided until the Prepare… record is in the log. Until then the transaction may still end the other way.
 
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { TransactionSettings, TransactionTurn } from './contract.ts'
 import type { Markers } from './markers.ts'
 import { flattened } from './partitions.ts'
-import { type Ending, isEpochLast, prepared, type TransactionState } from './transaction-state.ts'
+import { type Ending, isEpochExhausted, prepared, type TransactionState } from './transaction-state.ts'
 import type { TransactionalIds } from './transactional-ids.ts'
 
-/** None: PREPARE… is in the log. TransactionAbortable: it cannot be committed, for records of it may be lost. */
-type Answered = (error: ErrorCode) => void
+/** With no error, the Prepare… record is in the log. TRANSACTION_ABORTABLE means that records may be lost, so a commit is impossible. */
+type Done = (error: ErrorCode) => void
 
 export class Endings {
   readonly #turn: TransactionTurn
@@ -27,44 +27,44 @@ export class Endings {
     this.#markers = markers
   }
 
-  /** The id is not busy. */
-  end(id: string, ending: Ending, answered: Answered): void {
+  /** The id must not be busy. */
+  end(id: string, ending: Ending, done: Done): void {
     const state = this.#ids.find(id)!
-    const go = (nextProducerId: number): void =>
-      this.#sync(id, prepared(state, ending, nextProducerId, this.#turn.wallMs), ending, answered)
-    if (ending.version < 2 || !isEpochLast(state.epoch)) {
-      go(-1)
+    const prepare = (nextProducerId: number): void =>
+      this.#sync(id, prepared(state, ending, nextProducerId, this.#turn.wallMs), ending, done)
+    if (ending.version < 2 || !isEpochExhausted(state.epoch)) {
+      prepare(-1)
       return
     }
     this.#ids.takeProducerId(id, (producerId) => {
-      if (producerId < 0) answered(ErrorCode.CoordinatorLoadInProgress)
-      else go(producerId)
+      if (producerId < 0) done(ErrorCode.CoordinatorLoadInProgress)
+      else prepare(producerId)
     })
   }
 
-  /** Somebody else aborts the producer's transaction. The id is not busy. */
-  fence(id: string, answered: Answered): void {
+  /** Aborts the transaction and fences its producer. The id must not be busy. */
+  fence(id: string, done: Done): void {
     const version = this.#settings.level() >= 2 ? 2 : 0
-    this.end(id, { isCommit: false, version, isFence: true }, answered)
+    this.end(id, { isCommit: false, version, isFence: true }, done)
   }
 
-  #sync(id: string, next: TransactionState, { isCommit }: Ending, answered: Answered): void {
+  #sync(id: string, next: TransactionState, { isCommit }: Ending, done: Done): void {
     if (!isCommit) {
-      this.#write(id, next, answered)
+      this.#write(id, next, done)
       return
     }
     this.#ids.hold(id)
     const ticket = this.#turn.expectResult((error) => {
       this.#ids.free(id)
-      if (error === ErrorCode.None) this.#write(id, next, answered)
-      else answered(error === ErrorCode.TransactionAbortable ? error : ErrorCode.CoordinatorNotAvailable)
+      if (error === ErrorCode.None) this.#write(id, next, done)
+      else done(error === ErrorCode.TransactionAbortable ? error : ErrorCode.CoordinatorNotAvailable)
     })
     this.#turn.effects.sync(ticket, flattened(next.partitions), this.#ids.earliestStartMs(id))
   }
 
-  #write(id: string, next: TransactionState, answered: Answered): void {
+  #write(id: string, next: TransactionState, done: Done): void {
     this.#ids.change(id, next, (error) => {
-      answered(error)
+      done(error)
       if (error === ErrorCode.None) this.#markers.send(id)
     })
   }

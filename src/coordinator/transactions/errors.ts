@@ -1,12 +1,12 @@
-// Errors that older clients know by another name.
+// Maps errors that older clients do not know.
 import { ErrorCode } from '../../model/error-codes.ts'
 
-/** PRODUCER_FENCED came late: clients before `knownFrom` take INVALID_PRODUCER_EPOCH for it. */
+/** Versions before `knownFrom` get INVALID_PRODUCER_EPOCH in place of PRODUCER_FENCED (KIP-588). */
 export function fencedError(error: ErrorCode, apiVersion: number, knownFrom: number): ErrorCode {
   return error === ErrorCode.ProducerFenced && apiVersion < knownFrom ? ErrorCode.InvalidProducerEpoch : error
 }
 
-/** TRANSACTION_ABORTABLE came late, too. Older clients abort after UNKNOWN_PRODUCER_ID, and go on. */
+/** Versions before `knownFrom` get UNKNOWN_PRODUCER_ID in place of TRANSACTION_ABORTABLE. Their clients then abort and continue. */
 export function abortableError(error: ErrorCode, apiVersion: number, knownFrom: number): ErrorCode {
   return error === ErrorCode.TransactionAbortable && apiVersion < knownFrom ? ErrorCode.UnknownProducerId : error
 }

@@ -1,6 +1,6 @@
-// Transactional ids that nobody has used for long leave the log by a tombstone, and memory when the tombstone is in the log.
+// Expires transactional ids after `transactional.id.expiration.ms`. An id is removed from memory once its tombstone is in the log.
 //
-// There may be a million: a pass looks at some at a time, and goes on when their tombstones are written.
+// There may be a million ids, so a pass scans them in slices, and continues when a slice's tombstones have settled.
 
 import { ErrorCode } from '../../model/error-codes.ts'
 import { Timer } from '../turn.ts'
@@ -9,10 +9,10 @@ import { idTombstone } from './transaction-records.ts'
 import { Status, type TransactionState } from './transaction-state.ts'
 import type { TransactionalIds } from './transactional-ids.ts'
 
-const LOOKED_AT_ONCE = 1000
-/** Less would be the same step. */
-const PAUSE_MS = 1
-/** What a tombstone takes in a batch beside its id, of which a character takes three bytes at most. */
+const SLICE_IDS = 1000
+/** A shorter delay would run the next slice in the same step. */
+const SLICE_DELAY_MS = 1
+/** The size of a tombstone in a batch, without its id. A character takes at most three bytes. */
 const TOMBSTONE_BYTES = 64
 const CHARACTER_BYTES_MAX = 3
 
@@ -20,9 +20,9 @@ export class Expiry {
   readonly #turn: TransactionTurn
   readonly #ids: TransactionalIds
   readonly #options: TransactionMachineOptions
-  /** The rest of the pass that is under way. */
-  #rest: Iterator<[string, TransactionState]> | null = null
-  readonly #timer = new Timer(() => this.#go())
+  /** The ids that the current pass has yet to scan. */
+  #remaining: Iterator<[string, TransactionState]> | null = null
+  readonly #timer = new Timer(() => this.#scanSlice())
 
   constructor(turn: TransactionTurn, ids: TransactionalIds, options: TransactionMachineOptions) {
     this.#turn = turn
@@ -31,25 +31,25 @@ export class Expiry {
   }
 
   start(): void {
-    this.#rest = null
+    this.#remaining = null
     this.#turn.schedule(this.#timer, this.#options.settings.expirationIntervalMs)
   }
 
-  #go(): void {
-    this.#rest ??= this.#ids.all()
+  #scanSlice(): void {
+    this.#remaining ??= this.#ids.all()
     const { settings, trustedMs } = this.#options
     const expiredMs = (trustedMs?.() ?? this.#turn.wallMs) - settings.expirationMs
     const expired: string[] = []
     let isLast = false
-    for (let count = 0; count < LOOKED_AT_ONCE && !isLast; count++) {
-      const next = this.#rest.next()
+    for (let count = 0; count < SLICE_IDS && !isLast; count++) {
+      const next = this.#remaining.next()
       if (next.done) isLast = true
       else if (this.#isExpired(next.value, expiredMs)) expired.push(next.value[0])
     }
     this.#remove(expired)
     this.#turn.whenSettled(() => {
       if (isLast) this.start()
-      else this.#turn.schedule(this.#timer, PAUSE_MS)
+      else this.#turn.schedule(this.#timer, SLICE_DELAY_MS)
     })
   }
 
@@ -57,7 +57,7 @@ export class Expiry {
     return updatedMs <= expiredMs && status !== Status.Ongoing && !this.#ids.isBusy(id)
   }
 
-  /** In batches that the topic takes. */
+  /** Splits the tombstones into batches of at most `message.max.bytes`. */
   #remove(ids: readonly string[]): void {
     let batch: string[] = []
     let bytesLeft = this.#options.settings.batchBytesMax
@@ -74,7 +74,7 @@ export class Expiry {
     if (batch.length > 0) this.#write(batch)
   }
 
-  /** What can't be written waits for the next pass. */
+  /** If the append fails, the next pass retries. */
   #write(ids: readonly string[]): void {
     for (const id of ids) this.#ids.hold(id)
     this.#turn.append(ids.map(idTombstone), (error) => {

@@ -1,5 +1,5 @@
-// InitProducerId: a producer starts, and whoever used its transactional id before is shut out. Or it goes on after an error, with the id
-// and epoch that it has.
+// InitProducerId: a new producer takes over a transactional id and fences its predecessor. Or a producer recovers from an error, and
+// presents its current producer id and epoch (KIP-360).
 
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { InitProducerIdRequest, InitProducerIdResponse } from '../../wire/generated/22-init-producer-id.ts'
@@ -9,7 +9,7 @@ import type { Endings } from './endings.ts'
 import { fencedError } from './errors.ts'
 import {
   CLIENT_EPOCH_MAX,
-  isEpochLast,
+  isEpochExhausted,
   type NewProducer,
   NO_TIMEOUT_MS,
   Status,
@@ -21,8 +21,8 @@ import type { TransactionalIds } from './transactional-ids.ts'
 
 const PRODUCER_FENCED_FROM = 4
 
-/** What a producer that goes on says it has. */
-interface Known {
+/** The producer id and epoch that a recovering producer presents. */
+interface Presented {
   readonly producerId: number
   readonly epoch: number
 }
@@ -41,7 +41,7 @@ export class InitProducerId {
   }
 
   onRequest({ token, apiVersion, request }: RequestEvent<InitProducerIdRequest, InitProducerIdResponse>): void {
-    const answer = (error: ErrorCode, producerId = -1, producerEpoch = -1): void =>
+    const respond = (error: ErrorCode, producerId = -1, producerEpoch = -1): void =>
       this.#turn.respond(token, {
         throttleTimeMs: 0,
         errorCode: fencedError(error, apiVersion, PRODUCER_FENCED_FROM),
@@ -50,12 +50,12 @@ export class InitProducerId {
         ongoingTxnProducerId: -1,
         ongoingTxnProducerEpoch: -1,
       })
-    const refusal = this.#refuse(request)
-    if (refusal === ErrorCode.None) this.#start(request, answer)
-    else answer(refusal)
+    const error = this.#validate(request)
+    if (error === ErrorCode.None) this.#start(request, respond)
+    else respond(error)
   }
 
-  #refuse(request: InitProducerIdRequest): ErrorCode {
+  #validate(request: InitProducerIdRequest): ErrorCode {
     const { timeoutMsMax, isTwoPhaseCommitEnabled } = this.#settings
     const { transactionalId, transactionTimeoutMs, producerId, producerEpoch, enable2Pc, keepPreparedTxn } = request
     if ((producerId === -1) !== (producerEpoch === -1) || !transactionalId) return ErrorCode.InvalidRequest
@@ -67,7 +67,7 @@ export class InitProducerId {
 
   #start(
     request: InitProducerIdRequest,
-    answer: (error: ErrorCode, producerId?: number, epoch?: number) => void,
+    respond: (error: ErrorCode, producerId?: number, epoch?: number) => void,
   ): void {
     const id = request.transactionalId!
     const { producerId, producerEpoch, transactionTimeoutMs, enable2Pc } = request
@@ -76,41 +76,41 @@ export class InitProducerId {
     const state = this.#ids.find(id)
     const write = (before: TransactionState, producer: Omit<NewProducer, 'timeoutMs'>): void =>
       this.#ids.change(id, withProducer(before, { ...producer, timeoutMs }, this.#turn.wallMs), (error) => {
-        if (error === ErrorCode.None) answer(error, producer.producerId, producer.epoch)
-        else answer(error)
+        if (error === ErrorCode.None) respond(error, producer.producerId, producer.epoch)
+        else respond(error)
       })
 
     const rotate = (before: TransactionState | undefined, lastEpoch: number): void =>
       this.#ids.takeProducerId(id, (newId) => {
-        if (newId < 0) answer(ErrorCode.CoordinatorLoadInProgress)
+        if (newId < 0) respond(ErrorCode.CoordinatorLoadInProgress)
         else write(before ?? unusedState(newId), { producerId: newId, epoch: 0, lastEpoch })
       })
 
-    if (this.#ids.isBusy(id)) answer(ErrorCode.ConcurrentTransactions)
+    if (this.#ids.isBusy(id)) respond(ErrorCode.ConcurrentTransactions)
     else if (state === undefined) {
       if (this.#ids.hasRoomForNew(id)) rotate(state, -1)
-      else answer(ErrorCode.CoordinatorNotAvailable)
-    } else if (known !== null && !isProducerOf(state, known)) answer(ErrorCode.ProducerFenced)
-    // The client asks again, and gets the epoch after the abort's.
+      else respond(ErrorCode.CoordinatorNotAvailable)
+    } else if (known !== null && !isProducerOf(state, known)) respond(ErrorCode.ProducerFenced)
+    // The client retries, and then gets the epoch after that of the abort.
     else if (state.status === Status.Ongoing)
-      this.#endings.fence(id, (error) => answer(error === ErrorCode.None ? ErrorCode.ConcurrentTransactions : error))
-    else if (isEpochLast(state.epoch) && (known ?? state).epoch === state.epoch) rotate(state, known?.epoch ?? -1)
+      this.#endings.fence(id, (error) => respond(error === ErrorCode.None ? ErrorCode.ConcurrentTransactions : error))
+    else if (isEpochExhausted(state.epoch) && (known ?? state).epoch === state.epoch) rotate(state, known?.epoch ?? -1)
     else {
       const next = nextProducer(state, known)
-      if (next === null) answer(ErrorCode.ProducerFenced)
+      if (next === null) respond(ErrorCode.ProducerFenced)
       else write(state, next)
     }
   }
 }
 
-/** By id only; the epoch may still be an old one. */
-function isProducerOf(state: TransactionState, known: Known): boolean {
+/** Compares producer ids only. The epoch may still be stale. */
+function isProducerOf(state: TransactionState, known: Presented): boolean {
   const hasPreviousId = known.producerId === state.previousProducerId && known.epoch >= CLIENT_EPOCH_MAX
   return known.producerId === state.producerId || hasPreviousId
 }
 
-/** Null: it is shut out. One that got no answer asks again with the epoch before, and gets the same one again. */
-function nextProducer(state: TransactionState, known: Known | null): Omit<NewProducer, 'timeoutMs'> | null {
+/** Returns null if the producer is fenced. A retry presents the previous epoch, and gets the same result again. */
+function nextProducer(state: TransactionState, known: Presented | null): Omit<NewProducer, 'timeoutMs'> | null {
   const { producerId, epoch, lastEpoch } = state
   if (known === null) return { producerId, epoch: epoch + 1, lastEpoch: -1 }
   if (known.epoch === epoch) return { producerId, epoch: epoch + 1, lastEpoch: epoch }

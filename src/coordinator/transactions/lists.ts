@@ -1,6 +1,6 @@
-// ListTransactions: the ids of this machine that pass some filters.
+// ListTransactions (KIP-664): the machine's transactional ids that match the request's filters.
 //
-// There may be a million, and a pattern costs more than a look. So a list is made in pieces, and other requests come in between.
+// There may be a million ids, and matching a pattern is costly. So a list is built in slices, and other requests run in between.
 
 import { type LinearPattern, linearPattern } from '../../lib/linear-pattern.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
@@ -15,33 +15,33 @@ import type { TransactionTurn } from './contract.ts'
 import { STATUS_NAMES, type TransactionState } from './transaction-state.ts'
 import type { TransactionalIds } from './transactional-ids.ts'
 
-/** What Kafka has in memory only; a filter may name them. */
+/** Kafka has these states in memory only, but a filter may name them. */
 const UNSEEN_STATUS_NAMES = ['Dead', 'PrepareEpochFence']
 const KNOWN_STATUS_NAMES: ReadonlySet<string> = new Set([...STATUS_NAMES, ...UNSEEN_STATUS_NAMES])
 
-/** A step's share of the work: a millisecond, or some tens with a pattern that is made to be slow. */
+/** The budget of one step: about a millisecond, or some tens with a pattern that is designed to be slow. */
 const STEP_COST = 1_000_000
-/** For one id. Only a large pattern and an id of many thousand characters come to more. */
+/** The budget for one id. Only a large pattern with an id of many thousand characters exceeds it. */
 const MATCH_COST_MAX = 8_000_000
 const ID_COST = 64
-/** Less would be the same step. */
-const PAUSE_MS = 1
+/** A shorter delay would run the next slice in the same step. */
+const SLICE_DELAY_MS = 1
 
 type Filter = (id: string, state: TransactionState) => boolean
 
-/** A list that is being made. */
+/** A list in progress. */
 interface Listing {
-  readonly rest: Iterator<[string, TransactionState]>
+  readonly remaining: Iterator<[string, TransactionState]>
   readonly isListed: Filter
   readonly costOf: (id: string) => number
   readonly found: ListedTransaction[]
-  readonly answer: (error: ErrorCode, found: ListedTransaction[]) => void
+  readonly respond: (error: ErrorCode, found: ListedTransaction[]) => void
 }
 
 export class Lists {
   readonly #turn: TransactionTurn
   readonly #ids: TransactionalIds
-  /** Those that go on, by token. */
+  /** The timers of the lists in progress, by token. */
   readonly #timers = new Map<number, Timer>()
 
   constructor(turn: TransactionTurn, ids: TransactionalIds) {
@@ -53,25 +53,25 @@ export class Lists {
     const { stateFilters, transactionalIdPattern } = request
     const pattern = transactionalIdPattern ? linearPattern(transactionalIdPattern) : undefined
     const unknownStateFilters = stateFilters.filter((name) => !KNOWN_STATUS_NAMES.has(name))
-    const answer = (errorCode: ErrorCode, transactionStates: ListedTransaction[]): void => {
+    const respond = (errorCode: ErrorCode, transactionStates: ListedTransaction[]): void => {
       this.#timers.delete(token)
       this.#turn.respond(token, { throttleTimeMs: 0, errorCode, unknownStateFilters, transactionStates })
     }
     if (pattern === null) {
-      answer(ErrorCode.InvalidRegularExpression, [])
+      respond(ErrorCode.InvalidRegularExpression, [])
       return
     }
     const isListed = this.#filter(request, pattern)
     const costOf = (id: string): number => ID_COST + (pattern === undefined ? 0 : (ID_COST + pattern.size) * id.length)
-    const listing = { rest: this.#ids.all(), isListed, costOf, found: [], answer }
+    const listing = { remaining: this.#ids.all(), isListed, costOf, found: [], respond }
     const timer = new Timer(() => {
-      if (!goOn(listing)) this.#turn.schedule(timer, PAUSE_MS)
+      if (!scanSlice(listing)) this.#turn.schedule(timer, SLICE_DELAY_MS)
     })
     this.#timers.set(token, timer)
     timer.fire()
   }
 
-  /** Nobody waits for that list any more. */
+  /** Abandons the list of a closed connection. */
   onGone(token: number): void {
     const timer = this.#timers.get(token)
     if (timer !== undefined) this.#turn.cancel(timer)
@@ -85,24 +85,24 @@ export class Lists {
     return (id, { status, producerId, startMs }) =>
       (statuses.size === 0 || statuses.has(STATUS_NAMES[status]!)) &&
       (producerIds.size === 0 || producerIds.has(producerId)) &&
-      // Kafka counts from -1 where no transaction has begun: those are listed whatever the duration is.
+      // As in Kafka, an id without a transaction has the start time -1, and so matches any duration.
       (durationFilter < 0 || this.#turn.wallMs - startMs > durationFilter) &&
       (pattern === undefined || pattern.matches(id))
   }
 }
 
-/** One step. Returns whether the list is answered. */
-function goOn({ rest, isListed, costOf, found, answer }: Listing): boolean {
+/** Scans one slice. Returns whether the response has been sent. */
+function scanSlice({ remaining, isListed, costOf, found, respond }: Listing): boolean {
   for (let cost = 0; cost < STEP_COST; ) {
-    const next = rest.next()
+    const next = remaining.next()
     if (next.done) {
-      answer(ErrorCode.None, found)
+      respond(ErrorCode.None, found)
       return true
     }
     const [id, state] = next.value
     const idCost = costOf(id)
     if (idCost > MATCH_COST_MAX) {
-      answer(ErrorCode.InvalidRegularExpression, [])
+      respond(ErrorCode.InvalidRegularExpression, [])
       return true
     }
     cost += idCost

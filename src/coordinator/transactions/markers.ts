@@ -1,8 +1,8 @@
-// From PREPARE… to COMPLETE…: every partition of the transaction gets a marker, then the log says that it has ended.
+// Takes a transaction from Prepare… to Complete…: every partition gets a marker, and then the Complete… record is written.
 //
-// Invariants: an id is here from the moment its PREPARE… is in the log until its COMPLETE… is. `left` has the partitions without a marker.
-//             A leader that refuses the marker for good leaves the id waiting: to go on alone would mix the records that are still open
-//             there with those of the next transaction.
+// Invariants: an id is tracked here from when its Prepare… record is in the log until its Complete… record is. `left` holds the partitions
+//             without a marker. A rejected marker blocks the id, because otherwise the records that are still open in that partition would
+//             become part of the next transaction.
 
 import { assert } from '../../lib/assert.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
@@ -12,12 +12,12 @@ import { flattened } from './partitions.ts'
 import { completed, Status } from './transaction-state.ts'
 import type { TransactionalIds } from './transactional-ids.ts'
 
-/** Before a record that could not be written is tried again. */
-const RETRY_MS = 500
+/** The backoff before a failed Complete… record is written again. */
+const BACKOFF_MS = 500
 
 interface Ending {
   readonly id: string
-  /** By topic and partition: None, or why the leader refuses the marker. */
+  /** The partitions without a marker, by topic, each with its leader's fencing error or None. */
   readonly left: Map<string, Map<number, ErrorCode>>
 }
 
@@ -28,7 +28,7 @@ export class Markers {
   #lastTicket = 0
   readonly #byTicket = new Map<number, Ending>()
   readonly #byId = new Map<string, Ending>()
-  /** Ids whose COMPLETE… has to be written again. */
+  /** The ids whose Complete… record must be written again. */
   #unwritten: string[] = []
   readonly #retry = new Timer(() => this.#onRetry())
 
@@ -38,7 +38,7 @@ export class Markers {
     this.#options = options
   }
 
-  /** The id's PREPARE… is in the log. */
+  /** Sends the markers of an id whose Prepare… record is in the log. */
   send(id: string): void {
     const state = this.#ids.find(id)!
     const partitions = flattened(state.partitions)
@@ -50,7 +50,7 @@ export class Markers {
     for (const { topic, partitionIds } of state.partitions)
       left.set(topic, new Map(partitionIds.map((partition) => [partition, ErrorCode.None])))
     const ending = { id, left }
-    const end = {
+    const marker = {
       producerId: state.producerId,
       producerEpoch: state.epoch,
       isCommit: state.status === Status.PrepareCommit,
@@ -59,13 +59,13 @@ export class Markers {
     }
     this.#byId.set(id, ending)
     this.#byTicket.set(++this.#lastTicket, ending)
-    this.#turn.effects.mark(this.#lastTicket, end, partitions)
+    this.#turn.effects.mark(this.#lastTicket, marker, partitions)
   }
 
   onMarked(ticket: number, at: TopicPartition, error: ErrorCode): void {
     const ending = this.#byTicket.get(ticket)
     const topic = ending?.left.get(at.topic)
-    assert(ending !== undefined && topic !== undefined, 'the partition waits for its marker')
+    assert(ending !== undefined && topic !== undefined, 'a marked partition was waiting for its marker')
     if (error !== ErrorCode.None) {
       if (topic.get(at.partition) !== error) this.#options.onMarkerRefused?.({ transactionalId: ending.id, at, error })
       topic.set(at.partition, error)
@@ -79,26 +79,26 @@ export class Markers {
     this.#complete(ending.id)
   }
 
-  /** Partitions of a transaction that ends, which have no marker yet; undefined if it does not end now. */
+  /** Returns the partitions that still lack a marker, or undefined if no markers of the id are outstanding. */
   leftOf(id: string): { topic: string; partitions: number[] }[] | undefined {
     const left = this.#byId.get(id)?.left
     return left && Array.from(left, ([topic, partitions]) => ({ topic, partitions: [...partitions.keys()] }))
   }
 
-  forEachRefused(visit: (refused: RefusedMarker) => void): void {
+  forEachRejected(visit: (rejected: RefusedMarker) => void): void {
     for (const { id, left } of this.#byId.values())
       for (const [topic, partitions] of left)
         for (const [partition, error] of partitions)
           if (error !== ErrorCode.None) visit({ transactionalId: id, at: { topic, partition }, error })
   }
 
-  /** The log takes the record sooner or later, or another node leads the partition and finds PREPARE… there. */
+  /** Retries until the append succeeds, or until another node leads the partition and finds the Prepare… record. */
   #complete(id: string): void {
     const state = this.#ids.find(id)!
     this.#ids.change(id, completed(state, this.#turn.wallMs), (error) => {
       if (error === ErrorCode.None) return
       this.#unwritten.push(id)
-      if (this.#unwritten.length === 1) this.#turn.schedule(this.#retry, RETRY_MS)
+      if (this.#unwritten.length === 1) this.#turn.schedule(this.#retry, BACKOFF_MS)
     })
   }
 

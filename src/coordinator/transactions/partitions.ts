@@ -3,11 +3,11 @@ import type { PartitionsSchema } from '../../wire/generated/transaction-records.
 import { textBytes } from '../memory.ts'
 import type { TopicPartition } from './contract.ts'
 
-/** A topic's list, and a partition in it with all that waits for its marker. */
+/** The memory of a topic's list, and of one partition including the state of its marker. */
 const TOPIC_BYTES = 256
 const PARTITION_BYTES = 64
 
-/** The same list if nothing is new. */
+/** Returns the union, which is `partitions` itself if nothing is new. */
 export function joined(
   partitions: readonly PartitionsSchema[],
   added: readonly PartitionsSchema[],
@@ -19,7 +19,7 @@ export function joined(
     : Array.from(byTopic, ([topic, ids]) => ({ topic, partitionIds: [...ids] }))
 }
 
-/** Returns how many were not there. */
+/** Returns the number of partitions that were new. */
 function addTo(byTopic: Map<string, Set<number>>, partitions: readonly PartitionsSchema[]): number {
   let count = 0
   for (const { topic, partitionIds } of partitions) {

@@ -1,6 +1,6 @@
-// Transactions that are open for longer than their producer has allowed are aborted.
+// Aborts transactions that have been open for longer than their producer's `transaction.timeout.ms`.
 //
-// Time is counted by the monotonic clock: a wall clock that jumps ends no transaction.
+// Time is measured by the monotonic clock, so a jump of the wall clock aborts nothing.
 
 import { Timer } from '../turn.ts'
 import type { TransactionSettings, TransactionTurn } from './contract.ts'
@@ -22,7 +22,7 @@ export class Timeouts {
     this.#settings = settings
   }
 
-  /** All is loaded. */
+  /** Runs after the load. */
   start(): void {
     this.#ids.dateLoaded()
     this.#schedule()
@@ -36,7 +36,7 @@ export class Timeouts {
     for (const [id, sinceMs] of this.#ids.openSinceMs) {
       const { timeoutMs } = this.#ids.find(id)!
       const isOver = timeoutMs !== NO_TIMEOUT_MS && this.#turn.nowMs - sinceMs > timeoutMs
-      // What fails is tried again at the next look.
+      // If the abort fails, the next check retries.
       if (isOver && !this.#ids.isBusy(id)) this.#endings.fence(id, () => {})
     }
     this.#schedule()

@@ -1,13 +1,13 @@
-// The coordinator of transactions for one partition of __transaction_state. Pure: events in, effects out; the driver on the shard that owns
-// the partition carries them out in order (contract.ts). This file only takes events to whom they concern:
+// The transaction coordinator's state machine for one partition of __transaction_state. Pure: see ../contract.ts. This file only
+// dispatches:
 //
-//   init-producer-id.ts → add-partitions.ts → end-txn.ts → endings.ts → markers.ts     the life of a transaction
-//   timeouts.ts, expiry.ts                                                            what ends when nobody comes any more
-//   descriptions.ts, lists.ts                                                         what operators see
-//   transaction-state.ts, transactional-ids.ts                                        what an id is, and how it changes
+//   init-producer-id.ts → add-partitions.ts → end-txn.ts → endings.ts → markers.ts   a transaction from start to end
+//   timeouts.ts, expiry.ts                                                           abandoned transactions and ids
+//   descriptions.ts, lists.ts                                                        the admin APIs
+//   transaction-state.ts, transactional-ids.ts                                       an id's state and its transitions
 //
-// Invariants: nothing is answered or sent to a partition before the log holds what it follows from. After a restart every transaction whose
-//             end the log holds goes on to its end.
+// Invariants: no response or marker is sent before the log holds the state that it follows from. After a restart, every transaction with a
+//             Prepare… record in the log is completed.
 
 import { ErrorCode } from '../../model/error-codes.ts'
 import { initProducerIdCodec } from '../../wire/generated/22-init-producer-id.ts'
@@ -41,7 +41,7 @@ export class TransactionMachine implements CoordinatorMachine<TransactionEvent, 
   readonly #lists: Lists
   readonly #timeouts: Timeouts
   readonly #expiry: Expiry
-  /** Whether every replica in sync has what was loaded. */
+  /** Whether the whole ISR has the loaded records. */
   #isCommitted = true
   readonly #handlers = new Handlers()
 
@@ -78,7 +78,7 @@ export class TransactionMachine implements CoordinatorMachine<TransactionEvent, 
         this.#onRequest(event)
         return
       case 'gone':
-        // What changes something is done, whether or not the answer finds its way: the client asks again.
+        // A change takes effect even if its response is lost, and the client retries. Only a list is abandoned.
         this.#lists.onGone(event.token)
         return
       case 'appended':
@@ -106,9 +106,9 @@ export class TransactionMachine implements CoordinatorMachine<TransactionEvent, 
     return this.#turn.nextDeadlineMs()
   }
 
-  /** Markers that partitions refuse: their ids wait for an operator. */
-  forEachRefusedMarker(visit: (refused: RefusedMarker) => void): void {
-    this.#markers.forEachRefused(visit)
+  /** Visits the rejected markers, whose ids are blocked until an operator acts. */
+  forEachRefusedMarker(visit: (rejected: RefusedMarker) => void): void {
+    this.#markers.forEachRejected(visit)
   }
 
   replay(key: Uint8Array, value: Uint8Array | null): void {
@@ -118,10 +118,10 @@ export class TransactionMachine implements CoordinatorMachine<TransactionEvent, 
     else this.#ids.set(record.transactionalId, record.state)
   }
 
-  /** All records are replayed. `areCommitted`: every replica in sync has them too. Until then requests wait, and no marker is sent. */
+  /** Until the loaded records are committed, requests wait and no marker is sent. */
   loaded(nowMs: number, wallMs: number, effects: TransactionEffects, areCommitted = true): void {
     this.#turn.begin(nowMs, wallMs, effects)
-    if (areCommitted) this.#goOn()
+    if (areCommitted) this.#resume()
     else this.#awaitCommitted()
   }
 
@@ -140,13 +140,13 @@ export class TransactionMachine implements CoordinatorMachine<TransactionEvent, 
       if (error !== ErrorCode.None) this.#awaitCommitted()
       else {
         this.#isCommitted = true
-        this.#goOn()
+        this.#resume()
       }
     })
   }
 
-  /** With every transaction that was ending. */
-  #goOn(): void {
+  /** Starts the timers, and resumes every transaction that was ending. */
+  #resume(): void {
     this.#timeouts.start()
     this.#expiry.start()
     for (const [id, state] of this.#ids.all()) if (isPrepared(state)) this.#markers.send(id)

@@ -1,4 +1,4 @@
-// Records of __transaction_state between bytes and what they say, in the encoding of Apache Kafka's coordinators.
+// Encodes and decodes the records of __transaction_state, in Apache Kafka's format.
 
 import {
   type PartitionsSchema,
@@ -18,14 +18,14 @@ const VALUE_VERSION_MAX = 1
 
 export interface ReplayedState {
   readonly transactionalId: string
-  /** Null: the id has expired. */
+  /** Null if the id has expired. */
   readonly state: TransactionState | null
 }
 
 const reader = new Reader()
 const writer = new Writer()
 
-/** Undefined for a record that a later Kafka wrote. Throws a DecodeError for bytes that none did. */
+/** Returns undefined for a record of a later Kafka version. Throws a DecodeError for a corrupt record. */
 export function readStateRecord(key: Uint8Array, value: Uint8Array | null): ReplayedState | undefined {
   openBytes(reader, key)
   if (reader.readInt16() !== ID_KEY) return undefined
@@ -53,7 +53,7 @@ export function readStateRecord(key: Uint8Array, value: Uint8Array | null): Repl
   return { transactionalId, state }
 }
 
-/** `level`: of the feature transaction.version. At level 0 Kafka knows no tagged fields, and so no protocol but the old one. */
+/** `level` is that of the feature transaction.version. Records of level 0 have no tagged fields, so they can only hold the old protocol. */
 export function stateRecord(transactionalId: string, state: TransactionState, level: number): CoordinatorRecord {
   const key = idKey(transactionalId)
   const version = level >= 1 ? 1 : 0

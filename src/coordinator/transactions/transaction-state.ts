@@ -1,13 +1,13 @@
-// The state of one transactional id, as the log holds it, and the steps from each state to the next. Immutable.
+// The immutable state of one transactional id, as the log holds it, and its transitions.
 //
-//   Empty → Ongoing → PrepareCommit → CompleteCommit     from both Complete… back to Ongoing, or to Empty when a producer starts
+//   Empty → Ongoing → PrepareCommit → CompleteCommit     Complete… leads back to Ongoing, or to Empty when a producer starts
 //                   ↘ PrepareAbort  → CompleteAbort
 //
-// Two protocols (KIP-890), and an id may change from one to the other. Version 2: each transaction has an epoch of its own, since its end
-// raises it. Version 0: only a new producer, or the abort of its transaction by somebody else, raises it.
+// There are two protocols (KIP-890), and an id may switch between them. In version 2 the end of every transaction bumps the producer
+// epoch. In version 0 only a new producer or a fencing abort bumps it.
 import type { PartitionsSchema } from '../../wire/generated/transaction-records.ts'
 
-/** As in the log. */
+/** The numbers are those in the log. */
 export const Status = {
   Empty: 0,
   Ongoing: 1,
@@ -19,23 +19,23 @@ export const Status = {
 
 export type Status = (typeof Status)[keyof typeof Status]
 
-/** By status, as Kafka's tools show them. */
+/** The names that Kafka's tools show, by status. */
 export const STATUS_NAMES = Object.keys(Status) as readonly (keyof typeof Status)[]
 
 export interface TransactionState {
   readonly status: Status
   readonly producerId: number
-  /** Before the last change. */
+  /** The producer id before the last transition. */
   readonly previousProducerId: number
-  /** In Prepare…, if the epochs of the producer id end with this transaction: the id that follows. Else -1. */
+  /** In Prepare…, the producer id that follows if this transaction exhausts the epoch. Otherwise -1. */
   readonly nextProducerId: number
-  /** -1: none was given out yet. */
+  /** The producer epoch, or -1 before the first producer. */
   readonly epoch: number
-  /** The epoch before, if its producer may still ask with it. Else -1. Not in the log. */
+  /** The previous epoch if its producer may still retry with it, otherwise -1. It is not stored in the log. */
   readonly lastEpoch: number
   readonly timeoutMs: number
   readonly partitions: readonly PartitionsSchema[]
-  /** Wall clock; -1 if there was no transaction since the producer has started. */
+  /** The wall-clock start of the transaction, or -1 if the producer has not begun one. */
   readonly startMs: number
   readonly updatedMs: number
   /** The protocol of the last transaction: 0 or 2. */
@@ -43,14 +43,14 @@ export interface TransactionState {
 }
 
 export const NO_PARTITIONS: readonly PartitionsSchema[] = []
-/** A transaction with this timeout ends when its client says so (two-phase commit). */
+/** A transaction with this timeout ends only when its client ends it (two-phase commit, KIP-939). */
 export const NO_TIMEOUT_MS = 2 ** 31 - 1
 
-/** Clients get epochs up to here. One more is for aborting their transaction. */
+/** The highest epoch that a client gets. The one above it is reserved for aborting that client's transaction. */
 export const CLIENT_EPOCH_MAX = 32_766
 const EPOCH_MAX = 32_767
 
-export function isEpochLast(epoch: number): boolean {
+export function isEpochExhausted(epoch: number): boolean {
   return epoch >= CLIENT_EPOCH_MAX
 }
 
@@ -58,7 +58,7 @@ export function isPrepared({ status }: TransactionState): boolean {
   return status === Status.PrepareCommit || status === Status.PrepareAbort
 }
 
-/** An id that no producer has used. */
+/** Returns the state of an id that no producer has used. */
 export function unusedState(producerId: number): TransactionState {
   return {
     status: Status.Empty,
@@ -82,7 +82,7 @@ export interface NewProducer {
   readonly timeoutMs: number
 }
 
-/** A producer has started, or goes on after an error. */
+/** Returns the state after InitProducerId. */
 export function withProducer(state: TransactionState, producer: NewProducer, wallMs: number): TransactionState {
   return {
     ...state,
@@ -116,32 +116,32 @@ export function withPartitions(
 export interface Ending {
   readonly isCommit: boolean
   readonly version: number
-  /** Somebody else aborts the producer's transaction: its epoch ends with it, in either version. */
+  /** The coordinator aborts the transaction and fences its producer, which bumps the epoch in either version. */
   readonly isFence: boolean
 }
 
-/** Version 2 may abort a transaction that has no partition yet. `nextProducerId`: -1 unless the epoch is the last one. */
+/** Version 2 may abort a transaction that has no partition yet. `nextProducerId` is -1 unless the epoch is exhausted. */
 export function prepared(
   state: TransactionState,
   { isCommit, version, isFence }: Ending,
   nextProducerId: number,
   wallMs: number,
 ): TransactionState {
-  const hasOwnEpoch = version >= 2
+  const bumpsEpoch = version >= 2
   return {
     ...state,
     status: isCommit ? Status.PrepareCommit : Status.PrepareAbort,
     previousProducerId: state.producerId,
     nextProducerId,
-    epoch: hasOwnEpoch || isFence ? Math.min(state.epoch + 1, EPOCH_MAX) : state.epoch,
-    lastEpoch: hasOwnEpoch ? state.epoch : isFence ? -1 : state.lastEpoch,
+    epoch: bumpsEpoch || isFence ? Math.min(state.epoch + 1, EPOCH_MAX) : state.epoch,
+    lastEpoch: bumpsEpoch ? state.epoch : isFence ? -1 : state.lastEpoch,
     startMs: state.status === Status.Ongoing ? state.startMs : wallMs,
     updatedMs: wallMs,
     version,
   }
 }
 
-/** Every partition has its marker. */
+/** Returns the state once every partition has its marker. */
 export function completed(state: TransactionState, wallMs: number): TransactionState {
   return {
     ...state,
@@ -154,7 +154,7 @@ export function completed(state: TransactionState, wallMs: number): TransactionS
   }
 }
 
-/** What a producer goes on with when its transaction has ended. */
+/** Returns the producer id and epoch for the producer's next transaction. */
 export function producerAfter(state: TransactionState): { producerId: number; epoch: number } {
   const { producerId, epoch, nextProducerId } = state
   return nextProducerId === -1 ? { producerId, epoch } : { producerId: nextProducerId, epoch: 0 }

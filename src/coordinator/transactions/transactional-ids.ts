@@ -1,7 +1,7 @@
-// The transactional ids of one partition of __transaction_state, and how a state replaces the one before it.
+// The transactional ids of one partition of __transaction_state, and the writes that change their states.
 //
-// Invariants: an id has the newest state that is in the log. While the next one is being written the id is busy, and whoever asks for
-//             another change is sent away. `memory` counts what is there.
+// Invariants: an id has the newest state that is in the log. While the next state is being written the id is busy, and other changes are
+//             rejected. `memory` accounts for every id.
 
 import { ErrorCode } from '../../model/error-codes.ts'
 import { appendError } from '../append-error.ts'
@@ -11,7 +11,7 @@ import { partitionsBytes } from './partitions.ts'
 import { stateRecord } from './transaction-records.ts'
 import { isPrepared, Status, type TransactionState } from './transaction-state.ts'
 
-/** An id beside its text: the state, and its place among the others. Measured. */
+/** The measured memory of an id's state and map entry, without the id's string. */
 const ID_BYTES = 208
 
 export class TransactionalIds {
@@ -20,11 +20,11 @@ export class TransactionalIds {
   readonly #memory: CoordinatorMemory
   readonly #states = new Map<string, TransactionState>()
   readonly #busy = new Set<string>()
-  /** Ids with an open transaction, and when it began, by the monotonic clock. */
+  /** The start of each open transaction by the monotonic clock, by id. */
   readonly openSinceMs = new Map<string, number>()
-  /** Open transactions that were loaded with a start in the future: one of the clocks was wrong, so nobody knows their age. */
+  /** The open transactions that were loaded with a start in the future. One of the clocks was wrong, so their age is unknown. */
   readonly #undated = new Set<string>()
-  /** A change is over, whichever way, and the id may have another. */
+  /** Called when a change has settled, with or without an error, and the id is not busy. */
   onFree: (id: string) => void = () => undefined
 
   constructor(turn: TransactionTurn, settings: TransactionSettings, memory: CoordinatorMemory) {
@@ -41,7 +41,7 @@ export class TransactionalIds {
     return this.#states.entries()
   }
 
-  /** All is loaded. Only the wall clock knows how long transactions were open before. */
+  /** Runs after the load. Only the wall clock can tell how long the loaded transactions have been open. */
   dateLoaded(): void {
     const { nowMs, wallMs } = this.#turn
     for (const id of this.openSinceMs.keys()) {
@@ -51,7 +51,7 @@ export class TransactionalIds {
     }
   }
 
-  /** The earliest time at which the id's open transaction may have begun, by the wall clock as it is now. */
+  /** Returns the earliest time at which the id's open transaction may have begun, by the current wall clock. */
   earliestStartMs(id: string): number {
     const { nowMs, wallMs } = this.#turn
     return this.#undated.has(id) ? 0 : Math.max(0, wallMs - (nowMs - (this.openSinceMs.get(id) ?? nowMs)))
@@ -61,17 +61,17 @@ export class TransactionalIds {
     return this.#memory.hasRoomFor(ID_BYTES + textBytes(id))
   }
 
-  /** Whether an open transaction may have more partitions. */
+  /** Returns whether there is memory for the transaction's new partitions. */
   hasRoomToGrow(state: TransactionState, next: TransactionState): boolean {
     return this.#memory.hasRoomToGrow(partitionsBytes(next.partitions) - partitionsBytes(state.partitions))
   }
 
-  /** Records of level 0 can't say that a transaction is of version 2. */
+  /** Records of level 0 cannot mark a transaction as version 2. */
   canWrite(version: number): boolean {
     return version < 2 || this.#settings.level() >= 1
   }
 
-  /** A change is under way. */
+  /** Returns whether a change is in flight, or the transaction is ending. */
   isBusy(id: string): boolean {
     const state = this.#states.get(id)
     return this.#busy.has(id) || (state !== undefined && isPrepared(state))
@@ -85,7 +85,7 @@ export class TransactionalIds {
     this.#busy.delete(id)
   }
 
-  /** For the producer of an id. -1: none can be had now. */
+  /** Keeps the id busy while a producer id is allocated. `taken` gets -1 if none is available now. */
   takeProducerId(id: string, taken: (producerId: number) => void): void {
     this.hold(id)
     const ticket = this.#turn.expectResult((producerId) => {
@@ -95,7 +95,7 @@ export class TransactionalIds {
     this.#turn.effects.takeProducerId(ticket)
   }
 
-  /** `settled` hears None when the state is in the log and the id has it, else the error for whoever asked. */
+  /** Writes the next state. `settled` gets None once it is in the log and applied, or else the error for the client. */
   change(id: string, next: TransactionState, settled: (error: ErrorCode) => void): void {
     const record = stateRecord(id, next, this.#settings.level())
     this.hold(id)

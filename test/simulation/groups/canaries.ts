@@ -85,7 +85,7 @@ export const CANARIES: Readonly<Record<string, { readonly seeds: number; readonl
           'failSyncs',
           () =>
             function (this: Rebalances, group: Group): void {
-              for (const member of group.members.values()) this.answerSync(group, member, 0)
+              for (const member of group.members.values()) this.respondToSync(group, member, 0)
             },
         ),
     },

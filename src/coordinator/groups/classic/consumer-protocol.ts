@@ -1,20 +1,20 @@
-// The part of the consumers' own protocol that a coordinator looks into: which topics a member is subscribed to. Its
-// bytes come from clients and mean nothing else here.
+// Decodes the one part of the consumer protocol that a coordinator needs: the topics of a member's subscription. The bytes come from
+// clients, and are otherwise opaque.
 
 import { DecodeError } from '../../../wire/errors.ts'
 import { Reader } from '../../../wire/reader.ts'
 
 export const CONSUMER_PROTOCOL_TYPE = 'consumer'
 
-/** What the topics may take in memory, for each byte that names them. */
+/** The memory that decoded topic names may take for each byte of input. */
 const DECODED_FACTOR = 32
 
 const reader = new Reader()
 
-/** Of a group. One with more is none whose subscriptions are known: nothing of it expires while it lives. */
+/** A group with more topics has unknown subscriptions, so none of its offsets expires while it has members. */
 export const SUBSCRIBED_TOPICS_MAX = 100_000
 
-/** Null where the bytes are no subscription, or one to too many topics. */
+/** Returns null if the bytes are not a subscription, or name too many topics. */
 export function subscribedTopicsOf(metadata: Uint8Array): readonly string[] | null {
   const view = new DataView(metadata.buffer, metadata.byteOffset, metadata.length)
   reader.reset(metadata, view, 0, metadata.length, 1024 + metadata.length * DECODED_FACTOR)

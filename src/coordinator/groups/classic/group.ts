@@ -1,12 +1,11 @@
-// A classic group: its members, the protocol they share, its state and its generation. It changes itself only; who is
-// answered and what is written is the business of rebalance.ts and its neighbours.
+// The state of a classic group: its members, their protocol and its generation. Responses and appends are left to rebalance.ts and the
+// files beside it.
 //
-// Invariants: `awaitingJoinCount` members have a JoinGroup waiting. A protocol's count in `#supporters` is the number of
-//             members that offer it. The leader, if there is one, is a member. Empty: no members. `memory` counts what is
-//             there: whatever changes it here changes the count.
+// Invariants: `awaitingJoinCount` members have a JoinGroup waiting. `#supporters` counts the members that offer each protocol. The leader,
+//             if there is one, is a member. An Empty group has no members. Every change here also updates `memory`.
 //
-//   Empty → PreparingRebalance → CompletingRebalance → Stable, from each of the last two back to PreparingRebalance,
-//   from there to Empty when nobody is left; from Empty to Dead while the records that delete it are being written.
+//   Empty → PreparingRebalance → CompletingRebalance → Stable. The last two lead back to PreparingRebalance, which leads to Empty
+//   when no member is left. An Empty group is Dead while its tombstones are being written.
 
 import { assert } from '../../../lib/assert.ts'
 import type { JoinGroupRequestProtocol } from '../../../wire/generated/11-join-group.ts'
@@ -18,9 +17,9 @@ import { type GroupMember, protocolsBytes } from './member.ts'
 
 export type GroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable' | 'Dead'
 
-/** What a group takes beside its id and all that is counted on its own. */
+/** The memory overhead of a group, without its id and the parts that are accounted for separately. */
 export const GROUP_BYTES = 2048
-/** What an id that was given out takes beside itself. */
+/** The memory overhead of a pending member, without its id. */
 const PENDING_BYTES = 384
 
 const PREVIOUS_STATES: Readonly<Record<GroupState, readonly GroupState[]>> = {
@@ -32,9 +31,9 @@ const PREVIOUS_STATES: Readonly<Record<GroupState, readonly GroupState[]>> = {
 }
 
 export interface GroupTimers {
-  /** The end of PreparingRebalance. */
+  /** Ends PreparingRebalance. */
   readonly join: Timer
-  /** The end of patience with members that have joined and don't sync. */
+  /** Removes the members that have joined but not sent SyncGroup. */
   readonly sync: Timer
 }
 
@@ -44,31 +43,31 @@ export class Group {
   readonly offsets: GroupOffsets
   readonly timers: GroupTimers
   state: GroupState = 'Empty'
-  /** Whether PreparingRebalance began at Empty: then more members are waited for. */
+  /** Whether PreparingRebalance began in Empty. Then the group waits for more members. */
   isInitialRebalance = false
   generation = 0
-  /** Null until a member joins: so far it has offsets only. */
+  /** Null until a member joins. Until then the group only holds offsets. */
   protocolType: string | null = null
   protocolName: string | null = null
   leaderId: string | null = null
-  /** Wall clock; -1 unknown. */
+  /** The wall-clock time of the last transition, or -1 if it is unknown. */
   stateSinceMs: number
-  /** Of a consumer group's generation; null where it can't be known. */
+  /** The topics that the current generation subscribes to, or null if they are unknown. */
   #subscribedTopics: ReadonlySet<string> | null = null
   #subscribedBytes = 0
-  /** In the order of joining. */
+  /** The members, in the order in which they joined. */
   readonly members = new Map<string, GroupMember>()
   readonly memberIdOfInstance = new Map<string, string>()
-  /** Ids that were given out with MEMBER_ID_REQUIRED and have not joined yet. */
+  /** The member ids that were returned with MEMBER_ID_REQUIRED and have not joined yet (KIP-394). */
   readonly #pendingMembers = new Map<string, Timer>()
   readonly pendingSyncs = new Set<string>()
   awaitingJoinCount = 0
-  /** A member came during the initial rebalance: wait once more. */
+  /** A member has joined during the initial delay, so the delay is repeated. */
   newMemberAdded = false
-  /** Of the initial rebalance: how long it has left after the delay that runs. */
+  /** The current delay of the initial rebalance, and the time that remains after it. */
   initialDelayMs = 0
   initialRemainingMs = 0
-  /** The generation whose assignment is being written; -1 for none. */
+  /** The generation whose assignment is being written, or -1. */
   storingGeneration = -1
   readonly #supporters = new Map<string, number>()
 
@@ -85,7 +84,7 @@ export class Group {
     return this.protocolType === CONSUMER_PROTOCOL_TYPE
   }
 
-  /** Nothing that was ever written: forgotten without a record. */
+  /** Whether the group has nothing in the log, so that it can be dropped without a tombstone. */
   get isBlank(): boolean {
     return (
       this.state === 'Empty' &&
@@ -97,7 +96,7 @@ export class Group {
   }
 
   transitionTo(state: GroupState, wallMs: number): void {
-    assert(PREVIOUS_STATES[state].includes(this.state), `a group goes from ${this.state} to ${state}`)
+    assert(PREVIOUS_STATES[state].includes(this.state), `a group cannot go from ${this.state} to ${state}`)
     this.isInitialRebalance = state === 'PreparingRebalance' && this.state === 'Empty'
     this.state = state
     this.stateSinceMs = wallMs
@@ -105,7 +104,7 @@ export class Group {
 
   add(member: GroupMember): void {
     const { id, instanceId } = member
-    assert(!this.members.has(id), 'a member id is given out once')
+    assert(!this.members.has(id), 'a member id is unique')
     if (instanceId !== null) {
       assert(!this.memberIdOfInstance.has(instanceId), 'an instance id names one member')
       this.memberIdOfInstance.set(instanceId, id)
@@ -117,7 +116,7 @@ export class Group {
     if (member.join) this.awaitingJoinCount++
   }
 
-  /** Its timer and its waiting requests are the caller's. */
+  /** The caller cancels the member's timer and responds to its waiting requests. */
   remove(member: GroupMember): void {
     this.members.delete(member.id)
     this.memory.add(-member.heldBytes)
@@ -158,13 +157,13 @@ export class Group {
     return this.#pendingMembers.keys()
   }
 
-  expect(memberId: string, timer: Timer): void {
+  addPending(memberId: string, timer: Timer): void {
     this.#pendingMembers.set(memberId, timer)
     this.memory.add(PENDING_BYTES + textBytes(memberId))
   }
 
-  /** Its timer, if it was expected. */
-  expectNoMore(memberId: string): Timer | undefined {
+  /** Returns the pending member's timer, or undefined if the id was not pending. */
+  removePending(memberId: string): Timer | undefined {
     const timer = this.#pendingMembers.get(memberId)
     if (timer && this.#pendingMembers.delete(memberId)) this.memory.add(-PENDING_BYTES - textBytes(memberId))
     return timer
@@ -174,7 +173,7 @@ export class Group {
     return this.awaitingJoinCount === this.members.size && this.#pendingMembers.size === 0
   }
 
-  /** Whether the leader has joined, if need be after another that has was made leader. */
+  /** Makes a member that has rejoined the leader, unless the leader has rejoined. Returns false if no member has. */
   electJoinedLeader(): boolean {
     if (this.leaderId === null) return false
     if (this.members.get(this.leaderId)!.join) return true
@@ -192,7 +191,7 @@ export class Group {
     return longest
   }
 
-  /** Whether someone with these protocols can be in the group with all who are. */
+  /** Returns whether a member with these protocols is compatible with all current members. */
   supports(protocolType: string, protocols: readonly JoinGroupRequestProtocol[]): boolean {
     if (this.state === 'Empty') return protocolType !== '' && protocols.length > 0
     return (
@@ -201,7 +200,7 @@ export class Group {
     )
   }
 
-  /** Of the protocols that all members offer, the one that most of them like best. */
+  /** Returns the protocol that most members prefer, among those that all of them offer. */
   selectProtocol(): string {
     const votes = new Map<string, number>()
     for (const { protocols } of this.members.values()) {
@@ -218,11 +217,11 @@ export class Group {
     this.generation++
     this.protocolName = this.members.size > 0 ? this.selectProtocol() : null
     this.pendingSyncs.clear()
-    this.noteSubscriptions()
+    this.updateSubscriptions()
     this.transitionTo(this.members.size > 0 ? 'CompletingRebalance' : 'Empty', wallMs)
   }
 
-  noteSubscriptions(): void {
+  updateSubscriptions(): void {
     this.memory.add(-this.#subscribedBytes)
     this.#subscribedTopics = this.usesConsumerProtocol ? this.#subscriptions() : null
     this.#subscribedBytes = 0
@@ -230,7 +229,6 @@ export class Group {
     this.memory.add(this.#subscribedBytes)
   }
 
-  /** False: what the generation subscribes to can't be known. */
   get knowsSubscriptions(): boolean {
     return this.#subscribedTopics !== null
   }
@@ -242,9 +240,9 @@ export class Group {
   #subscriptions(): ReadonlySet<string> | null {
     const topics = new Set<string>()
     for (const member of this.members.values()) {
-      const own = subscribedTopicsOf(member.metadataFor(this.protocolName))
-      if (own === null) return null
-      for (const topic of own) topics.add(topic)
+      const subscribed = subscribedTopicsOf(member.metadataFor(this.protocolName))
+      if (subscribed === null) return null
+      for (const topic of subscribed) topics.add(topic)
       if (topics.size > SUBSCRIBED_TOPICS_MAX) return null
     }
     return topics

@@ -1,4 +1,4 @@
-// Heartbeat and LeaveGroup: members that are alive, and members that go.
+// Heartbeat and LeaveGroup.
 
 import { ErrorCode } from '../../../model/error-codes.ts'
 import type { HeartbeatRequest, HeartbeatResponse } from '../../../wire/generated/12-heartbeat.ts'
@@ -10,7 +10,7 @@ import type { Groups } from '../groups.ts'
 import type { Group } from './group.ts'
 import type { Rebalances } from './rebalance.ts'
 
-/** From this version on LeaveGroup names several members, each with an error of its own. */
+/** From this version on, LeaveGroup names several members and returns an error for each (KIP-345). */
 const SEVERAL_MEMBERS_FROM = 3
 
 export class Heartbeats {
@@ -25,16 +25,16 @@ export class Heartbeats {
   }
 
   onHeartbeat(event: RequestEvent<HeartbeatRequest, HeartbeatResponse>): void {
-    this.#turn.respond(event.token, { throttleTimeMs: 0, errorCode: this.#beat(event.request) })
+    this.#turn.respond(event.token, { throttleTimeMs: 0, errorCode: this.#heartbeat(event.request) })
   }
 
-  #beat({ groupId, memberId, groupInstanceId, generationId }: HeartbeatRequest): ErrorCode {
+  #heartbeat({ groupId, memberId, groupInstanceId, generationId }: HeartbeatRequest): ErrorCode {
     if (groupId === '') return ErrorCode.InvalidGroupId
     const group = this.#groups.find(groupId)
     if (!group) return ErrorCode.UnknownMemberId
     if (group.state === 'Dead') return ErrorCode.CoordinatorNotAvailable
-    const refusal = validateMember(group, memberId, groupInstanceId)
-    if (refusal !== ErrorCode.None) return refusal
+    const error = validateMember(group, memberId, groupInstanceId)
+    if (error !== ErrorCode.None) return error
     if (generationId !== group.generation) return ErrorCode.IllegalGeneration
     this.#rebalances.renewSession(group.members.get(memberId)!)
     return group.state === 'PreparingRebalance' ? ErrorCode.RebalanceInProgress : ErrorCode.None
@@ -47,15 +47,15 @@ export class Heartbeats {
         ? request.members
         : [{ memberId: request.memberId, groupInstanceId: null, reason: null }]
     const group = this.#groups.find(request.groupId)
-    if (request.groupId === '') this.#answerLeave(event, ErrorCode.InvalidGroupId, [])
-    else if (group?.state === 'Dead') this.#answerLeave(event, ErrorCode.CoordinatorNotAvailable, [])
+    if (request.groupId === '') this.#respondToLeave(event, ErrorCode.InvalidGroupId, [])
+    else if (group?.state === 'Dead') this.#respondToLeave(event, ErrorCode.CoordinatorNotAvailable, [])
     else {
       const members = leaving.map((member) => ({
         memberId: member.memberId,
         groupInstanceId: member.groupInstanceId,
         errorCode: group ? this.#leave(group, member) : ErrorCode.UnknownMemberId,
       }))
-      this.#answerLeave(event, ErrorCode.None, members)
+      this.#respondToLeave(event, ErrorCode.None, members)
       if (!group) return
       if (members.some(({ errorCode }) => errorCode === ErrorCode.None)) this.#afterLeaving(group)
       this.#groups.forgetIfBlank(group)
@@ -67,12 +67,12 @@ export class Heartbeats {
       this.#rebalances.dropPending(group, memberId)
       return ErrorCode.None
     }
-    // An operator removes a static member by its name alone.
-    const byName = memberId === '' && groupInstanceId !== null
-    const id = byName ? (group.memberIdOfInstance.get(groupInstanceId) ?? '') : memberId
-    const refusal = validateMember(group, id, groupInstanceId)
-    if (refusal === ErrorCode.None) this.#rebalances.drop(group, group.members.get(id)!)
-    return refusal
+    // An operator removes a static member by its instance id alone.
+    const isByInstanceId = memberId === '' && groupInstanceId !== null
+    const id = isByInstanceId ? (group.memberIdOfInstance.get(groupInstanceId) ?? '') : memberId
+    const error = validateMember(group, id, groupInstanceId)
+    if (error === ErrorCode.None) this.#rebalances.drop(group, group.members.get(id)!)
+    return error
   }
 
   #afterLeaving(group: Group): void {
@@ -81,13 +81,13 @@ export class Heartbeats {
     else this.#rebalances.completeIfAllJoined(group)
   }
 
-  #answerLeave(
+  #respondToLeave(
     event: RequestEvent<LeaveGroupRequest, LeaveGroupResponse>,
     errorCode: number,
     members: LeaveGroupResponse['members'],
   ): void {
-    const isOfOne = event.apiVersion < SEVERAL_MEMBERS_FROM && errorCode === ErrorCode.None
-    const whole = isOfOne ? members[0]!.errorCode : errorCode
-    this.#turn.respond(event.token, { throttleTimeMs: 0, errorCode: whole, members })
+    const isSingleMember = event.apiVersion < SEVERAL_MEMBERS_FROM && errorCode === ErrorCode.None
+    const topLevelError = isSingleMember ? members[0]!.errorCode : errorCode
+    this.#turn.respond(event.token, { throttleTimeMs: 0, errorCode: topLevelError, members })
   }
 }

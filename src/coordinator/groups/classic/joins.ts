@@ -1,4 +1,4 @@
-// JoinGroup: who may join, as whom, and whether that means a rebalance.
+// JoinGroup: decides whether a member may join, with which member id, and whether that starts a rebalance.
 
 import { ErrorCode } from '../../../model/error-codes.ts'
 import type {
@@ -15,11 +15,11 @@ import { groupRecord } from '../group-records.ts'
 import type { Groups } from '../groups.ts'
 import type { Group } from './group.ts'
 import { type GroupMember, type MemberOptions, memberBytes, protocolsBytes, type WaitingRequest } from './member.ts'
-import { currentGeneration, type JoinAnswer, joinAnswer, type Rebalances } from './rebalance.ts'
+import { currentGeneration, type JoinFields, joinResponse, type Rebalances } from './rebalance.ts'
 
-/** From this version on a new member is first given its id and then joins with it, so that a retry is no new member. */
+/** From this version on, a new member first gets its id and then joins with it, so that a retry adds no second member (KIP-394). */
 const MEMBER_ID_REQUIRED_FROM = 4
-/** From this version on a leader that comes back to a stable group may be told not to assign anew (KIP-814). */
+/** From this version on, a static leader that rejoins a stable group can be told to skip the assignment (KIP-814). */
 const SKIP_ASSIGNMENT_FROM = 9
 
 type JoinEvent = RequestEvent<JoinGroupRequest, JoinGroupResponse>
@@ -40,37 +40,37 @@ export class Joins {
   onRequest(event: JoinEvent): void {
     const request = withoutDuplicates(event.request)
     const { memberId } = request
-    const refuse = (errorCode: number, knownId = memberId): void =>
-      this.#answer(event, { errorCode, memberId: knownId })
-    const invalid = this.#refuseRequest(request)
+    const reject = (errorCode: number, knownId = memberId): void =>
+      this.#respond(event, { errorCode, memberId: knownId })
+    const invalid = this.#validate(request)
     if (event.apiVersion === 0) request.rebalanceTimeoutMs = request.sessionTimeoutMs
     const group = this.#groupOf(request, invalid)
     if (typeof group === 'number') {
-      refuse(group)
+      reject(group)
       return
     }
-    if (group.state === 'Dead') refuse(ErrorCode.CoordinatorNotAvailable)
+    if (group.state === 'Dead') reject(ErrorCode.CoordinatorNotAvailable)
     else if (!this.#hasRoomFor(group, knownIdOf(group, request))) {
       this.#remove(group, memberId)
-      // The others may have waited for it alone.
+      // The rebalance may have been waiting only for this member.
       this.#rebalances.completeIfAllJoined(group)
-      refuse(ErrorCode.GroupMaxSizeReached, '')
-    } else if (!this.#mayGrow(group, request)) refuse(ErrorCode.CoordinatorNotAvailable)
-    else if (!this.#hasMemoryForNew(group, event, request)) refuse(ErrorCode.GroupMaxSizeReached, '')
-    else if (!group.supports(request.protocolType, request.protocols)) refuse(ErrorCode.InconsistentGroupProtocol)
+      reject(ErrorCode.GroupMaxSizeReached, '')
+    } else if (!this.#mayGrow(group, request)) reject(ErrorCode.CoordinatorNotAvailable)
+    else if (!this.#hasMemoryForNew(group, event, request)) reject(ErrorCode.GroupMaxSizeReached, '')
+    else if (!group.supports(request.protocolType, request.protocols)) reject(ErrorCode.InconsistentGroupProtocol)
     else if (memberId === '') this.#joinAsNew(event, request, group)
-    else this.#joinAgain(event, request, group)
+    else this.#rejoin(event, request, group)
     this.#groups.forgetIfBlank(group)
   }
 
-  #refuseRequest({ groupId, sessionTimeoutMs }: JoinGroupRequest): ErrorCode {
+  #validate({ groupId, sessionTimeoutMs }: JoinGroupRequest): ErrorCode {
     const { groupMinSessionTimeoutMs, groupMaxSessionTimeoutMs } = this.#options.settings
     if (groupId === '') return ErrorCode.InvalidGroupId
     const isInRange = sessionTimeoutMs >= groupMinSessionTimeoutMs && sessionTimeoutMs <= groupMaxSessionTimeoutMs
     return isInRange ? ErrorCode.None : ErrorCode.InvalidSessionTimeout
   }
 
-  /** A new member may make a group; one that has an id was told it by a group that is gone. */
+  /** Only a new member creates a group. A member that has an id got it from a group that no longer exists. */
   #groupOf({ groupId, memberId }: JoinGroupRequest, invalid: ErrorCode): Group | ErrorCode {
     if (invalid !== ErrorCode.None) return invalid
     // A share group's progress is not in committed offsets. A classic group under its id would take its place in Kafka.
@@ -80,8 +80,8 @@ export class Joins {
   }
 
   /**
-   * While members gather it is those that have joined who count: the last ones of a group that has become too large find
-   * no room. Else it is the members.
+   * Applies `group.max.size`. During PreparingRebalance only members that have rejoined count, so the last members of an oversized group
+   * are rejected.
    */
   #hasRoomFor(group: Group, memberId: string): boolean {
     const { groupMaxSize } = this.#options.settings
@@ -91,7 +91,7 @@ export class Joins {
     return member !== undefined || group.members.size < groupMaxSize
   }
 
-  /** A member that is there already may bring more than before; it stays if there is no memory for that now. */
+  /** A member may rejoin with larger metadata. If there is no memory for that, the request fails and the member stays. */
   #mayGrow(group: Group, request: JoinGroupRequest): boolean {
     const { protocols } = request
     const known = group.members.get(knownIdOf(group, request))
@@ -116,8 +116,8 @@ export class Joins {
     const { clientId, clientHost } = event.caller
     const newId = this.#options.newMemberId(groupInstanceId ?? clientId)
     if (groupInstanceId === null && event.apiVersion >= MEMBER_ID_REQUIRED_FROM) {
-      this.#rebalances.expect(group, newId, request.sessionTimeoutMs)
-      this.#answer(event, { errorCode: ErrorCode.MemberIdRequired, memberId: newId })
+      this.#rebalances.addPending(group, newId, request.sessionTimeoutMs)
+      this.#respond(event, { errorCode: ErrorCode.MemberIdRequired, memberId: newId })
       return
     }
     const oldId = groupInstanceId === null ? undefined : group.memberIdOfInstance.get(groupInstanceId)
@@ -125,7 +125,7 @@ export class Joins {
     else this.#rebalances.admit(group, this.#member(request, newId, clientId, clientHost), request.protocolType, event)
   }
 
-  #joinAgain(event: JoinEvent, request: JoinGroupRequest, group: Group): void {
+  #rejoin(event: JoinEvent, request: JoinGroupRequest, group: Group): void {
     const { memberId, groupInstanceId, protocols } = request
     const { clientId, clientHost } = event.caller
     if (group.isPending(memberId) && groupInstanceId === null) {
@@ -133,26 +133,25 @@ export class Joins {
       this.#rebalances.admit(group, member, request.protocolType, event)
       return
     }
-    const refusal = validateMember(group, memberId, groupInstanceId)
-    if (refusal !== ErrorCode.None) {
-      this.#answer(event, { errorCode: refusal, memberId })
+    const error = validateMember(group, memberId, groupInstanceId)
+    if (error !== ErrorCode.None) {
+      this.#respond(event, { errorCode: error, memberId })
       return
     }
     const member = group.members.get(memberId)!
     const isLeader = group.leaderId === memberId
-    // A leader of a stable group joins again because it wants to assign anew; anyone else who has not changed only
-    // missed an answer.
+    // The leader of a stable group rejoins to trigger a new assignment. Any other unchanged member has only missed a response.
     if (group.state === 'CompletingRebalance' && member.supportsSame(protocols))
-      this.#answer(event, currentGeneration(group, member, isLeader))
+      this.#respond(event, currentGeneration(group, member, isLeader))
     else if (group.state === 'Stable' && !isLeader && member.supportsSame(protocols))
-      this.#answer(event, currentGeneration(group, member, false))
+      this.#respond(event, currentGeneration(group, member, false))
     else this.#rebalances.rejoin(group, member, request, event)
   }
 
-  /** A static member that has restarted takes its own place, under a new id; the old id is fenced. */
+  /** A restarted static member replaces itself under a new member id, and the old id is fenced (KIP-345). */
   #replaceStatic(event: JoinEvent, request: JoinGroupRequest, group: Group, old: GroupMember, newId: string): void {
     const oldLeaderId = group.leaderId
-    const member = this.#succeed(group, old, newId)
+    const member = this.#replace(group, old, newId)
     this.#rebalances.update(group, member, request.protocols, request.rebalanceTimeoutMs, request.sessionTimeoutMs)
     this.#rebalances.wait(group, member, event)
     if (group.state === 'Stable' && group.selectProtocol() === group.protocolName)
@@ -161,11 +160,11 @@ export class Joins {
     else this.#rebalances.prepare(group, `static member ${request.groupInstanceId} is replaced`)
   }
 
-  /** In the place of another, whose requests are told that it is fenced. */
-  #succeed(group: Group, old: GroupMember, newId: string): GroupMember {
+  /** Replaces a member, whose waiting requests get FENCED_INSTANCE_ID. */
+  #replace(group: Group, old: GroupMember, newId: string): GroupMember {
     const wasLeader = group.leaderId === old.id
-    this.#rebalances.answerJoin(group, old, { memberId: old.id, errorCode: ErrorCode.FencedInstanceId })
-    this.#rebalances.answerSync(group, old, ErrorCode.FencedInstanceId)
+    this.#rebalances.respondToJoin(group, old, { memberId: old.id, errorCode: ErrorCode.FencedInstanceId })
+    this.#rebalances.respondToSync(group, old, ErrorCode.FencedInstanceId)
     this.#turn.cancel(old.session)
     group.remove(old)
     const member = this.#rebalances.newMember(group, { ...old, id: newId })
@@ -176,7 +175,7 @@ export class Joins {
     return member
   }
 
-  /** Nothing changes but the id, which the log must know before the member does. No rebalance. */
+  /** Only the member id changes, so there is no rebalance. The new id must be durable before the member learns it. */
   #storeReplacement(
     event: JoinEvent,
     group: Group,
@@ -186,30 +185,30 @@ export class Joins {
   ): void {
     const { generation } = group
     this.#turn.append([groupRecord(group, ({ assignment }) => assignment)], (error) => {
-      // If a rebalance has begun meanwhile it has this member's JoinGroup, and its assignment will bring the new id.
+      // A rebalance that began meanwhile responds to this JoinGroup, and stores the new id with its assignment.
       if (group.state !== 'Stable' || group.generation !== generation) return
       if (group.members.get(member.id) !== member || member.join?.token !== event.token) return
       if (error !== 0) {
-        this.#takeBack(group, member, old)
-        this.#answer(event, { errorCode: appendError(error) })
+        this.#restore(group, member, old)
+        this.#respond(event, { errorCode: appendError(error) })
         return
       }
       const skips = event.apiVersion >= SKIP_ASSIGNMENT_FROM
       const isLeader = group.leaderId === member.id
       this.#rebalances.renewSession(member)
-      this.#rebalances.answerJoin(group, member, {
+      this.#rebalances.respondToJoin(group, member, {
         ...currentGeneration(group, member, skips && isLeader),
         skipAssignment: skips && isLeader,
-        // Who can't be told to skip must not take itself for the leader, or it would assign anew.
+        // A client that cannot skip the assignment must not learn that it is the leader, or it would compute a new one.
         leader: (skips ? group.leaderId : oldLeaderId) ?? '',
       })
     })
   }
 
-  /** The replacement is not in the log, so it never was: the old member is back. */
-  #takeBack(group: Group, member: GroupMember, old: GroupMember): void {
+  /** Restores the old member after its replacement could not be written. */
+  #restore(group: Group, member: GroupMember, old: GroupMember): void {
     group.setJoin(member, null)
-    const back = this.#succeed(group, member, old.id)
+    const back = this.#replace(group, member, old.id)
     this.#rebalances.update(group, back, old.protocols, old.rebalanceTimeoutMs, old.sessionTimeoutMs)
   }
 
@@ -218,17 +217,17 @@ export class Joins {
     return { id, instanceId, clientId, clientHost, rebalanceTimeoutMs, sessionTimeoutMs, protocols }
   }
 
-  #answer(to: WaitingRequest<JoinGroupResponse>, answer: JoinAnswer): void {
-    this.#turn.respond(to.token, joinAnswer(to.apiVersion, answer))
+  #respond(to: WaitingRequest<JoinGroupResponse>, fields: JoinFields): void {
+    this.#turn.respond(to.token, joinResponse(to.apiVersion, fields))
   }
 }
 
-/** A static member that has restarted says who it is by its instance alone. Empty for one that is not known. */
+/** Returns the member id, which for a restarted static member is looked up by its instance id. It is empty for an unknown member. */
 function knownIdOf(group: Group, { memberId, groupInstanceId }: JoinGroupRequest): string {
   return memberId === '' ? (group.memberIdOfInstance.get(groupInstanceId ?? '') ?? '') : memberId
 }
 
-/** Of protocols of the same name the first counts: votes are counted by name. */
+/** Keeps only the first protocol of each name, because votes are counted by name. */
 function withoutDuplicates(request: JoinGroupRequest): JoinGroupRequest {
   const byName = new Map<string, JoinGroupRequestProtocol>()
   for (const protocol of request.protocols) if (!byName.has(protocol.name)) byName.set(protocol.name, protocol)

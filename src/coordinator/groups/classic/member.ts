@@ -1,4 +1,4 @@
-// A member of a classic group, and the requests of its that wait for an answer.
+// A member of a classic group, with its requests that wait for a response.
 
 import type { JoinGroupRequestProtocol, JoinGroupResponse } from '../../../wire/generated/11-join-group.ts'
 import type { SyncGroupResponse } from '../../../wire/generated/14-sync-group.ts'
@@ -8,10 +8,10 @@ import type { Timer } from '../../turn.ts'
 
 export const NO_ASSIGNMENT = new Uint8Array(0)
 
-/** What a member takes beside its texts and bytes. */
+/** The memory overhead of a member, without its strings and bytes. */
 const MEMBER_BYTES = 1024
 
-/** A request that waits: its token and the version its answer is written in; of the request itself nothing is kept. */
+/** The part of a waiting request that its response needs. The request's body is not kept. */
 export interface WaitingRequest<Response> {
   readonly token: Token<Response>
   readonly apiVersion: number
@@ -29,16 +29,16 @@ export interface MemberOptions {
 
 export class GroupMember {
   readonly id: string
-  /** Not null: a static member (KIP-345), known by this name whatever its id. */
+  /** The `group.instance.id` of a static member (KIP-345), which outlives its member id. Null for a dynamic member. */
   readonly instanceId: string | null
   readonly clientId: string
   readonly clientHost: string
   rebalanceTimeoutMs: number
   sessionTimeoutMs: number
-  /** In the member's order of preference, no name twice. */
+  /** The protocols in the member's order of preference, without duplicates. */
   protocols: readonly JoinGroupRequestProtocol[]
   assignment: Uint8Array = NO_ASSIGNMENT
-  /** Has not seen the answer to its first JoinGroup, so it can't send heartbeats yet. */
+  /** The member has not had a response to its first JoinGroup, so it cannot send heartbeats yet. */
   isNew = false
   join: WaitingRequest<JoinGroupResponse> | null = null
   sync: WaitingRequest<SyncGroupResponse> | null = null
@@ -59,7 +59,7 @@ export class GroupMember {
     return memberBytes(this) + this.assignment.length
   }
 
-  /** Whether it is alive by having asked something that it waits for. */
+  /** Whether a waiting JoinGroup or SyncGroup keeps the session alive. */
   get isWaiting(): boolean {
     return !this.isNew && (this.join !== null || this.sync !== null)
   }
@@ -72,14 +72,14 @@ export class GroupMember {
     return (
       protocols.length === this.protocols.length &&
       protocols.every(({ name, metadata }, i) => {
-        const own = this.protocols[i]!
-        return own.name === name && sameBytes(own.metadata, metadata)
+        const current = this.protocols[i]!
+        return current.name === name && sameBytes(current.metadata, metadata)
       })
     )
   }
 }
 
-/** What a member takes in memory before it is assigned something. */
+/** Returns the memory that a member takes without its assignment. */
 export function memberBytes({ id, instanceId, clientId, clientHost, protocols }: MemberOptions): number {
   const texts = textBytes(id) + textBytes(instanceId) + textBytes(clientId) + textBytes(clientHost)
   return MEMBER_BYTES + texts + protocolsBytes(protocols)

@@ -1,9 +1,9 @@
-// How a group goes from one generation to the next: members are gathered (PreparingRebalance), told who they are
-// (CompletingRebalance), and given what the leader assigns (Stable, see syncs.ts).
+// The rebalance of a classic group: members rejoin (PreparingRebalance), learn the new generation (CompletingRebalance), and receive the
+// leader's assignment (Stable, see syncs.ts).
 //
-// Kafka's rules: a group's first rebalance waits `group.initial.rebalance.delay.ms` for more members, again while they
-// keep coming. Later ones wait until every member has joined again, the longest rebalance timeout at most; dynamic members
-// that have not by then are out, static ones stay until their session ends.
+// The rules are Kafka's. A group's first rebalance waits `group.initial.rebalance.delay.ms` for more members, and again as long as they
+// keep coming (KIP-134). A later rebalance waits until every member has rejoined, at most for the longest rebalance timeout. Then the
+// missing dynamic members are removed, while static members stay until their sessions expire.
 
 import { ErrorCode } from '../../../model/error-codes.ts'
 import type {
@@ -20,12 +20,12 @@ import type { Groups } from '../groups.ts'
 import { Group } from './group.ts'
 import { GroupMember, type MemberOptions, NO_ASSIGNMENT, type WaitingRequest } from './member.ts'
 
-/** A member that has not seen its id yet can't send heartbeats: how long its JoinGroup may wait. */
+/** The time that a new member's JoinGroup may wait. The member has no id yet, so it cannot send heartbeats. */
 const NEW_MEMBER_JOIN_TIMEOUT_MS = 300_000
-/** Before it is tried again to complete a rebalance that nobody has joined. */
+/** The minimum backoff before another attempt to complete a rebalance that no member has joined. */
 const RETRY_MIN_MS = 1000
 
-export type JoinAnswer = Partial<JoinGroupResponse>
+export type JoinFields = Partial<JoinGroupResponse>
 
 export class Rebalances {
   readonly #turn: Turn
@@ -54,7 +54,7 @@ export class Rebalances {
     return member
   }
 
-  /** A new member, whose JoinGroup waits. */
+  /** Adds a new member, whose JoinGroup waits. */
   admit(group: Group, options: MemberOptions, protocolType: string, join: WaitingRequest<JoinGroupResponse>): void {
     this.dropPending(group, options.id)
     const member = this.newMember(group, options)
@@ -64,14 +64,14 @@ export class Rebalances {
     if (group.members.size === 0) group.protocolType = protocolType
     group.add(member)
     this.#turn.schedule(member.session, NEW_MEMBER_JOIN_TIMEOUT_MS)
-    this.rebalanceOrComplete(group, `member ${member.id} is new`)
+    this.rebalanceOrComplete(group, `member ${member.id} joined`)
   }
 
-  /** A member that joins again, and may have changed. */
+  /** Takes the JoinGroup of a known member, whose protocols and timeouts may have changed. */
   rejoin(group: Group, member: GroupMember, request: JoinGroupRequest, join: WaitingRequest<JoinGroupResponse>): void {
     this.update(group, member, request.protocols, request.rebalanceTimeoutMs, request.sessionTimeoutMs)
     this.wait(group, member, join)
-    this.rebalanceOrComplete(group, `member ${member.id} joins again`)
+    this.rebalanceOrComplete(group, `member ${member.id} rejoined`)
   }
 
   update(
@@ -86,9 +86,9 @@ export class Rebalances {
     member.sessionTimeoutMs = sessionTimeoutMs
   }
 
-  /** Its JoinGroup waits; one that it sent before and has lost patience with is answered. */
+  /** Makes the JoinGroup wait. An earlier one, which the client has timed out, gets REBALANCE_IN_PROGRESS. */
   wait(group: Group, member: GroupMember, join: WaitingRequest<JoinGroupResponse>): void {
-    this.answerJoin(group, member, { memberId: member.id, errorCode: ErrorCode.RebalanceInProgress })
+    this.respondToJoin(group, member, { memberId: member.id, errorCode: ErrorCode.RebalanceInProgress })
     group.setJoin(member, { token: join.token, apiVersion: join.apiVersion })
   }
 
@@ -113,7 +113,7 @@ export class Rebalances {
     else this.#turn.schedule(group.timers.join, group.rebalanceTimeoutMs())
   }
 
-  /** The initial rebalance ends by its timer alone. */
+  /** Only its timer ends the initial rebalance. */
   completeIfAllJoined(group: Group): void {
     if (group.state === 'PreparingRebalance' && !group.isInitialRebalance && group.allHaveJoined)
       this.completeJoin(group)
@@ -123,7 +123,7 @@ export class Rebalances {
     this.#turn.cancel(group.timers.join)
     for (const member of group.members.values()) {
       if (member.join || member.instanceId !== null) continue
-      this.#log(`group ${group.id}: member ${member.id} did not join in time`)
+      this.#log(`group ${group.id}: member ${member.id} did not rejoin within the rebalance timeout`)
       this.drop(group, member)
     }
     if (!group.electJoinedLeader() && group.members.size > 0) {
@@ -135,27 +135,27 @@ export class Rebalances {
     else this.#announce(group)
   }
 
-  /** Takes a member out of the group; whatever it waits for, it is told that nobody knows it. */
+  /** Removes a member. Its waiting requests get UNKNOWN_MEMBER_ID. */
   drop(group: Group, member: GroupMember): void {
     this.#turn.cancel(member.session)
-    this.answerJoin(group, member, { errorCode: ErrorCode.UnknownMemberId })
-    this.answerSync(group, member, ErrorCode.UnknownMemberId)
+    this.respondToJoin(group, member, { errorCode: ErrorCode.UnknownMemberId })
+    this.respondToSync(group, member, ErrorCode.UnknownMemberId)
     group.remove(member)
   }
 
   dropPending(group: Group, memberId: string): void {
-    const timer = group.expectNoMore(memberId)
+    const timer = group.removePending(memberId)
     if (timer) this.#turn.cancel(timer)
   }
 
-  /** An id is given out; who has it is waited for until its session would end. */
-  expect(group: Group, memberId: string, sessionTimeoutMs: number): void {
+  /** Registers a pending member, which rebalances wait for until its session timeout. */
+  addPending(group: Group, memberId: string, sessionTimeoutMs: number): void {
     const timer = new Timer(() => {
-      group.expectNoMore(memberId)
-      this.#joinedButForLost(group)
+      group.removePending(memberId)
+      this.#completeAfterRemoval(group)
       this.#groups.forgetIfBlank(group)
     })
-    group.expect(memberId, timer)
+    group.addPending(memberId, timer)
     this.#turn.schedule(timer, sessionTimeoutMs)
   }
 
@@ -166,30 +166,30 @@ export class Rebalances {
   failSyncs(group: Group, errorCode: number): void {
     for (const member of group.members.values()) {
       group.setAssignment(member, NO_ASSIGNMENT)
-      if (this.answerSync(group, member, errorCode)) this.renewSession(member)
+      if (this.respondToSync(group, member, errorCode)) this.renewSession(member)
     }
   }
 
-  /** Whether there was a SyncGroup that waited. */
-  answerSync(group: Group, member: GroupMember, errorCode: number): boolean {
+  /** Returns whether a SyncGroup was waiting. */
+  respondToSync(group: Group, member: GroupMember, errorCode: number): boolean {
     const { sync } = member
     if (!sync) return false
     member.sync = null
-    this.#turn.respond(sync.token, syncAnswer(group, member, errorCode))
+    this.#turn.respond(sync.token, syncResponse(group, member, errorCode))
     return true
   }
 
-  answerJoin(group: Group, member: GroupMember, answer: JoinAnswer): void {
+  respondToJoin(group: Group, member: GroupMember, fields: JoinFields): void {
     const { join } = member
     if (!join) return
     group.setJoin(member, null)
-    this.#turn.respond(join.token, joinAnswer(join.apiVersion, answer))
+    this.#turn.respond(join.token, joinResponse(join.apiVersion, fields))
   }
 
   #announce(group: Group): void {
     this.#log(`group ${group.id} has generation ${group.generation} with ${group.members.size} members`)
     for (const member of group.members.values()) {
-      this.answerJoin(group, member, currentGeneration(group, member, member.id === group.leaderId))
+      this.respondToJoin(group, member, currentGeneration(group, member, member.id === group.leaderId))
       this.renewSession(member)
       member.isNew = false
       group.pendingSyncs.add(member.id)
@@ -197,11 +197,12 @@ export class Rebalances {
     this.#turn.schedule(group.timers.sync, group.rebalanceTimeoutMs())
   }
 
-  /** Nobody is told of it: if it is lost, the members of before come back from the log and time out. */
+  /** No response depends on this record. If it is lost, the earlier members are loaded again and their sessions expire. */
   #writeEmpty(group: Group): void {
     this.#log(`group ${group.id} is empty with generation ${group.generation}`)
     this.#turn.append([groupRecord(group, () => NO_ASSIGNMENT)], (error) => {
-      if (error !== 0) this.#log(`group ${group.id}: that it is empty was not written (error ${error})`)
+      if (error !== 0)
+        this.#log(`group ${group.id}: the record of the empty group could not be written (error ${error})`)
     })
   }
 
@@ -220,24 +221,25 @@ export class Rebalances {
   #onSyncTimer(group: Group): void {
     if (group.pendingSyncs.size === 0) return
     for (const memberId of [...group.pendingSyncs]) this.drop(group, group.members.get(memberId)!)
-    this.prepare(group, 'members did not sync in time')
+    this.prepare(group, 'members did not send SyncGroup within the rebalance timeout')
   }
 
   #onSessionTimer(group: Group, member: GroupMember): void {
     if (member.isWaiting) return
-    this.#log(`group ${group.id}: member ${member.id} is lost`)
+    this.#log(`group ${group.id}: the session of member ${member.id} has expired`)
     this.drop(group, member)
-    if (group.state === 'Stable' || group.state === 'CompletingRebalance') this.prepare(group, 'a member is lost')
-    else this.#joinedButForLost(group)
+    if (group.state === 'Stable' || group.state === 'CompletingRebalance')
+      this.prepare(group, "a member's session has expired")
+    else this.#completeAfterRemoval(group)
   }
 
-  #joinedButForLost(group: Group): void {
+  #completeAfterRemoval(group: Group): void {
     if (group.state === 'PreparingRebalance' && group.allHaveJoined) this.completeJoin(group)
   }
 }
 
-/** What a member needs to know of the generation that there is. */
-export function currentGeneration(group: Group, member: GroupMember, withMembers: boolean): JoinAnswer {
+/** Returns the fields of a JoinGroup response that describe the current generation. */
+export function currentGeneration(group: Group, member: GroupMember, withMembers: boolean): JoinFields {
   const members = withMembers
     ? Array.from(group.members.values(), (each) => ({
         memberId: each.id,
@@ -255,8 +257,8 @@ export function currentGeneration(group: Group, member: GroupMember, withMembers
   }
 }
 
-export function joinAnswer(apiVersion: number, answer: JoinAnswer): JoinGroupResponse {
-  const whole: JoinGroupResponse = {
+export function joinResponse(apiVersion: number, fields: JoinFields): JoinGroupResponse {
+  const response: JoinGroupResponse = {
     throttleTimeMs: 0,
     errorCode: ErrorCode.None,
     generationId: -1,
@@ -266,20 +268,20 @@ export function joinAnswer(apiVersion: number, answer: JoinAnswer): JoinGroupRes
     skipAssignment: false,
     memberId: '',
     members: [],
-    ...answer,
+    ...fields,
   }
-  // Before version 7 there is no null for it.
-  if (apiVersion < 7) whole.protocolName ??= ''
-  return whole
+  // The protocol name is not nullable before version 7.
+  if (apiVersion < 7) response.protocolName ??= ''
+  return response
 }
 
-function syncAnswer(group: Group, member: GroupMember, errorCode: number): SyncGroupResponse {
-  const isGood = errorCode === ErrorCode.None
+function syncResponse(group: Group, member: GroupMember, errorCode: number): SyncGroupResponse {
+  const isSuccess = errorCode === ErrorCode.None
   return {
     throttleTimeMs: 0,
     errorCode,
-    protocolType: isGood ? group.protocolType : null,
-    protocolName: isGood ? group.protocolName : null,
-    assignment: isGood ? member.assignment : NO_ASSIGNMENT,
+    protocolType: isSuccess ? group.protocolType : null,
+    protocolName: isSuccess ? group.protocolName : null,
+    assignment: isSuccess ? member.assignment : NO_ASSIGNMENT,
   }
 }

@@ -1,4 +1,4 @@
-// SyncGroup: the leader brings the assignment of a generation; when it is durable, every member gets its own.
+// SyncGroup: the leader sends the generation's assignment. Once that is durable, each member receives its part.
 
 import { ErrorCode } from '../../../model/error-codes.ts'
 import type { SyncGroupRequest, SyncGroupResponse } from '../../../wire/generated/14-sync-group.ts'
@@ -28,19 +28,19 @@ export class Syncs {
   onRequest(event: RequestEvent<SyncGroupRequest, SyncGroupResponse>): void {
     const { request } = event
     const group = this.#groups.find(request.groupId)
-    const refusal = refuseSync(group, request, event.apiVersion)
-    if (refusal !== ErrorCode.None || !group) {
-      const answer = { throttleTimeMs: 0, errorCode: refusal, protocolType: null, protocolName: null }
-      this.#turn.respond(event.token, { ...answer, assignment: NO_ASSIGNMENT })
+    const error = validateSync(group, request, event.apiVersion)
+    if (error !== ErrorCode.None || !group) {
+      const fields = { throttleTimeMs: 0, errorCode: error, protocolType: null, protocolName: null }
+      this.#turn.respond(event.token, { ...fields, assignment: NO_ASSIGNMENT })
       return
     }
     const member = group.members.get(request.memberId)!
-    // One that it sent before and has lost patience with.
-    this.#rebalances.answerSync(group, member, ErrorCode.RebalanceInProgress)
+    // The client has timed out any earlier SyncGroup that still waits.
+    this.#rebalances.respondToSync(group, member, ErrorCode.RebalanceInProgress)
     group.pendingSyncs.delete(member.id)
     if (group.pendingSyncs.size === 0) this.#turn.cancel(group.timers.sync)
     member.sync = { token: event.token, apiVersion: event.apiVersion }
-    if (group.state === 'Stable') this.#rebalances.answerSync(group, member, ErrorCode.None)
+    if (group.state === 'Stable') this.#rebalances.respondToSync(group, member, ErrorCode.None)
     else if (group.leaderId === member.id && group.storingGeneration !== group.generation) this.#store(group, request)
   }
 
@@ -49,7 +49,7 @@ export class Syncs {
     const assigned = new Map(request.assignments.map(({ memberId, assignment }) => [memberId, assignment]))
     const assignmentOf = ({ id }: GroupMember): Uint8Array => assigned.get(id) ?? NO_ASSIGNMENT
     if (!hasRoomFor(group, assignmentOf)) {
-      this.#giveUp(group, ErrorCode.CoordinatorNotAvailable, 'there is no memory for its assignment')
+      this.#fail(group, ErrorCode.CoordinatorNotAvailable, 'there is no memory for its assignment')
       return
     }
     group.storingGeneration = generation
@@ -57,18 +57,18 @@ export class Syncs {
       if (group.storingGeneration === generation) group.storingGeneration = -1
       if (group.state !== 'CompletingRebalance' || group.generation !== generation) return
       if (error !== 0) {
-        this.#giveUp(group, appendError(error), `its assignment was not written (error ${error})`)
+        this.#fail(group, appendError(error), `its assignment could not be written (error ${error})`)
         return
       }
       group.transitionTo('Stable', this.#turn.wallMs)
       for (const member of group.members.values()) {
         group.setAssignment(member, assignmentOf(member))
-        if (this.#rebalances.answerSync(group, member, ErrorCode.None)) this.#rebalances.renewSession(member)
+        if (this.#rebalances.respondToSync(group, member, ErrorCode.None)) this.#rebalances.renewSession(member)
       }
     })
   }
 
-  #giveUp(group: Group, errorCode: number, reason: string): void {
+  #fail(group: Group, errorCode: number, reason: string): void {
     this.#rebalances.failSyncs(group, errorCode)
     this.#rebalances.prepare(group, reason)
   }
@@ -80,20 +80,20 @@ function hasRoomFor(group: Group, assignmentOf: (member: GroupMember) => Uint8Ar
   return group.memory.hasRoomToGrow(growth)
 }
 
-function refuseSync(group: Group | undefined, request: SyncGroupRequest, apiVersion: number): ErrorCode {
+function validateSync(group: Group | undefined, request: SyncGroupRequest, apiVersion: number): ErrorCode {
   const { groupId, protocolType, protocolName, generationId } = request
   if (groupId === '') return ErrorCode.InvalidGroupId
   if (apiVersion >= PROTOCOL_REQUIRED_FROM && (protocolType === null || protocolName === null))
     return ErrorCode.InconsistentGroupProtocol
   if (!group || group.state === 'Empty') return ErrorCode.UnknownMemberId
   if (group.state === 'Dead') return ErrorCode.CoordinatorNotAvailable
-  const refusal = validateMember(group, request.memberId, request.groupInstanceId)
-  if (refusal !== ErrorCode.None) return refusal
+  const error = validateMember(group, request.memberId, request.groupInstanceId)
+  if (error !== ErrorCode.None) return error
   if (generationId !== group.generation) return ErrorCode.IllegalGeneration
   if (differs(protocolType, group.protocolType) || differs(protocolName, group.protocolName))
     return ErrorCode.InconsistentGroupProtocol
   return group.state === 'PreparingRebalance' ? ErrorCode.RebalanceInProgress : ErrorCode.None
 }
 
-const differs = (said: string | null, known: string | null): boolean =>
-  said !== null && known !== null && said !== known
+const differs = (requested: string | null, known: string | null): boolean =>
+  requested !== null && known !== null && requested !== known
