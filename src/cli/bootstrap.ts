@@ -10,14 +10,16 @@ import { brokersOfProfile } from './profile.ts'
 const HERE = '127.0.0.1:9092'
 
 export function bootstrapped(command: Command): Command {
-  const said = 'brokers to connect to; the first that responds is used'
+  const description = 'brokers to connect to; the first that responds is used'
   return command
-    .addOption(new Option('-b, --bootstrap <host:port,...>', `${said} (default: ${HERE})`).argParser(parseBootstrap))
+    .addOption(
+      new Option('-b, --bootstrap <host:port,...>', `${description} (default: ${HERE})`).argParser(parseBootstrap),
+    )
     .addOption(new Option('--bootstrap-server <host:port,...>').argParser(parseBootstrap).hideHelp())
     .hook('preAction', (_, action) => {
       const { bootstrap, bootstrapServer } = action.opts()
       if (bootstrap !== undefined) return
-      const warn = (words: string) => action.configureOutput().writeErr!(`millrace: ${words}\n`)
+      const warn = (message: string) => action.configureOutput().writeErr!(`millrace: ${message}\n`)
       try {
         action.setOptionValue('bootstrap', bootstrapServer ?? knownBootstrap(process.env, warn))
       } catch (error) {
@@ -42,7 +44,7 @@ export function parseBootstrap(text: string): Address[] {
 /** Returns the brokers that the environment or the profile names. Throws if an address is invalid. */
 export function knownBootstrap(
   environment: NodeJS.ProcessEnv,
-  warn: (words: string) => void = () => undefined,
+  warn: (message: string) => void = () => undefined,
 ): Address[] {
   const { MILLRACE_BOOTSTRAP: given, MILLRACE_PROFILE: named } = environment
   if (given) return from('MILLRACE_BOOTSTRAP', given)

@@ -11,7 +11,7 @@ import { addReplicaCommands } from './cluster/commands.ts'
 import { addConfigCommands } from './config.ts'
 import { addDoctorCommand } from './doctor/doctor.ts'
 import { addGroupCommands } from './group/commands.ts'
-import { type RemoteOptions, tellingRefusals } from './remote.ts'
+import { type RemoteOptions, reportingErrors } from './remote.ts'
 import { addStatusCommand } from './status.ts'
 import type { Terminal } from './terminal.ts'
 import { addTopicCommands } from './topic/commands.ts'
@@ -25,7 +25,7 @@ interface BundleOptions extends RemoteOptions {
   readonly out?: string
 }
 
-interface Said {
+interface CommandOutput {
   readonly exitCode: number
   readonly answer: unknown
   readonly errors: readonly string[]
@@ -42,7 +42,7 @@ export function addBundleCommand(parent: Command, terminal: Terminal): void {
     .option('-l, --log <file>', 'include the last 4 MiB of this broker log file')
     .option('--out <file>', 'the file to write (default: millrace-bundle-<time>.json.gz)')
     .action((file: string | undefined, options: BundleOptions) =>
-      tellingRefusals(terminal, async () => terminal.writeOut(await writeBundle(file, options))),
+      reportingErrors(terminal, async () => terminal.writeOut(await writeBundle(file, options))),
     )
 }
 
@@ -53,17 +53,20 @@ async function writeBundle(file: string | undefined, options: BundleOptions): Pr
     .map(({ host, port }) => (host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`))
     .join()
   const remote = ['--json', '--bootstrap', at]
-  const own = [...(file === undefined ? [] : [file]), ...(options.override ?? []).flatMap((each) => ['-o', each])]
+  const settingsArguments = [
+    ...(file === undefined ? [] : [file]),
+    ...(options.override ?? []).flatMap((each) => ['-o', each]),
+  ]
   const bundle = {
     madeAt,
     node: process.version,
     kernel: release(),
     settings: settingsOf(file, options.override ?? []),
-    status: await said('status', ...remote),
-    topics: await said('topic', 'describe', ...remote),
-    groups: await said('group', 'list', ...remote),
-    moves: await said('cluster', 'moves', ...remote),
-    machine: await said('doctor', '--json', ...own),
+    status: await capture('status', ...remote),
+    topics: await capture('topic', 'describe', ...remote),
+    groups: await capture('group', 'list', ...remote),
+    moves: await capture('cluster', 'moves', ...remote),
+    machine: await capture('doctor', '--json', ...settingsArguments),
     log: options.log === undefined ? null : endOf(options.log),
   }
   const out = options.out ?? `millrace-bundle-${madeAt.slice(0, 19).replaceAll(':', '-')}.json.gz`
@@ -85,7 +88,7 @@ function settingsOf(file: string | undefined, overrides: readonly string[]): unk
 }
 
 /** Runs a command and captures its output. A failure is recorded in the bundle, not thrown. */
-async function said(...words: string[]): Promise<Said> {
+async function capture(...argv: string[]): Promise<CommandOutput> {
   const lines: string[] = []
   const errors: string[] = []
   let exitCode = 0
@@ -104,7 +107,7 @@ async function said(...words: string[]): Promise<Said> {
   addReplicaCommands(command.command('cluster'), terminal)
   addDoctorCommand(command, terminal)
   try {
-    await command.parseAsync(words, { from: 'user' })
+    await command.parseAsync(argv, { from: 'user' })
   } catch (error) {
     errors.push((error as Error).message)
   }

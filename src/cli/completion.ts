@@ -16,22 +16,22 @@ export function addCompletionCommand(parent: Command, terminal: Terminal): void 
     .action((shell: string) => terminal.writeOut(shell === 'fish' ? fishScript(parent) : bashScript(parent, shell)))
 }
 
-interface Place {
+interface CommandNode {
   /** Empty for `millrace` itself. */
   readonly path: string
   readonly commands: readonly Command[]
   readonly options: readonly string[]
 }
 
-function placesOf(command: Command, path: readonly string[] = []): Place[] {
+function nodesOf(command: Command, path: readonly string[] = []): CommandNode[] {
   const options = command.options.filter(({ hidden }) => !hidden).flatMap(({ short, long }) => [short, long])
-  const own = { path: path.join(' '), commands: command.commands, options: options.filter((each) => each != null) }
-  return [own, ...command.commands.flatMap((each) => placesOf(each, [...path, each.name()]))]
+  const node = { path: path.join(' '), commands: command.commands, options: options.filter((each) => each != null) }
+  return [node, ...command.commands.flatMap((each) => nodesOf(each, [...path, each.name()]))]
 }
 
 /** No quoting is needed: the names of commands and options have no shell metacharacters. */
 function bashScript(root: Command, shell: string): string {
-  const cases = placesOf(root).map(({ path, commands, options }) => {
+  const cases = nodesOf(root).map(({ path, commands, options }) => {
     const words = [...commands.map((each) => each.name()), ...options, '--help']
     return `      '${path}') offered='${words.join(' ')}' ;;`
   })
@@ -58,7 +58,7 @@ complete -o default -F _millrace millrace`
 }
 
 function fishScript(root: Command): string {
-  const lines = placesOf(root).flatMap(({ path, commands, options }) => {
+  const lines = nodesOf(root).flatMap(({ path, commands, options }) => {
     const condition = conditionOf(path, commands)
     return [
       ...commands.map((each) => `complete -c millrace -f -n '${condition}' -a ${each.name()}`),

@@ -8,7 +8,7 @@ import {
   setConfigs,
   withSources,
 } from '../client/admin/configs.ts'
-import { refusalOf } from '../client/admin/errors.ts'
+import { errorLines } from '../client/admin/errors.ts'
 import type { Client } from '../client/client.ts'
 import { collectConfig } from './arguments.ts'
 import { type RemoteOptions, type Result, remote, resultOf, runRemote } from './remote.ts'
@@ -66,7 +66,7 @@ function checkResource(command: Command, { topic, broker }: ResourceOptions): vo
 async function describeConfig(client: Client, options: DescribeOptions): Promise<Result> {
   const [result] = await configsOf(client, [options], null)
   const { resourceName, errorCode, errorMessage } = result!
-  if (errorCode !== 0) return { json: null, text: '', refusals: refusalOf(resourceName, errorCode, errorMessage) }
+  if (errorCode !== 0) return { json: null, text: '', errors: errorLines(resourceName, errorCode, errorMessage) }
   const found = withSources(result!).filter(({ source }) => options.all || source !== 'default')
   const rows = found.map(({ name, value, source, isSensitive }) => [
     name,

@@ -1,6 +1,6 @@
 // `millrace feature`: shows and updates the cluster's feature levels (KIP-584), like Apache Kafka's `kafka-features`.
 import { type Command, InvalidArgumentError } from 'commander'
-import { refusalOf } from '../client/admin/errors.ts'
+import { errorLines } from '../client/admin/errors.ts'
 import { type Client, SOFTWARE, throwIfError } from '../client/client.ts'
 import { apiVersionsApi } from '../wire/generated/18-api-versions.ts'
 import { updateFeaturesApi } from '../wire/generated/57-update-features.ts'
@@ -71,7 +71,7 @@ async function setFeatures(
   const request = { timeoutMs: TIMEOUT_MS, featureUpdates, validateOnly: false }
   const { errorCode, errorMessage, results } = await client.request(updateFeaturesApi, request)
   throwIfError(errorCode, errorMessage)
-  const refusals = results.flatMap((each) => refusalOf(each.feature, each.errorCode, each.errorMessage))
-  if (refusals.length > 0) return { json: null, text: '', refusals }
+  const errors = results.flatMap((each) => errorLines(each.feature, each.errorCode, each.errorMessage))
+  if (errors.length > 0) return { json: null, text: '', errors }
   return { json: { set: levels }, text: `set ${levels.map(({ name, level }) => `${name}=${level}`).join(', ')}` }
 }

@@ -59,8 +59,8 @@ function parseClusterId(text: string): string {
 }
 
 async function format(options: FormatOptions, terminal: Terminal): Promise<void> {
-  const fail = (words: string) => {
-    terminal.writeError(`millrace: ${words}`)
+  const fail = (message: string) => {
+    terminal.writeError(`millrace: ${message}`)
     terminal.setExitCode(1)
   }
   try {

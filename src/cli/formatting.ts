@@ -86,16 +86,17 @@ function votersOf(
 }
 
 function soleVoter(settings: Settings, random: RandomBytes): Voter {
-  return { id: settings['node.id'], directoryId: randomUuid(random), endpoints: [ownController(settings)] }
+  return { id: settings['node.id'], directoryId: randomUuid(random), endpoints: [controllerEndpoint(settings)] }
 }
 
 /** Returns the endpoint at which other nodes reach this node's controller. */
-export function ownController(settings: Settings): Endpoint {
+export function controllerEndpoint(settings: Settings): Endpoint {
   const name = listenerName(settings)
-  const own = [...settings['advertised.listeners'], ...settings.listeners].find((each) => each.name === name)
-  if (own === undefined) throw new Error('none of the listeners is in controller.listener.names')
-  const host = own.host === '' || own.host === '0.0.0.0' || own.host === '::' ? 'localhost' : own.host
-  return { name, host, port: own.port }
+  const listener = [...settings['advertised.listeners'], ...settings.listeners].find((each) => each.name === name)
+  if (listener === undefined) throw new Error('none of the listeners is in controller.listener.names')
+  const host =
+    listener.host === '' || listener.host === '0.0.0.0' || listener.host === '::' ? 'localhost' : listener.host
+  return { name, host, port: listener.port }
 }
 
 function listenerName(settings: Settings): string {

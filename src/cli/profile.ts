@@ -12,7 +12,7 @@ const KNOWN_NAMES = new KnownNames([BROKERS, PROTOCOL])
 const OTHER_NAMES = /bootstrap|broker.?list|^brokers?$|^servers?$/i
 
 /** Returns the line that names the brokers, or null if none does. Throws if the file is invalid or asks for something unsupported. */
-export function brokersOfProfile(file: string, warn: (words: string) => void): Given | null {
+export function brokersOfProfile(file: string, warn: (message: string) => void): Given | null {
   const problems: string[] = []
   const settings = readSettingsFile(file, problems, [])
   if (problems.length > 0) throw new Error(problems[0])
@@ -21,9 +21,9 @@ export function brokersOfProfile(file: string, warn: (words: string) => void): G
     const meant = meantBy(setting)
     if (meant === undefined || meant === setting.key) continue
     // The value is left out: a line that is misread may hold a secret.
-    const words = `${setting.source}: ${JSON.stringify(setting.key.slice(0, 100))} is not a known setting; did you mean ${meant}?`
-    if (lastOf(meant) === undefined) throw new Error(words)
-    warn(words)
+    const message = `${setting.source}: ${JSON.stringify(setting.key.slice(0, 100))} is not a known setting; did you mean ${meant}?`
+    if (lastOf(meant) === undefined) throw new Error(message)
+    warn(message)
   }
   const protocol = lastOf(PROTOCOL)
   if (protocol !== undefined && protocol.text.trim().toUpperCase() !== 'PLAINTEXT') {

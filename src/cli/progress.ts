@@ -3,7 +3,7 @@
 
 const INTERVAL_MS = 500
 /** The rate is computed over this many recent samples, so that it follows changes. */
-const LOOKS = 20
+const SAMPLES = 20
 const CLEAR_LINE = '\r\x1b[K'
 const MEGABYTE = 1e6
 
@@ -40,17 +40,17 @@ export class ProgressLine {
 /** Runs the work, and shows its progress on a terminal. `sample` is called periodically, and returns null while nothing is known. */
 export async function showingProgress<Found>(
   { progress }: { readonly progress?: ProgressLine },
-  look: () => Amount | null,
+  sample: () => Amount | null,
   work: () => Promise<Found>,
 ): Promise<Found> {
   if (progress === undefined) return work()
-  const looks: [atMs: number, done: number][] = []
+  const samples: [atMs: number, done: number][] = []
   const timer = setInterval(() => {
-    const amount = look()
+    const amount = sample()
     if (amount === null) return progress.clear()
-    looks.push([performance.now(), amount.done])
-    if (looks.length > LOOKS) looks.shift()
-    progress.show(progressText(amount, rateOf(looks)))
+    samples.push([performance.now(), amount.done])
+    if (samples.length > SAMPLES) samples.shift()
+    progress.show(progressText(amount, rateOf(samples)))
   }, INTERVAL_MS)
   try {
     return await work()
@@ -60,9 +60,9 @@ export async function showingProgress<Found>(
   }
 }
 
-function rateOf(looks: readonly (readonly [atMs: number, done: number])[]): number {
-  const [firstMs, first] = looks[0]!
-  const [lastMs, last] = looks.at(-1)!
+function rateOf(samples: readonly (readonly [atMs: number, done: number])[]): number {
+  const [firstMs, first] = samples[0]!
+  const [lastMs, last] = samples.at(-1)!
   return lastMs === firstMs ? 0 : Math.max(0, (last - first) / ((lastMs - firstMs) / 1000))
 }
 

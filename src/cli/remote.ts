@@ -2,9 +2,9 @@
 //
 // Exit code 0: done. 1: a broker returned an error or was unreachable. Stderr then has a line for each error.
 import type { Command } from 'commander'
-import { ENDLESS } from '../client/admin/brokers.ts'
+import { NO_TIMEOUT } from '../client/admin/brokers.ts'
 import { Cluster } from '../client/admin/cluster.ts'
-import { Connections, connectToAny, PATIENCE_MS } from '../client/admin/connections.ts'
+import { Connections, connectToAny, VIEW_TIMEOUT_MS } from '../client/admin/connections.ts'
 import type { Outcome } from '../client/admin/errors.ts'
 import { type Client, RefusedError } from '../client/client.ts'
 import { type Address, ConnectionError } from '../client/connection.ts'
@@ -17,7 +17,7 @@ export interface RemoteOptions {
   readonly bootstrap: readonly Address[]
   readonly json?: boolean
   /** The connect timeout. It defaults to the client's request timeout. */
-  readonly patienceMs?: number
+  readonly timeoutMs?: number
 }
 
 /** The output of a command: as JSON for programs, and as text for people. */
@@ -25,7 +25,7 @@ export interface Result {
   readonly json: unknown
   readonly text: string
   /** A line for each part of the request that failed. */
-  readonly refusals?: readonly string[]
+  readonly errors?: readonly string[]
 }
 
 export function remote(command: Command): Command {
@@ -33,18 +33,18 @@ export function remote(command: Command): Command {
 }
 
 export function runRemote(
-  { bootstrap, json = false, patienceMs }: RemoteOptions,
+  { bootstrap, json = false, timeoutMs }: RemoteOptions,
   terminal: Terminal,
   action: (client: Client) => Promise<Result>,
 ): Promise<void> {
-  return tellingRefusals(terminal, async () => {
-    const client = await connectToFirst(bootstrap, patienceMs)
+  return reportingErrors(terminal, async () => {
+    const client = await connectToFirst(bootstrap, timeoutMs)
     try {
       const result = await action(client)
       const out = json ? JSON.stringify(result.json, null, 2) : result.text
       if (out !== '') terminal.writeOut(out)
-      for (const refusal of result.refusals ?? []) terminal.writeError(`millrace: ${refusal}`)
-      if (result.refusals?.length) terminal.setExitCode(1)
+      for (const line of result.errors ?? []) terminal.writeError(`millrace: ${line}`)
+      if (result.errors?.length) terminal.setExitCode(1)
     } finally {
       client.close()
     }
@@ -52,37 +52,37 @@ export function runRemote(
 }
 
 /** Reports error responses, connection failures and invalid input as a line on stderr. Any other error is a bug, and is rethrown. */
-export async function tellingRefusals(terminal: Terminal, action: () => Promise<void>): Promise<void> {
+export async function reportingErrors(terminal: Terminal, action: () => Promise<void>): Promise<void> {
   try {
     await action()
   } catch (error) {
-    const isTold = error instanceof RefusedError || error instanceof ConnectionError || error instanceof InputError
-    if (!isTold) throw error
+    const isExpected = error instanceof RefusedError || error instanceof ConnectionError || error instanceof InputError
+    if (!isExpected) throw error
     terminal.writeError(`millrace: ${error.message}`)
     terminal.setExitCode(1)
   }
 }
 
 /** Runs the action once for each name. An error response for one name does not stop the others. */
-export async function forEachNamed<Answer>(
+export async function forEachNamed<Value>(
   names: readonly string[],
-  ask: (name: string) => Promise<Answer>,
-): Promise<{ answers: Answer[]; refusals: string[] }> {
-  const answers: Answer[] = []
-  const refusals: string[] = []
+  action: (name: string) => Promise<Value>,
+): Promise<{ results: Value[]; errors: string[] }> {
+  const results: Value[] = []
+  const errors: string[] = []
   for (const name of new Set(names)) {
     try {
-      answers.push(await ask(name))
+      results.push(await action(name))
     } catch (error) {
       if (!(error instanceof RefusedError)) throw error
-      refusals.push(`${name}: ${error.message}`)
+      errors.push(`${name}: ${error.message}`)
     }
   }
-  return { answers, refusals }
+  return { results, errors }
 }
 
-export function connectToFirst(addresses: readonly Address[], patienceMs?: number): Promise<Client> {
-  return connectToAny(addresses, CLIENT, patienceMs)
+export function connectToFirst(addresses: readonly Address[], timeoutMs?: number): Promise<Client> {
+  return connectToAny(addresses, CLIENT, timeoutMs)
 }
 
 export function runInCluster(
@@ -90,7 +90,7 @@ export function runInCluster(
   terminal: Terminal,
   action: (cluster: Cluster) => Promise<Result>,
 ): Promise<void> {
-  return runRemote(options, terminal, (client) => usingCluster(client, ENDLESS, action))
+  return runRemote(options, terminal, (client) => usingCluster(client, NO_TIMEOUT, action))
 }
 
 export function runInView(
@@ -98,23 +98,23 @@ export function runInView(
   terminal: Terminal,
   action: (cluster: Cluster) => Promise<Result>,
 ): Promise<void> {
-  return runRemote(options, terminal, (client) => usingCluster(client, PATIENCE_MS, action))
+  return runRemote(options, terminal, (client) => usingCluster(client, VIEW_TIMEOUT_MS, action))
 }
 
 export async function usingCluster<Found>(
   client: Client,
-  patienceMs: number,
+  timeoutMs: number,
   action: (cluster: Cluster) => Promise<Found>,
 ): Promise<Found> {
   const connections = new Connections(CLIENT)
   try {
-    return await action(await Cluster.around(client, connections, patienceMs))
+    return await action(await Cluster.around(client, connections, timeoutMs))
   } finally {
     connections.close()
   }
 }
 
 /** The value of an admin operation is the command's JSON. `textOf` formats it for people. */
-export function resultOf<Value>({ value, refusals }: Outcome<Value>, textOf: (value: Value) => string): Result {
-  return { json: value, text: value === null ? '' : textOf(value), refusals }
+export function resultOf<Value>({ value, errors }: Outcome<Value>, textOf: (value: Value) => string): Result {
+  return { json: value, text: value === null ? '' : textOf(value), errors }
 }

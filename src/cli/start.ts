@@ -27,12 +27,12 @@ export async function start(sources: SettingsSources, host: Host): Promise<void>
   for (const warning of warnings) log.warn({ component: 'config' }, warning)
   for (const note of notes) log.info({ component: 'config' }, note)
 
-  const asked = onceAsked(host, log)
+  const signalled = firstSignal(host, log)
   try {
     const broker = await host.startBroker(settings, log)
     const listeners = broker.listeners.map(formatEndpoint).join(', ')
     host.writeOut(`millrace ${host.version} node ${settings['node.id']} listening on ${listeners}`)
-    const failure = await Promise.race([asked, broker.failed])
+    const failure = await Promise.race([signalled, broker.failed])
     if (failure) {
       log.fatal({ err: failure }, failure.message)
       return host.exit(1)
@@ -61,15 +61,15 @@ function load(sources: SettingsSources, host: Host): ReturnType<typeof loadSetti
 const SAME_SIGNAL_MS = 500
 
 /** Resolves at the first signal, even during startup. A second signal exits at once. */
-function onceAsked(host: Host, log: Log): Promise<void> {
+function firstSignal(host: Host, log: Log): Promise<void> {
   return new Promise((resolve) => {
-    let askedAtMs: number | undefined
+    let signalledAtMs: number | undefined
     host.onSignal((name) => {
-      if (askedAtMs === undefined) {
-        askedAtMs = host.nowMs()
+      if (signalledAtMs === undefined) {
+        signalledAtMs = host.nowMs()
         log.info(`${name}: shutting down`)
         resolve()
-      } else if (host.nowMs() - askedAtMs >= SAME_SIGNAL_MS) {
+      } else if (host.nowMs() - signalledAtMs >= SAME_SIGNAL_MS) {
         host.writeError(`millrace: ${name} again: stopped without a controlled shutdown`)
         host.exit(1)
       }

@@ -2,7 +2,7 @@
 //
 // Exit code 0: nothing is wrong. 1: something is wrong or unknown, or the cluster is unreachable.
 import { type Command, InvalidArgumentError } from 'commander'
-import { PATIENCE_MS } from '../client/admin/connections.ts'
+import { VIEW_TIMEOUT_MS } from '../client/admin/connections.ts'
 import { statusOf } from '../client/admin/health/health.ts'
 import { EXPLAINED_MAX } from '../client/admin/health/partition-reasons.ts'
 import type { Quorum, Status } from '../client/admin/health/report.ts'
@@ -20,12 +20,12 @@ export function addStatusCommand(parent: Command, terminal: Terminal): void {
       '--timeout <seconds>',
       'report a node that does not respond within this time',
       parseSeconds,
-      PATIENCE_MS / 1000,
+      VIEW_TIMEOUT_MS / 1000,
     )
   remote(command).action((options: RemoteOptions & { readonly timeout: number }) => {
-    const patienceMs = Math.round(options.timeout * 1000)
-    return runRemote({ ...options, patienceMs }, terminal, async (client) => {
-      const status = await usingCluster(client, patienceMs, (cluster) =>
+    const timeoutMs = Math.round(options.timeout * 1000)
+    return runRemote({ ...options, timeoutMs }, terminal, async (client) => {
+      const status = await usingCluster(client, timeoutMs, (cluster) =>
         statusOf(client, cluster, () => topicsOf(client, null)),
       )
       if (!status.isWell) terminal.setExitCode(1)
@@ -48,8 +48,8 @@ function textOf(status: Status): string {
     ].join(', '),
     '',
     nodeTable(status),
-    ...lackingTable(status),
-    ...advice.flatMap((words) => ['', `advice: ${words}`]),
+    ...unhealthyTable(status),
+    ...advice.flatMap((text) => ['', `advice: ${text}`]),
   ].join('\n')
 }
 
@@ -69,7 +69,7 @@ function nodeTable({ nodes, brokers }: Status): string {
   )
 }
 
-function lackingTable({ lacking }: Status): string[] {
+function unhealthyTable({ lacking }: Status): string[] {
   if (lacking.length === 0) return []
   const rows = lacking
     .slice(0, EXPLAINED_MAX)

@@ -25,14 +25,14 @@ export class RefusedError extends Error {
   /** The protocol's error code. */
   readonly code: number
 
-  constructor(code: number, words: string | null | undefined) {
-    super(words ? `${words} (${errorName(code)})` : errorName(code))
+  constructor(code: number, message: string | null | undefined) {
+    super(message ? `${message} (${errorName(code)})` : errorName(code))
     this.code = code
   }
 }
 
-export function throwIfError(code: number, words?: string | null): void {
-  if (code !== ErrorCode.None) throw new RefusedError(code, words)
+export function throwIfError(code: number, message?: string | null): void {
+  if (code !== ErrorCode.None) throw new RefusedError(code, message)
 }
 
 /** The options of a connection to a broker. */
@@ -128,8 +128,8 @@ export class Client {
    */
   async request<Request, Response>(api: ClientApi<Request, Response>, request: Request): Promise<Response> {
     const version = this.versionOf(api)
-    const answer = await this.#connection.request(api.key, version, (writer) => api.write(writer, version, request))
-    return decoded(api, () => api.read(answer, version))
+    const reader = await this.#connection.request(api.key, version, (writer) => api.write(writer, version, request))
+    return decoded(api, () => api.read(reader, version))
   }
 
   /** Closes the connection. Requests in flight reject. */
@@ -142,22 +142,22 @@ export class Client {
 async function negotiate(connection: Connection): Promise<ApiVersionsResponse> {
   let version: number = apiVersionsApi.maxVersion
   for (;;) {
-    const asked = version
-    const answer = await connection.request(apiVersionsApi.key, asked, (writer) =>
-      writeApiVersionsRequest(writer, asked, SOFTWARE),
+    const requested = version
+    const reader = await connection.request(apiVersionsApi.key, requested, (writer) =>
+      writeApiVersionsRequest(writer, requested, SOFTWARE),
     )
     const { isUnknown, response } = decoded(apiVersionsApi, () => {
-      const at = answer.take(2)
-      const isUnknown = answer.view.getInt16(at) === ErrorCode.UnsupportedVersion
-      answer.position = at
-      return { isUnknown, response: readApiVersionsResponse(answer, isUnknown ? 0 : asked) }
+      const at = reader.take(2)
+      const isUnknown = reader.view.getInt16(at) === ErrorCode.UnsupportedVersion
+      reader.position = at
+      return { isUnknown, response: readApiVersionsResponse(reader, isUnknown ? 0 : requested) }
     })
     if (!isUnknown) {
       throwIfError(response.errorCode)
       return response
     }
     version = response.apiKeys.find(({ apiKey }) => apiKey === apiVersionsApi.key)?.maxVersion ?? 0
-    if (version >= asked) throw new ConnectionError('the broker names no version of ApiVersions that it serves')
+    if (version >= requested) throw new ConnectionError('the broker names no version of ApiVersions that it serves')
   }
 }
 

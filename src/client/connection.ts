@@ -28,12 +28,12 @@ export interface Address {
   readonly port: number
 }
 
-interface Waiting {
+interface InFlight {
   readonly apiKey: number
   readonly apiVersion: number
   readonly correlationId: number
   readonly timer: NodeJS.Timeout
-  readonly resolve: (answer: Reader) => void
+  readonly resolve: (response: Reader) => void
   readonly reject: (error: Error) => void
 }
 
@@ -43,8 +43,8 @@ export class Connection {
   readonly #socket: Socket
   readonly #clientId: string
   readonly #timeoutMs: number
-  readonly #waiting: Waiting[] = []
-  readonly #answers = new Frames()
+  readonly #inFlight: InFlight[] = []
+  readonly #responses = new Frames()
   #correlationId = 0
   #failure: Error | null = null
 
@@ -56,14 +56,14 @@ export class Connection {
   /** `socket` is connecting to the address. */
   static over(socket: Socket, { host, port }: Address, clientId: string, timeoutMs: number): Promise<Connection> {
     return new Promise((resolve, reject) => {
-      const fail = (words: string, isRefused = false) => {
+      const fail = (reason: string, isRefused = false) => {
         socket.destroy()
-        reject(new ConnectionError(`cannot connect to ${host}:${port}: ${words}`, isRefused))
+        reject(new ConnectionError(`cannot connect to ${host}:${port}: ${reason}`, isRefused))
       }
       const timer = setTimeout(() => fail(`no response in ${timeoutMs} ms`), timeoutMs)
       socket.once('error', (error) => {
         clearTimeout(timer)
-        fail(reasonOf(error), isRefusal(error))
+        fail(reasonOf(error), isConnectionRefused(error))
       })
       socket.once('connect', () => {
         clearTimeout(timer)
@@ -91,7 +91,7 @@ export class Connection {
       const timer = setTimeout(() => {
         this.#end(new ConnectionError(`the broker did not respond in ${this.#timeoutMs} ms`))
       }, this.#timeoutMs)
-      this.#waiting.push({ apiKey, apiVersion, correlationId, timer, resolve, reject })
+      this.#inFlight.push({ apiKey, apiVersion, correlationId, timer, resolve, reject })
       this.#socket.write(requestFrame(apiKey, apiVersion, correlationId, this.#clientId, writeBody))
     })
   }
@@ -102,25 +102,25 @@ export class Connection {
 
   #onData(bytes: Buffer): void {
     try {
-      this.#answers.take(bytes, (frame) => this.#onFrame(frame))
+      this.#responses.take(bytes, (frame) => this.#onFrame(frame))
     } catch (error) {
       this.#end(new ConnectionError(`the broker's response cannot be read: ${reasonOf(error)}`))
     }
   }
 
   #onFrame(frame: Buffer): void {
-    const waiting = this.#waiting[0]
-    if (waiting === undefined) throw new Error('no request is in flight')
-    const reader = answerReader(frame, waiting.apiKey, waiting.apiVersion, waiting.correlationId)
-    this.#waiting.shift()
-    clearTimeout(waiting.timer)
-    waiting.resolve(reader)
+    const inFlight = this.#inFlight[0]
+    if (inFlight === undefined) throw new Error('no request is in flight')
+    const reader = answerReader(frame, inFlight.apiKey, inFlight.apiVersion, inFlight.correlationId)
+    this.#inFlight.shift()
+    clearTimeout(inFlight.timer)
+    inFlight.resolve(reader)
   }
 
   #end(failure: Error): void {
     this.#failure ??= failure
     this.#socket.destroy()
-    for (const { timer, reject } of this.#waiting.splice(0)) {
+    for (const { timer, reject } of this.#inFlight.splice(0)) {
       clearTimeout(timer)
       reject(this.#failure)
     }
@@ -128,12 +128,12 @@ export class Connection {
 }
 
 /** A name may resolve to several addresses. Then all were tried, and each must have refused the connection. */
-function isRefusal(error: unknown): boolean {
+function isConnectionRefused(error: unknown): boolean {
   const { errors = [error] } = error as Partial<AggregateError>
   return errors.every(({ code }: NodeJS.ErrnoException) => code === 'ECONNREFUSED')
 }
 
 function reasonOf(error: unknown): string {
   const { code, message } = error as NodeJS.ErrnoException
-  return isRefusal(error) ? 'connection refused' : (code ?? message)
+  return isConnectionRefused(error) ? 'connection refused' : (code ?? message)
 }

@@ -6,7 +6,7 @@ import { Writer } from '../wire/writer.ts'
 
 const SIZE_BYTES = 4
 /** The limit for a response frame, and for its decoded size. */
-const ANSWER_BYTES_MAX = 256 << 20
+const RESPONSE_BYTES_MAX = 256 << 20
 
 export type WriteBody = (writer: Writer) => void
 
@@ -40,7 +40,7 @@ export class Frames {
   #chunks: Buffer[] = []
   #byteLength = 0
 
-  constructor(bytesMax = ANSWER_BYTES_MAX) {
+  constructor(bytesMax = RESPONSE_BYTES_MAX) {
     this.bytesMax = bytesMax
   }
 
@@ -68,10 +68,10 @@ export class Frames {
 }
 
 /** Returns a reader positioned at the body of a response. Throws if the correlation id is not the expected one. */
-export function answerReader(frame: Buffer, apiKey: number, apiVersion: number, asked: number): Reader {
+export function answerReader(frame: Buffer, apiKey: number, apiVersion: number, expected: number): Reader {
   const reader = new Reader()
-  reader.reset(frame, new DataView(frame.buffer, frame.byteOffset, frame.length), 0, frame.length, ANSWER_BYTES_MAX)
+  reader.reset(frame, new DataView(frame.buffer, frame.byteOffset, frame.length), 0, frame.length, RESPONSE_BYTES_MAX)
   const { correlationId } = readResponseHeader(reader, responseHeaderVersion(apiKey, apiVersion), new ResponseHeader())
-  if (correlationId !== asked) throw new Error(`its correlation id is ${correlationId}, not ${asked}`)
+  if (correlationId !== expected) throw new Error(`its correlation id is ${correlationId}, not ${expected}`)
   return reader
 }

@@ -52,10 +52,10 @@ export function fetchRequest(
   request.minBytes = minBytes
   request.maxBytes = maxBytes
   if (offsets.length === 0) return request
-  const asked = request.topics.add()
-  asked.topic = topic
+  const fetchTopic = request.topics.add()
+  fetchTopic.topic = topic
   for (const [partition, offset] of offsets) {
-    const row = asked.partitions.add()
+    const row = fetchTopic.partitions.add()
     row.partition = partition
     row.fetchOffset = offset
     row.partitionMaxBytes = partitionMaxBytes

@@ -96,9 +96,9 @@ export async function produceBatch(
   batch: Uint8Array,
 ): Promise<number> {
   const { responses } = await client.request(produce, produceRequest(topic, [[partition, batch]]))
-  const answer = responses.at(0).partitionResponses.at(0)
-  throwIfError(answer.errorCode, answer.errorMessage)
-  return answer.baseOffset
+  const partitionResponse = responses.at(0).partitionResponses.at(0)
+  throwIfError(partitionResponse.errorCode, partitionResponse.errorMessage)
+  return partitionResponse.baseOffset
 }
 
 /**

@@ -2,9 +2,9 @@
 //
 // Connections stay open while the console is in use, because each new client is a line in the broker's log. Which brokers exist, and which
 // of them respond, is determined anew for each request.
-import { ENDLESS } from '../client/admin/brokers.ts'
+import { NO_TIMEOUT } from '../client/admin/brokers.ts'
 import { Cluster } from '../client/admin/cluster.ts'
-import { Connections, PATIENCE_MS } from '../client/admin/connections.ts'
+import { Connections, VIEW_TIMEOUT_MS } from '../client/admin/connections.ts'
 import type { Client } from '../client/client.ts'
 import type { Address } from '../client/connection.ts'
 
@@ -26,18 +26,18 @@ export class BrokerLink {
   }
 
   view(): Promise<Link> {
-    return this.#link(this.#forViews, PATIENCE_MS)
+    return this.#link(this.#forViews, VIEW_TIMEOUT_MS)
   }
 
   change(): Promise<Link> {
-    return this.#link(this.#forChanges, ENDLESS)
+    return this.#link(this.#forChanges, NO_TIMEOUT)
   }
 
-  #link(connections: Connections, patienceMs: number): Promise<Link> {
+  #link(connections: Connections, timeoutMs: number): Promise<Link> {
     const around = async (client: Client) => ({
       client,
-      cluster: await Cluster.around(client, connections, patienceMs),
+      cluster: await Cluster.around(client, connections, timeoutMs),
     })
-    return connections.ask(this.#address, around, patienceMs, 'first')
+    return connections.call(this.#address, around, timeoutMs, 'first')
   }
 }

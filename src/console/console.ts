@@ -16,22 +16,22 @@ import { loadOf } from './load.ts'
 import { messageOf, messagesOf } from './messages.ts'
 import { pageFile } from './page-files.ts'
 import { BadRequest, Body, Query } from './query.ts'
-import type { Access, Refused, Status } from './responses.ts'
+import type { Access, ErrorResponse, Status } from './responses.ts'
 import { TopicCatalogue } from './topic-catalogue.ts'
 import { partitionsOf, TopicLists, topicConfigsOf } from './topics.ts'
 
-const LACKING_MAX = 100
+const UNHEALTHY_MAX = 100
 /** The overview's partitions are no older than this. */
 const STATUS_AGE_MS_MAX = 250
 
-type Question = (link: Link, query: Query) => Promise<unknown>
+type Endpoint = (link: Link, query: Query) => Promise<unknown>
 
 export class ConsolePages {
   readonly #node: ConsoleNode
   readonly #link: BrokerLink
   readonly #catalogue = new TopicCatalogue()
   readonly #topics = new TopicLists(this.#catalogue)
-  readonly #questions: Readonly<Record<string, Question>> = {
+  readonly #endpoints: Readonly<Record<string, Endpoint>> = {
     status: (link) => this.#status(link),
     topics: (link, query) => this.#topics.page(link, query),
     partitions: partitionsOf,
@@ -55,49 +55,49 @@ export class ConsolePages {
     const isDirect = !isProxied(request)
     // A proxy forwards any Host header. Without the token its clients get only the page, which prompts for the token.
     if (isDirect && !mayChange && !isForHost(headers, this.#node.hosts)) {
-      return refused(421, 'the console is not served under this name; a proxy must send X-Forwarded-For')
+      return errorResponse(421, 'the console is not served under this name; a proxy must send X-Forwarded-For')
     }
     const isRead = method === 'GET' || method === 'HEAD'
     if (!name.startsWith('api/')) {
       const file = isRead ? pageFile(name || 'index.html') : null
-      return file === null ? refused(404, 'there is no such page') : answered(200, file.type, file.text)
+      return file === null ? errorResponse(404, 'there is no such page') : responseOf(200, file.type, file.text)
     }
-    if (isForeign(headers)) return refused(403, 'cross-site requests are not allowed')
-    const asked = name.slice('api/'.length)
+    if (isForeign(headers)) return errorResponse(403, 'cross-site requests are not allowed')
+    const route = name.slice('api/'.length)
     try {
-      if (isRead) return await this.#show(asked, new Query(searchParams), isDirect && this.#node.isOpen, mayChange)
-      if (method === 'POST') return await this.#change(asked, body, mayChange)
-      return refused(405, 'GET and POST only')
+      if (isRead) return await this.#show(route, new Query(searchParams), isDirect && this.#node.isOpen, mayChange)
+      if (method === 'POST') return await this.#change(route, body, mayChange)
+      return errorResponse(405, 'GET and POST only')
     } catch (error) {
-      return refusalOf(error)
+      return responseToError(error)
     }
   }
 
   async #show(name: string, query: Query, isOpen: boolean, mayChange: boolean): Promise<ConsoleAnswer> {
     const { nodeId, token } = this.#node
     if (!isOpen && !mayChange) {
-      const words =
+      const message =
         token === null
           ? 'authentication is required from this address, but millrace.http.token is not set'
           : 'authentication failed: the token is missing or wrong'
-      return refused(401, words)
+      return errorResponse(401, message)
     }
     if (name === 'access') return json(200, { nodeId, hasToken: token !== null, mayChange } satisfies Access)
     if (name === 'load') return json(200, loadOf(this.#node))
-    const question = Object.hasOwn(this.#questions, name) ? this.#questions[name] : undefined
-    if (question === undefined) return refused(404, 'there is no such endpoint')
-    return json(200, await question(await this.#link.view(), query))
+    const endpoint = Object.hasOwn(this.#endpoints, name) ? this.#endpoints[name] : undefined
+    if (endpoint === undefined) return errorResponse(404, 'there is no such endpoint')
+    return json(200, await endpoint(await this.#link.view(), query))
   }
 
   async #status({ client, cluster }: Link): Promise<Status> {
     const status = await statusOf(client, cluster, () => this.#catalogue.read(client, STATUS_AGE_MS_MAX))
-    return { ...status, lacking: status.lacking.slice(0, LACKING_MAX), lackingCount: status.lacking.length }
+    return { ...status, lacking: status.lacking.slice(0, UNHEALTHY_MAX), lackingCount: status.lacking.length }
   }
 
   async #change(name: string, body: string, mayChange: boolean): Promise<ConsoleAnswer> {
     if (!mayChange) {
       const isSet = this.#node.token !== null
-      return refused(
+      return errorResponse(
         401,
         isSet
           ? 'authentication failed: the token is missing or wrong'
@@ -105,30 +105,30 @@ export class ConsolePages {
       )
     }
     const change = Object.hasOwn(CHANGES, name) ? CHANGES[name] : undefined
-    if (change === undefined) return refused(404, 'there is no such endpoint')
+    if (change === undefined) return errorResponse(404, 'there is no such endpoint')
     const values = new Body(body)
-    const { value, refusals } = await change(await this.#link.change(), values)
+    const { value, errors } = await change(await this.#link.change(), values)
     this.#catalogue.forget()
-    return refusals.length > 0 ? refused(409, refusals.slice(0, 10).join('\n')) : json(200, value)
+    return errors.length > 0 ? errorResponse(409, errors.slice(0, 10).join('\n')) : json(200, value)
   }
 }
 
-function refusalOf(error: unknown): ConsoleAnswer {
-  if (error instanceof BadRequest) return refused(400, error.message)
-  if (error instanceof RefusedError) return refused(409, error.message)
-  if (error instanceof ConnectionError) return refused(502, error.message)
+function responseToError(error: unknown): ConsoleAnswer {
+  if (error instanceof BadRequest) return errorResponse(400, error.message)
+  if (error instanceof RefusedError) return errorResponse(409, error.message)
+  if (error instanceof ConnectionError) return errorResponse(502, error.message)
   throw error
 }
 
-function refused(status: number, error: string): ConsoleAnswer {
-  return json(status, { error } satisfies Refused)
+function errorResponse(status: number, error: string): ConsoleAnswer {
+  return json(status, { error } satisfies ErrorResponse)
 }
 
 function json(status: number, value: unknown): ConsoleAnswer {
-  return answered(status, 'application/json; charset=utf-8', JSON.stringify(value))
+  return responseOf(status, 'application/json; charset=utf-8', JSON.stringify(value))
 }
 
-function answered(status: number, type: string, body: string): ConsoleAnswer {
+function responseOf(status: number, type: string, body: string): ConsoleAnswer {
   const headers = { ...SAFE_HEADERS, 'content-type': type, 'cache-control': 'no-store' }
   return { status, headers: status === 401 ? { ...headers, 'www-authenticate': 'Bearer' } : headers, body }
 }

@@ -11,7 +11,7 @@ import { LATEST } from '../model/offset-marks.ts'
 import type { Link } from './broker-link.ts'
 import { pageOf } from './listing.ts'
 import type { Query } from './query.ts'
-import type { GroupAnswer, GroupRow, Page } from './responses.ts'
+import type { GroupResponse, GroupRow, Page } from './responses.ts'
 
 /** The size of a page is limited, because each group costs a few requests. */
 const GROUPS_MAX = 50
@@ -42,7 +42,7 @@ export async function groupsOf({ cluster }: Link, query: Query): Promise<Page<Gr
     query.part(GROUPS_MAX),
   )
   const { rows, problems } = await withLags(cluster, page.rows)
-  return { ...page, rows, problems: [...all.refusals, ...problems] }
+  return { ...page, rows, problems: [...all.errors, ...problems] }
 }
 
 async function withLags(
@@ -51,13 +51,13 @@ async function withLags(
 ): Promise<{ rows: GroupRow[]; problems: string[] }> {
   const described = new Map<string, Described>()
   const problems: string[] = []
-  const asked = Array.from(new Set(listed.map(({ coordinator }) => coordinator)), async (nodeId) => {
+  const calls = Array.from(new Set(listed.map(({ coordinator }) => coordinator)), async (nodeId) => {
     const groups = listed.filter(({ coordinator }) => coordinator === nodeId).map(({ group }) => group)
     await cluster
-      .ask(nodeId, (coordinator) => describeInto(described, problems, coordinator, groups))
+      .call(nodeId, (coordinator) => describeInto(described, problems, coordinator, groups))
       .catch((error) => problems.push(`the groups of broker ${nodeId} are unknown: ${unknownOf(error).unknown}`))
   })
-  await Promise.all(asked)
+  await Promise.all(calls)
   const partitions = new Map(
     [...described.values()].flatMap(({ offsets }) => offsets).map((each) => [nameOf(each), each]),
   )
@@ -99,7 +99,7 @@ async function describeInto(
   }
 }
 
-export async function groupOf({ cluster }: Link, query: Query): Promise<GroupAnswer> {
+export async function groupOf({ cluster }: Link, query: Query): Promise<GroupResponse> {
   const { group, state, protocol, members, offsets, unknown } = await describeGroup(cluster, query.required('group'))
   const atMs = performance.now()
   // A sum without some partitions would look like progress.

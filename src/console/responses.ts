@@ -11,7 +11,7 @@ export interface ShownBytes {
   readonly hex?: string
 }
 
-export interface Refused {
+export interface ErrorResponse {
   readonly error: string
 }
 
@@ -92,7 +92,7 @@ export interface GroupRow {
   readonly isLagUnknown: boolean
 }
 
-export interface GroupAnswer {
+export interface GroupResponse {
   readonly group: string
   readonly state: string
   readonly protocol: string
@@ -143,11 +143,4 @@ export interface Messages {
   readonly leftOut: number
   /** Partitions and batches that could not be read. */
   readonly problems: readonly string[]
-}
-
-export interface MoveRow {
-  readonly topic: string
-  readonly partition: number
-  readonly currentOffset: number | null
-  readonly newOffset: number
 }

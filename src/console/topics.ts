@@ -71,11 +71,11 @@ function rowOf({ name, isInternal, partitions }: MetadataResponseTopic, sizes: S
     replicas: partitions[0]?.replicaNodes.length ?? 0,
     isInternal,
     bytes: isWhole ? [...known.values()].reduce((sum, bytes) => sum + bytes, 0) : null,
-    lacking: partitions.filter(isLacking).length,
+    lacking: partitions.filter(isUnhealthy).length,
   }
 }
 
-function isLacking({ leaderId, replicaNodes, isrNodes }: MetadataResponsePartition): boolean {
+function isUnhealthy({ leaderId, replicaNodes, isrNodes }: MetadataResponsePartition): boolean {
   return leaderId < 0 || isrNodes.length < replicaNodes.length
 }
 
@@ -130,17 +130,17 @@ async function sizesOf(
       new Map(partitions.map(({ partitionIndex, leaderId }) => [partitionIndex, leaderId])),
     ]),
   )
-  const asked = topic === null ? null : [{ topic, partitions: [...(leaders.get(topic)?.keys() ?? [])] }]
+  const requested = topic === null ? null : [{ topic, partitions: [...(leaders.get(topic)?.keys() ?? [])] }]
   const sizes = new Map<string, Map<number, number>>()
   const failures = await cluster.eachBroker(async (broker, nodeId) => {
-    const { results } = await broker.request(describeLogDirsApi, { topics: asked })
+    const { results } = await broker.request(describeLogDirsApi, { topics: requested })
     for (const { name, partitions } of results.flatMap(({ topics }) => topics)) {
-      const own = leaders.get(name)
-      if (own === undefined) continue
+      const topicLeaders = leaders.get(name)
+      if (topicLeaders === undefined) continue
       const known = sizes.get(name) ?? new Map<number, number>()
       sizes.set(name, known)
       for (const { partitionIndex, partitionSize } of partitions) {
-        if (own.get(partitionIndex) === nodeId) known.set(partitionIndex, partitionSize)
+        if (topicLeaders.get(partitionIndex) === nodeId) known.set(partitionIndex, partitionSize)
       }
     }
   })

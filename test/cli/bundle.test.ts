@@ -41,7 +41,7 @@ test('a bundle has the state, the settings and the end of the log, and no secret
   expect(JSON.stringify(made)).not.toContain('hidden')
 })
 
-test('without a broker it has what is there, and why the rest is not', async () => {
+test('without a broker, the bundle records the connection error', async () => {
   const made = await bundle('', '127.0.0.1:1')
   expect(made.status).toEqual({
     exitCode: 1,

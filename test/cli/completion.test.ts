@@ -1,4 +1,4 @@
-// The script as a shell has it: what a user gets who types so far, and the tabulator.
+// Runs the completion script in a real shell, and checks what the Tab key offers.
 import { spawnSync } from 'node:child_process'
 import { expect, test } from 'vitest'
 import { millrace } from './millrace.ts'
@@ -23,7 +23,7 @@ async function completed(shell: keyof typeof CALLS, lines: readonly string[]): P
 
 const shells = (['bash', 'zsh'] as const).filter((shell) => spawnSync(shell, ['-c', 'true']).status === 0)
 
-test.each(shells)('%s completes commands, their commands and options', async (shell) => {
+test.each(shells)('%s completes commands, subcommands and options', async (shell) => {
   const lines = ['millrace to', 'millrace topic de', 'millrace topic create orders --part', 'millrace group watch --in']
   const offers = await completed(shell, lines)
   // Zsh filters the offers by the typed word later.

@@ -1,5 +1,5 @@
-// docs/command.md is true: each line of its shell blocks is run, in order, and the last one of a block says what the page shows below it.
-// There, a `…` stands for any lines.
+// Runs every line of the shell blocks in docs/command.md, in order. The last line of a block must print what the page shows below it,
+// where `…` stands for any lines.
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -16,16 +16,16 @@ import { millrace } from './millrace.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 
-/** What differs from run to run, and what it is compared as. */
+/** The patterns that differ from run to run, with their placeholders. */
 const MAY_DIFFER: readonly (readonly [what: RegExp, name: string])[] = [
   [/(?<![\w-])[\w-]{22}(?![\w-])/g, '<id>'],
   [/\d{4}-\d\d-\d\dT[\d:.]+Z/g, '<time>'],
   [/(127\.0\.0\.1:)\d+/g, '$1<port>'],
   [/\b1\d{12}\b/g, '<time>'],
   [/\d+ (?:bytes|records of metadata)/g, '<size>'],
-  // What the doctor finds is the machine's.
+  // The findings of `doctor` depend on the machine.
   [/^(.+?) {2,}(?:good|slow|bad|unknown) {2,}.*$/gm, '$1 <found>'],
-  // Columns are as wide as what is in them.
+  // The width of a column depends on its values.
   [/ +/g, ' '],
   [/\n+/g, '\n'],
 ]
@@ -34,21 +34,21 @@ const MAY_DIFFER: readonly (readonly [what: RegExp, name: string])[] = [
 const RUN_BY_SCRIPT = { lines: /^kafka-[\w-]+\.sh /, script: 'scripts/verify/controller-changes.mjs' }
 
 /** No transaction hangs here: hanging-transactions.test.ts has one. */
-const REFUSED = new Map([
+const EXPECTED_ERRORS = new Map([
   ['millrace transaction abort --topic orders:0 --start-offset 4711', 'no transaction is open in orders-0 from offset'],
 ])
 
-/** Nodes are processes, and so is what only a shell can read. All else is run here, which is faster. */
+/** Nodes, and lines that need a shell, run as processes. All other lines run in this process, which is faster. */
 const SERVERS = /^millrace (?:start|cluster try)\b/
 const SHELL = /[<>]/
 
-/** Of the broker's own topics: each has files, and a busy disk takes its time for them. */
+/** The internal topics get one partition each, because creating their files is slow on a busy disk. */
 const FEW_PARTITIONS = '-o offsets.topic.num.partitions=1 -o transaction.state.log.num.partitions=1'
 
 interface Step {
   readonly section: string
   readonly line: string
-  /** What the page shows; null: nothing. */
+  /** The output that the page shows, or null. */
   shown: string | null
 }
 
@@ -69,7 +69,7 @@ function stepsOf(page: string): Step[] {
 /** The user's directory. */
 const directory = mkdtempSync(join(tmpdir(), 'millrace-page-'))
 const running = new Set<ChildProcess>()
-/** What each process wrote to its standard error. */
+/** The stderr of each process. */
 const errors = new WeakMap<ChildProcess, string>()
 const before = { directory: process.cwd(), bootstrap: process.env.MILLRACE_BOOTSTRAP }
 
@@ -104,17 +104,17 @@ async function stop(child: ChildProcess): Promise<void> {
   expect(await ended).toEqual([0, null])
 }
 
-/** Resolves when clients can connect, to the process and its word. Later commands are for it. */
-async function serve(line: string): Promise<{ server: ChildProcess; said: string }> {
+/** Resolves to the process and its ready line when clients can connect. Later commands use it as their bootstrap broker. */
+async function serve(line: string): Promise<{ server: ChildProcess; output: string }> {
   const server = inShell(`exec ${line}`)
   const ended = once(server, 'exit').then(() => [errors.get(server)])
-  const [said] = await Promise.race([once(server.stdout!.setEncoding('utf8'), 'data'), ended])
-  expect(said).toContain('127.0.0.1:')
-  process.env.MILLRACE_BOOTSTRAP = /127\.0\.0\.1:\d+/.exec(said)![0]
-  return { server, said }
+  const [output] = await Promise.race([once(server.stdout!.setEncoding('utf8'), 'data'), ended])
+  expect(output).toContain('127.0.0.1:')
+  process.env.MILLRACE_BOOTSTRAP = /127\.0\.0\.1:\d+/.exec(output)![0]
+  return { server, output }
 }
 
-/** Resolves to what it has written, when it has ended well. */
+/** Runs a line, expects it to succeed, and resolves to its output. */
 async function run(line: string, onOutput: (text: string) => void = () => undefined): Promise<string> {
   if (SHELL.test(line)) {
     const child = inShell(line)
@@ -123,7 +123,7 @@ async function run(line: string, onOutput: (text: string) => void = () => undefi
     expect(await once(child, 'close'), line).toEqual([0, null])
     return out
   }
-  // `group watch` goes on until Ctrl-C.
+  // `group watch` runs until Ctrl-C.
   let interrupt!: () => void
   const interrupted = new Promise<void>((resolve) => (interrupt = resolve))
   const [, input, command = line] = /^echo '(.*)' \| (.*)$/.exec(line) ?? []
@@ -135,11 +135,11 @@ async function run(line: string, onOutput: (text: string) => void = () => undefi
       onOutput(text)
     },
   }
-  const [exit, ...said] = await millrace(command.replace('millrace ', ''), undefined, session)
-  const refusal = REFUSED.get(line)
-  if (refusal !== undefined) expect(said.join('\n')).toContain(refusal)
-  else if (line !== 'millrace doctor') expect([exit, ...said], line).toContain('exit 0')
-  return said.filter((each) => !each.startsWith('! ')).join('\n')
+  const [exit, ...output] = await millrace(command.replace('millrace ', ''), undefined, session)
+  const expectedError = EXPECTED_ERRORS.get(line)
+  if (expectedError !== undefined) expect(output.join('\n')).toContain(expectedError)
+  else if (line !== 'millrace doctor') expect([exit, ...output], line).toContain('exit 0')
+  return output.filter((each) => !each.startsWith('! ')).join('\n')
 }
 
 function comparable(text: string): string {
@@ -159,14 +159,14 @@ function writeSettings(settings: Record<string, string>): void {
   writeFileSync('server.properties', lines.join(''))
 }
 
-/** What a line needs that the page takes for granted. */
+/** Sets up the state that the page assumes for a line. */
 async function prepare(line: string): Promise<void> {
   if (line === 'millrace transaction list') {
     const client = await Client.connect(Number(process.env.MILLRACE_BOOTSTRAP!.split(':')[1]))
     await write(client, await initProducer(client, 'checkout-7'), 'orders', [[0, 'a kettle']])
     client.close()
   }
-  // One that has a cluster's node already is none to format.
+  // A directory that is already formatted cannot be formatted again.
   if (line.startsWith('millrace format')) rmSync('millrace', { recursive: true })
 }
 
@@ -186,13 +186,13 @@ test('a broker does what the page says', async () => {
   const [first, ...others] = steps.filter((step) => SERVERS.test(step.line) && !isOfCluster(step))
   const startOther = async (step: Step) => {
     const free = '-o listeners=PLAINTEXT://127.0.0.1:0 -o log.dirs=elsewhere'
-    const { server, said } = await serve(step.line.replace(/-o .*/, free))
-    expectShown({ ...step, shown: first!.shown }, said)
+    const { server, output } = await serve(step.line.replace(/-o .*/, free))
+    expectShown({ ...step, shown: first!.shown }, output)
     await stop(server)
   }
   await Promise.all(others.map(startOther))
-  const { server, said } = await serve(`${first!.line} -o listeners=PLAINTEXT://127.0.0.1:0 ${FEW_PARTITIONS}`)
-  expectShown(first!, said)
+  const { server, output } = await serve(`${first!.line} -o listeners=PLAINTEXT://127.0.0.1:0 ${FEW_PARTITIONS}`)
+  expectShown(first!, output)
   for (const step of steps) {
     if (isOfCluster(step) || SERVERS.test(step.line) || RUN_BY_SCRIPT.lines.test(step.line)) continue
     await prepare(step.line)
@@ -205,8 +205,8 @@ test('a cluster does what the page says', async () => {
   const [first, ...others] = steps.filter(isOfCluster)
   // Two more brokers, three consoles and three controllers have ports at these distances.
   const port = await freePort([1, 2, 10, 11, 12, 1000, 1001, 1002])
-  const { server, said } = await serve(`${first!.line.replace(':9644', `:${port + 10}`)} --port ${port}`)
-  expectShown(first!, said)
+  const { server, output } = await serve(`${first!.line.replace(':9644', `:${port + 10}`)} --port ${port}`)
+  expectShown(first!, output)
   for (const http of [10, 11, 12]) expect((await fetch(`http://127.0.0.1:${port + http}/console/`)).status).toBe(200)
   await run("echo 'a kettle' | millrace produce created")
   expect(await run('millrace topic list')).toMatch(/^created +1 +3 /m)
@@ -221,7 +221,7 @@ test('a cluster does what the page says', async () => {
   await stop(server)
 })
 
-/** Of a tried cluster's node. */
+/** Returns the pid of a node of `cluster try`. */
 function processOf({ pid }: ChildProcess, node: number): number {
   const children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim().split(' ').map(Number)
   return children.find((id) => readFileSync(`/proc/${id}/cmdline`, 'utf8').split('\0').includes(`node.id=${node}`))!

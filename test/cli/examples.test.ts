@@ -1,15 +1,15 @@
-// Every command has examples, and takes them: they are parsed as a user's would be, and stop short of what they do.
+// Every command has examples, and they are valid: each is parsed like a user's input, without running its action.
 import { Command } from 'commander'
 import { expect, test } from 'vitest'
 import { addCommands } from '../../src/cli/commands.ts'
 
-/** What follows `millrace`, up to what the shell does with the output. */
+/** Returns the arguments of each `millrace` call, up to a pipe or redirection. */
 function wordsOf(example: string): string[] {
   const call = /[$|(] ?millrace ([^|>)]*)/g
   return [...example.matchAll(call)].map(([, words]) => words!.trim())
 }
 
-test('commands take their own examples', async () => {
+test('the examples in the help of every command parse', async () => {
   const root = new Command('millrace')
   root.command('start').argument('[file]').option('-o, --override <setting>')
   const terminal = { writeOut: () => undefined, writeError: () => undefined, setExitCode: () => undefined }

@@ -19,11 +19,11 @@ beforeAll(async () => {
 })
 afterAll(() => rm(directory, { recursive: true, force: true }))
 
-/** A controller's file, with two directories of its own. */
+/** Writes a controller's settings file, with two fresh log directories. */
 async function settingsFile(...lines: string[]): Promise<{ file: string; first: string; second: string }> {
   const name = join(directory, `${++made}`)
   const [file, first, second] = [`${name}.properties`, `${name}-a`, `${name}-b`]
-  const own = [
+  const defaults = [
     'node.id=1',
     'process.roles=broker,controller',
     'listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093',
@@ -32,7 +32,7 @@ async function settingsFile(...lines: string[]): Promise<{ file: string; first: 
     'controller.quorum.bootstrap.servers=127.0.0.1:9093,127.0.0.1:9193',
   ]
   const given = new Set(lines.map((line) => line.split('=')[0]))
-  await writeFile(file, [...own.filter((line) => !given.has(line.split('=')[0])), ...lines].join('\n'))
+  await writeFile(file, [...defaults.filter((line) => !given.has(line.split('=')[0])), ...lines].join('\n'))
   return { file, first, second }
 }
 
@@ -42,7 +42,7 @@ const votersIn = async (logDirectory: string) => {
   return firstVoters
 }
 
-test('the only controller for now: its directory and the first voter have the same id', async () => {
+test('with --standalone, the directory and the first voter have the same id', async () => {
   const { file, first, second } = await settingsFile()
   expect(await millrace(`format -t ${CLUSTER} -c ${file} --standalone`)).toEqual([
     'exit 0',
@@ -58,7 +58,7 @@ test('the only controller for now: its directory and the first voter have the sa
   expect(await readdir(second)).toEqual(['bootstrap.checkpoint', 'meta.properties'])
 })
 
-test('features and users are the first records; a password is none of them', async () => {
+test('features and SCRAM credentials are the bootstrap records, without the password', async () => {
   const { file, first } = await settingsFile()
   const user = 'SCRAM-SHA-256=[name=alice,password=alice-secret]'
   const options = `--standalone -r 4.1 --feature group.version=1 --feature share.version=0 --add-scram ${user}`
@@ -74,7 +74,7 @@ test('features and users are the first records; a password is none of them', asy
   expect(await readFile(join(first, 'bootstrap.checkpoint'), 'latin1')).not.toContain('alice-secret')
 })
 
-test('the first controllers are the same on all nodes, IPv6 among them', async () => {
+test('--initial-controllers sets the voters and the directory id, also with IPv6', async () => {
   const { file, first } = await settingsFile()
   const ids = ['JEXY6aqzQY-32P5TStzaFg', 'MvDxzVmcRsaTz33bUuRU6A']
   const voters = `1@10.0.0.1:9093:${ids[0]},2@[::1]:9093:${ids[1]}`
@@ -86,7 +86,7 @@ test('the first controllers are the same on all nodes, IPv6 among them', async (
   ])
 })
 
-test('formatted directories are kept, and another cluster is refused', async () => {
+test('formatted directories are kept, and another cluster id is rejected', async () => {
   const { file, first, second } = await settingsFile(
     'controller.quorum.voters=1@127.0.0.1:9093,2@127.0.0.1:9193',
     'controller.quorum.bootstrap.servers=',
@@ -110,7 +110,7 @@ test('formatted directories are kept, and another cluster is refused', async () 
   ])
 })
 
-test('a formatting that was cut short is done again; what somebody else left is refused', async () => {
+test('an interrupted format is repeated, and a directory with foreign data is rejected', async () => {
   const { file, first } = await settingsFile()
   const format = `format -t ${CLUSTER} -c ${file} --standalone`
   expect((await millrace(format))[0]).toBe('exit 0')
@@ -124,16 +124,16 @@ test('a formatting that was cut short is done again; what somebody else left is 
   ])
 })
 
-test('who votes must be said, and only once', async () => {
+test('missing, conflicting and invalid options are rejected before anything is written', async () => {
   const { file, first } = await settingsFile()
-  const refusal = async (options: string) =>
+  const errorOf = async (options: string) =>
     (await millrace(`format -t ${CLUSTER} -c ${file} ${options}`.trim())).at(-1)
-  expect(await refusal('')).toContain('the initial controllers are not specified')
-  expect(await refusal('--standalone --feature kraft.version=0')).toContain('kraft.version must be 1')
-  expect(await refusal('--no-initial-controllers --feature kraft.version=1')).toContain('kraft.version can only be 1')
-  expect(await refusal('--initial-controllers 1@a:1:x')).toContain('1@a:1:x is not id@host:port:directory')
-  expect(await refusal('--standalone -r 3.9')).toContain('--release-version 3.9 is not one of 4.0-IV3, 4.1-IV0')
-  expect(await refusal('--standalone --feature nonsense=1')).toContain(
+  expect(await errorOf('')).toContain('the initial controllers are not specified')
+  expect(await errorOf('--standalone --feature kraft.version=0')).toContain('kraft.version must be 1')
+  expect(await errorOf('--no-initial-controllers --feature kraft.version=1')).toContain('kraft.version can only be 1')
+  expect(await errorOf('--initial-controllers 1@a:1:x')).toContain('1@a:1:x is not id@host:port:directory')
+  expect(await errorOf('--standalone -r 3.9')).toContain('--release-version 3.9 is not one of 4.0-IV3, 4.1-IV0')
+  expect(await errorOf('--standalone --feature nonsense=1')).toContain(
     '--feature nonsense is not one of metadata.version',
   )
   expect(await realDisk.exists(first)).toBe(false)

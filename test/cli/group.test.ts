@@ -11,7 +11,7 @@ const { Broker } = (await import(new URL('../../dist/esm/index.js', import.meta.
 let broker: Awaited<ReturnType<typeof Broker.start>>
 let client: Client
 
-/** Records of `orders` by partition; the timestamp of each is 1000 times its offset. */
+/** The number of records in each partition of `orders`. A record's timestamp is 1000 times its offset. */
 const COUNTS = [10, 4]
 
 beforeAll(async () => {
@@ -24,7 +24,7 @@ beforeAll(async () => {
     await produceRecords(producer, 'orders', partition, records)
   }
   producer.close()
-  // The first to ask has the topic of committed offsets made.
+  // The first FindCoordinator creates __consumer_offsets.
   await findCoordinators(client, ['any'])
 })
 afterAll(async () => {
@@ -39,7 +39,7 @@ const json = async (line: string) => JSON.parse((await millrace(`${line} --json`
 const committed = async (groupId: string) =>
   (await committedOf(client, [groupId]))[0]!.offsets.map(([, partition, offset]) => [partition, offset])
 
-/** As consumers write it: version, topics with their partitions, no words of their own. */
+/** Encodes a consumer assignment: the version, the topics with their partitions, and no user data. */
 function assignmentOf(topic: string, partitions: number[]): Buffer {
   const words = (...values: number[]) => Buffer.from(Int32Array.from(values).buffer).swap32()
   const name = Buffer.concat([Buffer.from([0, topic.length]), Buffer.from(topic)])
@@ -64,7 +64,7 @@ test('groups are listed, by state and type too', async () => {
   await leave(client, 'busy', member.memberId)
 })
 
-test('a group is described by how far it has read, and by its members', async () => {
+test('a group is described with its committed offsets, lag and members', async () => {
   const member = await join(client, 'readers', '', 30_000, 'consumer')
   await sync(client, 'readers', member, { [member.memberId]: assignmentOf('orders', [0, 1]) })
   await commit(client, 'readers', 'orders', { 0: 7 }, member)
@@ -131,7 +131,7 @@ test('a group is described by how far it has read, and by its members', async ()
   await leave(client, 'readers', memberId)
 })
 
-test('bytes that are no assignment are shown as none', async () => {
+test('an assignment that cannot be decoded is shown as null', async () => {
   const member = await join(client, 'odd', '', 30_000, 'consumer')
   await sync(client, 'odd', member, { [member.memberId]: Buffer.from([0, 0, 127, 255, 255, 255, 1]) })
   const [group] = await json('group describe odd')
@@ -150,7 +150,7 @@ test.each([
   ['--to-datetime 1970-01-01T00:00:02Z', 2, 2],
   ['--to-datetime 1970-01-01T00:00:01.500', 2, 2],
   ['--to-datetime 1970-01-01T01:00:05+01:00', 5, 4],
-])('offsets are reset %s, within what is there', async (to, first, second) => {
+])('offsets are reset %s, within the range of the log', async (to, first, second) => {
   await commit(client, 'movers', 'orders', { 0: 5, 1: 3 })
   const rows = [
     ['TOPIC', 'PARTITION', 'CURRENT OFFSET', 'NEW OFFSET'],
@@ -171,7 +171,7 @@ test.each([
   ])
 })
 
-test('some partitions are reset, and a group that is not there is made by it', async () => {
+test('single partitions are reset, and a reset creates a group that does not exist', async () => {
   expect(await json('group reset-offsets born --topic orders:1 --to-offset 2')).toEqual({
     group: 'born',
     isDryRun: false,
@@ -189,7 +189,7 @@ test('some partitions are reset, and a group that is not there is made by it', a
   expect(await committed('born')).toEqual([[1, 3]])
 })
 
-test('offsets are deleted, then the group; what is refused is a line, and the rest is done', async () => {
+test('offsets are deleted, then the group; each error is one line, and the rest succeeds', async () => {
   await commit(client, 'leaving', 'orders', { 0: 1, 1: 1 })
   expect(await millrace('group delete-offsets leaving --topic orders:1')).toEqual([
     'exit 0',
@@ -218,7 +218,7 @@ test('offsets are deleted, then the group; what is refused is a line, and the re
   ])
 })
 
-test('what is written wrong is said without a broker', async () => {
+test('invalid arguments are rejected without a broker', async () => {
   const reset = async (words: string) => (await millrace(`group reset-offsets g ${words}`)).at(-1)
   expect(await reset('--topic t')).toMatch(/^! error: one of '--to-earliest', .* must be given$/)
   expect(await reset('--topic t --to-earliest --to-latest')).toMatch(/^! error: one of /)
@@ -230,7 +230,7 @@ test('what is written wrong is said without a broker', async () => {
   expect(await reset('--topic t --to-datetime 1969-12-31T23:59:59Z')).toContain('It is not a date and time')
 })
 
-test('who watches a group sees its lag, until Ctrl-C', async () => {
+test('watch shows the lag of a group until Ctrl-C', async () => {
   await commit(client, 'watched', 'orders', { 0: 4 })
   let stop!: () => void
   const interrupt = new Promise<void>((resolve) => {

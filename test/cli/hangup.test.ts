@@ -18,7 +18,7 @@ os.close(terminal)
 sys.exit(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]) & 255)
 `
 
-test('stops the broker as SIGTERM does, though nobody takes its last log lines', () => {
+test('SIGHUP stops the broker like SIGTERM, although its last log lines cannot be written', () => {
   const directory = mkdtempSync(join(tmpdir(), 'millrace-hangup-'))
   const command = fileURLToPath(new URL('../../dist/cli/millrace.js', import.meta.url))
   const settings = [`log.dirs=${directory}`, 'listeners=PLAINTEXT://127.0.0.1:0', 'millrace.shards=1']
@@ -29,7 +29,7 @@ test('stops the broker as SIGTERM does, though nobody takes its last log lines',
   expect({ status, isClean }, stderr).toEqual({ status: 0, isClean: true })
 })
 
-test('means nothing to a broker that nohup has started, or a script under nohup', () => {
+test('SIGHUP is ignored by a broker that nohup, or a script under nohup, has started', () => {
   const handling = 'Name:\tbash\nSigIgn:\t0000000000384004\n'
   const ignoring = 'Name:\tbash\nSigIgn:\t0000000000384005\n'
   expect(isHangupIgnored({ _: '/usr/bin/nohup' }, handling)).toBe(true)

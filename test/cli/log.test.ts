@@ -1,4 +1,4 @@
-// `millrace log` over what a stopped, and a killed, broker leaves: all of it whole; then with something damaged.
+// `millrace log` on the files of a stopped and of a killed broker: first intact, then corrupted.
 import { createHash } from 'node:crypto'
 import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -56,7 +56,7 @@ async function copy(directory: string, name: string): Promise<string> {
   return target
 }
 
-/** Of every file, by path. */
+/** Resolves to the path and hash of every file. */
 async function hashes(directory: string): Promise<string[]> {
   const names = await readdir(directory, { recursive: true, withFileTypes: true })
   const files = names.filter((each) => each.isFile()).map((each) => join(each.parentPath, each.name))
@@ -88,7 +88,7 @@ describe('check', () => {
     expect(Number(/whole: (\d+)/.exec(journal!)?.[1]) > 0).toBe(name === 'killed')
   })
 
-  test('a whole log says where it begins and ends', async () => {
+  test('an intact log is reported with its start and end offsets', async () => {
     const lines = await millrace(`log check ${stopped}`)
     expect(lines).toContainEqual(
       expect.stringMatching(/^orders-0: whole: offsets 30 to 120, \d+ bytes in \d+ segments$/),
@@ -97,7 +97,7 @@ describe('check', () => {
     expect(lines).toContainEqual('idle-0: whole: offsets 0 to 0, 0 bytes in 1 segment')
   })
 
-  // In a batch: its offset, its leader epoch, its CRC, its records. Of these only the last two are in the CRC.
+  // These bytes are in a batch's offset, leader epoch, CRC and records. The CRC protects only the last two.
   test.each([7, 15, 17, 5000])('byte %i of a sealed segment is flipped: damaged', async (position) => {
     const directory = await copy(stopped, `flipped-${position}`)
     await flip(join(directory, 'trails-0', `${FIRST}.log`), position)
@@ -109,7 +109,7 @@ describe('check', () => {
     expect(verdicts(lines)).toContain('orders-0: whole')
   })
 
-  test('indexes that lie, and files that are gone, are damage; a directory without a topic is a stray', async () => {
+  test('wrong indexes and missing segments are damage; a directory without a topic is a stray', async () => {
     const directory = await copy(stopped, 'several')
     await flip(join(directory, 'trails-0', `${FIRST}.index`), 15)
     await mkdir(join(directory, 'old-3'))
@@ -123,7 +123,7 @@ describe('check', () => {
     expect(lines).toContainEqual(expect.stringMatching(/^old-3: stray: /))
   })
 
-  test('a checkpoint that is damaged in both of its files', async () => {
+  test('a checkpoint that is corrupt in both of its files is reported', async () => {
     const directory = await copy(killed, 'checkpoint')
     for (const number of [1, 3]) await flip(join(directory, `millrace-shard-0.checkpoint-${number}`), 50)
     const lines = await millrace(`log check ${directory}`)
@@ -133,11 +133,11 @@ describe('check', () => {
     )
   })
 
-  test('a journal that is damaged before its end', async () => {
+  test('a journal that is corrupt before its end is reported', async () => {
     const directory = await copy(killed, 'journal')
     for (const shard of [0, 1]) {
       const path = join(directory, `millrace-shard-${shard}.journal-0`)
-      // In the first entry: a group may have nothing but that.
+      // The byte is in the first entry, because a journal write may have only one.
       await flip(path, 70)
     }
     const lines = await millrace(`log check ${directory} --json`)
@@ -150,7 +150,7 @@ describe('check', () => {
     expect(journal.detail).toMatch(/journal-0: corrupt at byte 0: journal write \d+ after it is intact/)
   })
 
-  test('of several directories each has its own partitions, and the first the metadata', async () => {
+  test('each of several directories is checked for its partitions, with the metadata from the first', async () => {
     const [first, second] = ['first', 'second'].map((name) => join(scratch, name))
     const several = await TestBroker.start({
       'log.dirs': `${first},${second}`,
@@ -192,7 +192,7 @@ describe('check', () => {
     await trusting.destroy()
   })
 
-  test('what is no data directory, and one that is in use', async () => {
+  test('a directory without meta.properties, and one that is in use, are rejected', async () => {
     expect(await millrace(`log check ${scratch}`)).toEqual([
       'exit 1',
       expect.stringMatching(/^! millrace: .* is not a log directory/),
@@ -207,7 +207,7 @@ describe('dump', () => {
   const rowsOf = async (line: string) =>
     (await millrace(`log dump ${line} --json`)).slice(1).map((each) => JSON.parse(each))
 
-  test('batches, with their records on request', async () => {
+  test('batches are dumped, and their records with --records', async () => {
     const path = join(stopped, 'trails-0', `${FIRST}.log`)
     const [file, first, second] = await rowsOf(path)
     expect(file).toEqual({ file: path })
@@ -225,7 +225,7 @@ describe('dump', () => {
     expect((await millrace(`log dump ${path}`))[2]).toMatch(/^position: 0 baseOffset: 0 lastOffset: 0 /)
   })
 
-  test('a directory: segments, indexes and text', async () => {
+  test('a directory is dumped with its segments, indexes and text files', async () => {
     const rows = await rowsOf(join(stopped, 'trails-0'))
     const files = rows.flatMap(({ file }) => (file === undefined ? [] : [file.slice(file.lastIndexOf('/') + 1)]))
     expect(files).toEqual((await readdir(join(stopped, 'trails-0'))).sort())
@@ -234,7 +234,7 @@ describe('dump', () => {
     expect(rows).toContainEqual({ text: 'version: 0' })
   })
 
-  test('journals, checkpoints and the metadata log', async () => {
+  test('journals, checkpoints and the metadata log are dumped', async () => {
     const names = (await readdir(killed)).filter((name) => /^millrace-shard-\d\.(journal|checkpoint)/.test(name))
     const rows = await rowsOf(`${names.map((name) => join(killed, name)).join(' ')} --records`)
     expect(rows).toContainEqual(expect.objectContaining({ kind: 'append', baseOffset: 60, records: 1, isIntact: true }))
@@ -247,7 +247,7 @@ describe('dump', () => {
     expect(metadata).toContainEqual(expect.objectContaining({ control: 'LeaderChange' }))
   })
 
-  test('what makes no sense is said, with exit code 1, and costs no memory', async () => {
+  test('a corrupt file is reported with exit code 1, and a huge length allocates nothing', async () => {
     const path = join(scratch, `${FIRST}.log`)
     const bytes = await readFile(join(stopped, 'trails-0', `${FIRST}.log`))
     const second = bytes.readInt32BE(8) + 12

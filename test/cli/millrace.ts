@@ -4,17 +4,17 @@ import { Command } from 'commander'
 import { addCommands } from '../../src/cli/commands.ts'
 
 export interface Session {
-  /** What the command finds on its standard input, in these pieces. */
+  /** The chunks of the command's standard input. */
   readonly input?: readonly (string | Uint8Array)[] | AsyncIterable<string>
-  /** Somebody sees the output. */
+  /** The output is a terminal. */
   readonly isShown?: boolean
   /** Ends the command as Ctrl-C does. */
   readonly interrupt?: Promise<unknown>
-  /** Told of what is written, as it comes. */
+  /** It is called with each piece of output as it is written. */
   readonly onOutput?: (text: string) => void
 }
 
-/** The exit code, then what was written, line by line. */
+/** Resolves to the exit code, followed by the lines of output. Lines of stderr begin with `! `. */
 export async function millrace(line: string, bootstrap?: string, session: Session = {}): Promise<string[]> {
   const { input = [], isShown = false, interrupt, onOutput } = session
   const out: string[] = []

@@ -4,17 +4,17 @@ import { type Amount, ProgressLine, progressText, showingProgress } from '../../
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
 
-test('what is done, how fast, and how long the rest takes', () => {
+test('the text has the amount done, the rate and the time left', () => {
   const amount = { done: 1200, total: 5000, unit: 'records' } as const
   expect(progressText(amount, 300)).toBe('1,200 of 5,000 records, 300/s, 13 s left')
   expect(progressText({ ...amount, total: null }, 300)).toBe('1,200 records, 300/s')
-  expect(progressText({ done: 3, total: 40, unit: 'partitions', detail: '5 moving' }, 0.25)).toBe(
-    '3 of 40 partitions, 0.3/s, 3 min left, 5 moving',
+  expect(progressText({ done: 3, total: 40, unit: 'partitions', detail: '5 being reassigned' }, 0.25)).toBe(
+    '3 of 40 partitions, 0.3/s, 3 min left, 5 being reassigned',
   )
   expect(progressText({ done: 0, total: 9e9, unit: 'bytes' }, 0)).toBe('0 of 9,000 MB')
 })
 
-test('one line is written over, makes way for others, and goes with the work', async () => {
+test('the line is overwritten, cleared for other output, and removed when the work ends', async () => {
   let screen = ''
   const progress = new ProgressLine({
     columns: 30,
@@ -45,8 +45,8 @@ test('one line is written over, makes way for others, and goes with the work', a
   expect(screen.slice(51)).toBe('<<200 of 1,000 records, 100/s, <')
 })
 
-test('where nobody sees it the work is all there is', async () => {
-  const look = () => expect.unreachable()
-  expect(await showingProgress({}, look, async () => 7)).toBe(7)
+test('without a terminal no samples are taken', async () => {
+  const sample = () => expect.unreachable()
+  expect(await showingProgress({}, sample, async () => 7)).toBe(7)
   expect(vi.getTimerCount()).toBe(0)
 })

@@ -50,7 +50,7 @@ test('a topic is created, listed, described, altered and deleted', async () => {
   ])
 })
 
-test('configs of a topic are set and deleted; those of a broker are its file', async () => {
+test('configs of a topic are set and deleted; a static broker config is read-only', async () => {
   await millrace('topic create trails -p 1')
   const set = 'config set --topic trails retention.ms=1000 cleanup.policy=compact,delete'
   expect(await millrace(set)).toEqual(['exit 0', 'trails: set retention.ms=1000, cleanup.policy=compact,delete'])
@@ -106,7 +106,7 @@ test('the oldest records of partitions are deleted, or all', async () => {
   expect((await millrace('topic delete-records letters-to-burn --before x')).at(-1)).toContain('It is not an offset.')
 })
 
-test('answers in JSON', async () => {
+test('--json prints topics and configs as JSON', async () => {
   await millrace('topic create letters -p 1')
   const [exit, ...lines] = await millrace('topic describe letters --json')
   expect(exit).toBe('exit 0')
@@ -133,7 +133,7 @@ test('answers in JSON', async () => {
   })
 })
 
-test('what is refused is a line in words and exit 1; the rest is done', async () => {
+test('each error is one line and exit code 1, and the rest succeeds', async () => {
   await millrace('topic create kept')
   expect(await millrace('topic create kept')).toEqual([
     'exit 1',
@@ -152,7 +152,7 @@ test('what is refused is a line in words and exit 1; the rest is done', async ()
   expect((await millrace('topic create a --config color=red')).at(-1)).toMatch(/color.*\(INVALID_CONFIG\)$/)
 })
 
-test('what is written wrong is said without a broker', async () => {
+test('invalid arguments are rejected without a broker', async () => {
   expect(await millrace('config describe')).toEqual([
     'exit 1',
     "! error: one of '--topic <name>' and '--broker <id>' must be given",
@@ -161,7 +161,7 @@ test('what is written wrong is said without a broker', async () => {
   expect((await millrace('topic list', 'nowhere'))[1]).toContain('nowhere is not host:port.')
 })
 
-test('of several brokers the first that answers is asked, and none is exit 1', async () => {
+test('the first bootstrap broker that responds is used, and the exit code is 1 if none does', async () => {
   const dead = '127.0.0.1:1'
   expect((await millrace('topic list', `${dead},${broker.bootstrap}`))[0]).toBe('exit 0')
   expect(await millrace('topic list', `${dead},[::1]:1`)).toEqual([

@@ -4,7 +4,7 @@ import { type Host, start } from '../../src/cli/start.ts'
 import type { Settings, SettingsSources } from '../../src/config/settings.ts'
 import { createLog } from '../../src/observe/log.ts'
 
-/** A process and a broker that only take down what happens to them. */
+/** A fake process and a fake broker, which record the calls that they get. */
 function stage(options: { startFails?: Error; shutDownFails?: Error; endpoints?: Broker['listeners'] } = {}) {
   const history: string[] = []
   let nowMs = 0
@@ -43,7 +43,7 @@ function stage(options: { startFails?: Error; shutDownFails?: Error; endpoints?:
         stream: {
           write(line) {
             const { level, msg, component } = JSON.parse(line)
-            // What is chosen for this machine: see test/config/fit.test.ts.
+            // The notes about settings that are fitted to this machine vary: see test/config/fit.test.ts.
             if (component !== 'config' || level !== 'info') history.push(`${level}: ${msg}`)
           },
         },
@@ -75,7 +75,7 @@ function stage(options: { startFails?: Error; shutDownFails?: Error; endpoints?:
 
 const SOURCES: SettingsSources = { overrides: ['num.partitions=3'] }
 
-test('one line when ready, controlled shutdown at the first signal, exit 0', async () => {
+test('start prints one line when ready, shuts down at the first signal, and exits with 0', async () => {
   const { history, host, signal, ready, exited } = stage()
   start(SOURCES, host)
   await ready
@@ -116,7 +116,7 @@ test('a signal while the broker starts ends it once it has started', async () =>
   ])
 })
 
-test('a second signal does not wait, unless it is the first one passed on', async () => {
+test('a second signal exits at once, unless it is the first one forwarded', async () => {
   const { history, host, signal, pass, ready } = stage()
   start(SOURCES, host)
   await ready

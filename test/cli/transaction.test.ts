@@ -55,7 +55,7 @@ test('transactions are listed while they are open, and described by their partit
   ])
 })
 
-test('an open transaction is aborted, its producer is shut out, and readers go on', async () => {
+test('an open transaction is aborted, its producer is fenced, and a second abort fails', async () => {
   const producer = await initProducer(client, 'gone')
   await write(client, producer, 'orders', [[1, 'lost']])
   expect(await millrace('transaction abort gone')).toEqual(['exit 0', 'aborted gone'])
@@ -67,7 +67,7 @@ test('an open transaction is aborted, its producer is shut out, and readers go o
   ])
 })
 
-test('what a coordinator can end is not ended in one partition, and where nothing is open there is nothing to end', async () => {
+test('abort in one partition rejects an ongoing transaction, and an offset where none begins', async () => {
   const producer = await initProducer(client, 'whole')
   const before = await readCommitted(client, 'orders', 0)
   await write(client, producer, 'orders', [[0, 'whole']])

@@ -1,4 +1,4 @@
-// The client against brokers that don't keep to the protocol, or are older than it.
+// The client against brokers that violate the protocol, or are older than the client.
 import { createServer, type Server } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
 import { metadata } from '../../src/client/apis.ts'
@@ -7,12 +7,12 @@ import { Client } from '../../src/client/client.ts'
 let server: Server | undefined
 afterEach(() => server?.close())
 
-/** A broker that answers each frame with what `answer` makes of its body; nothing for null. */
-async function broker(answer: (apiVersion: number, correlationId: number) => Buffer | null): Promise<number> {
+/** Starts a broker that sends what `respond` returns for each request, or nothing for null. */
+async function broker(respond: (apiVersion: number, correlationId: number) => Buffer | null): Promise<number> {
   server = createServer((socket) => {
     socket.on('error', () => undefined)
     socket.on('data', (frame) => {
-      const bytes = answer((frame as Buffer).readInt16BE(6), (frame as Buffer).readInt32BE(8))
+      const bytes = respond((frame as Buffer).readInt16BE(6), (frame as Buffer).readInt32BE(8))
       if (bytes !== null) socket.write(bytes)
     })
   })
@@ -25,21 +25,21 @@ const int32 = (value: number) => Buffer.from([value >> 24, value >> 16, value >>
 function frame(correlationId: number, body: Buffer): Buffer {
   return Buffer.concat([int32(4 + body.length), int32(correlationId), body])
 }
-/** ApiVersions' answer in version 0. */
+/** Encodes an ApiVersions response in version 0. */
 function versions(error: number, ...apis: [number, number, number][]): Buffer {
   return Buffer.concat([int16(error), int32(apis.length), ...apis.flat().map(int16)])
 }
 
 const connect = (port: number) => Client.connect({ host: '127.0.0.1', port }, { timeoutMs: 200 })
 
-test('an older broker is asked again in its own version, and then in versions that both know', async () => {
-  const asked: number[] = []
+test('ApiVersions is retried in the version of an older broker, and common versions are negotiated', async () => {
+  const requested: number[] = []
   const port = await broker((apiVersion, correlationId) => {
-    asked.push(apiVersion)
+    requested.push(apiVersion)
     return frame(correlationId, apiVersion > 0 ? versions(35, [18, 0, 0]) : versions(0, [18, 0, 0], [3, 0, 5]))
   })
   const client = await connect(port)
-  expect(asked).toEqual([4, 0])
+  expect(requested).toEqual([4, 0])
   expect(client.versionOf(metadata)).toBe(5)
   expect(() => client.versionOf({ ...metadata, minVersion: 6 })).toThrow('serves Metadata in versions 0 to 5 only')
   expect(() => client.versionOf({ ...metadata, key: 7, name: 'Later' })).toThrow('does not serve Later')
@@ -48,24 +48,24 @@ test('an older broker is asked again in its own version, and then in versions th
 
 test.each([
   ['names no version', () => versions(35)],
-  ['names ours after it refused it', () => versions(35, [18, 0, 4])],
-])('a broker that %s is not asked for ever', async (_case, body) => {
+  ['names ours after it rejected it', () => versions(35, [18, 0, 4])],
+])('a broker that %s is not retried for ever', async (_case, body) => {
   const port = await broker((_, correlationId) => frame(correlationId, body()))
   await expect(connect(port)).rejects.toThrow('names no version')
 })
 
 test.each([
-  ['an answer to another question', () => frame(77, versions(0)), 'its correlation id is 77, not 0'],
+  ['a response with a wrong correlation id', () => frame(77, versions(0)), 'its correlation id is 77, not 0'],
   ['a negative length', () => int32(-5), 'not a valid frame length'],
   ['a length beyond all bounds', () => int32(0x7fffffff), 'not a valid frame length'],
-  ['an answer that is cut short', () => frame(0, Buffer.from([0, 0])), 'cannot be decoded'],
+  ['a truncated response', () => frame(0, Buffer.from([0, 0])), 'cannot be decoded'],
   ['nothing', () => null, 'did not respond in 200 ms'],
-])('%s is an error that says so', async (_case, answer, words) => {
-  const port = await broker(answer)
-  await expect(connect(port)).rejects.toThrow(words)
+])('%s is an error that says so', async (_case, respond, message) => {
+  const port = await broker(respond)
+  await expect(connect(port)).rejects.toThrow(message)
 })
 
-test('what was asked when the connection ends is rejected, and so is what comes after', async () => {
+test('requests in flight reject when the connection ends, and so do later ones', async () => {
   let frames = 0
   const port = await broker((_, correlationId) => {
     if (frames++ === 0)

@@ -1,8 +1,8 @@
 // Three nodes stop one after the other, and the last one comes back with an empty disk.
 import { rm } from 'node:fs/promises'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { SmallCluster } from '../kit/small-cluster.ts'
 import { setConfigs } from '../../src/client/admin/configs.ts'
+import { SmallCluster } from '../kit/small-cluster.ts'
 
 let cluster: SmallCluster
 
@@ -30,7 +30,7 @@ test('an eligible replica leads, and the new disk gets its records', async () =>
 test('a partition that had no other replica begins empty once its topic allows an unclean election', async () => {
   expect((await cluster.stateOf('single')).leader).toBe(-1)
   const allowed = [{ name: 'unclean.leader.election.enable', value: 'true' }]
-  expect((await setConfigs(cluster.clients.get(1)!, { topic: 'single' }, allowed)).refusals).toBeUndefined()
+  expect((await setConfigs(cluster.clients.get(1)!, { topic: 'single' }, allowed)).errors).toEqual([])
   await cluster.write('single', 'after')
   expect(await cluster.valuesIn('single', 1)).toEqual(['after'])
 })

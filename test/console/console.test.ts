@@ -2,7 +2,7 @@
 import { request } from 'node:http'
 import { connect } from 'node:net'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { ConfigRow, GroupAnswer, Messages, Page, TopicRow } from '../../src/console/responses.ts'
+import type { ConfigRow, GroupResponse, Messages, Page, TopicRow } from '../../src/console/responses.ts'
 import { batchOf } from '../kit/batches.ts'
 import { createTopic, produce } from '../kit/client.ts'
 import { commit, findCoordinators } from '../kit/group-client.ts'
@@ -11,27 +11,27 @@ import { TestBroker } from '../kit/test-broker.ts'
 const TOKEN = 'a-token-of-some-length'
 const BEARER = { authorization: `Bearer ${TOKEN}` }
 
-interface Answer {
+interface HttpResponse {
   readonly status: number
   readonly headers: Readonly<Record<string, string | string[] | undefined>>
   readonly text: string
 }
 
-interface Asked {
+interface RequestOptions {
   readonly headers?: Readonly<Record<string, string>>
   readonly body?: string
 }
 
-/** `fetch` would not let a test say which host it means. */
-function ask(port: number, path: string, { headers = {}, body }: Asked = {}): Promise<Answer> {
+/** `fetch` does not let a test set the Host header. */
+function send(port: number, path: string, { headers = {}, body }: RequestOptions = {}): Promise<HttpResponse> {
   return new Promise((resolve, reject) => {
     const method = body === undefined ? 'GET' : 'POST'
-    const asked = request({ host: '127.0.0.1', port, path, method, headers, agent: false }, async (response) => {
+    const requested = request({ host: '127.0.0.1', port, path, method, headers, agent: false }, async (response) => {
       const pieces: Buffer[] = []
       for await (const piece of response) pieces.push(piece as Buffer)
       resolve({ status: response.statusCode!, headers: response.headers, text: Buffer.concat(pieces).toString() })
     })
-    asked.on('error', reject).end(body)
+    requested.on('error', reject).end(body)
   })
 }
 
@@ -52,7 +52,7 @@ describe('on loopback', () => {
   })
   afterAll(() => broker.destroy())
 
-  const get = (path: string, asked?: Asked) => ask(broker.httpPort, `/console/${path}`, asked)
+  const get = (path: string, requested?: RequestOptions) => send(broker.httpPort, `/console/${path}`, requested)
   const json = async <Value>(path: string): Promise<Value> => {
     const { status, text } = await get(`api/${path}`)
     expect([status, text]).toEqual([200, expect.anything()])
@@ -61,8 +61,8 @@ describe('on loopback', () => {
   const post = (what: string, body: unknown, headers = {}) =>
     get(`api/${what}`, { headers, body: JSON.stringify(body) })
 
-  test('browsers are led to a page that may run nothing but its own script', async () => {
-    const led = await ask(broker.httpPort, '/', { headers: { accept: 'text/html,*/*' } })
+  test('browsers are redirected to a page that may run nothing but its own script', async () => {
+    const led = await send(broker.httpPort, '/', { headers: { accept: 'text/html,*/*' } })
     expect([led.status, led.headers.location]).toEqual([302, '/console/'])
     const { status, headers, text } = await get('')
     expect(status).toBe(200)
@@ -76,7 +76,7 @@ describe('on loopback', () => {
     }
   })
 
-  test('topics are searched and sorted, and no answer has more than its part', async () => {
+  test('topics are searched and sorted, and a response has only one page', async () => {
     const all = await json<Page<TopicRow>>('topics?limit=1&sort=partitions&order=down')
     expect(all).toEqual({ rows: [expect.objectContaining({ topic: 'orders', partitions: 2 })], found: 2, total: 2 })
     const { rows } = await json<Page<TopicRow>>('topics?search=PARC')
@@ -85,7 +85,7 @@ describe('on loopback', () => {
     expect(length).toBe(1)
   })
 
-  test('messages come from either end, by parts that neither overlap nor leave one out', async () => {
+  test('messages come from either end, in pages without overlaps or gaps', async () => {
     for (const from of ['newest', 'oldest']) {
       const seen: string[] = []
       let at: string | null = ''
@@ -109,11 +109,11 @@ describe('on loopback', () => {
   })
 
   test('a group has its lag, whatever its name', async () => {
-    const group = await json<GroupAnswer>(`group?group=${encodeURIComponent('<i>readers</i>')}`)
+    const group = await json<GroupResponse>(`group?group=${encodeURIComponent('<i>readers</i>')}`)
     expect(group).toMatchObject({ group: '<i>readers</i>', lag: 20, memberCount: 0 })
   })
 
-  test('what cannot be asked is refused in words, and the next question is answered', async () => {
+  test('invalid requests get an error status, and the next request succeeds', async () => {
     for (const path of ['messages?topic=orders&at=1;2', 'messages?topic=orders&partition=9', 'topics?limit=many']) {
       expect((await get(`api/${path}`)).status, path).toBe(400)
     }
@@ -124,15 +124,15 @@ describe('on loopback', () => {
     expect((await get('api/access')).status).toBe(200)
   })
 
-  test('nothing is told under another name, or to pages of another site', async () => {
+  test('a foreign Host header and cross-site requests are rejected', async () => {
     const host = `evil.example:${broker.httpPort}`
     expect((await get('api/topics', { headers: { host } })).status).toBe(421)
     expect((await get('', { headers: { host } })).status).toBe(421)
     expect((await get('api/topics', { headers: { 'sec-fetch-site': 'cross-site' } })).status).toBe(403)
-    expect((await ask(broker.httpPort, '/metrics', { headers: { host } })).status).toBe(200)
+    expect((await send(broker.httpPort, '/metrics', { headers: { host } })).status).toBe(200)
   })
 
-  test('a proxy passes on nothing without the token but the page, and everything with it', async () => {
+  test('through a proxy only the page is served without the token, and everything with it', async () => {
     for (const host of [`127.0.0.1:${broker.httpPort}`, 'kafka.example.com']) {
       for (const mark of ['x-forwarded-for', 'x-real-ip', 'forwarded', 'via']) {
         const headers = { host, [mark]: '203.0.113.7' }
@@ -143,13 +143,13 @@ describe('on loopback', () => {
         }
       }
     }
-    // This is all that nginx sends if it is told nothing.
+    // This is all that nginx sends by default.
     const socket = connect(broker.httpPort, '127.0.0.1').setEncoding('utf8')
     socket.write(`GET /console/api/topics HTTP/1.0\r\nHost: 127.0.0.1:${broker.httpPort}\r\n\r\n`)
     expect((await socket.toArray()).join('')).toMatch(/^HTTP\/1.1 401/)
   })
 
-  test('deep JSON is refused', async () => {
+  test('deep JSON is rejected', async () => {
     const body = `{"topic":"deep","more":${'['.repeat(30_000)}${']'.repeat(30_000)}}`
     const { status, text } = await get('api/create-topic', { headers: BEARER, body })
     expect([status, text]).toEqual([400, '{"error":"the body is nested too deeply"}'])
@@ -169,18 +169,18 @@ describe('on loopback', () => {
     expect(configs.find(({ name }) => name === 'retention.ms')).toMatchObject({ value: '1000', source: 'topic' })
     const reset = { group: '<i>readers</i>', topic: 'orders', to: 'oldest' }
     expect((await post('reset-offsets', reset, BEARER)).status).toBe(200)
-    expect((await json<GroupAnswer>(`group?group=${encodeURIComponent(reset.group)}`)).lag).toBe(60)
+    expect((await json<GroupResponse>(`group?group=${encodeURIComponent(reset.group)}`)).lag).toBe(60)
     expect((await post('delete-topic', { topic }, BEARER)).status).toBe(200)
     expect((await json<Page<TopicRow>>('topics?search=made')).found).toBe(0)
   })
 })
 
-test('open to the network, nothing is told without the token', async () => {
-  // It is loopback, but the broker does not know this way to write it, and so takes it for an address that others reach.
+test('a listener that is open to the network requires the token', async () => {
+  // The address is loopback, but the broker does not recognize this spelling, and so treats it as reachable by others.
   const listener = { 'millrace.http.listener': '127.1:0' }
   const broker = await TestBroker.start({ 'millrace.shards': 1, ...listener })
   try {
-    const status = async (path: string, headers = {}) => (await ask(broker.httpPort, path, { headers })).status
+    const status = async (path: string, headers = {}) => (await send(broker.httpPort, path, { headers })).status
     expect(await status('/console/')).toBe(200)
     expect(await status('/console/api/topics')).toBe(401)
     expect(await status('/console/api/load', BEARER)).toBe(401)

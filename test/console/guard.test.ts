@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { hasToken, isForeign, isForHost } from '../../src/console/guard.ts'
 
-test('a page whose name was made to lead to loopback is refused, whatever the port', () => {
+test('a foreign name that resolves to loopback is rejected, whatever the port', () => {
   const hosts = ['localhost', '127.0.0.1', '[::1]']
   for (const host of ['localhost', 'LOCALHOST:9644', '127.0.0.1:1', '[::1]:9644']) {
     expect(isForHost({ host }, hosts), host).toBe(true)
@@ -25,7 +25,7 @@ test('only the whole token counts, and none if none is set', () => {
   expect(hasToken({}, 'sixteen-letters!')).toBe(false)
 })
 
-test('pages of other sites may not ask', () => {
+test('requests from other sites are recognized', () => {
   expect(isForeign({ 'sec-fetch-site': 'cross-site' })).toBe(true)
   expect(isForeign({ 'sec-fetch-site': 'same-site' })).toBe(true)
   expect(isForeign({ 'sec-fetch-site': 'same-origin' })).toBe(false)

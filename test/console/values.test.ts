@@ -13,7 +13,7 @@ test('bytes are hexadecimal unless they are text, also when all are below 0x80',
   expect(shownBytes(Buffer.from(text), 400)).toEqual({ bytes: 11, text })
 })
 
-test('JSON is indented if that neither changes it nor blows it up', () => {
+test('JSON is indented if that neither changes it nor makes it too long', () => {
   expect(indented('{ "a b": [1, "\\" ]"] }')).toBe('{\n  "a b": [\n    1,\n    "\\" ]"\n  ]\n}')
   const wide = nested(30, '1,'.repeat(50_000).concat('1'))
   for (const text of [nested(3000), wide, '[12345678901234567890]', `[${'"a" '.repeat(30_000)}`]) {
@@ -21,6 +21,6 @@ test('JSON is indented if that neither changes it nor blows it up', () => {
   }
 })
 
-test('brackets in strings are no depth', () => {
+test('brackets in strings do not count as depth', () => {
   expect([nested(32), nested(33), JSON.stringify([`"${nested(99)}`])].map(isTooDeep)).toEqual([false, true, false])
 })

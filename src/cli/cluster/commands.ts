@@ -1,12 +1,12 @@
-// `millrace cluster spread`, `remove`, `moves` and `rescue`: reassigns partitions, decommissions nodes, and recovers a lost quorum.
+// `millrace cluster spread`, `remove`, `reassignments` and `rescue`: reassigns partitions, decommissions nodes, and recovers a lost quorum.
 //
 // Exit code 0: the assignment is as requested, and all replicas are in sync. 1: something blocks it, and the cause is on stderr. The commands
 // can be run again at any time, and resume.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { ENDLESS } from '../../client/admin/brokers.ts'
+import { NO_TIMEOUT } from '../../client/admin/brokers.ts'
 import type { Cluster } from '../../client/admin/cluster.ts'
-import { refusalOf } from '../../client/admin/errors.ts'
+import { errorLines } from '../../client/admin/errors.ts'
 import { byTopic } from '../../client/admin/partitions.ts'
 import type { Client } from '../../client/client.ts'
 import type { SettingsError } from '../../config/settings.ts'
@@ -16,28 +16,28 @@ import { type Amount, showingProgress } from '../progress.ts'
 import { type RemoteOptions, type Result, remote, runRemote, usingCluster } from '../remote.ts'
 import { table } from '../table.ts'
 import type { Terminal } from '../terminal.ts'
-import { findCopied, findPlacement, isMoving } from './placement.ts'
-import { detailOf, type MoveRunOptions, moveReplicas } from './reassignment-run.ts'
+import { findCopied, findPlacement, isReassigning } from './placement.ts'
+import { detailOf, type RunOptions, runReassignments } from './reassignment-run.ts'
 import { removeNode } from './remove-node.ts'
 
 const AT_ONCE = 20
 const TIMEOUT_MS = 30_000
-const PAUSE_MS = 500
+const POLL_MS = 500
 
-export interface MoveOptions extends RemoteOptions {
+export interface ReassignOptions extends RemoteOptions {
   readonly atOnce: number
   readonly replicationFactor?: number
 }
 
 export function addReplicaCommands(cluster: Command, terminal: Terminal): void {
-  moving(
+  withReassignOptions(
     cluster
       .command('spread')
       .description(
         'Reassign partitions to balance replicas and leaders over the brokers. Can also change the replication factor.',
       ),
-  ).action((options: MoveOptions) => runRemote(options, terminal, () => spread(options, terminal)))
-  moving(
+  ).action((options: ReassignOptions) => runRemote(options, terminal, () => spread(options, terminal)))
+  withReassignOptions(
     cluster
       .command('remove')
       .description(
@@ -45,8 +45,8 @@ export function addReplicaCommands(cluster: Command, terminal: Terminal): void {
       ),
   )
     .argument('<node>', 'its node.id', parseNode)
-    .action((node: number, options: MoveOptions) =>
-      runRemote(options, terminal, () => showingMoves(options, terminal, node, (run) => removeNode(node, run))),
+    .action((node: number, options: ReassignOptions) =>
+      runRemote(options, terminal, () => showingReassignments(options, terminal, node, (run) => removeNode(node, run))),
     )
   cluster
     .command('rescue')
@@ -61,9 +61,9 @@ export function addReplicaCommands(cluster: Command, terminal: Terminal): void {
     .option('--wait', 'wait until all reassignments are complete')
     .action((options: RemoteOptions & { cancel?: boolean; wait?: boolean }) =>
       runRemote(options, terminal, async (client) => {
-        if (options.cancel) return cancelMoves(client)
-        if (options.wait) await awaitMoves(client, terminal)
-        return listMoves(client)
+        if (options.cancel) return cancelReassignments(client)
+        if (options.wait) await awaitReassignments(client, terminal)
+        return listReassignments(client)
       }),
     )
 }
@@ -84,7 +84,7 @@ async function rescueNode(file: string, overrides: readonly string[], terminal: 
   }
 }
 
-function moving(command: Command): Command {
+function withReassignOptions(command: Command): Command {
   return remote(command)
     .option(
       '-r, --replication-factor <count>',
@@ -107,19 +107,24 @@ function parseNode(text: string): number {
 }
 
 /** `leaving` is the node that must lose all its replicas, or null. */
-function showingMoves<Found>(
-  { bootstrap, atOnce, replicationFactor, json }: Partial<MoveOptions> & Pick<MoveOptions, 'bootstrap' | 'atOnce'>,
+function showingReassignments<Found>(
+  {
+    bootstrap,
+    atOnce,
+    replicationFactor,
+    json,
+  }: Partial<ReassignOptions> & Pick<ReassignOptions, 'bootstrap' | 'atOnce'>,
   terminal: Terminal,
   leaving: number | null,
-  action: (run: MoveRunOptions) => Promise<Found>,
+  action: (run: RunOptions) => Promise<Found>,
 ): Promise<Found> {
   let amount: Amount | null = null
-  const run: MoveRunOptions = {
+  const run: RunOptions = {
     clock: { nowMs: () => performance.now(), sleep: (ms: number) => sleep(ms) },
     bootstrap,
-    wishes: { replicationFactor: replicationFactor ?? null, leaving },
+    goal: { replicationFactor: replicationFactor ?? null, leaving },
     atOnce,
-    say: json ? () => undefined : (line: string) => terminal.writeOut(line),
+    print: json ? () => undefined : (line: string) => terminal.writeOut(line),
     onProgress: (now) => {
       amount = now
     },
@@ -131,28 +136,28 @@ function showingMoves<Found>(
   )
 }
 
-async function spread(options: MoveOptions, terminal: Terminal): Promise<Result> {
-  const { partitions, hindrances } = await showingMoves(options, terminal, null, moveReplicas)
+async function spread(options: ReassignOptions, terminal: Terminal): Promise<Result> {
+  const { partitions, hindrances } = await showingReassignments(options, terminal, null, runReassignments)
   return {
     json: { partitions, isDone: hindrances.length === 0, hindrances },
     text: hindrances.length === 0 ? `${partitions} partitions are spread, and all their replicas are in sync` : '',
-    refusals: hindrances,
+    errors: hindrances,
   }
 }
 
-async function listMoves(client: Client): Promise<Result> {
+async function listReassignments(client: Client): Promise<Result> {
   const { partitions } = await findPlacement(client)
-  const moves = partitions.filter(isMoving)
+  const reassignments = partitions.filter(isReassigning)
   return {
-    json: moves.map(({ topic, partition, replicas, adding, removing, inSync }) => {
+    json: reassignments.map(({ topic, partition, replicas, adding, removing, inSync }) => {
       return { topic, partition, replicas, adding, removing, inSync }
     }),
     text:
-      moves.length === 0
+      reassignments.length === 0
         ? 'no reassignment is in progress'
         : table(
             ['TOPIC', 'PARTITION', 'REPLICAS', 'ADDING', 'REMOVING', 'ISR'],
-            moves.map(({ topic, partition, replicas, adding, removing, inSync }) => [
+            reassignments.map(({ topic, partition, replicas, adding, removing, inSync }) => [
               ...[topic, partition],
               ...[replicas, adding, removing, inSync].map((ids) => ids.join(',')),
             ]),
@@ -160,45 +165,45 @@ async function listMoves(client: Client): Promise<Result> {
   }
 }
 
-async function awaitMoves(client: Client, terminal: Terminal): Promise<void> {
+async function awaitReassignments(client: Client, terminal: Terminal): Promise<void> {
   let amount: Amount | null = null
   let total = 0
   const work = async (cluster: Cluster) => {
     for (;;) {
-      const moving = (await findPlacement(client)).partitions.filter(isMoving)
-      if (moving.length === 0) return
-      total = Math.max(total, moving.length)
-      const detail = detailOf(moving.length, await findCopied(cluster, moving))
-      amount = { done: total - moving.length, total, unit: 'partitions', detail }
-      await sleep(PAUSE_MS)
+      const reassigning = (await findPlacement(client)).partitions.filter(isReassigning)
+      if (reassigning.length === 0) return
+      total = Math.max(total, reassigning.length)
+      const detail = detailOf(reassigning.length, await findCopied(cluster, reassigning))
+      amount = { done: total - reassigning.length, total, unit: 'partitions', detail }
+      await sleep(POLL_MS)
     }
   }
   await showingProgress(
     terminal,
     () => amount,
-    () => usingCluster(client, ENDLESS, work),
+    () => usingCluster(client, NO_TIMEOUT, work),
   )
 }
 
-async function cancelMoves(client: Client): Promise<Result> {
+async function cancelReassignments(client: Client): Promise<Result> {
   const { partitions } = await findPlacement(client)
-  const moves = partitions.filter(isMoving)
-  if (moves.length === 0) return { json: { cancelled: 0 }, text: 'no reassignment is in progress' }
+  const reassignments = partitions.filter(isReassigning)
+  if (reassignments.length === 0) return { json: { cancelled: 0 }, text: 'no reassignment is in progress' }
   const { errorCode, errorMessage, responses } = await client.request(alterPartitionReassignmentsApi, {
     timeoutMs: TIMEOUT_MS,
     allowReplicationFactorChange: true,
-    topics: byTopic(moves).map(({ topic, partitions }) => ({
+    topics: byTopic(reassignments).map(({ topic, partitions }) => ({
       name: topic,
       partitions: partitions.map((partitionIndex) => ({ partitionIndex, replicas: null })),
     })),
   })
-  const refusals = responses.flatMap(({ name, partitions }) =>
-    partitions.flatMap((each) => refusalOf(`${name}-${each.partitionIndex}`, each.errorCode, each.errorMessage)),
+  const errors = responses.flatMap(({ name, partitions }) =>
+    partitions.flatMap((each) => errorLines(`${name}-${each.partitionIndex}`, each.errorCode, each.errorMessage)),
   )
-  const cancelled = errorCode === 0 ? moves.length - refusals.length : 0
+  const cancelled = errorCode === 0 ? reassignments.length - errors.length : 0
   return {
     json: { cancelled },
     text: `cancelled the reassignment of ${cancelled} partitions`,
-    refusals: [...refusalOf('the controller', errorCode, errorMessage), ...refusals],
+    errors: [...errorLines('the controller', errorCode, errorMessage), ...errors],
   }
 }

@@ -20,7 +20,7 @@ export interface FoundPartition extends PlacedPartition {
   readonly removing: readonly number[]
 }
 
-export const isMoving = ({ adding, removing }: FoundPartition) => adding.length + removing.length > 0
+export const isReassigning = ({ adding, removing }: FoundPartition) => adding.length + removing.length > 0
 
 export interface FoundBroker extends PlannedBroker, Address {}
 
@@ -33,18 +33,18 @@ export interface Placement {
 
 export async function findPlacement(client: Pick<Client, 'request'>): Promise<Placement> {
   const cluster = await describeBrokers(client)
-  const { topics, moving } = await findTopics(client)
-  const own = new Set(topics.flatMap(({ name, isInternal }) => (isInternal ? [name ?? ''] : [])))
+  const { topics, reassigning } = await findTopics(client)
+  const internal = new Set(topics.flatMap(({ name, isInternal }) => (isInternal ? [name ?? ''] : [])))
   const partitions = topics.flatMap(({ name, partitions }) =>
     partitions.map(({ partitionIndex: partition, leaderId, replicaNodes, isrNodes: inSync }): FoundPartition => {
       const topic = name ?? ''
       const { addingReplicas: adding = [], removingReplicas: removing = [] } =
-        moving.get(nameOf({ topic, partition })) ?? {}
+        reassigning.get(nameOf({ topic, partition })) ?? {}
       const replicas = replicaNodes.filter((id) => !removing.includes(id))
       return { topic, partition, replicas, adding, removing, inSync, leader: leaderId < 0 ? null : leaderId }
     }),
   )
-  const rankOf = ({ topic }: TopicPartition) => (own.has(topic) ? 0 : 1)
+  const rankOf = ({ topic }: TopicPartition) => (internal.has(topic) ? 0 : 1)
   return {
     brokers: cluster.brokers.map(({ brokerId: id, host, port, rack, isFenced }) => {
       return { id, host, port, rack, isServing: !isFenced }
@@ -58,22 +58,24 @@ export async function findPlacement(client: Pick<Client, 'request'>): Promise<Pl
  * leave removed replicas among those that stay. So the metadata counts only if the reassignments are the same before and after.
  */
 async function findTopics(client: Pick<Client, 'request'>) {
-  let before = await findMoves(client)
+  let before = await findReassignments(client)
   for (;;) {
     const { topics } = await client.request(metadata, metadataRequest(null))
-    const after = await findMoves(client)
-    if (JSON.stringify([...before]) === JSON.stringify([...after])) return { topics, moving: after }
+    const after = await findReassignments(client)
+    if (JSON.stringify([...before]) === JSON.stringify([...after])) return { topics, reassigning: after }
     before = after
   }
 }
 
 /** Resolves to the reassignments by partition name. */
-async function findMoves(client: Pick<Client, 'request'>) {
-  const moves = await client.request(listPartitionReassignmentsApi, { timeoutMs: TIMEOUT_MS, topics: null })
-  throwIfError(moves.errorCode, moves.errorMessage)
+async function findReassignments(client: Pick<Client, 'request'>) {
+  const reassignments = await client.request(listPartitionReassignmentsApi, { timeoutMs: TIMEOUT_MS, topics: null })
+  throwIfError(reassignments.errorCode, reassignments.errorMessage)
   return new Map(
-    moves.topics.flatMap(({ name: topic, partitions }) =>
-      partitions.map((move) => [nameOf({ topic, partition: move.partitionIndex }), move] as const),
+    reassignments.topics.flatMap(({ name: topic, partitions }) =>
+      partitions.map(
+        (reassignment) => [nameOf({ topic, partition: reassignment.partitionIndex }), reassignment] as const,
+      ),
     ),
   )
 }
@@ -86,11 +88,11 @@ export interface Copied {
 }
 
 /** Queries every reachable broker for the size of its replicas. */
-export async function findCopied(cluster: Cluster, moving: readonly FoundPartition[]): Promise<Copied> {
+export async function findCopied(cluster: Cluster, reassigning: readonly FoundPartition[]): Promise<Copied> {
   const sizes = new Map<string, number>()
   const keyOf = (each: TopicPartition, broker: number) => `${broker} ${nameOf(each)}`
   await cluster.eachBroker(async (broker, id) => {
-    const wanted = moving.filter(({ replicas, leader }) => leader === id || replicas.includes(id))
+    const wanted = reassigning.filter(({ replicas, leader }) => leader === id || replicas.includes(id))
     if (wanted.length === 0) return
     const { results } = await broker.request(describeLogDirsApi, { topics: byTopic(wanted) })
     for (const { name: topic, partitions } of results.flatMap(({ topics }) => topics)) {
@@ -101,7 +103,7 @@ export async function findCopied(cluster: Cluster, moving: readonly FoundPartiti
   })
   let bytes = 0
   let bytesMax = 0
-  for (const partition of moving) {
+  for (const partition of reassigning) {
     const whole = sizes.get(keyOf(partition, partition.leader ?? -1)) ?? 0
     for (const id of partition.adding) {
       bytes += Math.min(whole, sizes.get(keyOf(partition, id)) ?? 0)

@@ -20,29 +20,29 @@ export interface PlacedPartition {
   readonly adding: readonly number[]
 }
 
-export interface Wishes {
+export interface Goal {
   /** Null keeps each partition's replication factor. */
   readonly replicationFactor: number | null
   /** The broker that must lose all its replicas. Only its partitions change then. With null, all partitions are balanced. */
   readonly leaving: number | null
 }
 
-export interface Move {
+export interface Reassignment {
   readonly topic: string
   readonly partition: number
   readonly replicas: readonly number[]
 }
 
 /** Returns the partitions that change, in the order of `partitions`. Without enough brokers a partition keeps the replicas that it has. */
-export function planMoves(
+export function planReassignments(
   brokers: readonly PlannedBroker[],
   partitions: readonly PlacedPartition[],
-  wishes: Wishes,
-): Move[] {
-  const plan = new Plan(brokers, partitions, wishes)
-  const touched = partitions.filter(({ replicas }) => wishes.leaving === null || replicas.includes(wishes.leaving))
+  goal: Goal,
+): Reassignment[] {
+  const plan = new Plan(brokers, partitions, goal)
+  const touched = partitions.filter(({ replicas }) => goal.leaving === null || replicas.includes(goal.leaving))
   const targets = touched.map((partition) => plan.complete(partition))
-  if (wishes.leaving === null) {
+  if (goal.leaving === null) {
     let isEven = false
     while (!isEven) isEven = targets.filter((target) => plan.even(target)).length === 0
   }
@@ -61,20 +61,20 @@ export function roomFor(brokers: readonly PlannedBroker[], leaving: number | nul
 class Plan {
   readonly #brokers: ReadonlyMap<number, PlannedBroker>
   readonly #open: readonly PlannedBroker[]
-  readonly #wishes: Wishes
+  readonly #goal: Goal
   /** The number of replicas by broker, as planned so far. */
   readonly #loads = new Map<number, number>()
 
-  constructor(brokers: readonly PlannedBroker[], partitions: readonly PlacedPartition[], wishes: Wishes) {
+  constructor(brokers: readonly PlannedBroker[], partitions: readonly PlacedPartition[], goal: Goal) {
     this.#brokers = new Map(brokers.map((broker) => [broker.id, broker]))
-    this.#open = brokers.filter(({ id, isServing }) => isServing && id !== wishes.leaving).sort((a, b) => a.id - b.id)
-    this.#wishes = wishes
+    this.#open = brokers.filter(({ id, isServing }) => isServing && id !== goal.leaving).sort((a, b) => a.id - b.id)
+    this.#goal = goal
     for (const { replicas } of partitions) for (const id of replicas) this.#load(id, 1)
   }
 
   /** Returns the partition's replicas, with those that cannot stay removed and missing ones added. */
   complete({ replicas, adding }: PlacedPartition): number[] {
-    const { replicationFactor, leaving } = this.#wishes
+    const { replicationFactor, leaving } = this.#goal
     const count = replicationFactor ?? replicas.length
     const isLost = (id: number) => adding.includes(id) && !this.#brokers.get(id)?.isServing
     const target = replicas.filter((id) => id !== leaving && !isLost(id))

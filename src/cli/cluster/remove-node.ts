@@ -6,27 +6,27 @@ import { unregisterBrokerApi } from '../../wire/generated/64-unregister-broker.t
 import { removeRaftVoterApi } from '../../wire/generated/81-remove-raft-voter.ts'
 import type { Result } from '../remote.ts'
 import { findPlacement, type Placement } from './placement.ts'
-import { addressesBeside, type MoveRunOptions, moveReplicas, withFirst } from './reassignment-run.ts'
+import { addressesBeside, type RunOptions, runReassignments, withFirst } from './reassignment-run.ts'
 
-const PAUSE_MS = 500
+const POLL_MS = 500
 
 /** The goal in `options` names the node as leaving. */
-export async function removeNode(node: number, options: MoveRunOptions): Promise<Result> {
+export async function removeNode(node: number, options: RunOptions): Promise<Result> {
   const { placement, voter } = await withFirst(options.bootstrap, async (client) => {
     return { placement: await findPlacement(client), voter: await voterOf(client, node) }
   })
   if (brokerOf(placement, node) === undefined && voter === null) {
-    return { json: null, text: '', refusals: [`the cluster has no node ${node}`] }
+    return { json: null, text: '', errors: [`the cluster has no node ${node}`] }
   }
   const bootstrap = addressesBeside(node, placement.brokers, options.bootstrap)
   const run = { ...options, bootstrap }
-  let isAsked = false
+  let isPrompted = false
   for (;;) {
-    const { partitions, hindrances } = await moveReplicas(run)
-    if (hindrances.length > 0) return { json: { node, isRemoved: false, hindrances }, text: '', refusals: hindrances }
-    if (partitions > 0) run.say(`node ${node} has no replicas any more`)
+    const { partitions, hindrances } = await runReassignments(run)
+    if (hindrances.length > 0) return { json: { node, isRemoved: false, hindrances }, text: '', errors: hindrances }
+    if (partitions > 0) run.print(`node ${node} has no replicas any more`)
     const isServing = await withFirst(bootstrap, async (client) => {
-      await takeVote(client, node, run)
+      await removeVoter(client, node, run)
       const placement = await findPlacement(client)
       const broker = brokerOf(placement, node)
       if (broker?.isServing) return true
@@ -37,13 +37,13 @@ export async function removeNode(node: number, options: MoveRunOptions): Promise
       return false
     })
     if (!isServing) return { json: { node, isRemoved: true }, text: `node ${node} is out of the cluster` }
-    if (!isAsked) run.say(`stop node ${node} now: nothing depends on it any more`)
-    isAsked = true
-    await run.clock.sleep(PAUSE_MS)
+    if (!isPrompted) run.print(`stop node ${node} now: nothing depends on it any more`)
+    isPrompted = true
+    await run.clock.sleep(POLL_MS)
   }
 }
 
-async function takeVote(client: Client, node: number, { say }: MoveRunOptions): Promise<void> {
+async function removeVoter(client: Client, node: number, { print }: RunOptions): Promise<void> {
   const voter = await voterOf(client, node)
   if (voter === null) return
   const { errorCode, errorMessage } = await client.request(removeRaftVoterApi, {
@@ -52,7 +52,7 @@ async function takeVote(client: Client, node: number, { say }: MoveRunOptions): 
     voterDirectoryId: voter.replicaDirectoryId,
   })
   throwIfError(errorCode, errorMessage)
-  say(`node ${node} is no longer a voter`)
+  print(`node ${node} is no longer a voter`)
 }
 
 async function voterOf(client: Client, node: number) {

@@ -1,5 +1,5 @@
 // Checks, at the controllers of a node's cluster, the features that protect records.
-import { Connections, PATIENCE_MS } from '../../client/admin/connections.ts'
+import { Connections, VIEW_TIMEOUT_MS } from '../../client/admin/connections.ts'
 import { ELR_ADVICE, isElrOn } from '../../client/admin/health/elr-advice.ts'
 import { ConnectionError } from '../../client/connection.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -12,12 +12,12 @@ const name = 'eligible leader replicas'
 export async function clusterFindings({ cluster }: Pick<Settings, 'cluster'>): Promise<Finding[]> {
   if (cluster === null) return []
   const connections = new Connections(CLIENT)
-  const asked = [...cluster.voters, ...cluster.bootstrap].map(async (address) => {
-    const isOn = await connections.ask(address, isElrOn, PATIENCE_MS)
+  const calls = [...cluster.voters, ...cluster.bootstrap].map(async (address) => {
+    const isOn = await connections.call(address, isElrOn, VIEW_TIMEOUT_MS)
     if (isOn === null) throw new ConnectionError('it has no metadata yet')
     return isOn
   })
-  const isOn = await Promise.any(asked).catch(() => null)
+  const isOn = await Promise.any(calls).catch(() => null)
   connections.close()
   if (isOn === null) return [{ name, found: 'no controller responds', state: 'unknown' }]
   if (isOn) return [{ name, found: 'on', state: 'good' }]

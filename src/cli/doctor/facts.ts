@@ -38,12 +38,12 @@ function textOf(file: string): string | null {
 /** Returns null without systemd. */
 function isClockSynced(): boolean | null {
   try {
-    const said = execFileSync('timedatectl', ['show', '--property=NTPSynchronized', '--value'], {
+    const output = execFileSync('timedatectl', ['show', '--property=NTPSynchronized', '--value'], {
       encoding: 'utf8',
       timeout: 2000,
       stdio: ['ignore', 'pipe', 'ignore'],
     })
-    return said.trim() === '' ? null : said.trim() === 'yes'
+    return output.trim() === '' ? null : output.trim() === 'yes'
   } catch {
     return null
   }

@@ -1,7 +1,7 @@
 // `millrace group`: lists, describes, watches and deletes consumer groups, and changes their committed offsets.
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { Cluster } from '../../client/admin/cluster.ts'
-import { throwIfGroupRefused } from '../../client/admin/errors.ts'
+import { throwIfGroupError } from '../../client/admin/errors.ts'
 import { deleteOffsets, type NewOffset, type OffsetReset, resetOffsets } from '../../client/admin/group-offsets.ts'
 import { listAllGroups } from '../../client/admin/groups.ts'
 import { nameOf, type TopicChoice } from '../../client/admin/partitions.ts'
@@ -14,10 +14,10 @@ import {
   type RemoteOptions,
   type Result,
   remote,
+  reportingErrors,
   resultOf,
   runInCluster,
   runInView,
-  tellingRefusals,
 } from '../remote.ts'
 import { table } from '../table.ts'
 import type { Terminal } from '../terminal.ts'
@@ -70,7 +70,7 @@ export function addGroupCommands(parent: Command, terminal: Terminal): void {
     .argument('<groups...>')
     .option('-i, --interval <seconds>', 'the refresh interval', parseInterval, INTERVAL_SECONDS)
     .action((groups: string[], options: WatchOptions) =>
-      tellingRefusals(terminal, () => watchGroups(groups, options, terminal.streams!)),
+      reportingErrors(terminal, () => watchGroups(groups, options, terminal.streams!)),
     )
   const reset: Command = remote(
     group.command('reset-offsets').description('Reset the committed offsets of a group that has no members.'),
@@ -118,7 +118,7 @@ export function addGroupCommands(parent: Command, terminal: Terminal): void {
 }
 
 async function listAll(cluster: Cluster, { state = [], type = [] }: ListOptions): Promise<Result> {
-  const { listed: found, refusals } = await listAllGroups(cluster, [...state], [...type])
+  const { listed: found, errors } = await listAllGroups(cluster, [...state], [...type])
   found.sort((a, b) => (a.groupId < b.groupId ? -1 : 1))
   return {
     json: found.map(({ groupId, groupState, groupType, protocolType }) => ({
@@ -131,18 +131,18 @@ async function listAll(cluster: Cluster, { state = [], type = [] }: ListOptions)
       ['GROUP', 'STATE', 'TYPE', 'PROTOCOL'],
       found.map(({ groupId, groupState, groupType, protocolType }) => [groupId, groupState, groupType, protocolType]),
     ),
-    refusals,
+    errors,
   }
 }
 
 async function deleteAll(cluster: Cluster, groups: readonly string[]): Promise<Result> {
-  const { answers: deleted, refusals } = await forEachNamed(groups, async (groupId) => {
+  const { results: deleted, errors } = await forEachNamed(groups, async (groupId) => {
     const coordinator = await cluster.coordinatorOf(groupId)
     const { results } = await coordinator.request(deleteGroups, { groupsNames: [groupId] })
-    throwIfGroupRefused(results[0]!.errorCode)
+    throwIfGroupError(results[0]!.errorCode)
     return groupId
   })
-  return { json: { deleted }, text: deleted.map((groupId) => `deleted ${groupId}`).join('\n'), refusals }
+  return { json: { deleted }, text: deleted.map((groupId) => `deleted ${groupId}`).join('\n'), errors }
 }
 
 function resetTable({ partitions }: { readonly partitions: readonly OffsetReset[] }): string {

@@ -1,7 +1,7 @@
 // `millrace group describe`: prints the committed offsets and lag of groups, or their members.
 import type { Cluster } from '../../client/admin/cluster.ts'
-import { type DescribedGroupOffsets, describeGroup } from '../../client/admin/groups.ts'
-import { silencesOf, UNKNOWN, unknownLines } from '../../client/admin/unknown-offsets.ts'
+import { describeGroup, type GroupDescription } from '../../client/admin/groups.ts'
+import { connectionFailuresOf, UNKNOWN, unknownLines } from '../../client/admin/unknown-offsets.ts'
 import { forEachNamed, type Result } from '../remote.ts'
 import { table } from '../table.ts'
 
@@ -12,23 +12,23 @@ export async function describeGroupsOf(
   groups: readonly string[],
   { members = false, offsets = !members }: { readonly members?: boolean; readonly offsets?: boolean },
 ): Promise<Result> {
-  const { answers, refusals } = await forEachNamed(groups, (group) => describeGroup(cluster, group))
-  const unknown = answers.flatMap((answer) => answer.unknown)
+  const { results, errors } = await forEachNamed(groups, (group) => describeGroup(cluster, group))
+  const unknown = results.flatMap((result) => result.unknown)
   const tables = [
-    ...(offsets ? [[offsetsTable(answers), ...unknownLines(unknown)].join('\n')] : []),
-    ...(members ? [membersTable(answers)] : []),
+    ...(offsets ? [[offsetsTable(results), ...unknownLines(unknown)].join('\n')] : []),
+    ...(members ? [membersTable(results)] : []),
   ]
   return {
-    json: answers.map(({ offsets, unknown: _, ...group }) => ({
+    json: results.map(({ offsets, unknown: _, ...group }) => ({
       ...group,
       offsets: offsets.map(({ member, ...position }) => ({ ...position, memberId: member?.memberId ?? null })),
     })),
     text: tables.join('\n\n'),
-    refusals: [...refusals, ...silencesOf(unknown)],
+    errors: [...errors, ...connectionFailuresOf(unknown)],
   }
 }
 
-function offsetsTable(groups: readonly DescribedGroupOffsets[]): string {
+function offsetsTable(groups: readonly GroupDescription[]): string {
   return table(
     [
       'GROUP',
@@ -59,7 +59,7 @@ function offsetsTable(groups: readonly DescribedGroupOffsets[]): string {
   )
 }
 
-function membersTable(groups: readonly DescribedGroupOffsets[]): string {
+function membersTable(groups: readonly GroupDescription[]): string {
   return table(
     ['GROUP', 'STATE', 'MEMBER', 'INSTANCE', 'HOST', 'CLIENT', 'ASSIGNMENT'],
     groups.flatMap(({ group, state, members }) =>

@@ -1,10 +1,10 @@
 // Computes how consumer lag changes between two samples. Pure.
-import type { DescribedGroupOffsets, Position } from '../../client/admin/groups.ts'
+import type { GroupDescription, GroupOffset } from '../../client/admin/groups.ts'
 import { nameOf } from '../../client/admin/partitions.ts'
 
-export interface Look {
+export interface Sample {
   readonly atMs: number
-  readonly groups: readonly DescribedGroupOffsets[]
+  readonly groups: readonly GroupDescription[]
 }
 
 export interface Lag {
@@ -24,28 +24,28 @@ export interface Lag {
 }
 
 /** Unknown lags come first, then the largest. */
-export function lagsOf(now: Look, before: Look | null): Lag[] {
-  const earlier = new Map<string, Position>()
+export function lagsOf(now: Sample, before: Sample | null): Lag[] {
+  const earlier = new Map<string, GroupOffset>()
   for (const { group, offsets } of before?.groups ?? []) {
-    for (const position of offsets) earlier.set(keyOf(group, position), position)
+    for (const offset of offsets) earlier.set(keyOf(group, offset), offset)
   }
   const seconds = before === null ? 0 : (now.atMs - before.atMs) / 1000
   const lags = now.groups.flatMap(({ group, offsets }) =>
-    offsets.map((position) => lagOf(group, position, earlier.get(keyOf(group, position)), seconds)),
+    offsets.map((offset) => lagOf(group, offset, earlier.get(keyOf(group, offset)), seconds)),
   )
   return lags.sort((a, b) => Number(b.isUnknown) - Number(a.isUnknown) || (b.lag ?? -1) - (a.lag ?? -1))
 }
 
-function lagOf(group: string, position: Position, before: Position | undefined, seconds: number): Lag {
-  const { topic, partition, lag, member } = position
-  const inPerSecond = rateOf(position.logEndOffset, before?.logEndOffset, seconds)
-  const outPerSecond = rateOf(position.currentOffset, before?.currentOffset, seconds)
+function lagOf(group: string, offset: GroupOffset, before: GroupOffset | undefined, seconds: number): Lag {
+  const { topic, partition, lag, member } = offset
+  const inPerSecond = rateOf(offset.logEndOffset, before?.logEndOffset, seconds)
+  const outPerSecond = rateOf(offset.currentOffset, before?.currentOffset, seconds)
   return {
     group,
     topic,
     partition,
     lag,
-    isUnknown: position.logEndOffset === null,
+    isUnknown: offset.logEndOffset === null,
     inPerSecond,
     outPerSecond,
     catchUpSeconds: catchUpSecondsOf(lag, inPerSecond, outPerSecond),
@@ -64,6 +64,6 @@ function catchUpSecondsOf(lag: number | null, inPerSecond: number | null, outPer
   return outPerSecond > inPerSecond ? lag / (outPerSecond - inPerSecond) : Number.POSITIVE_INFINITY
 }
 
-function keyOf(group: string, position: Position): string {
-  return `${nameOf(position)} ${group}`
+function keyOf(group: string, offset: GroupOffset): string {
+  return `${nameOf(offset)} ${group}`
 }

@@ -1,13 +1,13 @@
 // `millrace group watch`: shows consumer lag. A terminal is redrawn in place, and any other output gets one table after another.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { PATIENCE_MS } from '../../client/admin/connections.ts'
+import { VIEW_TIMEOUT_MS } from '../../client/admin/connections.ts'
 import { describeGroup } from '../../client/admin/groups.ts'
 import { UNKNOWN, unknownLines } from '../../client/admin/unknown-offsets.ts'
 import { durationText } from '../progress.ts'
 import { connectToFirst, forEachNamed, type RemoteOptions, usingCluster } from '../remote.ts'
 import { type Cell, table } from '../table.ts'
 import type { RecordStreams } from '../terminal.ts'
-import { type Lag, type Look, lagsOf } from './lag.ts'
+import { type Lag, lagsOf, type Sample } from './lag.ts'
 
 const NONE = '-'
 const TITLES = ['GROUP', 'TOPIC', 'PARTITION', 'LAG', 'IN/S', 'OUT/S', 'CAUGHT UP IN', 'CLIENT']
@@ -27,13 +27,13 @@ export async function watchGroups(
   streams.onInterrupt(() => stopping.abort())
   const client = await connectToFirst(bootstrap)
   try {
-    let before: Look | null = null
+    let before: Sample | null = null
     while (!stopping.signal.aborted) {
-      const { answers, refusals } = await usingCluster(client, PATIENCE_MS, (cluster) =>
+      const { results, errors } = await usingCluster(client, VIEW_TIMEOUT_MS, (cluster) =>
         forEachNamed(groups, (group) => describeGroup(cluster, group)),
       )
-      const now: Look = { atMs: performance.now(), groups: answers }
-      const problems = [...refusals, ...unknownLines(answers.flatMap(({ unknown }) => unknown))]
+      const now: Sample = { atMs: performance.now(), groups: results }
+      const problems = [...errors, ...unknownLines(results.flatMap(({ unknown }) => unknown))]
       const lines = [...problems, ...linesOf(lagsOf(now, before), linesMaxOf(streams), problems.length === 0)]
       streams.output.write(streams.isShown ? painted(lines) : `${lines.join('\n')}\n\n`)
       before = now

@@ -254,12 +254,12 @@ class DirectoryCheck {
   #tornIn(directory: string): string | null {
     const isSegment = (path: string) => path.endsWith('.log')
     const name = (path: string) => path.slice(directory.length + 1)
-    const cuts = this.#disk
+    const truncations = this.#disk
       .cutsIn(directory)
       .filter(({ path }) => isSegment(path))
       .map(({ path, from, to }) => `${name(path)}: the next start truncates ${from - to} bytes from byte ${to} on`)
     const removed = this.#disk.removedIn(directory).filter(isSegment)
-    const all = [...cuts, ...removed.map((path) => `${name(path)}: the next start removes it`)]
+    const all = [...truncations, ...removed.map((path) => `${name(path)}: the next start removes it`)]
     return all.length === 0 ? null : all.join('; ')
   }
 

@@ -40,7 +40,7 @@ export function addLogCommands(parent: Command, terminal: Terminal): void {
     .option('--metadata <directory>', 'metadata.log.dir, if it is set')
     .option('--json', 'print one JSON object per line')
     .action((directory: string, options: CheckCommandOptions) =>
-      offline(terminal, () => runCheck(withoutEnd(directory), options, terminal)),
+      offline(terminal, () => runCheck(withoutTrailingSlashes(directory), options, terminal)),
     )
 }
 
@@ -87,7 +87,7 @@ async function readingFiles(
 }
 
 /** Removes trailing slashes. */
-function withoutEnd(directory: string): string {
+function withoutTrailingSlashes(directory: string): string {
   return directory.replace(/(?<=.)\/+$/, '')
 }
 
@@ -109,8 +109,8 @@ async function runCheck(
       counts.set(verdict, (counts.get(verdict) ?? 0) + 1)
       terminal.writeOut(json ? JSON.stringify(finding) : `${log}: ${verdict}: ${detail}`)
     }
-    const firstDirectory = first === undefined ? directory : withoutEnd(first)
-    const metadataLogDir = metadata === undefined ? firstDirectory : withoutEnd(metadata)
+    const firstDirectory = first === undefined ? directory : withoutTrailingSlashes(first)
+    const metadataLogDir = metadata === undefined ? firstDirectory : withoutTrailingSlashes(metadata)
     await readingFiles(terminal, [directory], (disk) =>
       checkDirectory({ disk, directory, firstDirectory, metadataLogDir, native, report }),
     )

@@ -7,7 +7,7 @@ import { loadNative } from '../../native/load.ts'
 import { LogDirectoryError, readLogDirectory } from '../../raft/store/log-directory.ts'
 import { locateMetadata } from '../../raft/store/metadata-location.ts'
 import { nameSoleVoter } from '../../raft/store/sole-voter.ts'
-import { ownController } from '../formatting.ts'
+import { controllerEndpoint } from '../formatting.ts'
 
 export interface Rescued {
   readonly path: string
@@ -29,7 +29,7 @@ export async function rescue(sources: SettingsSources): Promise<Rescued> {
   if (directory.nodeId !== node) throw new LogDirectoryError(`${path} belongs to node ${directory.nodeId}`)
   const unlock = await lockDirectory(path, lockFile)
   try {
-    const self = { id: node, directoryId: directory.directoryId, endpoints: [ownController(settings)] }
+    const self = { id: node, directoryId: directory.directoryId, endpoints: [controllerEndpoint(settings)] }
     const records = await nameSoleVoter(env, path, crc32c, self)
     await writeRescueNote(env.disk, path)
     return { path, node, records }

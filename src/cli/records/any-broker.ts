@@ -5,7 +5,7 @@ import type { Client } from '../../client/client.ts'
 import { type Address, ConnectionError } from '../../client/connection.ts'
 import { formatAddress } from '../../config/listeners.ts'
 import type { BrokerConnections } from './broker-connections.ts'
-import { mayPass } from './retries.ts'
+import { isTransient } from './retries.ts'
 
 /** When a broker has not responded for this long, the next one gets the request too. */
 const STAGGER_MS = 500
@@ -37,7 +37,7 @@ export class AnyBroker {
     let timer: NodeJS.Timeout | undefined
     return new Promise<Response>((resolve, reject) => {
       const onFailure = (error: unknown) => {
-        if (!mayPass(error)) return reject(error)
+        if (!isTransient(error)) return reject(error)
         if (failures.push(error) === all.length) reject(summaryOf(failures))
         else sendNext()
       }

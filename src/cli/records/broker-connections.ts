@@ -24,7 +24,7 @@ export class BrokerConnections {
   ): Promise<Response> {
     const within = <Result>(ms: number, step: (broker: Client) => Promise<Result>) => {
       if (this.#isClosed) throw new ConnectionError('no response before the command ended')
-      return this.#connections.ask(address, step, ms, lane)
+      return this.#connections.call(address, step, ms, lane)
     }
     try {
       // The handshake detects a hanging broker sooner than a request that may block.

@@ -4,7 +4,7 @@ import type { TopicChoice } from '../../client/admin/partitions.ts'
 import { parseOffset, parseTopicChoice } from '../arguments.ts'
 import { bootstrapped } from '../bootstrap.ts'
 import { showingProgress } from '../progress.ts'
-import { type RemoteOptions, tellingRefusals } from '../remote.ts'
+import { type RemoteOptions, reportingErrors } from '../remote.ts'
 import { InputError, type Terminal } from '../terminal.ts'
 import { GroupReading } from './group-reading.ts'
 import { ISOLATION_LEVELS, type IsolationLevel, parseStart, type Start } from './positions.ts'
@@ -49,7 +49,7 @@ export function addConsumeCommand(parent: Command, terminal: Terminal): void {
     .addOption(new Option('--from-beginning').implies({ from: 'beginning' }).hideHelp())
     .addOption(new Option('--max-messages <number>').argParser(parseOffset).hideHelp())
     .action((choice: TopicChoice, options: ConsumeOptions) =>
-      tellingRefusals(terminal, () => consume(choice, options, terminal)),
+      reportingErrors(terminal, () => consume(choice, options, terminal)),
     )
 }
 
@@ -59,7 +59,9 @@ async function consume(choice: TopicChoice, options: ConsumeOptions, terminal: T
   const { topic, partitions } = choice
   if (group !== undefined && partitions !== null)
     throw new InputError('partitions cannot be chosen with --group: the group assigns them')
-  const leaders = new TopicLeaders(bootstrap, topic, 'consumer', (words) => terminal.writeError(`millrace: ${words}`))
+  const leaders = new TopicLeaders(bootstrap, topic, 'consumer', (message) =>
+    terminal.writeError(`millrace: ${message}`),
+  )
   const stopping = new AbortController()
   const output = new RecordOutput(topic, options, streams, () => stopping.abort())
   let failure: unknown = null

@@ -50,7 +50,7 @@ export class GroupMember {
   }
 
   /** Resolves to whether it is still a member of this generation. */
-  beat(): Promise<boolean> {
+  heartbeat(): Promise<boolean> {
     return this.#coordinator.request(async (coordinator) => {
       const { errorCode } = await coordinator.request(heartbeat, { ...this.#self, generationId: this.#generationId })
       return isCurrent(errorCode)

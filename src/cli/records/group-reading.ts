@@ -6,11 +6,11 @@ import { ConnectionError } from '../../client/connection.ts'
 import type { Amount } from '../progress.ts'
 import { GroupMember } from './group-member.ts'
 import { type Reading, RecordReader } from './record-reader.ts'
-import { Failures, mayPass, PATIENCE_MS, pause } from './retries.ts'
+import { Failures, isTransient, pause, RETRY_TIMEOUT_MS } from './retries.ts'
 import type { TopicLeaders } from './topic-leaders.ts'
 
 /** The heartbeat and commit interval. It bounds the wait of a new member, and what is read twice after a crash. */
-const BEAT_MS = 1000
+const HEARTBEAT_MS = 1000
 
 export class GroupReading {
   readonly #group: string
@@ -33,7 +33,7 @@ export class GroupReading {
     this.#failures = new Failures(
       `group ${group}`,
       leaders.notify,
-      reading.untilEnd ? PATIENCE_MS : Number.POSITIVE_INFINITY,
+      reading.untilEnd ? RETRY_TIMEOUT_MS : Number.POSITIVE_INFINITY,
     )
     this.#firstAdded = leaders.partitionCount
   }
@@ -47,7 +47,7 @@ export class GroupReading {
     try {
       while (!signal.aborted && (await this.#join(signal)) && !(await this.#readGeneration(signal))) {
         // A failed commit is no loss here: `#join` carries the offsets over.
-        await this.#commit().catch(ignorePassing)
+        await this.#commit().catch(ignoreTransient)
       }
     } finally {
       await this.#commitAndLeave()
@@ -70,7 +70,7 @@ export class GroupReading {
       }
       return true
     } catch (error) {
-      if (signal.aborted && mayPass(error)) return false
+      if (signal.aborted && isTransient(error)) return false
       throw error
     } finally {
       signal.removeEventListener('abort', abandon)
@@ -84,23 +84,23 @@ export class GroupReading {
     const end = () => over.abort()
     signal.addEventListener('abort', end, { signal: read.signal })
     if (signal.aborted) end()
-    const [isDone, beats] = await Promise.allSettled([
+    const [isDone, heartbeats] = await Promise.allSettled([
       this.#reader!.run(over.signal).finally(() => read.abort()),
-      this.#beat(read.signal).finally(end),
+      this.#heartbeat(read.signal).finally(end),
     ])
     if (isDone.status === 'rejected') throw isDone.reason
-    if (beats.status === 'rejected') throw beats.reason
+    if (heartbeats.status === 'rejected') throw heartbeats.reason
     return isDone.value || signal.aborted
   }
 
-  /** Resolves when the member has to join again, or at `ended`. Reading goes on while the coordinator fails over. */
-  async #beat(ended: AbortSignal): Promise<void> {
+  /** Resolves when the member has to join again, or at `ended`. Reading continues while the coordinator fails over. */
+  async #heartbeat(ended: AbortSignal): Promise<void> {
     for (;;) {
-      await pause(BEAT_MS, ended)
+      await pause(HEARTBEAT_MS, ended)
       if (ended.aborted) return
       try {
         await this.#commit()
-        if (!(await this.#member.beat()) || (await this.#member.findsAddedPartitions())) return
+        if (!(await this.#member.heartbeat()) || (await this.#member.findsAddedPartitions())) return
         this.#failures.clear()
       } catch (error) {
         this.#failures.add(error)
@@ -129,7 +129,7 @@ export class GroupReading {
         reason = error.message
       })
     // If LeaveGroup fails, the session timeout removes the member.
-    await this.#member.leave().catch(ignorePassing)
+    await this.#member.leave().catch(ignoreTransient)
     if (this.#uncommitted.size === 0) return
     throw new ConnectionError(
       `${subject}: the last offsets are not committed, so their records will be read again: ${reason}`,
@@ -137,6 +137,6 @@ export class GroupReading {
   }
 }
 
-function ignorePassing(error: unknown): void {
-  if (!mayPass(error)) throw error
+function ignoreTransient(error: unknown): void {
+  if (!isTransient(error)) throw error
 }

@@ -101,8 +101,8 @@ export class PartitionWriter {
         return this.#write(records.slice(half))
       }
       if (code === ErrorCode.MessageTooLarge) {
-        const words = `${this.#leaders.topic} rejects a record of ${batch.length} bytes: it exceeds max.message.bytes`
-        throw new RefusedError(code, words)
+        const message = `${this.#leaders.topic} rejects a record of ${batch.length} bytes: it exceeds max.message.bytes`
+        throw new RefusedError(code, message)
       }
       // An earlier attempt has written it.
       if (code !== ErrorCode.DuplicateSequenceNumber) throw error

@@ -6,7 +6,7 @@ import type { RecordHeader } from '../../client/records.ts'
 import { collectConfig } from '../arguments.ts'
 import { bootstrapped } from '../bootstrap.ts'
 import { type Amount, progressText, showingProgress } from '../progress.ts'
-import { type RemoteOptions, tellingRefusals } from '../remote.ts'
+import { type RemoteOptions, reportingErrors } from '../remote.ts'
 import { InputError, type Terminal } from '../terminal.ts'
 import { Lines } from './lines.ts'
 import { type GivenRecord, recordFromJson } from './record-json.ts'
@@ -36,14 +36,14 @@ export function addProduceCommand(parent: Command, terminal: Terminal): void {
     .option('--json', 'read each line as a JSON record, as `consume --json` prints it')
     .option('--raw', 'keep every byte except line feeds, including a byte order mark and the CR of CRLF')
     .action((topic: string, options: ProduceOptions) =>
-      tellingRefusals(terminal, () => produceLines(topic, options, terminal)),
+      reportingErrors(terminal, () => produceLines(topic, options, terminal)),
     )
 }
 
 async function produceLines(topic: string, options: ProduceOptions, terminal: Terminal): Promise<void> {
   const { input, inputRead } = terminal.streams!
-  const leaders = new TopicLeaders(options.bootstrap, topic, 'producer', (words) =>
-    terminal.writeError(`millrace: ${words}`),
+  const leaders = new TopicLeaders(options.bootstrap, topic, 'producer', (message) =>
+    terminal.writeError(`millrace: ${message}`),
   )
   const failing = new AbortController()
   try {
@@ -51,7 +51,7 @@ async function produceLines(topic: string, options: ProduceOptions, terminal: Te
     const sender = await RecordSender.start(leaders, failing)
     // A failure ends the command also while it waits for input.
     failing.signal.addEventListener('abort', () => input.destroy())
-    const look = (): Amount => {
+    const sample = (): Amount => {
       const read = inputRead?.() ?? null
       const records = { done: sender.writtenCount, total: null, unit: 'records' } as const
       return read === null ? records : { ...read, unit: 'bytes', detail: progressText(records, 0) }
@@ -60,7 +60,7 @@ async function produceLines(topic: string, options: ProduceOptions, terminal: Te
     const isTyped = (input as { isTTY?: boolean }).isTTY === true
     if (isTyped) terminal.writeError('each line is a record; press Ctrl-D to finish')
     try {
-      await showingProgress(isTyped ? {} : terminal, look, async () => {
+      await showingProgress(isTyped ? {} : terminal, sample, async () => {
         try {
           await sendLines(input, new Lines(options.raw === true), sender, readerOf(options))
         } finally {
@@ -98,7 +98,7 @@ async function sendLines(input: Readable, lines: Lines, sender: RecordSender, re
 function readerOf(options: ProduceOptions): ReadRecord {
   const { json, keySeparator, header = [] } = options
   const partition = options.partition ?? null
-  const own: RecordHeader[] = header.map(({ name, value }) => ({ key: name, value: Buffer.from(value) }))
+  const extraHeaders: RecordHeader[] = header.map(({ name, value }) => ({ key: name, value: Buffer.from(value) }))
   if (json) {
     return (line) => {
       const record = recordFromJson(line)
@@ -106,18 +106,18 @@ function readerOf(options: ProduceOptions): ReadRecord {
       return {
         ...record,
         ...(partition !== null && { partition, isCopy: false }),
-        headers: [...(record.headers ?? []), ...own],
+        headers: [...(record.headers ?? []), ...extraHeaders],
       }
     }
   }
-  if (keySeparator === undefined) return (value) => ({ key: null, value, partition, headers: own })
+  if (keySeparator === undefined) return (value) => ({ key: null, value, partition, headers: extraHeaders })
   // A tab is hard to type in a shell, so `\t` stands for it.
   const separator = Buffer.from(keySeparator.replaceAll('\\t', '\t'))
   return (line) => {
     const at = line.indexOf(separator)
     if (at < 0 && /^[ \t]*$/.test(line.toString('latin1'))) return null
     if (at < 0) throw new InputError(`it has no '${keySeparator}' after a key`)
-    return { key: line.subarray(0, at), value: line.subarray(at + separator.length), partition, headers: own }
+    return { key: line.subarray(0, at), value: line.subarray(at + separator.length), partition, headers: extraHeaders }
   }
 }
 

@@ -4,7 +4,7 @@ import { Writer } from '../../wire/writer.ts'
 
 const VERSION = 0
 /** Subscriptions and assignments carry no user data. */
-const NO_WORDS = Buffer.alloc(0)
+const NO_USER_DATA = Buffer.alloc(0)
 
 export interface Subscription {
   readonly memberId: string
@@ -38,7 +38,7 @@ export function subscriptionTo(topics: readonly string[]): Uint8Array {
   writer.writeInt16(VERSION)
   writer.writeArrayCount(topics.length, false)
   writer.writeStrings(topics, false)
-  writer.writeBytes(NO_WORDS, false)
+  writer.writeBytes(NO_USER_DATA, false)
   return writer.written()
 }
 
@@ -51,6 +51,6 @@ export function assignmentOf(topics: readonly AssignedTopic[]): Uint8Array {
     writer.writeArrayCount(partitions.length, false)
     writer.writeInt32s(partitions)
   }
-  writer.writeBytes(NO_WORDS, false)
+  writer.writeBytes(NO_USER_DATA, false)
   return writer.written()
 }

@@ -11,7 +11,7 @@ import { InputError } from '../terminal.ts'
 import { type FetchedBatches, readBatches } from './fetched-batches.ts'
 import { type Origin, PartitionPosition } from './partition-position.ts'
 import { boundsOf, ISOLATION_LEVELS, type IsolationLevel, type Start } from './positions.ts'
-import { BACKOFF_MS, Failures, mayPass, PATIENCE_MS, pause } from './retries.ts'
+import { BACKOFF_MS, Failures, isTransient, pause, RETRY_TIMEOUT_MS } from './retries.ts'
 import type { TopicLeaders } from './topic-leaders.ts'
 
 const FETCH_BOUNDS = { maxWaitMs: 500, maxBytes: 8 << 20, partitionMaxBytes: 1 << 20 }
@@ -74,9 +74,9 @@ export class RecordReader {
     const { topic, notify } = this.#leaders
     const { untilEnd } = this.#reading
     const name = `${topic}-${index}`
-    const position = new PartitionPosition(origin, untilEnd, (words) => notify(`${name}: ${words}`))
+    const position = new PartitionPosition(origin, untilEnd, (message) => notify(`${name}: ${message}`))
     // A reader that follows a topic waits for an offline partition as long as it takes.
-    const failures = new Failures(name, notify, untilEnd ? PATIENCE_MS : Number.POSITIVE_INFINITY)
+    const failures = new Failures(name, notify, untilEnd ? RETRY_TIMEOUT_MS : Number.POSITIVE_INFINITY)
     this.#partitions.set(index, { index, position, failures, isBusy: false, retryAtMs: 0 })
   }
 
@@ -137,7 +137,7 @@ export class RecordReader {
       if (unlocated.length > 0) await this.#locate(leaderId, unlocated)
       else await this.#fetch(leaderId, partitions)
     } catch (error) {
-      if (!mayPass(error)) throw error
+      if (!isTransient(error)) throw error
       if (this.#stopping.signal.aborted) return
       for (const partition of unlocated.length > 0 ? unlocated : partitions) this.#backOff(partition, error)
     }

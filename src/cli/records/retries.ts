@@ -5,16 +5,16 @@ import { ConnectionError } from '../../client/connection.ts'
 import { isRetriable } from '../../model/error-codes.ts'
 
 /** A failover takes less time, and so does the start of a broker. */
-export const PATIENCE_MS = 30_000
+export const RETRY_TIMEOUT_MS = 30_000
 /** A failure that lasts this long is reported on stderr. */
 const NOTICE_MS = 3000
 export const BACKOFF_MS = 100
 const BACKOFF_MS_MAX = 1000
 
 /** Writes a notice for the user to stderr. */
-export type Notify = (words: string) => void
+export type Notify = (message: string) => void
 
-export function mayPass(error: unknown): error is Error {
+export function isTransient(error: unknown): error is Error {
   return error instanceof ConnectionError || (error instanceof RefusedError && isRetriable(error.code))
 }
 
@@ -27,23 +27,23 @@ export function pause(ms: number, signal: AbortSignal): Promise<void> {
 export class Failures {
   readonly #subject: string
   readonly #notify: Notify
-  readonly #patienceMs: number
+  readonly #timeoutMs: number
   #firstMs: number | null = null
   #isNotified = false
 
-  constructor(subject: string, notify: Notify, patienceMs = PATIENCE_MS) {
+  constructor(subject: string, notify: Notify, timeoutMs = RETRY_TIMEOUT_MS) {
     this.#subject = subject
     this.#notify = notify
-    this.#patienceMs = patienceMs
+    this.#timeoutMs = timeoutMs
   }
 
   /** Throws the error if it is not retriable, or if the failures have lasted too long. */
   add(error: unknown): void {
-    if (!mayPass(error)) throw error
+    if (!isTransient(error)) throw error
     this.#firstMs ??= performance.now()
     const lastedMs = performance.now() - this.#firstMs
-    if (lastedMs > this.#patienceMs) {
-      throw new ConnectionError(`${this.#subject}: gave up after ${this.#patienceMs / 1000} s: ${error.message}`)
+    if (lastedMs > this.#timeoutMs) {
+      throw new ConnectionError(`${this.#subject}: gave up after ${this.#timeoutMs / 1000} s: ${error.message}`)
     }
     if (lastedMs < NOTICE_MS || this.#isNotified) return
     this.#isNotified = true

@@ -11,7 +11,7 @@ import type { MetadataResponse } from '../../wire/generated/03-metadata.ts'
 import { InputError } from '../terminal.ts'
 import { AnyBroker } from './any-broker.ts'
 import { BrokerConnections } from './broker-connections.ts'
-import { BACKOFF_MS, Failures, mayPass, type Notify, PATIENCE_MS, pause } from './retries.ts'
+import { BACKOFF_MS, Failures, isTransient, type Notify, pause, RETRY_TIMEOUT_MS } from './retries.ts'
 
 const REFRESH_MS = 2000
 /** Apache Kafka reports a topic as unknown while it creates it. */
@@ -88,7 +88,7 @@ export class TopicLeaders {
       if (leaderId === NO_LEADER) throw new RefusedError(ErrorCode.LeaderNotAvailable, 'it has no leader')
       return await this.connections.use(`leader ${leaderId}`, this.#addresses.get(leaderId)!, send)
     } catch (error) {
-      if (mayPass(error)) this.refreshSoon()
+      if (isTransient(error)) this.refreshSoon()
       throw error
     }
   }
@@ -113,7 +113,11 @@ export class TopicLeaders {
   }
 
   async #keepCurrent(): Promise<void> {
-    const failures = new Failures(this.topic, this.notify, this.#isProducer ? Number.POSITIVE_INFINITY : PATIENCE_MS)
+    const failures = new Failures(
+      this.topic,
+      this.notify,
+      this.#isProducer ? Number.POSITIVE_INFINITY : RETRY_TIMEOUT_MS,
+    )
     while (!this.closed.aborted) {
       const dueMs = performance.now() + REFRESH_MS
       do await pause(BACKOFF_MS, this.closed)
@@ -160,11 +164,11 @@ export class TopicLeaders {
       throw new RefusedError(ErrorCode.InconsistentClusterId, 'a broker of another cluster responds')
     }
     const { errorCode = ErrorCode.UnknownTopicOrPartition, partitions = [] } = topics[0] ?? {}
-    throwIfError(errorCode, this.#wordsOf(errorCode))
+    throwIfError(errorCode, this.#messageOf(errorCode))
     if (partitions.length === 0) throw new RefusedError(ErrorCode.LeaderNotAvailable, null)
   }
 
-  #wordsOf(errorCode: number): string | null {
+  #messageOf(errorCode: number): string | null {
     if (errorCode === ErrorCode.UnknownTopicOrPartition) return `there is no topic ${this.topic}`
     return errorCode === ErrorCode.InvalidTopicException ? `'${this.topic}' is not a valid topic name` : null
   }

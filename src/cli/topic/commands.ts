@@ -1,6 +1,6 @@
 // `millrace topic`: lists, describes, creates, alters and deletes topics, and deletes their records.
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { refusalOf } from '../../client/admin/errors.ts'
+import { errorLines } from '../../client/admin/errors.ts'
 import type { TopicChoice } from '../../client/admin/partitions.ts'
 import { createTopic, deleteTopicsNamed, type NewTopic, TIMEOUT_MS, topicsOf } from '../../client/admin/topics.ts'
 import { createPartitions } from '../../client/apis.ts'
@@ -105,7 +105,7 @@ async function alterTopic(client: Client, name: string, count: number): Promise<
     validateOnly: false,
   })
   const { errorCode, errorMessage } = results[0]!
-  if (errorCode !== 0) return { json: null, text: '', refusals: refusalOf(name, errorCode, errorMessage) }
+  if (errorCode !== 0) return { json: null, text: '', errors: errorLines(name, errorCode, errorMessage) }
   return { json: { topic: name, partitions: count }, text: `altered ${name}: partitions ${count}` }
 }
 

@@ -1,6 +1,6 @@
 // `millrace topic delete-records`: permanently deletes the records of partitions before an offset.
 import type { Cluster, FoundOffset } from '../../client/admin/cluster.ts'
-import { refusalOf } from '../../client/admin/errors.ts'
+import { errorLines } from '../../client/admin/errors.ts'
 import { inOrder, nameOf, type TopicChoice } from '../../client/admin/partitions.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { type Amount, showingProgress } from '../progress.ts'
@@ -19,17 +19,17 @@ export async function deleteRecordsOf(
 ): Promise<Result> {
   const chosen = partitions ?? (await cluster.partitionsOf([topic])).get(topic)
   if (chosen === undefined) {
-    return { json: null, text: '', refusals: refusalOf(topic, ErrorCode.UnknownTopicOrPartition, null) }
+    return { json: null, text: '', errors: errorLines(topic, ErrorCode.UnknownTopicOrPartition, null) }
   }
   const wanted = [...new Set(chosen)].map((partition) => ({ topic, partition })).sort(inOrder)
-  const answers: FoundOffset[] = []
-  const look = (): Amount => ({ done: answers.length, total: wanted.length, unit: 'partitions' })
-  await showingProgress(terminal, look, async () => {
-    while (answers.length < wanted.length) {
-      answers.push(...(await cluster.deleteRecords(wanted.slice(answers.length, answers.length + AT_ONCE), before)))
+  const results: FoundOffset[] = []
+  const sample = (): Amount => ({ done: results.length, total: wanted.length, unit: 'partitions' })
+  await showingProgress(terminal, sample, async () => {
+    while (results.length < wanted.length) {
+      results.push(...(await cluster.deleteRecords(wanted.slice(results.length, results.length + AT_ONCE), before)))
     }
   })
-  const deleted = answers
+  const deleted = results
     .filter(({ errorCode }) => errorCode === ErrorCode.None)
     .map(({ topic, partition, offset }) => ({ topic, partition, earliestOffset: offset }))
   return {
@@ -38,6 +38,6 @@ export async function deleteRecordsOf(
       ['TOPIC', 'PARTITION', 'EARLIEST OFFSET'],
       deleted.map(({ topic, partition, earliestOffset }) => [topic, partition, earliestOffset]),
     ),
-    refusals: answers.flatMap((answer) => refusalOf(nameOf(answer), answer.errorCode, null)),
+    errors: results.flatMap((result) => errorLines(nameOf(result), result.errorCode, null)),
   }
 }

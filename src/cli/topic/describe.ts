@@ -1,10 +1,10 @@
 // `millrace topic describe`: shows each partition's leader, replicas, ISR and offsets, and the lag of its replicas.
 import { type Cluster, causeOf, type FoundOffset } from '../../client/admin/cluster.ts'
-import { PATIENCE_MS } from '../../client/admin/connections.ts'
-import { refusalOf } from '../../client/admin/errors.ts'
+import { VIEW_TIMEOUT_MS } from '../../client/admin/connections.ts'
+import { errorLines } from '../../client/admin/errors.ts'
 import { nameOf } from '../../client/admin/partitions.ts'
 import { topicsOf } from '../../client/admin/topics.ts'
-import { silencesOf, UNKNOWN, unknownLines } from '../../client/admin/unknown-offsets.ts'
+import { connectionFailuresOf, UNKNOWN, unknownLines } from '../../client/admin/unknown-offsets.ts'
 import type { Client } from '../../client/client.ts'
 import { DURABLE, LATEST, LOG_END_TIMESTAMP } from '../../model/offset-marks.ts'
 import type { MetadataResponsePartition, MetadataResponseTopic } from '../../wire/generated/03-metadata.ts'
@@ -14,7 +14,9 @@ import { table } from '../table.ts'
 export async function describeTopics(client: Client, names: readonly string[]): Promise<Result> {
   const topics = await topicsOf(client, names.length === 0 ? null : names)
   const known = topics.filter(({ errorCode }) => errorCode === 0)
-  const { offsetsOf, lagsOf, ends } = await usingCluster(client, PATIENCE_MS, (cluster) => offsetsIn(cluster, known))
+  const { offsetsOf, lagsOf, ends } = await usingCluster(client, VIEW_TIMEOUT_MS, (cluster) =>
+    offsetsIn(cluster, known),
+  )
   const hasFollowers = known.some(({ partitions }) => partitions.some(({ replicaNodes }) => replicaNodes.length > 1))
   return {
     json: known.map(({ name, topicId, isInternal, partitions }) => ({
@@ -61,7 +63,10 @@ export async function describeTopics(client: Client, names: readonly string[]): 
       ),
       ...unknownLines(ends),
     ].join('\n'),
-    refusals: [...topics.flatMap(({ name, errorCode }) => refusalOf(name ?? '', errorCode, null)), ...silencesOf(ends)],
+    errors: [
+      ...topics.flatMap(({ name, errorCode }) => errorLines(name ?? '', errorCode, null)),
+      ...connectionFailuresOf(ends),
+    ],
   }
 }
 

@@ -15,33 +15,33 @@ import { partitionsOf, transactionOf } from './describe.ts'
 
 const COMMITTING = 'PrepareCommit'
 const NO_TIMEOUT_MS = 2 ** 31 - 1
-const PAUSE_MS = 50
+const POLL_MS = 50
 const END_MS_MAX = 30_000
 
 type Outcome = 'aborted' | 'committed'
 
 export async function abortTransactions(cluster: Cluster, ids: readonly string[]): Promise<Result> {
-  const { answers, refusals } = await forEachNamed(ids, async (transactionalId) => ({
+  const { results, errors } = await forEachNamed(ids, async (transactionalId) => ({
     transactionalId,
     outcome: await abort(cluster, transactionalId),
   }))
   return {
-    json: answers,
-    text: answers.map(({ transactionalId, outcome }) => `${outcome} ${transactionalId}`).join('\n'),
-    refusals,
+    json: results,
+    text: results.map(({ transactionalId, outcome }) => `${outcome} ${transactionalId}`).join('\n'),
+    errors,
   }
 }
 
 export async function abortPartition(cluster: Cluster, at: TopicPartition, startOffset: number): Promise<Result> {
-  const { open, refusals } = await openTransactionsIn(cluster, [at])
-  if (refusals.length > 0) return { json: null, text: '', refusals }
+  const { open, errors } = await openTransactionsIn(cluster, [at])
+  if (errors.length > 0) return { json: null, text: '', errors }
   const found = open.find((each) => each.startOffset === startOffset)
   const place = `${nameOf(at)} from offset ${startOffset}`
   if (found === undefined) throw new RefusedError(ErrorCode.InvalidTxnState, `no transaction is open in ${place}`)
   const { owner } = found
   if (owner?.transactionState === 'Ongoing') {
-    const words = `its coordinator can abort it in all partitions: abort the transactional id ${JSON.stringify(owner.transactionalId)}`
-    throw new RefusedError(ErrorCode.InvalidTxnState, words)
+    const message = `its coordinator can abort it in all partitions: abort the transactional id ${JSON.stringify(owner.transactionalId)}`
+    throw new RefusedError(ErrorCode.InvalidTxnState, message)
   }
   const outcome = await end(cluster, found)
   return { json: { ...at, startOffset, outcome }, text: `${outcome} ${place}` }
@@ -70,7 +70,7 @@ async function fence(cluster: Cluster, { transactionalId, transactionTimeoutMs }
     })
     if (errorCode === ErrorCode.None) return
     if (errorCode !== ErrorCode.ConcurrentTransactions || performance.now() > endMs) throwIfError(errorCode, null)
-    await sleep(PAUSE_MS)
+    await sleep(POLL_MS)
   }
 }
 

@@ -1,6 +1,6 @@
 // `millrace transaction`: lists and describes transactions, and aborts those that block read_committed consumers.
 import { type Command, Option } from 'commander'
-import { type Cluster, chosenOf } from '../../client/admin/cluster.ts'
+import { type Cluster, chosenPartitions } from '../../client/admin/cluster.ts'
 import { listedTransactions, OPEN_STATES, openTransactionsIn } from '../../client/admin/open-transactions.ts'
 import type { TopicChoice } from '../../client/admin/partitions.ts'
 import { parseOffset, parseTopicChoice } from '../arguments.ts'
@@ -89,12 +89,12 @@ async function listIds(cluster: Cluster, { all = false }: ListOptions): Promise<
         ...[transactionalId, transactionState, producerId, coordinatorId],
       ]),
     ),
-    refusals: gaps.map((gap) => `transactions may be missing: ${gap}`),
+    errors: gaps.map((gap) => `transactions may be missing: ${gap}`),
   }
 }
 
 async function listPartitions(cluster: Cluster, choices: readonly TopicChoice[]): Promise<Result> {
-  const { partitions, refusals } = await chosenOf(cluster, choices)
+  const { partitions, errors } = await chosenPartitions(cluster, choices)
   const found = await openTransactionsIn(cluster, partitions)
   const rows = found.open.map(({ owner, producer, lastRecordMs, ...place }) => ({
     ...place,
@@ -113,6 +113,6 @@ async function listPartitions(cluster: Cluster, choices: readonly TopicChoice[])
         ...[row.transactionalId ?? NONE, row.state],
       ]),
     ),
-    refusals: [...refusals, ...found.refusals],
+    errors: [...errors, ...found.errors],
   }
 }

@@ -1,6 +1,6 @@
 // `millrace transaction describe`: shows a transaction and each partition that still lacks its marker, with the reason if that is fenced.
 import type { Cluster } from '../../client/admin/cluster.ts'
-import { markerRefusalOf, openTransactionsIn } from '../../client/admin/open-transactions.ts'
+import { fencingEpochOf, openTransactionsIn } from '../../client/admin/open-transactions.ts'
 import { nameOf, type TopicPartition } from '../../client/admin/partitions.ts'
 import { throwIfError } from '../../client/client.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
@@ -44,9 +44,9 @@ export function partitionsOf({ topics }: TransactionState): TopicPartition[] {
 }
 
 export async function describeTransactionsOf(cluster: Cluster, ids: readonly string[]): Promise<Result> {
-  const { answers, refusals } = await forEachNamed(ids, (id) => describe(cluster, id))
+  const { results, errors } = await forEachNamed(ids, (id) => describe(cluster, id))
   return {
-    json: answers,
+    json: results,
     text: table(
       [
         'TRANSACTIONAL ID',
@@ -59,7 +59,7 @@ export async function describeTransactionsOf(cluster: Cluster, ids: readonly str
         'START OFFSET',
         'MARKER FENCED BY',
       ],
-      answers.flatMap(({ partitions, ...each }) => {
+      results.flatMap(({ partitions, ...each }) => {
         const cells = [each.transactionalId, each.state, each.producerId, each.producerEpoch, each.started ?? NONE]
         if (partitions.length === 0) return [[...cells, NONE, NONE, NONE, NONE]]
         return partitions.map(({ topic, partition, startOffset, refusedFor }) => [
@@ -67,7 +67,7 @@ export async function describeTransactionsOf(cluster: Cluster, ids: readonly str
         ])
       }),
     ),
-    refusals,
+    errors,
   }
 }
 
@@ -84,11 +84,11 @@ async function describe(cluster: Cluster, id: string): Promise<Described> {
     timeoutMs: transaction.transactionTimeoutMs,
     started: transaction.transactionStartTimeMs < 0 ? null : new Date(transaction.transactionStartTimeMs).toISOString(),
     partitions: partitions.map((at) => {
-      const own = open.find(
+      const here = open.find(
         (each) => nameOf(each) === nameOf(at) && each.producer.producerId === transaction.producerId,
       )
-      const refusedFor = own ? markerRefusalOf(own, transaction, epochs) : null
-      return { ...at, startOffset: own?.startOffset ?? null, refusedFor }
+      const refusedFor = here ? fencingEpochOf(here, transaction, epochs) : null
+      return { ...at, startOffset: here?.startOffset ?? null, refusedFor }
     }),
   }
 }

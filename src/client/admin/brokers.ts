@@ -6,10 +6,10 @@ import type { DescribeClusterResponse } from '../../wire/generated/60-describe-c
 import { describeCluster, metadata } from '../apis.ts'
 import { type Client, RefusedError, throwIfError } from '../client.ts'
 import { type Address, ConnectionError } from '../connection.ts'
-import { type Connections, PATIENCE_MS } from './connections.ts'
+import { type Connections, VIEW_TIMEOUT_MS } from './connections.ts'
 import { metadataRequest } from './topics.ts'
 
-export const ENDLESS = Number.POSITIVE_INFINITY
+export const NO_TIMEOUT = Number.POSITIVE_INFINITY
 /** The endpoint type of DescribeCluster that lists brokers, not controllers. */
 const BROKERS = 1
 
@@ -20,7 +20,7 @@ export interface Unknown {
 
 export class Brokers {
   /** It is finite only for a view. */
-  readonly patienceMs: number
+  readonly timeoutMs: number
   protected readonly client: Client
   /** By node id. */
   protected readonly addresses: ReadonlyMap<number, Address>
@@ -32,9 +32,9 @@ export class Brokers {
     client: Client,
     addresses: ReadonlyMap<number, Address>,
     connections: Connections,
-    patienceMs: number,
+    timeoutMs: number,
   ) {
-    this.patienceMs = patienceMs
+    this.timeoutMs = timeoutMs
     this.client = client
     this.addresses = addresses
     this.#connections = connections
@@ -45,17 +45,17 @@ export class Brokers {
   }
 
   /** Rejects with a `ConnectionError` if the broker does not respond. `address` is needed for one that is not among `brokerIds`. */
-  async ask<Response>(
+  async call<Response>(
     nodeId: number,
-    ask: (broker: Client) => Promise<Response>,
-    { address = this.addresses.get(nodeId)!, patienceMs = this.patienceMs } = {},
+    send: (broker: Client) => Promise<Response>,
+    { address = this.addresses.get(nodeId)!, timeoutMs = this.timeoutMs } = {},
   ): Promise<Response> {
     if (this.#failures.has(nodeId)) throw this.#failures.get(nodeId)
     // The only broker of a cluster is reached at the bootstrap address, whatever it advertises.
     const isAlone = this.addresses.size === 1 && this.addresses.has(nodeId)
-    if (isAlone && this.patienceMs === ENDLESS) return ask(this.client)
+    if (isAlone && this.timeoutMs === NO_TIMEOUT) return send(this.client)
     try {
-      return await this.#connections.ask(isAlone ? this.client.address : address, ask, patienceMs)
+      return await this.#connections.call(isAlone ? this.client.address : address, send, timeoutMs)
     } catch (error) {
       if (error instanceof ConnectionError) this.#failures.set(nodeId, error)
       throw error
@@ -63,34 +63,34 @@ export class Brokers {
   }
 
   /** Sends requests that the bootstrap broker forwards. It holds them while there is no active controller, so they get a separate connection. */
-  askController<Response>(ask: (broker: Client) => Promise<Response>): Promise<Response> {
-    return this.#connections.ask(this.client.address, ask, this.patienceMs, 'forwarded')
+  callController<Response>(send: (broker: Client) => Promise<Response>): Promise<Response> {
+    return this.#connections.call(this.client.address, send, this.timeoutMs, 'forwarded')
   }
 
   /** Calls every broker, without waiting for one that hangs. Resolves to why some did not respond or returned an error, by node id. */
-  async eachBroker(ask: (broker: Client, nodeId: number) => Promise<void>): Promise<Map<number, string>> {
+  async eachBroker(send: (broker: Client, nodeId: number) => Promise<void>): Promise<Map<number, string>> {
     const failures = new Map<number, string>()
-    const patienceMs = this.patienceMs === ENDLESS ? PATIENCE_MS : this.patienceMs
-    const asked = this.brokerIds.map(async (nodeId) => {
+    const timeoutMs = this.timeoutMs === NO_TIMEOUT ? VIEW_TIMEOUT_MS : this.timeoutMs
+    const calls = this.brokerIds.map(async (nodeId) => {
       try {
         // Only the liveness probe has the short timeout: a long list may take longer.
-        await this.ask(nodeId, (broker) => broker.request(metadata, metadataRequest([])), { patienceMs })
-        await this.ask(nodeId, (broker) => ask(broker, nodeId), { patienceMs: ENDLESS })
+        await this.call(nodeId, (broker) => broker.request(metadata, metadataRequest([])), { timeoutMs })
+        await this.call(nodeId, (broker) => send(broker, nodeId), { timeoutMs: NO_TIMEOUT })
       } catch (error) {
         failures.set(nodeId, failureOf(nodeId, error))
       }
     })
-    await Promise.all(asked)
+    await Promise.all(calls)
     return failures
   }
 
-  protected isSilence(error: unknown): boolean {
-    return this.patienceMs !== ENDLESS && error instanceof ConnectionError
+  protected isUnreachable(error: unknown): boolean {
+    return this.timeoutMs !== NO_TIMEOUT && error instanceof ConnectionError
   }
 
   /** Describes a broker's connection failure for a view. Rethrows any other error. */
-  protected silenceOf(nodeId: number, error: unknown): string {
-    if (!this.isSilence(error)) throw error
+  protected describeUnreachable(nodeId: number, error: unknown): string {
+    if (!this.isUnreachable(error)) throw error
     return failureOf(nodeId, error)
   }
 }

@@ -6,9 +6,9 @@ import { type WritableTxnMarker, writeTxnMarkersApi } from '../../wire/generated
 import { describeProducersApi, type ProducerState } from '../../wire/generated/61-describe-producers.ts'
 import { deleteRecords, findCoordinator, listOffsets, metadata } from '../apis.ts'
 import { type Client, RefusedError, throwIfError } from '../client.ts'
-import { Brokers, ENDLESS, unknownOf } from './brokers.ts'
+import { Brokers, NO_TIMEOUT, unknownOf } from './brokers.ts'
 import type { Connections } from './connections.ts'
-import { refusalOf } from './errors.ts'
+import { errorLines } from './errors.ts'
 import { byTopic, inOrder, nameOf, type TopicChoice, type TopicPartition } from './partitions.ts'
 import { metadataRequest } from './topics.ts'
 
@@ -24,39 +24,39 @@ const TIMEOUT_MS = 30_000
 const PARTITIONS_PER_REQUEST = 2000
 
 /** A partition's part of its leader's response. */
-interface Answered extends TopicPartition {
+interface PartitionResult extends TopicPartition {
   readonly errorCode: number
   /** The reason why the leader did not respond to a view. */
-  readonly silence?: string
+  readonly connectionFailure?: string
 }
 
 type Marker = Omit<WritableTxnMarker, 'topics'>
 
-export interface FoundOffset extends Answered {
+export interface FoundOffset extends PartitionResult {
   /** It is -1 if there is no such offset. */
   readonly offset: number
 }
 
 /** The producer states that a partition holds. */
-export interface FoundProducers extends Answered {
+export interface FoundProducers extends PartitionResult {
   readonly producers: readonly ProducerState[]
 }
 
 export class Cluster extends Brokers {
   /** The caller keeps ownership of the client and the connections. */
-  static async around(client: Client, connections: Connections, patienceMs: number): Promise<Cluster> {
+  static async around(client: Client, connections: Connections, timeoutMs: number): Promise<Cluster> {
     const { brokers } = await client.request(metadata, metadataRequest([]))
     return new Cluster(
       client,
       new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }])),
       connections,
-      patienceMs,
+      timeoutMs,
     )
   }
 
   /** Calls every broker as a coordinator of the internal topic. Resolves to a line for each reason why a coordinator was missed. */
-  async eachCoordinator(topic: string, ask: (broker: Client, nodeId: number) => Promise<void>): Promise<string[]> {
-    const failures = await this.eachBroker(ask)
+  async eachCoordinator(topic: string, send: (broker: Client, nodeId: number) => Promise<void>): Promise<string[]> {
+    const failures = await this.eachBroker(send)
     // Leaders are looked up afterwards, so that a broker that became a coordinator in the meantime counts.
     const leaders = [...((await this.#leadersOf([topic])).get(topic)?.values() ?? [])]
     const offline = leaders.filter((leader) => !this.addresses.has(leader)).length
@@ -65,28 +65,28 @@ export class Cluster extends Brokers {
   }
 
   coordinatorOf(groupId: string): Promise<Client> {
-    return this.#askCoordinator(groupId, GROUP, itself)
+    return this.#callCoordinator(groupId, GROUP, itself)
   }
 
   transactionCoordinatorOf(transactionalId: string): Promise<Client> {
-    return this.#askCoordinator(transactionalId, TRANSACTION, itself)
+    return this.#callCoordinator(transactionalId, TRANSACTION, itself)
   }
 
   /** Rejects with a `RefusedError` if the group has no coordinator, or in a view if the coordinator does not respond. */
-  askGroupCoordinator<Response>(groupId: string, ask: (coordinator: Client) => Promise<Response>): Promise<Response> {
-    return this.#askCoordinator(groupId, GROUP, ask)
+  callGroupCoordinator<Response>(groupId: string, send: (coordinator: Client) => Promise<Response>): Promise<Response> {
+    return this.#callCoordinator(groupId, GROUP, send)
   }
 
-  async #askCoordinator<Response>(
+  async #callCoordinator<Response>(
     key: string,
     keyType: number,
-    ask: (coordinator: Client) => Promise<Response>,
+    send: (coordinator: Client) => Promise<Response>,
   ): Promise<Response> {
     const { coordinators } = await this.client.request(findCoordinator, { key, keyType, coordinatorKeys: [key] })
     const { nodeId, host, port, errorCode, errorMessage } = coordinators[0]!
     throwIfError(errorCode, errorMessage)
-    return this.ask(nodeId, ask, { address: { host, port } }).catch((error) => {
-      throw new RefusedError(ErrorCode.CoordinatorNotAvailable, this.silenceOf(nodeId, error))
+    return this.call(nodeId, send, { address: { host, port } }).catch((error) => {
+      throw new RefusedError(ErrorCode.CoordinatorNotAvailable, this.describeUnreachable(nodeId, error))
     })
   }
 
@@ -101,8 +101,11 @@ export class Cluster extends Brokers {
     const leaders = (await this.#leadersOf([topic])).get(topic)
     if (leaders === undefined) return null
     const connected = Array.from(leaders, async ([partition, nodeId]) => {
-      const leader = this.addresses.has(nodeId) ? this.ask(nodeId, itself) : Promise.resolve(null)
-      return [partition, await leader.catch((error) => (this.isSilence(error) ? null : Promise.reject(error)))] as const
+      const leader = this.addresses.has(nodeId) ? this.call(nodeId, itself) : Promise.resolve(null)
+      return [
+        partition,
+        await leader.catch((error) => (this.isUnreachable(error) ? null : Promise.reject(error))),
+      ] as const
     })
     return new Map((await Promise.all(connected)).sort(([a], [b]) => a - b))
   }
@@ -115,20 +118,20 @@ export class Cluster extends Brokers {
 
   /** Resolves to the offsets in the order of `wanted`. `timestamp` is a time, or a special value such as LATEST. */
   offsets(wanted: readonly TopicPartition[], timestamp: number): Promise<FoundOffset[]> {
-    const ask = async (leader: Client, partitions: readonly TopicPartition[]) => {
+    const send = async (leader: Client, partitions: readonly TopicPartition[]) => {
       const { topics } = await leader.request(listOffsets, {
         replicaId: CONSUMER,
         ...offsetsRequest(partitions, timestamp),
       })
       return topics.flatMap(({ name: topic, partitions }) =>
-        partitions.map(({ partitionIndex: partition, errorCode, offset, timestamp: said }) => {
-          const isUnknown = (timestamp === DURABLE || timestamp === LOG_END_TIMESTAMP) && said !== timestamp
+        partitions.map(({ partitionIndex: partition, errorCode, offset, timestamp: echoed }) => {
+          const isUnknown = (timestamp === DURABLE || timestamp === LOG_END_TIMESTAMP) && echoed !== timestamp
           return { topic, partition, errorCode, offset: isUnknown ? -1 : offset }
         }),
       )
     }
     // A search by time may read from a slow disk.
-    return this.#askLeaders<FoundOffset>(wanted, { offset: -1 }, ask, timestamp < 0 ? this.patienceMs : ENDLESS)
+    return this.#callLeaders<FoundOffset>(wanted, { offset: -1 }, send, timestamp < 0 ? this.timeoutMs : NO_TIMEOUT)
   }
 
   /** Resolves to a look-up of replica lag in records. It gives null if the lag is unknown, and undefined if the leader is Apache Kafka. */
@@ -137,12 +140,12 @@ export class Cluster extends Brokers {
   ): Promise<(partition: TopicPartition, replica: number) => number | null | undefined> {
     const ends = new Map<string, number>()
     const keyOf = (each: TopicPartition, broker: number) => `${broker} ${nameOf(each)}`
-    const answering = new Set<number>()
-    const asked = this.brokerIds.map(async (id) => {
-      for (const part of partsOf(wanted.filter(({ replicas }) => replicas.includes(id)))) {
-        const request = { replicaId: ANY_REPLICA, ...offsetsRequest(part, LOG_END_TIMESTAMP) }
-        const { topics } = await this.ask(id, (broker) => broker.request(listOffsets, request))
-        answering.add(id)
+    const responding = new Set<number>()
+    const calls = this.brokerIds.map(async (id) => {
+      for (const chunk of chunksOf(wanted.filter(({ replicas }) => replicas.includes(id)))) {
+        const request = { replicaId: ANY_REPLICA, ...offsetsRequest(chunk, LOG_END_TIMESTAMP) }
+        const { topics } = await this.call(id, (broker) => broker.request(listOffsets, request))
+        responding.add(id)
         for (const { name: topic, partitions } of topics) {
           for (const { partitionIndex: partition, offset, timestamp } of partitions) {
             if (timestamp === LOG_END_TIMESTAMP) ends.set(keyOf({ topic, partition }, id), offset)
@@ -150,13 +153,13 @@ export class Cluster extends Brokers {
         }
       }
     })
-    await Promise.all(asked.map((each) => each.catch(unknownOf)))
+    await Promise.all(calls.map((each) => each.catch(unknownOf)))
     const leaders = new Map(wanted.map((each) => [nameOf(each), each.leader]))
     return (partition, replica) => {
       const end = ends.get(keyOf(partition, replica))
       const leader = leaders.get(nameOf(partition)) ?? -1
       const leaderEnd = ends.get(keyOf(partition, leader))
-      if (leaderEnd === undefined) return answering.has(leader) ? undefined : null
+      if (leaderEnd === undefined) return responding.has(leader) ? undefined : null
       return end === undefined ? null : Math.max(0, leaderEnd - end)
     }
   }
@@ -164,7 +167,7 @@ export class Cluster extends Brokers {
   /** Deletes the records before `offset`, or all. Resolves to the new log start offsets, in the order of `wanted`. */
   deleteRecords(wanted: readonly TopicPartition[], offset: number | 'everything'): Promise<FoundOffset[]> {
     const before = offset === 'everything' ? HIGH_WATERMARK : offset
-    return this.#askLeaders<FoundOffset>(wanted, { offset: -1 }, async (leader, partitions) => {
+    return this.#callLeaders<FoundOffset>(wanted, { offset: -1 }, async (leader, partitions) => {
       const { topics } = await leader.request(deleteRecords, {
         topics: byTopic(partitions).map(({ topic, partitions }) => ({
           name: topic,
@@ -182,7 +185,7 @@ export class Cluster extends Brokers {
 
   /** Resolves to the producer states of the partitions (KIP-664), in the order of `wanted`. */
   producers(wanted: readonly TopicPartition[]): Promise<FoundProducers[]> {
-    return this.#askLeaders<FoundProducers>(wanted, { producers: [] }, async (leader, partitions) => {
+    return this.#callLeaders<FoundProducers>(wanted, { producers: [] }, async (leader, partitions) => {
       const { topics } = await leader.request(describeProducersApi, { topics: namedTopics(partitions) })
       return topics.flatMap(({ name: topic, partitions }) =>
         partitions.map(({ partitionIndex: partition, errorCode, activeProducers: producers }) => {
@@ -194,49 +197,53 @@ export class Cluster extends Brokers {
 
   /** Writes a transaction marker to one partition, bypassing the coordinator. Resolves to the leader's error code. */
   async writeMarker({ topic, partition }: TopicPartition, marker: Marker): Promise<number> {
-    const [answer] = await this.#askLeaders<Answered>([{ topic, partition }], {}, async (leader, partitions) => {
-      const markers = [{ ...marker, topics: namedTopics(partitions) }]
-      const answer = await leader.request(writeTxnMarkersApi, { markers })
-      return [{ topic, partition, errorCode: answer.markers[0]!.topics[0]!.partitions[0]!.errorCode }]
-    })
-    return answer!.errorCode
+    const [result] = await this.#callLeaders<PartitionResult>(
+      [{ topic, partition }],
+      {},
+      async (leader, partitions) => {
+        const markers = [{ ...marker, topics: namedTopics(partitions) }]
+        const result = await leader.request(writeTxnMarkersApi, { markers })
+        return [{ topic, partition, errorCode: result.markers[0]!.topics[0]!.partitions[0]!.errorCode }]
+      },
+    )
+    return result!.errorCode
   }
 
   /** Sends each partition to its leader once. A partition without a reachable leader gets an error code and the values of `nothing`. */
-  async #askLeaders<Found extends Answered>(
+  async #callLeaders<Found extends PartitionResult>(
     wanted: readonly TopicPartition[],
-    nothing: Omit<Found, keyof Answered>,
-    ask: (leader: Client, partitions: readonly TopicPartition[]) => Promise<Found[]>,
-    patienceMs = this.patienceMs,
+    nothing: Omit<Found, keyof PartitionResult>,
+    send: (leader: Client, partitions: readonly TopicPartition[]) => Promise<Found[]>,
+    timeoutMs = this.timeoutMs,
   ): Promise<Found[]> {
     const leaders = await this.#leadersOf(new Set(wanted.map(({ topic }) => topic)))
     const byLeader = new Map<number, TopicPartition[]>()
     const found = new Map<string, Found>()
-    const refuse = (each: TopicPartition, errorCode: number, why: { silence?: string } = {}) =>
+    const fail = (each: TopicPartition, errorCode: number, why: { connectionFailure?: string } = {}) =>
       found.set(nameOf(each), { ...each, errorCode, ...nothing, ...why } as Found)
     for (const each of wanted) {
       const leader = leaders.get(each.topic)?.get(each.partition)
       const address = this.addresses.get(leader ?? -1)
       if (leader === undefined || address === undefined) {
-        refuse(each, leader === undefined ? ErrorCode.UnknownTopicOrPartition : ErrorCode.LeaderNotAvailable)
+        fail(each, leader === undefined ? ErrorCode.UnknownTopicOrPartition : ErrorCode.LeaderNotAvailable)
       } else if (!found.has(nameOf(each))) {
-        refuse(each, ErrorCode.LeaderNotAvailable)
+        fail(each, ErrorCode.LeaderNotAvailable)
         if (!byLeader.has(leader)) byLeader.set(leader, [])
         byLeader.get(leader)!.push(each)
       }
     }
-    const asked = Array.from(byLeader, async ([leader, partitions]) => {
-      for (const part of partsOf(partitions)) {
+    const calls = Array.from(byLeader, async ([leader, partitions]) => {
+      for (const chunk of chunksOf(partitions)) {
         try {
-          const answers = await this.ask(leader, (client) => ask(client, part), { patienceMs })
-          for (const answer of answers) found.set(nameOf(answer), answer)
+          const results = await this.call(leader, (client) => send(client, chunk), { timeoutMs })
+          for (const result of results) found.set(nameOf(result), result)
         } catch (error) {
-          const silence = this.silenceOf(leader, error)
-          for (const each of part) refuse(each, ErrorCode.LeaderNotAvailable, { silence })
+          const connectionFailure = this.describeUnreachable(leader, error)
+          for (const each of chunk) fail(each, ErrorCode.LeaderNotAvailable, { connectionFailure })
         }
       }
     })
-    await Promise.all(asked)
+    await Promise.all(calls)
     return wanted.map((each) => found.get(nameOf(each))!)
   }
 
@@ -255,17 +262,20 @@ export class Cluster extends Brokers {
 }
 
 /** Returns why a partition's leader gave no result, or null if it gave one. */
-export function causeOf({ errorCode, silence }: Answered): string | null {
+export function causeOf({ errorCode, connectionFailure }: PartitionResult): string | null {
   if (errorCode === ErrorCode.None) return null
   if (errorCode === ErrorCode.UnknownTopicOrPartition) return 'there is no such partition'
-  return silence ?? (errorCode === ErrorCode.LeaderNotAvailable ? 'offline, without a leader' : errorName(errorCode))
+  return (
+    connectionFailure ??
+    (errorCode === ErrorCode.LeaderNotAvailable ? 'offline, without a leader' : errorName(errorCode))
+  )
 }
 
 async function itself(client: Client): Promise<Client> {
   return client
 }
 
-function* partsOf<Partition>(partitions: readonly Partition[]): Generator<Partition[]> {
+function* chunksOf<Partition>(partitions: readonly Partition[]): Generator<Partition[]> {
   for (let at = 0; at < partitions.length; at += PARTITIONS_PER_REQUEST) {
     yield partitions.slice(at, at + PARTITIONS_PER_REQUEST)
   }
@@ -287,22 +297,22 @@ function offsetsRequest(wanted: readonly TopicPartition[], timestamp: number) {
 }
 
 /** Resolves to the chosen partitions that exist, each once, and an error for each that does not. */
-export async function chosenOf(
+export async function chosenPartitions(
   cluster: Cluster,
   choices: readonly TopicChoice[],
-): Promise<{ partitions: TopicPartition[]; refusals: string[] }> {
+): Promise<{ partitions: TopicPartition[]; errors: string[] }> {
   const existing = await cluster.partitionsOf(new Set(choices.map(({ topic }) => topic)))
   const partitions = new Map<string, TopicPartition>()
-  const refusals = new Set<string>()
-  const refuse = (subject: string) =>
-    refusals.add(refusalOf(subject, ErrorCode.UnknownTopicOrPartition, 'there is no such partition')[0]!)
+  const errors = new Set<string>()
+  const fail = (subject: string) =>
+    errors.add(errorLines(subject, ErrorCode.UnknownTopicOrPartition, 'there is no such partition')[0]!)
   for (const { topic, partitions: chosen } of choices) {
     const known = existing.get(topic)
     for (const partition of chosen ?? known ?? []) {
       if (known?.includes(partition)) partitions.set(nameOf({ topic, partition }), { topic, partition })
-      else refuse(nameOf({ topic, partition }))
+      else fail(nameOf({ topic, partition }))
     }
-    if (chosen === null && known === undefined) refuse(topic)
+    if (chosen === null && known === undefined) fail(topic)
   }
-  return { partitions: [...partitions.values()].sort(inOrder), refusals: [...refusals] }
+  return { partitions: [...partitions.values()].sort(inOrder), errors: [...errors] }
 }

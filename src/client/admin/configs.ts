@@ -2,7 +2,7 @@
 import type { DescribeConfigsResult } from '../../wire/generated/32-describe-configs.ts'
 import { describeConfigs, incrementalAlterConfigs } from '../apis.ts'
 import type { Client } from '../client.ts'
-import { type Outcome, refusalOf } from './errors.ts'
+import { errorLines, type Outcome } from './errors.ts'
 
 /** Kafka's config resource types. */
 const TOPIC = 2
@@ -81,8 +81,8 @@ async function alter(
     validateOnly: false,
   })
   const { errorCode, errorMessage } = responses[0]!
-  if (errorCode !== 0) return { value: null, refusals: refusalOf(resourceName, errorCode, errorMessage) }
-  return { value: { [resourceType === TOPIC ? 'topic' : 'broker']: resourceName, ...done }, refusals: [] }
+  if (errorCode !== 0) return { value: null, errors: errorLines(resourceName, errorCode, errorMessage) }
+  return { value: { [resourceType === TOPIC ? 'topic' : 'broker']: resourceName, ...done }, errors: [] }
 }
 
 function resourceOf({ topic, broker = '' }: Resource): { resourceType: number; resourceName: string } {

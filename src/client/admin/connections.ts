@@ -6,7 +6,7 @@ import { type Address, ConnectionError } from '../connection.ts'
 import { connectTo } from './connect.ts'
 
 /** Brokers describe their state in milliseconds. A view reports one that takes longer than this as unreachable, and continues without it. */
-export const PATIENCE_MS = 2000
+export const VIEW_TIMEOUT_MS = 2000
 
 /** The next bootstrap address is tried when the previous one has failed, or has not responded for this long. */
 const HEAD_START_MS = 150
@@ -29,14 +29,14 @@ export class Connections {
    * Rejects with a `ConnectionError`, and closes the connection, if connecting and `send` together take longer than `timeoutMs`. Responses
    * come in the order of their requests, so requests that may block take a separate `lane`.
    */
-  ask<Response>(
+  call<Response>(
     address: Address,
-    ask: (broker: Client) => Promise<Response>,
-    patienceMs: number,
+    send: (broker: Client) => Promise<Response>,
+    timeoutMs: number,
     lane = '',
   ): Promise<Response> {
     const { client, ending } = this.#take(address, lane)
-    return within(patienceMs, address, ending, client.then(ask))
+    return within(timeoutMs, address, ending, client.then(send))
   }
 
   /** Closes the lane's connections. Their requests reject with `reason`. */
@@ -65,7 +65,7 @@ export class Connections {
 export async function connectToAny(
   addresses: readonly Address[],
   options: ClientOptions,
-  patienceMs = Number.POSITIVE_INFINITY,
+  timeoutMs = Number.POSITIVE_INFINITY,
 ): Promise<Client> {
   const endings: AbortController[] = []
   const attempts: Promise<Client>[] = []
@@ -73,7 +73,7 @@ export async function connectToAny(
   for (const address of addresses) {
     const ending = new AbortController()
     endings.push(ending)
-    attempts.push(within(patienceMs, address, ending, connectTo(address, { ...options, signal: ending.signal })))
+    attempts.push(within(timeoutMs, address, ending, connectTo(address, { ...options, signal: ending.signal })))
     const turnEnded = Promise.race([attempts.at(-1), sleep(HEAD_START_MS, null, { ref: false })])
     chosen = (await Promise.race([Promise.any(attempts), turnEnded]).catch(() => null)) ?? null
     if (chosen !== null) break
@@ -88,14 +88,14 @@ export async function connectToAny(
 
 /** Aborts `ending` at the timeout. Every request in flight on its connection then fails with that reason. */
 async function within<Response>(
-  patienceMs: number,
+  timeoutMs: number,
   address: Address,
   ending: AbortController,
   response: Promise<Response>,
 ): Promise<Response> {
   const giveUp = () =>
-    ending.abort(new ConnectionError(`no response from ${formatAddress(address)} in ${patienceMs} ms`))
-  const timer = Number.isFinite(patienceMs) ? setTimeout(giveUp, patienceMs) : undefined
+    ending.abort(new ConnectionError(`no response from ${formatAddress(address)} in ${timeoutMs} ms`))
+  const timer = Number.isFinite(timeoutMs) ? setTimeout(giveUp, timeoutMs) : undefined
   try {
     return await response
   } catch (error) {

@@ -7,14 +7,14 @@ export interface Outcome<Value> {
   /** It is null if the whole operation failed. The command and the console both return it as their JSON. */
   readonly value: Value | null
   /** A line for each resource that failed. */
-  readonly refusals: readonly string[]
+  readonly errors: readonly string[]
 }
 
 /** Returns the line `subject: message (ERROR_NAME)`, or no line if the code is not an error. */
-export function refusalOf(subject: string, code: number, words: string | null): string[] {
+export function errorLines(subject: string, code: number, message: string | null): string[] {
   if (code === 0) return []
-  const said = words ?? (code === ErrorCode.UnknownTopicOrPartition ? 'there is no such topic or partition' : null)
-  return [said === null ? `${subject}: ${errorName(code)}` : `${subject}: ${said} (${errorName(code)})`]
+  const detail = message ?? (code === ErrorCode.UnknownTopicOrPartition ? 'there is no such topic or partition' : null)
+  return [detail === null ? `${subject}: ${errorName(code)}` : `${subject}: ${detail} (${errorName(code)})`]
 }
 
 /** Group responses carry no error message, so these are used. */
@@ -27,11 +27,11 @@ const GROUP_ERRORS: Readonly<Record<number, string>> = {
 }
 
 /** Works like `errorLines`, with the messages for group errors. */
-export function groupRefusalOf(subject: string, code: number): string[] {
-  return refusalOf(subject, code, GROUP_ERRORS[code] ?? null)
+export function groupErrorLines(subject: string, code: number): string[] {
+  return errorLines(subject, code, GROUP_ERRORS[code] ?? null)
 }
 
 /** Throws a `RefusedError` with the message for a group error. */
-export function throwIfGroupRefused(code: number): void {
+export function throwIfGroupError(code: number): void {
   throwIfError(code, GROUP_ERRORS[code])
 }

@@ -4,9 +4,9 @@ import { EARLIEST, LATEST } from '../../model/offset-marks.ts'
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { offsetCommit, offsetDelete } from '../apis.ts'
 import { RefusedError } from '../client.ts'
-import { type Cluster, chosenOf } from './cluster.ts'
-import { groupRefusalOf, throwIfGroupRefused } from './errors.ts'
-import { committedBy, describedBy } from './groups.ts'
+import { type Cluster, chosenPartitions } from './cluster.ts'
+import { groupErrorLines, throwIfGroupError } from './errors.ts'
+import { committedOffsetsAt, describeAt } from './groups.ts'
 import { byTopic, nameOf, type TopicChoice, type TopicPartition } from './partitions.ts'
 
 /** `timestamp` is a time, or a special value of ListOffsets such as EARLIEST. */
@@ -26,18 +26,18 @@ export async function resetOffsets(
   isDryRun: boolean,
 ) {
   const coordinator = await cluster.coordinatorOf(groupId)
-  const { groupState: state, errorCode } = await describedBy(coordinator, groupId)
+  const { groupState: state, errorCode } = await describeAt(coordinator, groupId)
   // A group that does not exist is created by its first commit.
-  if (errorCode !== ErrorCode.GroupIdNotFound) throwIfGroupRefused(errorCode)
+  if (errorCode !== ErrorCode.GroupIdNotFound) throwIfGroupError(errorCode)
   if (state !== 'Empty' && state !== 'Dead') {
-    const words = `${groupId}: the group is ${state}: its offsets can be reset when all of its members have left`
-    throw new RefusedError(ErrorCode.NonEmptyGroup, words)
+    const message = `${groupId}: the group is ${state}: its offsets can be reset when all of its members have left`
+    throw new RefusedError(ErrorCode.NonEmptyGroup, message)
   }
-  const { partitions, refusals } = await chosenOf(cluster, choices)
-  const committed = new Map((await committedBy(coordinator, groupId)).map((each) => [nameOf(each), each.offset]))
+  const { partitions, errors } = await chosenPartitions(cluster, choices)
+  const committed = new Map((await committedOffsetsAt(coordinator, groupId)).map((each) => [nameOf(each), each.offset]))
   const current = partitions.map((each) => ({ ...each, currentOffset: committed.get(nameOf(each)) ?? null }))
   const planned = await planOf(cluster, current, to)
-  refusals.push(...planned.refusals)
+  errors.push(...planned.errors)
   let { resets } = planned
   if (!isDryRun && resets.length > 0) {
     const newOffsets = new Map(resets.map((reset) => [nameOf(reset), reset.newOffset]))
@@ -58,16 +58,16 @@ export async function resetOffsets(
         })),
       })),
     })
-    const refused = refusedOf(topics)
-    refusals.push(...refused.lines)
-    resets = resets.filter((reset) => !refused.names.has(nameOf(reset)))
+    const failed = failuresIn(topics)
+    errors.push(...failed.lines)
+    resets = resets.filter((reset) => !failed.names.has(nameOf(reset)))
   }
-  return { value: { group: groupId, isDryRun, partitions: resets }, refusals }
+  return { value: { group: groupId, isDryRun, partitions: resets }, errors }
 }
 
 export async function deleteOffsets(cluster: Cluster, groupId: string, choices: readonly TopicChoice[]) {
   const coordinator = await cluster.coordinatorOf(groupId)
-  const { partitions, refusals } = await chosenOf(cluster, choices)
+  const { partitions, errors } = await chosenPartitions(cluster, choices)
   const { errorCode, topics } = await coordinator.request(offsetDelete, {
     groupId,
     topics: byTopic(partitions).map(({ topic, partitions }) => ({
@@ -76,11 +76,11 @@ export async function deleteOffsets(cluster: Cluster, groupId: string, choices: 
     })),
   })
   if (errorCode !== ErrorCode.None) {
-    return { value: null, refusals: groupRefusalOf(groupId, errorCode) }
+    return { value: null, errors: groupErrorLines(groupId, errorCode) }
   }
-  const refused = refusedOf(topics)
-  const deleted = partitions.filter((each) => !refused.names.has(nameOf(each)))
-  return { value: { group: groupId, deleted }, refusals: [...refusals, ...refused.lines] }
+  const failed = failuresIn(topics)
+  const deleted = partitions.filter((each) => !failed.names.has(nameOf(each)))
+  return { value: { group: groupId, deleted }, errors: [...errors, ...failed.lines] }
 }
 
 /** Computes the new offsets, clamped to the range from the log start offset to the high watermark. */
@@ -88,23 +88,23 @@ async function planOf(
   cluster: Cluster,
   partitions: readonly Omit<OffsetReset, 'newOffset'>[],
   to: NewOffset,
-): Promise<{ resets: OffsetReset[]; refusals: string[] }> {
+): Promise<{ resets: OffsetReset[]; errors: string[] }> {
   const [earliest, latest, timed] = await Promise.all([
     cluster.offsets(partitions, EARLIEST),
     cluster.offsets(partitions, LATEST),
     'timestamp' in to ? cluster.offsets(partitions, to.timestamp) : [],
   ])
   const resets: OffsetReset[] = []
-  const refusals: string[] = []
+  const errors: string[] = []
   for (const [row, each] of partitions.entries()) {
     const errorCode = earliest[row]!.errorCode || latest[row]!.errorCode || timed[row]?.errorCode || ErrorCode.None
     const end = latest[row]!.offset
     const wanted = wantedOf(to, each.currentOffset, timed[row]?.offset ?? -1, end)
-    if (errorCode !== ErrorCode.None) refusals.push(...groupRefusalOf(nameOf(each), errorCode))
-    else if (wanted === null) refusals.push(`${nameOf(each)}: there is no committed offset to shift`)
+    if (errorCode !== ErrorCode.None) errors.push(...groupErrorLines(nameOf(each), errorCode))
+    else if (wanted === null) errors.push(`${nameOf(each)}: there is no committed offset to shift`)
     else resets.push({ ...each, newOffset: Math.max(earliest[row]!.offset, Math.min(wanted, end)) })
   }
-  return { resets, refusals }
+  return { resets, errors }
 }
 
 /** Returns null if there is no committed offset to shift. A time after the last record yields the end offset. */
@@ -114,19 +114,19 @@ function wantedOf(to: NewOffset, current: number | null, timed: number, end: num
   return timed < 0 ? end : timed
 }
 
-interface AnsweredTopic {
+interface TopicResult {
   readonly name: string
   readonly partitions: readonly { readonly partitionIndex: number; readonly errorCode: number }[]
 }
 
-function refusedOf(topics: readonly AnsweredTopic[]): { names: ReadonlySet<string>; lines: string[] } {
+function failuresIn(topics: readonly TopicResult[]): { names: ReadonlySet<string>; lines: string[] } {
   const names = new Set<string>()
   const lines: string[] = []
   for (const { name: topic, partitions } of topics) {
     for (const { partitionIndex: partition, errorCode } of partitions) {
       if (errorCode === ErrorCode.None) continue
       names.add(nameOf({ topic, partition }))
-      lines.push(...groupRefusalOf(nameOf({ topic, partition }), errorCode))
+      lines.push(...groupErrorLines(nameOf({ topic, partition }), errorCode))
     }
   }
   return { names, lines }

@@ -10,7 +10,7 @@ import { type Client, throwIfError } from '../client.ts'
 import { type AssignedTopic, assignedTopicsOf } from '../consumer-assignment.ts'
 import { type Cluster, causeOf, type FoundOffset } from './cluster.ts'
 import { configsOf } from './configs.ts'
-import { throwIfGroupRefused } from './errors.ts'
+import { throwIfGroupError } from './errors.ts'
 import { inOrder, nameOf, type TopicPartition } from './partitions.ts'
 
 const CONSUMER = 'consumer'
@@ -26,7 +26,7 @@ export interface GroupMember {
   readonly assignment: readonly AssignedTopic[] | null
 }
 
-export interface Position extends TopicPartition {
+export interface GroupOffset extends TopicPartition {
   /** It is null if the group has no committed offset. */
   readonly currentOffset: number | null
   /** It is null if the partition's leader gave no offset. */
@@ -39,13 +39,13 @@ export interface Position extends TopicPartition {
   readonly member: GroupMember | null
 }
 
-export interface DescribedGroupOffsets {
+export interface GroupDescription {
   readonly group: string
   readonly state: string
   readonly protocolType: string
   readonly protocol: string
   readonly members: readonly GroupMember[]
-  readonly offsets: readonly Position[]
+  readonly offsets: readonly GroupOffset[]
   /** The partitions whose end offset is unknown. */
   readonly unknown: readonly FoundOffset[]
 }
@@ -58,15 +58,15 @@ export async function listAllGroups(cluster: Cluster, statesFilter: string[] = [
     throwIfError(errorCode)
     listed.push(...groups.map((group) => ({ ...group, coordinator })))
   })
-  return { listed, refusals: gaps.map((gap) => `groups may be missing: ${gap}`) }
+  return { listed, errors: gaps.map((gap) => `groups may be missing: ${gap}`) }
 }
 
 /** Throws a `RefusedError`, also if the group does not exist. */
-export async function describeGroup(cluster: Cluster, groupId: string): Promise<DescribedGroupOffsets> {
-  const { group, committed } = await cluster.askGroupCoordinator(groupId, async (coordinator) => {
-    const group = await describedBy(coordinator, groupId)
-    throwIfGroupRefused(group.groupState === DEAD ? ErrorCode.GroupIdNotFound : group.errorCode)
-    return { group, committed: await committedBy(coordinator, groupId) }
+export async function describeGroup(cluster: Cluster, groupId: string): Promise<GroupDescription> {
+  const { group, committed } = await cluster.callGroupCoordinator(groupId, async (coordinator) => {
+    const group = await describeAt(coordinator, groupId)
+    throwIfGroupError(group.groupState === DEAD ? ErrorCode.GroupIdNotFound : group.errorCode)
+    return { group, committed: await committedOffsetsAt(coordinator, groupId) }
   })
   const members = group.members.map((member) => memberOf(group, member))
   const owners = new Map(
@@ -81,7 +81,7 @@ export async function describeGroup(cluster: Cluster, groupId: string): Promise<
   const current = new Map(committed.map((each) => [nameOf(each), each.offset]))
   const ends = await cluster.offsets([...partitions.values()].sort(inOrder), LATEST)
   const topics = new Set(ends.map(({ topic }) => topic))
-  const waiting = await cluster.askGroupCoordinator(groupId, (broker) => topicsThatWait(broker, groupId, topics))
+  const held = await cluster.callGroupCoordinator(groupId, (broker) => topicsWithHold(broker, groupId, topics))
   return {
     group: groupId,
     state: group.groupState,
@@ -96,7 +96,7 @@ export async function describeGroup(cluster: Cluster, groupId: string): Promise<
       const currentOffset = current.get(name) ?? null
       const logEndOffset = problem === null ? offset : null
       const lag = currentOffset === null || logEndOffset === null ? null : logEndOffset - currentOffset
-      const isWaitedFor = waiting.has(topic)
+      const isWaitedFor = held.has(topic)
       const member = owners.get(name)?.member ?? null
       return {
         topic,
@@ -113,17 +113,17 @@ export async function describeGroup(cluster: Cluster, groupId: string): Promise<
 }
 
 /** Resolves to those of `topics` that have a retention hold for the group. Apache Kafka has none. */
-async function topicsThatWait(client: Client, groupId: string, topics: ReadonlySet<string>): Promise<Set<string>> {
+async function topicsWithHold(client: Client, groupId: string, topics: ReadonlySet<string>): Promise<Set<string>> {
   const results = await configsOf(
     client,
     Array.from(topics, (topic) => ({ topic })),
     ['millrace.retention.hold.groups'],
   )
-  const waiting = results.filter(({ configs }) => configs.some(({ value }) => listOf(value ?? '').includes(groupId)))
-  return new Set(waiting.map(({ resourceName }) => resourceName))
+  const held = results.filter(({ configs }) => configs.some(({ value }) => listOf(value ?? '').includes(groupId)))
+  return new Set(held.map(({ resourceName }) => resourceName))
 }
 
-export async function describedBy(coordinator: Client, groupId: string): Promise<DescribedGroup> {
+export async function describeAt(coordinator: Client, groupId: string): Promise<DescribedGroup> {
   const { groups } = await coordinator.request(describeGroups, {
     groups: [groupId],
     includeAuthorizedOperations: false,
@@ -132,7 +132,7 @@ export async function describedBy(coordinator: Client, groupId: string): Promise
 }
 
 /** Resolves to the group's committed offsets in all topics. Throws a `RefusedError`. */
-export async function committedBy(
+export async function committedOffsetsAt(
   coordinator: Client,
   groupId: string,
 ): Promise<(TopicPartition & { readonly offset: number })[]> {
@@ -143,10 +143,10 @@ export async function committedBy(
     requireStable: false,
   })
   const { errorCode, topics } = groups[0]!
-  throwIfGroupRefused(errorCode)
+  throwIfGroupError(errorCode)
   return topics.flatMap(({ name, partitions }) =>
     partitions.map(({ partitionIndex, committedOffset, errorCode }) => {
-      throwIfGroupRefused(errorCode)
+      throwIfGroupError(errorCode)
       return { topic: name, partition: partitionIndex, offset: committedOffset }
     }),
   )

@@ -10,7 +10,7 @@ import {
 } from '../../wire/generated/66-list-transactions.ts'
 import { RefusedError, throwIfError } from '../client.ts'
 import type { Cluster, FoundProducers } from './cluster.ts'
-import { refusalOf } from './errors.ts'
+import { errorLines } from './errors.ts'
 import { nameOf, type TopicPartition } from './partitions.ts'
 
 /** In these states a transaction is ongoing, or decided with markers still to be written. */
@@ -29,7 +29,7 @@ export interface OpenTransaction extends TopicPartition {
 export async function openTransactionsIn(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
-): Promise<{ readonly open: readonly OpenTransaction[]; readonly refusals: readonly string[] }> {
+): Promise<{ readonly open: readonly OpenTransaction[]; readonly errors: readonly string[] }> {
   const found = await cluster.producers(partitions)
   const unowned = openIn(found)
   const owners = await ownersOf(cluster, new Set(unowned.map(({ producer }) => producer.producerId)))
@@ -40,7 +40,9 @@ export async function openTransactionsIn(
   const stillOpen = new Set(openIn(again).map(keyOf))
   return {
     open: open.filter((each) => each.owner !== null || stillOpen.has(keyOf(each))),
-    refusals: [...found, ...again].flatMap((each) => refusalOf(nameOf(each), each.errorCode, each.silence ?? null)),
+    errors: [...found, ...again].flatMap((each) =>
+      errorLines(nameOf(each), each.errorCode, each.connectionFailure ?? null),
+    ),
   }
 }
 
@@ -78,7 +80,7 @@ async function ownersOf(cluster: Cluster, producerIds: ReadonlySet<number>): Pro
   const { listed, gaps } = await listedTransactions(cluster, { states: OPEN_STATES, producerIds })
   if (gaps.length > 0) throw new RefusedError(ErrorCode.CoordinatorNotAvailable, gaps.join('; '))
   const described = listed.map(async ({ coordinatorId, transactionalId }) => {
-    const { transactionStates } = await cluster.ask(coordinatorId, (coordinator) =>
+    const { transactionStates } = await cluster.call(coordinatorId, (coordinator) =>
       coordinator.request(describeTransactionsApi, { transactionalIds: [transactionalId] }),
     )
     for (const { errorCode } of transactionStates) throwIfError(errorCode)
@@ -108,7 +110,7 @@ export async function listedTransactions(
 }
 
 /** Returns the epoch that fences the transaction's marker in the partition, or null. `epochs` are the leader epochs of the coordinators. */
-export function markerRefusalOf(
+export function fencingEpochOf(
   { producer }: OpenTransaction,
   { transactionalId, transactionState, producerEpoch }: TransactionState,
   epochs: ReadonlyMap<number, number>,

@@ -4,7 +4,7 @@ import type { MetadataResponseTopic } from '../../wire/generated/03-metadata.ts'
 import { createTopics, deleteTopics, metadata } from '../apis.ts'
 import type { Client } from '../client.ts'
 import type { NamedValue } from './configs.ts'
-import { refusalOf } from './errors.ts'
+import { errorLines } from './errors.ts'
 
 export const TIMEOUT_MS = 30_000
 /** This value selects the broker's num.partitions or default.replication.factor. */
@@ -42,10 +42,10 @@ export async function createTopic(client: Client, name: string, options: NewTopi
     validateOnly: false,
   })
   const { topicId, errorCode, errorMessage, numPartitions, replicationFactor: made } = topics[0]!
-  if (errorCode !== 0) return { value: null, refusals: refusalOf(name, errorCode, errorMessage) }
+  if (errorCode !== 0) return { value: null, errors: errorLines(name, errorCode, errorMessage) }
   return {
     value: { topic: name, topicId, partitions: numPartitions, replicationFactor: made },
-    refusals: [],
+    errors: [],
   }
 }
 
@@ -58,6 +58,6 @@ export async function deleteTopicsNamed(client: Client, names: readonly string[]
   const deleted = responses.filter(({ errorCode }) => errorCode === 0).map(({ name }) => name)
   return {
     value: { deleted },
-    refusals: responses.flatMap(({ name, errorCode, errorMessage }) => refusalOf(name ?? '', errorCode, errorMessage)),
+    errors: responses.flatMap(({ name, errorCode, errorMessage }) => errorLines(name ?? '', errorCode, errorMessage)),
   }
 }

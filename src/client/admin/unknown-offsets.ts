@@ -19,6 +19,6 @@ export function unknownLines(found: readonly FoundOffset[]): string[] {
 }
 
 /** A command that could not reach a broker exits with 1. An offline partition alone is a finding, not a failure. */
-export function silencesOf(found: readonly FoundOffset[]): string[] {
-  return [...new Set(found.flatMap(({ silence }) => silence ?? []))]
+export function connectionFailuresOf(found: readonly FoundOffset[]): string[] {
+  return [...new Set(found.flatMap(({ connectionFailure }) => connectionFailure ?? []))]
 }

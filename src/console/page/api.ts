@@ -1,10 +1,10 @@
 // Sends requests to the console's API, with the token if there is one. The token is kept only in this tab, until it is closed.
-import type { Refused } from '../responses.ts'
+import type { ErrorResponse } from '../responses.ts'
 
 const KEPT_AS = 'millrace.http.token'
 
 /** The request failed, or the broker is unreachable. The message is shown to the user. */
-export class AskError extends Error {
+export class ApiError extends Error {
   readonly status: number
 
   constructor(status: number, message: string) {
@@ -16,15 +16,15 @@ export class AskError extends Error {
 export type Values = Readonly<Record<string, string | number | null>>
 
 /** Values that are null or empty are left out. */
-export function ask<Answer>(question: string, values: Values = {}, signal: AbortSignal | null = null): Promise<Answer> {
+export function get<Body>(endpoint: string, values: Values = {}, signal: AbortSignal | null = null): Promise<Body> {
   const query = new URLSearchParams()
   for (const [name, value] of Object.entries(values)) {
     if (value !== null && value !== '') query.set(name, String(value))
   }
-  return send(`api/${question}?${query}`, { signal })
+  return send(`api/${endpoint}?${query}`, { signal })
 }
 
-export function change<Answer>(what: string, values: Values): Promise<Answer> {
+export function change<Body>(what: string, values: Values): Promise<Body> {
   return send(`api/${what}`, { method: 'POST', body: JSON.stringify(values) })
 }
 
@@ -37,7 +37,7 @@ export function keepToken(token: string | null): void {
   else sessionStorage.setItem(KEPT_AS, token)
 }
 
-async function send<Answer>(path: string, options: RequestInit): Promise<Answer> {
+async function send<Body>(path: string, options: RequestInit): Promise<Body> {
   const token = sessionStorage.getItem(KEPT_AS)
   const headers: Record<string, string> = token === null ? {} : { authorization: `Bearer ${token}` }
   let response: Response
@@ -45,9 +45,9 @@ async function send<Answer>(path: string, options: RequestInit): Promise<Answer>
     response = await fetch(path, { ...options, headers, credentials: 'omit' })
   } catch (error) {
     if (options.signal?.aborted) throw error
-    throw new AskError(0, 'The broker does not respond.')
+    throw new ApiError(0, 'The broker does not respond.')
   }
-  const answer = await response.json().catch(() => ({ error: `The broker responded with status ${response.status}.` }))
-  if (!response.ok) throw new AskError(response.status, (answer as Refused).error)
-  return answer as Answer
+  const body = await response.json().catch(() => ({ error: `The broker responded with status ${response.status}.` }))
+  if (!response.ok) throw new ApiError(response.status, (body as ErrorResponse).error)
+  return body as Body
 }

@@ -10,11 +10,11 @@ export function createTopic(onDone: () => void): void {
   openDialog({
     title: 'Create a topic',
     fields: [
-      { name: 'topic', words: 'Name', isRequired: true },
-      { name: 'partitions', words: "Partitions (empty: the broker's default)", type: 'number' },
-      { name: 'replicas', words: "Replication factor (empty: the broker's default)", type: 'number' },
+      { name: 'topic', text: 'Name', isRequired: true },
+      { name: 'partitions', text: "Partitions (empty: the broker's default)", type: 'number' },
+      { name: 'replicas', text: "Replication factor (empty: the broker's default)", type: 'number' },
     ],
-    doIt: 'Create',
+    submitText: 'Create',
     async onDone({ topic = '', partitions, replicas }) {
       await change('create-topic', { topic, partitions: countOf(partitions), replicas: countOf(replicas) })
       onDone()
@@ -25,9 +25,9 @@ export function createTopic(onDone: () => void): void {
 export function deleteTopic(topic: string): void {
   openDialog({
     title: `Delete ${topic}?`,
-    words: 'All of its messages are deleted permanently.',
-    fields: [{ name: 'typed', words: 'Type its name to confirm', isRequired: true }],
-    doIt: 'Delete',
+    text: 'All of its messages are deleted permanently.',
+    fields: [{ name: 'typed', text: 'Type its name to confirm', isRequired: true }],
+    submitText: 'Delete',
     isDangerous: true,
     async onDone({ typed }) {
       if (typed !== topic) return
@@ -40,9 +40,9 @@ export function deleteTopic(topic: string): void {
 export function alterConfig(topic: string, { name, value, source }: ConfigRow, onDone: () => void): void {
   openDialog({
     title: name,
-    words: source === 'topic' ? 'Leave it empty to restore the default.' : `The default is ${value ?? ''}.`,
-    fields: [{ name: 'value', words: 'Value', value: value ?? '' }],
-    doIt: 'Alter',
+    text: source === 'topic' ? 'Leave it empty to restore the default.' : `The default is ${value ?? ''}.`,
+    fields: [{ name: 'value', text: 'Value', value: value ?? '' }],
+    submitText: 'Alter',
     async onDone({ value: given }) {
       await change('alter-config', { topic, name, value: given === '' ? null : (given ?? null) })
       onDone()
@@ -53,14 +53,14 @@ export function alterConfig(topic: string, { name, value, source }: ConfigRow, o
 export function resetOffsets(group: string, topics: readonly string[]): void {
   openDialog({
     title: 'Reset offsets',
-    words: 'This sets the committed offsets of the group, which must have no members.',
+    text: 'This sets the committed offsets of the group, which must have no members.',
     fields: [
-      { name: 'topic', words: 'Topic', choices: topics },
-      { name: 'partition', words: 'Partition (empty: all)', type: 'number' },
-      { name: 'to', words: 'To', choices: ['oldest', 'newest', 'offset'] },
-      { name: 'position', words: 'Offset (only with "offset")', type: 'number' },
+      { name: 'topic', text: 'Topic', choices: topics },
+      { name: 'partition', text: 'Partition (empty: all)', type: 'number' },
+      { name: 'to', text: 'To', choices: ['oldest', 'newest', 'offset'] },
+      { name: 'position', text: 'Offset (only with "offset")', type: 'number' },
     ],
-    doIt: 'Reset',
+    submitText: 'Reset',
     isDangerous: true,
     async onDone({ topic = '', partition, to = '', position }) {
       await change('reset-offsets', { group, topic, to, partition: countOf(partition), position: countOf(position) })

@@ -1,6 +1,6 @@
 // The entry of the page: it routes the URL to a view, and handles the token.
 import type { Access } from '../responses.ts'
-import { AskError, ask, hasToken, keepToken } from './api.ts'
+import { ApiError, get, hasToken, keepToken } from './api.ts'
 import { openDialog } from './dialog.ts'
 import { element, fill, linkTo } from './dom.ts'
 import { showGroup } from './group.ts'
@@ -8,9 +8,9 @@ import { showGroups } from './groups.ts'
 import { showOverview } from './overview.ts'
 import { showTopic } from './topic.ts'
 import { showTopics } from './topics.ts'
-import type { Place } from './view.ts'
+import type { ViewContext } from './view.ts'
 
-const VIEWS: Readonly<Record<string, { readonly title: string; readonly show: (place: Place) => void }>> = {
+const VIEWS: Readonly<Record<string, { readonly title: string; readonly show: (context: ViewContext) => void }>> = {
   '': { title: 'Overview', show: showOverview },
   topics: { title: 'Topics', show: showTopics },
   topic: { title: 'Topic', show: showTopic },
@@ -39,25 +39,25 @@ async function show(): Promise<void> {
     else link.removeAttribute('aria-current')
   }
   const problem = element('p', { class: 'problem', role: 'alert', hidden: true })
-  const place = element('div')
-  const complain = (error: unknown) => {
+  const content = element('div')
+  const showError = (error: unknown) => {
     problem.hidden = error === null
     if (error === null) return
     fill(problem, (error as Error).message)
-    if (error instanceof AskError && error.status === 401) tokenButton.hidden = false
+    if (error instanceof ApiError && error.status === 401) tokenButton.hidden = false
   }
-  fill(main, problem, place)
+  fill(main, problem, content)
   try {
-    const access = await ask<Access>('access', {}, signal)
+    const access = await get<Access>('access', {}, signal)
     showAccess(access)
     view.show({
-      ...{ main: place, values, signal, access, complain },
+      ...{ main: content, values, signal, access, showError },
       remember: (kept) => history.replaceState(null, '', linkTo(path, kept)),
     })
   } catch (error) {
     if (signal.aborted) return
     showAccess(null)
-    complain(error)
+    showError(error)
   }
 }
 
@@ -76,18 +76,18 @@ tokenButton.addEventListener('click', () => {
   }
   openDialog({
     title: 'Authentication',
-    words: 'Enter the value of millrace.http.token. It is kept until this tab is closed.',
-    fields: [{ name: 'token', words: 'Token', type: 'password', isRequired: true }],
-    doIt: 'Use it',
+    text: 'Enter the value of millrace.http.token. It is kept until this tab is closed.',
+    fields: [{ name: 'token', text: 'Token', type: 'password', isRequired: true }],
+    submitText: 'Use it',
     async onDone({ token = '' }) {
       keepToken(token)
-      const { mayChange } = await ask<Access>('access').catch((error: unknown) => {
+      const { mayChange } = await get<Access>('access').catch((error: unknown) => {
         keepToken(null)
         throw error
       })
       if (!mayChange) {
         keepToken(null)
-        throw new AskError(401, 'Authentication failed: the token is wrong.')
+        throw new ApiError(401, 'Authentication failed: the token is wrong.')
       }
       show()
     },

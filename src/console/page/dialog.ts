@@ -1,10 +1,10 @@
 // A modal form that stays until it is submitted or cancelled.
-import { AskError } from './api.ts'
+import { ApiError } from './api.ts'
 import { button, element, fill } from './dom.ts'
 
 export interface Field {
   readonly name: string
-  readonly words: string
+  readonly text: string
   readonly value?: string
   readonly type?: 'text' | 'number' | 'password'
   readonly isRequired?: boolean
@@ -14,15 +14,15 @@ export interface Field {
 
 export interface DialogOptions {
   readonly title: string
-  readonly words?: string
+  readonly text?: string
   readonly fields: readonly Field[]
-  readonly doIt: string
+  readonly submitText: string
   readonly isDangerous?: boolean
   /** If it rejects, the dialog stays open and shows the reason. */
   onDone(values: Readonly<Record<string, string>>): Promise<void>
 }
 
-export function openDialog({ title, words, fields, doIt, isDangerous = false, onDone }: DialogOptions): void {
+export function openDialog({ title, text, fields, submitText, isDangerous = false, onDone }: DialogOptions): void {
   const inputs = fields.map(({ name, value = '', type = 'text', isRequired = false, choices }) => {
     const input =
       choices === undefined
@@ -38,13 +38,13 @@ export function openDialog({ title, words, fields, doIt, isDangerous = false, on
     return input
   })
   const problem = element('p', { class: 'ill', role: 'alert' })
-  const submit = element('button', { type: 'submit', class: isDangerous ? 'danger' : 'main' }, doIt)
+  const submit = element('button', { type: 'submit', class: isDangerous ? 'danger' : 'main' }, submitText)
   const form = element(
     'form',
     {},
     element('h2', {}, title),
-    words === undefined ? null : element('p', {}, words),
-    ...fields.map(({ words }, i) => element('label', {}, element('span', {}, words), inputs[i]!)),
+    text === undefined ? null : element('p', {}, text),
+    ...fields.map(({ text }, i) => element('label', {}, element('span', {}, text), inputs[i]!)),
     problem,
     element(
       'div',
@@ -62,7 +62,7 @@ export function openDialog({ title, words, fields, doIt, isDangerous = false, on
       await onDone(Object.fromEntries(inputs.map(({ name, value }) => [name, value])))
       dialog.close()
     } catch (error) {
-      if (!(error instanceof AskError)) throw error
+      if (!(error instanceof ApiError)) throw error
       fill(problem, error.message)
     } finally {
       submit.disabled = false

@@ -39,8 +39,8 @@ export function problemList(problems: readonly string[] = []): HTMLElement {
   return element('ul', { class: 'ill' }, ...problems.map((problem) => element('li', {}, problem)))
 }
 
-export function button(words: string, onClick: () => void, attributes: Attributes = {}): HTMLButtonElement {
-  const made = element('button', { type: 'button', ...attributes }, words)
+export function button(text: string, onClick: () => void, attributes: Attributes = {}): HTMLButtonElement {
+  const made = element('button', { type: 'button', ...attributes }, text)
   made.addEventListener('click', onClick)
   return made
 }

@@ -1,22 +1,22 @@
 // The view of one group: its consumer lag over time, its committed offsets, and its members.
-import type { GroupAnswer } from '../responses.ts'
-import { ask } from './api.ts'
+import type { GroupResponse } from '../responses.ts'
+import { get } from './api.ts'
 import { resetOffsets } from './changes.ts'
 import { button, element, fill, linkTo, problemList } from './dom.ts'
 import { count, NONE, plural, rounded, UNKNOWN } from './format.ts'
 import { Plot } from './plot.ts'
 import { Samples } from './samples.ts'
 import { table } from './table.ts'
-import { keepLooking, type Place } from './view.ts'
+import { keepPolling, type ViewContext } from './view.ts'
 
-const LOOK_MS = 5000
+const POLL_MS = 5000
 const GROUPS_MAX = 20
 
 /** The samples of the most recently viewed groups, by name. */
-const seen = new Map<string, Samples<GroupAnswer>>()
+const seen = new Map<string, Samples<GroupResponse>>()
 
-export function showGroup(place: Place): void {
-  const { main, signal, values, access } = place
+export function showGroup(context: ViewContext): void {
+  const { main, signal, values, access } = context
   const name = values.get('name') ?? ''
   const samples = samplesOf(name)
   const state = element('div')
@@ -33,8 +33,8 @@ export function showGroup(place: Place): void {
     offsets,
     members,
   )
-  keepLooking(place, LOOK_MS, async () => {
-    const group = await ask<GroupAnswer>('group', { group: name }, signal).catch((error) => {
+  keepPolling(context, POLL_MS, async () => {
+    const group = await get<GroupResponse>('group', { group: name }, signal).catch((error) => {
       fill(state, element('p', { class: 'ill' }, 'The lag is unknown. The values below are out of date.'))
       throw error
     })
@@ -60,20 +60,20 @@ export function showGroup(place: Place): void {
   })
 }
 
-function samplesOf(name: string): Samples<GroupAnswer> {
-  const samples = seen.get(name) ?? new Samples<GroupAnswer>()
+function samplesOf(name: string): Samples<GroupResponse> {
+  const samples = seen.get(name) ?? new Samples<GroupResponse>()
   seen.delete(name)
   seen.set(name, samples)
   for (const oldest of seen.keys()) if (seen.size > GROUPS_MAX) seen.delete(oldest)
   return samples
 }
 
-function topicsOf(samples: Samples<GroupAnswer>): string[] {
+function topicsOf(samples: Samples<GroupResponse>): string[] {
   const last = samples.at(samples.timesMs.length - 1)
   return [...new Set(last?.offsets.map(({ topic }) => topic))].sort()
 }
 
-function drawOffsets(section: HTMLElement, { offsets, offsetCount }: GroupAnswer): void {
+function drawOffsets(section: HTMLElement, { offsets, offsetCount }: GroupResponse): void {
   const left = offsetCount - offsets.length
   fill(
     section,
@@ -102,7 +102,7 @@ function drawOffsets(section: HTMLElement, { offsets, offsetCount }: GroupAnswer
   )
 }
 
-function drawMembers(section: HTMLElement, { members, memberCount }: GroupAnswer): void {
+function drawMembers(section: HTMLElement, { members, memberCount }: GroupResponse): void {
   const left = memberCount - members.length
   fill(
     section,

@@ -1,21 +1,21 @@
 // The list of groups, with the consumer lag of those on the page.
 import type { GroupRow, Page } from '../responses.ts'
-import { ask } from './api.ts'
+import { get } from './api.ts'
 import { element, fill, linkTo } from './dom.ts'
 import { count, UNKNOWN } from './format.ts'
 import { listing } from './listing.ts'
-import type { Place } from './view.ts'
+import type { ViewContext } from './view.ts'
 
 const ROWS = 50
 
-export function showGroups(place: Place): void {
-  const { main, signal } = place
+export function showGroups(context: ViewContext): void {
+  const { main, signal } = context
   const list = listing<GroupRow>({
-    place,
+    context,
     caption: 'Groups',
     rowsMax: ROWS,
     sorting: { by: 'group', isDescending: false },
-    ask: (asked) => ask<Page<GroupRow>>('groups', asked, signal),
+    get: (query) => get<Page<GroupRow>>('groups', query, signal),
     columns: [
       {
         title: 'Group',

@@ -2,17 +2,17 @@
 import type { Page } from '../responses.ts'
 import { element, fill, problemList } from './dom.ts'
 import { type Column, pager, type Sorting, table } from './table.ts'
-import type { Place } from './view.ts'
+import type { ViewContext } from './view.ts'
 
 const TYPING_MS = 200
 
 export interface ListingOptions<Row> {
-  readonly place: Place
+  readonly context: ViewContext
   readonly caption: string
   readonly rowsMax: number
   readonly columns: readonly Column<Row>[]
   readonly sorting: Sorting
-  ask(asked: Readonly<Record<string, string | number>>): Promise<Page<Row>>
+  get(query: Readonly<Record<string, string | number>>): Promise<Page<Row>>
   /** Returns further state to keep in the URL. */
   others?(): Readonly<Record<string, string>>
 }
@@ -25,24 +25,24 @@ export interface Listing {
 }
 
 export function listing<Row>(options: ListingOptions<Row>): Listing {
-  const { place, caption, rowsMax, columns, others = () => ({}) } = options
-  const { values, signal } = place
+  const { context, caption, rowsMax, columns, others = () => ({}) } = options
+  const { values, signal } = context
   const shown = element('div')
   const field = element('input', { type: 'search', placeholder: 'Search', 'aria-label': `Search ${caption}` })
   field.value = values.get('search') ?? ''
   let offset = Number(values.get('offset') ?? 0) || 0
   let sorting = { by: values.get('sort') ?? options.sorting.by, isDescending: values.get('order') === 'down' }
-  let asked = 0
+  let requestCount = 0
 
-  async function look(): Promise<void> {
-    const mine = ++asked
+  async function load(): Promise<void> {
+    const mine = ++requestCount
     const query = { search: field.value, sort: sorting.by, order: sorting.isDescending ? 'down' : 'up', offset }
     try {
-      const page = await options.ask({ ...query, limit: rowsMax })
+      const page = await options.get({ ...query, limit: rowsMax })
       // A newer request has superseded this response.
-      if (signal.aborted || mine !== asked) return
+      if (signal.aborted || mine !== requestCount) return
       const { by, isDescending } = sorting
-      place.remember({
+      context.remember({
         ...(field.value === '' ? {} : { search: field.value }),
         ...(by === options.sorting.by ? {} : { sort: by }),
         ...(isDescending ? { order: 'down' } : {}),
@@ -61,21 +61,21 @@ export function listing<Row>(options: ListingOptions<Row>): Listing {
         pager(page, offset, rowsMax, goTo),
       )
       if (focused) shown.querySelector<HTMLElement>(`[data-sort="${CSS.escape(focused)}"]`)?.focus()
-      place.complain(null)
+      context.showError(null)
     } catch (error) {
-      if (!signal.aborted && mine === asked) place.complain(error)
+      if (!signal.aborted && mine === requestCount) context.showError(error)
     }
   }
 
   function goTo(to: number): void {
     offset = to
-    look()
+    load()
     scrollTo(0, 0)
   }
 
   function begin(): void {
     offset = 0
-    look()
+    load()
   }
 
   let typing = 0
@@ -83,6 +83,6 @@ export function listing<Row>(options: ListingOptions<Row>): Listing {
     clearTimeout(typing)
     typing = setTimeout(begin, TYPING_MS)
   })
-  look()
+  load()
   return { search: field, element: shown, begin }
 }

@@ -1,10 +1,10 @@
 // The message browser of a topic: a form for the start position and the key, and the results, a page at a time.
 import type { Message, Messages, ShownBytes } from '../responses.ts'
-import { ask } from './api.ts'
+import { get } from './api.ts'
 import { button, element, fill, problemList } from './dom.ts'
 import { bytes, count, NONE, plural, time, visibleLines } from './format.ts'
 import { indented } from './json-text.ts'
-import type { Place } from './view.ts'
+import type { ViewContext } from './view.ts'
 
 const MESSAGES = 50
 /** The page keeps at most this many rows. */
@@ -12,21 +12,21 @@ const ROWS_MAX = 2000
 const COLUMNS = ['Time', 'Partition', 'Offset', 'Key', 'Value'] as const
 const STARTS = { newest: 'Newest first', oldest: 'Oldest first', offset: 'From offset', time: 'From time' } as const
 const FIELDS = ['partition', 'from', 'position', 'time', 'key'] as const
-type Asked = Readonly<Record<(typeof FIELDS)[number], string>>
+type Filter = Readonly<Record<(typeof FIELDS)[number], string>>
 
-export function showMessages(place: Place, section: HTMLElement, topic: string): void {
-  const { values, signal } = place
+export function showMessages(context: ViewContext, section: HTMLElement, topic: string): void {
+  const { values, signal } = context
   const number = { type: 'number', min: '0', step: '1', inputmode: 'numeric' }
   const fields = {
     partition: element('input', { ...number, placeholder: 'all', 'aria-label': 'Partition' }),
-    from: element('select', {}, ...Object.entries(STARTS).map(([value, words]) => element('option', { value }, words))),
+    from: element('select', {}, ...Object.entries(STARTS).map(([value, text]) => element('option', { value }, text))),
     position: element('input', { ...number, value: '0', 'aria-label': 'Offset' }),
     time: element('input', { type: 'datetime-local', step: '1', 'aria-label': 'Time' }),
     key: element('input', { placeholder: 'any', 'aria-label': 'Key contains' }),
   }
   for (const name of FIELDS) fields[name].value = values.get(name) ?? fields[name].value
   if (fields.from.value === '') fields.from.value = 'newest'
-  const labelled = (words: string, field: HTMLElement) => element('label', {}, element('span', {}, words), field)
+  const labelled = (text: string, field: HTMLElement) => element('label', {}, element('span', {}, text), field)
   const position = labelled('Offset', fields.position)
   const moment = labelled('Time', fields.time)
   const form = element(
@@ -50,12 +50,12 @@ export function showMessages(place: Place, section: HTMLElement, topic: string):
   const search = () => {
     current.abort()
     current = new AbortController()
-    const asked = Object.fromEntries(FIELDS.map((name) => [name, fields[name].value])) as Asked
-    const kept = Object.entries(asked).filter(
+    const filter = Object.fromEntries(FIELDS.map((name) => [name, fields[name].value])) as Filter
+    const kept = Object.entries(filter).filter(
       ([name, value]) => value !== '' && !(name === 'position' && value === '0'),
     )
-    place.remember({ name: topic, ...Object.fromEntries(kept) })
-    new Search(place, results, topic, asked, current.signal).goOn()
+    context.remember({ name: topic, ...Object.fromEntries(kept) })
+    new Search(context, results, topic, filter, current.signal).resume()
   }
   form.addEventListener('submit', (event) => {
     event.preventDefault()
@@ -68,27 +68,27 @@ export function showMessages(place: Place, section: HTMLElement, topic: string):
 
 /** One search. It repeats its request until it finds a match or is stopped. */
 class Search {
-  readonly #place: Place
+  readonly #context: ViewContext
   readonly #topic: string
-  readonly #asked: Asked
+  readonly #filter: Filter
   readonly #signal: AbortSignal
   readonly #rows = element('tbody')
   readonly #state = element('span', { role: 'status' })
-  readonly #more = button('More', () => this.goOn())
+  readonly #more = button('More', () => this.resume())
   readonly #stop = button('Stop', () => {
     this.#isStopped = true
   })
   readonly #problems = problemList()
-  readonly #told = new Set<string>()
+  readonly #reported = new Set<string>()
   #next: string | null = null
   #found = 0
   #searched = 0
   #isStopped = false
 
-  constructor(place: Place, results: HTMLElement, topic: string, asked: Asked, signal: AbortSignal) {
-    this.#place = place
+  constructor(context: ViewContext, results: HTMLElement, topic: string, filter: Filter, signal: AbortSignal) {
+    this.#context = context
     this.#topic = topic
-    this.#asked = asked
+    this.#filter = filter
     this.#signal = signal
     const titles = COLUMNS.map((title, column) => element('th', { scope: 'col', class: classOf(column) }, title))
     const table = element(
@@ -102,40 +102,40 @@ class Search {
     fill(results, this.#problems, element('div', { class: 'wide' }, table), pager)
   }
 
-  async goOn(): Promise<void> {
+  async resume(): Promise<void> {
     this.#isStopped = false
     this.#more.hidden = true
     const before = this.#found
     try {
       do {
         this.#stop.hidden = this.#searched === 0
-        await this.#ask()
+        await this.#get()
       } while (this.#found === before && this.#next !== null && !this.#isStopped && !this.#signal.aborted)
-      this.#place.complain(null)
+      this.#context.showError(null)
     } catch (error) {
-      if (!this.#signal.aborted) this.#place.complain(error)
+      if (!this.#signal.aborted) this.#context.showError(error)
     }
     this.#stop.hidden = true
     this.#more.hidden = this.#next === null || this.#found >= ROWS_MAX
   }
 
-  async #ask(): Promise<void> {
-    const { time: moment, ...asked } = this.#asked
+  async #get(): Promise<void> {
+    const { time: moment, ...filter } = this.#filter
     const values = {
-      ...{ ...asked, topic: this.#topic, limit: MESSAGES, at: this.#next },
+      ...{ ...filter, topic: this.#topic, limit: MESSAGES, at: this.#next },
       time: moment === '' ? null : new Date(moment).getTime(),
     }
-    const { messages, next, searched, leftOut, problems } = await ask<Messages>('messages', values, this.#signal)
+    const { messages, next, searched, leftOut, problems } = await get<Messages>('messages', values, this.#signal)
     this.#next = next
     this.#found += messages.length
     this.#searched += searched
     for (const message of messages) this.#rows.append(this.#row(message))
-    for (const problem of problems) this.#told.add(problem)
-    fill(this.#problems, ...Array.from(this.#told, (problem) => element('li', {}, problem)))
-    const none = this.#told.size === 0 ? 'No messages' : 'No messages could be read'
+    for (const problem of problems) this.#reported.add(problem)
+    fill(this.#problems, ...Array.from(this.#reported, (problem) => element('li', {}, problem)))
+    const none = this.#reported.size === 0 ? 'No messages' : 'No messages could be read'
     const parts = [
       this.#found === 0 && next === null ? none : plural(this.#found, 'message'),
-      ...(this.#asked.key === '' ? [] : [`${count(this.#searched)} searched`]),
+      ...(this.#filter.key === '' ? [] : [`${count(this.#searched)} searched`]),
       ...(leftOut === 0 ? [] : [`${plural(leftOut, 'partition')} left out: choose one`]),
     ]
     fill(this.#state, parts.join(' · '))
@@ -159,7 +159,7 @@ class Search {
     const cell = element('td', { colspan: String(COLUMNS.length) })
     row.after(element('tr', { class: 'whole' }, cell))
     try {
-      fill(cell, whole(await ask<Message>('message', { topic: this.#topic, partition, offset }, this.#signal)))
+      fill(cell, whole(await get<Message>('message', { topic: this.#topic, partition, offset }, this.#signal)))
     } catch (error) {
       fill(cell, (error as Error).message)
     }

@@ -1,24 +1,24 @@
 // The overview: the health of the cluster, the load of this broker, and the nodes.
-import type { LackingPartition, NodeStatus } from '../../client/admin/health/report.ts'
+import type { NodeStatus, UnhealthyPartition } from '../../client/admin/health/report.ts'
 import type { Load, Status } from '../responses.ts'
-import { ask } from './api.ts'
+import { get } from './api.ts'
 import { element, fill, linkTo, problemList } from './dom.ts'
 import { bytes, count, milliseconds, NONE, plural, rounded, UNKNOWN } from './format.ts'
 import { Plot } from './plot.ts'
 import { quantileOf } from './quantiles.ts'
 import { Samples } from './samples.ts'
 import { table } from './table.ts'
-import { keepLooking, type Place } from './view.ts'
+import { keepPolling, type ViewContext } from './view.ts'
 
-const LOOK_MS = 5000
+const POLL_MS = 5000
 /** The last state is not shown for longer than this while the node does not respond. */
-const ANSWER_MS_MAX = 3000
+const RESPONSE_MS_MAX = 3000
 
 /** The samples are kept while the page is open, whichever view is shown. */
 const loads = new Samples<Load>()
 
-export function showOverview(place: Place): void {
-  const { main, signal, access } = place
+export function showOverview(context: ViewContext): void {
+  const { main, signal, access } = context
   const state = element('section', { class: 'state' })
   const plots = { traffic: new Plot(), records: new Plot(), produces: new Plot(), syncs: new Plot() }
   const nodes = element('section')
@@ -29,13 +29,13 @@ export function showOverview(place: Place): void {
     element('div', { class: 'plots' }, ...Object.values(plots).map((plot) => plot.element)),
     nodes,
   )
-  keepLooking(place, LOOK_MS, async () => {
+  keepPolling(context, POLL_MS, async () => {
     const drawUnknown = (cause: string) => {
       fill(state, element('h1', { class: 'ill' }, 'The state is unknown'), problemList([cause]))
       fill(nodes)
     }
-    const late = setTimeout(drawUnknown, ANSWER_MS_MAX, `Node ${access.nodeId} does not respond.`)
-    const [status, load] = await Promise.all([ask<Status>('status', {}, signal), ask<Load>('load', {}, signal)])
+    const late = setTimeout(drawUnknown, RESPONSE_MS_MAX, `Node ${access.nodeId} does not respond.`)
+    const [status, load] = await Promise.all([get<Status>('status', {}, signal), get<Load>('load', {}, signal)])
       .catch((error: Error) => {
         drawUnknown(`The request to node ${access.nodeId} failed.`)
         throw error
@@ -57,7 +57,7 @@ function drawState(section: HTMLElement, status: Status, load: Load): void {
     element('h1', { class: isWell ? 'well' : 'ill' }, isWell ? 'All is well' : 'Something is wrong'),
     element('p', { class: 'quiet' }, `Cluster ${clusterId}`),
     problemList(problems),
-    ...advice.map((words) => element('p', {}, `Advice: ${words}`)),
+    ...advice.map((text) => element('p', {}, `Advice: ${text}`)),
     element(
       'dl',
       { class: 'facts' },
@@ -67,15 +67,15 @@ function drawState(section: HTMLElement, status: Status, load: Load): void {
       fact('Connections to this node', count(load.connections)),
       ...(moving === 0 ? [] : [fact('Reassignments', count(moving, UNKNOWN))]),
     ),
-    ...(lackingCount === 0 ? [] : lackingTable(lacking, lackingCount)),
+    ...(lackingCount === 0 ? [] : unhealthyTable(lacking, lackingCount)),
   )
 }
 
-function lackingTable(lacking: readonly LackingPartition[], lackingCount: number): HTMLElement[] {
+function unhealthyTable(lacking: readonly UnhealthyPartition[], lackingCount: number): HTMLElement[] {
   const left = lackingCount - lacking.length
-  const words = plural(lackingCount, 'offline or under-replicated partition')
+  const text = plural(lackingCount, 'offline or under-replicated partition')
   const shown = table(
-    words,
+    text,
     [
       {
         title: 'Topic',
@@ -90,7 +90,7 @@ function lackingTable(lacking: readonly LackingPartition[], lackingCount: number
     ],
     lacking,
   )
-  return [element('h2', {}, left > 0 ? `${words}, the first ${count(lacking.length)}` : words), shown]
+  return [element('h2', {}, left > 0 ? `${text}, the first ${count(lacking.length)}` : text), shown]
 }
 
 function drawPlots(plots: Readonly<Record<'traffic' | 'records' | 'produces' | 'syncs', Plot>>): void {

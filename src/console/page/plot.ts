@@ -68,18 +68,18 @@ export class Plot {
       parts.push(svg('line', { class: 'pointed', x1: at, x2: at, y1: TOP, y2: HEIGHT - BOTTOM }))
     }
     this.#drawing.replaceChildren(...parts)
-    this.#drawing.setAttribute('aria-label', `${title}: ${this.#words().join(', ')}`)
+    this.#drawing.setAttribute('aria-label', `${title}: ${this.#labels().join(', ')}`)
     this.#drawLegend()
   }
 
   #drawLegend(): void {
     const { title, lines } = this.#options!
-    const words = this.#words()
-    const shown = lines.map((_, i) => element('span', { class: `key line-${i}` }, words[i]!))
+    const labels = this.#labels()
+    const shown = lines.map((_, i) => element('span', { class: `key line-${i}` }, labels[i]!))
     fill(this.#legend, element('strong', {}, title), ...shown)
   }
 
-  #words(): string[] {
+  #labels(): string[] {
     const { lines, timesMs, format } = this.#options!
     const sample = this.#pointed ?? timesMs.length - 1
     return lines.map(({ name, valueAt }) => {

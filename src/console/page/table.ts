@@ -56,11 +56,11 @@ export function table<Row>(
 export function pager(page: Page<unknown>, offset: number, limit: number, goTo: (offset: number) => void): HTMLElement {
   const { found, total, rows } = page
   const range = found === 0 ? 'None' : `${count(offset + 1)}–${count(offset + rows.length)} of ${count(found)}`
-  const words = found === total ? range : `${range} found, ${count(total)} in all`
+  const text = found === total ? range : `${range} found, ${count(total)} in all`
   return element(
     'div',
     { class: 'pager' },
-    element('span', { role: 'status' }, words),
+    element('span', { role: 'status' }, text),
     button('Previous', () => goTo(Math.max(0, offset - limit)), { disabled: offset === 0 }),
     button('Next', () => goTo(offset + limit), { disabled: offset + rows.length >= found }),
   )

@@ -1,18 +1,18 @@
 // The view of one topic: its messages, partitions and configs.
 import type { ConfigRow, Page, PartitionRow } from '../responses.ts'
-import { ask } from './api.ts'
+import { get } from './api.ts'
 import { alterConfig, deleteTopic } from './changes.ts'
 import { button, element, fill, linkTo, problemList } from './dom.ts'
 import { bytes, count, UNKNOWN } from './format.ts'
 import { showMessages } from './messages.ts'
 import { pager, table } from './table.ts'
-import type { Place } from './view.ts'
+import type { ViewContext } from './view.ts'
 
 const ROWS = 100
 const TABS = { messages: 'Messages', partitions: 'Partitions', configs: 'Configs' } as const
 
-export function showTopic(place: Place): void {
-  const { main, values, access } = place
+export function showTopic(context: ViewContext): void {
+  const { main, values, access } = context
   const name = values.get('name') ?? ''
   const chosen = values.get('tab') ?? 'messages'
   const tabs = Object.entries(TABS).map(([tab, title]) =>
@@ -27,14 +27,14 @@ export function showTopic(place: Place): void {
     element('nav', { class: 'tabs', 'aria-label': 'About the topic' }, ...tabs),
     section,
   )
-  if (chosen === 'partitions') showPartitions(place, section, name)
-  else if (chosen === 'configs') showConfigs(place, section, name)
-  else showMessages(place, section, name)
+  if (chosen === 'partitions') showPartitions(context, section, name)
+  else if (chosen === 'configs') showConfigs(context, section, name)
+  else showMessages(context, section, name)
 }
 
-async function showPartitions(place: Place, section: HTMLElement, topic: string, offset = 0): Promise<void> {
+async function showPartitions(context: ViewContext, section: HTMLElement, topic: string, offset = 0): Promise<void> {
   try {
-    const page = await ask<Page<PartitionRow>>('partitions', { topic, offset, limit: ROWS }, place.signal)
+    const page = await get<Page<PartitionRow>>('partitions', { topic, offset, limit: ROWS }, context.signal)
     const nodes = (ids: readonly number[]) => ids.join(', ')
     fill(
       section,
@@ -65,18 +65,18 @@ async function showPartitions(place: Place, section: HTMLElement, topic: string,
         ],
         page.rows,
       ),
-      pager(page, offset, ROWS, (to) => showPartitions(place, section, topic, to)),
+      pager(page, offset, ROWS, (to) => showPartitions(context, section, topic, to)),
     )
   } catch (error) {
-    if (!place.signal.aborted) place.complain(error)
+    if (!context.signal.aborted) context.showError(error)
   }
 }
 
-async function showConfigs(place: Place, section: HTMLElement, topic: string): Promise<void> {
+async function showConfigs(context: ViewContext, section: HTMLElement, topic: string): Promise<void> {
   try {
-    const configs = await ask<ConfigRow[]>('configs', { topic }, place.signal)
-    const { mayChange } = place.access
-    const again = () => showConfigs(place, section, topic)
+    const configs = await get<ConfigRow[]>('configs', { topic }, context.signal)
+    const { mayChange } = context.access
+    const again = () => showConfigs(context, section, topic)
     fill(
       section,
       table(
@@ -102,6 +102,6 @@ async function showConfigs(place: Place, section: HTMLElement, topic: string): P
       ),
     )
   } catch (error) {
-    if (!place.signal.aborted) place.complain(error)
+    if (!context.signal.aborted) context.showError(error)
   }
 }

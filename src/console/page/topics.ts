@@ -1,23 +1,23 @@
 // The list of topics, with search, sorting and paging.
 import type { Page, TopicRow } from '../responses.ts'
-import { ask } from './api.ts'
+import { get } from './api.ts'
 import { createTopic } from './changes.ts'
 import { button, element, fill, linkTo } from './dom.ts'
 import { bytes, count, UNKNOWN } from './format.ts'
 import { listing } from './listing.ts'
-import type { Place } from './view.ts'
+import type { ViewContext } from './view.ts'
 
 const ROWS = 100
 
-export function showTopics(place: Place): void {
-  const { main, access, values, signal } = place
+export function showTopics(context: ViewContext): void {
+  const { main, access, values, signal } = context
   const internal = element('input', { type: 'checkbox', checked: values.get('internal') === 'yes' })
   const list = listing<TopicRow>({
-    place,
+    context,
     caption: 'Topics',
     rowsMax: ROWS,
     sorting: { by: 'topic', isDescending: false },
-    ask: (asked) => ask<Page<TopicRow>>('topics', { ...asked, internal: internal.checked ? 'yes' : '' }, signal),
+    get: (query) => get<Page<TopicRow>>('topics', { ...query, internal: internal.checked ? 'yes' : '' }, signal),
     others: () => (internal.checked ? { internal: 'yes' } : {}),
     columns: [
       {

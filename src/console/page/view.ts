@@ -1,7 +1,7 @@
 // The context that each view gets, and the polling that keeps a view current.
 import type { Access } from '../responses.ts'
 
-export interface Place {
+export interface ViewContext {
   readonly main: HTMLElement
   readonly values: URLSearchParams
   /** It is aborted when another view replaces this one. */
@@ -10,33 +10,33 @@ export interface Place {
   /** Stores the view's state in the URL, without adding a history entry. */
   remember(values: Readonly<Record<string, string>>): void
   /** Shows an error above the view. Null clears it. */
-  complain(error: unknown): void
+  showError(error: unknown): void
 }
 
-const SECOND_LOOK_MS = 1000
+const SECOND_POLL_MS = 1000
 const MS_MAX = 60_000
 
 /** Polls while the tab is visible, with backoff after failures. The second poll comes early, because two samples give a rate. */
-export function keepLooking(place: Place, intervalMs: number, look: () => Promise<void>): void {
-  const { signal } = place
+export function keepPolling(context: ViewContext, intervalMs: number, poll: () => Promise<void>): void {
+  const { signal } = context
   let timer = 0
-  let looks = 0
+  let polls = 0
   let failures = 0
   const run = async () => {
     clearTimeout(timer)
     if (signal.aborted || document.hidden) return
     try {
-      await look()
-      looks++
+      await poll()
+      polls++
       failures = 0
-      if (!signal.aborted) place.complain(null)
+      if (!signal.aborted) context.showError(null)
     } catch (error) {
       if (signal.aborted) return
       failures++
-      place.complain(error)
+      context.showError(error)
     }
     clearTimeout(timer)
-    const waitMs = looks === 1 ? Math.min(SECOND_LOOK_MS, intervalMs) : intervalMs
+    const waitMs = polls === 1 ? Math.min(SECOND_POLL_MS, intervalMs) : intervalMs
     timer = setTimeout(run, Math.min(MS_MAX, waitMs * 2 ** failures))
   }
   document.addEventListener('visibilitychange', run, { signal })

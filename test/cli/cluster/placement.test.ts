@@ -2,15 +2,15 @@ import { expect, test } from 'vitest'
 import { findPlacement } from '../../../src/cli/cluster/placement.ts'
 import type { Client } from '../../../src/client/client.ts'
 
-/** A partition that moves from broker 1 to broker 4. The move ends when the first list of moves has been answered. */
+/** A partition is reassigned from broker 1 to broker 4. That completes after the first ListPartitionReassignments response. */
 function clientOf(): Pick<Client, 'request'> {
-  let isMoving = true
-  const move = { partitionIndex: 0, replicas: [4, 2, 3, 1], addingReplicas: [4], removingReplicas: [1] }
+  let isReassigning = true
+  const reassignment = { partitionIndex: 0, replicas: [4, 2, 3, 1], addingReplicas: [4], removingReplicas: [1] }
   const request = async ({ name }: { name: string }) => {
     if (name === 'DescribeCluster') return { errorCode: 0, brokers: [] }
     if (name === 'ListPartitionReassignments') {
-      const topics = isMoving ? [{ name: 't', partitions: [move] }] : []
-      isMoving = false
+      const topics = isReassigning ? [{ name: 't', partitions: [reassignment] }] : []
+      isReassigning = false
       return { errorCode: 0, topics }
     }
     const partition = { partitionIndex: 0, leaderId: 2, replicaNodes: [4, 2, 3], isrNodes: [2, 3, 4] }
@@ -19,7 +19,7 @@ function clientOf(): Pick<Client, 'request'> {
   return { request } as unknown as Client
 }
 
-test('a move that ends while the cluster is looked at leaves no replica too many, and none that is still to come', async () => {
+test('a reassignment that completes between two requests leaves no removed or adding replica in the placement', async () => {
   const { partitions } = await findPlacement(clientOf())
   expect(partitions).toMatchObject([{ replicas: [4, 2, 3], adding: [], removing: [] }])
 })

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
 import {
-  type Move,
+  type Goal,
   type PlacedPartition,
   type PlannedBroker,
-  planMoves,
-  type Wishes,
+  planReassignments,
+  type Reassignment,
 } from '../../../src/cli/cluster/plan.ts'
 import { seededIntegers } from '../../kit/random.ts'
 
@@ -13,36 +13,36 @@ const three = [1, 2, 3].map((id) => broker(id))
 const partition = (topic: string, partition: number, ...replicas: number[]): PlacedPartition => {
   return { topic, partition, replicas, adding: [] }
 }
-const spreadTo = (replicationFactor: number | null): Wishes => ({ replicationFactor, leaving: null })
-const targetsOf = (moves: readonly Move[]) => moves.map(({ replicas }) => replicas.join())
+const spreadTo = (replicationFactor: number | null): Goal => ({ replicationFactor, leaving: null })
+const targetsOf = (reassignments: readonly Reassignment[]) => reassignments.map(({ replicas }) => replicas.join())
 
-test('partitions of a node that was alone come to three nodes, which lead as many each', () => {
+test('the partitions of a single node are replicated to three nodes, with balanced preferred leaders', () => {
   const partitions = [0, 1, 2].map((i) => partition('orders', i, 1))
-  expect(targetsOf(planMoves(three, partitions, spreadTo(3)))).toEqual(['1,2,3', '2,1,3', '3,1,2'])
+  expect(targetsOf(planReassignments(three, partitions, spreadTo(3)))).toEqual(['1,2,3', '2,1,3', '3,1,2'])
 })
 
 test('replicas go to other racks first', () => {
   const brokers = [broker(1, 'a'), broker(2, 'a'), broker(3, 'b')]
-  expect(targetsOf(planMoves(brokers, [partition('t', 0, 1)], spreadTo(2)))).toEqual(['1,3'])
-  expect(targetsOf(planMoves(brokers, [partition('t', 0, 1, 2)], spreadTo(null)))).toEqual(['1,3'])
+  expect(targetsOf(planReassignments(brokers, [partition('t', 0, 1)], spreadTo(2)))).toEqual(['1,3'])
+  expect(targetsOf(planReassignments(brokers, [partition('t', 0, 1, 2)], spreadTo(null)))).toEqual(['1,3'])
 })
 
 test('a broker that leaves, or was lost while it copied, gives its replicas to others', () => {
   const partitions = [partition('t', 0, 1, 2), partition('t', 1, 2, 3), partition('t', 2, 3, 1)]
-  expect(planMoves(three, partitions, { replicationFactor: null, leaving: 3 })).toEqual([
+  expect(planReassignments(three, partitions, { replicationFactor: null, leaving: 3 })).toEqual([
     { topic: 't', partition: 1, replicas: [2, 1] },
     { topic: 't', partition: 2, replicas: [1, 2] },
   ])
   const copying = { ...partition('t', 0, 1, 2), adding: [2] }
   const brokers = [broker(1), broker(2, null, false), broker(3)]
-  expect(targetsOf(planMoves(brokers, [copying], spreadTo(2)))).toEqual(['1,3'])
-  expect(planMoves(brokers, [partition('t', 0, 1, 2)], spreadTo(2)), 'its data may come back').toEqual([])
+  expect(targetsOf(planReassignments(brokers, [copying], spreadTo(2)))).toEqual(['1,3'])
+  expect(planReassignments(brokers, [partition('t', 0, 1, 2)], spreadTo(2)), 'its data may come back').toEqual([])
 })
 
-test('a partition loses no replica for want of brokers', () => {
+test('a partition loses no replica when there are too few brokers', () => {
   const partitions = [partition('t', 0, 1, 2, 3)]
-  expect(planMoves(three, partitions, { replicationFactor: null, leaving: 3 })).toEqual([])
-  expect(targetsOf(planMoves(three, partitions, { replicationFactor: 2, leaving: 3 }))).toEqual(['1,2'])
+  expect(planReassignments(three, partitions, { replicationFactor: null, leaving: 3 })).toEqual([])
+  expect(targetsOf(planReassignments(three, partitions, { replicationFactor: 2, leaving: 3 }))).toEqual(['1,2'])
 })
 
 test('a plan that was carried out leaves nothing to plan, and replicas and leaders are even', () => {
@@ -53,10 +53,15 @@ test('a plan that was carried out leaves nothing to plan, and replicas and leade
       const replicas = brokers.map(({ id }) => id).sort(() => below(3) - 1)
       return partition(`t${below(3)}`, i, ...replicas.slice(0, 1 + below(3)))
     })
-    const wishes = spreadTo(below(2) === 0 ? null : 1 + below(3))
-    const targets = new Map(planMoves(brokers, partitions, wishes).map((move) => [move.partition, move.replicas]))
+    const goal = spreadTo(below(2) === 0 ? null : 1 + below(3))
+    const targets = new Map(
+      planReassignments(brokers, partitions, goal).map((reassignment) => [
+        reassignment.partition,
+        reassignment.replicas,
+      ]),
+    )
     const after = partitions.map((each) => ({ ...each, replicas: targets.get(each.partition) ?? each.replicas }))
-    expect(planMoves(brokers, after, wishes), `seed ${seed}`).toEqual([])
+    expect(planReassignments(brokers, after, goal), `seed ${seed}`).toEqual([])
     if (seed % 2 === 0) continue
     const loads = brokers.map(({ id }) => after.filter(({ replicas }) => replicas.includes(id)).length)
     expect(Math.max(...loads) - Math.min(...loads), `seed ${seed}: ${loads}`).toBeLessThan(3)

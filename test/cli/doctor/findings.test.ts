@@ -31,7 +31,7 @@ test('a well tuned machine needs nothing', () => {
   expect(findingsOf(machine).at(-1)!.found).toBe('0.20 ms, at worst 9.00 ms')
 })
 
-test('each trouble is named, with what mends it', () => {
+test('each problem is reported, with the command that fixes it', () => {
   expect(wrong({ descriptorsMax: 1024 })).toEqual(['descriptors bad: up to 1,024'])
   expect(wrong({ isClockSynced: false })).toEqual(['time of day bad: not synchronized'])
   expect(wrong({ clockSource: 'hpet', swappiness: 60 })).toEqual([
@@ -42,7 +42,7 @@ test('each trouble is named, with what mends it', () => {
   expect(mends).toEqual(['sysctl -w kernel.io_uring_disabled=0'])
 })
 
-test('directories that lose records, or are slow, or refuse them', () => {
+test('volatile, remote, full, slow and read-only directories are reported', () => {
   const of = (facts: Partial<DirectoryFacts>) => wrong({ directories: [{ ...disk, ...facts }] })
   expect(of({ fileSystem: 'tmpfs' })).toEqual(['file system of /data bad: tmpfs'])
   expect(of({ fileSystem: 'nfs4' })).toEqual(['file system of /data bad: nfs4'])
@@ -53,6 +53,6 @@ test('directories that lose records, or are slow, or refuse them', () => {
   ])
 })
 
-test('what can not be seen is no trouble', () => {
+test('a fact that cannot be determined is reported as unknown', () => {
   expect(wrong({ isClockSynced: null })).toEqual(['time of day unknown: cannot be determined here'])
 })

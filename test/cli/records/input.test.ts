@@ -1,4 +1,4 @@
-// The bytes that `produce` makes of its input: lines, and records in JSON.
+// How `produce` parses its input: as lines, and as JSON records.
 import { describe, expect, test } from 'vitest'
 import { JsonReader } from '../../../src/cli/records/json-reader.ts'
 import { Lines } from '../../../src/cli/records/lines.ts'
@@ -21,13 +21,13 @@ describe('lines', () => {
     ['\xef\xbb\xbf', []],
   ])('%j has the lines %j', (input, lines) => expect(linesOf(input)).toEqual(lines))
 
-  test.each(['\ufeffa\n', 'a\nb\n', '\nb\n', 'цена 5 €\r\n', 'no line feed'])('%j in UTF-16 is refused', (text) => {
+  test.each(['\ufeffa\n', 'a\nb\n', '\nb\n', 'цена 5 €\r\n', 'no line feed'])('%j in UTF-16 is rejected', (text) => {
     const bytes = Buffer.from(text, 'utf16le')
     expect(() => linesOf(bytes)).toThrow('the text is UTF-16')
     expect(() => linesOf(bytes.swap16())).toThrow('the text is UTF-16')
   })
 
-  test('other text that line feeds cannot split is refused', () => {
+  test('other text that line feeds cannot split is rejected', () => {
     expect(() => linesOf('a\rb\r')).toThrow('the lines end with CR alone')
     expect(() => linesOf('\xff\xfe\0\0a\0\0\0\n\0\0\0')).toThrow('the text is UTF-32')
   })
@@ -63,7 +63,7 @@ describe('JSON', () => {
     })
   })
 
-  test('a blank line is no record', () => expect(['', ' \t\r'].map(read)).toEqual([null, null]))
+  test('a blank line is skipped', () => expect(['', ' \t\r'].map(read)).toEqual([null, null]))
 
   test.each([
     ['{"value":"a","value":"b"}', "a record has 'value' twice"],
@@ -78,15 +78,15 @@ describe('JSON', () => {
     ['{"value":"a"}{"value":"b"}', 'the end of the line is expected at byte 14'],
     ['{"value":"a', `'"' is expected before the line ends`],
     ['[{"value":"a"}]', 'it is not a JSON object'],
-  ])('%s is refused', (line, words) => expect(() => read(line)).toThrow(words))
+  ])('%s is rejected', (line, message) => expect(() => read(line)).toThrow(message))
 
-  test('other encodings, and depth, are refused', () => {
+  test('other encodings and deep nesting are rejected', () => {
     expect(() => recordFromJson(Buffer.from('{"value":"caf\xe9"}', 'latin1'))).toThrow('it is not UTF-8')
     expect(read(`{"value":${'['.repeat(999)}${']'.repeat(999)}}`)!.value).toHaveLength(1998)
     expect(() => read(`{"value":${'['.repeat(1e6)}`)).toThrow('nested more than 1000 levels deep')
   })
 
-  test('the reader takes exactly the texts that JSON.parse takes', () => {
+  test('the reader accepts exactly the texts that JSON.parse accepts', () => {
     const seed = Date.now() % 1_000_000
     const random = seededFractions(seed)
     const below = (count: number) => Math.floor(random() * count)

@@ -21,9 +21,9 @@ beforeAll(async () => {
 afterAll(() => cluster.close())
 
 const addressOf = (id: number) => cluster.addressOf(id)
-const recordsOf = (said: readonly string[]) => said.filter((line) => !line.startsWith('! '))
+const recordsOf = (output: readonly string[]) => output.filter((line) => !line.startsWith('! '))
 
-test('the only broker that they were given hangs: they go on with the others, and each record is there once', async () => {
+test('the only bootstrap broker hangs: both commands fail over, and each record is delivered once', async () => {
   await millrace('topic create single --partitions 3 --replication-factor 1', addressOf(1))
   await millrace('consume single --group early --until-end', addressOf(1))
   first = (await cluster.stateOf('__consumer_offsets')).leader
@@ -65,10 +65,10 @@ test('a partition is offline: records without keys go to the others, and are rea
   expect([exit, new Set(records.map((line) => line[0])).size]).toEqual(['exit 0', 2])
 })
 
-test('all brokers are down: Ctrl-C ends a consumer, and a member says what it could not commit', async () => {
+test('all brokers are down: Ctrl-C ends a consumer, and a group member reports that it could not commit', async () => {
   const alone = following('consume orders --from beginning', addressOf(other))
   await alone.sees('after')
-  // The brokers stand still from the moment that the member writes its first record.
+  // The brokers hang from the moment that the member prints its first record.
   let interrupt!: () => void
   const member = await millrace('consume orders --group late', addressOf(other), {
     interrupt: new Promise<void>((resolve) => (interrupt = resolve)),

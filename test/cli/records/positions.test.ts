@@ -1,4 +1,4 @@
-// What `consume` makes of a leader's responses: the records that it shows, and where it goes on.
+// How `consume` handles a leader's responses: which records it prints, and where it resumes.
 import { expect, test } from 'vitest'
 import { readBatches } from '../../../src/cli/records/fetched-batches.ts'
 import { type Origin, PartitionPosition } from '../../../src/cli/records/partition-position.ts'
@@ -25,7 +25,7 @@ test('only the aborted transactions of a producer are dropped, also one that beg
   expect([records.map(({ offset }) => offset), nextOffset]).toEqual([[6, 8], 13])
 })
 
-test('the records before a damaged batch are shown, and it is not', () => {
+test('the records before a corrupt batch are shown, and it is not', () => {
   const damaged = Buffer.from(data(1, 1))
   damaged[damaged.length - 2]! ^= 1
   expect(readBatches(Buffer.concat([data(0, 1), damaged]), [])).toMatchObject({
@@ -48,7 +48,7 @@ test("a header's name that is not UTF-8 keeps its bytes, and a time beyond all d
 
 function located(origin: Origin, start: number, untilEnd = false) {
   const notices: string[] = []
-  const position = new PartitionPosition(origin, untilEnd, (words) => notices.push(words))
+  const position = new PartitionPosition(origin, untilEnd, (message) => notices.push(message))
   position.locate(bounds(10, 20, start))
   return { position, notices }
 }
@@ -68,12 +68,12 @@ test.each<[Origin, number, number | null, string[]]>([
   [{ committed: 20 }, 10, 20, []],
   [{ committed: 7 }, 20, 10, ['offsets 7 to 9 are deleted: resuming at 10']],
   [{ committed: 30 }, 10, 10, ['the committed offset 30 is past the end, 20: resuming at 10']],
-])('in offsets 10 to 19, %j with --from %i may commit %s', (origin, start, committable, said) => {
+])('in offsets 10 to 19, %j with --from %i may commit %s', (origin, start, committable, expected) => {
   const { position, notices } = located(origin, start)
-  expect([position.committable, notices]).toEqual([committable, said])
+  expect([position.committable, notices]).toEqual([committable, expected])
 })
 
-test('records that go while they are read are named, and an end that is gone is not waited for', () => {
+test('records that are deleted or truncated during a read are reported, and a truncated end is not waited for', () => {
   const { position, notices } = located('from', 10, true)
   position.locate(bounds(12, 30))
   position.advance({ records: [], nextOffset: 18, leaderEpoch: 3 }, undefined)

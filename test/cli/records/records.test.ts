@@ -32,7 +32,7 @@ test('lines become records of a new topic, and come back in order', async () => 
   ])
 })
 
-test('lines of files from Windows, marked as UTF-8, and of other encodings', async () => {
+test('a byte order mark and CRLF are stripped, other bytes are kept, and UTF-16 is rejected', async () => {
   const input = [Buffer.concat([Buffer.from([0xef, 0xbb, 0xbf]), Buffer.from('a\r\nb\r\n'), Buffer.from([0xe9, 0x0a])])]
   expect(await millrace('produce saved', { input })).toEqual(['exit 0', 'saved: 3 records written'])
   expect(await millrace('consume saved --until-end')).toEqual(['exit 0', 'a', 'b', '\xe9'])
@@ -44,13 +44,13 @@ test('lines of files from Windows, marked as UTF-8, and of other encodings', asy
   }
 })
 
-test('a terminal is not steered by what records say', async () => {
+test('control characters in records are escaped on a terminal', async () => {
   await millrace('produce traps', { input: ['\x1b[2Jgone\tback\n'] })
   expect(await millrace('consume traps --until-end', { isShown: true })).toEqual(['exit 0', '\\x1b[2Jgone\\x09back'])
   expect(await millrace('consume traps --until-end')).toEqual(['exit 0', '\x1b[2Jgone\tback'])
 })
 
-test('keys decide the partition, as with Kafka, and a line without one is refused after those before it', async () => {
+test('keys decide the partition, as with Kafka, and a line without one is rejected after those before it', async () => {
   await millrace('topic create orders --partitions 3')
   const input = ['a:1\nb:2\na:3\nnothing\nc:4\n']
   expect(await millrace('produce orders --key-separator :', { input })).toEqual([
@@ -66,7 +66,7 @@ test('keys decide the partition, as with Kafka, and a line without one is refuse
   ])
 })
 
-test('what Kafka users type is understood', async () => {
+test('the spellings of the Kafka console tools are accepted', async () => {
   expect(await millrace('produce tabs --key-separator \\t', { input: ['a\t1\n \nb\t2\n\n'] })).toEqual([
     ...['exit 0', 'tabs: 2 records written'],
   ])
@@ -95,7 +95,7 @@ test('a topic is copied by JSON, whatever its records hold', async () => {
   ])
 })
 
-test('who follows a topic gets what comes, until Ctrl-C', async () => {
+test('a consumer prints new records until Ctrl-C', async () => {
   await millrace('topic create news')
   const consumer = following('consume news --from 0', broker.bootstrap)
   for (const line of ['first', 'second']) {
@@ -105,7 +105,7 @@ test('who follows a topic gets what comes, until Ctrl-C', async () => {
   expect(await consumer.interrupt()).toEqual(['exit 0', 'first', 'second'])
 })
 
-test('a group goes on where it was, and its members share the partitions', async () => {
+test('a group resumes at its committed offsets in every partition', async () => {
   await millrace('topic create work --partitions 2')
   await millrace('produce work --partition 0', { input: ['a\nb\n'] })
   await millrace('produce work --partition 1', { input: ['c\nd\n'] })
@@ -116,7 +116,7 @@ test('a group goes on where it was, and its members share the partitions', async
   expect((await millrace('group describe crew'))[2]).toMatch(/^crew +work +0 +2 +2 +0/)
 })
 
-test('what is not there, or too long, is said by name', async () => {
+test('a missing partition, topic or broker, and a record that is too large, are reported', async () => {
   expect(await millrace('consume numbers:0,7')).toEqual(['exit 1', '! millrace: numbers has no partition 7'])
   expect((await millrace('produce long', { input: ['x'.repeat(2_000_000)] })).at(-1)).toMatch(
     /^! millrace: long rejects a record of 2\d{6} bytes: it exceeds max.message.bytes \(MESSAGE_TOO_LARGE\)$/,
@@ -129,7 +129,7 @@ test('what is not there, or too long, is said by name', async () => {
   ])
 })
 
-test('only committed records are read unless all are asked for, and a group commits behind the markers', async () => {
+test('only committed records are read unless read_uncommitted is set, and a group commits past the markers', async () => {
   await millrace('topic create payments')
   const client = await Client.connect(broker.port)
   const begin = async (value: string) => {
@@ -194,7 +194,7 @@ test.concurrent('a partition that is added is read from its beginning, alone and
   for (const { ended } of consumers) expect(await ended).toEqual(['exit 0', 'last', 'a', 'b'])
 })
 
-test.concurrent('a topic is deleted and created again: its consumer says so, and its producer goes on', async () => {
+test.concurrent('a topic is deleted and created again: its consumer fails, and its producer continues', async () => {
   await millrace('topic create reborn')
   const producer = feeding('produce reborn', broker.bootstrap)
   const consumer = following('consume reborn --from beginning', broker.bootstrap)
@@ -226,14 +226,14 @@ test.concurrent.each(['is closed', 'is full at Ctrl-C'])(
 
 test('short runs without keys spread over the partitions', async () => {
   await millrace('topic create jobs --partitions 8')
-  // They all go to one partition once in eight thousand million times.
+  // The chance that all go to one partition is one in eight billion.
   for (let run = 0; run < 12; run++) await millrace('produce jobs', { input: ['job\n'] })
   const [, ...records] = await millrace('consume jobs --until-end --show partition')
   expect(records).toHaveLength(12)
   expect(new Set(records).size).toBeGreaterThan(1)
 })
 
-test('a copy into fewer partitions is whole, and blank lines count only as lines', async () => {
+test('a copy into fewer partitions is complete, and blank lines count only for line numbers', async () => {
   const copied = [0, 2, 2].map((partition, offset) =>
     JSON.stringify({ topic: 'wide', partition, offset, value: { offset } }),
   )
@@ -253,7 +253,7 @@ test('a copy into fewer partitions is whole, and blank lines count only as lines
   ])
 })
 
-test('a producer waits a moment for a topic that is called unknown, as Apache Kafka does while it creates one', async () => {
+test('a producer waits a moment for a topic that is reported as unknown, as Apache Kafka does while it creates one', async () => {
   const strict = await Broker.start({ memory: true, settings: { 'auto.create.topics.enable': false } })
   const produced = run('produce late', strict.bootstrap, { input: ['a\n'] })
   expect(await run('consume late', strict.bootstrap)).toContain('exit 1')

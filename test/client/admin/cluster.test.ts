@@ -1,6 +1,6 @@
-// A cluster of which one broker only seems to be there: it knows where the others are.
+// Routing of admin requests. The bootstrap broker is a fake that only serves metadata and coordinator look-ups.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { ENDLESS } from '../../../src/client/admin/brokers.ts'
+import { NO_TIMEOUT } from '../../../src/client/admin/brokers.ts'
 import { Cluster } from '../../../src/client/admin/cluster.ts'
 import { Connections } from '../../../src/client/admin/connections.ts'
 import { createTopics, findCoordinator, listGroups, metadata } from '../../../src/client/apis.ts'
@@ -13,7 +13,7 @@ type Package = typeof import('../../../src/index.ts')
 const { Broker } = (await import(new URL('../../../dist/esm/index.js', import.meta.url).href)) as Package
 let broker: Awaited<ReturnType<typeof Broker.start>>
 
-const SEEMING = 1
+const FAKE = 1
 const REAL = 2
 const GONE = 3
 const connections = new Connections({})
@@ -31,20 +31,20 @@ afterAll(() => {
   return broker.close()
 })
 
-/** It leads nothing and coordinates nothing: the real broker does, and of partition 1 one that is not there. */
-function seemingClient(): { client: Client; asked: unknown[] } {
-  const asked: unknown[] = []
+/** The fake leads and coordinates nothing. The real broker does, except for partition 1, whose leader is not registered. */
+function fakeClient(): { client: Client; requested: unknown[] } {
+  const requested: unknown[] = []
   const real = { host: '127.0.0.1', port: broker.port }
   const partitions = [
     { partitionIndex: 0, leaderId: REAL },
     { partitionIndex: 1, leaderId: GONE },
   ]
-  const answers = new Map<unknown, object>([
+  const responses = new Map<unknown, object>([
     [
       metadata,
       {
         brokers: [
-          { nodeId: SEEMING, host: '127.0.0.1', port: 1 },
+          { nodeId: FAKE, host: '127.0.0.1', port: 1 },
           { nodeId: REAL, ...real },
         ],
         topics: [{ errorCode: 0, name: 'orders', partitions }],
@@ -53,24 +53,24 @@ function seemingClient(): { client: Client; asked: unknown[] } {
     [findCoordinator, { coordinators: [{ nodeId: REAL, ...real, errorCode: 0, errorMessage: null }] }],
   ])
   const request = async (api: unknown) => {
-    asked.push(api)
-    return answers.get(api)
+    requested.push(api)
+    return responses.get(api)
   }
-  return { client: { request } as unknown as Client, asked }
+  return { client: { request } as unknown as Client, requested }
 }
 
-test('a group is asked of its coordinator, over one connection for all', async () => {
-  const { client, asked } = seemingClient()
-  const cluster = await Cluster.around(client, connections, ENDLESS)
+test('group requests go to the coordinator, over one shared connection', async () => {
+  const { client, requested } = fakeClient()
+  const cluster = await Cluster.around(client, connections, NO_TIMEOUT)
   const coordinator = await cluster.coordinatorOf('g')
   const { errorCode, groups } = await coordinator.request(listGroups, { statesFilter: [], typesFilter: [] })
   expect([errorCode, groups]).toEqual([ErrorCode.None, []])
   expect(await cluster.coordinatorOf('h')).toBe(coordinator)
-  expect(asked).toEqual([metadata, findCoordinator, findCoordinator])
+  expect(requested).toEqual([metadata, findCoordinator, findCoordinator])
 })
 
-test('a partition is asked of its leader; what cannot be asked is an error of its own', async () => {
-  const cluster = await Cluster.around(seemingClient().client, connections, ENDLESS)
+test('partition requests go to the leader, and each partition without one gets an error', async () => {
+  const cluster = await Cluster.around(fakeClient().client, connections, NO_TIMEOUT)
   const wanted = [
     { topic: 'orders', partition: 1 },
     { topic: 'orders', partition: 0 },
@@ -83,8 +83,8 @@ test('a partition is asked of its leader; what cannot be asked is an error of it
   ])
 })
 
-test('a broker that cannot be reached is no answer', async () => {
-  const cluster = await Cluster.around(seemingClient().client, connections, ENDLESS)
-  const asked = cluster.ask(SEEMING, async () => 'an answer')
-  await expect(asked).rejects.toThrow('cannot connect to 127.0.0.1:1: connection refused')
+test('a call to an unreachable broker rejects', async () => {
+  const cluster = await Cluster.around(fakeClient().client, connections, NO_TIMEOUT)
+  const requested = cluster.call(FAKE, async () => 'a response')
+  await expect(requested).rejects.toThrow('cannot connect to 127.0.0.1:1: connection refused')
 })

@@ -14,7 +14,7 @@ import type { Broker } from './report.ts'
 const ROLES = 'process.roles'
 
 export interface SurveyedBroker extends Broker {
-  readonly said: BrokerFacts | Unknown
+  readonly facts: BrokerFacts | Unknown
 }
 
 interface BrokerFacts {
@@ -31,8 +31,8 @@ export function surveyBrokers(cluster: Cluster, { brokers }: DescribeClusterResp
     .toSorted((a, b) => a.brokerId - b.brokerId)
     .map(async (broker) => {
       const { brokerId: node, rack, isFenced } = broker
-      const said = await cluster.ask(node, (client) => factsOf(client, node), { address: broker }).catch(unknownOf)
-      return { node, rack, isFenced, address: formatAddress(broker), said }
+      const facts = await cluster.call(node, (client) => factsOf(client, node), { address: broker }).catch(unknownOf)
+      return { node, rack, isFenced, address: formatAddress(broker), facts }
     })
   return Promise.all(surveyed)
 }

@@ -27,17 +27,17 @@ export interface Controllers {
 
 /** Waits for a fetch of every voter, and of the observers among `brokerIds`. */
 export function surveyControllers(cluster: Cluster, brokerIds: readonly number[]): Promise<Controllers | Unknown> {
-  const { patienceMs } = cluster
-  const endMs = realClock.nowMs() + patienceMs * FETCH_SHARE
-  const isAwaited = (replica: Replica | undefined) => !replica?.isCaughtUp && (replica?.silentMs ?? 0) < patienceMs
+  const { timeoutMs } = cluster
+  const endMs = realClock.nowMs() + timeoutMs * FETCH_SHARE
+  const isAwaited = (replica: Replica | undefined) => !replica?.isCaughtUp && (replica?.silentMs ?? 0) < timeoutMs
   const isSettled = ({ voters, observers }: Quorum) =>
     !voters.some(isAwaited) &&
     !brokerIds.some((id) => isAwaited([...voters, ...observers].find(({ node }) => node === id)))
 
   const survey = async (broker: Client): Promise<Controllers> => {
     let first = await quorumFrom(broker)
-    const moves = await broker.request(listPartitionReassignmentsApi, { timeoutMs: patienceMs, topics: null })
-    throwIfError(moves.errorCode, moves.errorMessage)
+    const reassigning = await broker.request(listPartitionReassignmentsApi, { timeoutMs: timeoutMs, topics: null })
+    throwIfError(reassigning.errorCode, reassigning.errorMessage)
     let quorum = quorumOf(first, first)
     while (!isSettled(quorum) && realClock.nowMs() < endMs) {
       await sleep(POLL_MS)
@@ -46,9 +46,9 @@ export function surveyControllers(cluster: Cluster, brokerIds: readonly number[]
       if (last.leaderEpoch !== first.leaderEpoch) first = last
       quorum = quorumOf(last, first)
     }
-    return { quorum, reassignments: moves.topics }
+    return { quorum, reassignments: reassigning.topics }
   }
-  return cluster.askController(survey).catch(unknownOf)
+  return cluster.callController(survey).catch(unknownOf)
 }
 
 export async function quorumFrom(broker: Client): Promise<PartitionData> {

@@ -7,7 +7,7 @@ import { nameOf } from '../partitions.ts'
 import type { SurveyedBroker } from './brokers.ts'
 import type { Controllers } from './controllers.ts'
 import { ELR_ADVICE } from './elr-advice.ts'
-import type { LackingPartition, NodeState, NodeStatus, Quorum, Replica, Status } from './report.ts'
+import type { NodeState, NodeStatus, Quorum, Replica, Status, UnhealthyPartition } from './report.ts'
 import type { StuckTransaction } from './transactions.ts'
 import { summaryOf } from './unhealthy-partitions.ts'
 
@@ -20,11 +20,11 @@ export interface Survey {
   readonly controllers: Controllers | Unknown
   readonly brokers: readonly SurveyedBroker[]
   readonly topics: readonly MetadataResponseTopic[]
-  readonly lacking: readonly LackingPartition[]
+  readonly lacking: readonly UnhealthyPartition[]
   readonly transactions: readonly StuckTransaction[] | Unknown
 }
 
-type Fault = readonly [state: NodeState, words: string]
+type Fault = readonly [state: NodeState, text: string]
 
 export function judge({ clusterId, controllers, brokers, topics, lacking, transactions }: Survey): Status {
   const known = 'unknown' in controllers ? null : controllers
@@ -39,7 +39,7 @@ export function judge({ clusterId, controllers, brokers, topics, lacking, transa
   return {
     ...{ clusterId, isWell: problems.length === 0, problems, advice: adviceFor(brokers), quorum },
     nodes: judged.map(({ status }) => status),
-    brokers: brokers.map(({ said: _, ...broker }) => broker),
+    brokers: brokers.map(({ facts: _, ...broker }) => broker),
     topics: topics.length,
     partitionCount: partitionCountOf(topics),
     moving: known === null ? null : partitionCountOf(known.reassignments),
@@ -71,36 +71,34 @@ function judgeNode(
   const [broker, voter] = [brokers.find(isIt), quorum?.voters.find(isIt)]
   const replica = voter ?? quorum?.observers.find(isIt)
   const isController =
-    voter !== undefined || broker === undefined || (!('unknown' in broker.said) && broker.said.isController)
+    voter !== undefined || broker === undefined || (!('unknown' in broker.facts) && broker.facts.isController)
   const faults = broker === undefined ? [] : brokerFaults(broker, topics)
   if (quorum !== null) {
     if (voter !== undefined || !broker?.isFenced) faults.push(...fetchFaults(replica, quorum))
-    if (isController && voter === undefined) faults.push(['no vote', noVoteWords(broker)])
+    if (isController && voter === undefined) faults.push(['no vote', notVoterText(broker)])
   }
   const roles = [...(broker === undefined ? [] : ['broker' as const]), ...(isController ? ['controller' as const] : [])]
   const behind = replica === undefined || replica.silentMs === null ? null : replica.behind
   return {
     status: { node, roles, state: faults[0]?.[0] ?? 'serves', behind },
     problem:
-      faults.length === 0
-        ? null
-        : `node ${node} (${roles.join(', ')}) ${faults.map(([, words]) => words).join('; it ')}`,
+      faults.length === 0 ? null : `node ${node} (${roles.join(', ')}) ${faults.map(([, text]) => text).join('; it ')}`,
   }
 }
 
-function brokerFaults({ node, isFenced, said }: SurveyedBroker, topics: readonly MetadataResponseTopic[]): Fault[] {
+function brokerFaults({ node, isFenced, facts }: SurveyedBroker, topics: readonly MetadataResponseTopic[]): Fault[] {
   const fenced: Fault[] = isFenced ? [['fenced', 'is fenced']] : []
-  if ('unknown' in said) {
+  if ('unknown' in facts) {
     const led = topics.reduce(
       (sum, { partitions }) => sum + partitions.filter((each) => each.leaderId === node).length,
       0,
     )
     const leads = led === 0 ? '' : `, so the state of the ${led} partitions that it leads is unknown`
-    return [...fenced, ['unreachable', `does not respond (${said.unknown})${leads}`]]
+    return [...fenced, ['unreachable', `does not respond (${facts.unknown})${leads}`]]
   }
   return [
-    ...said.fullDirectories.map((path): Fault => ['disk full', `rejects records: the disk of ${path} is full`]),
-    ...said.failedDirectories.map((path): Fault => ['disk failed', `has an offline log directory: ${path}`]),
+    ...facts.fullDirectories.map((path): Fault => ['disk full', `rejects records: the disk of ${path} is full`]),
+    ...facts.failedDirectories.map((path): Fault => ['disk failed', `has an offline log directory: ${path}`]),
     ...fenced,
   ]
 }
@@ -119,7 +117,7 @@ function fetchFaults(replica: Replica | undefined, { leader }: Quorum): Fault[] 
   return [['silent', `has not fetched metadata for ${Math.round(replica.silentMs / 1000)} s`]]
 }
 
-function noVoteWords(broker: SurveyedBroker | undefined): string {
+function notVoterText(broker: SurveyedBroker | undefined): string {
   const other = broker === undefined ? ', or is a broker that is not registered' : ''
   return `has not joined the voters${other}: see controller.quorum.auto.join.enable`
 }
@@ -141,7 +139,7 @@ function transactionProblems(transactions: Survey['transactions']): string[] {
 
 /** The feature matters only with several brokers, and may be enabled only when all of them are new enough to report its level. */
 function adviceFor(brokers: readonly SurveyedBroker[]): string[] {
-  const isOff = brokers.length > 1 && brokers.every(({ said }) => !('unknown' in said) && said.isElrOn === false)
+  const isOff = brokers.length > 1 && brokers.every(({ facts }) => !('unknown' in facts) && facts.isElrOn === false)
   const { why, command } = ELR_ADVICE
   return isOff ? [`eligible leader replicas are off: ${why}. To enable them: ${command}`] : []
 }

@@ -4,8 +4,8 @@ import { describeTopicPartitionsApi } from '../../../wire/generated/75-describe-
 import type { Client } from '../../client.ts'
 import type { Cluster } from '../cluster.ts'
 import type { Controllers } from './controllers.ts'
-import type { Broker, LackingPartition } from './report.ts'
-import { lackingPartitions } from './unhealthy-partitions.ts'
+import type { Broker, UnhealthyPartition } from './report.ts'
+import { unhealthyPartitions } from './unhealthy-partitions.ts'
 
 /** Only this many partitions get reasons. */
 export const EXPLAINED_MAX = 20
@@ -16,8 +16,8 @@ export async function surveyPartitions(
   topics: readonly MetadataResponseTopic[],
   reassignments: Controllers['reassignments'],
   brokers: readonly Broker[],
-): Promise<LackingPartition[]> {
-  const lacking = await lackingPartitions(client, withoutAdding(topics, reassignments))
+): Promise<UnhealthyPartition[]> {
+  const lacking = await unhealthyPartitions(client, withoutAdding(topics, reassignments))
   const first = lacking.slice(0, EXPLAINED_MAX)
   const lagOf = await cluster.replicaLags(first.filter(({ leader }) => leader !== null))
   const explained = first.map(async (each) => {
@@ -33,13 +33,18 @@ function withoutAdding(
   topics: readonly MetadataResponseTopic[],
   reassignments: Controllers['reassignments'],
 ): MetadataResponseTopic[] {
-  const moved = new Map(reassignments.map(({ name, partitions }) => [name, partitions]))
+  const reassigned = new Map(reassignments.map(({ name, partitions }) => [name, partitions]))
   return topics.map((topic) => ({
     ...topic,
     partitions: topic.partitions.map((partition) => {
-      const move = moved.get(topic.name ?? '')?.find((each) => each.partitionIndex === partition.partitionIndex)
-      if (move === undefined) return partition
-      return { ...partition, replicaNodes: partition.replicaNodes.filter((id) => !move.addingReplicas.includes(id)) }
+      const reassignment = reassigned
+        .get(topic.name ?? '')
+        ?.find((each) => each.partitionIndex === partition.partitionIndex)
+      if (reassignment === undefined) return partition
+      return {
+        ...partition,
+        replicaNodes: partition.replicaNodes.filter((id) => !reassignment.addingReplicas.includes(id)),
+      }
     }),
   }))
 }
@@ -53,7 +58,7 @@ function reasonOf(id: number, brokers: readonly Broker[], lag: number | 'offline
 }
 
 /** With eligible leader replicas an offline partition has an empty ISR, and Metadata does not say who may lead it. */
-async function candidatesOf(client: Client, { topic, partition, inSync }: LackingPartition): Promise<string[]> {
+async function candidatesOf(client: Client, { topic, partition, inSync }: UnhealthyPartition): Promise<string[]> {
   let candidates = inSync
   if (candidates.length === 0) {
     const { topics } = await client.request(describeTopicPartitionsApi, {

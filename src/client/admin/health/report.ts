@@ -17,7 +17,7 @@ export interface Status {
   readonly partitionCount: number
   /** The number of partitions that are being reassigned, or null if it is unknown. */
   readonly moving: number | null
-  readonly lacking: readonly LackingPartition[]
+  readonly lacking: readonly UnhealthyPartition[]
 }
 
 export interface Quorum {
@@ -64,7 +64,7 @@ export interface NodeStatus {
   readonly behind: number | null
 }
 
-export interface LackingPartition {
+export interface UnhealthyPartition {
   readonly topic: string
   readonly partition: number
   readonly state: 'offline' | 'under min ISR' | 'under-replicated'

@@ -3,7 +3,7 @@ import { TRANSACTIONS_TOPIC } from '../../../model/ids.ts'
 import type { MetadataResponseTopic } from '../../../wire/generated/03-metadata.ts'
 import { type Unknown, unknownOf } from '../brokers.ts'
 import type { Cluster } from '../cluster.ts'
-import { markerRefusalOf, openTransactionsIn } from '../open-transactions.ts'
+import { fencingEpochOf, openTransactionsIn } from '../open-transactions.ts'
 import type { TopicPartition } from '../partitions.ts'
 
 export interface StuckTransaction extends TopicPartition {
@@ -23,15 +23,15 @@ export async function surveyTransactions(
     ),
   )
   try {
-    const { open, refusals } = await openTransactionsIn(cluster, led)
+    const { open, errors } = await openTransactionsIn(cluster, led)
     const epochs = open.length === 0 ? new Map() : await cluster.leaderEpochsOf(TRANSACTIONS_TOPIC)
     const stuck = open
-      .filter((each) => each.owner === null || markerRefusalOf(each, each.owner, epochs) !== null)
+      .filter((each) => each.owner === null || fencingEpochOf(each, each.owner, epochs) !== null)
       .map(({ topic, partition, startOffset, owner }) => ({
         ...{ topic, partition, startOffset },
         transactionalId: owner?.transactionalId ?? null,
       }))
-    return stuck.length === 0 && refusals.length > 0 ? { unknown: refusals[0]! } : stuck
+    return stuck.length === 0 && errors.length > 0 ? { unknown: errors[0]! } : stuck
   } catch (error) {
     return unknownOf(error)
   }

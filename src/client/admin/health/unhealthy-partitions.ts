@@ -2,17 +2,17 @@
 import type { MetadataResponseTopic } from '../../../wire/generated/03-metadata.ts'
 import type { Client } from '../../client.ts'
 import { configsOf } from '../configs.ts'
-import type { LackingPartition } from './report.ts'
+import type { UnhealthyPartition } from './report.ts'
 
 /** The worst state comes first. */
 const STATES = ['offline', 'under min ISR', 'under-replicated'] as const
 const IN_SYNC_MIN = 'min.insync.replicas'
 
 /** Resolves to the partitions with the worst state first. */
-export async function lackingPartitions(
+export async function unhealthyPartitions(
   client: Pick<Client, 'request'>,
   topics: readonly MetadataResponseTopic[],
-): Promise<LackingPartition[]> {
+): Promise<UnhealthyPartition[]> {
   const lacking = topics.flatMap(({ name, partitions }) =>
     partitions
       .filter(({ leaderId, isrNodes, replicaNodes }) => leaderId < 0 || isrNodes.length < replicaNodes.length)
@@ -23,14 +23,15 @@ export async function lackingPartitions(
     .map(({ topic, partitionIndex: partition, leaderId, replicaNodes: replicas, isrNodes: inSync }) => {
       // A partition with fewer replicas than min.insync.replicas needs all of them.
       const isBelow = inSync.length < Math.min(minimums.get(topic) ?? 1, replicas.length)
-      const state: LackingPartition['state'] = leaderId < 0 ? 'offline' : isBelow ? 'under min ISR' : 'under-replicated'
+      const state: UnhealthyPartition['state'] =
+        leaderId < 0 ? 'offline' : isBelow ? 'under min ISR' : 'under-replicated'
       return { topic, partition, state, leader: leaderId < 0 ? null : leaderId, replicas, inSync }
     })
     .sort((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state))
 }
 
 /** Returns text such as `2 offline, 5 under-replicated`, or an empty string if there are none. */
-export function summaryOf(lacking: readonly LackingPartition[]): string {
+export function summaryOf(lacking: readonly UnhealthyPartition[]): string {
   const counts = STATES.map((state) => [lacking.filter((each) => each.state === state).length, state] as const)
   return counts.flatMap(([count, state]) => (count > 0 ? `${count} ${state}` : [])).join(', ')
 }
