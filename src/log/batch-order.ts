@@ -1,4 +1,4 @@
-// Says whether a batch can follow the one before it: offsets go on, and leader epochs do not go back. The CRC covers neither.
+// Validates that a batch can follow the previous one: offsets continue, and leader epochs never fall. The CRC covers neither.
 import { batchBaseOffset, batchLastOffset, batchLeaderEpoch } from '../wire/record-batch.ts'
 
 export class BatchOrder {
@@ -14,7 +14,7 @@ export class BatchOrder {
     this.#hasGaps = hasGaps
   }
 
-  /** In words why not; null if it can. */
+  /** Returns why the batch cannot come next, or null if it can. */
   refusal(view: DataView, at: number): string | null {
     const baseOffset = batchBaseOffset(view, at)
     if (baseOffset !== this.nextOffset && !(this.#hasGaps && baseOffset > this.nextOffset)) {

@@ -1,12 +1,12 @@
-// Remembers what checkpoints say of one log: which snapshot has its last row, and whether that row is durable.
+// Tracks one log in the checkpoints: which snapshot has its latest row, and whether that row is durable.
 //
-// Owner: the shard. Snapshots (storage/checkpoint/row-changes.ts) and the checkpointer (storage/checkpoint/checkpointer.ts) tell it what they did; the log
-// itself tells it of a cut, and of the first gap between its offsets.
+// Owner: the shard. storage/checkpoint/row-changes.ts and checkpointer.ts report snapshots and checkpoints. The log itself reports a
+// truncation, and the first gap between its offsets.
 
 export class CheckpointMarks {
   /** The number of the last snapshot that has the log's row. */
   #snapshot = 0
-  /** The last snapshot whose row is older than the last cut; -1 if the log was never cut. */
+  /** The last snapshot whose row predates the latest truncation; -1 if the log was never truncated. */
   #snapshotBeforeCut = -1
   /** The last snapshot whose row does not say yet that offsets may be missing. */
   #snapshotBeforeSparse = -1
@@ -16,7 +16,7 @@ export class CheckpointMarks {
   #hasSparseRow = false
   #logStart = 0
 
-  /** The last durable row goes on in the segment with this base offset, and knows the segments before it by name only. */
+  /** The base offset of the segment in which the last durable row ends. The row knows earlier segments by name only. */
   get durableOffset(): number {
     return this.#durableOffset
   }
@@ -26,22 +26,22 @@ export class CheckpointMarks {
     return this.#hasRow
   }
 
-  /** A durable row says that offsets may be missing, so a start believes the log's segments in spite of gaps. */
+  /** A durable row says that offsets may be missing, so recovery accepts gaps in the log's segments. */
   get hasSparseRow(): boolean {
     return this.#hasSparseRow
   }
 
-  /** The last row is older than the last cut: with it, recovery cuts again, and takes what came later from the journal. */
+  /** The last row predates the latest truncation. Recovery from it truncates again, and replays later batches from the journal. */
   get isBeforeCut(): boolean {
     return this.#snapshot === this.#snapshotBeforeCut
   }
 
-  /** The log was cut since it was opened. */
+  /** The log was truncated since it was opened. */
   get wasCut(): boolean {
     return this.#snapshotBeforeCut >= 0
   }
 
-  /** The log's start in Kafka's checkpoint of log starts, or the one that is about to be there; 0 if there is none. */
+  /** The log start offset in Kafka's `log-start-offset-checkpoint`, or the one about to be written there; 0 if there is none. */
   get logStart(): number {
     return this.#logStart
   }
@@ -50,7 +50,7 @@ export class CheckpointMarks {
     return this.#snapshot === snapshot
   }
 
-  /** A snapshot has taken the log's row, which goes on in the segment that begins at `segmentBaseOffset`. */
+  /** A snapshot has taken the log's row, which ends in the segment that begins at `segmentBaseOffset`. */
   onRowTaken(snapshot: number, segmentBaseOffset: number): void {
     this.#snapshot = snapshot
     this.#rowOffset = segmentBaseOffset
@@ -67,7 +67,7 @@ export class CheckpointMarks {
     this.#snapshotBeforeSparse = this.#snapshot
   }
 
-  /** The log was cut, and its last segment begins at `segmentBaseOffset` now. */
+  /** The log was truncated, and its last segment now begins at `segmentBaseOffset`. */
   onCut(segmentBaseOffset: number): void {
     this.#snapshotBeforeCut = this.#snapshot
     this.#rowOffset = Math.min(this.#rowOffset, segmentBaseOffset)

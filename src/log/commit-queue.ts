@@ -1,11 +1,11 @@
-// Producers that are answered when a log has reached an offset, first in, first out.
+// A FIFO queue of produce requests, each of which completes when a log reaches an offset: Kafka's delayed produce.
 //
 // Owner: the shard of the partition.
 // Invariant: required offsets never fall along the queue.
 
 export interface AwaitsOffset {
   requiredOffset: number
-  /** After this time `expire` ends the wait. */
+  /** The time after which `expire` ends the wait. */
   deadlineMs: number
   next: AwaitsOffset | null
   onReached(): void
@@ -29,7 +29,7 @@ export class CommitQueue {
     this.#last = item
   }
 
-  /** From now on the caller looks after the deadlines. False if somebody does already. */
+  /** Makes the caller responsible for the timeouts. Returns false if they are tracked already. */
   startTiming(): boolean {
     if (this.#isTimed) return false
     this.#isTimed = true
@@ -48,7 +48,7 @@ export class CommitQueue {
     while (this.#first !== null) this.#shift().onGone(error)
   }
 
-  /** Ends the waits whose time is up, of those for `offset` or less. */
+  /** Fails the waits that have timed out, among those for `offset` or less. */
   expire(nowMs: number, offset: number, error: number): void {
     let before: AwaitsOffset | null = null
     for (let item = this.#first; item !== null && item.requiredOffset <= offset; ) {

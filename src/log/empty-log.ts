@@ -1,4 +1,4 @@
-// A log that has no records, and goes on at an offset.
+// The state of a log that has no records, and whose next record gets a given offset.
 
 import { LeaderEpochs } from '../replication/leader-epochs.ts'
 import type { LogIdentity } from './identity.ts'

@@ -1,6 +1,6 @@
-// Tells those who watch a partition that it has grown. They are a linked list, so joining and leaving cost no allocation and no search.
+// Wakes the watchers of a partition when it grows. They form a linked list, so adding and removing one needs no allocation or search.
 //
-// Owner: the shard of the partition. A watcher stays until it leaves; being told does not remove it.
+// Owner: the shard of the partition. A watcher stays until it leaves; waking does not remove it.
 
 export abstract class GrowthWatcher {
   before: GrowthWatcher | null = null
@@ -17,7 +17,7 @@ export abstract class GrowthWatcher {
 
 export class GrowthWatchers {
   #first: GrowthWatcher | null = null
-  /** The watcher that `wake` tells next. */
+  /** The watcher that `wake` calls next. */
   #next: GrowthWatcher | null = null
 
   get isEmpty(): boolean {

@@ -4,6 +4,6 @@ export interface LogIdentity {
   topic: string
   topicId: string
   partition: number
-  /** The segments' directory, which is made when there is something to store. */
+  /** The directory of the segments, which is created with the first file. */
   directory: string
 }

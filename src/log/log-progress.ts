@@ -14,11 +14,11 @@ import { WriteState } from './write-state.ts'
 
 export abstract class LogProgress {
   config: TopicSettings
-  /** Why nothing is appended or read any more; None while it is. */
+  /** The error for appends and reads of a closed log; None while it is open. */
   closedError: ErrorCode = ErrorCode.None
-  /** The log is being cut: nothing is appended, and it goes by way of the journal. */
+  /** The log is being truncated. Nothing is appended meanwhile, and the log is journaled. */
   isTruncating = false
-  /** The log goes to another shard: nothing is appended, and its start stays. */
+  /** The log is moving to another shard. Nothing is appended meanwhile, and its start offset stays. */
   isMoving = false
   #logStartOffset: number
   #endOffset: number
@@ -28,7 +28,7 @@ export abstract class LogProgress {
   readonly waits = new LogWaits()
   readonly writes = new WriteState()
   #isDirect = false
-  /** Where a direct log became direct. */
+  /** The offset at which a direct log became direct. */
   #directFrom = 0
 
   constructor(config: TopicSettings, leaderEpoch: number, logStartOffset: number, endOffset: number) {
@@ -44,27 +44,27 @@ export abstract class LogProgress {
     return this.#logStartOffset
   }
 
-  /** Where the next batch goes. */
+  /** The log end offset, where the next batch goes. */
   get endOffset(): number {
     return this.#endOffset
   }
 
-  /** Before this, everything survives the process. */
+  /** Records before this offset survive a crash of the process. */
   get writtenOffset(): number {
     return this.#writtenOffset
   }
 
-  /** Before this, everything survives a power cut. */
+  /** Records before this offset survive a power cut. */
   get durableOffset(): number {
     return this.#durableOffset
   }
 
-  /** Before this, consumers may read. */
+  /** Consumers may read the records before this offset. */
   get highWatermark(): number {
     return this.partition.highWatermark
   }
 
-  /** True from deletion on, or from when its disk has failed. */
+  /** The partition was deleted or has left this shard, or its disk has failed. */
   get isClosed(): boolean {
     return this.closedError !== ErrorCode.None
   }
@@ -80,14 +80,14 @@ export abstract class LogProgress {
     return this.#isDirect
   }
 
-  /** Whether the log shall be direct. It changes at the next checkpoint. */
+  /** Whether the log should be direct. It switches at the next checkpoint. */
   get wantsDirect(): boolean {
-    // A cut is a record of the journal, and so is what comes after it at first.
+    // A truncation is a journal entry, and the first batches after it go to the journal too.
     if (this.isTruncating) return false
     return !this.config.durable || this.writes.isStreaming || this.writes.takesLongBatches
   }
 
-  /** Before this, everything went, or goes, through the journal. */
+  /** Records before this offset go through the journal. */
   get journaledOffset(): number {
     return this.#isDirect ? this.#directFrom : this.#endOffset
   }
@@ -110,17 +110,17 @@ export abstract class LogProgress {
 
   /** The kernel has everything before `offset`, in the journal or in segments. */
   advanceWritten(offset: number): void {
-    if (offset > this.#endOffset) broken('what is written was appended', { offset, endOffset: this.#endOffset })
+    if (offset > this.#endOffset) broken('the written offset is within the log', { offset, endOffset: this.#endOffset })
     if (offset <= this.#writtenOffset) return
     this.#writtenOffset = offset
     this.waits.onWritten(offset)
   }
 
-  /** Everything before `offset` is synced, in the journal or in segments. */
+  /** Everything before `offset` is fsynced, in the journal or in segments. */
   advanceDurable(offset: number): void {
     if (offset < this.#durableOffset || offset > this.#endOffset) {
       const { durableOffset, endOffset } = this
-      broken('durability only grows, up to the end', { offset, durableOffset, endOffset })
+      broken('the durable offset only grows, up to the log end', { offset, durableOffset, endOffset })
     }
     this.#durableOffset = offset
     this.advanceWritten(offset)
@@ -132,24 +132,24 @@ export abstract class LogProgress {
     return offset <= this.#durableOffset ? Promise.resolve() : this.waits.awaitDurable(offset)
   }
 
-  /** Counts records that are as durable here as the topic asks for towards the high watermark. Call it after each `advance…`. */
+  /** Reports `promisedOffset` to the partition, which may advance the high watermark. Call it after each `advance…`. */
   commit(): void {
     if (this.partition.localEndMoved(this.promisedOffset)) this.waits.onCommitted(this.highWatermark)
   }
 
-  /** The log begins at `offset`. What is deleted before it was committed, though a follower may hear of that later. */
+  /** Sets the log start offset. Deleted records were committed, although a follower may learn that only later. */
   protected beginAt(offset: number): void {
     if (offset > this.highWatermark) this.partition.learnCommitted(offset)
     this.#logStartOffset = offset
   }
 
-  /** The log ends at `offset` from now on, all of it in its files, and synced. */
+  /** Truncates the offsets to `offset`. The rest of the log is in its segments, and fsynced. */
   protected endAt(offset: number): void {
     this.goBackTo(offset)
     this.partition.truncateTo(offset)
   }
 
-  /** As `endAt`, but the records behind it are about to come again. */
+  /** As `endAt`, but the same records are about to be appended again, so they stay committed. */
   protected goBackTo(offset: number): void {
     this.#endOffset = offset
     this.#writtenOffset = offset
@@ -158,14 +158,14 @@ export abstract class LogProgress {
     this.writes.allSynced()
   }
 
-  /** Before this, everything is as durable here as the topic asks for. */
+  /** Records before this offset are as durable on this broker as the topic's `millrace.durability` promises. */
   get promisedOffset(): number {
     return this.#isDirect && !this.config.durable ? this.#writtenOffset : this.#durableOffset
   }
 
   /**
-   * Tells producers with acks=all whose time is up, if they wait for other replicas. The write here does not count, as in Apache
-   * Kafka: so a client that gives no time at all is answered by a broker that is alone.
+   * Times out producers with acks=all that wait for other replicas. As in Apache Kafka, the local write never times out, so a request with
+   * a timeout of 0 succeeds on a single broker.
    */
   expireProducers(nowMs: number): void {
     // The topic may have become an `os` topic, which promises less.
@@ -175,7 +175,7 @@ export abstract class LogProgress {
     this.waits.commits.expire(nowMs, this.promisedOffset, error)
   }
 
-  /** The error that answers a fetch from `offset`, or ErrorCode.None. */
+  /** Returns the error for a fetch from `offset`, or ErrorCode.None. */
   checkReadable(offset: number): number {
     if (offset < this.#logStartOffset || offset > this.#endOffset) return ErrorCode.OffsetOutOfRange
     return ErrorCode.None

@@ -1,4 +1,4 @@
-// Reports read this summary of a log. An open log is its own summary. A sleeping log makes one without waking (storage/recovery/sleeping-logs.ts).
+// The part of a log that reports read. A sleeping log provides it without waking (storage/recovery/sleeping-logs.ts).
 import type { LogIdentity } from './identity.ts'
 import type { LogProgress } from './log-progress.ts'
 import type { Segment } from './segment/segment.ts'

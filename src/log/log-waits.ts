@@ -1,17 +1,17 @@
-// Everybody who waits for something of one log: producers for their answers, readers for more records.
+// The requests that wait on one log: produce requests for their acknowledgement, fetches for more records. Kafka has purgatories for this.
 //
 // Owner: the shard of the partition.
 import { OffsetPromises } from '../lib/offset-promises.ts'
 import { type AwaitsOffset, CommitQueue } from './commit-queue.ts'
 import { GrowthWatchers } from './growth-watchers.ts'
 
-/** Three bytes: a message between shards has room for them. */
+/** A message between shards has three bytes for the count. */
 const COUNT_MASK = 0xffffff
 
 export class LogWaits {
-  /** Counts what readers must look at again beside new records and high watermarks: a new leader, start or ISR, a cut. */
+  /** Counts the changes, besides new records and high watermarks, that a fetch must see: leader, log start, ISR, truncation. */
   changeCount = 0
-  /** Batches that have come for the log, and whose producers are not answered. */
+  /** The number of batches received for the log whose producers have no response yet. */
   appends = 0
   /** Producers with acks=all, until the high watermark has reached their batch. */
   readonly commits = new CommitQueue()
@@ -19,11 +19,11 @@ export class LogWaits {
   readonly consumers = new GrowthWatchers()
   /** Followers at the log's end. Null until there is one. */
   #followers: GrowthWatchers | null = null
-  /** The same for followers that consumers read from: they wait for the high watermark too. */
+  /** Followers that serve consumers (KIP-392), and so wait for the high watermark too. Null until there is one. */
   #promptFollowers: GrowthWatchers | null = null
   /** Producers with acks=1 of a direct log, until the kernel has their batch. Null until there is one. */
   #writes: CommitQueue | null = null
-  /** Null until somebody waits for durability alone. */
+  /** Callers that wait for durability alone. Null until there is one. */
   #syncs: OffsetPromises | null = null
 
   get followers(): GrowthWatchers {
@@ -36,13 +36,13 @@ export class LogWaits {
     return this.#promptFollowers
   }
 
-  /** Has `waiter` answered when the kernel has everything before its offset. */
+  /** Completes `waiter` when the kernel has everything before its offset. */
   awaitWritten(waiter: AwaitsOffset): void {
     this.#writes ??= new CommitQueue()
     this.#writes.add(waiter)
   }
 
-  /** Producers wait for a sync, and nobody for the write before it. */
+  /** Some producers wait for an fsync, and none only for the write before it. */
   get areForSync(): boolean {
     return !this.commits.isEmpty && (this.#writes === null || this.#writes.isEmpty)
   }
@@ -71,13 +71,13 @@ export class LogWaits {
     if (this.#promptFollowers !== null) this.#promptFollowers.wake()
   }
 
-  /** Readers look at the log again: it was cut or closed, or another replica leads. */
+  /** Makes all fetches read again, because the log was truncated or closed, or its leader changed. */
   wakeReaders(): void {
     this.wakeFollowers()
     this.consumers.wake()
   }
 
-  /** Followers ask again, and say what they have. */
+  /** Wakes the followers' fetches, so that they fetch again and report their offsets. */
   wakeFollowers(): void {
     this.changeCount = (this.changeCount + 1) & COUNT_MASK
     this.#tellFollowers()
@@ -88,7 +88,7 @@ export class LogWaits {
     if (this.#promptFollowers !== null) this.#promptFollowers.wake()
   }
 
-  /** Answers all producers with the error, but for those who wait for the journal's write. */
+  /** Fails the waiting producers with the error, except those that wait for a journal write. */
   dismissProducers(error: number): void {
     this.#writes?.dismiss(error)
     this.commits.dismiss(error)

@@ -1,11 +1,12 @@
-// One partition's log: an ordered run of record batches in segments, the newest of them in memory. log-progress.ts has its offsets.
+// One partition's log, like Kafka's UnifiedLog: record batches in segments, the newest of them in memory. log-progress.ts has its offsets,
+// and replication/partition.ts its leader epoch, ISR and high watermark.
 //
 // Owner: the one shard that owns the partition; no other thread touches it. Other files read its fields, and change them by its
 // methods only. `writes` is changed by storage/, `checkpoint` by the checkpointer.
 //
-// A journaled log has its batches durable in the journal before they are drained to their segment. A direct log has them written to
-// its segment only: its topic has `millrace.durability=os`, or so much comes that a second copy would cost too much; see
-// storage/write/direct-writes.ts, which also takes a log from one to the other.
+// A journaled log makes its batches durable in the journal, and drains them to their segment later. A direct log writes them to its segment
+// only, because its topic has `millrace.durability=os` or because a second copy of so much would cost too much.
+// storage/write/direct-writes.ts switches a log between the two.
 //
 // Offsets have no gaps, except where compaction left some out, here or at the leader that this log follows.
 //
@@ -15,7 +16,7 @@ import type { TopicSettings } from '../config/topic-configs.ts'
 import { assert, broken } from '../lib/assert.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { LeaderEpochs } from '../replication/leader-epochs.ts'
-import type { Batch } from './batch.ts'
+import type { AppendedBatch } from './appended-batch.ts'
 import { CheckpointMarks } from './checkpoint-marks.ts'
 import { ENTRY_APPEND_SPARSE } from './entry-kinds.ts'
 import type { LogIdentity } from './identity.ts'
@@ -29,7 +30,9 @@ import { SEGMENT_GAP_MAX, type Segment } from './segment/segment.ts'
 import { type RollSource, SegmentList } from './segment/segment-list.ts'
 import { Tail } from './tail.ts'
 
-/** Is told before what a log's row in a checkpoint says changes. */
+type Batch = AppendedBatch<PartitionLog>
+
+/** A row watcher is called before anything changes that the log's checkpoint row records. */
 export interface RowWatcher {
   changing(log: PartitionLog): void
 }
@@ -38,12 +41,12 @@ export class PartitionLog extends LogProgress {
   readonly identity: LogIdentity
   /** The topic id as four words, as the journal writes it. */
   readonly topicIdWords: Int32Array
-  /** Oldest first, at least one; the last is active. */
+  /** The segments, oldest first. There is at least one, and the last is active. */
   readonly segments: readonly Segment[]
   readonly #list: SegmentList
   readonly #rolls: RollSource
-  /** Batches that no segment has. Null while there are none. */
-  tail: Tail | null = null
+  /** The batches that are not drained to a segment yet. Null while there are none. */
+  tail: Tail<Batch> | null = null
   readonly leaderEpochs: LeaderEpochs
   /** Null until an idempotent producer writes. */
   producers: ProducerState | null
@@ -51,13 +54,13 @@ export class PartitionLog extends LogProgress {
   transactions: Transactions | null
   readonly checkpoint = new CheckpointMarks()
   readonly #rows: RowWatcher | null
-  /** Offsets are, or were, missing between or within batches of a leader. The log's row in a checkpoint says so. */
+  /** A leader has sent batches with offsets missing between or within them. The log's checkpoint row records this. */
   isSparse: boolean
-  /** Before this, compaction has kept only the last record of each key. 0 if it never ran here. */
+  /** The first dirty offset: before it, compaction has kept only the last record of each key. 0 if it never ran here. */
   cleanOffset = 0
   /** The records that are kept for slow groups. Null if the topic waits for none. */
   retentionHold: RetentionHold | null = null
-  /** Who waits for the end of a cut. */
+  /** The callers that wait for a truncation or a move to end. */
   #onWhole: (() => void)[] | null = null
 
   constructor(
@@ -85,12 +88,12 @@ export class PartitionLog extends LogProgress {
     return this.segments[this.segments.length - 1]!
   }
 
-  /** Where the log ends in its segment files. */
+  /** The offset at which the log ends in its segment files. */
   get drainedOffset(): number {
     return this.tail === null || this.tail.count === 0 ? this.endOffset : this.tail.startOffset
   }
 
-  /** Before this, every transaction has ended: readers of committed records may read up to here. */
+  /** Every transaction before this offset has ended, so read_committed consumers may read up to it. */
   get lastStableOffset(): number {
     return this.transactions?.lastStableOffset(this.highWatermark, this.logStartOffset) ?? this.highWatermark
   }
@@ -100,12 +103,12 @@ export class PartitionLog extends LogProgress {
     return this.leaderEpochs.at(this.endOffset - 1)
   }
 
-  /** Offsets may be missing. Compaction leaves some out, and those stay out when the policy changes. */
+  /** Offsets may be missing. Compaction removes some, and they stay missing when `cleanup.policy` changes. */
   get hasGaps(): boolean {
     return this.config.cleanupPolicy.compact || this.cleanOffset > 0 || this.isSparse
   }
 
-  /** Whether something may be kept for groups that have not read it. */
+  /** Switches the retention hold for slow groups on or off. */
   holdForGroups(isWanted: boolean): void {
     if (isWanted) this.retentionHold ??= new RetentionHold(this)
     else this.retentionHold = null
@@ -116,14 +119,14 @@ export class PartitionLog extends LogProgress {
     this.cleanOffset = offset
   }
 
-  /** Call it before anything changes that the log's row in a checkpoint says: a checkpoint under way wants the row as it was. */
+  /** Call this before changing anything that the log's checkpoint row records: a checkpoint in flight needs the row as it was. */
   beforeRowChange(): void {
     if (this.#rows !== null) this.#rows.changing(this)
   }
 
   // --- appending ----------------------------------------------------------------------------------------------------
 
-  /** SEQUENCE_OK, SEQUENCE_DUPLICATE (see `producers`), or the error code that refuses the batch. */
+  /** Returns SEQUENCE_OK, SEQUENCE_DUPLICATE (see `producers`), or the error code that rejects the batch. */
   checkSequence(
     producerId: number,
     epoch: number,
@@ -133,7 +136,7 @@ export class PartitionLog extends LogProgress {
   ): number {
     if (producerId < 0 || this.producers === null) return SEQUENCE_OK
     const verdict = this.producers.check(producerId, epoch, baseSequence, recordCount)
-    // Plain records in the middle of a transaction, of a producer that has been told of no end.
+    // A producer with an open transaction may not write records outside it.
     if (!isTransactional && verdict === SEQUENCE_OK && this.transactions?.isOpen(producerId)) {
       return ErrorCode.InvalidTxnState
     }
@@ -141,8 +144,8 @@ export class PartitionLog extends LogProgress {
   }
 
   /**
-   * Gives `batch` (its memory, length, timestamp and CRC filled in) its offsets and its place. The caller has validated
-   * it, writes the offsets into its bytes, and hands it to the journal or to the direct writes.
+   * Appends as the leader: assigns offsets and a position to `batch`, whose memory, length, timestamp and CRC are set. The caller has
+   * validated it, writes the offsets into its bytes, and passes it to the journal or to the direct writes.
    */
   append(batch: Batch, recordCount: number, leaderEpoch: number): void {
     batch.baseOffset = this.endOffset
@@ -151,13 +154,13 @@ export class PartitionLog extends LogProgress {
   }
 
   /**
-   * As `append`, for a batch that has its offsets: base and next offset are filled in, and the first is not before the log's
-   * end. `recordCount` may be less than the offsets that it uses, down to 0.
+   * As `append`, for a batch that has its offsets already, as a follower's has. It must not begin before the log end. `recordCount` may be
+   * less than the number of offsets that it spans, down to 0.
    */
   appendAsIs(batch: Batch, recordCount: number, leaderEpoch: number): void {
     const { baseOffset, nextOffset } = batch
     if (baseOffset < this.endOffset || nextOffset <= baseOffset) {
-      broken('a batch goes on where the log ends, or later', { baseOffset, nextOffset, endOffset: this.endOffset })
+      broken('a batch begins at the log end or later', { baseOffset, nextOffset, endOffset: this.endOffset })
     }
     batch.gap = baseOffset - this.endOffset
     if (batch.gap > 0 || recordCount < nextOffset - baseOffset) {
@@ -172,7 +175,7 @@ export class PartitionLog extends LogProgress {
   #place(batch: Batch, leaderEpoch: number): void {
     if (this.isClosed || this.isTruncating) {
       const { closedError, isTruncating } = this
-      broken('nothing is appended to a log that is closed, or being cut', { closedError, isTruncating })
+      broken('nothing is appended to a log that is closed or being truncated', { closedError, isTruncating })
     }
     const lastOffset = batch.nextOffset - 1
     if (mustRoll(this.active, lastOffset, batch, this.config, this.#rolls)) this.roll()
@@ -187,7 +190,7 @@ export class PartitionLog extends LogProgress {
     this.advanceEnd(batch.nextOffset)
   }
 
-  /** From now on offsets may be missing, and the next row says so. */
+  /** Marks the log as one in which offsets may be missing. Its next checkpoint row records that. */
   beSparse(): void {
     if (this.isSparse) return
     this.beforeRowChange()
@@ -195,13 +198,13 @@ export class PartitionLog extends LogProgress {
     this.checkpoint.onSparse()
   }
 
-  /** The state of the log's producers, which is made for the first of them. */
+  /** Returns the log's producer state, which is created for the first idempotent producer. */
   trackProducers(): ProducerState {
     this.producers ??= new ProducerState()
     return this.producers
   }
 
-  /** Counts in a transactional batch, which was appended last. */
+  /** Updates the transactions with the transactional batch that was just appended. */
   followTransaction(bytes: Uint8Array, view: DataView, at: number): void {
     this.transactions ??= new Transactions()
     const aborted = this.transactions.add(bytes, view, at)
@@ -209,12 +212,11 @@ export class PartitionLog extends LogProgress {
     this.transactions.settle(Math.min(this.highWatermark, this.drainedOffset))
   }
 
-  /** Sets the transactions as they are after a cut, which the caller has read from the log's files. */
+  /** Sets the transactions after a truncation. The caller has rebuilt them from the log's files. */
   restoreTransactions(transactions: Transactions): void {
     this.transactions = transactions
   }
 
-  /** Lets the tail go if it has no batches. */
   dropEmptyTail(): void {
     if (this.tail === null || this.tail.count > 0) return
     this.tail.close()
@@ -222,8 +224,8 @@ export class PartitionLog extends LogProgress {
   }
 
   /**
-   * This node leads the log, whose leader epoch begins here. Followers ask where the epoch before it ended, also if this one has no
-   * record. False if its beginning is known.
+   * Records that this leader's epoch begins at the log end; false if it is recorded already. Followers ask where the previous epoch ended
+   * even if this one has no record (KIP-101).
    */
   beginEpoch(): boolean {
     const { leaderEpoch } = this.partition
@@ -258,37 +260,37 @@ export class PartitionLog extends LogProgress {
     this.#beginSegment(offset)
   }
 
-  /** `segment` takes the place of `replaced`, neighbours that are sealed. Their files are the caller's. */
+  /** Replaces adjacent sealed segments with `segment`. The caller owns their files. */
   replaceSegments(replaced: readonly Segment[], segment: Segment): void {
     this.#list.replace(replaced, segment)
     this.writes.forgetPositions()
   }
 
-  /** How often other segments took the place of some. */
+  /** The number of calls of `replaceSegments` so far. */
   get replacements(): number {
     return this.#list.replacements
   }
 
-  /** Whether there are segments of which no record is left. */
+  /** Whether some segments lie entirely before the log start offset. */
   get hasObsolete(): boolean {
     return this.#list.hasObsolete(this.logStartOffset)
   }
 
-  /** Takes the segments out of the log of which no record is left; the active one stays. Their files are the caller's. */
+  /** Removes and returns the segments before the log start offset, but never the active one. The caller owns their files. */
   takeObsolete(): Segment[] {
     return this.#list.takeObsolete(this.logStartOffset)
   }
 
-  // --- deleting and cutting -----------------------------------------------------------------------------------------
+  // --- deleting and truncating --------------------------------------------------------------------------------------
 
   /**
-   * Deletes the records before `offset`, all of them drained. The caller has made that durable, for they must not come back.
-   * Nothing happens if `offset` is behind the log's start.
+   * Deletes the records before `offset`, which must be drained. The caller has made the deletion durable, so that they cannot come back. An
+   * `offset` at or before the log start has no effect.
    */
   advanceLogStart(offset: number): void {
     const { logStartOffset, drainedOffset } = this
     if (offset <= logStartOffset) return
-    assert(offset <= drainedOffset, 'only what is drained can be deleted', { offset, drainedOffset })
+    assert(offset <= drainedOffset, 'only drained records are deleted', { offset, drainedOffset })
     this.beforeRowChange()
     this.beginAt(offset)
     this.leaderEpochs.truncateBefore(offset)
@@ -302,41 +304,44 @@ export class PartitionLog extends LogProgress {
    */
   skipTo(offset: number): void {
     const { endOffset, drainedOffset } = this
-    assert(offset > endOffset && drainedOffset === endOffset, 'only what is gone is skipped', { offset, endOffset })
+    assert(offset > endOffset && drainedOffset === endOffset, 'only a drained log skips, and only forwards', {
+      offset,
+      endOffset,
+    })
     this.advanceEnd(offset)
     this.advanceDurable(offset)
     this.partition.learnCommitted(offset)
     this.commit()
-    // Its file may be there, be it empty: it goes with what is obsolete.
+    // The active segment may have a file, even an empty one. It is removed with the obsolete segments.
     this.active.seal()
     this.#beginSegment()
   }
 
-  /** Recovery only. The log was opened at its first segment, and there is a gap of so many offsets before that. */
+  /** Recovery only. The log was opened at its first segment, but starts `gap` offsets earlier. */
   beginBefore(gap: number): void {
     this.beginAt(this.logStartOffset - gap)
   }
 
   /**
-   * Recovery only. The log's files had nothing, so it was opened at its start. But the journal has the batch that holds this start,
-   * and that batch begins earlier, at `offset`: the log goes on from there.
+   * Recovery only. The log had no data in files, so it was opened at its start offset. But the journal has the batch that contains this
+   * offset, and that batch begins earlier, at `offset`. The log continues from there.
    */
   stepBackTo(offset: number): void {
     const { active, endOffset } = this
     const isEmpty = active.appendedBytes === 0 && active.baseOffset === endOffset
-    assert(isEmpty && offset < endOffset, 'a log that has records ends between two batches', { offset, endOffset })
+    assert(isEmpty && offset < endOffset, 'only an empty log steps back', { offset, endOffset })
     this.#list.dropEmpty()
     this.goBackTo(offset)
     this.#beginSegment()
   }
 
-  /** From now on nothing is appended, and the log goes by way of the journal. `endTruncation` ends that. */
+  /** Until `endTruncation`, nothing is appended and the log is journaled. */
   beginTruncation(): void {
     this.isTruncating = true
   }
 
   endTruncation(): void {
-    // The last checkpoint's row may not let the log go past the journal.
+    // The next checkpoint must write a new row: the last one may forbid the log to bypass the journal.
     this.beforeRowChange()
     this.isTruncating = false
     this.#tellWhole()
@@ -346,7 +351,7 @@ export class PartitionLog extends LogProgress {
     this.isMoving = true
   }
 
-  /** The log is closed, or has stayed. */
+  /** Ends a move: the log is closed by now, or stays on this shard. */
   endMove(): void {
     this.isMoving = false
     this.#tellWhole()
@@ -357,7 +362,7 @@ export class PartitionLog extends LogProgress {
     this.#onWhole = null
   }
 
-  /** Resolves when the log is neither being cut nor on its way to another shard. */
+  /** Resolves when the log is neither being truncated nor moving to another shard. */
   whole(): Promise<void> {
     if (!this.isTruncating && !this.isMoving) return Promise.resolve()
     this.#onWhole ??= []
@@ -366,15 +371,14 @@ export class PartitionLog extends LogProgress {
   }
 
   /**
-   * Ends the log at `offset`. All of it is drained. `segment` is what is left of the segment that holds `offset`, and `producers` is
-   * what is known of them there. Returns the segments that are gone, the one that `segment` stands for first; their files are the
-   * caller's.
+   * Truncates a fully drained log to `offset`. `segment` is the remainder of the segment that holds `offset`, and `producers` is the
+   * producer state there. Returns the removed segments, beginning with the one that `segment` replaces. The caller owns their files.
    */
   truncateTo(offset: number, segment: Segment, producers: ProducerState | null): Segment[] {
     const { logStartOffset, drainedOffset, endOffset } = this
-    assert(drainedOffset === endOffset, 'a log is cut when all of it is drained', { drainedOffset, endOffset })
+    assert(drainedOffset === endOffset, 'only a drained log is truncated', { drainedOffset, endOffset })
     const isWithin = offset >= logStartOffset && offset <= endOffset
-    assert(isWithin, 'a log is cut within itself', { offset, logStartOffset, endOffset })
+    assert(isWithin, 'the truncation offset is within the log', { offset, logStartOffset, endOffset })
     this.beforeRowChange()
     this.checkpoint.onCut(segment.baseOffset)
     const gone = this.#list.cutTo(segment)
@@ -388,8 +392,8 @@ export class PartitionLog extends LogProgress {
   }
 
   /**
-   * As `truncateTo`, where only memory and the journal have the records from `offset` on: a batch of the active segment begins there, at
-   * `position`. `times` has counted the segment's timestamps before. Returns the batches that are gone; their memory is the caller's.
+   * As `truncateTo`, when only memory and the journal have the records from `offset` on. A batch begins there, at `position` of the active
+   * segment. `times` has the segment's timestamps before it. Returns the removed batches; the caller owns their memory.
    */
   cutTail(offset: number, position: number, times: Segment): Batch[] {
     this.beforeRowChange()
@@ -404,31 +408,28 @@ export class PartitionLog extends LogProgress {
     return gone
   }
 
-  /**
-   * Empties the log, which begins at `offset` from now on. All of it is drained. Returns its old segments, whose files are the
-   * caller's.
-   */
+  /** Truncates a fully drained log fully, and starts it at `offset`. Returns the old segments; the caller owns their files. */
   restartAt(offset: number): Segment[] {
     const { drainedOffset, endOffset } = this
-    assert(drainedOffset === endOffset, 'a log begins anew when all of it is drained', { drainedOffset, endOffset })
+    assert(drainedOffset === endOffset, 'only a drained log is truncated fully', { drainedOffset, endOffset })
     this.beforeRowChange()
     this.checkpoint.onCut(0)
     const gone = this.#list.takeAll()
     this.endAt(offset)
-    // The records that are missing before were committed, and deleted.
+    // The records before `offset` were committed, and then deleted.
     this.partition.learnCommitted(offset)
     this.beginAt(offset)
     this.cleanOffset = Math.min(this.cleanOffset, offset)
     this.leaderEpochs.truncateFrom(0)
     this.producers = null
-    // A log that had transactions goes on to say that it has: its row tells old indexes from those that count.
+    // A log that had transactions keeps an empty state, so that its checkpoint row tells stale `.txnindex` files from valid ones.
     if (this.transactions !== null) this.transactions = new Transactions()
     this.#beginSegment()
     this.waits.wakeReaders()
     return gone
   }
 
-  /** The partition is deleted, or its log directory has failed: nothing is appended or read any more. */
+  /** Ends all appends and reads, because the partition has left this shard or its log directory has failed. */
   close(error: ErrorCode): void {
     if (this.isClosed) return
     this.beforeRowChange()

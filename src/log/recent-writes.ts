@@ -1,12 +1,12 @@
-// Remembers where the latest direct writes of a log begin. So a consumer near the end, which reads on where a write ended, is answered
-// without a look at the file.
+// Remembers where the latest direct writes of a log begin. A consumer near the log end fetches from where a write ended, so its position is
+// found without reading the file.
 //
 // Owner: the shard of the partition.
 const REMEMBERED = 32
 
 export class RecentWrites {
   readonly #offsets = new Float64Array(REMEMBERED).fill(-1)
-  /** In the segment of that offset. */
+  /** The byte position of each offset in its segment. */
   readonly #positions = new Float64Array(REMEMBERED)
   #count = 0
 
@@ -16,7 +16,7 @@ export class RecentWrites {
     this.#positions[at] = position
   }
 
-  /** Where the batch with this base offset begins, or -1 if no write that is remembered began with it. */
+  /** Returns the position of the batch with this base offset, or -1 if no remembered write began with it. */
   positionOf(baseOffset: number): number {
     for (let back = 1; back <= REMEMBERED && back <= this.#count; back++) {
       const at = (this.#count - back) % REMEMBERED

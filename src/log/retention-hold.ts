@@ -1,14 +1,21 @@
 // Keeps records of a log for groups that have not read them yet (`millrace.retention.hold.groups`), within limits. Pure.
 //
-// Two kinds are held, from the offset on at which the slowest group reads: segments that retention would delete, and tombstones and
-// transaction markers that compaction would drop. Older values of a key are not held: compaction promises the latest only.
+// From the slowest group's committed offset on, two kinds of data are held: segments that retention would delete, and tombstones and
+// transaction markers that compaction would drop. Older values of a key are not held: compaction promises only the latest.
 //
-// Each kind has limits of its own, in bytes and in the time since it was due to go. Beyond them records go unread: the oldest segments
-// first, but the newest tombstones first, since a pass of compaction comes to the oldest first.
+// Each kind is limited separately, in bytes and in the time since it was due for removal. Beyond a limit, records are removed unread: the
+// oldest segments first, but the newest tombstones first, because a compaction pass reaches the oldest first.
 import type { HoldLimits } from '../config/topic-configs.ts'
-import type { PartitionLog } from './partition-log.ts'
+import type { Segment } from './segment/segment.ts'
 
-/** For a pass of compaction. It can be posted. */
+interface HeldLog {
+  readonly config: { readonly retentionHold: HoldLimits }
+  readonly segments: readonly Segment[]
+  readonly logStartOffset: number
+  readonly endOffset: number
+}
+
+/** The limits for one compaction pass. Plain data, which is posted to the cleaner's thread. */
 export interface TombstoneLimits {
   /** Everything before this offset was read. */
   readonly readOffset: number
@@ -17,37 +24,37 @@ export interface TombstoneLimits {
   readonly bytes: number
 }
 
-/** Says how many tombstones and markers a pass held that were due to go, and how many went. */
+/** The tombstones and markers that were due for removal in a pass: those it held, and those it removed. */
 export interface TombstoneReport {
   readonly heldBytes: number
   /** The offset of the first one that is held; Infinity if none is. */
   readonly heldStartOffset: number
-  /** Behind the last one that is held. */
+  /** The offset after the last one that is held. */
   readonly heldEndOffset: number
-  /** The bytes of those that went unread. */
+  /** The bytes of those that were removed unread. */
   readonly unreadBytes: number
 }
 
 export const NOTHING_HELD: TombstoneLimits = { readOffset: Number.POSITIVE_INFINITY, overdueOffset: 0, bytes: 0 }
 
-/** A log line says when this part of a limit is used. It comes again only after less than CALM_SHARE was used. */
+/** A warning is logged when this share of a limit is used. It repeats only after use has fallen below CALM_SHARE. */
 const ALARM_SHARE = 0.8
 const CALM_SHARE = 0.5
-/** Moments that are told apart while `HoldLimits.ms` pass. */
+/** The number of points in time that are tracked within `HoldLimits.ms`. */
 const MOMENTS_MAX = 64
 
 export class RetentionHold {
-  readonly #log: PartitionLog
+  readonly #log: HeldLog
   readonly #segments = new Held()
   readonly #tombstones = new Held()
   #readOffset = 0
   #isAlarmed = false
 
-  constructor(log: PartitionLog) {
+  constructor(log: HeldLog) {
     this.#log = log
   }
 
-  /** Where the slowest of the groups reads on: 0 while it has committed nothing, or that is not known. */
+  /** The committed offset of the slowest group; 0 while it has none, or it is unknown. */
   get readOffset(): number {
     return this.#readOffset
   }
@@ -61,13 +68,13 @@ export class RetentionHold {
     return this.#segments.bytes + this.#tombstones.bytes
   }
 
-  /** How much of a limit is used: beyond 1 something goes unread. */
+  /** The used share of the nearest limit. Above 1, records are removed unread. */
   usedShare(nowMs: number): number {
     const { retentionHold } = this.#log.config
     return Math.max(this.#segments.usedShare(retentionHold, nowMs), this.#tombstones.usedShare(retentionHold, nowMs))
   }
 
-  /** True once when a limit is nearly reached, and again after there was room. */
+  /** Returns true once when a limit is nearly reached, and again only after use has fallen. */
   isAlarming(nowMs: number): boolean {
     const share = this.usedShare(nowMs)
     const wasAlarmed = this.#isAlarmed
@@ -75,7 +82,7 @@ export class RetentionHold {
     return this.#isAlarmed && !wasAlarmed
   }
 
-  /** Retention would delete the `expired` oldest segments. Returns how many of them go, and how many bytes of these are unread. */
+  /** Retention would delete the `expired` oldest segments. Returns how many may be deleted, and their unread bytes. */
   release(expired: number, nowMs: number): { count: number; unreadBytes: number } {
     const { segments, logStartOffset, endOffset, config } = this.#log
     const limits = config.retentionHold
@@ -109,7 +116,7 @@ export class RetentionHold {
   }
 }
 
-/** The same during a pass, which asks for one after the other, as they lie in the log. */
+/** The hold during one compaction pass, which presents tombstones and markers in log order. */
 export class TombstoneHold implements TombstoneReport {
   readonly #limits: TombstoneLimits
   heldBytes = 0
@@ -121,7 +128,7 @@ export class TombstoneHold implements TombstoneReport {
     this.#limits = limits
   }
 
-  /** Its time has come: whether it stays nevertheless. */
+  /** Returns whether a tombstone or marker that is due for removal is kept all the same. */
   keeps(offset: number, recordBytes: number): boolean {
     const { readOffset, overdueOffset, bytes } = this.#limits
     if (offset < readOffset) return false
@@ -136,7 +143,7 @@ export class TombstoneHold implements TombstoneReport {
   }
 }
 
-/** One kind of what is held. */
+/** The held segments, or the held tombstones. */
 class Held {
   bytes = 0
   /** Each moment holds the offsets from the moment before up to `endOffset`, since `sinceMs`. Both grow. */
@@ -152,7 +159,7 @@ class Held {
     else moments.push({ endOffset, sinceMs: nowMs })
   }
 
-  /** Lets go of everything before `offset`. */
+  /** Releases everything before `offset`. */
   release(offset: number): void {
     while (this.#moments.length > 0 && this.#moments[0]!.endOffset <= offset) this.#moments.shift()
     if (this.#moments.length === 0) this.bytes = 0

@@ -1,17 +1,17 @@
-// Says which segments of a log retention deletes, by Kafka's rules. The oldest go first, and none goes after one that stays:
+// Decides which segments retention deletes, by Kafka's rules. It goes from the oldest, and stops at the first one that stays:
 //
-//   - segments that have no record left, because the log begins behind them, whatever the cleanup policy;
+//   - segments that lie before the log start offset, whatever the cleanup policy;
 //   - with `delete`, segments without which the log still has retention.bytes;
-//   - with `delete`, segments whose largest timestamp is older than retention.ms. If the records have no timestamp, the file's counts.
+//   - with `delete`, segments whose largest timestamp is older than retention.ms. Without timestamps, the file's time counts.
 //
-// The active segment goes too, unless it is empty. Records that consumers may not read yet stay. A follower's log begins where its
-// leader's does.
+// The active segment is deleted too, unless it is empty. Records beyond the high watermark stay. A follower takes its log start offset from
+// its leader.
 //
-// Pure, and without an allocation, since each log is asked in turn and most are idle.
+// Pure, and free of allocations, because every log is checked in turn and most are idle.
 import type { PartitionLog } from './partition-log.ts'
 import type { Segment } from './segment/segment.ts'
 
-/** How many of the oldest segments go at `timeMs`. A segment whose age is not known stays: see `undatedSegment`. */
+/** Returns how many of the oldest segments have expired at `timeMs`. A segment of unknown age stays: see `undatedSegment`. */
 export function expiredCount(log: PartitionLog, timeMs: number): number {
   const { config, segments } = log
   let count = 0
@@ -23,7 +23,7 @@ export function expiredCount(log: PartitionLog, timeMs: number): number {
   return count
 }
 
-/** The next segment after the `count` that go, if its age decides and has to be found out first; else null. */
+/** Returns the segment after the `count` expired ones if its age decides and must be looked up first; otherwise null. */
 export function undatedSegment(log: PartitionLog, count: number): Segment | null {
   const { cleanupPolicy, retentionMs } = log.config
   if (
@@ -39,7 +39,7 @@ export function undatedSegment(log: PartitionLog, count: number): Segment | null
 
 function expiredBySize(log: PartitionLog, first: number): number {
   const { segments } = log
-  // A power cut may take uncommitted bytes, and retention.bytes have to be left after it too.
+  // A power cut may lose uncommitted bytes, and retention.bytes must be left even then.
   let bytes = -uncommittedBytes(log)
   for (let i = first; i < segments.length; i++) bytes += segments[i]!.appendedBytes
   let spareBytes = bytes - log.config.retentionBytes
@@ -51,7 +51,7 @@ function expiredBySize(log: PartitionLog, first: number): number {
   return count
 }
 
-/** Counts the bytes beyond the high watermark, in memory and in files: a power cut may take them. */
+/** Counts the bytes beyond the high watermark, in memory and in files. */
 function uncommittedBytes({ tail, segments, writes, highWatermark }: PartitionLog): number {
   const end = writes.syncedEnd
   let bytes = 0
@@ -64,7 +64,7 @@ function uncommittedBytes({ tail, segments, writes, highWatermark }: PartitionLo
   return bytes - end.bytes
 }
 
-/** Whether there is a segment at `index` that has records, all of which consumers may read. */
+/** Whether the segment at `index` exists, has records, and lies entirely below the high watermark. */
 function mayGo({ segments, endOffset, highWatermark }: PartitionLog, index: number): boolean {
   if (index >= segments.length) return false
   const isActive = index === segments.length - 1

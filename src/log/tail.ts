@@ -5,43 +5,43 @@
 import { assert } from '../lib/assert.ts'
 import { Pool } from '../lib/pool.ts'
 import { SLICE_WORDS } from '../native/contract.ts'
-import type { Batch } from './batch.ts'
+import type { AppendedBatch } from './appended-batch.ts'
 
-/** The most that one write takes to a segment. */
+/** The limits of one write to a segment. */
 export const SLICES_A_WRITE = 1024
 const BYTES_A_WRITE = 4 << 20
 
-type Ring = (Batch | undefined)[]
+type Ring = (AppendedBatch<unknown> | undefined)[]
 
 const FIRST_RING_LENGTH = 8
 const SPARE_RING_LENGTH_MAX = 16_384
 const SPARE_RINGS_MAX = 8
 
-/** This thread's empty rings, by their length. A busy log has a new tail after each drain, which grows as long as the last one. */
+/** This thread's spare rings, by length. A busy log gets a new tail after each drain, which grows to the length of the last one. */
 const spareRings = new Map<number, Pool<Ring>>()
 for (let length = FIRST_RING_LENGTH * 2; length <= SPARE_RING_LENGTH_MAX; length *= 2) {
   spareRings.set(length, new Pool<Ring>(() => new Array(length), SPARE_RINGS_MAX))
 }
 
-export class Tail {
+export class Tail<Batch extends AppendedBatch<unknown> = AppendedBatch<unknown>> {
   #ring: Ring = new Array(FIRST_RING_LENGTH)
   #head = 0
   #count = 0
   byteLength = 0
-  /** How often what is the oldest now was written into the journal once more, instead of to the segment. */
+  /** How often the oldest batch was carried: written to the journal again, instead of to its segment. */
   timesCarried = 0
 
   get count(): number {
     return this.#count
   }
 
-  /** Whether all of it was carried: then all of it lies in one group, in memory that only such batches share. */
+  /** Whether every batch was carried. They are then in one journal write, and in memory that only carried batches share. */
   get isCarried(): boolean {
     return this.timesCarried > 0 && this.#count > 0 && this.at(0).sequence === this.at(this.#count - 1).sequence
   }
 
   at(index: number): Batch {
-    return this.#ring[(this.#head + index) & (this.#ring.length - 1)]!
+    return this.#ring[(this.#head + index) & (this.#ring.length - 1)] as Batch
   }
 
   push(batch: Batch): void {
@@ -62,12 +62,12 @@ export class Tail {
     return batch
   }
 
-  /** Takes out the batches from `offset` on, newest first. One begins there. */
+  /** Removes and returns the batches from `offset` on, newest first. A batch must begin at `offset`. */
   cutFrom(offset: number): Batch[] {
     const gone: Batch[] = []
     while (this.#count > 0 && this.at(this.#count - 1).baseOffset >= offset) {
       const index = (this.#head + --this.#count) & (this.#ring.length - 1)
-      const batch = this.#ring[index]!
+      const batch = this.#ring[index] as Batch
       this.#ring[index] = undefined
       this.byteLength -= batch.length
       gone.push(batch)
@@ -76,12 +76,12 @@ export class Tail {
   }
 
   /**
-   * Puts the oldest batches into `slices`, as many as one write takes: of one segment, and up to the one that holds the record before
-   * `endOffset`. Returns how many.
+   * Fills `slices` with the oldest batches for one write, and returns their number. They belong to one segment, and end at the latest with
+   * the one that holds the record before `endOffset`.
    */
   gather(slices: Int32Array, endOffset: number): number {
     const { segment, position } = this.at(0)
-    assert(position === segment.drainedBytes, 'a segment is written where the write before ended')
+    assert(position === segment.drainedBytes, 'a segment is written where the previous write ended')
     let count = 0
     for (; count < this.#count && count < SLICES_A_WRITE; count++) {
       const batch = this.at(count)
@@ -95,7 +95,7 @@ export class Tail {
     return count
   }
 
-  /** Where the newest batches begin that have `bytesMax` at most together, and are in no journal group before `sequence`. */
+  /** Returns the first offset of the newest batches that fit `bytesMax` together and are in no journal write before `sequence`. */
   startOfNewest(bytesMax: number, sequence: number): number {
     for (let i = this.#count - 1, bytes = 0; i >= 0; i--) {
       const batch = this.at(i)
@@ -105,7 +105,7 @@ export class Tail {
     return this.startOffset
   }
 
-  /** Where the tail begins: the end of the last batch that left it, or never was in it. Not while it is empty. */
+  /** The end offset of the last batch before the tail. The tail must not be empty. */
   get startOffset(): number {
     const first = this.at(0)
     return first.baseOffset - first.gap
@@ -127,7 +127,7 @@ export class Tail {
     return low
   }
 
-  /** The tail is empty, and its log lets it go. */
+  /** Returns the ring of an empty tail to the pool, when its log drops it. */
   close(): void {
     if (this.#ring.length > FIRST_RING_LENGTH) this.#moveTo(new Array(FIRST_RING_LENGTH))
   }

@@ -1,17 +1,17 @@
-// How one log is written at present: whether a direct write is under way, what its files have that is not synced, how much each
-// sync carries, and where its readers are.
+// The write state of one log: whether a direct write is in flight, which part of its files is not fsynced, how much each fsync carries, and
+// how far its readers lag.
 //
-// Owner: the shard. The classes of storage/ that write segments change it: drainer.ts, direct-writes.ts, stream-syncs.ts and
-// journal-bypass.ts. Fetches tell it of their reads.
+// Owner: the shard. drainer.ts, direct-writes.ts, stream-syncs.ts and journal-bypass.ts in storage/write/ change it. Fetches report their
+// reads.
 import { RecentWrites } from './recent-writes.ts'
 import type { Segment } from './segment/segment.ts'
 
-/** As a shift: the average is over about two to the power of it. */
+/** The moving average covers about 2 ** SYNCS_AVERAGED fsyncs. */
 const SYNCS_AVERAGED = 3
-/** Counts end here, where V8 still keeps them as small integers. */
+/** Byte counts saturate here, where V8 still keeps them as small integers. */
 const LONG_AGO_BYTES = 2 ** 29
 
-/** Where the batches before an offset end in a segment's file. */
+/** The position in a segment's file at which the batches before an offset end. */
 export interface SegmentEnd {
   readonly offset: number
   readonly segment: Segment
@@ -31,12 +31,12 @@ export class WriteState {
   #bytesSinceRead = LONG_AGO_BYTES
   #bytesSinceFileRead = LONG_AGO_BYTES
 
-  /** A direct write is under way, or about to be: what is appended meanwhile gathers. */
+  /** A direct write is in flight or about to start. Batches that are appended meanwhile gather for the next one. */
   get isBusy(): boolean {
     return this.#isBusy
   }
 
-  /** So much comes that a copy in the journal would cost more than syncs of the log's own; see storage/write/journal-bypass.ts. */
+  /** The log gets so much that a copy in the journal would cost more than its own fsyncs; see storage/write/journal-bypass.ts. */
   get isStreaming(): boolean {
     return this.#isStreaming
   }
@@ -46,12 +46,12 @@ export class WriteState {
     return this.#takesLongBatches
   }
 
-  /** Where what is synced ends in the files of a log that streams. Null while everything that is in files is synced. */
+  /** The end of the fsynced part of a streaming log's files. Null while everything in its files is fsynced. */
   get syncedEnd(): SegmentEnd | null {
     return this.#syncedEnd
   }
 
-  /** The log's bytes in the journal group whose sync is being told. */
+  /** The log's bytes in the journal write whose fsync is being reported. */
   get groupBytes(): number {
     return this.#groupBytes
   }
@@ -70,7 +70,6 @@ export class WriteState {
     if (isFromFile) this.#bytesSinceFileRead = 0
   }
 
-  /** So many bytes go to a segment. */
   countWritten(bytes: number): void {
     this.#bytesSinceRead = Math.min(this.#bytesSinceRead + bytes, LONG_AGO_BYTES)
     this.#bytesSinceFileRead = Math.min(this.#bytesSinceFileRead + bytes, LONG_AGO_BYTES)
@@ -98,17 +97,17 @@ export class WriteState {
     this.#recentWrites.add(baseOffset, position)
   }
 
-  /** Where the batch at `baseOffset` begins in its segment's file, or -1 if no recent write began with it. */
+  /** Returns the file position of the batch at `baseOffset`, or -1 if no recent write began with it. */
   positionOf(baseOffset: number): number {
     return this.#recentWrites === null ? -1 : this.#recentWrites.positionOf(baseOffset)
   }
 
-  /** Other files took the place of the segments that recent writes went to. */
+  /** Forgets the recent writes, because their segments were replaced. */
   forgetPositions(): void {
     this.#recentWrites = null
   }
 
-  /** The files have more than what is synced, which ends here. */
+  /** Records where the fsynced part ends, when the files have more than that. */
   syncedTo(end: SegmentEnd): void {
     this.#syncedEnd = end
   }
@@ -125,7 +124,7 @@ export class WriteState {
     this.#groupBytes = 0
   }
 
-  /** A sync has carried so many bytes of the log. Returns how many the last few syncs carried on average. */
+  /** Counts an fsync that carried `bytes` of the log, and returns the moving average. */
   averageSync(bytes: number): number {
     this.#averageSyncBytes += (bytes - this.#averageSyncBytes) >> SYNCS_AVERAGED
     return this.#averageSyncBytes

@@ -1,7 +1,7 @@
-// Counts the requests of an incremental fetch session (KIP-227) for the follower that has it. Pure.
+// The follower's side of an incremental fetch session (KIP-227): its id and epoch. Pure.
 //
-// The leader remembers what the follower fetches, so that a request names only the partitions of which something has changed. A request
-// with epoch 0 names all of them, begins a new session, and ends the one whose id it has.
+// The leader remembers what the follower fetches, so a request lists only the partitions that have changed. A full request, with epoch 0,
+// lists them all, opens a new session, and closes the one whose id it has.
 import { ErrorCode } from '../model/error-codes.ts'
 
 const NO_SESSION = 0
@@ -11,7 +11,7 @@ export class FollowerSession {
   #id = NO_SESSION
   #epoch = 0
 
-  /** Of the next request. */
+  /** The session id for the next request. */
   get id(): number {
     return this.#id
   }
@@ -20,12 +20,12 @@ export class FollowerSession {
     return this.#epoch
   }
 
-  /** The next request has to name every partition. */
+  /** The next request is a full one. */
   get isNew(): boolean {
     return this.#epoch === 0
   }
 
-  /** The leader has answered. `id`: its session; 0 if it has no room for one. */
+  /** `id` is the session id in the leader's response; 0 if the leader has no room for a session. */
   onAnswer(id: number): void {
     const isSame = id !== NO_SESSION && (this.isNew || id === this.#id)
     if (!isSame) this.#epoch = 0
@@ -33,7 +33,7 @@ export class FollowerSession {
     this.#id = id
   }
 
-  /** The leader does not know where the session is. Returns false if the error is about something else. */
+  /** Resets the session after a session error. Returns false for any other error. */
   onError(error: number): boolean {
     switch (error) {
       case ErrorCode.FetchSessionIdNotFound:
@@ -49,7 +49,7 @@ export class FollowerSession {
     return true
   }
 
-  /** The connection has ended: nobody knows whether the last request came. */
+  /** After a disconnect it is unknown whether the leader got the last request. */
   onLost(): void {
     this.#epoch = 0
   }

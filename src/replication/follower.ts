@@ -1,11 +1,11 @@
-// Says what a follower does about the answers of its leader. Pure.
+// Decides how a follower reacts to its leader's responses: where it truncates, and how long it backs off. Pure.
 import { ErrorCode } from '../model/error-codes.ts'
 import type { EpochEnd, LeaderEpochs } from './leader-epochs.ts'
 
-/** The first pause after an error that ends soon. It doubles each time. */
+/** The first backoff after an error from stale metadata. It doubles with each retry. */
 const PAUSE_MS_MIN = 5
 
-/** Brokers hear of new metadata at different times, so these errors end soon. */
+/** Brokers get new metadata at different times, so these errors end soon. */
 const ENDING_SOON: ReadonlySet<number> = new Set([
   ErrorCode.NotLeaderOrFollower,
   ErrorCode.FencedLeaderEpoch,
@@ -16,11 +16,11 @@ const ENDING_SOON: ReadonlySet<number> = new Set([
 ])
 
 /**
- * The follower's log differs from its leader's, in which `leaders` ends before the follower's last record. Returns where to cut: behind
- * the last record that both may have. If the logs differ before that too, the leader says so to the next fetch.
+ * Returns where a diverged follower truncates: after the last record that both logs may have (KIP-101, KIP-279). `leaders` is the diverging
+ * epoch in the leader's response. If the logs diverge earlier still, the next response says so.
  */
 export function cutFor(epochs: LeaderEpochs, endOffset: number, leaders: EpochEnd): number {
-  // All that is here may be of older epochs than the leader speaks of.
+  // The whole local log may be from epochs before the leader's.
   const own = epochs.endOf(leaders.epoch, endOffset)
   return Math.min(leaders.endOffset, own?.endOffset ?? endOffset)
 }
@@ -30,25 +30,25 @@ export interface LogRange {
   readonly endOffset: number
 }
 
-/** `truncate`: the log is to end at `offset`. `restart`: it is to begin there, with nothing of what it has. */
+/** `truncate` ends the log at `offset`. `truncate-fully` empties it, and starts it there. */
 export interface Remedy {
-  readonly kind: 'truncate' | 'restart'
+  readonly kind: 'truncate' | 'truncate-fully'
   readonly offset: number
 }
 
-/** What to do if the leader had nothing at the log's end, and has `leaders`. Null if it fits by now. */
+/** Handles OFFSET_OUT_OF_RANGE, given the range of the leader's log. Returns null if the local log end is within it by now. */
 export function remedyFor(endOffset: number, leaders: LogRange): Remedy | null {
   if (endOffset > leaders.endOffset) return { kind: 'truncate', offset: leaders.endOffset }
-  if (endOffset < leaders.startOffset) return { kind: 'restart', offset: leaders.startOffset }
+  if (endOffset < leaders.startOffset) return { kind: 'truncate-fully', offset: leaders.startOffset }
   return null
 }
 
-/** Whether an error says only that one of the brokers has older metadata. */
+/** Whether an error only means that one of the two brokers has stale metadata. */
 export function endsSoon(error: number): boolean {
   return ENDING_SOON.has(error)
 }
 
-/** How long a partition is not asked for after an error. `failures`: how many there were before, one after the other. */
+/** Returns a partition's backoff after an error. `failures` is the number of consecutive errors before it. */
 export function pauseMs(error: number, failures: number, msMax: number): number {
   return endsSoon(error) ? Math.min(PAUSE_MS_MIN * 2 ** failures, msMax) : msMax
 }

@@ -1,13 +1,13 @@
-// Says how far a partition is committed: keeps the high watermark for the replica that leads it. Pure.
+// Computes a partition's high watermark from the log end offsets of its replicas. Pure.
 //
-// Owner: the partition's log, on its shard. Each method that can move the high watermark returns whether it did.
+// Owner: the shard. `Partition` extends this class. Each method that can advance the high watermark returns whether it did.
 //
 // Invariants:
 //   - Every replica that counts has everything before the high watermark.
-//   - This replica counts, and so do the others of the committed ISR and those that were asked to join it. A replica that leaves
+//   - This replica counts, and so do the committed ISR and the replicas proposed for it: the maximal ISR of KIP-497. A replica that leaves
 //     counts until the controller has confirmed that it left.
-//   - While the committed ISR is smaller than it must be, nothing more is committed.
-//   - The high watermark falls only when a leadership begins, or when the log itself is cut.
+//   - While the committed ISR is below min.insync.replicas, nothing more is committed (KIP-966).
+//   - The high watermark falls only when a leadership begins, or when the log itself is truncated.
 
 /** A replica that has everything before `end`. */
 export interface ReplicaEnd {
@@ -20,33 +20,33 @@ type OtherReplica = { -readonly [Key in keyof ReplicaEnd]: ReplicaEnd[Key] }
 const NOBODY: readonly OtherReplica[] = []
 
 export class HighWatermarkTracker {
-  /** Before this, everything is committed. */
+  /** Records before this offset are committed. */
   highWatermark: number
-  /** Before this, everything is here, as durable as the topic asks for. */
+  /** Records before this offset are as durable on this broker as the topic promises. */
   #localEnd: number
-  /** The others of the committed ISR. */
+  /** The other replicas in the committed ISR. */
   #inSync = NOBODY
-  /** Those that are about to join it. */
+  /** The replicas that are about to join it. */
   #joining = NOBODY
-  /** False while nothing can be committed: the committed ISR is smaller than it must be. */
+  /** False while the committed ISR is below min.insync.replicas, so that nothing can be committed. */
   hasEnoughInSync = true
-  /** Before this, everything was committed when the leadership began. */
+  /** Records before this offset were committed when the leadership began. */
   #committedBefore = 0
 
   /** Until `begin` this is the only replica. */
-  constructor(ownEnd: number) {
-    this.#localEnd = ownEnd
-    this.highWatermark = ownEnd
+  constructor(localEnd: number) {
+    this.#localEnd = localEnd
+    this.highWatermark = localEnd
   }
 
-  /** No other replica is waited for: the records of this one are committed. */
+  /** The high watermark waits for no other replica. */
   get isAlone(): boolean {
     return this.hasEnoughInSync && this.#inSync.length + this.#joining.length === 0
   }
 
   /**
-   * This replica leads from now on. `committedBefore`: the high watermark that it knew before. `others` are the other replicas of
-   * the committed ISR, which must have `inSyncMin` replicas, this one included.
+   * Begins a leadership. `committedBefore` is the high watermark known so far. `others` are the other replicas in the committed ISR, which
+   * needs `inSyncMin` replicas, this one included.
    */
   begin(committedBefore: number, others: readonly number[], inSyncMin: number): void {
     this.#committedBefore = committedBefore
@@ -62,7 +62,7 @@ export class HighWatermarkTracker {
     return this.#advance()
   }
 
-  /** The replica asked for what begins at `end`, so it has everything before. */
+  /** The replica has fetched at `end`, so it has everything before it. */
   fetched(id: number, end: number): boolean {
     const replica = this.#find(id)
     if (replica === undefined) return false
@@ -70,14 +70,14 @@ export class HighWatermarkTracker {
     return this.#advance()
   }
 
-  /** These replicas are about to be let into the ISR, and no others: they count from now on, each with what it has. */
+  /** Sets the replicas that are about to join the ISR. They count from now on, each with its log end offset. */
   joining(replicas: readonly ReplicaEnd[]): boolean {
     if (replicas.length + this.#joining.length === 0) return false
     this.#joining = replicas.map(({ id, end }) => ({ id, end }))
     return this.#advance()
   }
 
-  /** The controller has settled who is in sync: see `begin`. */
+  /** Applies an ISR that the controller has committed. See `begin` for the parameters. */
   isrCommitted(others: readonly number[], inSyncMin: number): boolean {
     // A replica that is in sync has all committed records, or it could not have joined.
     const end = Math.max(this.highWatermark, this.#committedBefore)
@@ -86,27 +86,27 @@ export class HighWatermarkTracker {
     return this.requireInSync(inSyncMin)
   }
 
-  /** The committed ISR must have so many replicas, this one included. */
+  /** Sets the minimum size of the committed ISR, this replica included. */
   requireInSync(inSyncMin: number): boolean {
     this.hasEnoughInSync = this.#inSync.length + 1 >= inSyncMin
     return this.#advance()
   }
 
-  /** Everything before `offset` is known to be committed, although this replica had forgotten it: for what is deleted was. */
+  /** Records before `offset` were deleted, which proves that they were committed, although this replica may not have known. */
   learnCommitted(offset: number): boolean {
     this.#committedBefore = Math.max(this.#committedBefore, offset)
     for (const other of [...this.#inSync, ...this.#joining]) other.end = Math.max(other.end, offset)
     return this.#advance()
   }
 
-  /** The log was cut at `end`: other records come there, and nothing is known of these. */
+  /** The log was truncated to `end`. Other records will take the later offsets, so what was known about those is void. */
   truncateTo(end: number): void {
     this.stepBackTo(end)
     this.#committedBefore = Math.min(this.#committedBefore, end)
     for (const other of [...this.#inSync, ...this.#joining]) other.end = Math.min(other.end, end)
   }
 
-  /** The log ends at `end`, and the records that it had behind that are about to come again. */
+  /** The log ends at `end`, but the same records are about to be appended again. */
   stepBackTo(end: number): void {
     this.#localEnd = end
     this.highWatermark = Math.min(this.highWatermark, end)

@@ -1,31 +1,29 @@
-// Knows how far the other replicas of a partition are behind its leader, and decides whom the controller is to let into the ISR, or out
-// of it. Pure.
+// Tracks how far a leader's followers lag, and decides when to propose that the ISR expands or shrinks (AlterPartition, KIP-497). Pure.
 //
-// Owner: the partition's log, while this node leads it. `Leader` keeps the high watermark by what is decided here.
+// Owner: the `Partition`, while it leads.
 //
 // Invariants:
-//   - A state of the partition counts once, whether an answer of the controller brings it first or the metadata.
-//   - There is one proposal at a time. It stands until a newer state of the partition shows what became of it, because an earlier try
-//     may have been carried out. Only INELIGIBLE_REPLICA proves that none was.
+//   - Each partition epoch is applied once, whether an AlterPartition response or the metadata brings it first.
+//   - One proposal is in flight at a time. It stands until a newer partition epoch shows its outcome, because an earlier attempt may have
+//     succeeded. Only INELIGIBLE_REPLICA proves that none did.
 import { ErrorCode } from '../model/error-codes.ts'
 import type { ReplicaEnd } from './high-watermark.ts'
 import type { LeaderEpochs } from './leader-epochs.ts'
 
-/** The other replicas of a partition, as the controller has settled it. */
+/** The other replicas of a partition, as the controller has committed them. */
 export interface OtherReplicas {
   readonly all: readonly number[]
   readonly inSync: readonly number[]
-  /** Replicas that a reassignment adds, and that do not count for min.insync.replicas yet: see `inSyncMinOf`. Left out: none. */
+  /** Replicas that a reassignment adds, and that do not count for min.insync.replicas yet: see `inSyncMinOf`. Default: none. */
   readonly copying?: readonly number[]
-  /** Counts the partition's states. */
   readonly partitionEpoch: number
 }
 
 /**
- * How many replicas must be in sync. A partition with fewer replicas than `configured` needs all of them. A new replica counts once it has
- * been in the ISR: else a partition would refuse producers for as long as its first followers copy it.
+ * Returns the effective min.insync.replicas. A partition with fewer replicas than `configured` needs all of them. A new replica counts once
+ * it has been in the ISR; otherwise a partition would reject producers while its first followers catch up.
  *
- * It may count no later. A controller takes a replica that leaves a small ISR for eligible to lead (KIP-966), and relies on the leader to
+ * It must count no later. The controller makes a replica that leaves a small ISR eligible to lead (KIP-966), and relies on the leader to
  * commit nothing without it. So no replica in the ISR or the ELR is ever among `copying`.
  */
 export function inSyncMinOf(configured: number, others: OtherReplicas | undefined): number {
@@ -45,17 +43,17 @@ export interface ProposedMember {
   readonly brokerEpoch: number
 }
 
-/** What the controller is asked for: the whole ISR, the leader included. */
+/** One partition of an AlterPartition request. `members` is the whole ISR, the leader included. */
 export interface IsrChange {
   readonly topicId: string
   readonly partition: number
   readonly leaderEpoch: number
-  /** Of the state that is to change. */
+  /** The epoch of the state that is to change. */
   readonly partitionEpoch: number
   readonly members: readonly ProposedMember[]
 }
 
-/** What the controller says to it. The state is of interest only without an error. */
+/** One partition of an AlterPartition response. The state is valid only without an error. */
 export interface IsrAnswer {
   readonly change: IsrChange
   readonly error: number
@@ -73,37 +71,37 @@ export interface LedLog {
 
 export interface Circumstances {
   readonly nowMs: number
-  /** A replica that has lacked something for so long leaves the ISR. */
+  /** A replica that lags for this long leaves the ISR (replica.lag.time.max.ms). */
   readonly lagMsMax: number
-  /** Whether the broker serves, and is still in the life that it fetched in. */
+  /** Whether the broker is neither fenced nor shutting down, and still has the broker epoch of its fetch (KIP-841, KIP-903). */
   mayJoin(replica: number, brokerEpoch: number): boolean
 }
 
 interface Follower {
   readonly id: number
   brokerEpoch: number
-  /** It has everything before this. */
+  /** The follower's log end offset, as of its last fetch. */
   end: number
-  /** When it last had everything that there was, and asked for more. A replica in sync that has everything need not ask. */
+  /** The last time at which it was caught up and fetched more. An in-sync replica that is caught up need not fetch. */
   caughtUpMs: number
-  /** Since when it has lacked something, as far as anybody has looked; Infinity if it did not. */
+  /** The time since which it is known to lag; Infinity if it did not at the last check. */
   lacksSinceMs: number
-  /** When it fetched last, and where the leader's log ended then. */
+  /** The time of its last fetch, and the leader's log end offset then. */
   fetchedMs: number
   endWhenFetched: number
 }
 
 const NEVER = Number.NEGATIVE_INFINITY
 
-/** What follows from the controller's answer to a proposal. */
+/** The outcome of a proposal, by the error in the controller's response. */
 export type Verdict =
-  /** The state in the answer holds. */
+  /** The state in the response holds. */
   | 'altered'
-  /** The last settled state holds. */
+  /** The last committed state holds. */
   | 'unaltered'
   /** Newer metadata will tell. */
   | 'unknown'
-  /** Nobody has judged the proposal: it is to be sent again. */
+  /** No active controller has decided, so the proposal must be retried. */
   | 'unjudged'
 
 export function verdictOf(error: number): Verdict {
@@ -120,7 +118,7 @@ export function verdictOf(error: number): Verdict {
     case ErrorCode.UnknownTopicOrPartition:
       return 'unknown'
     default:
-      // NOT_CONTROLLER among them: that controller knows less than this leader.
+      // This includes NOT_CONTROLLER: that controller knows less than this leader.
       return 'unjudged'
   }
 }
@@ -128,7 +126,7 @@ export function verdictOf(error: number): Verdict {
 export class IsrTracker {
   #others: OtherReplicas
   #followers: readonly Follower[]
-  /** Who is to be in sync beside the leader. Null if nothing is asked for. */
+  /** The followers of the proposed ISR. Null while no proposal is in flight. */
   #proposed: readonly Follower[] | null = null
 
   constructor(others: OtherReplicas) {
@@ -140,16 +138,16 @@ export class IsrTracker {
     return this.#others
   }
 
-  /** Whether the state is the one of `partitionEpoch`, and no other is proposed. */
+  /** Whether the state has `partitionEpoch`, and no proposal is in flight. */
   restsAt(partitionEpoch: number): boolean {
     return this.#proposed === null && this.#others.partitionEpoch === partitionEpoch
   }
 
-  /** The controller has settled the partition's state. False if that is known already, or something newer. */
+  /** Applies a state that the controller has committed. Returns false if its partition epoch, or a newer one, is known already. */
   settle(others: OtherReplicas): boolean {
     const { partitionEpoch } = this.#others
     if (others.partitionEpoch < partitionEpoch) return false
-    // An answer has told the ISR of a state. Only metadata tells its replicas, too: the change may have ended a move.
+    // A response has only the ISR. The metadata of the same epoch has the replicas too, and the change may have ended a reassignment.
     this.#others = others
     this.#followers = others.all.map((id) => this.#find(id) ?? newFollower(id))
     if (others.partitionEpoch === partitionEpoch) return false
@@ -158,13 +156,13 @@ export class IsrTracker {
   }
 
   /**
-   * The replica asks for what begins at `offset`, and the leader's log ends at `endOffset`. True if it is outside the ISR, so that
-   * there may be something to decide.
+   * Records a fetch at `offset` while the leader's log ends at `endOffset`. Returns true if the replica is outside the ISR, and so may be
+   * ready to join.
    */
   fetched(replica: number, brokerEpoch: number, offset: number, endOffset: number, nowMs: number): boolean {
     const follower = this.#find(replica)
     if (follower === undefined) return false
-    // A busy log has grown by the time that its follower asks again: so it counts what there was when it asked last.
+    // A busy log has grown by the next fetch. So a follower that has reached the log end of its previous fetch was caught up then.
     if (offset >= endOffset) follower.caughtUpMs = nowMs
     else if (offset >= follower.endWhenFetched) follower.caughtUpMs = Math.max(follower.caughtUpMs, follower.fetchedMs)
     if (offset >= Math.min(endOffset, follower.endWhenFetched)) follower.lacksSinceMs = Number.POSITIVE_INFINITY
@@ -175,12 +173,12 @@ export class IsrTracker {
     return !this.#others.inSync.includes(replica)
   }
 
-  /** A later life of the replica's broker has fetched already. This fetch was on its way when the one before it ended. */
+  /** Whether a later incarnation of the replica's broker has fetched already, so that this fetch is a delayed one. */
   isOfPast(replica: number, brokerEpoch: number): boolean {
     return brokerEpoch >= 0 && (this.#find(replica)?.brokerEpoch ?? -1) > brokerEpoch
   }
 
-  /** The replicas that lack something before `endOffset`. `ms`: since they last had everything; null if that was never seen. */
+  /** Lists the replicas that lag behind `endOffset`. `ms` is the time since they were caught up; null if that was never seen. */
   lags(endOffset: number, nowMs: number): { replica: number; records: number; ms: number | null }[] {
     return this.#followers.flatMap(({ id: replica, end, caughtUpMs }) => {
       const ms = caughtUpMs === NEVER ? null : Math.max(0, nowMs - caughtUpMs)
@@ -188,19 +186,19 @@ export class IsrTracker {
     })
   }
 
-  /** Every replica in sync has everything before `endOffset`. */
+  /** Whether every replica in the ISR has everything before `endOffset`. */
   haveAll(endOffset: number): boolean {
     return this.#followers.every(({ id, end }) => end >= endOffset || !this.#others.inSync.includes(id))
   }
 
-  /** Every replica in sync had everything until now. */
+  /** Records that every replica in the ISR was caught up until now. */
   hadAllUntil(nowMs: number): void {
     for (const follower of this.#followers) {
       if (this.#others.inSync.includes(follower.id)) follower.lacksSinceMs = nowMs
     }
   }
 
-  /** Who is to be in sync beside the leader from now on: ask the controller for it. Null if there is nothing to ask for. */
+  /** Returns the followers of a new ISR, which the caller proposes to the controller; null if there is nothing to propose. */
   propose(log: LedLog, circumstances: Circumstances): readonly ProposedMember[] | null {
     if (this.#proposed !== null) return null
     const { inSync } = this.#others
@@ -212,14 +210,14 @@ export class IsrTracker {
     return members.map(({ id, brokerEpoch }) => ({ brokerId: id, brokerEpoch }))
   }
 
-  /** What was proposed was not carried out, and will not be. */
+  /** Ends the proposal in flight, whose outcome is known. */
   withdraw(): void {
     this.#proposed = null
   }
 
   /**
-   * The replicas outside the ISR that count for the high watermark as if they were in it. Some are proposed, and may be in it already.
-   * Others have caught up: if the high watermark ran ahead of them they could never join the ISR of a busy partition.
+   * Returns the replicas outside the ISR that the high watermark waits for. Some are proposed, and may be in the ISR already. Others have
+   * caught up: if the high watermark ran ahead of them, they could never join the ISR of a busy partition.
    */
   joining(log: LedLog, circumstances: Circumstances): readonly ReplicaEnd[] {
     const { inSync } = this.#others
@@ -249,14 +247,14 @@ function newFollower(id: number): Follower {
   }
 }
 
-/** A replica that lacks committed records could lose them as the next leader: so could one that was never within this epoch. */
+/** A replica that lacks committed records could lose them as the next leader. So could one that has not reached the current epoch. */
 function canJoin({ id, brokerEpoch, end }: Follower, log: LedLog, circumstances: Circumstances): boolean {
   const { highWatermark, leaderEpochs } = log
   return end >= Math.max(highWatermark, leaderEpochs.latestStartOffset) && circumstances.mayJoin(id, brokerEpoch)
 }
 
 function isLate(follower: Follower, { endOffset }: LedLog, { nowMs, lagMsMax }: Circumstances): boolean {
-  // The time runs from the first look, unless it is known better.
+  // The lag counts from the first check that sees it, unless an earlier time is known.
   follower.lacksSinceMs = follower.end >= endOffset ? Number.POSITIVE_INFINITY : Math.min(follower.lacksSinceMs, nowMs)
   return nowMs - follower.lacksSinceMs >= lagMsMax
 }

@@ -1,4 +1,4 @@
-// Knows at which offset each leader epoch began (KIP-101). Answers OffsetForLeaderEpoch, and says where a follower must cut.
+// The leader epoch cache: the offset at which each epoch began (KIP-101). It serves OffsetForLeaderEpoch, and finds where logs diverge.
 //
 // Pure. Both columns grow strictly: if several epochs began at the same offset, only the last is kept, because the others have no
 // records. On disk it is Kafka's `leader-epoch-checkpoint` text file.
@@ -12,10 +12,10 @@ export interface EpochEnd {
 export class LeaderEpochs {
   readonly #epochs: number[] = []
   readonly #startOffsets: number[] = []
-  /** How many of them are in the file. */
+  /** The number of entries that are in the file. */
   storedCount = 0
 
-  /** From (epoch, start offset) pairs. */
+  /** Builds the cache from (epoch, start offset) pairs. */
   static of(pairs: readonly (readonly [number, number])[]): LeaderEpochs {
     const epochs = new LeaderEpochs()
     for (const [epoch, startOffset] of pairs) epochs.assign(epoch, startOffset)
@@ -51,7 +51,7 @@ export class LeaderEpochs {
     return epoch
   }
 
-  /** Where reading after the last record of `epoch` would begin to differ from `offset`; null when it does not. */
+  /** Returns where this log diverges from one that ends at `offset` with a record of `epoch`; null if it does not. */
   divergence(epoch: number, offset: number, logEndOffset: number): EpochEnd | null {
     if (epoch < 0) return null
     const end = this.endOf(epoch, logEndOffset)
@@ -68,8 +68,8 @@ export class LeaderEpochs {
   }
 
   /**
-   * `epoch` begins at `startOffset`, with a batch or with its leader; true if that is news. Epochs that began there, or later, have
-   * no records.
+   * Records that `epoch` begins at `startOffset`, with a batch or with an election, and returns true if that is new. Epochs that began
+   * there or later have no records, and are removed.
    */
   assign(epoch: number, startOffset: number): boolean {
     if (epoch === this.latest()) return false
@@ -81,14 +81,14 @@ export class LeaderEpochs {
   }
 
   /**
-   * The log ended at `endOffset`, and goes on with a batch of `nextEpoch`, perhaps behind a gap. Later epochs that began there had no
-   * record: this node led in them.
+   * The log continues after `endOffset` with a batch of `nextEpoch`, perhaps after a gap. Later epochs that began there are removed: this
+   * broker led in them, and wrote nothing.
    */
   endAt(endOffset: number, nextEpoch: number): void {
     if (nextEpoch < this.latest()) this.truncateFrom(endOffset)
   }
 
-  /** Records before `offset` are gone, and so are epochs that ended there: the one of `offset` begins with it. */
+  /** Removes the epochs that ended at or before a new log start. The epoch that contains `offset` begins there from now on. */
   truncateBefore(offset: number): void {
     let first = 0
     while (first + 1 < this.count && this.#startOffsets[first + 1]! <= offset) first++
@@ -99,14 +99,14 @@ export class LeaderEpochs {
     this.storedCount = 0
   }
 
-  /** Records from `offset` on are gone, and so are epochs that began there. */
+  /** Removes the epochs that begin at or after `offset`. */
   truncateFrom(offset: number): void {
     let count = this.count
     while (count > 0 && this.#startOffsets[count - 1]! >= offset) count--
     if (count === this.count) return
     this.#epochs.length = count
     this.#startOffsets.length = count
-    // To be stored anew, be there none left.
+    // The file must be rewritten, even if no entry is left.
     this.storedCount = -1
   }
 

@@ -1,8 +1,8 @@
-// Reads a log from its start to its end, whole batches at a time: for those who keep a state that the log tells, as
-// coordinators do. Not for fetches: this copies.
+// Reads a log from start to end, whole batches at a time, for callers that rebuild a state from it, as coordinators do. Fetches do not use
+// it, because it copies.
 //
-// Owner: the shard of the partition. What is in memory is drained first, so that the segment files are all of it; till it is
-// read, they are not changed.
+// Owner: the shard of the partition. The tail is drained first, so that the segment files have everything. They are not changed until the
+// scan ends.
 
 import type { PartitionLog } from '../log/partition-log.ts'
 import { readBatchRun } from '../log/read/batch-run.ts'
@@ -27,8 +27,8 @@ export class BatchScan {
   }
 
   /**
-   * Everything that is durable now, as runs of whole batches of about `bytesMax`, more if one batch is longer. Each is an
-   * array of its own. Rejects when a segment holds what is no batch, and when nothing can be drained any more.
+   * Yields everything that is durable now, as whole batches in new arrays of about `bytesMax`, or more if one batch is longer. Rejects if a
+   * segment holds an invalid batch, or if the log cannot be drained any more.
    */
   async *runs(log: PartitionLog, bytesMax: number): AsyncGenerator<Uint8Array<ArrayBuffer>> {
     await this.#drainer.drainTo(log, log.durableOffset)

@@ -1,8 +1,8 @@
-// Manages the logs of this shard's partitions. A log is opened by recovery, or when somebody first asks for it; it is closed and removed
-// when its partition goes.
+// Manages the logs of this shard's partitions. A log is opened by recovery or by its first request, and is closed and removed when its
+// partition leaves this broker. replica-roles.ts makes it a leader or a follower.
 //
-// Owner: the shard. Idle partitions cost next to nothing: one with nothing on disk is a route only. The first request for it makes its
-// log, and the first drain makes its directory and files. After a start, small logs may sleep in the same way: see sleeping-logs.ts.
+// Owner: the shard. An idle partition with nothing on disk is only a route. Its first request creates its log, and the first drain its
+// directory and files. After startup, small logs may sleep in the same way: see recovery/sleeping-logs.ts.
 
 import { journalBatchBytesMax } from '../config/limits.ts'
 import type { Settings } from '../config/settings.ts'
@@ -52,13 +52,13 @@ export interface LogManagerOptions extends ReplicaRolesOptions {
   sleeping: SleepingLogs
   storeLogStarts: (changes: readonly OffsetChange[]) => Promise<void>
   storeCleanOffsets: (changes: readonly OffsetChange[]) => Promise<void>
-  /** A log is closed for deletion: resolves when others have let go of its files. */
+  /** Called when a log is closed for deletion. Resolves when others have released its files. */
   onLeaving: (log: PartitionLog) => Promise<void>
   /** See `LogRemovalsOptions`. */
   isOpen: () => boolean
   forget: (log: PartitionLog) => Promise<void>
   checkpoint: () => Promise<void>
-  /** A log shall change between journaled and direct, which it can at the next checkpoint. */
+  /** Called when a log should switch between journaled and direct, which it can at the next checkpoint. */
   onRouteChanged: () => void
   onFailure: (error: Error) => void
 }
@@ -70,13 +70,13 @@ export class LogManager implements ImageListener {
   readonly #held = new Set<PartitionLog>()
   readonly #removals: LogRemovals
   readonly #roles: ReplicaRoles
-  /** Reads a setting of the broker that may change while it runs. */
+  /** Reads a dynamic broker config. */
   readonly server: ServerProperty
   /** The settings of each topic that exists. */
   readonly #configs = new Map<string, TopicSettings>()
-  /** The settings of topics that have none of their own; null until one needs them. */
+  /** The settings of topics without overrides; null until one needs them. */
   #defaults: TopicSettings | null = null
-  /** Partitions that recovery asked for and metadata does not have, by topic id. */
+  /** The partitions that recovery has found and metadata does not have, by topic id. */
   readonly #unknown = new Map<Uuid, Set<number>>()
   #isLost = false
 
@@ -99,19 +99,19 @@ export class LogManager implements ImageListener {
     return this.#logs
   }
 
-  /** The walk wakes each sleeping log when its turn comes. That log comes once more among the open logs. */
+  /** Yields all logs, and wakes each sleeping one in its turn. Such a log is yielded again among the open logs. */
   *everyLog(): Generator<PartitionLog> {
     for (const route of this.#options.sleeping.routes()) yield this.#openWithoutFiles(route)
     yield* this.#logs
   }
 
-  /** The walk covers open and sleeping logs, and wakes none. */
+  /** Yields a summary of every open or sleeping log, and wakes none. */
   *summaries(): Generator<LogSummary> {
     yield* this.#logs
     yield* this.#options.sleeping.summaries()
   }
 
-  /** The logs whose policy is `compact`, or that and `delete`. */
+  /** The logs whose cleanup.policy includes `compact`. */
   get compacted(): ReadonlySet<PartitionLog> {
     return this.#compacted
   }
@@ -132,7 +132,7 @@ export class LogManager implements ImageListener {
     this.#options.routes.addPartition(topic, partition)
   }
 
-  /** Opens the log of a partition that sleeps, or has no record. Null if the partition does not live here. */
+  /** Opens the log of a partition that sleeps or has no records. Returns null if it is not on this shard, or is still being removed. */
   openNew(route: PartitionRoute): PartitionLog | null {
     if (route.shard !== this.#options.shardIndex || route.placement === 'elsewhere') return null
     return this.#removals.isBusy(this.identityOf(route)) ? null : this.#openWithoutFiles(route)
@@ -143,7 +143,7 @@ export class LogManager implements ImageListener {
     // The log may be direct at once: recovery walks a log without a row, and the journal has none of its batches. A sleeping log has a
     // row, but it wakes before its topic's settings change, so it does not want to be direct.
     if (log.wantsDirect) log.goDirect()
-    // No row needs this epoch: a start, too, has the epoch begin where the log ends.
+    // This epoch needs no checkpoint row: after a restart it begins at the log end too.
     if (this.leads(route)) log.leaderEpochs.assign(log.partition.leaderEpoch, log.endOffset)
     return log
   }
@@ -165,7 +165,7 @@ export class LogManager implements ImageListener {
     return maySleep(route, config) && !this.#takesLongBatches(config) ? route : null
   }
 
-  /** After recovery, before the first checkpoint: the logs that this node leads know where its epoch began. */
+  /** Records where the current epoch begins in each log that this broker leads. It runs after recovery, before the first checkpoint. */
   beginEpochs(): void {
     for (const log of this.#logs) this.#beginEpoch(log)
   }
@@ -223,14 +223,14 @@ export class LogManager implements ImageListener {
     return route.log ?? this.open(route, emptyLogAt(this.identityOf(route), 0), highWatermark)
   }
 
-  /** The log directory has failed: its partitions answer with that error. */
+  /** Closes all logs with KAFKA_STORAGE_ERROR, because the log directory has failed. */
   loseDirectory(): void {
     this.#isLost = true
     this.wakeAll()
     for (const log of this.#logs) log.close(ErrorCode.KafkaStorageError)
   }
 
-  /** The partitions that live here, if their log directory is there. */
+  /** Returns the partitions of this shard that are online. */
   ownRoutes(): PartitionRoute[] {
     const found: PartitionRoute[] = []
     for (const topic of this.#options.routes.topics()) {
@@ -239,14 +239,14 @@ export class LogManager implements ImageListener {
     return found
   }
 
-  /** Whether the partition lives here, and its log directory is there. */
+  /** Whether the partition is on this shard, and online. */
   isOwn(topicId: string, partition: number): boolean {
     const route = this.#options.routes.topicById(topicId)?.partitions[partition]
     if (route === undefined) this.#noteUnknown(topicId, partition)
     return this.#isOwn(route)
   }
 
-  /** Hands over the partitions that recovery has met and metadata does not have. */
+  /** Returns and forgets the partitions that recovery has found and metadata does not have. */
   takeUnknown(): UnknownPartition[] {
     const unknown = [...this.#unknown].flatMap(([topicId, partitions]) =>
       Array.from(partitions, (partition) => ({ topicId, partition })),
@@ -255,7 +255,7 @@ export class LogManager implements ImageListener {
     return unknown
   }
 
-  /** Every replica in sync is known to have had the records before `highWatermark`. */
+  /** Every replica in the ISR is known to have had the records before `highWatermark`. */
   open(route: PartitionRoute, state: RecoveredLog, highWatermark: number): PartitionLog {
     const { image, idWords } = route.topic
     const { rolls, rows, sleeping } = this.#options
@@ -269,12 +269,12 @@ export class LogManager implements ImageListener {
     return log
   }
 
-  /** The partition's log is another shard's. Its files stay where they are. */
+  /** Closes a log that another shard has taken over. Its files stay where they are. */
   letGo(route: PartitionRoute, shard: number): void {
     const log = route.log!
     const { routes, directories } = this.#options
     route.log = null
-    // The route changes before `close` tells readers: they look there for the partition's new shard.
+    // The route changes before `close` wakes the readers, which look up the new shard there.
     routes.move(route, shard)
     this.#logs.delete(log)
     this.#compacted.delete(log)
@@ -286,7 +286,7 @@ export class LogManager implements ImageListener {
   /** Opens the log of a partition that another shard had. */
   take(route: PartitionRoute, state: RecoveredLog, highWatermark: number): PartitionLog {
     const { routes, shardIndex } = this.#options
-    // Nothing runs between the two calls. Whoever asked for the partition then would open an empty log.
+    // Nothing may run between these two calls: a request for the partition would open an empty log.
     routes.move(route, shardIndex)
     const log = this.open(route, state, highWatermark)
     log.beforeRowChange()
@@ -299,7 +299,7 @@ export class LogManager implements ImageListener {
     return { topic: name, topicId, partition: route.partition, directory }
   }
 
-  /** The cluster's own topics are durable, and nothing is held for groups in them, whatever the defaults are. */
+  /** Internal topics are durable and have no retention hold, whatever the defaults are. */
   configOf(topic: string): TopicSettings {
     let config = this.#configs.get(topic)
     if (config === undefined) {
@@ -314,17 +314,17 @@ export class LogManager implements ImageListener {
     return config
   }
 
-  /** After each journal group, and once there is a journal. */
+  /** Continues the removal of dropped logs. It runs when the journal opens, and after each journal write. */
   removeLeaving(): void {
     this.#removals.run()
   }
 
-  /** Removes the segments that have no record left, and their files. A file that is being read stays open. */
+  /** Removes the segments before the log start offset, and their files. A file that is being read stays open. */
   async removeObsolete(log: PartitionLog): Promise<void> {
     const { disk, drainer, files, fileChanges } = this.#options
     if (!log.hasObsolete) return fileChanges.whenIdle(log)
     await fileChanges.run(log, async () => {
-      // The files are another shard's, or go with the partition.
+      // The files belong to another shard by now, or are removed with the partition.
       if (log.isClosed) return
       for (const segment of log.takeObsolete()) {
         await drainer.leave(segment)
@@ -334,7 +334,7 @@ export class LogManager implements ImageListener {
     })
   }
 
-  /** The topic's settings may have changed. */
+  /** Applies the topic's current settings to its logs. */
   #configure(name: string): void {
     const topic = this.#options.routes.topicByName(name)
     this.#wake(topic?.partitions)
@@ -343,27 +343,27 @@ export class LogManager implements ImageListener {
     let isChanged = false
     for (const { log, partition } of topic?.partitions ?? []) {
       if (log === null) continue
-      // The log's row says how it is recovered.
+      // The log's checkpoint row says how it is recovered.
       const isOtherwise =
         log.config.durable !== config.durable || log.writes.takesLongBatches !== this.#takesLongBatches(config)
       if (isOtherwise) log.beforeRowChange()
       if (!config.durable) log.writes.stream(false)
       log.configure(config)
       this.#sort(log)
-      // Another number of replicas may have to be in sync.
+      // min.insync.replicas may have changed.
       if (log.partition.isLeader) this.#roles.updateIsr(log, topic!.image.partitions[partition]!)
       if (log.isDirect !== log.wantsDirect) isChanged = true
     }
     if (isChanged) this.#options.onRouteChanged()
   }
 
-  /** The partition is not here any more: whoever waits gets the error, and its files go. */
+  /** Drops a partition that has left this broker: waiting requests get the error, and its files are removed. */
   #drop(route: PartitionRoute, error: ErrorCode): void {
     const { log } = route
     route.log = null
     if (log === null) return
     this.#logs.delete(log)
-    // Its files on a failed disk stay there.
+    // Files on a failed disk are left there.
     if (log.closedError === ErrorCode.KafkaStorageError) return
     log.close(error)
     this.#compacted.delete(log)
@@ -376,7 +376,7 @@ export class LogManager implements ImageListener {
     if (this.leads(this.#options.routes.topicById(topicId)!.partitions[partition]!)) log.beginEpoch()
   }
 
-  /** Whether metadata has this node lead the partition. */
+  /** Whether this broker is the partition's leader according to metadata. */
   leads({ topic, partition }: PartitionRoute): boolean {
     return topic.image.partitions[partition]!.leader === this.#options.nodeId
   }

@@ -1,18 +1,17 @@
-// Gives a log to another shard of the same log directory, and takes one from there. Meanwhile nothing is appended to it: see
-// shard/moving-partition.ts.
+// Moves a log between two shards of the same log directory. Nothing is appended to it meanwhile: see shard/moving-partition.ts.
 //
 // Owner: the shard. The steps, on both shards:
 //
-//   1. The old shard brings all of the log into synced segments, and describes it in a checkpoint row.
-//   2. The new shard opens the log by that row, as a start would, and has the row in a durable checkpoint of its own.
-//   3. The old shard has a durable checkpoint without the log.
+//   1. The old shard drains the log into fsynced segments, and describes it in a checkpoint row.
+//   2. The new shard opens the log from that row, as recovery would, and writes the row to a durable checkpoint.
+//   3. The old shard writes a durable checkpoint without the log.
 //   4. The new shard appends.
 //
-// So a crash finds a row at any time. It finds two only while both say the same, and every batch that no row knows of is in the journal of
-// one shard. Batches that the old shard's journal still has are in segments, and a start skips them.
+// So recovery finds a row after a crash at any step. It finds two only while they are equal, and every batch that no row covers is in the
+// journal of one shard. Batches that remain in the old shard's journal are in segments too, and recovery skips them.
 //
-// A replica may be truncated, and a start orders truncations and batches only within one journal. So in a cluster step 1 goes on until a
-// start needs nothing of the old shard's journal that is about the log.
+// A replica may be truncated, and recovery orders truncations and batches only within one journal. So in a cluster, step 1 lasts until
+// recovery needs none of the log's entries in the old shard's journal.
 import type { PartitionCheckpoint } from '../journal/checkpoint-row.ts'
 import type { Disk } from '../lib/env.ts'
 import { ENTRY_LOG_START } from '../log/entry-kinds.ts'
@@ -30,10 +29,10 @@ import type { DirectWrites } from './write/direct-writes.ts'
 import type { Drainer } from './write/drainer.ts'
 import type { JournalEntryWriter } from './write/journal-entry-writer.ts'
 
-/** The first checkpoint that is tried may have much to sync. */
+/** The first checkpoint may be slow only because it has much to fsync. */
 const CHECKPOINTS_TRIED = 3
 
-/** What the new shard opens a log by. It can be posted. */
+/** The state from which the new shard opens a log. Plain data, which is posted between threads. */
 export interface MovedLog {
   readonly checkpointRow: PartitionCheckpoint
   readonly cleanOffset: number
@@ -53,12 +52,11 @@ export interface LogMovesOptions {
   records: JournalEntryWriter
   /** Resolves when a checkpoint is durable that began after this call. */
   checkpoint: () => Promise<void>
-  /** Resolves when a start needs no journal group that is synced now. */
+  /** Resolves when recovery needs none of the journal writes that are fsynced by now. */
   passJournal: () => Promise<void>
   /** Resolves when the log is not being compacted. */
   endCleaning: (log: PartitionLog) => Promise<void>
   nowMs: () => number
-  /** Time of day. */
   wallMs: () => number
 }
 
@@ -69,7 +67,10 @@ export class LogMoves {
     this.#options = options
   }
 
-  /** Whether a checkpoint takes no longer now. A move takes two or three, while producers wait. Writes what would take long in them. */
+  /**
+   * Whether a checkpoint finishes within `checkpointMsMax` now. Producers wait for two or three during a move. The trial also writes
+   * whatever would make those slow.
+   */
   async isDiskQuick(checkpointMsMax: number): Promise<boolean> {
     const { checkpoint, nowMs } = this.#options
     for (let i = 0; i < CHECKPOINTS_TRIED; i++) {
@@ -80,21 +81,18 @@ export class LogMoves {
     return false
   }
 
-  /**
-   * Gives the log of the partition to `shard`, which has taken it when `take` resolves. Resolves to false if the log has to stay: nothing
-   * has happened then.
-   */
+  /** Gives the partition's log to `shard`, which has it once `take` resolves. Resolves to false, with no effect, if the log must stay. */
   async give(route: PartitionRoute, shard: number, take: (log: MovedLog) => Promise<void>): Promise<boolean> {
     const { arenas, manager, drainer, files, fileChanges, records, checkpoint } = this.#options
     const { hasFollowers, passJournal, endCleaning } = this.#options
     const { log } = route
-    // A change of its files may take long: the scrubber reads them slowly.
+    // A change of its files may take long, because the scrubber reads them slowly.
     if (log === null || !this.#mayMove(route, log) || fileChanges.isUnderWay(log)) return false
     log.beginMove()
     await endCleaning(log)
     const end = await fileChanges.begin(log)
     try {
-      // The record follows those of earlier deletions, so the log's start does not move any more.
+      // This journal entry follows those of earlier deletions, so the log start offset is final once it is durable.
       const startRests = records.write(log, ENTRY_LOG_START, log.logStartOffset, () => undefined)
       await Promise.all([this.#rest(log), startRests])
       if (hasFollowers || log.checkpoint.wasCut) await passJournal()
@@ -111,8 +109,8 @@ export class LogMoves {
   }
 
   /**
-   * The new shard knows what the row and the metadata say, as after a start. So the log has to be in the state that metadata has, and a
-   * leader's records have to be committed. Internal topics stay, since their coordinators cannot move.
+   * The new shard knows only the row and the metadata, as after a restart. So the partition's state must match the metadata, and a leader's
+   * records must be committed. Internal topics stay, because their coordinators cannot move.
    */
   #mayMove(route: PartitionRoute, log: PartitionLog): boolean {
     const { isClosed, isTruncating, highWatermark, endOffset } = log
@@ -130,7 +128,7 @@ export class LogMoves {
     return isr === null || (isr.restsAt(partitionEpoch) && highWatermark === endOffset)
   }
 
-  /** Brings all of the log into synced segments. Nothing is appended meanwhile, and every producer is answered. */
+  /** Drains the whole log into fsynced segments. Nothing is appended meanwhile, and every producer has its response. */
   async #rest(log: PartitionLog): Promise<void> {
     const { drainer, directWrites } = this.#options
     const { endOffset } = log
@@ -143,7 +141,7 @@ export class LogMoves {
     log.commit()
   }
 
-  /** Takes the log of the partition, which rests as its row says. Resolves when this shard may append to it. */
+  /** Opens a moved log from its checkpoint row. Resolves when this shard may append to it. */
   async take(route: PartitionRoute, { checkpointRow, cleanOffset }: MovedLog): Promise<void> {
     const { disk, native, manager, checkpoint, wallMs } = this.#options
     const { crc32c } = native

@@ -1,5 +1,5 @@
-// Says where each partition lives. All shards have the same table, since they build it from the same metadata in the same order. So one
-// number (the handle) names a partition in messages between shards.
+// Maps each partition to its shard and its log. All shards have the same table, because they build it from the same metadata in the same
+// order. So one number, the handle, names a partition in messages between shards.
 //
 // Owner: the shard. Only the owning shard's route has the log.
 import { isInternalTopic } from '../controller/topic-names.ts'
@@ -12,21 +12,21 @@ import { type Uuid, uuidToWords } from '../model/uuid.ts'
 /** A power of two. */
 const NAME_SLOTS = 16384
 
-/** Says where a partition's log is: `offline` in a directory that this node has no more, `elsewhere` on other nodes only. */
+/** Where a partition's log is: `offline` in a log directory that this broker has lost, `elsewhere` on other brokers only. */
 export type Placement = 'here' | 'offline' | 'elsewhere'
 
 export interface PartitionRoute {
   readonly handle: number
   readonly topic: TopicRoute
   readonly partition: number
-  /** It stays while the partition is here, unless the partition moves: see shard/moving-partition.ts. */
+  /** The owning shard. It changes while the partition is here only if the partition moves: see shard/moving-partition.ts. */
   shard: number
   placement: Placement
-  /** Resolves when the partition, which is on its way to another shard, is there. Null for all others. */
+  /** Resolves when a moving partition has reached its new shard. Null unless it is moving. */
   moved: Promise<void> | null
-  /** Batches that this shard has sent to the partition's, and that are not answered. */
+  /** The number of batches in flight from this shard to the owning shard. */
   appendsAsked: number
-  /** On the owning shard, from the first time that somebody asked for it: see `logOf`. */
+  /** The log, on the owning shard and from its first use on: see `logOf`. */
   log: PartitionLog | null
 }
 
@@ -37,30 +37,27 @@ export interface TopicRoute {
   /** Spreads topics and their partitions over the shards. */
   readonly ordinal: number
   readonly partitions: PartitionRoute[]
-  /** The cluster's own: clients may read it, not write to it. */
+  /** Clients may read an internal topic, but not write to it. */
   readonly isInternal: boolean
 }
 
-/**
- * Each shard has one log directory, so that one that fails takes no other's partitions with it: shard n has directory
- * n % `directories`.
- */
+/** Each shard has one log directory, so that a failed directory takes no other directory's partitions with it. */
 export function directoryOfShard(shard: number, directories: number): number {
   return shard % directories
 }
 
-/** How many shards have the directory. */
+/** Returns how many shards share the directory. */
 export function shardsOfDirectory(directory: number, shards: number, directories: number): number {
   return Math.ceil((shards - directory) / directories)
 }
 
-/** Stand for a directory: the node does not have it any more; the node has no replica. */
+/** These take the place of a directory index when the broker has lost the directory, or has no replica. */
 const OFFLINE = -1
 const ELSEWHERE = -2
 
 /**
- * Finds the node's log directory for its replica of the partition; below zero if there is none. `isAlone`: a replica that no directory
- * was chosen for lies in the first. Another node may have chosen one that the metadata does not tell yet: the replica is not here
+ * Returns the index of the log directory of this broker's replica; below zero if there is none. With `isAlone`, an unassigned replica is in
+ * the first directory. A broker in a cluster may have chosen a directory that the metadata does not show yet, so the replica is not here
  * until it does.
  */
 export function directoryOfPartition(
@@ -87,23 +84,23 @@ export class Routes {
   readonly #byId = new Map<string, TopicRoute>()
   readonly #byHandle: (PartitionRoute | undefined)[] = []
   /**
-   * By a slot for the name: the ordinal of the first topic there, -1 before. So a topic that is made again lives where the one
-   * before it did, with the shard that may still have its directory to clear.
+   * For each hash slot of topic names, the ordinal of its first topic, or -1. So a recreated topic lands on the same shards as its
+   * predecessor, which may still have its directories to remove.
    */
   readonly #ordinals = new Int16Array(NAME_SLOTS).fill(-1)
   #slotsTaken = 0
   /**
-   * The shards of partitions that have moved or began together, by topic name and partition. A topic that is made again under that name lives there too,
-   * for the same reason.
+   * The shards of partitions that have moved or began together, by topic name and partition. A recreated topic lands there too, for the
+   * same reason.
    */
   readonly #homes = new Map<string, number>()
-  /** So many more partitions begin on the first shard. */
+  /** The number of partitions that will still begin on the first shard. */
   #togetherLeft = 0
 
   /**
-   * `openLog` makes the log of a partition that has none yet; null where it does not live. `directories`: the ids of the log
-   * directories, in the order of the shards; not needed if there is no choice. `nodeId`: null if every partition is here.
-   * `isAlone`: the node has no other controller than its own.
+   * `openLog` creates the log of a partition that has none yet, or returns null if it is not on this shard. `directories` has the ids of
+   * the log directories in shard order, and is not needed for a single one. `nodeId` is null if every partition is here. `isAlone` means
+   * that the broker has no controller but its own.
    */
   constructor(
     shards: number,
@@ -158,14 +155,14 @@ export class Routes {
     return route
   }
 
-  /** Metadata has changed the partition, which may have come or gone. Undefined if its topic is no more. */
+  /** Applies a change of metadata, by which the replica may have come or gone. Returns undefined if the topic is deleted. */
   changePartition(image: TopicImage, partition: number): PartitionRoute | undefined {
     const route = this.#byId.get(image.topicId)?.partitions[partition]
     if (route !== undefined) this.#place(route, image)
     return route
   }
 
-  /** The routes of a topic that is no more. */
+  /** Removes a deleted topic, and returns its routes. */
   removeTopic(image: TopicImage): readonly PartitionRoute[] {
     const topic = this.#byId.get(image.topicId)
     if (topic === undefined) return []
@@ -175,7 +172,7 @@ export class Routes {
     return topic.partitions
   }
 
-  /** The partition lives on another shard from now on. Every shard does this between the same two records of metadata. */
+  /** Assigns the partition to another shard. Every shard does this between the same two metadata records. */
   move(route: PartitionRoute, shard: number): void {
     route.shard = shard
     this.#togetherLeft = 0
@@ -195,11 +192,11 @@ export class Routes {
     return this.#byHandle[handle]
   }
 
-  /** Null if the partition is deleted, or lives elsewhere. One that was never asked for has no log, and costs none. */
+  /** Returns the log, and opens it on first use. Null if the partition is deleted, or not on this shard. */
   logOf(route: PartitionRoute | undefined): PartitionLog | null {
     if (route === undefined) return null
     if (route.log !== null) return route.log
-    // The caller may have waited, and have the route of a partition that is gone.
+    // After an await, the caller may hold the route of a deleted partition.
     return this.#byHandle[route.handle] === route ? this.#openLog(route) : null
   }
 

@@ -12,18 +12,18 @@ import type { OffsetChange } from './disk/offset-checkpoint.ts'
 
 export interface StorageOptions {
   shardIndex: number
-  /** How many shards have the same log directory, this one too. */
+  /** The number of shards that share the log directory, this one included. */
   shards: number
   runEpoch: number
   directory: string
-  /** The directory's files take memory, and no disk. */
+  /** The directory is on a file system in memory. */
   isOnlyMemory: boolean
   journalBytes: number
-  /** The journal may grow to this. */
+  /** The size to which the journal may grow under load. */
   journalBytesMax: number
-  /** Open at a time. */
+  /** The most segment files that are open at a time. */
   segmentFilesMax: number
-  /** For the indexes of segments that are written no more. */
+  /** The memory for the indexes of sealed segments. */
   indexBytesMax: number
   /** Whether the journal may use io_uring. */
   isRingWanted: boolean
@@ -37,15 +37,15 @@ export interface StorageOptions {
   histograms: Histograms
   tick: TickClock
   logs: () => Iterable<PartitionLog>
-  /** In Kafka's own checkpoint. */
+  /** Writes log start offsets to Kafka's `log-start-offset-checkpoint`. */
   storeLogStarts: (changes: readonly OffsetChange[]) => Promise<void>
-  /** The journal has synced what it had of some logs. */
+  /** Called after each journal write is fsynced. */
   onWriteDurable: () => void
-  /** There is no room for records, or some again. */
+  /** Called when the disk becomes full, and when it has room again. */
   onFull?: (isFull: boolean) => void
-  /** The log directory has failed. Once. */
+  /** Called once, when the log directory has failed. */
   onFailure: (error: Error) => void
   log: Log
-  /** Has a tick run soon. */
+  /** Schedules a tick. */
   wake: () => void
 }

@@ -1,7 +1,7 @@
-// Puts together all that a shard has on its disk: the journal, the segment files, and the checkpoints that connect the two.
+// Assembles a shard's storage: the journal, the segment files, and the checkpoints that connect the two.
 //
-// Owner: the shard. `work` runs once a tick. Whatever takes longer (opening a file, a drain, a checkpoint) is a promise, and has a
-// tick run when it is done.
+// Owner: the shard. `work` runs once a tick. Slower work (opening a file, a drain, a checkpoint) is a promise, which schedules a tick when
+// it is done.
 import {
   carryBounds,
   checkpointDeltaBytes,
@@ -49,7 +49,7 @@ import { SegmentSyncs } from './write/segment-syncs.ts'
 import { StreamSyncs } from './write/stream-syncs.ts'
 
 const SNAPSHOTS_AT_ONCE = 16
-/** Between two looks at a group for which the doorbell may not ring. */
+/** The poll interval for a journal write whose completion may not ring the doorbell. */
 const LOOK_MS = 50
 
 /** The checkpoint that recovery read; 0 and -1 if there was none. */
@@ -192,8 +192,8 @@ export class Storage {
       onChange: (isShort, freeBytes) => {
         const mending = options.isOnlyMemory ? `. It is memory: ${MORE_MEMORY_FILES}` : ''
         if (isShort)
-          log.error({ directory, freeBytes, reserveBytes }, `the disk is full: no more records are taken${mending}`)
-        else log.info({ directory, freeBytes }, 'the disk has room: records are taken again')
+          log.error({ directory, freeBytes, reserveBytes }, `the disk is full: no more records are accepted${mending}`)
+        else log.info({ directory, freeBytes }, 'the disk has room: records are accepted again')
         options.onFull?.(isShort)
       },
       onStuck: () => {
@@ -203,12 +203,12 @@ export class Storage {
     })
   }
 
-  /** The only room left is kept for acknowledged records, so producers are refused and followers copy nothing. */
+  /** The remaining space is reserved for acknowledged records, so producers are rejected and followers copy nothing. */
   get isFull(): boolean {
     return this.#space.isShort
   }
 
-  /** The disk has failed: clients are about to be told, or the process to end. */
+  /** The disk has failed. Clients are about to get errors, or the process is about to end. */
   get isLost(): boolean {
     return this.#isLost
   }
@@ -217,7 +217,7 @@ export class Storage {
     return this.#journal !== null
   }
 
-  /** Not before `open`. */
+  /** The journal exists from `open` on. */
   get journal(): Journal {
     return this.#journal!
   }
@@ -228,13 +228,13 @@ export class Storage {
     return this.#journal === null || (this.#journal.isIdle && this.directWrites.isIdle)
   }
 
-  /** Recovery only. Keeps the batches that the journal had of a log in memory. False if they have to be drained. */
+  /** Recovery only. Keeps a log's replayed batches in memory. Returns false if they must be drained instead. */
   keep(log: PartitionLog): boolean {
     const { logBytesMax } = carryBounds(this.#options.journalBytes)
     return log.config.durable && log.tail !== null && log.tail.byteLength <= logBytesMax && this.#carrier.keep(log)
   }
 
-  /** When `work` must run at the latest: Infinity for never. */
+  /** The latest time at which `work` must run; Infinity for never. */
   nextDeadlineMs(): number {
     if (this.#isLost) return Number.POSITIVE_INFINITY
     const lookAtMs = this.#journal?.mustPoll ? this.#nowMs + LOOK_MS : Number.POSITIVE_INFINITY
@@ -242,7 +242,7 @@ export class Storage {
     return Math.min(lookAtMs, shrinkAtMs, this.directWrites.nextDeadlineMs(), this.#space.nextDeadlineMs())
   }
 
-  /** Writes the first checkpoint of this run, after `last`. Not before every shard has recovered: they read those of the last run. */
+  /** Writes the first checkpoint of this run. Every shard must have recovered by now, because each reads the last run's checkpoints. */
   async checkpoint({ lastGeneration, lastSlot }: LastCheckpoint): Promise<void> {
     const { shardIndex, shards, runEpoch, directory, journalBytes, env, native, counters, tick } = this.#options
     const { logs, storeLogStarts } = this.#options
@@ -276,7 +276,7 @@ export class Storage {
         counters.add(COUNTER.checkpoints, 1)
         counters.set(COUNTER.checkpointBases, writer.basesWritten)
         counters.set(COUNTER.checkpointBytes, writer.bytesWritten)
-        // Between ticks: a group that waited for a file starts now, not when the last tick was.
+        // This runs between ticks, so the clock is read again for a journal write that has waited for a free file.
         tick.read(env.clock.nowMs())
         this.#journal?.release(sequence)
         this.#growth?.onCheckpoint(segments)
@@ -288,7 +288,7 @@ export class Storage {
     await this.#space.open()
   }
 
-  /** Starts the journal of this run. Not before every shard has its checkpoint: until then the last run's may be needed. */
+  /** Starts the journal of this run. Every shard must have its checkpoint by now: until then the last run's journal may be needed. */
   open(): void {
     const { shardIndex, env, native, directory, journalBytes, runEpoch, arena, logs } = this.#options
     const { counters, histograms, tick, onWriteDurable, wake } = this.#options
@@ -344,7 +344,7 @@ export class Storage {
       carrier: this.#carrier,
       checkpointer: this.#checkpointer!,
       bounds: carryBounds(journalBytes),
-      // A file that was retired may have a group in flight.
+      // A retired file may have a journal write in flight.
       sequenceToDrain: () => Math.min(this.journal.files.sequenceToDrain, this.journal.unsyncedSequence),
       wake,
       onFailure: (error) => this.onFailure(error),
@@ -360,11 +360,11 @@ export class Storage {
     for (const log of logs()) if (log.isDirect !== log.wantsDirect) this.onRouteChanged()
   }
 
-  /** Once a tick, after what came was appended. */
+  /** Runs once a tick, after the tick's appends. */
   work(nowMs: number): void {
     this.#nowMs = nowMs
     if (this.#isLost) {
-      // Nobody is answered any more. Files close once no client is being sent a part of them.
+      // Nothing is acknowledged any more. Each file closes once no response is sending from it.
       this.files.sweep().catch(() => undefined)
       return
     }
@@ -379,14 +379,14 @@ export class Storage {
   }
 
   /**
-   * A log shall change between journaled and direct, which it can at the next checkpoint. Before there is a journal, the first
-   * checkpoint or `open` sees to that.
+   * Starts a checkpoint, at which a log can switch between journaled and direct. Before there is a journal, the first checkpoint or `open`
+   * does that.
    */
   onRouteChanged(): void {
     if (this.#journal !== null && !this.#isLost) this.#checkpointer!.startDue()
   }
 
-  /** This node has come to lead the log. Makes durable that the leader epoch begins at the log's end. */
+  /** Makes durable that this new leader's epoch begins at the log end. */
   beginEpoch(log: PartitionLog): void {
     const { endOffset } = log
     const { leaderEpoch } = log.partition
@@ -399,43 +399,44 @@ export class Storage {
   }
 
   /**
-   * The log is closed, and its partition lives on elsewhere. Resolves when it is durable that nothing counts which is on disk of it: the
-   * partition may come back.
+   * Voids all that the disk has of a closed log whose replica was reassigned, because the replica may come back. Resolves when that is
+   * durable.
    */
   forget(log: PartitionLog): Promise<void> {
     return this.records.write(log, ENTRY_RESTART, 0, () => undefined)
   }
 
-  /** Resolves when the log, which is about to be cut, is journaled. Nothing is appended to it meanwhile. */
+  /** Resolves when a log that is about to be truncated is journaled. Nothing is appended to it meanwhile. */
   async journaled(log: PartitionLog): Promise<void> {
     while (log.isDirect && !log.isClosed) {
       log.beforeRowChange()
-      // After it the log leaves the direct writes, which takes a sync.
+      // After the checkpoint the log leaves the direct writes, which takes an fsync.
       await this.checkpointAgain()
       await this.directWrites.rested(log)
     }
     await this.directWrites.whenIdle(log)
   }
 
-  /** Resolves when a checkpoint is durable that began after this call. After `open`. Never, if a stop writes the last one now. */
+  /** Resolves when a checkpoint that began after this call is durable; never, if a shutdown is writing the last one. Call it after `open`. */
   checkpointAgain(): Promise<void> {
     return this.#isClosing ? new Promise(() => undefined) : this.#checkpointer!.checkpoint()
   }
 
-  /** Resolves when a start needs no journal group that is synced now. */
+  /** Resolves when recovery needs none of the journal writes that are fsynced by now. */
   async passJournal(): Promise<void> {
     await this.#clearer!.clearBefore(this.journal.unsyncedSequence)
     await this.checkpointAgain()
   }
 
-  /** From now on a write that finds no room fails: somebody waits for a stop, and room may never come. */
+  /** Makes writes fail on a full disk instead of waiting, because a shutdown cannot wait for space that may never come. */
   endPatience(): void {
     this.#space.setPatient(false)
   }
 
   /**
-   * Drains everything that is acknowledged, so that the next start has nothing to replay. If that were more than `drainsMax` logs, the
-   * logs with little stay in the journal. Sleeping logs stay in the checkpoint. Resolves to how many stay. After `endPatience`, once it is idle.
+   * Drains everything that is acknowledged, so that the next start has nothing to replay. If more than `drainsMax` logs need a drain, the
+   * small ones stay in the journal. Sleeping logs stay in the checkpoint. Resolves to the number of logs that stay. Call it after
+   * `endPatience`, once the storage is idle.
    */
   async close(drainsMax: number): Promise<number> {
     if (this.#isLost) return 0
@@ -452,8 +453,8 @@ export class Storage {
   }
 
   /**
-   * The log directory has failed, and the shard goes on without it. Gives memory and files back. Waits for the write or sync that each
-   * queue is at, which a failed disk ends soon.
+   * Releases the memory and files of a failed log directory; the shard continues without it. It waits for each queue's current write or
+   * fsync, which ends soon on a failed disk.
    */
   lose(): void {
     this.#isLost = true
@@ -472,7 +473,7 @@ export class Storage {
     this.#journalFiles?.close().catch(() => undefined)
   }
 
-  /** Stops without another write, after a failure, when the process lives on. */
+  /** Stops without another write, after a failure that the process survives. */
   abandon(): Promise<void> {
     this.#isClosing = true
     this.#options.env.disk.fail()
@@ -480,7 +481,7 @@ export class Storage {
     return this.#closeFiles()
   }
 
-  /** A write or a sync has failed. From then on nothing is acknowledged, and later failures are not told. */
+  /** Handles a failed write or fsync. From then on nothing is acknowledged, and later failures are not reported. */
   onFailure(error: Error): void {
     if (this.#isLost) return
     this.#isLost = true
@@ -489,7 +490,7 @@ export class Storage {
     this.#options.onFailure(error)
   }
 
-  /** Every journal group before it is synced. */
+  /** Every journal write before this sequence is fsynced. */
   #unsyncedSequence(): number {
     return this.#journal?.unsyncedSequence ?? 1
   }

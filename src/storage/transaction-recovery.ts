@@ -1,7 +1,7 @@
-// Finds out which transactions a log had when its last checkpoint was taken. The log's row has the open ones, and the `.txnindex` files
-// have the aborted ones. If a file is missing or damaged, everything is made again from the log's batches.
+// Recovers a log's transactions as of its last checkpoint. The checkpoint row has the open ones, and the `.txnindex` files have the aborted
+// ones. If a file is missing or corrupt, everything is rebuilt from the log's batches.
 //
-// Used at a start, and after a cut. What a start walks or replays is counted in later, batch by batch.
+// Used at startup, and after a truncation. Batches that recovery walks or replays are applied later, one by one.
 import type { PartitionCheckpoint } from '../journal/checkpoint-row.ts'
 import type { Disk } from '../lib/env.ts'
 import { type AbortedTransaction, NONE_ABORTED } from '../log/producers/aborted-transactions.ts'
@@ -16,11 +16,11 @@ export interface TransactionRecoveryOptions {
   disk: Disk
   /** The files of the log's directory. */
   names: readonly string[]
-  /** All there are, the last of which ends at `endOffset`. */
+  /** All segments; the last ends at `endOffset`. */
   segments: readonly Segment[]
   endOffset: number
   checkpointRow: PartitionCheckpoint
-  /** The log was cut since the row was written, so that transactions may be open again. */
+  /** The log was truncated after the row was written, so transactions may be open again. */
   isCut: boolean
 }
 
@@ -37,7 +37,7 @@ export async function recoverTransactions(options: TransactionRecoveryOptions): 
     const { baseOffset } = segment
     if (!stored.has(baseOffset)) continue
     if (!listed.has(baseOffset)) {
-      // Compaction has made the file since, or a power cut has brought it back from before a cut.
+      // Compaction has created the file since, or a power cut has brought it back from before a truncation.
       if (baseOffset !== checkpointRow.segmentBaseOffset) return rebuildTransactions(disk, segments, endOffset)
       await dropAborted(disk, segment)
       continue
@@ -48,12 +48,12 @@ export async function recoverTransactions(options: TransactionRecoveryOptions): 
   return Transactions.of(known!.producers, endOffset)
 }
 
-/** For each log directory whether it has a part of Kafka's topic for transactions: a start asks for every log. */
+/** Caches whether each log directory has a partition of `__transaction_state`, because recovery checks that for every log. */
 const kafkaTransactions = new WeakMap<Disk, Map<string, Promise<boolean>>>()
 
 /**
- * Whether there may be transactions though nothing says so: a release that did not know of them has taken the log from Apache Kafka,
- * and none was aborted. Kafka has a topic for transactions since the first one, and spreads it over all log directories.
+ * Whether the log may have transactions that nothing records: a release without transactions took it over from Apache Kafka, and none was
+ * aborted. Kafka creates `__transaction_state` with the first transaction, and spreads it over all log directories.
  */
 async function mayBeUntold({ disk, segments, checkpointRow }: TransactionRecoveryOptions): Promise<boolean> {
   const directory = segments[0]?.identity.directory
@@ -68,7 +68,7 @@ async function mayBeUntold({ disk, segments, checkpointRow }: TransactionRecover
   return isThere
 }
 
-/** Makes the indexes again from what the segments' files have, and returns the transactions as they are at the end. */
+/** Rebuilds the transaction indexes from the segment files, and returns the transactions at the log end. */
 export async function rebuildTransactions(
   disk: Disk,
   segments: readonly Segment[],
@@ -103,7 +103,7 @@ async function abortedIn(disk: Disk, segment: Segment, transactions: Transaction
   }
 }
 
-/** Entries are only added to the last segment. Those of the others are loaded again when somebody reads there. */
+/** Entries are only added to the last segment. Those of the others are loaded again when they are read. */
 function unload(segment: Segment): void {
   if (segment.aborted !== NONE_ABORTED) segment.aborted = null
 }

@@ -1,6 +1,6 @@
 import type { Uuid } from '../model/uuid.ts'
 
-/** Journals or checkpoints of the last run have something of it, but metadata has no such partition. */
+/** A partition that the last run's journals or checkpoints have data for, but metadata does not have. */
 export interface UnknownPartition {
   readonly topicId: Uuid
   readonly partition: number

@@ -8,12 +8,11 @@ import type { Disk, DiskFile } from '../lib/env.ts'
 import { BatchOrder } from '../log/batch-order.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import { forEachBatch } from '../log/read/segment-walk.ts'
-import type { Segment } from '../log/segment/segment.ts'
+import type { Damage, Segment } from '../log/segment/segment.ts'
 import {
   BlockSums,
   checksumsBytes,
   checksumsPath,
-  type Damage,
   differences,
   encodeChecksums,
   readChecksums,

@@ -118,7 +118,7 @@ test('a damaged batch is an error', () => {
   const { add } = reader()
   const bytes = batch([['a', 'value']])
   bytes[bytes.length - 2]! ^= 1
-  expect(() => add(bytes)).toThrow('the batch at offset 5 is damaged')
+  expect(() => add(bytes)).toThrow('the batch at offset 5 is corrupt')
 })
 
 describe('a log is read', () => {

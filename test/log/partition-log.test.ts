@@ -217,7 +217,7 @@ describe('the log begins later', () => {
     append(log)
     log.advanceDurable(24)
     log.commit()
-    expect(() => log.advanceLogStart(23)).toThrow('only what is drained')
+    expect(() => log.advanceLogStart(23)).toThrow('only drained records')
   })
 
   test('and its epochs with it', () => {
@@ -283,7 +283,7 @@ describe('a log is cut', () => {
   test('and takes nothing meanwhile', () => {
     const cut = log()
     cut.beginTruncation()
-    expect(() => append(cut)).toThrow('being cut')
+    expect(() => append(cut)).toThrow('being truncated')
   })
 
   test('with its epochs', () => {

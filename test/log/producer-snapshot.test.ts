@@ -70,5 +70,5 @@ test('a damaged one is refused, wherever it is', () => {
     damaged[position]! ^= 0x81
     expect(() => decodeProducerSnapshot(damaged, 'a.snapshot', crc32c), `${position}`).toThrow(/^a.snapshot: /)
   }
-  expect(() => decodeProducerSnapshot(bytes.subarray(0, 5), 'a.snapshot', crc32c)).toThrow('no producer snapshot')
+  expect(() => decodeProducerSnapshot(bytes.subarray(0, 5), 'a.snapshot', crc32c)).toThrow('too few for a producer snapshot')
 })

@@ -123,7 +123,7 @@ describe('a follower cuts its log', () => {
 
 test('a follower that is out of range takes the leader for right', () => {
   expect(remedyFor(10, { startOffset: 0, endOffset: 7 })).toEqual({ kind: 'truncate', offset: 7 })
-  expect(remedyFor(10, { startOffset: 15, endOffset: 20 })).toEqual({ kind: 'restart', offset: 15 })
+  expect(remedyFor(10, { startOffset: 15, endOffset: 20 })).toEqual({ kind: 'truncate-fully', offset: 15 })
   expect(remedyFor(10, { startOffset: 10, endOffset: 10 })).toBeNull()
   // All that the leader has is older, and gone.
   expect(remedyFor(10, { startOffset: 5, endOffset: 5 })).toEqual({ kind: 'truncate', offset: 5 })

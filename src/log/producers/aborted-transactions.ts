@@ -15,10 +15,10 @@ export interface AbortedTransaction {
   readonly lastStableOffset: number
 }
 
-/** For segments without aborted transactions, which are nearly all. */
+/** The shared list of segments without aborted transactions, which are nearly all. */
 export const NONE_ABORTED: readonly AbortedTransaction[] = Object.freeze([])
 
-/** Whole entries only; null where one is of a version that we don't know. */
+/** Decodes the complete entries. An entry of an unknown version is null. */
 export function decodeAbortedTransactions(bytes: Uint8Array): (AbortedTransaction | null)[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const transactions: (AbortedTransaction | null)[] = []
@@ -51,7 +51,7 @@ export function encodeAbortedTransactions(transactions: readonly AbortedTransact
   return bytes
 }
 
-/** The file of a segment that begins at `baseOffset`; null if it is damaged. */
+/** Decodes and validates the index of the segment that begins at `baseOffset`. Returns null if it is corrupt. */
 export function readAbortedTransactions(bytes: Uint8Array, baseOffset: number): AbortedTransaction[] | null {
   if (bytes.length % ABORTED_TRANSACTION_BYTES !== 0) return null
   const transactions: AbortedTransaction[] = []

@@ -1,14 +1,14 @@
-// Remembers the epoch and the last batches of each idempotent producer of a partition. So a retry is recognised, and a gap refused
-// (KIP-98, KIP-360).
+// Tracks the epoch and the last batches of each idempotent producer of a partition, to recognise a retry and to reject a gap in the
+// sequence (KIP-98, KIP-360).
 //
-// Pure. Owner: the shard of the partition. It follows the log: `check` before an append, `record` after it, and the same
-// `record` on replay. State as of an earlier offset is what is left when the later batches are taken away.
+// Pure. Owner: the shard of the partition. Call `check` before an append, and `record` after it and on replay. The state at an earlier
+// offset is this one without the later batches.
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { Transactions } from './transactions.ts'
 
-/** A producer has at most this many batches under way. Apache Kafka recognises a retry of any of them, and so does `check`. */
+/** A producer has at most this many batches in flight. Apache Kafka recognises a retry of any of them, and so does `check`. */
 const BATCHES_RECOGNISED = 5
-/** A cut may take all batches that were under way. The one before them then says which sequence comes next. */
+/** A truncation may remove all batches that were in flight. The one before them then gives the next sequence. */
 const BATCHES_REMEMBERED = BATCHES_RECOGNISED + 1
 const SEQUENCE_LIMIT = 2 ** 31
 
@@ -19,12 +19,24 @@ export interface ProducerBatch {
   maxTimestamp: number
 }
 
+/** A producer as a `.snapshot` file has it: see segment/producer-snapshot.ts. */
+export interface SnapshotProducer {
+  readonly producerId: number
+  readonly epoch: number
+  readonly lastSequence: number
+  readonly lastOffset: number
+  readonly offsetDelta: number
+  readonly timestamp: number
+  readonly coordinatorEpoch: number
+  readonly transactionFirstOffset: number
+}
+
 interface Producer {
   epoch: number
   lastTimestamp: number
   /** Oldest first. */
   batches: ProducerBatch[]
-  /** Its epoch began with a marker, so that its first sequence is 0. Without that, and without batches, any may come. */
+  /** The epoch began with a marker, so its first sequence must be 0. Otherwise a producer without batches may send any sequence. */
   beganWithMarker: boolean
 }
 
@@ -34,7 +46,7 @@ export const SEQUENCE_DUPLICATE = -100
 
 export class ProducerState {
   readonly #producers = new Map<number, Producer>()
-  /** Where the duplicate that `check` found was appended, and when. */
+  /** The base offset and timestamp of the original batch, after `check` has found a duplicate. */
   duplicateOffset = -1
   duplicateTimestamp = -1
 
@@ -47,10 +59,10 @@ export class ProducerState {
     return this.#producers.get(producerId)?.epoch ?? -1
   }
 
-  /** SEQUENCE_OK, SEQUENCE_DUPLICATE (then see `duplicateOffset`), or the code that refuses the batch. */
+  /** Returns SEQUENCE_OK, SEQUENCE_DUPLICATE (then see `duplicateOffset`), or the error code that rejects the batch. */
   check(producerId: number, epoch: number, baseSequence: number, recordCount: number): number {
     const producer = this.#producers.get(producerId)
-    // KIP-360: a producer that this partition has no state of (expired, or new here) may start anywhere.
+    // A producer that is unknown to this partition (expired, or new here) may start at any sequence (KIP-360).
     if (producer === undefined) return SEQUENCE_OK
     if (epoch < producer.epoch) return ErrorCode.InvalidProducerEpoch
     if (epoch > producer.epoch) return baseSequence === 0 ? SEQUENCE_OK : ErrorCode.OutOfOrderSequenceNumber
@@ -89,7 +101,7 @@ export class ProducerState {
     }
     producer.lastTimestamp = nowMs
     const lastSequence = sequenceAfter(baseSequence, recordCount - 1)
-    // The oldest entry is used again: a steady producer costs no object a batch.
+    // The oldest entry is reused, so a steady producer allocates nothing per batch.
     const full = producer.batches.length === BATCHES_REMEMBERED
     const entry = full ? producer.batches[0]! : { baseSequence: 0, lastSequence: 0, baseOffset: 0, maxTimestamp: 0 }
     if (full) producer.batches.copyWithin(0, 1)
@@ -101,14 +113,14 @@ export class ProducerState {
     entry.maxTimestamp = maxTimestamp
   }
 
-  /** The epoch of a producer is known, and no batch yet: it may have written some. */
+  /** Restores a producer whose epoch is known, but none of the batches that it may have written. */
   resume(producerId: number, epoch: number, lastTimestamp: number): void {
     this.#producers.set(producerId, { epoch, lastTimestamp, batches: [], beganWithMarker: false })
   }
 
   /**
-   * A transaction's marker: with a new epoch sequences begin anew. The producer may have no record here. A replay may bring markers of
-   * epochs that are known to be over: see `asOf`.
+   * Records a transaction marker. A new epoch restarts the sequences. The producer may be unknown here. A replay may bring markers of
+   * epochs that are fenced already: see `asOf`.
    */
   recordMarker(producerId: number, epoch: number, nowMs: number): void {
     const producer = this.#producers.get(producerId)
@@ -126,7 +138,7 @@ export class ProducerState {
     }
   }
 
-  /** Whether there are producers that have not written since `beforeMs`, nor have a transaction open. */
+  /** Whether some producer has neither written since `beforeMs` nor an open transaction. */
   hasExpired(beforeMs: number, transactions: Transactions | null = null): boolean {
     for (const [id, { lastTimestamp }] of this.#producers) {
       if (lastTimestamp < beforeMs && transactions?.isOpen(id) !== true) return true
@@ -134,17 +146,14 @@ export class ProducerState {
     return false
   }
 
-  /** Forgets them (producer.id.expiration.ms). */
+  /** Forgets those producers (producer.id.expiration.ms). */
   expire(beforeMs: number, transactions: Transactions | null = null): void {
     for (const [id, { lastTimestamp }] of this.#producers) {
       if (lastTimestamp < beforeMs && transactions?.isOpen(id) !== true) this.#producers.delete(id)
     }
   }
 
-  /**
-   * Takes over the batches before `offset` that `other`, a state of the same log, remembers: more than a snapshot has, which is
-   * the newest one of each producer.
-   */
+  /** Copies the batches before `offset` from `other`, a state of the same log. A snapshot has only each producer's newest batch. */
   recall(other: ProducerState, offset: number): void {
     for (const { producerId, epoch, batches } of other.asOf(offset)) {
       const producer = this.#producers.get(producerId)
@@ -152,7 +161,7 @@ export class ProducerState {
     }
   }
 
-  /** Says whether this state has each producer's last batch before `offset`. A producer's very first batch has none before it. */
+  /** Whether this state has each producer's last batch before `offset`. A producer's very first batch has no predecessor. */
   reachesBefore(offset: number): boolean {
     for (const { epoch, batches } of this.#producers.values()) {
       const oldest = batches[0]
@@ -162,7 +171,7 @@ export class ProducerState {
     return true
   }
 
-  /** Forgets the batches from `offset` on, which were cut away. The caller has asked `reachesBefore`. */
+  /** Forgets the truncated batches from `offset` on. The caller has checked `reachesBefore`. */
   truncateFrom(offset: number): void {
     for (const { batches } of this.#producers.values()) {
       while (batches.length > 0 && batches.at(-1)!.baseOffset >= offset) batches.pop()
@@ -177,7 +186,7 @@ export class ProducerState {
   }
 
   /**
-   * The state as of `endOffset`, to keep: batches at or beyond it are left out. Who has none then keeps the epoch, for older ones stay
+   * Copies the state without the batches from `endOffset` on. A producer that is left with none keeps its epoch, because older epochs stay
    * fenced whatever is lost.
    */
   *asOf(
@@ -185,7 +194,7 @@ export class ProducerState {
   ): Generator<{ producerId: number; epoch: number; lastTimestamp: number; batches: ProducerBatch[] }> {
     for (const [producerId, { epoch, lastTimestamp, batches }] of this.#producers) {
       const before = batches.filter((batch) => batch.baseOffset < endOffset).slice(-BATCHES_RECOGNISED)
-      // Copied: `record` uses an entry again.
+      // The entries are copied, because `record` reuses them.
       yield { producerId, epoch, lastTimestamp, batches: before.map((batch) => ({ ...batch })) }
     }
   }

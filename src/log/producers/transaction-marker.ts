@@ -7,8 +7,6 @@ import { DecodeError } from '../../wire/errors.ts'
 import { batchBytes, ControlType, TRANSACTIONAL } from '../../wire/record-batch.ts'
 import type { RecordBatchBuilder } from '../../wire/record-batch-builder.ts'
 import { RecordCursor } from '../../wire/record-cursor.ts'
-import type { ProducerState } from './producer-state.ts'
-import type { Transactions } from './transactions.ts'
 
 const VALUE_VERSION = 0
 const VALUE_BYTES = 6
@@ -16,7 +14,7 @@ const EPOCH_MAX = 2 ** 15 - 1
 
 export interface TransactionMarker {
   readonly isCommit: boolean
-  /** -1 if it is not there. */
+  /** -1 if the marker's value is too short to have it. */
   readonly coordinatorEpoch: number
 }
 
@@ -36,29 +34,32 @@ export function readMarker(bytes: Uint8Array, view: DataView, at: number): Trans
   return { isCommit: controlType === ControlType.Commit, coordinatorEpoch }
 }
 
-/** The marker that somebody asks for. */
+/** A marker as WriteTxnMarkers requests it. */
 export interface AskedMarker {
   readonly producerId: number
   readonly producerEpoch: number
   readonly coordinatorEpoch: number
-  /** From 2 on each transaction has an epoch of its own, and its marker has the next one. */
+  /** From version 2 on, each transaction has its own producer epoch, and its marker has the next one (KIP-890). */
   readonly transactionVersion: number
-  /** No coordinator has had a higher epoch. If a marker had one, those of real coordinators would be refused for ever. */
+  /** The highest epoch that a coordinator can have had. A marker with a higher one would fence the real coordinators for ever. */
   readonly coordinatorEpochMax: number
 }
 
-/** The producers that a partition knows. */
+/** The part of a log's `ProducerState` and `Transactions` that validates a marker. */
 export interface KnownProducers {
-  readonly producers: ProducerState | null
-  readonly transactions: Transactions | null
+  readonly producers: { epochOf(producerId: number): number } | null
+  readonly transactions: {
+    isOpen(producerId: number): boolean
+    producer(producerId: number): { readonly epoch: number; readonly coordinatorEpoch: number } | undefined
+  } | null
 }
 
-/** The producer's last epoch here; -1 if it is unknown. Records of coordinators have no sequences, and only `transactions` knows of them. */
+/** Returns the producer's last epoch here, or -1. Coordinators' records have no sequences, so only `transactions` knows them. */
 export function lastEpochOf({ producers, transactions }: KnownProducers, producerId: number): number {
   return Math.max(producers?.epochOf(producerId) ?? -1, transactions?.producer(producerId)?.epoch ?? -1)
 }
 
-/** Why the marker is not written, or ErrorCode.None. Without a transaction it is written all the same: whoever asks may ask again. */
+/** Returns the error that rejects the marker, or ErrorCode.None. A marker without an open transaction is valid: it may be a retry. */
 export function markerRefusal(
   known: KnownProducers,
   { producerId, producerEpoch, coordinatorEpoch, transactionVersion, coordinatorEpochMax }: AskedMarker,
@@ -67,10 +68,10 @@ export function markerRefusal(
   const lastCoordinatorEpoch = transactions?.producer(producerId)?.coordinatorEpoch ?? -1
   if (coordinatorEpoch > Math.max(coordinatorEpochMax, lastCoordinatorEpoch)) return ErrorCode.InvalidRequest
   const epoch = lastEpochOf(known, producerId)
-  // No epoch comes after the last one.
+  // The highest epoch cannot be bumped.
   const mustGrow = transactionVersion >= 2 && transactions?.isOpen(producerId) === true && producerEpoch < EPOCH_MAX
   if (producerEpoch < epoch || (mustGrow && producerEpoch === epoch)) return ErrorCode.InvalidProducerEpoch
-  // Apache Kafka lets in markers with epochs that no coordinator has had. They must not shut out the real ones.
+  // Apache Kafka accepts markers with epochs that no coordinator has had. They must not fence the real coordinators.
   const isNewerKnown = lastCoordinatorEpoch > coordinatorEpoch && lastCoordinatorEpoch <= coordinatorEpochMax
   return isNewerKnown ? ErrorCode.TransactionCoordinatorFenced : ErrorCode.None
 }
@@ -81,7 +82,7 @@ export interface MarkerToWrite extends TransactionMarker {
   readonly timestampMs: number
 }
 
-/** The marker as a batch. Its bytes are the builder's until the next batch. */
+/** Builds the marker's batch. The bytes belong to the builder, and are valid until its next batch. */
 export function markerBatch(builder: RecordBatchBuilder, marker: MarkerToWrite): Uint8Array {
   const { producerId, producerEpoch, isCommit, coordinatorEpoch, timestampMs } = marker
   const value = new Uint8Array(VALUE_BYTES)

@@ -1,9 +1,8 @@
-// Knows the transactions of one partition, from its batches in the order of the log: which are open, which were aborted, and
-// where readers of committed records must stop.
+// Tracks the transactions of one partition from its batches in log order: which are open, which were aborted, and where the last stable
+// offset is.
 //
-// Pure. Owner: the shard of the partition. A marker counts as settled when it is below the high watermark and in a segment.
-// Until then readers must not see its transaction as ended, and a checkpoint must say that the transaction is open. So what
-// the marker changed is remembered.
+// Pure. Owner: the shard of the partition. A marker is settled once it is below the high watermark and in a segment. Until then consumers
+// and checkpoints must see its transaction as open, so the producer's state before the marker is kept.
 //
 // Invariants: `#open` is in the order of first offsets, and `#markers` in the order of the log.
 import {
@@ -22,9 +21,9 @@ export interface TransactionalProducer {
   readonly epoch: number
   /** The epoch of the coordinator that wrote the last marker; -1 before the first marker. */
   readonly coordinatorEpoch: number
-  /** Where the open transaction begins; -1 if none is open. */
+  /** The first offset of the open transaction; -1 if none is open. */
   readonly firstOffset: number
-  /** The time of the open transaction's first records; of the last marker if none is open. */
+  /** The timestamp of the open transaction's first batch, or of the last marker if none is open. */
   readonly timestampMs: number
 }
 
@@ -39,7 +38,7 @@ export class Transactions {
   readonly #producers = new Map<number, TransactionalProducer>()
   readonly #open = new Map<number, TransactionalProducer>()
   #markers: UnsettledMarker[] = []
-  /** Markers before it are settled, or were never seen: as of an earlier offset nothing is known. */
+  /** Markers before this offset are settled or were never seen, so the state at an earlier offset is unknown. */
   settledOffset = 0
 
   /** The producers as they were when the log ended at `endOffset`. */
@@ -67,7 +66,7 @@ export class Transactions {
     return this.#producers.values()
   }
 
-  /** Counts in the next transactional batch, which is whole. Returns the transaction that it aborts, or null. */
+  /** Applies the next transactional batch, which must be complete. Returns the transaction that it aborts, or null. */
   add(bytes: Uint8Array, view: DataView, at: number): AbortedTransaction | null {
     const producerId = batchProducerId(view, at)
     if (batchIsControl(view, at)) return this.#end(producerId, bytes, view, at)
@@ -82,10 +81,7 @@ export class Transactions {
     return null
   }
 
-  /**
-   * The lowest offset that readers of committed records must not reach while the log is committed up to `highWatermark`;
-   * Infinity if there is none.
-   */
+  /** Returns the first offset of the oldest transaction that has no marker below `highWatermark`; Infinity if there is none. */
   firstUnstableOffset(highWatermark: number): number {
     let first = this.#firstOpenOffset()
     for (let i = this.#markers.length - 1; i >= 0 && this.#markers[i]!.offset >= highWatermark; i--) {
@@ -95,12 +91,12 @@ export class Transactions {
     return first
   }
 
-  /** Where readers of committed records stop in a log that begins at `logStartOffset`. */
+  /** Returns the offset at which read_committed consumers stop. */
   lastStableOffset(highWatermark: number, logStartOffset: number): number {
     return Math.max(logStartOffset, Math.min(highWatermark, this.firstUnstableOffset(highWatermark)))
   }
 
-  /** Markers before `offset` are settled: what was before them is forgotten. */
+  /** Settles the markers before `offset`, and forgets the state before them. */
   settle(offset: number): void {
     let count = 0
     while (count < this.#markers.length && this.#markers[count]!.offset < offset) count++
@@ -122,7 +118,7 @@ export class Transactions {
     ).filter(({ firstOffset, coordinatorEpoch }) => firstOffset >= 0 || coordinatorEpoch >= 0)
   }
 
-  /** The log was cut, not before `settledOffset`: transactions whose markers are gone are open again. */
+  /** Reopens the transactions whose markers were truncated. `offset` must not be before `settledOffset`. */
   truncateFrom(offset: number): void {
     const producers = this.asOf(offset)
     this.#producers.clear()

@@ -1,7 +1,7 @@
-// Finds the aborted transactions that a reader of committed records must be told of. There may be more than fit one answer: then
-// the reader gets records up to where the answer names them all.
+// Finds the aborted transactions that a read_committed fetch must list. If there are more than fit one response, the fetch ends where the
+// list is still complete.
 //
-// Owner: the shard. One search serves for all; its results are good until the next one.
+// Owner: the shard. One object serves all fetches; its results are valid until the next search.
 import type { Disk } from '../../lib/env.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import { type AbortedTransaction, NONE_ABORTED } from '../producers/aborted-transactions.ts'
@@ -10,7 +10,7 @@ import type { LoadedIndexes } from '../segment/loaded-indexes.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { StableRead } from './commit-limit.ts'
 
-/** Aborted transactions that one answer names, unless more of them were open at once. */
+/** The most aborted transactions that one response lists, unless more were open at once. */
 export const ABORTED_IN_ANSWER_MAX = 1024
 
 type AbortedBySegment = ReadonlyMap<Segment, readonly AbortedTransaction[]>
@@ -20,7 +20,7 @@ export class AbortedSearch implements StableRead {
   readonly #indexes: LoadedIndexes
   found: readonly AbortedTransaction[] = NONE_ABORTED
   limit = 0
-  /** Its transactions have to be loaded first; null if the search is done. */
+  /** The segment whose transaction index must be loaded first; null if the search is done. */
   #missing: Segment | null = null
 
   constructor(disk: Disk, indexes: LoadedIndexes) {
@@ -28,7 +28,7 @@ export class AbortedSearch implements StableRead {
     this.#indexes = indexes
   }
 
-  /** Looks from `offset` on, up to the last stable offset. False if that takes `load`. */
+  /** Searches from `offset` up to the last stable offset. Returns false if it needs `load`. */
   run(log: PartitionLog, offset: number, loaded?: AbortedBySegment): boolean {
     this.found = NONE_ABORTED
     this.limit = log.lastStableOffset
@@ -47,14 +47,14 @@ export class AbortedSearch implements StableRead {
     return true
   }
 
-  /** As `run`, with what is only on disk. The result stays good. */
+  /** As `run`, but loads the indexes that are only on disk. The result stays valid. */
   async load(log: PartitionLog, offset: number): Promise<StableRead> {
     const loaded = new Map<Segment, readonly AbortedTransaction[]>()
     while (!this.run(log, offset, loaded)) {
       const segment = this.#missing!
       const aborted = await loadAborted(this.#disk, segment)
       if (aborted === null && !segment.isGone) {
-        throw new Error(`${segment.indexPath('txnindex')} is damaged: the next start makes it again`)
+        throw new Error(`${segment.indexPath('txnindex')} is corrupt: the next start rebuilds it`)
       }
       loaded.set(segment, aborted ?? NONE_ABORTED)
       if (aborted === null || segment.aborted !== null) continue
@@ -64,7 +64,7 @@ export class AbortedSearch implements StableRead {
     return { limit: this.limit, found: this.found }
   }
 
-  /** True when no later marker can be of a transaction that begins before the limit. */
+  /** Returns true when no later marker can belong to a transaction that begins before the limit. */
   #add(aborted: readonly AbortedTransaction[], offset: number): boolean {
     for (const transaction of aborted) {
       const { firstOffset, lastOffset, lastStableOffset } = transaction

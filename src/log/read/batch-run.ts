@@ -1,10 +1,10 @@
-// Reads whole batches from a segment file, many at a time. For readers of a whole log; fetches use reader.ts.
+// Reads whole batches from a segment file, many at a time, for callers that scan a log. Fetches use reader.ts.
 import type { DiskFile } from '../../lib/env.ts'
 import { BATCH_HEADER_BYTES, batchBytes } from '../../wire/record-batch.ts'
 
 /**
- * The batches from `position` on, where one begins, that end by `end` and fit `buffer`: in it, or one that is longer in an
- * array of its own. Rejects when there is no batch.
+ * Reads the batches between `position`, where one begins, and `end` that fit `buffer`. A first batch that is longer than `buffer` gets an
+ * array of its own. Rejects if there is no batch.
  */
 export async function readBatchRun(
   file: DiskFile,
@@ -25,7 +25,7 @@ export async function readBatchRun(
   return batch
 }
 
-/** How many of the bytes are whole batches, as far as lengths say. */
+/** Returns how many of the bytes are whole batches, judged by their length fields. */
 function wholeBatches(bytes: Uint8Array): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   let at = 0

@@ -1,4 +1,4 @@
-// Reads the records of a log from runs of batches, and says which of them belong to transactions, and where those end.
+// Replays the records in a log's batches, and reports which belong to transactions and where those end.
 //
 // Owner: the shard that reads.
 
@@ -16,13 +16,13 @@ import {
 import { RecordCursor } from '../../wire/record-cursor.ts'
 import { readMarker } from '../producers/transaction-marker.ts'
 
-/** Compressed records may be as long, uncompressed, as the longest request. */
+/** A compressed batch may decompress to the size of the largest request. */
 const DECOMPRESSED_BYTES_MAX = 100 << 20
 
-/** Key and value are lent for the call. */
+/** Key and value are valid only during the call. */
 export interface RecordReader {
   replay(key: Uint8Array, value: Uint8Array | null): void
-  /** One that counts when the producer's transaction is committed. */
+  /** Replays a record that takes effect when the producer's transaction commits. */
   replayPending(key: Uint8Array, value: Uint8Array | null, producerId: number): void
   /** The producer's transaction ends, if it has one. */
   replayEnd(producerId: number, isCommit: boolean): void
@@ -34,14 +34,14 @@ export class LogRecords {
   readonly #firstOffset: number
   readonly #cursor = new RecordCursor()
 
-  /** Records before `firstOffset` are left out, and those without a key. */
+  /** Records before `firstOffset` are skipped, and so are those without a key. */
   constructor(crc32c: Crc32c, firstOffset: number, reader: RecordReader) {
     this.#crc32c = crc32c
     this.#firstOffset = firstOffset
     this.#reader = reader
   }
 
-  /** A run of whole batches. Throws when one is not intact, or can't be opened. */
+  /** Replays whole batches. Throws if one is corrupt, or cannot be decompressed. */
   add(run: Uint8Array<ArrayBuffer>): void {
     const view = new DataView(run.buffer, run.byteOffset, run.byteLength)
     for (let at = 0; at < run.length; at += batchBytes(view, at)) this.#addBatch(run, view, at)
@@ -50,7 +50,7 @@ export class LogRecords {
   #addBatch(run: Uint8Array<ArrayBuffer>, view: DataView, at: number): void {
     const length = batchBytes(view, at)
     if (!isBatchIntactAt(run, view, at, length, this.#crc32c))
-      throw new Error(`the batch at offset ${batchBaseOffset(view, at)} is damaged`)
+      throw new Error(`the batch at offset ${batchBaseOffset(view, at)} is corrupt`)
     if (batchIsControl(view, at)) {
       const marker = readMarker(run, view, at)
       if (marker !== null) this.#reader.replayEnd(batchProducerId(view, at), marker.isCommit)

@@ -1,6 +1,5 @@
-// Finds out what a log knew of its producers when it ended at an offset, as Apache Kafka does: from the newest snapshot at or below
-// that, and from the batches in its files since. Needed when a log is cut: memory has the last batches of each producer only, and
-// those may be gone.
+// Rebuilds a log's producer state at an offset as Apache Kafka does: from the newest snapshot at or below it, and the batches since. A
+// truncation needs this, because it may remove all the batches that memory has of a producer.
 import type { Crc32c } from '../../lib/crc32c.ts'
 import { type Disk, DiskError } from '../../lib/env.ts'
 import { batchBaseOffset } from '../../wire/record-batch.ts'
@@ -13,14 +12,14 @@ const SNAPSHOT_BYTES_MAX = 2 ** 29
 
 export interface ProducersAtOptions {
   disk: Disk
-  /** The log's. All of the log up to the offset is in its segments, which nobody changes meanwhile. */
+  /** The log's directory. Everything before the offset is in its segments, and nothing changes them meanwhile. */
   directory: string
   crc32c: Crc32c
-  /** Time of day, as of which producers count as active. */
+  /** The wall-clock time that becomes each producer's last activity. */
   nowMs: number
 }
 
-/** `known`: a state of the same log at a later or the same offset, of which what still holds is kept. */
+/** `known` is a state of the same log at this or a later offset. Its batches before `offset` are kept. */
 export async function producersAt(
   options: ProducersAtOptions,
   offset: number,
@@ -54,7 +53,7 @@ export async function producersAt(
   return producers.size > 0 ? producers : null
 }
 
-/** The newest one that is whole; nothing at offset 0 if there is none. */
+/** Loads the newest intact snapshot, or returns an empty state at offset 0. */
 async function newestSnapshot(
   { disk, directory, crc32c, nowMs }: ProducersAtOptions,
   names: readonly string[],
@@ -70,7 +69,7 @@ async function newestSnapshot(
       return { producers: stateOf(decodeProducerSnapshot(bytes, path, crc32c), nowMs), endOffset }
     } catch (error) {
       if (error instanceof DiskError) throw error
-      // A power cut may have torn it: an older one takes more reading, and says the same.
+      // A power cut may have torn this snapshot. An older one gives the same state, with more batches to read.
     } finally {
       await file.close()
     }

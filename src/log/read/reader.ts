@@ -1,7 +1,7 @@
-// Finds the bytes that answer a fetch: in memory near the log's end, else in a segment file. It reads no records. In a file it looks at
-// batch headers only, to find the batch that holds the offset.
+// Finds the bytes for a fetch response: in memory near the log end, otherwise in a segment file. It parses no records. In a file it reads
+// only batch headers, to find the batch that holds the offset.
 //
-// Owner: the shard of the partition. Results are slice tables (memory/slices.ts), held for whoever asked.
+// Owner: the shard of the partition. Results are slice tables (memory/slices.ts), whose holds pass to the caller.
 import type { Disk, DiskFile } from '../../lib/env.ts'
 import type { DescriptorHolds } from '../../memory/descriptor-holds.ts'
 import type { SliceTables } from '../../memory/slices.ts'
@@ -14,10 +14,10 @@ import type { SegmentFiles } from '../segment/segment-files.ts'
 import { type FetchIsolation, fileLimitOf, limitOf, positionOf, type StableRead } from './commit-limit.ts'
 
 const ROWS_MAX = 1024
-/** About what lies between two index entries. */
+/** About the number of bytes between two index entries. */
 const LOCATE_BYTES = 4096
 
-/** The disk has changed the bytes that the reader asked for. */
+/** The requested bytes are corrupt on disk. */
 export class DamagedSegmentError extends Error {
   override name = 'DamagedSegmentError'
 }
@@ -43,8 +43,8 @@ export class LogReader {
   }
 
   /**
-   * Fills a table with whole batches from the one that holds `offset` on, up to the reader's limit and `bytesMax`, the
-   * first one whatever its size. False when the arena has no block for the table.
+   * Fills a table with whole batches, from the one that holds `offset` up to the reader's limit and `bytesMax`. The first batch is included
+   * whatever its size (KIP-74). Returns false if the arena has no block for the table.
    */
   readMemory(log: PartitionLog, offset: number, bytesMax: number, kind: FetchIsolation | StableRead): boolean {
     const tail = log.tail!
@@ -65,9 +65,8 @@ export class LogReader {
   }
 
   /**
-   * As `readMemory`, from the segment file that holds `offset`, when nothing has to be waited for: the file is open and
-   * the index, or a write of late, knows where the batch that begins at `offset` lies. So it is for a consumer that goes on
-   * where its last answer ended. False when it takes `readFile`.
+   * As `readMemory`, from a segment file, if that needs no I/O: the file is open, and the index or a recent write has the position of
+   * `offset`. That is usual for a consumer that continues where its last response ended. Returns false if it needs `readFile`.
    */
   readOpenFile(log: PartitionLog, offset: number, bytesMax: number, kind: FetchIsolation | StableRead): boolean {
     const segment = log.segmentOf(offset)
@@ -90,9 +89,9 @@ export class LogReader {
   }
 
   /**
-   * As `readMemory`, from the segment file that holds `offset`; the answer ends on a batch boundary that the index knows.
-   * `onTable` is called with the table while it is the open one. False also when the log was closed meanwhile, or when
-   * slow readers hold too many files. Rejects with a DamagedSegmentError where the batch at `offset` is damaged.
+   * As `readMemory`, from a segment file; the response ends on a batch boundary that the index knows. `onTable` is called while the table
+   * is the open one. Also resolves to false if the log was closed meanwhile, or if slow readers hold too many files. Rejects with a
+   * DamagedSegmentError if the batch at `offset` is corrupt.
    */
   async readFile(
     log: PartitionLog,
@@ -101,7 +100,7 @@ export class LogReader {
     kind: FetchIsolation | StableRead,
     onTable: (tables: SliceTables) => void,
   ): Promise<boolean> {
-    // Compaction may have left nothing of the rest of a segment, or put another in its place meanwhile.
+    // Compaction may have emptied the rest of a segment, or replaced the segment meanwhile.
     for (let from = offset; !log.isClosed && offset >= log.logStartOffset; ) {
       const segment = log.segmentOf(from)
       const file = await this.#files.openToRead(segment)
@@ -109,7 +108,7 @@ export class LogReader {
         if (segment.isGone) continue
         return false
       }
-      // From here on the descriptor can't be closed under us.
+      // The hold keeps the file descriptor open.
       const holder = this.#files.holderOf(segment)
       this.#holds.hold(holder)
       try {
@@ -174,7 +173,7 @@ function abortedMax(kind: FetchIsolation | StableRead): number {
   return typeof kind === 'object' ? kind.found.length : 0
 }
 
-/** Names the aborted transactions that begin before `endOffset`, where the records of the open table end at the latest. */
+/** Lists the aborted transactions that begin before `endOffset`, an upper bound of the open table's records. */
 function addAborted(tables: SliceTables, kind: FetchIsolation | StableRead, endOffset: number): void {
   if (typeof kind !== 'object') return
   for (const { producerId, firstOffset } of kind.found) {
@@ -182,21 +181,21 @@ function addAborted(tables: SliceTables, kind: FetchIsolation | StableRead, endO
   }
 }
 
-/** An offset that no batch before a position of the segment's file has, as near as the index tells. */
+/** Returns an offset beyond all batches before `position` of the segment's file, as close as the index allows. */
 function offsetBehind({ segments }: PartitionLog, segment: Segment, offsets: OffsetIndex, position: number): number {
   const indexed = segment.baseOffset + offsets.offsetBehind(position)
   if (Number.isFinite(indexed)) return indexed
   return segments.find(({ baseOffset }) => baseOffset > segment.baseOffset)?.baseOffset ?? Number.POSITIVE_INFINITY
 }
 
-/** Whether there is something before `limit` that is not in the file of this segment. */
+/** Whether some records before `limit` come after this segment's file. */
 function hasMoreBehind(log: PartitionLog, segment: Segment, limit: number): boolean {
   const { active, tail } = log
   if (segment !== active) return log.segmentOf(limit - 1).baseOffset > segment.baseOffset
   return tail !== null && tail.count > 0 && tail.at(0).nextOffset <= limit
 }
 
-/** Where an answer ends so that it has nothing of what is known to be damaged. */
+/** Returns where a response must end to leave out all bytes that are known to be corrupt. */
 function endBeforeDamage(
   segment: Segment,
   offsets: OffsetIndex,

@@ -1,4 +1,4 @@
-// Finds the first record of a batch that has a timestamp or a later one. Pure.
+// Finds the first record of a batch at or after a timestamp. Pure.
 import { decompressedBatch } from '../../compression/record-batches.ts'
 import { Codec } from '../../model/codec.ts'
 import {
@@ -16,22 +16,22 @@ export interface TimedOffset {
   timestamp: number
 }
 
-/** For the first record of `batch` whose timestamp is not below `timestamp`, and whose offset not below `from`. */
+/** A search for the first record of `batch` whose timestamp is at least `timestamp`, and whose offset at least `from`. */
 export interface RecordSearch {
   readonly batch: Uint8Array
   readonly timestamp: number
   readonly from: number
-  /** The batch's records may not be longer than that, uncompressed. */
+  /** The limit on the batch's size after decompression. */
   readonly openedBytesMax: number
 }
 
-/** Whether it takes opening the batch. Under LogAppendTime the batch's timestamp is every record's. */
+/** Whether the search must decompress the batch. Under LogAppendTime every record has the batch's timestamp. */
 export function isSearchLong({ batch }: RecordSearch): boolean {
   const view = viewOf(batch)
   return batchCompression(view, 0) !== Codec.None && (batchAttributes(view, 0) & LOG_APPEND_TIME) === 0
 }
 
-/** Null if there is none. Throws when the batch can't be opened. */
+/** Returns null if there is no such record. Throws if the batch cannot be decompressed. */
 export function findRecord({ batch, timestamp, from, openedBytesMax }: RecordSearch): TimedOffset | null {
   const header = viewOf(batch)
   const baseOffset = batchBaseOffset(header, 0)

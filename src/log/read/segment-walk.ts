@@ -1,7 +1,7 @@
-// Walks the segments of a direct log batch by batch, as far as they are whole, since no journal has its batches.
+// Recovers a direct log, whose batches no journal has, by validating its segments batch by batch.
 //
-// Used at a start only. The log is cut at the first batch that is not whole, or does not begin where the batch before it ended. The rest
-// is synced before it is served.
+// Used at startup only. The log is truncated at the first batch that is torn, or does not begin where the previous one ended. The remainder
+// is fsynced before it is served.
 import type { TopicSettings } from '../../config/topic-configs.ts'
 import type { Disk, DiskFile } from '../../lib/env.ts'
 import type { LeaderEpochs } from '../../replication/leader-epochs.ts'
@@ -34,27 +34,24 @@ export interface WalkOptions {
   disk: Disk
   identity: LogIdentity
   config: TopicSettings
-  /** Whether the batch bytes are a batch with the right CRC. */
+  /** Whether the bytes are a batch with a valid CRC. */
   isBatchIntact: (bytes: Uint8Array) => boolean
-  /** The log was cut there, at a batch's start, or cut further: the journal has what came after. Infinity if it was not. */
+  /** The log was truncated to this batch boundary, or further, and the journal has what came after. Infinity if it was not. */
   cutOffset: number
-  /** Offsets may be missing: another broker's compaction was here. Ours leaves alone what is walked. */
+  /** Offsets may be missing, because another broker compacted these segments. This broker's compaction leaves walked segments alone. */
   mayHaveGaps: boolean
   /**
-   * Offsets may be missing between the batches of a segment, as a leader has sent them; but a segment begins where the one before
-   * ended, so that none can be missing. Not asked for with `mayHaveGaps`.
+   * Offsets may be missing between the batches of a segment, as a leader sent them. But each segment begins where the previous one ended,
+   * so a missing segment is detected. It is not set together with `mayHaveGaps`.
    */
   isSparse?: boolean
-  /**
-   * Everything before it was synced, as is known from elsewhere: what is not whole there is damaged, not torn, and the start
-   * fails. 0 if nothing is known.
-   */
+  /** Everything before this offset is known to be fsynced, so a bad batch there is corrupt, not torn, and startup fails. 0 if unknown. */
   syncedOffset: number
-  /** Time of day, where a producer's last activity is not known. */
+  /** The wall-clock time, for producers whose last activity is unknown. */
   nowMs: number
 }
 
-/** A log as it is known up to `endOffset`. A walk goes on from there, and moves it as far as it comes. */
+/** The state of a log up to `endOffset`. A walk continues from there, and advances it. */
 export interface Walked {
   endOffset: number
   readonly segments: Segment[]
@@ -65,8 +62,8 @@ export interface Walked {
 }
 
 /**
- * The segments that begin at `bases`, one after the other, from their beginning. The first one may be under way: it is the
- * last of `walked.segments`, its drained part is known and its indexes are loaded.
+ * Walks the segments that begin at `bases`, in order. The first may be partly known: it is then the last of `walked.segments`, with its
+ * indexes loaded, and the walk continues after its drained part.
  */
 export async function walkSegments(options: WalkOptions, walked: Walked, bases: readonly number[]): Promise<void> {
   const { disk, identity } = options
@@ -78,11 +75,11 @@ export async function walkSegments(options: WalkOptions, walked: Walked, bases: 
     if (isWhole && !isUnderWay && canBegin(options, walked, base)) await beginSegment(disk, identity, segments, base)
     if (isWhole && segments.at(-1)?.baseOffset === base) {
       isWhole = await walkSegment(options, walked, segments.at(-1)!, endOf(options, bases[i + 1]))
-      // It began behind a gap, and has lost all that it had.
+      // The segment began after a gap, and has lost all its batches.
       if (options.isSparse === true && base > walked.endOffset) isWhole = false
       continue
     }
-    // Beyond the first damage, or a gap, nothing is believed any more.
+    // Segments after the first bad batch or gap are removed.
     isWhole = false
     checkEnd(options, walked, segmentPath(identity.directory, base, 'log'))
     await removeSegmentFiles(disk, identity.directory, base)
@@ -104,19 +101,19 @@ async function beginSegment(disk: Disk, identity: LogIdentity, segments: Segment
   await disk.remove(segmentPath(identity.directory, base, 'checksums'))
 }
 
-/** Where a segment's offsets end at the latest. No CRC covers them: with gaps, only this tells one that is too large. */
+/** Returns an upper bound for a segment's offsets. No CRC covers them, so in a log with gaps only this detects one that is too large. */
 function endOf({ mayHaveGaps, isSparse, syncedOffset }: WalkOptions, nextBase: number | undefined): number {
   if (!mayHaveGaps) return (isSparse ? nextBase : undefined) ?? Number.POSITIVE_INFINITY
   return nextBase ?? (syncedOffset > 0 ? syncedOffset : Number.POSITIVE_INFINITY)
 }
 
-/** Whether what was walked may end where it does: throws if more was synced. With gaps offsets don't tell what is missing. */
+/** Throws if the walk ends before the offset that is known to be fsynced. With gaps, offsets cannot prove that nothing is missing. */
 export function checkEnd({ syncedOffset, mayHaveGaps }: WalkOptions, { endOffset }: Walked, path: string): void {
   if (syncedOffset === 0 || (endOffset >= syncedOffset && !mayHaveGaps)) return
-  throw new Error(`${path}: no whole batch at offset ${endOffset}, but the log was synced up to ${syncedOffset}`)
+  throw new Error(`${path}: no intact batch at offset ${endOffset}, but the log was fsynced up to ${syncedOffset}`)
 }
 
-/** Whether a segment that begins at `base` can follow: behind a gap only if no segment could have both of its ends. */
+/** Whether a segment can begin at `base`. It may follow a gap only if the gap is too large for one segment. */
 function canBegin(options: WalkOptions, walked: Walked, base: number): boolean {
   if (continues(options, walked, base)) return true
   return options.isSparse === true && base < options.cutOffset && base - walked.endOffset > SEGMENT_GAP_MAX
@@ -128,12 +125,12 @@ function canFollow(options: WalkOptions, walked: Walked, offset: number): boolea
   return options.isSparse === true && offset < options.cutOffset && offset > walked.endOffset
 }
 
-/** Whether what begins at `offset` can follow. */
+/** Whether `offset` continues the log. */
 function continues({ mayHaveGaps, cutOffset }: WalkOptions, { endOffset }: Walked, offset: number): boolean {
   return offset < cutOffset && (offset === endOffset || (mayHaveGaps && offset > endOffset))
 }
 
-/** Counts in every valid batch and cuts the file after the last; false if there was something to cut. */
+/** Applies every valid batch, and truncates the file after the last. Returns false if there was something to truncate. */
 async function walkSegment(
   options: WalkOptions,
   walked: Walked,
@@ -181,7 +178,7 @@ function take({ config, nowMs }: WalkOptions, walked: Walked, segment: Segment, 
   countProducer(walked.producers, view, at, nowMs)
 }
 
-/** Counts in the batch of an idempotent producer: a retry of it must still be recognised. */
+/** Applies a batch to the producer state, so that a retry of it is still recognised. */
 export function countProducer(producers: ProducerState, view: DataView, at: number, nowMs: number): void {
   const producerId = batchProducerId(view, at)
   const sequence = batchBaseSequence(view, at)
@@ -190,7 +187,7 @@ export function countProducer(producers: ProducerState, view: DataView, at: numb
   if (batchIsControl(view, at) && batchRecordCount(view, at) > 0) producers.recordMarker(producerId, epoch, nowMs)
   if (producerId < 0 || sequence < 0) return
   const baseOffset = batchBaseOffset(view, at)
-  // Compaction may have taken records, whose sequences were used all the same.
+  // Compaction may have removed records, whose sequences were used all the same.
   const sequences = batchLastOffset(view, at) - baseOffset + 1
   producers.record(producerId, epoch, sequence, sequences, baseOffset, batchMaxTimestamp(view, at), nowMs)
 }
@@ -203,15 +200,12 @@ function takeTransaction(walked: Walked, segment: Segment, batch: Uint8Array): v
 }
 
 export interface BatchVisitor {
-  /** By its header, before there is memory for the rest of it. */
+  /** Decides by the batch's header, before memory is allocated for the rest. */
   mayFollow(view: DataView, at: number): boolean
   onBatch(bytes: Uint8Array, view: DataView, at: number): boolean
 }
 
-/**
- * Every batch of the file from `start` on, as long as lengths make sense and the visitor says yes. Resolves to where the last
- * one that it said yes to ends.
- */
+/** Visits the file's batches from `start` on, while lengths are valid and the visitor accepts. Resolves to the end of the last accepted. */
 export async function forEachBatch(
   file: Pick<DiskFile, 'read'>,
   start: number,
@@ -236,7 +230,7 @@ export async function forEachBatch(
     if (read < BATCH_HEADER_BYTES) return position
     position += at
     if (at > 0) continue
-    // Longer than what is read at a time.
+    // The batch is longer than the buffer.
     bytes = new Uint8Array(length)
     view = new DataView(bytes.buffer)
   }

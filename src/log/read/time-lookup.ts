@@ -1,7 +1,7 @@
 // Finds offsets by time (ListOffsets): the first record whose timestamp is not below a target.
 //
-// Owner: the shard of the partition. A compressed batch is opened by a background thread; if it can't be, its first offset
-// stands for the record, with the batch's largest timestamp.
+// Owner: the shard of the partition. A background thread decompresses batches. If one cannot be decompressed, the result is its first
+// offset and its largest timestamp.
 import { LIMITS } from '../../config/limits.ts'
 import type { Disk, DiskFile } from '../../lib/env.ts'
 import { Limited } from '../../lib/limited.ts'
@@ -18,7 +18,7 @@ import { findRecord, isSearchLong, type RecordSearch, type TimedOffset } from '.
 
 const LOOKUPS_AT_ONCE = 64
 
-/** Does a search in a compressed batch, in another thread. */
+/** Searches a compressed batch on another thread. */
 export type SearchInBackground = (search: RecordSearch) => Promise<TimedOffset | null>
 
 export class TimeLookup {
@@ -28,7 +28,7 @@ export class TimeLookup {
   readonly #holds: DescriptorHolds
   readonly #indexes: LoadedIndexes
   readonly #search: SearchInBackground
-  /** Each may hold a file. */
+  /** Lookups are limited, because each may hold a file. */
   readonly #lookups = new Limited(LOOKUPS_AT_ONCE)
 
   constructor(
@@ -60,7 +60,7 @@ export class TimeLookup {
     return this.#lookups.run(() => this.#undisturbed(log, () => this.#findLargest(log, end)))
   }
 
-  /** Again, if segments were replaced meanwhile: it may have missed some. */
+  /** Repeats the lookup if segments were replaced meanwhile, because it may have missed some. */
   async #undisturbed<Found>(log: PartitionLog, find: () => Promise<Found>): Promise<Found> {
     for (;;) {
       const { replacements } = log
@@ -95,10 +95,7 @@ export class TimeLookup {
     return largest < 0 ? null : this.#find(log, largest)
   }
 
-  /**
-   * The largest timestamp of the segment that the log begins in, or that has `end`. The segment's own largest may be of a record that is
-   * deleted, or behind `end`.
-   */
+  /** Finds the largest timestamp between the log start and `end` in a segment whose overall largest may be outside that range. */
   async #largestBefore(log: PartitionLog, end: number, segment: Segment, { offsets }: Indexes): Promise<number> {
     const from = log.logStartOffset
     let largest = -1
@@ -128,7 +125,7 @@ export class TimeLookup {
     })
   }
 
-  /** In the file, then in memory; again in the file where what was in memory has been drained to meanwhile. */
+  /** Searches the file, then memory, and the file again if batches were drained meanwhile. */
   async #findInSegment(
     log: PartitionLog,
     segment: Segment,
@@ -173,7 +170,7 @@ export class TimeLookup {
     })
   }
 
-  /** Null too when the segment is deleted. */
+  /** Also resolves to null if the segment is deleted. */
   async #withFile<Found>(segment: Segment, find: (file: DiskFile) => Promise<Found | null>): Promise<Found | null> {
     const file = await this.#files.open(segment)
     if (file === null) return null
@@ -198,12 +195,12 @@ export class TimeLookup {
   }
 }
 
-/** Without a look at its indexes, which may be on disk only. */
+/** Whether the segment is known to end before `timestamp`, without its indexes, which may be on disk only. */
 function isBefore({ largestTimestamp }: Segment, timestamp: number): boolean {
   return largestTimestamp >= 0 && largestTimestamp < timestamp
 }
 
-/** The first one from `position` on that is as late as `timestamp`. */
+/** Returns the segment's first batch in the tail, from `position` on, that reaches `timestamp`. */
 function batchInMemory({ tail }: PartitionLog, segment: Segment, position: number, timestamp: number): Batch | null {
   for (let i = 0; tail !== null && i < tail.count; i++) {
     const batch = tail.at(i)

@@ -1,7 +1,7 @@
 // Stores and loads the `.txnindex` of a segment.
 //
-// Readers of committed records rely on it, and it is not checked against the log each time. So it is synced before a checkpoint
-// says that its markers are in the segment, and a start makes it again where it is missing or damaged.
+// read_committed consumers rely on it, and it is not validated against the log on each read. So it is fsynced before a checkpoint covers
+// its markers, and recovery rebuilds it if it is missing or corrupt.
 import type { Disk } from '../../lib/env.ts'
 import {
   ABORTED_TRANSACTION_BYTES,
@@ -18,7 +18,7 @@ export function storeAborted(disk: Disk, segment: Segment): Promise<void> {
   return inTurn(segment, () => appendAborted(disk, segment))
 }
 
-/** The segment has just these, as its batches say. Its file is made anew, durably. */
+/** Replaces the segment's index, durably, with the entries that were rebuilt from its batches. */
 export function replaceAborted(disk: Disk, segment: Segment, aborted: readonly AbortedTransaction[]): Promise<void> {
   return inTurn(segment, async () => {
     segment.aborted = aborted.length > 0 ? aborted : NONE_ABORTED
@@ -48,7 +48,7 @@ async function appendAborted(disk: Disk, segment: Segment): Promise<void> {
   if (first === 0) await disk.syncDirectory(segment.identity.directory)
 }
 
-/** The aborted transactions of a segment whose file has them; null if the file is not there, or damaged. */
+/** Reads a segment's aborted transactions. Resolves to null if the file is missing or corrupt. */
 export function loadAborted(disk: Disk, segment: Segment): Promise<readonly AbortedTransaction[] | null> {
   return indexTurns.run(segment, () => readAborted(disk, segment))
 }
@@ -67,10 +67,7 @@ async function readAborted(disk: Disk, segment: Segment): Promise<readonly Abort
   }
 }
 
-/**
- * Loads them for a segment that more will be added to. The log ends at `endOffset`, and entries of later markers go from the
- * file too, durably. False if the file is damaged.
- */
+/** Loads the index for further appends, and durably removes the entries of markers from `endOffset` on. False if the file is corrupt. */
 export function reopenAborted(disk: Disk, segment: Segment, endOffset: number): Promise<boolean> {
   return indexTurns.run(segment, async () => {
     if (segment.isGone) return true
@@ -84,7 +81,7 @@ export function reopenAborted(disk: Disk, segment: Segment, endOffset: number): 
   })
 }
 
-/** The segment has none before its end: what its file has is from later, or from before the log was cut. */
+/** Removes the index of a segment without aborted transactions: the file's entries are beyond its end, or predate a truncation. */
 export function dropAborted(disk: Disk, segment: Segment): Promise<void> {
   return inTurn(segment, () => {
     segment.aborted = NONE_ABORTED

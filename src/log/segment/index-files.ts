@@ -1,8 +1,8 @@
-// Stores and loads the index files of segments. They are written without a sync, because they can be made again from the log.
+// Stores and loads the index files of segments. They are written without fsync, because they can be rebuilt from the log.
 //
-// An index that is read back is believed only if it grows, stays inside the log, and its last entry agrees with the batch that it points
-// to. Else it is made again from the batch headers. So a power cut may leave any part of it. But entries that were once right pass that
-// check: when some are taken out, that is durable before others take their place.
+// A loaded index is trusted only if it ascends, stays inside the log, and its last entry agrees with the batch that it points to. Otherwise
+// it is rebuilt from the batch headers, so a power cut may leave any part of it. But stale entries that were once valid pass this check. So
+// their removal is made durable before others replace them.
 import type { Disk, DiskFile } from '../../lib/env.ts'
 import { fromWords } from '../../lib/int64.ts'
 import { storeAborted } from './aborted-index.ts'
@@ -14,8 +14,8 @@ import { TimeIndex } from './time-index.ts'
 const NOTHING = new Uint8Array(0)
 
 /**
- * Adds the entries of drained batches that are not in the files yet. A start would have to take entries of later batches out again. A
- * segment has both files, as Kafka's tools expect, be they empty.
+ * Appends the missing entries of drained batches to the files. Recovery would have to remove entries of later batches again. A segment
+ * always has both files, even empty ones, as Kafka's tools expect.
  */
 export async function storeIndexes(disk: Disk, segment: Segment): Promise<void> {
   await indexTurns.run(segment, () => appendEntries(disk, segment))
@@ -51,17 +51,16 @@ export interface Indexes {
   readonly times: TimeIndex
 }
 
-/** Indexes that were loaded, and whether the file of each says the same. */
+/** Loaded indexes, and whether each equals its file. */
 export interface FoundIndexes extends Indexes {
   readonly areOffsetsStored: boolean
   readonly areTimesStored: boolean
 }
 
 /**
- * Loads both indexes of a segment, or makes them again from the batch headers of the drained part, which the caller knows
- * to be whole. Entries from `endOffset` on (where the drained part ends; null: nothing was ever behind it) are of batches
- * that a crash took with it. Resolves to the indexes when the segment has them and the largest timestamp, and the files say
- * the same.
+ * Loads both indexes of a segment, or rebuilds them from the batch headers of the drained part, which the caller knows to be intact.
+ * Entries from `endOffset` on, where the drained part ends, belong to batches that a crash lost; null means that there never were any.
+ * Resolves when the segment has its indexes and its largest timestamp, and the files agree.
  */
 export function loadIndexes(
   disk: Disk,
@@ -88,7 +87,7 @@ export function loadTruncatedIndexes(
   return indexTurns.run(whole, () => findIndexes(disk, rest, file, intervalBytes, endOffset))
 }
 
-/** `rest` has taken the place of the segment that was truncated, and nothing was appended yet. Durable when it resolves. */
+/** Stores the indexes of `rest`, durably, after it has replaced the truncated segment and before anything is appended. */
 export function storeTruncatedIndexes(disk: Disk, rest: Segment, found: FoundIndexes): Promise<void> {
   return indexTurns.run(rest, async () => {
     if (!rest.isGone) await rewriteIndexes(disk, rest, found)
@@ -138,10 +137,7 @@ function give(segment: Segment, indexes: Indexes): Indexes {
   return indexes
 }
 
-/**
- * The largest timestamp of a segment, where that is not known: for retention, which asks it of every log's oldest one. So
- * the indexes don't stay in memory.
- */
+/** Loads a segment's largest timestamp. Retention needs it for every log's oldest segment, so the indexes do not stay in memory. */
 export async function loadLargestTimestamp(
   disk: Disk,
   segment: Segment,
@@ -173,8 +169,8 @@ export async function loadFirstTimestamp(segment: Segment, file: DiskFile): Prom
 }
 
 /**
- * The largest timestamp, where the segment does not know it: of the last index entry, or of a batch since. False if the log
- * does not have what that entry says.
+ * Sets the segment's largest timestamp, if unknown, from the last time index entry and the batches since. Returns false if the log
+ * contradicts that entry.
  */
 async function completeTimestamps(
   segment: Segment,
@@ -200,7 +196,7 @@ async function completeTimestamps(
   return isIndexRight
 }
 
-/** Walks the batch headers of the drained part, unless that is too short for an entry. */
+/** Rebuilds the indexes from the batch headers of the drained part, unless it is too short for an entry. */
 async function rebuildIndexes(segment: Segment, file: DiskFile, intervalBytes: number): Promise<Indexes> {
   if (segment.drainedBytes <= intervalBytes && segment.largestTimestamp >= 0) {
     segment.bytesSinceIndexEntry = segment.drainedBytes
@@ -215,13 +211,13 @@ async function rebuildIndexes(segment: Segment, file: DiskFile, intervalBytes: n
   return give(segment, { offsets: walked.offsetIndex!, times: walked.timeIndex! })
 }
 
-/** At once, when all is known: a largest timestamp that is still too small would make the segment look old. */
+/** Sets the final value in one step: a largest timestamp that is still too small would make the segment look old to retention. */
 function takeTimestamps(segment: Segment, { largestTimestamp, largestTimestampOffset }: Segment): void {
   segment.largestTimestamp = largestTimestamp
   segment.largestTimestampOffset = largestTimestampOffset
 }
 
-/** Writes the files anew that do not say what was found. */
+/** Rewrites the files that differ from the loaded indexes. */
 async function rewriteIndexes(disk: Disk, segment: Segment, found: FoundIndexes): Promise<void> {
   if (!found.areOffsetsStored) await replaceBytes(disk, segment.indexPath('index'), found.offsets.encode(0))
   if (!found.areTimesStored) await replaceBytes(disk, segment.indexPath('timeindex'), found.times.encode(0))
@@ -245,9 +241,8 @@ const LENGTH_OVERHEAD = 12
 const READ_BYTES = 64 << 10
 
 /**
- * The batch headers between two positions of a segment file, from a batch's start on. Ends early at the first header
- * that can't be one (a length below a header's, or past `end`): the caller compares the last position with `end`.
- * `readBytes` is read at a time: little to look at one or two, more to walk a segment.
+ * Yields the batch headers of a segment file from `start`, where a batch begins, to `end`. It stops at the first invalid length, so the
+ * caller compares the last position with `end`. `readBytes` is the size of a read: small for one or two headers, larger for a scan.
  */
 export async function* batchHeaders(
   file: DiskFile,
@@ -289,7 +284,7 @@ async function writeAt(disk: Disk, path: string, bytes: Uint8Array, position: nu
   }
 }
 
-/** Durably: nothing of what was there comes back. */
+/** Replaces the file's content durably, so that no old entry comes back. */
 async function replaceBytes(disk: Disk, path: string, bytes: Uint8Array): Promise<void> {
   const file = await disk.open(path, 'write')
   try {

@@ -1,16 +1,15 @@
-// Keeps the indexes of finished segments in memory, as many as there is room for. The others are loaded from their files when somebody
-// reads there.
+// Keeps the indexes of sealed segments in memory, within a limit. The others are loaded from their files when they are read.
 //
 // Owner: the shard. Code that uses indexes across an await keeps them in variables, because the segment's fields may become null.
 import { NONE_ABORTED } from '../producers/aborted-transactions.ts'
 import type { Segment } from './segment.ts'
 
-/** A segment that is deleted stays here until it is the first. */
+/** The cost of an entry itself. A deleted segment stays in memory until it is evicted. */
 const SEGMENT_BYTES = 1024
 
 export class LoadedIndexes {
   readonly #bytesMax: number
-  /** With what each takes; the one that came first is the first to go. */
+  /** The bytes that each segment takes. The oldest entry is evicted first. */
   readonly #segments = new Map<Segment, number>()
   #heldBytes = 0
 
@@ -22,7 +21,7 @@ export class LoadedIndexes {
     return this.#heldBytes
   }
 
-  /** Its indexes are loaded, and its files say the same. */
+  /** Adds a segment whose indexes are loaded, and equal to its files. */
   add(segment: Segment): void {
     this.#remove(segment)
     const bytes = SEGMENT_BYTES + segment.indexHeldBytes

@@ -2,8 +2,8 @@
 // where that batch begins. In memory it is the index file's content as numbers; on disk it is Kafka's format, big-endian
 // (relative offset, position) pairs.
 //
-// Derived: it can be made again from the log, and what a file says is not believed without a look at the batch it points
-// to. Of batches that this process has counted in itself it also knows where they start, which the file does not say.
+// The index can be rebuilt from the log, and a file is validated against the batch that it points to. For batches that this process indexed
+// itself, it also has the base offsets, which the file lacks.
 
 const ENTRY_BYTES = 8
 const NOTHING = new Int32Array(0)
@@ -11,7 +11,7 @@ const NOTHING = new Int32Array(0)
 export class OffsetIndex {
   /** (relative last offset, position) pairs, both growing. */
   #entries: Int32Array
-  /** The relative base offset of each entry's batch, or -1 where only the file told of it. */
+  /** The relative base offset of each entry's batch, or -1 for entries that were loaded from the file. */
   #starts: Int32Array
   #count = 0
 
@@ -68,30 +68,30 @@ export class OffsetIndex {
     return index < 0 ? 0 : this.#entries[index * 2 + 1]!
   }
 
-  /** Where the batch with this base offset begins, or -1 if that takes a look at the log. */
+  /** Returns the position of the batch with this base offset, or -1 if that needs a read of the log. */
   positionOfBatch(relativeStart: number): number {
     const index = this.#lastAtMost(relativeStart - 1, 0) + 1
     return index < this.#count && this.#starts[index] === relativeStart ? this.#entries[index * 2 + 1]! : -1
   }
 
-  /** The greatest indexed batch start at or before `position`, or 0: where an answer may end without cutting a batch. */
+  /** The greatest indexed batch position at or before `position`, or 0. A response can end there without splitting a batch. */
   floorBoundary(position: number): number {
     const index = this.#lastAtMost(position, 1)
     return index < 0 ? 0 : this.#entries[index * 2 + 1]!
   }
 
-  /** An offset that no batch before `position` has; Infinity if no batch from there on is indexed. */
+  /** An offset beyond all batches before `position`; Infinity if no batch from there on is indexed. */
   offsetBehind(position: number): number {
     const index = this.#lastAtMost(position - 1, 1) + 1
     return index < this.#count ? this.#entries[index * 2]! : Number.POSITIVE_INFINITY
   }
 
-  /** How many entries are of batches before `position`. */
+  /** The number of entries for batches before `position`. */
   countBefore(position: number): number {
     return this.#lastAtMost(position - 1, 1) + 1
   }
 
-  /** The entries from number `first` to before `end`, as they stand in the file. */
+  /** Encodes the entries from number `first` to before `end` in the file's format. */
   encode(first: number, end = this.#count): Uint8Array {
     const bytes = new Uint8Array((end - first) * ENTRY_BYTES)
     const view = new DataView(bytes.buffer)
@@ -99,7 +99,7 @@ export class OffsetIndex {
     return bytes
   }
 
-  /** Forgets entries at or beyond a log position, after the log was cut there. */
+  /** Forgets entries at or beyond a log position, after the log was truncated there. */
   truncateTo(position: number): void {
     while (this.#count > 0 && this.#entries[this.#count * 2 - 1]! >= position) this.#count--
   }

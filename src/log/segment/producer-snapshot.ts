@@ -1,4 +1,4 @@
-// Kafka's `<offset>.snapshot`: what was known of a log's producers when it ended at that offset. Big-endian:
+// Kafka's `<offset>.snapshot`: a log's producer state at that offset. Big-endian:
 //
 //   0  i16  version               then for each producer, 46 bytes:
 //   2  u32  CRC-32C of the rest    0  i64  producer id         22  i32  offset delta: its first record lies so far before
@@ -8,8 +8,8 @@
 import type { Crc32c } from '../../lib/crc32c.ts'
 import type { Disk } from '../../lib/env.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
-import type { PartitionLog } from '../partition-log.ts'
-import { ProducerState } from '../producers/producer-state.ts'
+import type { LogIdentity } from '../identity.ts'
+import { ProducerState, type SnapshotProducer } from '../producers/producer-state.ts'
 import type { Transactions } from '../producers/transactions.ts'
 import { type Segment, segmentPath } from './segment.ts'
 
@@ -20,27 +20,24 @@ const PRODUCER_BYTES = 46
 const SEQUENCES = 2 ** 31
 const SNAPSHOT = /^\d{20}\.snapshot$/
 
-export interface SnapshotProducer {
-  readonly producerId: number
-  readonly epoch: number
-  readonly lastSequence: number
-  readonly lastOffset: number
-  readonly offsetDelta: number
-  readonly timestamp: number
-  readonly coordinatorEpoch: number
-  readonly transactionFirstOffset: number
+interface SnapshotSource {
+  readonly identity: LogIdentity
+  readonly segments: readonly Segment[]
+  readonly endOffset: number
+  readonly producers: ProducerState | null
+  readonly transactions: Transactions | null
 }
 
-/** Throws when it is not whole, or of a version that we don't know. */
+/** Throws if the snapshot is torn or corrupt, or has an unknown version. */
 export function decodeProducerSnapshot(bytes: Uint8Array, path: string, crc32c: Crc32c): SnapshotProducer[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  if (bytes.length < HEADER_BYTES) throw new Error(`${path}: ${bytes.length} bytes are no producer snapshot`)
+  if (bytes.length < HEADER_BYTES) throw new Error(`${path}: ${bytes.length} bytes are too few for a producer snapshot`)
   if (view.getInt16(0) !== VERSION) throw new Error(`${path}: version ${view.getInt16(0)} is not ${VERSION}`)
   const count = view.getInt32(CRC_FROM)
   const isWhole =
     bytes.length === HEADER_BYTES + count * PRODUCER_BYTES &&
     crc32c(bytes, CRC_FROM, bytes.length - CRC_FROM, 0) === view.getUint32(2)
-  if (!isWhole) throw new Error(`${path}: it is damaged`)
+  if (!isWhole) throw new Error(`${path}: the producer snapshot is corrupt`)
   return Array.from({ length: count }, (_, i) => {
     const at = HEADER_BYTES + i * PRODUCER_BYTES
     return {
@@ -76,7 +73,7 @@ export function encodeProducerSnapshot(producers: readonly SnapshotProducer[], c
   return bytes
 }
 
-/** The producers as they are known now, in the form of a snapshot. Their timestamps are their newest record's, or marker's. */
+/** Takes a snapshot of the current producer state. Each timestamp is that of the producer's newest record or marker. */
 export function snapshotOf(producers: ProducerState | null, transactions: Transactions | null): SnapshotProducer[] {
   const rows: SnapshotProducer[] = []
   for (const { producerId, epoch, batch } of producers?.newest() ?? []) {
@@ -95,7 +92,7 @@ export function snapshotOf(producers: ProducerState | null, transactions: Transa
   return transactions === null ? rows : withTransactions(rows, transactions)
 }
 
-/** A producer without a batch since its last marker has a row for that alone. */
+/** Adds the transactions. A producer without a batch since its last marker gets a row for the marker alone. */
 function withTransactions(rows: readonly SnapshotProducer[], { producers }: Transactions): SnapshotProducer[] {
   const all = new Map(rows.map((row) => [row.producerId, row]))
   for (const { producerId, epoch, coordinatorEpoch, firstOffset, timestampMs } of producers) {
@@ -108,10 +105,7 @@ function withTransactions(rows: readonly SnapshotProducer[], { producers }: Tran
   return [...all.values()]
 }
 
-/**
- * The state that a snapshot was taken of, with the newest batch of each producer. Records may be as old as they like: who wrote them
- * counts as active now.
- */
+/** Restores the producer state from a snapshot. Record timestamps may be arbitrarily old, so every producer counts as active now. */
 export function stateOf(rows: readonly SnapshotProducer[], nowMs: number): ProducerState {
   const producers = new ProducerState()
   for (const { producerId, epoch, lastSequence, lastOffset, offsetDelta, timestamp } of rows) {
@@ -126,8 +120,8 @@ export function stateOf(rows: readonly SnapshotProducer[], nowMs: number): Produ
 }
 
 /**
- * Stores what was known of producers when the segment began, unless that is done: a log that is cut later begins there to find out
- * what it knows. Written without a sync, since a broken one costs what none costs.
+ * Stores the producer state at the segment's base offset, once. A later truncation rebuilds the state from there. There is no fsync,
+ * because a torn snapshot costs no more than a missing one.
  */
 export async function storeSegmentSnapshot(disk: Disk, segment: Segment, crc32c: Crc32c): Promise<void> {
   const { producers, baseOffset, identity } = segment
@@ -136,11 +130,8 @@ export async function storeSegmentSnapshot(disk: Disk, segment: Segment, crc32c:
   await writeSnapshot(disk, segmentPath(identity.directory, baseOffset, 'snapshot'), producers, crc32c)
 }
 
-/**
- * Stores what is known of the producers of a log that is at rest, all of it in segments: for Apache Kafka, which asks the snapshot
- * before the batches.
- */
-export async function storeProducerSnapshot(disk: Disk, log: PartitionLog, crc32c: Crc32c): Promise<void> {
+/** Stores the producer state of an idle, fully drained log. Apache Kafka loads this snapshot before it reads batches. */
+export async function storeProducerSnapshot(disk: Disk, log: SnapshotSource, crc32c: Crc32c): Promise<void> {
   const { identity, producers, transactions, endOffset, segments } = log
   if ((producers === null && transactions === null) || endOffset === 0) return
   const path = segmentPath(identity.directory, endOffset, 'snapshot')
@@ -152,8 +143,8 @@ export async function storeProducerSnapshot(disk: Disk, log: PartitionLog, crc32
 }
 
 /**
- * Removes the snapshots of what the log, which ends at `endOffset`, has lost: other batches come there, and a snapshot must never say
- * what is not in the log. `names`: what is in its directory.
+ * Removes the snapshots beyond `endOffset`: other batches will take those offsets, and a snapshot must never describe batches that are not
+ * in the log. `names` lists the directory.
  */
 export async function removeLaterSnapshots(
   disk: Disk,

@@ -1,18 +1,18 @@
-// The sidecar of a sealed segment, `<base offset>.checksums`: a checksum of each of its blocks, so that whatever changes in it
-// is found, what a batch's own CRC does not cover too. Little-endian:
+// The sidecar of a sealed segment, `<base offset>.checksums`: a checksum for each block, which also detects corruption of the bytes that a
+// batch's CRC does not cover. Little-endian:
 //
 //    0  u32  magic "MSUM"                        24  i64  when the segment's file was last changed, ms since 1970
-//    4  u32  CRC-32C of all that follows         32  i64  when it was last read and found whole
+//    4  u32  CRC-32C of all that follows         32  i64  when it was last read and found intact
 //    8  u32  version                             40  u32  CRC-32C of each block
 //   12  u32  bytes of a block
 //   16  u64  bytes of the segment
 //
-// Derived, like an index: written without a sync, made again when it is not whole or speaks of another file. Apache Kafka
-// passes over files with such a name.
+// Like an index, it is written without fsync, and rebuilt if it is torn or describes another file. Apache Kafka ignores files with this
+// extension.
 import type { Crc32c } from '../../lib/crc32c.ts'
 import type { Disk } from '../../lib/env.ts'
 import { getInt64Little, setInt64Little } from '../../lib/int64.ts'
-import { type Segment, segmentPath } from './segment.ts'
+import { type Damage, type Segment, segmentPath } from './segment.ts'
 
 const MAGIC = 0x4d55534d
 const VERSION = 1
@@ -50,7 +50,7 @@ export function checksumsPath({ identity, baseOffset }: Segment): string {
   return segmentPath(identity.directory, baseOffset, 'checksums')
 }
 
-/** Null when there are none of the segment's file as it is: `modifiedMs` is its own. */
+/** Resolves to null if there are no checksums for the segment's current file, whose modification time is `modifiedMs`. */
 export async function readChecksums(
   disk: Disk,
   segment: Segment,
@@ -61,7 +61,7 @@ export async function readChecksums(
   if (!(await disk.exists(path))) return null
   const file = await disk.open(path, 'read')
   try {
-    // One more: a longer file is none of these.
+    // One extra byte detects a file that is too long.
     const bytes = new Uint8Array(checksumsBytes(segment.drainedBytes) + 1)
     const checksums = decodeChecksums(bytes.subarray(0, await file.read(bytes, 0)), crc32c)
     return checksums?.modifiedMs === modifiedMs && checksums.segmentBytes === segment.drainedBytes ? checksums : null
@@ -70,7 +70,7 @@ export async function readChecksums(
   }
 }
 
-/** Null when it is not whole, or of another version. */
+/** Returns null if the file is torn or corrupt, or has another version. */
 export function decodeChecksums(bytes: Uint8Array, crc32c: Crc32c): SegmentChecksums | null {
   if (bytes.length < HEADER_BYTES) return null
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
@@ -87,7 +87,7 @@ export function decodeChecksums(bytes: Uint8Array, crc32c: Crc32c): SegmentCheck
   return { segmentBytes, modifiedMs: getInt64Little(view, 24), checkedMs: getInt64Little(view, 32), blocks }
 }
 
-/** Sums up the blocks of a segment that is read from its beginning, in pieces of any length that may overlap. */
+/** Computes the block checksums of a segment that is read from its beginning, in pieces of any length that may overlap. */
 export class BlockSums {
   readonly blocks: Uint32Array
   readonly #segmentBytes: number
@@ -111,13 +111,7 @@ export class BlockSums {
   }
 }
 
-/** Bytes of a segment file that are not what was written. */
-export interface Damage {
-  readonly from: number
-  readonly to: number
-}
-
-/** Where two readings of a segment differ: runs of blocks. */
+/** Returns the ranges of blocks whose checksums differ from the expected ones. */
 export function differences(expected: SegmentChecksums, blocks: Uint32Array): Damage[] {
   const damages: Damage[] = []
   for (const [i, block] of blocks.entries()) {

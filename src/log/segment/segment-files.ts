@@ -1,5 +1,5 @@
-// The open files of one shard's segments: opened lazily, at most `slots` at a time, closed least recently used first,
-// and only when no answer under way reads from them and no write or sync is under way (see memory/descriptor-holds.ts).
+// The open files of one shard's segments. They are opened lazily, at most `slots` at a time. The least recently used one is closed first,
+// but never while a response, a write or an fsync in flight holds it (see memory/descriptor-holds.ts).
 //
 // Owner: the shard.
 import type { Disk, DiskFile } from '../../lib/env.ts'
@@ -7,19 +7,19 @@ import { Limited } from '../../lib/limited.ts'
 import type { DescriptorHolds } from '../../memory/descriptor-holds.ts'
 import { type Segment, segmentPath } from './segment.ts'
 
-/** So few that no file is closed again before its opener has used it, and of few slots a quarter. */
+/** Concurrent opens are limited to this, and to a quarter of the slots, so that no file is evicted before its opener has used it. */
 const OPENED_AT_ONCE = 64
 const SLOT_RETRY_MS = 5
 const SLOT_WAIT_MS_MAX = 60_000
 
-/** The log goes last: without it nobody would know of the rest. */
+/** The `.log` file is removed last, because recovery finds the others by it. */
 export async function removeSegmentFiles(disk: Disk, directory: string, baseOffset: number): Promise<void> {
   for (const extension of ['index', 'timeindex', 'txnindex', 'snapshot', 'checksums', 'log']) {
     await disk.remove(segmentPath(directory, baseOffset, extension))
   }
 }
 
-/** Removes the files of all segments, durably: later ones may have the same names. `names`: what is in the directory. */
+/** Removes the files of all segments durably, because later segments may have the same names. `names` lists the directory. */
 export async function removeAllSegments(disk: Disk, directory: string, names: readonly string[]): Promise<void> {
   const numbers = names.filter((name) => /^\d{20}\.(log|snapshot)$/.test(name)).map((name) => Number(name.slice(0, 20)))
   for (const number of new Set(numbers)) await removeSegmentFiles(disk, directory, number)
@@ -32,19 +32,19 @@ interface Slot {
   usedAt: number
   /** The file has just been opened, and the caller may not hold it yet. */
   isNew: boolean
-  /** Its segment is gone: closed as soon as nobody holds it. */
+  /** The segment is gone, so the file is closed as soon as nothing holds it. */
   isDoomed: boolean
 }
 
 export interface SegmentFilesOptions {
   disk: Disk
-  /** Makes sure of the segment's directory before its file is made. */
+  /** Creates the segment's directory, if needed, before its file. */
   prepare: (segment: Segment) => Promise<void>
   holds: DescriptorHolds
   firstHolder: number
   slots: number
   sleep: (ms: number) => Promise<void>
-  /** Bytes of a file may be lost, whoever it was closed for. */
+  /** The fsync of an evicted file has failed. Its bytes may be lost, whichever caller caused the eviction. */
   onSyncFailed: (error: Error) => void
 }
 
@@ -53,7 +53,7 @@ export class SegmentFiles {
   readonly #slots: (Slot | null)[]
   readonly #opening = new Map<Segment, Promise<DiskFile | null>>()
   readonly #opens: Limited
-  /** For answers, which will hold them. */
+  /** The number of opens in flight for fetch responses, which will hold the files. */
   #openingToRead = 0
   #emptyCount: number
   #uses = 0
@@ -66,7 +66,7 @@ export class SegmentFiles {
     this.#opens = new Limited(Math.min(OPENED_AT_ONCE, Math.ceil(options.slots / 4)))
   }
 
-  /** The segment's file if it is open: good until the next await, or longer under a hold of `holderOf(segment)`. */
+  /** Returns the segment's file if it is open. It is valid until the next await, or longer under a hold of `holderOf(segment)`. */
   fileOf(segment: Segment): DiskFile | null {
     if (segment.slot < 0) return null
     const slot = this.#slots[segment.slot]!
@@ -78,14 +78,14 @@ export class SegmentFiles {
     return this.#options.firstHolder + segment.slot
   }
 
-  /** Whether an answer may hold the segment's file: they hold half of the slots at most, so that none stops the drain. */
+  /** Whether a response may hold the segment's file. Responses hold at most half of the slots, so they never block the drain. */
   mayHold(segment: Segment): boolean {
     if (segment.slot >= 0 && this.#options.holds.isHeld(this.holderOf(segment))) return true
     const taken = this.#slots.length / 2 + this.#openingToRead
     return this.#emptyCount > taken || this.#freeCount() > taken
   }
 
-  /** As `open`, for answers: null also when they hold too many. */
+  /** As `open`, for a fetch response. Also resolves to null if responses hold too many files. */
   async openToRead(segment: Segment): Promise<DiskFile | null> {
     if (!this.mayHold(segment)) return null
     this.#openingToRead++
@@ -109,7 +109,7 @@ export class SegmentFiles {
     return opening
   }
 
-  /** The segment is deleted: its file closes when the last answer that reads from it has left. */
+  /** Closes a deleted segment's file once the last response that reads from it is sent. */
   async forget(segment: Segment): Promise<void> {
     await this.#opening.get(segment)?.catch(() => undefined)
     if (segment.slot < 0) return
@@ -119,7 +119,7 @@ export class SegmentFiles {
     await this.sweep()
   }
 
-  /** Closes what is doomed and free; cheap when nothing is. */
+  /** Closes the files of deleted segments that nothing holds. It is cheap when there are none. */
   async sweep(): Promise<void> {
     if (this.#doomed === 0) return
     for (let i = 0; i < this.#slots.length; i++) {
@@ -130,7 +130,7 @@ export class SegmentFiles {
     }
   }
 
-  /** For whoever finds no descriptor: closes the file that was used longest ago. False if all are in use. */
+  /** Closes the least recently used file, for a caller that is out of file descriptors. Returns false if all are in use. */
   async closeOldest(): Promise<boolean> {
     const index = this.#oldestUnheld()
     if (index < 0) return false
@@ -150,7 +150,7 @@ export class SegmentFiles {
 
   async #open(segment: Segment): Promise<DiskFile | null> {
     await this.sweep()
-    // These may wait for other logs' files.
+    // These waits come before the limit on opens, because they may wait for other logs' files.
     if (segment.drainedBytes === 0) await this.#options.prepare(segment)
     await segment.arrival
     return this.#opens.run(() => this.#openPrepared(segment))
@@ -159,7 +159,7 @@ export class SegmentFiles {
   async #openPrepared(segment: Segment): Promise<DiskFile | null> {
     if (segment.isGone) return null
     const file = await this.#options.disk.open(segment.path, 'write')
-    // Answers leave half of the slots, and no write or sync holds one for long.
+    // Responses leave half of the slots free, and no write or fsync holds one for long.
     for (let waitedMs = 0; !segment.isGone; waitedMs += SLOT_RETRY_MS) {
       const index = this.#freeSlot()
       if (index >= 0) {
@@ -184,7 +184,7 @@ export class SegmentFiles {
     throw new Error(`all ${this.#slots.length} segment files of the shard have been in use for a minute`)
   }
 
-  /** A write that failed later is only told to a descriptor that was open then: nothing unsynced is closed. */
+  /** Fsyncs before closing, because the kernel reports a failed writeback only to a file descriptor that was open at the time. */
   async #evict({ file, segment }: Slot): Promise<void> {
     segment.slot = -1
     try {

@@ -1,20 +1,20 @@
-// The segments of one log, oldest first. There is at least one; the last is active: what is appended goes there.
+// The segments of one log, oldest first. There is at least one. The last is the active segment, which takes the appends.
 //
-// Owner: the shard of the partition. Methods that take segments out of the log return them, and their files are the caller's.
+// Owner: the shard of the partition. Methods that remove segments return them, and the caller owns their files.
 import { assert } from '../../lib/assert.ts'
 import type { LogIdentity } from '../identity.ts'
 import { Segment } from './segment.ts'
 
-/** The time of day and chance, by which segments roll. One for all logs of a shard. */
+/** The clock and the randomness by which segments roll. All logs of a shard share one. */
 export interface RollSource {
-  /** Time of day, for segments whose records have no time. */
+  /** The wall-clock time, for segments whose records have no timestamp. */
   wallMs: number
-  /** From 0 to 1, each time anew: so that not all segments roll at once. */
+  /** Returns a random number from 0 to 1 for segment.jitter.ms, so that not all segments roll at once. */
   chance(): number
 }
 
 export class SegmentList {
-  /** One array for as long as the log lives. */
+  /** The array stays the same object for as long as the log lives. */
   readonly all: Segment[]
   readonly #identity: LogIdentity
   readonly #rolls: RollSource
@@ -31,7 +31,7 @@ export class SegmentList {
     return this.all[this.all.length - 1]!
   }
 
-  /** How often other segments took the place of some. */
+  /** The number of calls of `replace` so far. */
   get replacements(): number {
     return this.#replacements
   }
@@ -48,7 +48,7 @@ export class SegmentList {
     return this.all[low]!
   }
 
-  /** Begins an empty segment at `baseOffset`, which has `producers` as of there. */
+  /** Begins an empty segment at `baseOffset`. `producers` is the producer state there. */
   begin(baseOffset: number, producers: Segment['producers']): void {
     const segment = new Segment(this.#identity, baseOffset, 0)
     segment.producers = producers
@@ -56,7 +56,7 @@ export class SegmentList {
     this.#open(segment)
   }
 
-  /** Takes the active segment out, which is empty. Another has to begin at once. */
+  /** Removes the active segment, which is empty. The caller must begin another at once. */
   dropEmpty(): void {
     const { active } = this
     assert(active.appendedBytes === 0, 'only an empty segment is dropped', { bytes: active.appendedBytes })
@@ -64,7 +64,7 @@ export class SegmentList {
     this.all.pop()
   }
 
-  /** The log is cut: `segment` is what is left of the one with its base offset, and active from now on. */
+  /** Truncates the list. `segment` is the remainder of the one with its base offset, and becomes the active segment. */
   cutTo(segment: Segment): Segment[] {
     const gone = this.#take(
       this.all.findIndex(({ baseOffset }) => baseOffset === segment.baseOffset),
@@ -75,16 +75,16 @@ export class SegmentList {
     return gone
   }
 
-  /** Takes all of them out. Another has to begin at once. */
+  /** Removes all segments. The caller must begin another at once. */
   takeAll(): Segment[] {
     return this.#take(0, this.all.length)
   }
 
-  /** `segment` takes the place of `replaced`, neighbours that are sealed. */
+  /** Replaces adjacent sealed segments with `segment`. */
   replace(replaced: readonly Segment[], segment: Segment): void {
     const first = this.all.indexOf(replaced[0]!)
     const isRun = first >= 0 && replaced.every((each, i) => this.all[first + i] === each)
-    assert(isRun && first + replaced.length < this.all.length, 'neighbours are replaced, and not the active one', {
+    assert(isRun && first + replaced.length < this.all.length, 'only adjacent sealed segments are replaced', {
       first,
       replaced: replaced.length,
       segments: this.all.length,
@@ -94,19 +94,19 @@ export class SegmentList {
     this.#replacements++
   }
 
-  /** Whether there are segments of which no record is left where the log begins at `logStartOffset`. */
+  /** Whether some segments lie entirely before `logStartOffset`. */
   hasObsolete(logStartOffset: number): boolean {
     return this.all.length > 1 && this.all[1]!.baseOffset <= logStartOffset
   }
 
-  /** Takes those segments out; the active one stays. */
+  /** Removes those segments, but never the active one. */
   takeObsolete(logStartOffset: number): Segment[] {
     let count = 0
     while (count + 1 < this.all.length && this.all[count + 1]!.baseOffset <= logStartOffset) count++
     return this.#take(0, count)
   }
 
-  /** The log is closed: nobody reads them any more. */
+  /** Marks all segments as gone, so that nothing reads them any more. */
   close(): void {
     for (const segment of this.all) segment.isGone = true
   }

@@ -5,15 +5,14 @@
 
 import type { LogIdentity } from '../identity.ts'
 import { type AbortedTransaction, NONE_ABORTED } from '../producers/aborted-transactions.ts'
+import type { SnapshotProducer } from '../producers/producer-state.ts'
 import { OffsetIndex } from './offset-index.ts'
-import type { SnapshotProducer } from './producer-snapshot.ts'
-import type { Damage } from './segment-checksums.ts'
 import { TimeIndex } from './time-index.ts'
 
-/** One aborted transaction takes about so much memory. */
+/** The approximate memory that one aborted transaction takes. */
 const HELD_ABORTED_BYTES = 100
 
-/** No more offsets are missing before a batch within a segment: its indexes have them relative to its first one, in 31 bits. */
+/** The largest gap before a batch within a segment, whose indexes store offsets relative to its base offset in 31 bits. */
 export const SEGMENT_GAP_MAX = 2 ** 30
 
 /** The measures of a batch that a segment counts. */
@@ -23,16 +22,22 @@ export interface BatchMeasures {
   readonly maxTimestamp: number
 }
 
+/** A corrupt range of a segment file. */
+export interface Damage {
+  readonly from: number
+  readonly to: number
+}
+
 export class Segment {
   readonly identity: LogIdentity
   readonly baseOffset: number
-  /** End of what was appended, the part still in memory included. */
+  /** The size of the segment, including the batches that are still in memory. */
   appendedBytes: number
-  /** End of what is in the file. */
+  /** The bytes that are written to the file. */
   drainedBytes: number
-  /** End of what is in the file for sure, whatever happens to the machine. */
+  /** The bytes that are fsynced. */
   syncedBytes: number
-  /** Null while it is only on disk: see loaded-indexes.ts. Of the segment that is written it is here. */
+  /** Null while the index is only on disk: see loaded-indexes.ts. The active segment's is always in memory. */
   offsetIndex: OffsetIndex | null
   timeIndex: TimeIndex | null
   /** Aborted transactions whose markers are here, in the order of the markers. Null while they are only on disk. */
@@ -46,27 +51,27 @@ export class Segment {
   isSealed = false
   bytesSinceIndexEntry = 0
   largestTimestamp = -1
-  /** The relative offset of the record batch that brought `largestTimestamp`. */
+  /** The relative offset of the batch that has `largestTimestamp`. */
   largestTimestampOffset = 0
   /** The first batch's timestamp, from which the time to roll counts; -1 if it has none. */
   firstTimestamp = -1
-  /** When this process began the segment: the time to roll counts from here if the first batch has no timestamp. */
+  /** The time at which this process began the segment. segment.ms counts from here if the first batch has no timestamp. */
   openedAtMs = 0
   /** The part of `segment.jitter.ms` by which the segment rolls early, from 0 to 1. */
   rollChance = 0
-  /** The file's time, when the file had so many bytes. Retention uses it if no record has a timestamp. */
+  /** The file's modification time, and its size then. Retention uses it if no record has a timestamp. */
   fileDate: { readonly ms: number; readonly bytes: number } | null = null
-  /** When its file was last read and found as it was written; 0 if that is not known. See upkeep/scrubber.ts. */
+  /** The time at which the file was last read and found intact; 0 if unknown. See upkeep/scrubber.ts. */
   checkedMs = 0
-  /** Bytes of its file that are not what was written: nobody gets them. Null if none are known. */
+  /** The corrupt ranges of the file, which no fetch returns. Null if none are known. */
   damages: readonly Damage[] | null = null
-  /** Whether its name survives a power cut: the directory was synced after the file was made. */
+  /** Whether the file's name survives a power cut: the directory was fsynced after the file was created. */
   isNameDurable: boolean
-  /** A segment that takes the place of others: resolves when its file has its name. Null after that, and for all others. */
+  /** For a segment that replaces others, this resolves when its file has its final name. Null after that, and for all others. */
   arrival: Promise<void> | null = null
-  /** The log's producers as they were when the segment began; null once they are stored, and in a log's first segment. */
+  /** The producer state at the base offset. Null once the snapshot is stored, and in a log's first segment. */
   producers: readonly SnapshotProducer[] | null = null
-  /** The partition is deleted, or all of its records, or another segment has taken its place: its file is not opened any more. */
+  /** The segment was deleted or replaced, or its log is closed. Its file is never opened again. */
   isGone = false
   /** Its slot in `SegmentFiles`, or -1 while closed. */
   slot = -1
@@ -91,7 +96,7 @@ export class Segment {
     return (this.offsetIndex?.heldBytes ?? 0) + (this.timeIndex?.heldBytes ?? 0) + abortedBytes
   }
 
-  /** Whether everything is in its files, be it synced or not, so that its indexes could be loaded again. */
+  /** Whether everything is in its files, fsynced or not, so that its indexes could be loaded again. */
   get isComplete(): boolean {
     const { offsetIndex, timeIndex, storedOffsetEntries, storedTimeEntries } = this
     const isStored = offsetIndex?.count === storedOffsetEntries && timeIndex?.count === storedTimeEntries
@@ -104,8 +109,8 @@ export class Segment {
   }
 
   /**
-   * Counts a batch in: its place in the file, and index entries where they are due, as Kafka writes them. It takes the
-   * batch because a timestamp that is passed by itself may be a new object each time.
+   * Accounts for a batch, adds index entries as Kafka does, and returns the batch's position. It takes the batch as an object, because V8
+   * may allocate to pass a timestamp by itself.
    */
   append(lastOffset: number, batch: BatchMeasures, indexIntervalBytes: number): number {
     const { baseOffset, length, maxTimestamp } = batch
@@ -124,7 +129,7 @@ export class Segment {
     return position
   }
 
-  /** Whether the index files have an entry of what is at `position` or behind, where the batch at `offset` begins. */
+  /** Whether the index files have an entry for the batch at `offset` and `position`, or for a later one. */
   hasStoredBeyond(position: number, offset: number): boolean {
     const { storedOffsetEntries, storedTimeEntries, offsetIndex, timeIndex } = this
     const isOffsetStored = storedOffsetEntries > 0 && offsetIndex!.positionAt(storedOffsetEntries - 1) >= position
@@ -132,7 +137,7 @@ export class Segment {
     return isOffsetStored || isTimeStored
   }
 
-  /** Takes out what was appended at `position` and behind, where the batch at `offset` begins. `times` has counted what is before. */
+  /** Removes the batch at `offset` and `position`, and all later ones. `times` has the timestamps of the earlier ones. */
   cutTo(position: number, offset: number, times: Segment): void {
     this.appendedBytes = position
     const index = this.offsetIndex!
@@ -143,7 +148,7 @@ export class Segment {
     this.largestTimestampOffset = times.largestTimestampOffset
   }
 
-  /** Its marker is the last batch of the segment, whose aborted transactions are in memory. */
+  /** Adds a transaction whose abort marker is the segment's last batch. The segment's transaction index must be in memory. */
   addAborted(transaction: AbortedTransaction): void {
     if (this.aborted === NONE_ABORTED) this.aborted = []
     ;(this.aborted as AbortedTransaction[]).push(transaction)

@@ -1,5 +1,5 @@
-// The time index of one segment: the largest timestamp so far and the offset that brought it, both growing. On disk
-// Kafka's format, big-endian (int64 timestamp, int32 relative offset). Derived, like the offset index.
+// The time index of one segment: the largest timestamp so far and its offset, both ascending. On disk it has Kafka's format, big-endian
+// (int64 timestamp, int32 relative offset). Like the offset index, it can be rebuilt from the log.
 import { fromWords, highWord, lowWord } from '../../lib/int64.ts'
 
 const ENTRY_BYTES = 12
@@ -73,7 +73,7 @@ export class TimeIndex {
     return this.#count === 0 ? 0 : this.#relativeOffsets[this.#count - 1]!
   }
 
-  /** Entries from number `first` on, as they stand in the file. */
+  /** Encodes the entries from number `first` to before `end` in the file's format. */
   encode(first: number, end = this.#count): Uint8Array {
     const bytes = new Uint8Array((end - first) * ENTRY_BYTES)
     const view = new DataView(bytes.buffer)
@@ -85,7 +85,7 @@ export class TimeIndex {
     return bytes
   }
 
-  /** Forgets entries at or beyond a relative offset, after the log was cut there. */
+  /** Forgets entries at or beyond a relative offset, after the log was truncated there. */
   truncateTo(relativeOffset: number): void {
     while (this.#count > 0 && this.lastOffset() >= relativeOffset) this.#count--
   }

@@ -1,9 +1,9 @@
-// Lets those who ask for the end of a log wait until what it has is committed. Readers stop at the high watermark, which
-// follows the sync; a producer with acks=1 is answered before that, and must find its own records all the same.
+// Makes a request for the end of a log wait until the log's records are committed. Readers stop at the high watermark, which follows the
+// fsync. A producer with acks=1 is acknowledged before that, and must find its own records all the same.
 //
-// Owner: the shard. A wait is for the end as it was when it began, so a steady producer does not prolong it. It ends after
-// LIMITS.commitWaitMsMax at the latest, for a disk that is full syncs nothing. Other replicas are not waited for: a follower may be
-// slow, and with Apache Kafka clients do not wait for it either.
+// Owner: the shard. A wait is for the log end as of its start, so a steady producer does not prolong it. It times out after
+// LIMITS.commitWaitMsMax, because a full disk fsyncs nothing. Other replicas are not waited for: a follower may be slow, and Apache Kafka
+// does not make clients wait for it either.
 import { LIMITS } from '../../config/limits.ts'
 import { Deadlines, type Timed } from '../../lib/deadlines.ts'
 import type { Clock } from '../../lib/env.ts'
@@ -13,9 +13,9 @@ import { awaitsSync } from '../../log/read/commit-limit.ts'
 
 export interface CommitWaitsOptions {
   clock: Clock
-  /** Has a sync of the log begin, if it is one that lets more come first. */
+  /** Starts an fsync of the log, if the log would otherwise wait for more batches. */
   syncSoon: (log: PartitionLog) => void
-  /** Has a tick run soon. */
+  /** Schedules a tick. */
   wake: () => void
 }
 
@@ -28,8 +28,8 @@ export class CommitWaits {
   }
 
   /**
-   * Null if everything before `offset` is committed; else it resolves when that is so, or is not to be waited for any more.
-   * The log may be closed then.
+   * Returns null if there is nothing to wait for. Otherwise the promise resolves when everything before `offset` is committed, or the wait
+   * is given up. The log may be closed by then.
    */
   committed(log: PartitionLog, offset = log.endOffset): Promise<void> | null {
     if (isSettled(log, offset)) return null
@@ -44,12 +44,12 @@ export class CommitWaits {
     })
   }
 
-  /** Ends the waits whose time is up. Once a tick. */
+  /** Ends the waits that have timed out. It runs once a tick. */
   run(nowMs: number): void {
     for (let due = this.#deadlines.popDue(nowMs); due !== undefined; due = this.#deadlines.popDue(nowMs)) this.end(due)
   }
 
-  /** When `run` must be called at the latest: Infinity for never. */
+  /** The latest time at which `run` must be called; Infinity for never. */
   nextDeadlineMs(): number {
     return this.#deadlines.nextMs()
   }
@@ -82,7 +82,7 @@ class CommitWait extends GrowthWatcher implements Timed {
   }
 }
 
-/** A log that was cut meanwhile has nothing more to commit than it has. */
+/** A log that was truncated meanwhile may never reach `offset`. */
 function isSettled(log: PartitionLog, offset: number): boolean {
   return !awaitsSync(log) || log.highWatermark >= Math.min(offset, log.endOffset)
 }

@@ -1,4 +1,4 @@
-// Other shards' fetches of the partitions that live here, and their watches on them.
+// Serves other shards' reads of this shard's partitions, and their watches on them.
 //
 // Owner: the shard.
 import { Pool } from '../../lib/pool.ts'
@@ -17,7 +17,7 @@ export interface CrossShardFetchesOptions {
   routes: Routes
   reads: PartitionReads
   peers: ShardChannels
-  /** Has a tick run soon: a file read is done outside of one. */
+  /** Schedules a tick, because a file read completes outside of one. */
   wake: () => void
 }
 
@@ -75,7 +75,7 @@ export class CrossShardFetches {
     this.#guestPool.give(guest)
   }
 
-  /** Others are answered meanwhile, so the answer is filled in anew when the bytes are found. */
+  /** Other reads use the shared message meanwhile, so it is filled in again when the bytes are found. */
   #readFile(
     thread: number,
     log: PartitionLog,

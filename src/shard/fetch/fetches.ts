@@ -1,4 +1,4 @@
-// The fetches of this shard's connections, wherever their partitions live. Other shards' fetches are in cross-shard-fetches.ts.
+// Runs the Fetch requests of this shard's connections, whichever shards own their partitions. cross-shard-fetches.ts is the other side.
 //
 // Owner: the shard.
 import type { FetchCall, FetchContext } from '../../api/01-fetch.ts'
@@ -41,13 +41,13 @@ export interface FetchesOptions {
   counters: Counters
   allCounters: TotalCounters
   metadataVersion: () => number
-  /** Has a tick run soon: a file read is done outside of one. */
+  /** Schedules a tick, because a file read completes outside of one. */
   wake: () => void
 }
 
-/** For so long after this node has come to lead a partition, its followers may be about to ask for it. */
+/** For this long after this broker has become a partition's leader, its followers may be about to fetch it. */
 const FOLLOWERS_COME_MS = 1000
-/** So their fetches, which name it only with the next one, do not wait longer. */
+/** Followers' fetches wait no longer than this meanwhile, because only their next request can list the partition. */
 const COMING_WAIT_MS = 20
 
 export class Fetches implements FetchContext, ImageListener {
@@ -65,11 +65,11 @@ export class Fetches implements FetchContext, ImageListener {
   readonly #cancel = new WatchCancel()
   readonly #deadlines = new Deadlines<FetchCall>()
   #resuming = new List<FetchCall>()
-  /** Takes turns with it. */
+  /** This list and `#resuming` swap on each tick. */
   #resumed = new List<FetchCall>()
-  /** They know newer metadata than we do. */
+  /** The fetches whose clients have newer metadata than this shard. */
   readonly #awaitingMetadata = new Set<FetchCall>()
-  /** Of other brokers, while they wait. */
+  /** The followers' fetches that are waiting. */
   readonly #ofFollowers = new Set<FetchCall>()
   #followersComeUntilMs = Number.NEGATIVE_INFINITY
   readonly #asked: Pool<AskedRead> = new Pool(() => new AskedRead(this))
@@ -99,19 +99,19 @@ export class Fetches implements FetchContext, ImageListener {
     if (topic.partitions[partition]!.replicas.length > 1) this.partitionChanged(topic, partition)
   }
 
-  /** A follower has one fetch under way. If this node leads the partition from now on, the next one names it. */
+  /** Ends the followers' waits when this broker leads the partition: each has one fetch in flight, and only the next can list it. */
   partitionChanged({ partitions }: TopicImage, partition: number): void {
     if (partitions[partition]!.leader !== this.nodeId) return
     this.#followersComeUntilMs = this.nowMs + FOLLOWERS_COME_MS
     for (const call of this.#ofFollowers) call.onDeadline()
   }
 
-  /** Ends the waits whose time is up and goes on with fetches whose partitions have grown. Once a tick. */
+  /** Ends the waits that have timed out, and resumes the fetches whose partitions have grown. It runs once a tick. */
   run(): void {
     for (let call = this.#deadlines.popDue(this.nowMs); call !== undefined; call = this.#deadlines.popDue(this.nowMs)) {
       call.onDeadline()
     }
-    // One that has to be resumed again has the next tick: if there is no memory for its answer, only that can bring some.
+    // A fetch that must be resumed again waits for the next tick, because only a tick can free memory for its response.
     const due = this.#resuming
     this.#resuming = this.#resumed
     this.#resumed = due
@@ -190,7 +190,7 @@ export class Fetches implements FetchContext, ImageListener {
     return this.#options.allCounters.get(COUNTER.appendedBatches)
   }
 
-  /** Other shards have to be asked. */
+  /** For another shard's partition this is unknown without a read, so the result is true. */
   mayAwaitSync({ route }: PartitionWatcher): boolean {
     if (route === null || route.shard !== this.#options.shardIndex) return route !== null
     return route.log !== null && awaitsSync(route.log)
@@ -208,7 +208,7 @@ export class Fetches implements FetchContext, ImageListener {
     for (const call of this.#awaitingMetadata) call.onGrown()
   }
 
-  /** Calls that a partition, a deadline or a cancel has put back since the last `run`. */
+  /** Whether a partition, a timeout or a cancellation has queued a fetch since the last `run`. */
   get hasMore(): boolean {
     return this.#resuming.count > 0
   }
@@ -278,13 +278,13 @@ export class Fetches implements FetchContext, ImageListener {
     watcher.onGrown()
   }
 
-  /** A partition that has left `shard` is read again where it is now, or is about to be: the client hears nothing of it. */
+  /** A partition that has left `shard`, or is leaving it, is read again on its new shard. The client sees no error. */
   #onRead(part: FetchPart, bytesMax: number, shard: number): void {
     const { moved, shard: shardNow } = part.route!
     if (part.error !== ErrorCode.NotLeaderOrFollower || (moved === null && shardNow === shard)) part.call.onRead(part)
     else {
       part.clearAnswer()
-      // It may be deleted by then: whoever has it says so.
+      // If the partition is deleted by then, the read returns that error.
       ;(moved ?? Promise.resolve()).then(() => this.read(part, bytesMax))
     }
   }
@@ -303,7 +303,7 @@ export class Fetches implements FetchContext, ImageListener {
   }
 }
 
-/** A read asked of another shard. */
+/** A read in flight on another shard. */
 class AskedRead implements Asker {
   readonly #owner: Fetches
   part: FetchPart | null = null
@@ -319,7 +319,7 @@ class AskedRead implements Asker {
   }
 }
 
-/** A watch asked of another shard: answered once, even when it was cancelled. */
+/** A watch on another shard. It gets exactly one result, even if it was cancelled. */
 class AskedWatch implements Asker, RemoteWatch {
   readonly #owner: Fetches
   /** Null once cancelled. */

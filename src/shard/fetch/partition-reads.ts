@@ -1,4 +1,4 @@
-// Reads a partition of this shard for a fetch, whichever shard has the connection: refuses it, says where logs differ, or finds the
+// Reads one of this shard's partitions for a fetch, whichever shard has the connection. The result is an error, a diverging epoch, or the
 // bytes.
 //
 // Owner: the shard.
@@ -47,7 +47,7 @@ export class PartitionReads {
     this.#options = options
   }
 
-  /** Fills in `answer`, which is clear. False: it has everything but the bytes, which take a `readFile`. */
+  /** Fills in `result`, which must be clear. Returns false if only the bytes are missing, which need `readFile`. */
   read(log: PartitionLog | null, asked: PartitionFetch, bytesMax: number, answer: PartitionData): boolean {
     if (log === null) {
       answer.error = ErrorCode.NotLeaderOrFollower
@@ -59,7 +59,7 @@ export class PartitionReads {
     if (answer.error !== ErrorCode.None) return true
     if (!log.partition.isLeader) this.#options.onFollowerRead(log)
     takeOffsets(answer, log)
-    // After an election the partition would look shorter than it is, to a consumer that stops at the end.
+    // After an election, a consumer that stops at the high watermark would see the partition as shorter than it is.
     const awaitsIsr = log.partition.isLeader && !isFollowers(readerKind) && isHighWatermarkStale(log)
     answer.hasUncommitted = fetchOffset < log.endOffset && (awaitsIsr || awaitsSync(log))
     if (diverging !== null) {
@@ -77,8 +77,8 @@ export class PartitionReads {
   }
 
   /**
-   * Reads what `read` did not. `onTable` is called while the table is the open one; not if nothing could be read. A stable read ends
-   * where the search for aborted transactions did, however long the disk takes.
+   * Reads the bytes that `read` could not. `onTable` is called while the table is the open one, unless nothing was read. A read_committed
+   * fetch ends where the search for aborted transactions did, however long the disk takes.
    */
   async readFile(
     log: PartitionLog,
@@ -98,7 +98,7 @@ export class PartitionReads {
     })
   }
 
-  /** A client that is told of a damaged record can go on behind it; with an error of the storage it would try for ever. */
+  /** A client that gets CORRUPT_MESSAGE can skip the record. With KAFKA_STORAGE_ERROR it would retry for ever. */
   errorOf(failure: Error): ErrorCode {
     if (failure instanceof DamagedSegmentError) return ErrorCode.CorruptMessage
     this.#options.onReadFailure(failure)
@@ -130,28 +130,28 @@ export class PartitionReads {
     return aborted.run(log, offset) ? aborted : null
   }
 
-  /** In Apache Kafka's order. As there the topic's own codec counts, not that of a producer whose batches are kept as they came. */
+  /** Validates in Apache Kafka's order. As there, the topic's compression.type counts, not the codec of a producer's batches. */
   #refusalOf(log: PartitionLog, asked: PartitionFetch, diverging: EpochEnd | null): number {
     const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, takesZstd, replicaId, mustLead } = asked
     if (!takesZstd && log.config.codec === Codec.Zstd) return ErrorCode.UnsupportedCompressionType
     const epochError = log.partition.checkLeaderEpoch(currentLeaderEpoch, mustLead)
     if (epochError !== ErrorCode.None) return epochError
-    // A follower may lack what its leader has. Only the leader says that an offset does not exist: the client would go on elsewhere.
+    // A follower may lack records that its leader has. Only the leader returns OFFSET_OUT_OF_RANGE, which makes a client reset its offset.
     if (!log.partition.isLeader && log.checkReadable(fetchOffset) !== ErrorCode.None)
       return ErrorCode.NotLeaderOrFollower
     const { replicas, image } = this.#options
     const replicaError = replicaId < 0 ? ErrorCode.None : replicaRefusal(image, log, asked)
     if (replicaError !== ErrorCode.None) return replicaError
-    // No record can be of an epoch that has not begun: it was of another log.
+    // A record from an epoch that has not begun came from another log.
     if (lastFetchedEpoch > log.partition.leaderEpoch) return ErrorCode.OffsetOutOfRange
-    // Beyond the end: who says what it has read is told where that ended.
+    // A fetch that has diverged gets the diverging epoch instead of an error, even if it is beyond the log end.
     if (diverging !== null && fetchOffset >= log.logStartOffset) return ErrorCode.None
     const rangeError = log.checkReadable(fetchOffset)
     return replicaId < 0 || rangeError !== ErrorCode.None ? rangeError : countReplica(image, replicas, log, asked)
   }
 }
 
-/** Who waits for a log to grow, and what it has seen of it. */
+/** A waiting fetch, and the state of the log that it last saw. */
 interface Waiting {
   readonly readerKind: FetchIsolation
   readonly mustLead: boolean
@@ -160,7 +160,7 @@ interface Waiting {
   readonly fetchOffset: number
 }
 
-/** The reader has nothing to wait for: its limit has moved since it looked, or its offset is gone, or the leader. */
+/** Whether the fetch must read again instead of waiting: its limit has moved, its offset was deleted, or the leader has changed. */
 export function hasMoved(log: PartitionLog, seen: Waiting): boolean {
   const { readerKind, mustLead, highWatermark, changeCount, fetchOffset } = seen
   if (changeCount >= 0 && changeCount !== log.waits.changeCount) return true
@@ -170,8 +170,8 @@ export function hasMoved(log: PartitionLog, seen: Waiting): boolean {
 }
 
 /**
- * The reader has all that there is, and would be woken by anything new. New high watermarks do not wake followers, and one that is outside
- * the ISR gets in by what it asks for: so neither is left alone.
+ * Whether the reader is caught up, and anything new would wake it. That excludes a follower with uncommitted records, which a new high
+ * watermark does not wake, and one outside the ISR, which joins only by fetching.
  */
 function hasAll(log: PartitionLog, { readerKind, fetchOffset, isFirstRead, replicaId }: PartitionFetch): boolean {
   if (!isFollowers(readerKind)) return fetchOffset >= limitOf(log, readerKind)
@@ -195,13 +195,13 @@ export function takeTable(answer: PartitionData, tables: SliceTables): void {
   answer.hasMore = tables.hasMore
 }
 
-/** Where the log differs from what ends with a record of `epoch` before `offset`; null if it does not. */
+/** Returns where the log diverges from one that ends at `offset` with a record of `epoch`; null if it does not. */
 function divergence(
   { partition, leaderEpochs, endOffset }: PartitionLog,
   epoch: number,
   offset: number,
 ): EpochEnd | null {
-  // The epoch of now has begun, even if nothing was written in it.
+  // The current epoch has begun, even if it has no records.
   if (epoch === partition.leaderEpoch) return offset > endOffset ? { epoch, endOffset } : null
   return leaderEpochs.divergence(epoch, offset, endOffset)
 }

@@ -1,5 +1,4 @@
-// Questions about a partition that are asked now and then, not per request: offsets by time, ends of leader epochs.
-// Asked of the shard that owns the partition, by promise.
+// Serves ListOffsets and OffsetForLeaderEpoch on the shard that owns the partition. They are off the hot path, so they use promises.
 //
 // Owner: the shard.
 import type { EpochEndAnswer, OffsetAnswer, PartitionQueries } from '../../api/define-api.ts'
@@ -41,7 +40,7 @@ export interface QueriesOptions {
   routes: Routes
   lookup: TimeLookup
   commits: CommitWaits
-  /** Resolves when all that was written of the log survives a power cut. */
+  /** Resolves when everything that was written to the log is fsynced. */
   sync: (log: PartitionLog) => Promise<void>
   /** See `LastRun`. */
   lossMs: number
@@ -49,7 +48,7 @@ export interface QueriesOptions {
   peers: ShardChannels
   metadataVersion: () => number
   onReadFailure: (error: Error) => void
-  /** Has a tick run soon, if none is under way: a handler may ask between two. */
+  /** Schedules a tick, because a handler may call between two. */
   wake: () => void
 }
 
@@ -64,7 +63,7 @@ export class Queries implements PartitionQueries {
     this.#lostAtMs = lossMs < 0 ? Number.NEGATIVE_INFINITY : clock.nowMs() - Math.max(0, clock.wallMs() - lossMs)
   }
 
-  /** `timestamp`: or one of the marks below zero. */
+  /** `timestamp` may also be one of the negative marks in model/offset-marks.ts. */
   offsetFor(
     route: PartitionRoute,
     timestamp: number,
@@ -158,7 +157,7 @@ export class Queries implements PartitionQueries {
       const error = checkEpoch(log, currentLeaderEpoch) || (isUnknown ? ErrorCode.OffsetNotAvailable : ErrorCode.None)
       if (error !== ErrorCode.None) return { error, offset: -1, timestamp: -1, leaderEpoch: -1 }
       const { offset, timestamp: foundTimestamp } = found ?? { offset: -1, timestamp: -1 }
-      // The next record at the end will be of the current epoch.
+      // The next record will have the current epoch.
       const isEnd = timestamp === LATEST || offset >= log.endOffset
       const leaderEpoch = isEnd ? log.partition.leaderEpoch : log.leaderEpochs.at(offset)
       return { error: ErrorCode.None, offset, timestamp: foundTimestamp, leaderEpoch }
@@ -169,7 +168,7 @@ export class Queries implements PartitionQueries {
   }
 
   async #syncReplica(log: PartitionLog): Promise<OffsetAnswer> {
-    // Storage reports a disk that fails. Otherwise the log is being truncated or closed, and the coordinator tries again.
+    // Storage reports a disk that fails. Otherwise the log is being truncated or closed, and the coordinator retries.
     const isSynced = await this.#options.sync(log).then(
       () => !log.isClosed,
       () => false,
@@ -226,7 +225,7 @@ export class Queries implements PartitionQueries {
     return lookup.findLargest(log, limitOf(log, readerKind))
   }
 
-  /** Waits for it. */
+  /** Waits for the record to be committed, and returns whether the reader may have it. */
   async #isReadable(log: PartitionLog, { offset }: TimedOffset, readerKind: FetchIsolation): Promise<boolean> {
     if (readerKind !== LOG_END) await this.#options.commits.committed(log, offset + 1)
     return offset < limitOf(log, readerKind)
@@ -234,19 +233,19 @@ export class Queries implements PartitionQueries {
 }
 
 /**
- * The current epoch ends where the log does, for consumers too: the high watermark of a new leader may be behind what they have read,
- * and they would take that for a loss.
+ * The current epoch ends at the log end, for consumers too. A new leader's high watermark may be behind what they have read, and they would
+ * take that for a truncation.
  */
 function epochEndOf(log: PartitionLog | null, leaderEpoch: number, currentLeaderEpoch: number): EpochEndAnswer {
   const error = checkEpoch(log, currentLeaderEpoch)
   if (log === null || error !== ErrorCode.None) return { error, leaderEpoch: -1, endOffset: -1 }
-  // The epoch of now has begun, even if nothing was written in it.
+  // The current epoch has begun, even if it has no records.
   if (leaderEpoch === log.partition.leaderEpoch) return { error, leaderEpoch, endOffset: log.endOffset }
   const end = log.leaderEpochs.endOf(leaderEpoch, log.endOffset)
   return { error, leaderEpoch: end?.epoch ?? -1, endOffset: end?.endOffset ?? -1 }
 }
 
-/** While the high watermark is stale, nobody is told where the partition ends, or it would seem to go backwards. */
+/** While the high watermark is stale, the latest offset is not available, or it would seem to go backwards (KIP-207). */
 function hasNoEndYet(
   log: PartitionLog,
   timestamp: number,

@@ -1,7 +1,7 @@
-// DeleteRecords: a partition's log begins later from now on. Asked of the shard that owns the partition, by promise.
+// Serves DeleteRecords (KIP-107) on the shard that owns the partition.
 //
-// Owner: the shard. How a log comes to begin later is in log-starts.ts. Between shards a question holds no credit: it waits
-// for a disk.
+// Owner: the shard. upkeep/log-starts.ts advances the log start offset. A request to another shard holds no credit, because it waits for a
+// disk.
 import type { DeletionAnswer } from '../../api/define-api.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
@@ -12,7 +12,7 @@ import type { ShardChannels } from '../cross-shard/shard-channels.ts'
 import type { LowWatermarkWaits } from '../replica/low-watermark-waits.ts'
 import type { CommitWaits } from './commit-waits.ts'
 
-/** Stands for an offset in a request. */
+/** The offset by which a request means the high watermark. */
 const HIGH_WATERMARK = -1
 
 export interface RecordDeletionsOptions {
@@ -34,10 +34,10 @@ export class RecordDeletions {
     this.#options = options
   }
 
-  /** `offset`: -1 for the high watermark. `timeoutMs`: how long other replicas are waited for. Never rejects. */
+  /** `offset` is -1 for the high watermark. `timeoutMs` limits the wait for other replicas. The promise never rejects. */
   deleteBefore(route: PartitionRoute, offset: number, timeoutMs: number): Promise<DeletionAnswer> {
     const { shardIndex, routes, peers, metadataVersion, wake } = this.#options
-    // Beyond it no message can carry it, and no log goes.
+    // No message between shards can carry a larger offset, and no log reaches one.
     if (!Number.isSafeInteger(offset)) return Promise.resolve(refused(ErrorCode.OffsetOutOfRange))
     if (route.moved !== null) return route.moved.then(() => this.deleteBefore(route, offset, timeoutMs))
     if (route.shard === shardIndex) return this.#deleteHere(routes.logOf(route), offset, timeoutMs)
@@ -77,7 +77,7 @@ export class RecordDeletions {
     if (target < 0 || target > log.highWatermark) return refused(ErrorCode.OffsetOutOfRange)
     try {
       while (target > log.logStartOffset && !log.isClosed) {
-        // It may be on its way to another shard.
+        // The log may be moving to another shard.
         await log.whole()
         await this.#options.starts.advance([{ log, offset: target }])
       }

@@ -1,7 +1,7 @@
-// The partitions that are fetched from one leader, and what the next request says of them.
+// The partitions that are fetched from one leader, and what the next Fetch request says about them.
 //
-// Owner: the leader's fetcher. A partition that pauses, or whose log is being changed, is away: it leaves the fetch session, so it holds up
-// nobody. A request within a session names only partitions of which something has changed. Those are noted for it.
+// Owner: the leader's fetcher. A partition that backs off, or whose log is being changed, is suspended: it leaves the fetch session, so it
+// delays no other. An incremental request lists only the partitions that have changed, which are marked dirty for it.
 import { Deadlines } from '../../lib/deadlines.ts'
 import { List } from '../../lib/list.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
@@ -10,26 +10,26 @@ import type { PartitionRoute } from '../../storage/routes.ts'
 import type { FetchRequest } from '../../wire/generated/01-fetch.ts'
 import type { FollowedPartition } from './followed-partition.ts'
 
-/** How long a fetch waits at the leader while a log is being changed, which is to be fetched again soon. */
+/** The longest wait of a fetch at the leader while a log is being changed, because that log is to be fetched again soon. */
 const CHANGE_WAIT_MS = 20
-/** A consumer that reads comes back soon, or waits for more. */
+/** A partition counts as being consumed for this long after a read. An active consumer returns sooner, or is waiting. */
 const READ_MS = 1000
-/** To look again whether replication is still held back. */
+/** The longest time before a throttled partition is checked again. */
 const HELD_MS_MAX = 500
-/** A leader may send one batch all the same. */
+/** The limit for a partition whose disk is full. The leader may send one batch all the same (KIP-74). */
 const WITHOUT_ROOM_BYTES = 1
 
 export interface FetchedPartitionsOptions {
-  /** The most bytes of one partition in an answer. */
+  /** The most bytes of one partition in a response. */
   readonly bytesMax: number
   readonly pauseMsMax: number
-  /** How long replication is held back for the partition; 0 if it is not. */
+  /** Returns how long the partition is throttled; 0 if it is not. */
   readonly heldMs: (partition: FollowedPartition) => number
-  /** Whether the disk takes the partition's records. */
+  /** Whether the disk has room for the partition's records. */
   readonly hasRoom: (partition: FollowedPartition) => boolean
-  /** Of this tick. */
+  /** The time of this tick. */
   readonly nowMs: () => number
-  /** Has a tick run soon. */
+  /** Schedules a tick. */
   readonly wake: () => void
 }
 
@@ -38,7 +38,7 @@ export class FetchedPartitions {
   readonly #all = new Map<PartitionRoute, FollowedPartition>()
   #awayCount = 0
   readonly #noted = new List<FollowedPartition>()
-  /** Those that may have records which are not safe yet. */
+  /** The partitions that may have records which are not durable yet. */
   readonly #unsafe = new List<FollowedPartition>()
   readonly #pauses = new Deadlines<FollowedPartition>()
 
@@ -50,12 +50,12 @@ export class FetchedPartitions {
     return this.#all.size === 0
   }
 
-  /** Whether the next request may leave: it acknowledges what came, so that has to be safe. */
+  /** Whether the next request may be sent. It acknowledges the records of the last response, so they must be durable. */
   get areReady(): boolean {
     return this.#awayCount < this.#all.size && this.#areSafe()
   }
 
-  /** How long those that are away stay so. The first that returns is not to wait for others. */
+  /** The time until the first suspended partition resumes. A fetch must not wait at the leader for longer. */
   get awayMs(): number {
     if (this.#awayCount > this.#pauses.size) return CHANGE_WAIT_MS
     return Math.max(0, Math.ceil(this.#pauses.nextMs() - this.#options.nowMs()))
@@ -74,21 +74,20 @@ export class FetchedPartitions {
     this.note(partition)
   }
 
-  /** The next request has to name the partition, or to take it out of the session. */
+  /** Makes the next request list the partition, or remove it from the session. */
   note(partition: FollowedPartition): void {
     if (partition.isNoted) return
     partition.isNoted = true
     this.#noted.push(partition)
   }
 
-  /** Records came. */
   onAppended(partition: FollowedPartition): void {
     partition.failures = 0
     this.note(partition)
     this.#unsafe.push(partition)
   }
 
-  // --- away ---------------------------------------------------------------------------------------------------------
+  // --- suspended ----------------------------------------------------------------------------------------------------
 
   leave(partition: FollowedPartition): void {
     if (partition.isAway) return
@@ -106,7 +105,7 @@ export class FetchedPartitions {
     this.#unsafe.push(partition)
   }
 
-  /** It is away while its log changes. */
+  /** Suspends the partition while its log changes. */
   leaveFor(partition: FollowedPartition, change: Promise<void>): void {
     this.leave(partition)
     change.then(() => {
@@ -115,7 +114,7 @@ export class FetchedPartitions {
     })
   }
 
-  /** It is away after an error, for a time that grows with each. */
+  /** Suspends the partition after an error, for a backoff that grows with each error. */
   pause(partition: FollowedPartition, error: number): void {
     const { nowMs, pauseMsMax } = this.#options
     partition.deadlineMs = nowMs() + pauseMs(error, partition.failures++, pauseMsMax)
@@ -123,14 +122,14 @@ export class FetchedPartitions {
     this.#pauses.add(partition)
   }
 
-  /** It is away because operators hold its replication back. They may change that at any time. */
+  /** Suspends a throttled partition. Operators may change the throttle at any time. */
   #holdBack(partition: FollowedPartition, heldMs: number): void {
     partition.deadlineMs = this.#options.nowMs() + Math.min(heldMs, HELD_MS_MAX)
     this.leave(partition)
     this.#pauses.add(partition)
   }
 
-  /** Ends the pauses that are over. Once a tick. */
+  /** Resumes the partitions whose backoff is over. It runs once a tick. */
   run(nowMs: number): void {
     for (let due = this.#pauses.popDue(nowMs); due !== undefined; due = this.#pauses.popDue(nowMs)) this.return(due)
   }
@@ -141,7 +140,7 @@ export class FetchedPartitions {
 
   // --- the next request ---------------------------------------------------------------------------------------------
 
-  /** Fills in the partitions. `isNew`: the request begins a session, so it names all that may be fetched. */
+  /** Adds the partitions to the request. With `isNew` it is a full request, which lists all that may be fetched. */
   fill(request: FetchRequest, isNew: boolean): void {
     if (isNew) {
       for (const partition of this.#all.values()) this.#name(partition, request)
@@ -154,12 +153,12 @@ export class FetchedPartitions {
     }
   }
 
-  /** The leadership went away and came back between two requests. A leader forgets what a request both names and takes out. */
+  /** Whether the leadership left and returned between two requests. A leader forgets a partition that a request both lists and removes. */
   #isBack({ isGone, route }: FollowedPartition): boolean {
     return isGone && this.#all.get(route)?.mayBeFetched === true
   }
 
-  /** The request that was filled in is on its way. */
+  /** Records that the request from `fill` was sent. */
   onSent(isNew: boolean): void {
     if (isNew) for (const partition of this.#all.values()) partition.isInSession = partition.mayBeFetched
     for (let i = 0; i < this.#noted.count; i++) {
@@ -172,7 +171,7 @@ export class FetchedPartitions {
 
   #name(partition: FollowedPartition, request: FetchRequest): void {
     if (!partition.mayBeFetched) {
-      // Its log is still being cut for a leader of before.
+      // The log is still being truncated to an earlier leader's end.
       if (!partition.isGone && !partition.isAway) this.pause(partition, ErrorCode.NotLeaderOrFollower)
       return
     }

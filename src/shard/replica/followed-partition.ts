@@ -1,4 +1,4 @@
-// One partition that this broker follows, as the fetcher of its leader sees it. A partition that comes to another leader gets a new one.
+// The fetch state of one partition that this broker follows. A change of leader creates a new object.
 //
 // Owner: its ReplicaFetcher.
 import type { Timed } from '../../lib/deadlines.ts'
@@ -9,31 +9,31 @@ export class FollowedPartition implements Timed {
   readonly route: PartitionRoute
   readonly log: PartitionLog
   readonly leaderId: number
-  /** It is not followed any more, or another broker leads it. */
+  /** The partition is no longer followed, or has another leader. */
   isGone = false
-  /** It is not asked for: it pauses, or its log is being changed. */
+  /** The partition is not fetched, because it backs off or its log is being changed. */
   isAway = false
-  /** The leader's fetch session has it. */
+  /** The partition is in the leader's fetch session. */
   isInSession = false
-  /** Consumers read it here, as far as the leader knows or will hear; and when one did so last. */
+  /** Whether the leader was last told that consumers read the partition here (KIP-392), and when one last did. */
   isRead = false
   readAtMs = Number.NEGATIVE_INFINITY
-  /** The next fetch has to name it, or to take it out of the session. */
+  /** The next fetch must list the partition, or remove it from the session. */
   isNoted = false
-  /** Where the leader's log begins, as far as this one has it. */
+  /** The leader's log start offset, capped by the high watermark and the local log end. */
   leadersStart = 0
-  /** The log is about to begin later. */
+  /** A change of the log start offset is in flight. */
   isStartMoving = false
-  /** Batches of transactions are being fsynced, although the topic does not ask for that. */
+  /** Batches of transactions are being fsynced, although the topic does not require that. */
   isSyncing = false
-  /** Errors since records came, or since its leader changed. */
+  /** The number of errors since the last records, or since the leader epoch changed. */
   failures = 0
-  /** What was asked for last. An answer is about that. */
+  /** The leader epoch and offset of the last request, to which a response refers. */
   askedEpoch = -1
   askedOffset = -1
-  /** The disk had no room for its records, so only the leader's offsets were asked for. */
+  /** The disk was full, so the last request was only for the leader's offsets. */
   isAskedWithoutRoom = false
-  /** When a pause ends. */
+  /** The end of the backoff. */
   deadlineMs = 0
   heapIndex = -1
 
@@ -43,7 +43,7 @@ export class FollowedPartition implements Timed {
     this.leaderId = leaderId
   }
 
-  /** Everything is as durable here as the topic asks for, so the next offset may be asked for: that acknowledges those before. */
+  /** The whole log is as durable as the topic promises. Only then may the next offset be fetched, which acknowledges the earlier ones. */
   get isSafe(): boolean {
     return !this.isSyncing && this.log.promisedOffset === this.log.endOffset
   }

@@ -1,7 +1,7 @@
-// Appends batches as the log's leader has them: with their own offsets, epochs and times, and every byte kept.
+// Appends batches as a follower, exactly as the leader has them: with their offsets, epochs and timestamps.
 //
-// Owner: the shard of the log. A leader may send what producers may not: control batches, gaps, thinned batches. All the same each batch
-// is validated, and refused unless it begins at the log's end or behind it.
+// Owner: the shard of the log. A leader may send what producers may not: control batches, gaps, compacted batches. Each batch is still
+// validated, and is rejected if it begins before the log end.
 import type { Journal } from '../../journal/journal.ts'
 import { fromWords } from '../../lib/int64.ts'
 import type { Pool } from '../../lib/pool.ts'
@@ -36,7 +36,7 @@ import type { DirectWrites } from '../../storage/write/direct-writes.ts'
 import type { Drainer } from '../../storage/write/drainer.ts'
 import { BATCH_OVERHEAD_BYTES, batchBytes, batchIsTransactional, batchProducerId } from '../../wire/record-batch.ts'
 
-/** So many are validated in one call. */
+/** The number of batches that one native call validates. */
 const BATCHES_A_CALL = 256
 
 export interface FollowerAppendsOptions {
@@ -48,7 +48,7 @@ export interface FollowerAppendsOptions {
   directWrites: Pick<DirectWrites, 'onAppended' | 'onSparse' | 'onTooLong'>
   batches: Pool<Batch>
   tick: TickClock
-  /** Time of day of this tick. */
+  /** The wall-clock time of this tick. */
   wallMs: () => number
 }
 
@@ -65,11 +65,11 @@ export class FollowerAppends {
   }
 
   /**
-   * Appends the batches that lie in the shard's own arena from `offset` on. The caller holds `block`, in which they lie; each
-   * batch takes a hold of its own. A batch that is cut off at the end is left out, for a leader ends its answers anywhere.
+   * Appends the batches at `offset` in this shard's arena. The caller holds their `block`, and each batch takes another hold. A partial
+   * batch at the end is skipped, because a leader may end a response anywhere.
    *
-   * Returns the error that stopped it, or None; what came before is appended, and `log.endOffset` says how far that is.
-   * NotLeaderOrFollower: the log cannot take the next batch yet, but soon will.
+   * Returns the error that stopped it, or None. Earlier batches stay appended, up to `log.endOffset`. NotLeaderOrFollower means that the
+   * log cannot take the next batch yet, but soon will.
    */
   append(log: PartitionLog, offset: number, length: number, block: number): ErrorCode {
     const end = offset + length
@@ -97,7 +97,7 @@ export class FollowerAppends {
     return end - from < BATCH_OVERHEAD_BYTES || batchBytes(this.#options.arena.view, from) > end - from
   }
 
-  /** Appends the batch whose row begins at `at`; returns the error that refuses it. */
+  /** Appends the batch whose row begins at `at`; returns the error that rejects it. */
   #append(log: PartitionLog, at: number, block: number): ErrorCode {
     const { shardIndex, arena, batches, tick, wallMs, drainer, directWrites } = this.#options
     const journal = this.#options.journal()
@@ -105,13 +105,13 @@ export class FollowerAppends {
     const baseOffset = fromWords(rows[at + BATCH_BASE_OFFSET]!, rows[at + BATCH_BASE_OFFSET + 1]!)
     const offsets = rows[at + BATCH_LAST_OFFSET_DELTA]! + 1
     const leaderEpoch = rows[at + BATCH_LEADER_EPOCH]!
-    const refusal = refusalOf(log, baseOffset, offsets, leaderEpoch)
-    if (refusal !== ErrorCode.None) return refusal
+    const error = refusalOf(log, baseOffset, offsets, leaderEpoch)
+    if (error !== ErrorCode.None) return error
     const length = rows[at + BATCH_LENGTH]!
     const recordCount = rows[at + BATCH_RECORD_COUNT]!
     if (log.isDirect) {
       const isSparse = baseOffset > log.endOffset || recordCount < offsets
-      // A segment that begins behind a large gap does not tell what is lost before it: so nothing may be.
+      // A segment that begins after a large gap would hide a loss before it, so everything before it must be durable first.
       const isFar = baseOffset - log.endOffset > SEGMENT_GAP_MAX
       if ((isSparse && !log.checkpoint.hasSparseRow) || (isFar && log.durableOffset < log.endOffset)) {
         directWrites.onSparse(log)
@@ -149,7 +149,7 @@ function refusalOf(log: PartitionLog, baseOffset: number, offsets: number, leade
   if (log.isClosed) return log.closedError
   if (log.isTruncating) return ErrorCode.NotLeaderOrFollower
   if (baseOffset < log.endOffset || !Number.isSafeInteger(baseOffset + offsets)) return ErrorCode.OffsetOutOfRange
-  // No records fill so many offsets: a segment could not hold them.
+  // No real batch spans so many offsets, and a segment could not index them.
   if (offsets > SEGMENT_GAP_MAX) return ErrorCode.CorruptMessage
   if (leaderEpoch > log.partition.leaderEpoch) return ErrorCode.UnknownLeaderEpoch
   return leaderEpoch < log.lastRecordEpoch ? ErrorCode.FencedLeaderEpoch : ErrorCode.None

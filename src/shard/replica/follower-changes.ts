@@ -1,6 +1,6 @@
-// Changes that a leader's answers ask of a follower's log, and that take a while: a cut, a new beginning, a later start, an fsync.
+// Runs the slow changes that a leader's responses require of a follower's log: truncation, full truncation, a new log start, an fsync.
 //
-// Owner: the shard. No method rejects: a failure of the disk is told elsewhere, and ends the log.
+// Owner: the shard. No method rejects: a disk failure is reported elsewhere, and closes the log.
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { Arena } from '../../memory/arena.ts'
 import type { Truncations } from '../../storage/removal/truncations.ts'
@@ -38,12 +38,12 @@ export class FollowerChanges {
     return this.#run(() => this.#options.truncations.truncate(log, offset))
   }
 
-  /** Empties the log, which begins at `offset` then, behind its end. */
+  /** Truncates the log fully, and starts it at `offset`, which is beyond its end. */
   restart(log: PartitionLog, offset: number): Promise<void> {
     return this.#deleteBefore(log, offset, () => this.#options.truncations.restart(log, offset))
   }
 
-  /** Whether the batch at `offset` in the arena is refused only because the log, which has no record yet, begins within it. */
+  /** Whether the batch at `offset` in the arena was rejected only because the log is empty, and starts within that batch. */
   canRestartWith(log: PartitionLog, offset: number): boolean {
     const { view } = this.#options.arena
     const { logStartOffset, endOffset } = log
@@ -52,8 +52,8 @@ export class FollowerChanges {
   }
 
   /**
-   * The leader's log begins within a batch, and so did this one. Here it has to begin with the whole batch. The leader would not send it
-   * again: its bytes are held meanwhile. See `FollowerAppends.append` for the parameters.
+   * Truncates the log fully to the base offset of the batch in which its start lies, and appends from that batch on. The leader would not
+   * send the batches again, so their bytes are held meanwhile. See `FollowerAppends.append` for the parameters.
    */
   restartWith(log: PartitionLog, offset: number, length: number, block: number, highWatermark: number): Promise<void> {
     const { arena, truncations, trustedRuns } = this.#options
@@ -64,7 +64,7 @@ export class FollowerChanges {
       await truncations.restart(log, baseOffset)
       if (!log.isClosed && !log.partition.isLeader && log.partition.leaderEpoch === leaderEpoch) {
         trustedRuns.append(log, offset, length, block)
-        // The new beginning has forgotten it, and a leader does not tell it twice.
+        // The full truncation has reset the high watermark, and the leader does not send the same one twice.
         log.partition.onLeaderHighWatermark(highWatermark)
       }
     }).finally(() => arena.release(block))
@@ -98,12 +98,14 @@ export class FollowerChanges {
     return this.#underWay.size === 0
   }
 
-  /** Resolves when nothing is under way. */
+  /** Resolves when no change is in flight. */
   async idle(): Promise<void> {
     while (this.#underWay.size > 0) await Promise.all(this.#underWay)
   }
 
-  /** `change` drains the records before `offset` first, which takes room. On a full disk the segments go before that, and give it. */
+  /**
+   * `change` first drains the records before `offset`, which needs space. On a full disk the segments are deleted before that, to free it.
+   */
   #deleteBefore(log: PartitionLog, offset: number, change: () => Promise<unknown>): Promise<void> {
     const { isDiskFull, starts } = this.#options
     if (!isDiskFull() || offset <= log.drainedOffset) return this.#run(change)

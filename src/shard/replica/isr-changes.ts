@@ -1,7 +1,7 @@
-// Has the controller let replicas into the ISR, or out of it, for the partitions that this shard leads.
+// Proposes ISR expansions and shrinks to the controller, for the partitions that this shard leads.
 //
-// Owner: the shard. A partition costs something only while there is something to decide: when a replica outside its ISR fetches; and now
-// and then while one that is in sync lacks records. The control thread carries what is asked for: broker/lifecycle/alter-partition-manager.ts.
+// Owner: the shard. A partition costs time only when a replica outside its ISR fetches, and periodically while one inside it lags. The
+// control thread sends the AlterPartition requests: broker/lifecycle/alter-partition-manager.ts.
 import type { Clock } from '../../lib/env.ts'
 import { GrowthWatcher } from '../../log/growth-watchers.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
@@ -18,9 +18,9 @@ import {
 import type { Routes } from '../../storage/routes.ts'
 import type { PartitionFetch } from '../cross-shard/partition-fetch.ts'
 
-/** However short the time is that a replica may lag. */
+/** The shortest interval between two lag checks, however small replica.lag.time.max.ms is. */
 const LOOK_MS_MIN = 100
-/** A shard may come to lead very many partitions at once. */
+/** Checks are spread over ticks, because a shard may become the leader of very many partitions at once. */
 const LOOKS_A_TICK = 1000
 
 export interface IsrChangesOptions {
@@ -30,27 +30,27 @@ export interface IsrChangesOptions {
   routes: Routes
   /** replica.lag.time.max.ms */
   lagMsMax: number
-  /** Asks the controller; then `onAnswers`, unless newer metadata comes first. */
+  /** Sends the changes to the controller. `onAnswers` gets the responses, unless newer metadata comes first. */
   alterIsr: (changes: readonly IsrChange[]) => void
-  /** Has a tick run soon, if none is under way. */
+  /** Schedules a tick. */
   wake: () => void
 }
 
 export class IsrChanges implements Circumstances {
   readonly #options: IsrChangesOptions
   readonly lagMsMax: number
-  /** Logs of which a replica in sync lacked records, when it was last looked. */
+  /** The logs in which a replica of the ISR lagged at the last check. */
   readonly #behind = new Set<PartitionLog>()
   /** Logs whose high watermark waits for a replica outside the ISR. */
   readonly #joining = new Set<PartitionLog>()
-  /** The epoch of each broker that may join an ISR, as of the last metadata; -1 if it may not. Empty while it matters to nobody. */
+  /** The epoch of each broker that may join an ISR, as of the last metadata; -1 if it may not. Empty while no replica is joining. */
   readonly #fitEpochs = new Map<number, number>()
-  /** Those of `#behind` that are still to be looked at. */
+  /** The logs of the current round that are still to be checked. */
   #due: PartitionLog[] = []
   #lookAtMs = Number.POSITIVE_INFINITY
   #asked: IsrChange[] = []
   readonly #lookMs: number
-  /** Time of this tick. */
+  /** The time of this tick. */
   nowMs: number
 
   constructor(options: IsrChangesOptions) {
@@ -60,12 +60,12 @@ export class IsrChanges implements Circumstances {
     this.nowMs = options.clock.nowMs()
   }
 
-  /** It is known who else is in sync with a log that this node leads. */
+  /** Schedules a lag check for a partition that this broker has begun to lead, or whose ISR was updated. */
   onLed(log: PartitionLog): void {
     if (log.partition.isr !== null) this.#lookLater(log)
   }
 
-  /** A replica has everything before the offset that it asks for. */
+  /** A follower has everything before its fetch offset. */
   onFetched(log: PartitionLog, { replicaId, replicaEpoch, fetchOffset }: PartitionFetch): void {
     const { endOffset } = log
     const tracker = log.partition.isr
@@ -82,14 +82,14 @@ export class IsrChanges implements Circumstances {
     for (const answer of answers) {
       const { topicId, partition, leaderEpoch, partitionEpoch } = answer.change
       const log = this.#options.routes.topicById(topicId)?.partitions[partition]?.log ?? null
-      // What it was about may be over.
+      // The leadership in which the proposal was made may have ended.
       if (log === null || log.partition.isr === null || log.partition.leaderEpoch !== leaderEpoch) continue
       if (log.partition.isr.others.partitionEpoch === partitionEpoch) this.#onAnswer(log, log.partition.isr, answer)
     }
     this.#options.wake()
   }
 
-  /** Once a tick. */
+  /** Runs once a tick. */
   run(nowMs: number): void {
     if (nowMs >= this.#lookAtMs) this.#look()
     if (this.#asked.length === 0) return
@@ -98,7 +98,7 @@ export class IsrChanges implements Circumstances {
     this.#options.alterIsr(asked)
   }
 
-  /** When `run` must be called at the latest: Infinity for never. */
+  /** The latest time at which `run` must be called; Infinity for never. */
   nextDeadlineMs(): number {
     return this.#lookAtMs
   }
@@ -109,7 +109,7 @@ export class IsrChanges implements Circumstances {
     return brokerEpoch < 0 || brokerEpoch === broker.epoch
   }
 
-  /** A log that all in sync had completely has grown. */
+  /** A log has grown with which the whole ISR was caught up. */
   onGrown(log: PartitionLog): void {
     log.partition.isr?.hadAllUntil(this.nowMs)
     this.#lookLater(log)
@@ -135,13 +135,13 @@ export class IsrChanges implements Circumstances {
 
   #onAnswer(log: PartitionLog, tracker: IsrTracker, { error, leaderEpoch, partitionEpoch, isr }: IsrAnswer): void {
     const verdict = verdictOf(error)
-    // Metadata comes soon: of a new epoch, or of what has overtaken the proposal.
+    // Metadata will soon bring a new leader epoch, or the state that has overtaken the proposal.
     if (verdict === 'unknown' || (verdict === 'altered' && leaderEpoch !== log.partition.leaderEpoch)) return
     if (verdict === 'altered') {
       log.partition.updateIsr(withIsr(tracker.others, isr, partitionEpoch))
       this.onLed(log)
     }
-    // A replica that was refused is proposed again with its next fetch, if metadata does not speak against it by then.
+    // A rejected replica is proposed again with its next fetch, unless metadata rules it out by then.
     tracker.withdraw()
     this.#countJoining(log, tracker)
   }
@@ -177,7 +177,7 @@ export class IsrChanges implements Circumstances {
     if (this.#lookAtMs === Number.POSITIVE_INFINITY) this.#lookAtMs = this.nowMs + this.#lookMs
   }
 
-  /** Logs that every replica in sync has completely are left alone until they grow. */
+  /** Checks the lagging logs. A log with which the whole ISR is caught up is not checked again until it grows. */
   #look(): void {
     if (this.#due.length === 0) this.#due = [...this.#behind]
     for (const log of this.#due.splice(-LOOKS_A_TICK)) {

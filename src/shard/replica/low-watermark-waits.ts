@@ -1,7 +1,7 @@
-// Lets DeleteRecords wait until the other replicas have deleted the records too: one that still had them could bring them back as the
-// next leader. Replicas whose brokers are down are not waited for.
+// Makes DeleteRecords wait for the low watermark (KIP-107): until the other replicas have deleted the records too. One that still had them
+// could bring them back as the next leader. Replicas on brokers that are down are not waited for.
 //
-// Owner: the shard. A follower says with each fetch where its log begins. That is of interest only while somebody waits.
+// Owner: the shard. A follower sends its log start offset with each fetch. That is used only while a request waits.
 import type { DeletionAnswer } from '../../api/define-api.ts'
 import { Deadlines, type Timed } from '../../lib/deadlines.ts'
 import type { Clock } from '../../lib/env.ts'
@@ -15,7 +15,7 @@ export interface LowWatermarkWaitsOptions {
   nodeId: number
   /** See `ShardOptions`. */
   hasFollowers: boolean
-  /** Has a tick run soon. */
+  /** Schedules a tick. */
   wake: () => void
 }
 
@@ -28,7 +28,7 @@ export class LowWatermarkWaits {
     this.#options = options
   }
 
-  /** Resolves when no live replica has a record before `offset`, to the first offset that one of them has; or to an error. */
+  /** Resolves to the low watermark once no live replica has a record before `offset`, or to an error. */
   deleted(log: PartitionLog, offset: number, timeoutMs: number): Promise<DeletionAnswer> {
     const { clock, wake } = this.#options
     const replicas = this.#othersAlive(log)
@@ -64,14 +64,14 @@ export class LowWatermarkWaits {
     }
   }
 
-  /** Ends the waits whose time is up. Once a tick. */
+  /** Fails the waits that have timed out. It runs once a tick. */
   run(nowMs: number): void {
     for (let due = this.#deadlines.popDue(nowMs); due !== undefined; due = this.#deadlines.popDue(nowMs)) {
       this.#end(due, ErrorCode.RequestTimedOut)
     }
   }
 
-  /** When `run` must be called at the latest: Infinity for never. */
+  /** The latest time at which `run` must be called; Infinity for never. */
   nextDeadlineMs(): number {
     return this.#deadlines.nextMs()
   }

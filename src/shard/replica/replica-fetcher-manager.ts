@@ -1,6 +1,6 @@
-// Follows the partitions of this shard that other brokers lead: one fetcher for each of these brokers.
+// Follows the partitions of this shard that other brokers lead, with one fetcher for each leader.
 //
-// Owner: the shard. Metadata says which broker leads a partition. Its notices come after the logs have changed with it.
+// Owner: the shard. It listens to metadata after `LogManager`, so the logs have their new roles already.
 import { replicationBytes } from '../../config/limits.ts'
 import type { Settings } from '../../config/settings.ts'
 import { isInternalTopic } from '../../controller/topic-names.ts'
@@ -22,7 +22,7 @@ import { FollowerChanges, type FollowerChangesOptions } from './follower-changes
 import { type FetchSettings, ReplicaFetcher } from './replica-fetcher.ts'
 import type { ReplicationThrottles } from './replication-throttles.ts'
 
-/** To look again whether a log can be opened, whose files of before are being removed. */
+/** The backoff before a log is opened again while its earlier files are being removed. */
 const REOPEN_MS = 50
 
 export interface ReplicaFetcherManagerOptions {
@@ -43,9 +43,9 @@ export interface ReplicaFetcherManagerOptions {
   isDiskFull: () => boolean
   log: Log
   onFailure: (error: Error) => void
-  /** Of this tick. */
+  /** The time of this tick. */
   nowMs: () => number
-  /** Has a tick run soon. */
+  /** Schedules a tick. */
   wake: () => void
 }
 
@@ -54,9 +54,9 @@ export class ReplicaFetcherManager implements ImageListener {
   readonly #reader: Reader
   readonly #settings: FetchSettings
   readonly #changes: FollowerChanges
-  /** By the id of the leader. */
+  /** The fetchers, by the leader's broker id. */
   readonly #fetchers = new Map<number, ReplicaFetcher>()
-  /** By topic id and number. */
+  /** The followed partitions, by topic id and partition index. */
   readonly #followed = new Map<string, (FollowedPartition | undefined)[]>()
   /** Partitions whose logs could not be opened yet. */
   #unopened: PartitionRoute[] = []
@@ -67,7 +67,7 @@ export class ReplicaFetcherManager implements ImageListener {
     this.#options = options
     const { settings, names, topicIds, arena } = options
     this.#reader = new Reader(names, topicIds)
-    // With half of the memory that is kept for answers there is room for the next one.
+    // A response takes at most half of the memory for replication, which leaves room for the next one.
     const bytesMax = Math.min(settings['replica.fetch.response.max.bytes'], replicationBytes(arena.bytes.length) / 2)
     this.#settings = {
       waitMs: settings['replica.fetch.wait.max.ms'],
@@ -78,7 +78,7 @@ export class ReplicaFetcherManager implements ImageListener {
     this.#changes = new FollowerChanges(options)
   }
 
-  /** The logs are complete, and have a journal. */
+  /** Starts to fetch, once the logs are recovered and the journal is open. */
   open(routes: Iterable<PartitionRoute>): void {
     this.#isOpen = true
     for (const { topic, partition } of routes) this.#look(topic.image, partition)
@@ -89,7 +89,7 @@ export class ReplicaFetcherManager implements ImageListener {
     this.close()
   }
 
-  /** Nothing more is fetched. Resolves when no log is being changed. */
+  /** Stops all fetchers. Resolves when no log is being changed. */
   close(): Promise<void> {
     this.#isOpen = false
     for (const fetcher of this.#fetchers.values()) fetcher.close()
@@ -99,13 +99,13 @@ export class ReplicaFetcherManager implements ImageListener {
     return this.#changes.idle()
   }
 
-  /** Once a tick, after the disk's work. */
+  /** Runs once a tick, after the storage's work. */
   run(nowMs: number): void {
     if (this.#unopened.length > 0) this.#reopen(nowMs)
     for (const fetcher of this.#fetchers.values()) fetcher.run(nowMs)
   }
 
-  /** When `run` must be called at the latest: Infinity for never. */
+  /** The latest time at which `run` must be called; Infinity for never. */
   nextDeadlineMs(): number {
     let nextMs = this.#reopenAtMs
     for (const fetcher of this.#fetchers.values()) nextMs = Math.min(nextMs, fetcher.nextDeadlineMs())
@@ -120,7 +120,7 @@ export class ReplicaFetcherManager implements ImageListener {
 
   // --- a partition moves to another shard: see moving-partition.ts ---------------------------------------------------
 
-  /** Some log is being truncated, begun anew or synced for its leader. */
+  /** Some log is being truncated or fsynced for its leader. */
   get isChanging(): boolean {
     return !this.#changes.isIdle
   }
@@ -130,7 +130,7 @@ export class ReplicaFetcherManager implements ImageListener {
     if (this.#isOpen) this.#look(topic.image, partition)
   }
 
-  /** If the partition is here now, its fetcher connects anew: the fetch in flight may wait long at the leader, and does not name it. */
+  /** If the partition is here now, its fetcher reconnects: the fetch in flight does not list it, and may wait long at the leader. */
   onMoved({ topic, partition }: PartitionRoute): void {
     if (!this.#isOpen) return
     this.#look(topic.image, partition)
@@ -158,7 +158,7 @@ export class ReplicaFetcherManager implements ImageListener {
     if (this.#isOpen) this.#connect()
   }
 
-  /** Brokers may have moved. A fetcher that has no partition left ends. */
+  /** Connects each fetcher to its leader's current address, and closes those that have no partition left. */
   #connect(): void {
     const { image, settings } = this.#options
     for (const [leaderId, fetcher] of this.#fetchers) {
@@ -172,7 +172,7 @@ export class ReplicaFetcherManager implements ImageListener {
 
   // --- which partitions are followed --------------------------------------------------------------------------------
 
-  /** Follows the partition, or follows it no more, as metadata has it now. */
+  /** Starts or stops following the partition, according to the current metadata. */
   #look(topic: TopicImage, partition: number): void {
     const { nodeId, shardIndex, routes } = this.#options
     const route = routes.topicById(topic.topicId)?.partitions[partition]
@@ -228,7 +228,7 @@ export class ReplicaFetcherManager implements ImageListener {
     return this.#followed.get(topicId)?.[partition]
   }
 
-  /** Offset commits and transactions go on while disks are full. They wait for the ISR of the internal topics, so it copies on. */
+  /** Offset commits and transactions continue on full disks. They wait for the ISR of the internal topics, so its members keep copying. */
   #hasRoom({ route }: FollowedPartition): boolean {
     const { isDiskFull, nodeId } = this.#options
     if (!isDiskFull()) return true

@@ -1,12 +1,12 @@
-// Fetches the partitions of this shard that one other broker leads, all with one request at a time, and appends what comes as it came.
+// Fetches this shard's partitions from one leader, with one request in flight at a time, and appends the batches unchanged.
 //
-// Owner: the shard. An answer, a sync, and the next fetch follow each other: the next fetch acknowledges, so it waits until everything of
-// the last answer is as durable as its topic asks for.
+// Owner: the shard. A response, an fsync and the next fetch follow each other. The next fetch acknowledges the last response, so it waits
+// until those records are as durable as their topics promise.
 //
 // While the disk is full, records are dropped, and each partition is fetched once a backoff. The responses still tell what the leader has
 // deleted, which frees room here.
 //
-// Invariant: an answer counts only for a partition that was asked for in the epoch in which it still is.
+// Invariant: a response is applied to a partition only if it was requested in the partition's current leader epoch.
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import { EARLIEST, LATEST } from '../../model/offset-marks.ts'
 import type { Log } from '../../observe/log.ts'
@@ -35,19 +35,19 @@ import type { FollowerAppends } from './follower-appends.ts'
 import type { FollowerChanges } from './follower-changes.ts'
 import type { ReplicationThrottles } from './replication-throttles.ts'
 
-/** From here on an answer says where logs differ (KIP-595). */
+/** From this version on, a response has the diverging epoch (KIP-595). */
 const FETCH_VERSION_MIN = 12
 const TOPIC_IDS_FROM = 13
-/** From here on the leader epoch is checked. */
+/** From this version on, ListOffsets validates the leader epoch (KIP-320). */
 const LIST_VERSION_MIN = 4
-/** To look again whether there is room for a request. */
+/** The backoff when there is no memory for a request. */
 const NO_ROOM_MS = 5
-/** An error that should end soon is told if it comes so often, one after the other. */
+/** An error from stale metadata is logged after this many consecutive retries. */
 const FAILURES_TOLD = 10
 
 export interface FetchSettings {
   readonly waitMs: number
-  /** Of all partitions in one answer, and of each. */
+  /** The most bytes in one response, and for each of its partitions. */
   readonly bytesMax: number
   readonly partitionBytesMax: number
   readonly pauseMsMax: number
@@ -59,20 +59,20 @@ export interface ReplicaFetcherOptions {
   readonly settings: FetchSettings
   readonly links: BrokerLinks
   readonly reader: Reader
-  /** This broker's, in the metadata. */
+  /** This broker's epoch in the metadata. */
   readonly brokerEpoch: () => number
-  /** The partition as it is followed now, from whichever leader. */
+  /** Looks up a followed partition, whichever broker leads it now. */
   readonly find: (topicId: string, partition: number) => FollowedPartition | undefined
   readonly topicIdOf: (name: string) => string | undefined
-  /** Whether the disk takes the partition's records. */
+  /** Whether the disk has room for the partition's records. */
   readonly hasRoom: (partition: FollowedPartition) => boolean
   readonly trustedRuns: Pick<FollowerAppends, 'append'>
   readonly changes: FollowerChanges
   readonly throttles: ReplicationThrottles
   readonly log: Log
-  /** Of this tick. */
+  /** The time of this tick. */
   readonly nowMs: () => number
-  /** Has a tick run soon. */
+  /** Schedules a tick. */
   readonly wake: () => void
 }
 
@@ -88,16 +88,16 @@ export class ReplicaFetcher implements LinkUser {
   #version = 0
   readonly #writeFetch = (writer: Writer) => writeFetchRequest(writer, this.#version, this.#request)
   #link: BrokerLink | null = null
-  /** Where the link leads. */
+  /** The address of the link. */
   #address = ''
-  /** What was asked, and has no answer yet. */
+  /** The kind of the request in flight. */
   #question: Question = 'none'
-  /** The leader has nothing at their ends. Then, in the same order, where its logs end. */
+  /** The partitions that got OFFSET_OUT_OF_RANGE; and, in the same order, the leader's log end offsets once they are known. */
   #lost: FollowedPartition[] = []
   #leadersEnds: number[] = []
-  /** Nothing is asked before this: Infinity if nothing hinders. */
+  /** The end of a backoff of the whole fetcher; Infinity if there is none. */
   #resumeAtMs = Number.POSITIVE_INFINITY
-  /** The log has a line of what hinders all fetches. */
+  /** An error that affects all fetches was logged already. */
   #isTold = false
 
   constructor(options: ReplicaFetcherOptions) {
@@ -113,7 +113,7 @@ export class ReplicaFetcher implements LinkUser {
     return this.#partitions.isEmpty
   }
 
-  /** The leader listens there, as metadata says now. */
+  /** Connects to the leader's current address, unless the link goes there already. */
   connect(host: string, port: number): void {
     const address = `${host}:${port}`
     if (address === this.#address) return
@@ -137,7 +137,7 @@ export class ReplicaFetcher implements LinkUser {
     this.#partitions.remove(partition)
   }
 
-  /** Metadata has changed the partition, which the same broker leads. An error of before may have no ground any more. */
+  /** Metadata has changed the partition, but not its leader. In a new leader epoch, an earlier error may no longer apply. */
   onChanged(partition: FollowedPartition): void {
     if (partition.askedEpoch === partition.log.partition.leaderEpoch) return
     partition.failures = 0
@@ -145,13 +145,13 @@ export class ReplicaFetcher implements LinkUser {
     this.#partitions.note(partition)
   }
 
-  /** A consumer reads it here, so the leader is to tell soon what is committed. */
+  /** A consumer reads the partition here, so the leader must send new high watermarks promptly. */
   onRead(partition: FollowedPartition): void {
     partition.readAtMs = this.#nowMs()
     if (!partition.isRead) this.#partitions.note(partition)
   }
 
-  /** Once a tick, after the disk's work. */
+  /** Runs once a tick, after the storage's work. */
   run(nowMs: number): void {
     this.#partitions.run(nowMs)
     if (nowMs < this.#resumeAtMs && this.#resumeAtMs !== Number.POSITIVE_INFINITY) return
@@ -227,7 +227,7 @@ export class ReplicaFetcher implements LinkUser {
     const { errorCode, sessionId, responses } = readFetchResponse(reader, this.#version, this.#response)
     if (errorCode !== ErrorCode.None) {
       const { isNew } = this.#session
-      if (!this.#session.onError(errorCode) || isNew) this.#rest(`the leader refuses a fetch: ${errorName(errorCode)}`)
+      if (!this.#session.onError(errorCode) || isNew) this.#rest(`the leader rejects a fetch: ${errorName(errorCode)}`)
       return
     }
     this.#isTold = false
@@ -244,7 +244,7 @@ export class ReplicaFetcher implements LinkUser {
     }
   }
 
-  /** Whether the leader was asked for it in the epoch of now. */
+  /** Whether the partition was requested from this leader, in its current epoch and at its current log end. */
   #counts({ leaderId, isAway, askedEpoch, askedOffset, log }: FollowedPartition): boolean {
     const isSame = askedEpoch === log.partition.leaderEpoch && askedOffset === log.endOffset
     return leaderId === this.#options.leaderId && isSame && !isAway && !log.isClosed && !log.isTruncating
@@ -295,7 +295,7 @@ export class ReplicaFetcher implements LinkUser {
     })
   }
 
-  // --- what hinders -------------------------------------------------------------------------------------------------
+  // --- errors -------------------------------------------------------------------------------------------------------
 
   #onError(partition: FollowedPartition, error: number): void {
     if (error === ErrorCode.OffsetOutOfRange) {
@@ -305,12 +305,12 @@ export class ReplicaFetcher implements LinkUser {
     }
     if (partition.failures === (endsSoon(error) ? FAILURES_TOLD : 0)) {
       const fields = { ...nameOf(partition), leader: this.#options.leaderId, error: errorName(error) }
-      this.#options.log.warn(fields, 'a partition cannot be followed now, which is tried again')
+      this.#options.log.warn(fields, 'fetching a partition from its leader failed: retrying')
     }
     this.#partitions.pause(partition, error)
   }
 
-  /** The log does not take the leader's batches. */
+  /** Handles batches that the log has rejected. */
   #onRefused(partition: FollowedPartition, error: ErrorCode, data: PartitionData, block: number): void {
     const { recordsOffset, recordsLength, highWatermark } = data
     const { changes } = this.#options
@@ -326,18 +326,18 @@ export class ReplicaFetcher implements LinkUser {
   #truncate(partition: FollowedPartition, offset: number): void {
     const { log } = partition
     if (offset >= log.endOffset) {
-      // An answer that makes no sense, and would come again at once.
+      // The response is invalid, and would repeat at once without a backoff.
       this.#onError(partition, ErrorCode.UnknownServerError)
       return
     }
     const { endOffset, highWatermark } = log
     const fields = { ...nameOf(partition), leader: this.#options.leaderId, offset, endOffset, highWatermark }
-    if (offset >= highWatermark) this.#options.log.info(fields, 'records that the leader does not have are removed')
-    else this.#options.log.warn(fields, 'records were committed, and the leader does not have them: they are removed')
+    if (offset >= highWatermark) this.#options.log.info(fields, 'truncating records that the leader does not have')
+    else this.#options.log.warn(fields, 'truncating committed records that the leader does not have')
     this.#partitions.leaveFor(partition, this.#options.changes.truncate(log, offset))
   }
 
-  /** The leader has deleted records, which are deleted here, too. */
+  /** Advances the log start offset to the leader's. */
   #advanceStart(partition: FollowedPartition): void {
     const { log, leadersStart } = partition
     if (partition.isStartMoving || leadersStart <= log.logStartOffset) return
@@ -345,7 +345,7 @@ export class ReplicaFetcher implements LinkUser {
     this.#options.changes.advanceStart(log, leadersStart).then(() => {
       partition.isStartMoving = false
       if (partition.isGone) return
-      // The leader waits to hear of it.
+      // A DeleteRecords request may wait at the leader for the new offset.
       this.#partitions.note(partition)
       if (partition.leadersStart > leadersStart) this.#advanceStart(partition)
       this.#options.wake()
@@ -391,7 +391,7 @@ export class ReplicaFetcher implements LinkUser {
     for (const [i, partition] of lost.entries()) this.#repair(partition, offsets[i]!, ends[i]!)
   }
 
-  /** `startOffset`, `endOffset`: of the leader's log; below zero if it did not say. */
+  /** `startOffset` and `endOffset` are the range of the leader's log; below zero if the leader returned an error. */
   #repair(partition: FollowedPartition, startOffset: number, endOffset: number): void {
     if (partition.isGone) return
     const { log, askedEpoch } = partition
@@ -400,7 +400,7 @@ export class ReplicaFetcher implements LinkUser {
     const isKnown = startOffset >= 0 && endOffset >= startOffset
     const remedy = isKnown ? remedyFor(log.endOffset, { startOffset, endOffset }) : null
     if (remedy === null) {
-      // It may fit by now.
+      // The log end may be within the leader's range by now.
       this.#partitions.pause(partition, ErrorCode.UnknownLeaderEpoch)
       return
     }
@@ -414,11 +414,11 @@ export class ReplicaFetcher implements LinkUser {
       offset: remedy.offset,
       endOffset: log.endOffset,
     }
-    this.#options.log.info(fields, 'the leader has deleted records that were missing here: the log begins anew')
+    this.#options.log.info(fields, 'the leader has deleted records that are missing here: truncating the log fully')
     this.#partitions.leaveFor(partition, this.#options.changes.restart(log, remedy.offset))
   }
 
-  /** Something is wrong with all that the leader has. */
+  /** Backs off after an error that affects all partitions of this leader. */
   #rest(why: string): void {
     if (!this.#isTold) this.#options.log.warn({ leader: this.#options.leaderId }, why)
     this.#isTold = true

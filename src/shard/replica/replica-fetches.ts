@@ -1,5 +1,5 @@
-// Says whether a fetch comes from a replica of the partition, and counts what that replica has: a follower acknowledges everything
-// before the offset that it asks for.
+// The leader's side of a follower's fetch: validates that it comes from a replica, and records that replica's progress. A follower
+// acknowledges everything before its fetch offset.
 //
 // Owner: the shard of the partition, whose metadata decides.
 import type { PartitionLog } from '../../log/partition-log.ts'
@@ -9,15 +9,15 @@ import type { PartitionFetch } from '../cross-shard/partition-fetch.ts'
 import type { IsrChanges } from './isr-changes.ts'
 import type { LowWatermarkWaits } from './low-watermark-waits.ts'
 
-/** Those who want to know what other replicas have. */
+/** The parts that track the progress of followers. */
 export interface ReplicaListeners {
   readonly deletions: LowWatermarkWaits
   readonly isr: IsrChanges
 }
 
 /**
- * The error that answers a broker which is no replica here. It may know newer metadata, so it is told to try again: a newer leader
- * epoch will come, or, if it names no epoch, another leader.
+ * Returns the error for a broker that is not a follower of the partition. That broker may have newer metadata, so the error is retriable:
+ * UNKNOWN_LEADER_EPOCH, or NOT_LEADER_OR_FOLLOWER if it sent no epoch.
  */
 export function replicaRefusal(image: MetadataImage, { identity }: PartitionLog, asked: PartitionFetch): ErrorCode {
   const partition = image.topics.byId(identity.topicId)?.partitions[identity.partition]
@@ -28,8 +28,8 @@ export function replicaRefusal(image: MetadataImage, { identity }: PartitionLog,
 }
 
 /**
- * Counts the replica's offset, once a fetch: the replica may have started anew, with less, while an old fetch waited. Refuses a
- * fetch of an earlier life of the broker.
+ * Records the replica's offset, on a fetch's first read only: the replica may have restarted with fewer records while the fetch waited.
+ * Rejects a fetch with a stale broker epoch (KIP-903).
  */
 export function countReplica(
   { brokers }: MetadataImage,

@@ -1,5 +1,5 @@
-// Reads committed records of a partition from another replica, to mend what the disk has changed in this one. It asks as a consumer does,
-// which any replica serves.
+// Reads a partition's committed records from another replica, to repair corruption in this one. It fetches as a consumer, which any replica
+// serves (KIP-392).
 //
 // Owner: the shard.
 import { fetchRequest } from '../../client/record-requests.ts'
@@ -26,7 +26,7 @@ export class ReplicaRecords {
     this.#others = others
   }
 
-  /** The other replicas in sync, the leader first. */
+  /** Returns the other replicas in the ISR, the leader first. */
   holdersOf({ identity }: PartitionLog): number[] {
     const partition = this.#image.topics.byId(identity.topicId)?.partitions[identity.partition]
     if (partition === undefined) return []
@@ -34,7 +34,7 @@ export class ReplicaRecords {
     return others.sort((a, b) => Number(b === partition.leader) - Number(a === partition.leader))
   }
 
-  /** Whole batches from the one that holds `offset` on. Null if the broker has none for us. */
+  /** Fetches whole batches from the one that holds `offset` on. Resolves to null if the broker returns none. */
   async read(brokerId: number, { identity }: PartitionLog, offset: number): Promise<Uint8Array | null> {
     const request = fetchRequest(identity.topic, [[identity.partition, offset]], { maxBytes: BYTES_MAX })
     request.topics.at(0).topicId = identity.topicId
@@ -43,7 +43,7 @@ export class ReplicaRecords {
   }
 }
 
-/** A copy, because the answer's memory is another's soon. */
+/** Copies the records, because the response's memory is soon reused. */
 function recordsIn(reader: Reader): Uint8Array {
   const { errorCode, responses } = readFetchResponse(reader, VERSION, new FetchResponse())
   const none = new Uint8Array()

@@ -1,7 +1,8 @@
-// Holds back the copying of partitions that move, so that it leaves room for clients. Operators name the replicas in their topic's configs,
-// and a rate for each broker, while all run.
+// Throttles replication during reassignments, to leave bandwidth for clients (KIP-73). Operators list the replicas in topic configs, and
+// set a rate for each broker, dynamically.
 //
-// Owner: the shard. A replica in sync is never held back: producers wait for it. The rate is the broker's, so all shards count together.
+// Owner: the shard. A replica in the ISR is never throttled, because producers wait for it. The rate is the broker's, so all shards share
+// one count.
 import { FOLLOWER_RATE, LEADER_RATE } from '../../config/replication-rates.ts'
 import type { LogIdentity } from '../../log/identity.ts'
 import { RESOURCE_BROKER, RESOURCE_TOPIC } from '../../metadata/configs.ts'
@@ -14,18 +15,18 @@ export interface ReplicationThrottlesOptions {
   nodeId: number
   image: MetadataImage
   counters: Counters
-  /** Of all threads. */
+  /** The counters of all threads together. */
   totals: TotalCounters
   nowMs: () => number
 }
 
-/** One side of the copying: what this broker gives, or what it takes. */
+/** One direction of replication: what this broker sends as a leader, or fetches as a follower. */
 interface Side {
   readonly rateName: string
   readonly replicasName: string
   readonly counter: number
   readonly limit: RateLimit
-  /** Infinity while there is none. */
+  /** The rate; Infinity while none is set. */
   bytesPerSecond: number
 }
 
@@ -33,7 +34,7 @@ export class ReplicationThrottles implements ImageListener {
   readonly #options: ReplicationThrottlesOptions
   readonly #leader = sideOf(LEADER_RATE, 'leader.replication.throttled.replicas', COUNTER.throttledSentBytes)
   readonly #follower = sideOf(FOLLOWER_RATE, 'follower.replication.throttled.replicas', COUNTER.throttledReceivedBytes)
-  /** The replicas that a topic's config names, by its value. */
+  /** The parsed lists of throttled replicas, by the config's value. */
   readonly #named = new Map<string, ReadonlySet<string>>()
   #isStale = true
 
@@ -41,17 +42,16 @@ export class ReplicationThrottles implements ImageListener {
     this.#options = options
   }
 
-  /** Whether a follower gets nothing of the partition now, which is led here. */
+  /** Whether this leader must send the follower no records of the partition now. */
   isHeldBack(partition: LogIdentity, replicaId: number): boolean {
     return this.#waitMs(this.#leader, partition, replicaId) > 0
   }
 
-  /** A follower got so many bytes of the partition. */
   onSent(partition: LogIdentity, replicaId: number, bytes: number): void {
     this.#count(this.#leader, partition, replicaId, bytes)
   }
 
-  /** How long nothing is to be fetched for the partition, which is followed here. */
+  /** Returns how long this follower must wait before it fetches the partition. */
   heldMs(partition: LogIdentity): number {
     return this.#waitMs(this.#follower, partition, this.#options.nodeId)
   }
