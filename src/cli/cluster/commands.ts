@@ -1,4 +1,4 @@
-// `millrace cluster spread`, `remove`, `reassignments` and `rescue`: reassigns partitions, decommissions nodes, and recovers a lost quorum.
+// `millrace cluster spread`, `remove`, `moves` and `rescue`: reassigns partitions, decommissions nodes, and recovers a lost quorum.
 //
 // Exit code 0: the assignment is as requested, and all replicas are in sync. 1: something blocks it, and the cause is on stderr. The commands
 // can be run again at any time, and resume.
