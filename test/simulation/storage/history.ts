@@ -33,8 +33,8 @@ export const KINDS = {
   /** Loses its oldest segments. */
   retained: { 'retention.bytes': '12000' },
   /** Is truncated, as a follower is. */
-  cut: {},
-  cutOs: { 'millrace.durability': 'os' },
+  truncated: {},
+  truncatedOs: { 'millrace.durability': 'os' },
   /** Gets large batches for a while, then small ones, so it alternates between bypass and journal. */
   surging: {},
   /** Accepts batches that are too large for the journal, but not all the time. */
@@ -85,7 +85,7 @@ export class PartitionHistory {
   acknowledged = new Map<number, Acknowledged>()
   /** Known to be fsynced up to here. */
   synced = 0
-  /** The log start offset is at least `start` and at most `askedStart`. */
+  /** The log start offset is at least `start` and at most `requestedStart`. */
   start = 0
   requestedStart = 0
   /** The batch boundary to which a truncation is in flight; null if none is. */
@@ -191,7 +191,7 @@ export class PartitionHistory {
   copy(): PartitionHistory {
     const copy = new PartitionHistory(this.partition, this.producerId)
     return Object.assign(copy, this, {
-      answered: new Map(this.acknowledged),
+      acknowledged: new Map(this.acknowledged),
       followed: new Map(this.followed),
       producers: new Map(this.producers),
       doubtfulKeys: new Set(this.doubtfulKeys),
@@ -234,7 +234,7 @@ export class TopicHistory {
 
   /** A leader's log is never truncated, except in the kinds that exist for it. */
   isTruncatedIn(run: number): boolean {
-    return this.kind === 'cut' || this.kind === 'cutOs' || !this.isLedIn(run)
+    return this.kind === 'truncated' || this.kind === 'truncatedOs' || !this.isLedIn(run)
   }
 
   get isCompacted(): boolean {

@@ -21,7 +21,7 @@ import { leaderBatches } from './leader.ts'
 const SYNCED: ReadonlySet<Kind> = new Set([
   'durable',
   'synced',
-  'cut',
+  'truncated',
   'surging',
   'long',
   'following',
