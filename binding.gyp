@@ -33,7 +33,7 @@
         'native/unpack_library.cc',
         'native/unpack_lz4.cc',
         'native/unpack_snappy.cc',
-        'native/vigil.cc',
+        'native/timeouts.cc',
       ],
       'include_dirs': ["<!(node -p \"require('node-addon-api').include_dir\")"],
       # The last: what cannot be thrown into a worker that is being terminated is dropped, not fatal.

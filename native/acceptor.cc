@@ -15,8 +15,8 @@
 namespace millrace {
 
 constexpr int ACCEPTS_PER_POLL = 64;
-/** Out of descriptors or memory: how long the backlog waits. */
-constexpr uint64_t REST_MS = 100;
+/** The backoff when the process is out of file descriptors or memory. */
+constexpr uint64_t BACKOFF_MS = 100;
 
 Napi::Function Acceptor::define(Napi::Env env) {
   return DefineClass(env, "Acceptor",
@@ -32,9 +32,9 @@ Acceptor::Acceptor(const Napi::CallbackInfo& info) : Napi::ObjectWrap<Acceptor>(
   }
   on_accepted_ = Napi::Persistent(info[0].As<Napi::Function>());
   napi_get_uv_event_loop(env, &loop_);
-  uv_timer_init(loop_, &rest_timer_);
-  uv_unref(reinterpret_cast<uv_handle_t*>(&rest_timer_));
-  rest_timer_.data = this;
+  uv_timer_init(loop_, &backoff_timer_);
+  uv_unref(reinterpret_cast<uv_handle_t*>(&backoff_timer_));
+  backoff_timer_.data = this;
   handles_open_ = 1;
   napi_add_async_cleanup_hook(
       env, [](napi_async_cleanup_hook_handle, void* self) { static_cast<Acceptor*>(self)->tear_down(); }, this,
@@ -49,7 +49,7 @@ static int bind_and_listen(int descriptor, const sockaddr_storage& address, int 
   socklen_t length = sizeof(sockaddr_in);
   if (address.ss_family == AF_INET6) {
     length = sizeof(sockaddr_in6);
-    // The unspecified address stands for both families; any other is itself only.
+    // The unspecified address stands for both families, and any other for its own only.
     const auto& six = reinterpret_cast<const sockaddr_in6&>(address);
     const int only_six = IN6_IS_ADDR_UNSPECIFIED(&six.sin6_addr) ? 0 : 1;
     if (setsockopt(descriptor, IPPROTO_IPV6, IPV6_V6ONLY, &only_six, sizeof only_six) != 0) return errno;
@@ -64,27 +64,27 @@ Napi::Value Acceptor::listen(const Napi::CallbackInfo& info) {
   const std::string text = info[1].ToString().Utf8Value();
   const int port = info[2].ToNumber().Int32Value();
   const int backlog = info[3].ToNumber().Int32Value();
-  const auto refuse = [&](int error) {
+  const auto fail = [&](int error) {
     throw_system_error(env, "listen", error);
     return Napi::Value();
   };
-  if (is_closed_) return refuse(EBADF);
+  if (is_closed_) return fail(EBADF);
   sockaddr_storage address{};
-  if (port < 0 || port > UINT16_MAX) return refuse(EINVAL);
+  if (port < 0 || port > UINT16_MAX) return fail(EINVAL);
   if (uv_ip4_addr(text.c_str(), port, reinterpret_cast<sockaddr_in*>(&address)) != 0 &&
       uv_ip6_addr(text.c_str(), port, reinterpret_cast<sockaddr_in6*>(&address)) != 0) {
-    return refuse(EINVAL);
+    return fail(EINVAL);
   }
 
   const int descriptor = socket(address.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-  if (descriptor < 0) return refuse(errno);
+  if (descriptor < 0) return fail(errno);
   auto* listener = new Listener{{}, this, descriptor, number};
   int error = bind_and_listen(descriptor, address, backlog);
   if (error == 0) error = -uv_poll_init(loop_, &listener->poll, descriptor);
   if (error != 0) {
     ::close(descriptor);
     delete listener;
-    return refuse(error);
+    return fail(error);
   }
   listener->poll.data = listener;
   uv_poll_start(&listener->poll, UV_READABLE, on_poll);
@@ -106,7 +106,7 @@ void Acceptor::on_poll(uv_poll_t* handle, int, int) {
 }
 
 void Acceptor::accept(Listener& listener) {
-  for (int count = 0; count < ACCEPTS_PER_POLL && !is_closed_ && !is_resting_; count++) {
+  for (int count = 0; count < ACCEPTS_PER_POLL && !is_closed_ && !is_backing_off_; count++) {
     sockaddr_in6 address{};
     socklen_t length = sizeof address;
     const int descriptor = accept4(listener.descriptor, reinterpret_cast<sockaddr*>(&address), &length,
@@ -116,9 +116,9 @@ void Acceptor::accept(Listener& listener) {
     } else if (errno == EAGAIN) {
       return;
     } else if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
-      return rest_for(REST_MS);
+      return back_off(BACKOFF_MS);
     }
-    // Anything else is the end of that one connection (ECONNABORTED, a network error): the next may be well.
+    // Any other error concerns that one connection (ECONNABORTED, a network error), so the loop continues.
   }
 }
 
@@ -137,25 +137,25 @@ void Acceptor::hand_over(int descriptor, int32_t listener, const std::string& ad
   if (status == napi_pending_exception && napi_get_and_clear_last_exception(env, &thrown) == napi_ok) {
     napi_fatal_exception(env, thrown);
   } else {
-    // JavaScript can no longer be entered: the thread is ending, and nobody has taken the descriptor.
+    // JavaScript can no longer be entered: the thread is ending, and nothing has taken the file descriptor.
     ::close(descriptor);
   }
 }
 
 void Acceptor::rest(const Napi::CallbackInfo& info) {
-  const int64_t rest_ms = info[0].ToNumber().Int64Value();
-  if (!is_closed_ && rest_ms > 0) rest_for(static_cast<uint64_t>(rest_ms));
+  const int64_t backoff_ms = info[0].ToNumber().Int64Value();
+  if (!is_closed_ && backoff_ms > 0) back_off(static_cast<uint64_t>(backoff_ms));
 }
 
-void Acceptor::rest_for(uint64_t rest_ms) {
-  is_resting_ = true;
+void Acceptor::back_off(uint64_t backoff_ms) {
+  is_backing_off_ = true;
   for (Listener* listener : listeners_) uv_poll_stop(&listener->poll);
-  uv_timer_start(&rest_timer_, on_rested, rest_ms, 0);
+  uv_timer_start(&backoff_timer_, on_backoff_ended, backoff_ms, 0);
 }
 
-void Acceptor::on_rested(uv_timer_t* timer) {
+void Acceptor::on_backoff_ended(uv_timer_t* timer) {
   Acceptor* self = static_cast<Acceptor*>(timer->data);
-  self->is_resting_ = false;
+  self->is_backing_off_ = false;
   for (Listener* listener : self->listeners_) uv_poll_start(&listener->poll, UV_READABLE, on_poll);
 }
 
@@ -164,12 +164,12 @@ void Acceptor::tear_down() {
   is_closed_ = true;
   for (Listener* listener : listeners_) {
     uv_poll_stop(&listener->poll);
-    // At once, so that the port is free when close() returns.
+    // The socket is closed at once, so that the port is free when close() returns.
     ::close(listener->descriptor);
     uv_close(reinterpret_cast<uv_handle_t*>(&listener->poll), on_listener_closed);
   }
   listeners_.clear();
-  uv_close(reinterpret_cast<uv_handle_t*>(&rest_timer_),
+  uv_close(reinterpret_cast<uv_handle_t*>(&backoff_timer_),
            [](uv_handle_t* handle) { static_cast<Acceptor*>(handle->data)->count_down(); });
 }
 
@@ -183,7 +183,7 @@ void Acceptor::count_down() {
   if (--handles_open_ > 0) return;
   const napi_async_cleanup_hook_handle hook = cleanup_hook_;
   Unref();
-  // Last: the environment may go now, and this object with it.
+  // This comes last, because the environment may end now, and this object with it.
   napi_remove_async_cleanup_hook(hook);
 }
 

@@ -1,5 +1,5 @@
-// The module table, nothing else. It is initialised once per environment (main thread and every worker), so no noun
-// keeps JavaScript state in a global.
+// The module table. It is initialized once per environment (the main thread and every worker), so no file may keep
+// JavaScript state in a global.
 #include <napi.h>
 
 #include "acceptor.h"

@@ -20,7 +20,7 @@ std::string format_address(const sockaddr_in6& address, bool with_port) {
   }
   if (!with_port || text[0] == 0) return text;
   char whole[INET6_ADDRSTRLEN + 8];
-  // The port stands at the same place in both.
+  // The port is at the same offset in both families.
   snprintf(whole, sizeof whole, is_six ? "[%s]:%u" : "%s:%u", text, ntohs(address.sin6_port));
   return whole;
 }

@@ -1,4 +1,4 @@
-// Socket addresses as texts for log lines and per-address limits.
+// Formats socket addresses for log lines and per-address limits.
 #pragma once
 
 #include <netinet/in.h>
@@ -7,10 +7,12 @@
 
 namespace millrace {
 
-/** An IPv4 or IPv6 address; one mapped into IPv6 in its own form, so that a client counts once whatever it came by. */
+/**
+ * Formats an IPv4 or IPv6 address. An IPv4-mapped one is unwrapped, so that a client counts once whichever way it came.
+ */
 std::string format_address(const sockaddr_in6& address, bool with_port);
 
-/** Whether the address is of 127.0.0.0/8, also mapped into IPv6, or ::1. */
+/** Whether the address is in 127.0.0.0/8, also mapped into IPv6, or is ::1. */
 bool is_loopback(const sockaddr_in6& address);
 
 }  // namespace millrace

@@ -1,4 +1,4 @@
-// Memory that O_DIRECT accepts, in which what is to be written is gathered.
+// A buffer that O_DIRECT accepts, in which the slices of a write are gathered.
 #pragma once
 
 #include <sys/mman.h>
@@ -15,8 +15,8 @@ namespace millrace {
 inline constexpr size_t BLOCK_BYTES = 4096;
 
 /**
- * Taken from the system as writes grow into it. From half a huge page on it lies in huge pages where the system grants
- * them: 1 MiB then costs the kernel one page to pin, not 256.
+ * The system provides its pages as writes grow into it. From half a huge page on it uses huge pages where the system
+ * grants them, so that 1 MiB costs the kernel one page to pin, not 256.
  */
 class AlignedBuffer {
  public:
@@ -32,10 +32,13 @@ class AlignedBuffer {
   AlignedBuffer(const AlignedBuffer&) = delete;
   AlignedBuffer& operator=(const AlignedBuffer&) = delete;
 
-  bool is_there() const { return bytes_max_ == 0 || data_ != nullptr; }
+  bool is_allocated() const { return bytes_max_ == 0 || data_ != nullptr; }
   size_t bytes_max() const { return bytes_max_; }
 
-  /** Makes the slices one: gathered here, padded with zeros to whole blocks. They fit: the caller has seen to it. */
+  /**
+   * Replaces the slices by one, gathered here and padded with zeros to whole blocks. The caller has checked that they
+   * fit.
+   */
   void gather(std::vector<iovec>& slices) {
     size_t filled = 0;
     for (const iovec& slice : slices) {

@@ -1,8 +1,8 @@
 // The shards' arenas as native code sees them: typed arrays over shared memory, looked up once and held.
 //
-// Owned by the JavaScript object that was given the arenas, on the thread that made it. Other threads may read the
-// spans, but only that thread makes and destroys the table. napi_get_arraybuffer_info refuses a SharedArrayBuffer;
-// the typed array over it tells its address.
+// Owned by the JavaScript object that was given the arenas, on the thread that created it. Other threads may read the
+// spans, but only that thread creates and destroys the table. napi_get_arraybuffer_info rejects a SharedArrayBuffer, so
+// the address comes from the typed array over it.
 #pragma once
 
 #include <napi.h>
@@ -22,10 +22,10 @@ struct Span {
 };
 
 /**
- * Asks for huge pages behind the first bytes of an arena. A busy shard goes through tens of MB, and with small pages most of its accesses
- * miss the TLB. A light load stays within the first bytes, and so takes no more memory.
+ * Requests huge pages for all but the first bytes of an arena. A busy shard goes through tens of MB, and with small
+ * pages most of its accesses miss the TLB. A light load stays within the first bytes, and so takes no more memory.
  */
-inline void ask_for_huge_pages(const Span& arena) {
+inline void request_huge_pages(const Span& arena) {
   constexpr uintptr_t HUGE_PAGE_BYTES = 2 << 20;
   constexpr uintptr_t SMALL_BYTES = 8 << 20;
   const uintptr_t start = reinterpret_cast<uintptr_t>(arena.data);
@@ -34,7 +34,7 @@ inline void ask_for_huge_pages(const Span& arena) {
   if (from < to) madvise(reinterpret_cast<void*>(from), to - from, MADV_HUGEPAGE);
 }
 
-/** A typed array of the wanted type as a C array; nothing if the value is another one. */
+/** A typed array of the wanted type as a C array; empty if the value is anything else. */
 template <typename Element>
 struct Words {
   Element* data = nullptr;
@@ -45,7 +45,7 @@ struct Words {
     size_t length;
     void* data;
     if (napi_get_typedarray_info(env, value, &type, &length, &data, nullptr, nullptr) != napi_ok || type != wanted) return {};
-    // An empty array has no address: it counts as found all the same.
+    // An empty array has no address, but still counts as found.
     static Element none[1];
     return {data == nullptr ? none : static_cast<Element*>(data), length};
   }
@@ -75,7 +75,7 @@ class ArenaTable {
     return true;
   }
 
-  /** Lets the memory go: no span may be looked at any more. */
+  /** Releases the memory. No span may be used afterwards. */
   void release() {
     spans_.clear();
     held_.clear();

@@ -11,7 +11,7 @@
 
 namespace millrace {
 
-// A batch's header as it lies on the wire: big-endian, at these offsets from the batch's first byte.
+// A batch's header on the wire: big-endian, at these offsets from the batch's first byte.
 static constexpr size_t AT_BASE_OFFSET = 0;
 static constexpr size_t AT_LENGTH = 8;
 static constexpr size_t AT_LEADER_EPOCH = 12;
@@ -27,7 +27,7 @@ static constexpr size_t AT_BASE_SEQUENCE = 53;
 static constexpr size_t AT_RECORD_COUNT = 57;
 static constexpr size_t HEADER_BYTES = 61;
 
-// What the length field counts begins after it.
+// The length field counts the bytes after this many.
 static constexpr size_t UNCOUNTED_BYTES = 12;
 
 static constexpr int32_t COMPRESSION_MASK = 7;
@@ -55,19 +55,19 @@ static inline void put64(int32_t* row, int32_t word, int64_t value) {
   row[word + 1] = static_cast<int32_t>(value >> 32);
 }
 
-// A batch that stays unopened is known by its header only: its first record has the base timestamp.
-static void believe_header(const uint8_t* batch, SeenRecords& seen) {
+// A batch that stays compressed is known by its header only. Its first record is taken to have the base timestamp.
+static void use_header_timestamps(const uint8_t* batch, SeenRecords& seen) {
   const int64_t base = std::clamp(int64(batch + AT_BASE_TIMESTAMP), -TIME_MAX, TIME_MAX);
   seen.timestamp_min = base;
   seen.timestamp_max = std::max(base, int64(batch + AT_MAX_TIMESTAMP));
 }
 
-// Opens the batch if it is compressed, walks its records, and puts into its row what is to be known of them.
-static int32_t validate_records(const uint8_t* batch, size_t length, int32_t limits, Opening& opening, int32_t* row) {
+// Decompresses the batch if need be, walks its records, and puts the findings into its row.
+static int32_t validate_records(const uint8_t* batch, size_t length, int32_t limits, Decompression& decompression, int32_t* row) {
   const int32_t codec = row[BATCH_ATTRIBUTES] & COMPRESSION_MASK;
   const bool is_trusted = (limits & RUN_TRUSTED) != 0;
-  const bool is_tried = codec != 0 && (limits & RUN_OPENS) != 0 && length <= opening.packed_bytes_max();
-  Unpacker* const unpacker = is_tried ? opening.unpackers.find(codec) : nullptr;
+  const bool is_tried = codec != 0 && (limits & RUN_OPENS) != 0 && length <= decompression.packed_bytes_max();
+  Unpacker* const unpacker = is_tried ? decompression.unpackers.find(codec) : nullptr;
   int32_t flags = 0;
   SeenRecords seen;
   if (codec == 0 || unpacker != nullptr) {
@@ -75,30 +75,30 @@ static int32_t validate_records(const uint8_t* batch, size_t length, int32_t lim
                             .last_offset_delta = row[BATCH_LAST_OFFSET_DELTA],
                             .base_timestamp = int64(batch + AT_BASE_TIMESTAMP),
                             .has_gaps = is_trusted,
-                            .bytes_max = opening.bytes_max};
+                            .bytes_max = decompression.bytes_max};
     const RecordsVerdict verdict = walk_records(batch + HEADER_BYTES, length - HEADER_BYTES, unpacker, rules, seen);
     if (verdict == RecordsVerdict::INVALID) return RUN_INVALID_RECORD;
-    if (verdict == RecordsVerdict::TOO_LONG && opening.refuses_longer) return RUN_TOO_LONG;
+    if (verdict == RecordsVerdict::TOO_LONG && decompression.rejects_longer) return RUN_TOO_LONG;
     if (verdict == RecordsVerdict::TOO_LONG) flags |= BATCH_IS_UNOPENED;
   } else {
     flags |= BATCH_IS_UNOPENED;
   }
   if ((flags & BATCH_IS_UNOPENED) != 0) {
     seen = {};
-    believe_header(batch, seen);
+    use_header_timestamps(batch, seen);
   }
-  const int64_t told = int64(batch + AT_MAX_TIMESTAMP);
-  const bool is_told = is_trusted || seen.timestamp_max == std::clamp(told, -TIME_MAX, TIME_MAX);
-  if (!is_told) flags |= BATCH_HAS_LATER_RECORD;
+  const int64_t declared = int64(batch + AT_MAX_TIMESTAMP);
+  const bool is_header_right = is_trusted || seen.timestamp_max == std::clamp(declared, -TIME_MAX, TIME_MAX);
+  if (!is_header_right) flags |= BATCH_HAS_LATER_RECORD;
   if (seen.has_null_key) flags |= BATCH_HAS_NULL_KEY;
   row[BATCH_FLAGS] = flags;
-  put64(row, BATCH_MAX_TIMESTAMP, is_told ? told : seen.timestamp_max);
+  put64(row, BATCH_MAX_TIMESTAMP, is_header_right ? declared : seen.timestamp_max);
   put64(row, BATCH_MIN_TIMESTAMP, seen.timestamp_min);
   return RUN_OK;
 }
 
-// Validates the batch at `batch`, of which `left` bytes are there, and fills its row but for BATCH_OFFSET.
-static int32_t validate_batch(const uint8_t* batch, size_t left, int32_t limits, Opening& opening, int32_t* row) {
+// Validates the batch at `batch`, of which `left` bytes are available, and fills its row except for BATCH_OFFSET.
+static int32_t validate_batch(const uint8_t* batch, size_t left, int32_t limits, Decompression& decompression, int32_t* row) {
   if (left < HEADER_BYTES) return RUN_CORRUPT;
   const int32_t counted = int32(batch + AT_LENGTH);
   if (counted < static_cast<int32_t>(HEADER_BYTES - UNCOUNTED_BYTES)) return RUN_CORRUPT;
@@ -132,11 +132,10 @@ static int32_t validate_batch(const uint8_t* batch, size_t left, int32_t limits,
   row[BATCH_CRC] = static_cast<int32_t>(crc);
   row[BATCH_LEADER_EPOCH] = int32(batch + AT_LEADER_EPOCH);
   put64(row, BATCH_BASE_OFFSET, base_offset);
-  return validate_records(batch, length, limits, opening, row);
+  return validate_records(batch, length, limits, decompression, row);
 }
 
-// Validates [from, to) of an arena into one row of `runResults`.
-void validate_run(const uint8_t* arena, size_t from, size_t to, int32_t limits, Opening& opening, BatchRows& rows,
+void validate_run(const uint8_t* arena, size_t from, size_t to, int32_t limits, Decompression& decompression, BatchRows& rows,
                   int32_t* result) {
   const bool trusted = (limits & RUN_TRUSTED) != 0;
   const int32_t batches_max = limits & RUN_BATCHES_MAX_MASK;
@@ -151,7 +150,7 @@ void validate_run(const uint8_t* arena, size_t from, size_t to, int32_t limits, 
       status = RUN_TABLE_FULL;
     } else {
       int32_t* row = rows.words + rows.filled * BATCH_WORDS;
-      status = validate_batch(arena + at, to - at, limits, opening, row);
+      status = validate_batch(arena + at, to - at, limits, decompression, row);
       if (status != RUN_OK) break;
       row[BATCH_OFFSET] = static_cast<int32_t>(at);
       at += static_cast<uint32_t>(row[BATCH_LENGTH]);
@@ -176,7 +175,7 @@ class BatchValidator : public Napi::ObjectWrap<BatchValidator> {
       Napi::TypeError::New(info.Env(), "new BatchValidator(arenas: Uint8Array[], openedBytesMax)").ThrowAsJavaScriptException();
       return;
     }
-    opening_.bytes_max = opened_bytes_max;
+    decompression_.bytes_max = opened_bytes_max;
   }
 
   static void define(Napi::Env env, Napi::Object exports) {
@@ -211,14 +210,14 @@ class BatchValidator : public Napi::ObjectWrap<BatchValidator> {
         Napi::RangeError::New(env, "validate: a run outside of its arena").ThrowAsJavaScriptException();
         return env.Undefined();
       }
-      validate_run(arena->data, from, from + length, run[3], opening_, rows,
+      validate_run(arena->data, from, from + length, run[3], decompression_, rows,
                    results.data + static_cast<size_t>(index) * RUN_RESULT_WORDS);
     }
     return env.Undefined();
   }
 
   ArenaTable arenas_;
-  Opening opening_;
+  Decompression decompression_;
 };
 
 void register_batch(Napi::Env env, Napi::Object exports) {

@@ -1,4 +1,4 @@
-// Validation of record batches (format v2) where they lie in an arena. No call depends on the one before it.
+// Validates record batches (format v2) in place in an arena. No call depends on the one before it.
 #pragma once
 
 #include <napi.h>
@@ -15,7 +15,7 @@ inline constexpr int32_t RUN_WORDS = 4;
 inline constexpr int32_t RUN_BATCHES_MAX_MASK = 0xffff;
 inline constexpr int32_t RUN_TRUSTED = 1 << 16;
 inline constexpr int32_t RUN_OPENS = 1 << 17;
-// One row of `runResults`: status, batches found good, first row in `batches`, where validation stopped.
+// One row of `runResults`: status, valid batches, first row in `batches`, where validation stopped.
 inline constexpr int32_t RUN_RESULT_WORDS = 4;
 
 inline constexpr int32_t RUN_OK = 0;
@@ -47,19 +47,19 @@ inline constexpr int32_t BATCH_HAS_NULL_KEY = 1;
 inline constexpr int32_t BATCH_HAS_LATER_RECORD = 2;
 inline constexpr int32_t BATCH_IS_UNOPENED = 4;
 
-/** One thread's unpackers, and how much of a batch they may unpack. */
-struct Opening {
+/** One thread's decompressors, and their limit for a batch. */
+struct Decompression {
   Unpackers unpackers;
-  /** Uncompressed bytes of records. */
+  /** The limit for the decompressed records. */
   size_t bytes_max = 0;
-  /** A longer batch is RUN_TOO_LONG; else it stays unopened. */
-  bool refuses_longer = false;
+  /** Whether a longer batch is RUN_TOO_LONG. Otherwise it stays compressed. */
+  bool rejects_longer = false;
 
-  /** A longer batch is not tried where it may stay unopened: records shrink to a quarter as a rule. */
-  size_t packed_bytes_max() const { return refuses_longer ? SIZE_MAX : bytes_max / 4; }
+  /** A larger batch is not even tried if it may stay compressed, since records usually shrink to a quarter. */
+  size_t packed_bytes_max() const { return rejects_longer ? SIZE_MAX : bytes_max / 4; }
 };
 
-/** The rows of a table of batches that are filled, and how many there are. */
+/** A table of batches, with the number of filled rows and of all rows. */
 struct BatchRows {
   int32_t* words;
   size_t filled;
@@ -67,7 +67,7 @@ struct BatchRows {
 };
 
 /** Validates [from, to) of an arena into one row of `runResults`. */
-void validate_run(const uint8_t* arena, size_t from, size_t to, int32_t limits, Opening& opening, BatchRows& rows,
+void validate_run(const uint8_t* arena, size_t from, size_t to, int32_t limits, Decompression& decompression, BatchRows& rows,
                   int32_t* result);
 
 void register_batch(Napi::Env env, Napi::Object exports);

@@ -18,7 +18,10 @@
 
 namespace millrace {
 
-/** While more batches wait, the doorbell rings no more often than this: a tick for each batch would cost as much as opening it. */
+/**
+ * While more batches wait, the doorbell rings no more often than this. A tick for each batch would cost as much as
+ * decompressing it.
+ */
 static constexpr uint64_t RING_EVERY_NS = 200'000;
 
 struct BatchPlace {
@@ -27,17 +30,17 @@ struct BatchPlace {
   size_t to;
 };
 
-// The thread, which begins with the first batch, and what it shares with its owner.
+// The thread, which the first batch starts, and the state that it shares with its owner.
 //
-// Ownership: `places_[n % OPENER_SLOTS]` and the same rows of both tables belong to the thread from when `submitted_` has
-//            passed n until OPENER_DONE has; before and after to the owner, which never has more than OPENER_SLOTS under way.
-// Doorbell:  it rings at most once for each time that the owner has looked: OPENER_RUNG, which the owner clears before it looks.
+// Ownership: `places_[n % OPENER_SLOTS]` and the same rows of both tables belong to the thread from when `submitted_`
+//            has passed n until OPENER_DONE has, and otherwise to the owner. At most OPENER_SLOTS are in flight.
+// Doorbell:  it rings at most once for each poll of the owner, which clears OPENER_RUNG before it polls.
 class OpenerThread {
  public:
   OpenerThread(int32_t* progress, int32_t* results, int32_t* rows, int doorbell, size_t opened_bytes_max)
       : progress_(progress), results_(results), rows_(rows), doorbell_(doorbell) {
-    opening_.bytes_max = opened_bytes_max;
-    opening_.refuses_longer = true;
+    decompression_.bytes_max = opened_bytes_max;
+    decompression_.rejects_longer = true;
   }
   ~OpenerThread() {
     if (doorbell_ >= 0) ::close(doorbell_);
@@ -55,7 +58,7 @@ class OpenerThread {
     return 0;
   }
 
-  /** Ends the thread after the batch that it is at. */
+  /** Ends the thread after its current batch. */
   void finish() {
     if (!is_running_) return;
     is_ending_.store(true, std::memory_order_relaxed);
@@ -79,7 +82,7 @@ class OpenerThread {
       const uint32_t slot = at % OPENER_SLOTS;
       const BatchPlace& place = places_[slot];
       BatchRows row{rows_ + slot * BATCH_WORDS, 0, 1};
-      validate_run(place.arena, place.from, place.to, 1 | RUN_OPENS, opening_, row, results_ + slot * RUN_RESULT_WORDS);
+      validate_run(place.arena, place.from, place.to, 1 | RUN_OPENS, decompression_, row, results_ + slot * RUN_RESULT_WORDS);
       std::atomic_ref<int32_t>(progress_[OPENER_DONE]).store(static_cast<int32_t>(at + 1));
       const uint64_t done_ns = now_ns();
       if (submitted_.seen() != at + 1 && done_ns - rung_ns < RING_EVERY_NS) continue;
@@ -99,7 +102,7 @@ class OpenerThread {
   int32_t* const results_;
   int32_t* const rows_;
   const int doorbell_;
-  Opening opening_;
+  Decompression decompression_;
   std::array<BatchPlace, OPENER_SLOTS> places_{};
   pthread_t thread_{};
   bool is_running_ = false;
@@ -109,8 +112,8 @@ class OpenerThread {
 
 // new BatchOpener(arenas: readonly Uint8Array[], tables: OpenerTables, doorbell: number, openedBytesMax: number)
 //
-// Holds itself until it is closed, so that memory the thread reads is never collected. An environment that goes first
-// (worker.terminate, process.exit) ends the thread after the batch it is at.
+// It holds a reference to itself until it is closed, so that memory that the thread reads is never collected. If the
+// environment ends first (worker.terminate, process.exit), the thread ends after its current batch.
 class BatchOpener : public Napi::ObjectWrap<BatchOpener> {
  public:
   explicit BatchOpener(const Napi::CallbackInfo& info) : Napi::ObjectWrap<BatchOpener>(info) {
@@ -132,7 +135,7 @@ class BatchOpener : public Napi::ObjectWrap<BatchOpener> {
           .ThrowAsJavaScriptException();
       return;
     }
-    // Its own descriptor, so that the reactor may close first.
+    // The file descriptor is duplicated, so that the reactor may close first.
     const int own_doorbell = fcntl(doorbell, F_DUPFD_CLOEXEC, 0);
     if (own_doorbell < 0) {
       throw_system_error(env, "fcntl", errno);
@@ -161,10 +164,10 @@ class BatchOpener : public Napi::ObjectWrap<BatchOpener> {
     uint32_t arena, offset, length;
     if (thread_ == nullptr || napi_get_value_uint32(env, info[0], &arena) != napi_ok ||
         napi_get_value_uint32(env, info[1], &offset) != napi_ok || napi_get_value_uint32(env, info[2], &length) != napi_ok) {
-      return refuse(env, "submit(arena, offset, length), before close");
+      return throw_range_error(env, "submit(arena, offset, length), before close");
     }
     const Span* const span = arenas_.find(arena);
-    if (span == nullptr || !span->holds(offset, length)) return refuse(env, "submit: a batch outside of its arena");
+    if (span == nullptr || !span->holds(offset, length)) return throw_range_error(env, "submit: a batch outside of its arena");
     const int error = thread_->submit({span->data, offset, size_t{offset} + length});
     if (error != 0) throw_system_error(env, "pthread_create", error);
     return env.Undefined();

@@ -1,4 +1,4 @@
-// A thread that validates batches whose records take long to open.
+// A thread that validates batches whose records take long to decompress.
 #pragma once
 
 #include <napi.h>
@@ -7,7 +7,7 @@
 
 namespace millrace {
 
-/** Batches that one opener holds at a time: rows of its tables. */
+/** The number of batches that one opener holds at a time, and so of rows in its tables. */
 inline constexpr int32_t OPENER_SLOTS = 256;
 
 /** Words of an opener's progress. */

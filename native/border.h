@@ -1,4 +1,4 @@
-// What every noun needs where it stands at the border to JavaScript: constants out, refusals out.
+// Helpers for every file at the border to JavaScript: exporting constants and throwing errors.
 //
 // The add-on is built without C++ exceptions: a function that has thrown into JavaScript returns at once.
 #pragma once
@@ -24,8 +24,8 @@ inline void export_constants(Napi::Object exports, std::initializer_list<Constan
 /** Throws `{ code, errno, syscall }` as Node's own system errors have them; `error` is a positive errno. */
 void throw_system_error(napi_env env, const char* syscall, int error);
 
-/** Throws a RangeError; the caller returns what this does. */
-inline Napi::Value refuse(Napi::Env env, const char* why) {
+/** Throws a RangeError. The caller returns this function's result. */
+inline Napi::Value throw_range_error(Napi::Env env, const char* why) {
   Napi::RangeError::New(env, why).ThrowAsJavaScriptException();
   return env.Undefined();
 }

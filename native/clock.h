@@ -1,4 +1,4 @@
-// Time that only goes forward.
+// The monotonic clock.
 #pragma once
 
 #include <cstdint>

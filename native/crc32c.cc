@@ -66,15 +66,16 @@ uint32_t crc32c_software(uint32_t seed, const uint8_t* data, size_t length) {
 
 // ---------------------------------------------------------------------------------------------------------------
 // By the CPU: four lanes of 16 bytes, each folded onto the 16 bytes that lie 64 further on by carry-less multiplication.
-// The instruction for CRC-32C sums what is left. (That one alone over three stripes at once was slower: 5.7 against
-// 9.6 GB/s on a Zen core that starts one only every third cycle. Where one starts each cycle both take in 8 bytes a cycle.)
+// The CRC-32C instruction sums the rest. (That instruction alone, over three stripes at once, was slower: 5.7 against
+// 9.6 GB/s on a Zen core that issues it only every third cycle. Where it issues each cycle, both take 8 bytes a cycle.)
 
 #if defined(__x86_64__)
 
 #define WITH_INSTRUCTIONS __attribute__((target("sse4.2,crc32,pclmul")))
 using Lane = __m128i;
 
-// The CPU itself is asked: __builtin_cpu_supports() asks the compiler's library, and Zig's always says no.
+// This queries the CPU directly, because __builtin_cpu_supports() uses the compiler's library, and Zig's always says
+// no.
 static bool has_instructions() {
   constexpr unsigned NEEDED = bit_SSE4_2 | bit_PCLMUL;
   unsigned eax, ebx, ecx, edx;
@@ -130,14 +131,15 @@ WITH_INSTRUCTIONS static inline uint32_t sum1(uint32_t crc, uint8_t byte) { retu
 static constexpr size_t LANE = 16;
 static constexpr size_t STEP = LANE * 4;
 
-// x^power. The product of a 64-bit and a 32-bit reflected word stands 33 bits too high among 128: take it off here.
+// x^power. The product of a 64-bit and a 32-bit reflected word is 33 bits too high among 128, which is compensated
+// here.
 static constexpr uint64_t factor(size_t power) {
   uint32_t value = 0x80000000;
   for (size_t at = 33; at < power; at++) value = times_x(value);
   return value;
 }
 
-// What `lane` comes to `BYTES` further on. Its low half holds the earlier bytes: 64 powers of x more.
+// Folds `lane` forward by `BYTES`. Its low half holds the earlier bytes, and so needs 64 more powers of x.
 template <size_t BYTES>
 WITH_INSTRUCTIONS static inline Lane fold(Lane lane) {
   static constexpr uint64_t LOW = factor(BYTES * 8 + 64);

@@ -27,22 +27,25 @@ namespace millrace {
 
 static constexpr uint32_t TICKETS_MAX = 64;
 static constexpr size_t SLICES_USUAL = 64;
-/** The most that is written without the thread, by whoever submits it. */
-static constexpr int64_t HERE_BYTES_MAX = 16 << 10;
-/** If that took so long, the next ones go to the thread, which may wait: for so many times as long. */
-static constexpr uint64_t HERE_NS_MAX = 500'000;
-static constexpr uint64_t HERE_REST = 200;
+/** The size limit of an inline write, which the submitting thread does itself. */
+static constexpr int64_t INLINE_BYTES_MAX = 16 << 10;
+/**
+ * If an inline write takes longer than this, the next ones go to the thread, for INLINE_BACKOFF times as long as it
+ * took.
+ */
+static constexpr uint64_t INLINE_NS_MAX = 500'000;
+static constexpr uint64_t INLINE_BACKOFF = 200;
 /** While more tasks wait, unhurried ones ring the doorbell no more often than this. */
 static constexpr uint64_t UNHURRIED_NS = 1'000'000;
-/** So many syncs that wait in a row have their files written back together, so that the disk flushes once for them all. */
+/** Up to this many consecutive fsyncs have their files written back together, so that the disk flushes once for all. */
 static constexpr uint32_t WRITTEN_BACK_MAX = 8;
 
-/** What one ticket asks for. The slices are a copy; the bytes they point to are the owner's. */
+/** The work of one ticket. The slices are a copy, but the bytes that they point to are the owner's. */
 struct Task {
   int32_t ticket = 0;
   int descriptor = -1;
   int32_t flags = 0;
-  /** Its write has failed with this errno, before the thread came to it. */
+  /** The errno of an inline write that failed, for the thread to report. */
   int error = 0;
   off_t position = 0;
   std::vector<iovec> slices;
@@ -55,7 +58,7 @@ static int sync_data(int descriptor) {
   return 0;
 }
 
-// The thread, which begins with the first task, and what it shares with its owner.
+// The thread, which the first task starts, and the state that it shares with its owner.
 //
 // Ownership: `tasks_[n % SLOTS]` belongs to the owner until `submitted_` has passed n, then to the thread until
 //            `completed_` has passed n. Both counters only grow (and wrap); each has one writer.
@@ -70,10 +73,10 @@ class DiskThread {
     if (doorbell_ >= 0) ::close(doorbell_);
   }
 
-  bool has_memory() const { return aligned_.is_there(); }
+  bool has_memory() const { return aligned_.is_allocated(); }
   size_t aligned_bytes_max() const { return aligned_.bytes_max(); }
 
-  /** Has the thread run, if it does not yet. Returns an errno, or 0. */
+  /** Starts the thread if it is not running yet. Returns an errno, or 0. */
   int start() {
     if (is_running_) return 0;
     const int error = pthread_create(&thread_, nullptr, run, this);
@@ -81,7 +84,7 @@ class DiskThread {
     return error;
   }
 
-  /** The task to fill in, then to `submit`; null while 64 are under way. */
+  /** The task to fill in and then to `submit`; null while 64 are in flight. */
   Task* next_task() {
     const uint32_t submitted = submitted_.own();
     if (submitted - completed_.load(std::memory_order_acquire) >= TICKETS_MAX) return nullptr;
@@ -95,18 +98,18 @@ class DiskThread {
   }
 
   /**
-   * Writes the task in the owner's thread. 0 if it is to be submitted all the same: others are under way, the last such write
-   * took long, or the kernel did not take all, and all is written again.
+   * Writes the task in the owner's thread. Returns 0 if it must be submitted after all: others are in flight, the last
+   * inline write was slow, or the write was short and must be repeated.
    */
-  int32_t write_here(Task& task, int64_t total) {
+  int32_t write_inline(Task& task, int64_t total) {
     const bool is_idle = submitted_.own() == completed_.load(std::memory_order_acquire);
     if (!is_idle || task.slices.size() > IOV_MAX) return 0;
     const uint64_t begun_ns = now_ns();
-    if (begun_ns < here_from_ns_) return 0;
+    if (begun_ns < inline_from_ns_) return 0;
     const ssize_t written = pwritev(task.descriptor, task.slices.data(), static_cast<int>(task.slices.size()), task.position);
     if (written < 0 && errno != EINTR && errno != ENOSPC && errno != EDQUOT) task.error = errno;
     const uint64_t ended_ns = now_ns();
-    if (ended_ns - begun_ns > HERE_NS_MAX) here_from_ns_ = ended_ns + HERE_REST * (ended_ns - begun_ns);
+    if (ended_ns - begun_ns > INLINE_NS_MAX) inline_from_ns_ = ended_ns + INLINE_BACKOFF * (ended_ns - begun_ns);
     if (written != total) return 0;
     const int32_t ticket = take_ticket();
     publish(PROGRESS_WRITTEN, ticket);
@@ -114,7 +117,7 @@ class DiskThread {
     return ticket;
   }
 
-  /** Ends the thread: after all that was submitted, or (`drain` false) after the task it is at. */
+  /** Ends the thread: after all submitted tasks, or without `drain` after the current one. */
   void finish(bool drain) {
     if (!is_running_) return;
     if (!drain) is_abandoned_.store(true, std::memory_order_relaxed);
@@ -125,7 +128,7 @@ class DiskThread {
   }
 
  private:
-  // More slots than tickets, so that there is always one for the task that ends the thread.
+  // There are more slots than tickets, so that one is always free for the task that ends the thread.
   static constexpr uint32_t SLOTS = TICKETS_MAX * 2;
   static constexpr int32_t LAST = 0;
 
@@ -160,7 +163,7 @@ class DiskThread {
     return submitted_.seen() != at && task.ticket != LAST && (task.flags & DISK_UNHURRIED) != 0;
   }
 
-  /** This only begins the writes. Their errors stay with the file, for its sync to report. */
+  /** Starts writeback for the queued fsyncs. Errors stay with each file, for its fsync to report. */
   void begin_write_back(uint32_t at) {
     uint32_t end = at;
     while (end - at < WRITTEN_BACK_MAX && is_unhurried(end) && tasks_[end % SLOTS].slices.empty()) end++;
@@ -177,7 +180,7 @@ class DiskThread {
                             ? write_uncached(task.descriptor, task.position, task.slices, aligned_, waits)
                             : write_slices(task.descriptor, task.position, task.slices, waits);
       if (error != 0) return fail(task, error);
-      if (is_waiting_) say_waiting(false);
+      if (is_waiting_) publish_waiting(false);
     }
     publish(PROGRESS_WRITTEN, task.ticket);
     if ((task.flags & DISK_SYNC) != 0) {
@@ -189,16 +192,16 @@ class DiskThread {
     return true;
   }
 
-  /** Sleeps a while, unless the owner has no patience. */
+  /** Sleeps before a retry on a full disk. Returns false if the owner wants the write to fail instead. */
   bool waits_for_room() {
     const bool is_patient = std::atomic_ref<int32_t>(progress_[PROGRESS_PATIENT]).load() != 0;
     if (!is_patient || is_abandoned_.load(std::memory_order_relaxed)) return false;
-    if (!is_waiting_) say_waiting(true);
+    if (!is_waiting_) publish_waiting(true);
     usleep(ROOM_WAIT_MICROS);
     return true;
   }
 
-  void say_waiting(bool is_waiting) {
+  void publish_waiting(bool is_waiting) {
     is_waiting_ = is_waiting;
     publish(PROGRESS_WAITING, is_waiting ? 1 : 0);
     ring();
@@ -226,18 +229,18 @@ class DiskThread {
 
   int32_t* const progress_;
   const int doorbell_;
-  /** The thread's. */
+  /** Only the thread uses these. */
   bool is_waiting_ = false;
   uint64_t rung_ns_ = 0;
-  /** The first task that `begin_write_back` has not looked at. */
+  /** The first task that `begin_write_back` has not seen. */
   uint32_t written_back_ = 0;
   AlignedBuffer aligned_;
   std::array<Task, SLOTS> tasks_;
   pthread_t thread_{};
   bool is_running_ = false;
   int32_t next_ticket_ = 1;
-  /** When the owner may write again. */
-  uint64_t here_from_ns_ = 0;
+  /** The time from which inline writes are allowed again. */
+  uint64_t inline_from_ns_ = 0;
   std::atomic<bool> is_abandoned_{false};
   alignas(64) RaisedCount submitted_;
   alignas(64) std::atomic<uint32_t> completed_{0};
@@ -247,8 +250,9 @@ class DiskThread {
 
 // new DiskQueue(arenas: readonly Uint8Array[], progress: Int32Array, doorbell: number, alignedBytesMax: number)
 //
-// Holds itself until it is closed, so that memory the thread reads is never collected. An environment that goes first
-// (worker.terminate, process.exit) ends the thread after the write or sync it is at; what waits is dropped, as in a crash.
+// It holds a reference to itself until it is closed, so that memory that the thread reads is never collected. If the
+// environment ends first (worker.terminate, process.exit), the thread ends after its current write or fsync, and the
+// queued tasks are dropped, as in a crash.
 class DiskQueue : public Napi::ObjectWrap<DiskQueue> {
  public:
   explicit DiskQueue(const Napi::CallbackInfo& info) : Napi::ObjectWrap<DiskQueue>(info) {
@@ -267,7 +271,7 @@ class DiskQueue : public Napi::ObjectWrap<DiskQueue> {
       Napi::RangeError::New(env, "DiskQueue: alignedBytesMax from 0 to 2^30").ThrowAsJavaScriptException();
       return;
     }
-    // Its own descriptor, so that the reactor may close before the queue.
+    // The file descriptor is duplicated, so that the reactor may close before the queue.
     const int own_doorbell = doorbell < 0 ? -1 : fcntl(doorbell, F_DUPFD_CLOEXEC, 0);
     if (doorbell >= 0 && own_doorbell < 0) {
       throw_system_error(env, "fcntl", errno);
@@ -306,11 +310,11 @@ class DiskQueue : public Napi::ObjectWrap<DiskQueue> {
       return env.Undefined();
     }
     constexpr int32_t FLAGS = DISK_ALIGNED | DISK_SYNC | DISK_RING_WRITTEN | DISK_HERE | DISK_UNCACHED | DISK_UNHURRIED;
-    if ((request.flags & ~FLAGS) != 0) return refuse(env, "submit: unknown flags");
+    if ((request.flags & ~FLAGS) != 0) return throw_range_error(env, "submit: unknown flags");
     if ((request.flags & DISK_ALIGNED) != 0 && (request.flags & DISK_UNCACHED) != 0) {
-      return refuse(env, "submit: an aligned write is not uncached too");
+      return throw_range_error(env, "submit: an aligned write is not uncached too");
     }
-    if (!request.is_position_valid()) return refuse(env, "submit: position is no offset in a file");
+    if (!request.is_position_valid()) return throw_range_error(env, "submit: position is no offset in a file");
 
     Task* task = thread_->next_task();
     if (task == nullptr) return Napi::Number::New(env, 0);
@@ -319,13 +323,13 @@ class DiskQueue : public Napi::ObjectWrap<DiskQueue> {
     task->error = 0;
     task->position = static_cast<off_t>(request.position);
     const int64_t total = find_slices(arenas_, request.slices, request.slice_count, task->slices);
-    if (total < 0) return refuse(env, "submit: a slice outside of its arena or the table");
+    if (total < 0) return throw_range_error(env, "submit: a slice outside of its arena or the table");
     if ((request.flags & DISK_ALIGNED) != 0) {
-      if (task->position % BLOCK_BYTES != 0) return refuse(env, "submit: an aligned write needs position % 4096 = 0");
-      if (static_cast<size_t>(total) > thread_->aligned_bytes_max()) return refuse(env, "submit: more than alignedBytesMax");
+      if (task->position % BLOCK_BYTES != 0) return throw_range_error(env, "submit: an aligned write needs position % 4096 = 0");
+      if (static_cast<size_t>(total) > thread_->aligned_bytes_max()) return throw_range_error(env, "submit: more than alignedBytesMax");
     }
-    if (request.flags == DISK_HERE && total > 0 && total <= HERE_BYTES_MAX) {
-      const int32_t ticket = thread_->write_here(*task, total);
+    if (request.flags == DISK_HERE && total > 0 && total <= INLINE_BYTES_MAX) {
+      const int32_t ticket = thread_->write_inline(*task, total);
       if (ticket != 0) return Napi::Number::New(env, ticket);
     }
     const int error = thread_->start();

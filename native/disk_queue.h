@@ -1,4 +1,4 @@
-// A thread that carries out writes and syncs in the order they were submitted. Owned by the environment that made it.
+// A thread that carries out writes and fsyncs in the order of submission. Owned by the environment that created it.
 #pragma once
 
 #include <napi.h>

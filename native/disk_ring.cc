@@ -16,31 +16,32 @@
 
 namespace millrace {
 
-/** A write and its sync. */
+/** A write and its fsync. */
 static constexpr uint32_t ENTRIES = 2;
 
 /**
- * One write at a time, and the sync that is linked to it: the kernel begins it when the write is done, on a thread of its
- * own that may run on any core. A write with RWF_DSYNC needs no second entry and no thread, but its sync is queued to the core that
- * the disk interrupts: behind a busy shard it was seen to wait 4 ms. So it is for a shard that has time to sleep.
+ * One write at a time, with a linked fsync. The kernel starts the fsync when the write is done, on a kernel thread that
+ * may run on any core. A write with RWF_DSYNC needs no second entry and no thread, but its fsync is queued to the core
+ * that the disk interrupts, where it was seen to wait 4 ms behind a busy shard. So only a shard that has time to sleep
+ * uses that.
  */
 class SyncedWriter {
  public:
   SyncedWriter() : buffer_(RING_BYTES_MAX) {}
 
-  int open(int doorbell) { return buffer_.is_there() ? rings_.open(doorbell) : ENOMEM; }
+  int open(int doorbell) { return buffer_.is_allocated() ? rings_.open(doorbell) : ENOMEM; }
 
   std::vector<iovec>& slices() { return slices_; }
-  bool is_under_way() const { return status_ == RING_UNDER_WAY || status_ == RING_WRITTEN; }
+  bool is_in_flight() const { return status_ == RING_UNDER_WAY || status_ == RING_WRITTEN; }
 
   /** Writes `slices()`. */
   void submit(int descriptor, off_t position, int32_t flags) {
     buffer_.gather(slices_);
     number_++;
-    const bool tells_written = (flags & DISK_RING_WRITTEN) != 0;
+    const bool notifies_written = (flags & DISK_RING_WRITTEN) != 0;
     const bool waits = (flags & DISK_WAIT) != 0 && rings_.can_wait();
     is_quiet_ = flags == DISK_QUIET && rings_.can_wait();
-    syncs_itself_ = (waits && !tells_written) || is_quiet_;
+    syncs_itself_ = (waits && !notifies_written) || is_quiet_;
     io_uring_sqe& write = rings_.entry(0);
     write.opcode = IORING_OP_WRITE;
     write.fd = descriptor;
@@ -54,37 +55,37 @@ class SyncedWriter {
       status_ = (waits ? rings_.submit_and_wait(1, WAIT_NS_MAX) : rings_.submit(1)) == 1 ? RING_UNDER_WAY : RING_REFUSED;
       return;
     }
-    write.flags = IOSQE_IO_LINK | (tells_written ? 0 : SKIP_SUCCESS);
+    write.flags = IOSQE_IO_LINK | (notifies_written ? 0 : SKIP_SUCCESS);
     io_uring_sqe& sync = rings_.entry(1);
     sync.opcode = IORING_OP_FSYNC;
     sync.fsync_flags = IORING_FSYNC_DATASYNC;
     sync.fd = descriptor;
     sync.user_data = number_ * 2 + 1;
     const uint32_t taken = waits ? rings_.submit_and_wait(ENTRIES, WAIT_NS_MAX) : rings_.submit(ENTRIES);
-    // Short of memory it takes none. The write without its sync is not for us to mend.
+    // A kernel that is short of memory takes neither entry. A write without its fsync cannot be recovered from.
     status_ = taken == ENTRIES ? RING_UNDER_WAY : taken == 0 ? RING_REFUSED : -EIO;
   }
 
   int32_t poll() {
     if (std::exchange(is_quiet_, false)) rings_.set_quiet(false);
     rings_.take_completions([this](uint64_t tag, int32_t result) {
-      // Of a write that has failed before, the sync that was not done.
-      if (tag / 2 != number_ || !is_under_way()) return;
+      // This is the canceled fsync of a write that has already failed.
+      if (tag / 2 != number_ || !is_in_flight()) return;
       if (tag % 2 == 1) {
         status_ = result == 0 ? RING_SYNCED : result;
       } else if (result == static_cast<int32_t>(slices_[0].iov_len)) {
         status_ = syncs_itself_ ? RING_SYNCED : RING_WRITTEN;
       } else {
-        // A disk that fills up may take a part.
+        // A disk that fills up may cause a short write.
         status_ = result >= 0 || result == -ENOSPC || result == -EDQUOT ? RING_REFUSED : result;
       }
     });
     return status_;
   }
 
-  /** Till the kernel has done with the buffer. */
+  /** Waits until the kernel has finished with the buffer. */
   void finish() {
-    while (poll(), is_under_way()) rings_.wait();
+    while (poll(), is_in_flight()) rings_.wait();
   }
 
  private:
@@ -139,15 +140,15 @@ class DiskRing : public Napi::ObjectWrap<DiskRing> {
     const Napi::Env env = info.Env();
     WriteRequest request;
     if (!request.read(info)) return env.Undefined();
-    if (writer_ == nullptr) return refuse(env, "submit: the ring is closed");
-    if (writer_->is_under_way()) return refuse(env, "submit: a write is under way");
-    if ((request.flags & ~(DISK_RING_WRITTEN | DISK_WAIT | DISK_QUIET)) != 0) return refuse(env, "submit: unknown flags");
+    if (writer_ == nullptr) return throw_range_error(env, "submit: the ring is closed");
+    if (writer_->is_in_flight()) return throw_range_error(env, "submit: a write is in flight");
+    if ((request.flags & ~(DISK_RING_WRITTEN | DISK_WAIT | DISK_QUIET)) != 0) return throw_range_error(env, "submit: unknown flags");
     if (!request.is_position_valid() || static_cast<off_t>(request.position) % BLOCK_BYTES != 0) {
-      return refuse(env, "submit: an aligned write needs position % 4096 = 0");
+      return throw_range_error(env, "submit: an aligned write needs position % 4096 = 0");
     }
     const int64_t total = find_slices(arenas_, request.slices, request.slice_count, writer_->slices());
-    if (total < 0) return refuse(env, "submit: a slice outside of its arena or the table");
-    if (total == 0 || total > RING_BYTES_MAX) return refuse(env, "submit: from 1 to RING_BYTES_MAX bytes");
+    if (total < 0) return throw_range_error(env, "submit: a slice outside of its arena or the table");
+    if (total == 0 || total > RING_BYTES_MAX) return throw_range_error(env, "submit: from 1 to RING_BYTES_MAX bytes");
     writer_->submit(request.descriptor, static_cast<off_t>(request.position), request.flags);
     return env.Undefined();
   }

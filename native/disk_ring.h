@@ -1,4 +1,5 @@
-// Small synced writes by io_uring, without a thread between. Owned by the environment and the thread that made it.
+// Small fsynced writes through io_uring, without a thread in between. Owned by the environment and the thread that
+// created it.
 #pragma once
 
 #include <napi.h>
@@ -7,14 +8,14 @@
 
 namespace millrace {
 
-/** The most that one write takes, whole blocks. */
+/** The size limit of one write, in whole blocks. */
 inline constexpr int32_t RING_BYTES_MAX = 16 << 10;
 
-/** A flag of `DiskRing.submit`, beside those of the queue. */
+/** Flags of `DiskRing.submit`, beside those of the queue. */
 inline constexpr int32_t DISK_WAIT = 16;
 inline constexpr int32_t DISK_QUIET = 128;
 
-// What becomes of a write.
+// The states of a write.
 inline constexpr int32_t RING_UNDER_WAY = 0;
 inline constexpr int32_t RING_WRITTEN = 1;
 inline constexpr int32_t RING_SYNCED = 2;

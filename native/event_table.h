@@ -1,8 +1,8 @@
 // The rows that a reactor writes for JavaScript: EVENT_… of src/native/contract.ts.
 //
-// Rows that find no room are held back, and stand first next time. Once one is held all later ones are, so that the
-// order of events is the order they were put in. FRAME rows never are: room is looked for before their bytes are
-// received. The rest is bounded by the connections and the tokens that JavaScript has out.
+// Rows that find the table full are held back, and come first next time. Once one is held all later ones are, so that
+// events keep their order. FRAME rows are never held, because room for them is checked before their bytes are received.
+// The others are bounded by the number of connections and of outstanding tokens.
 #pragma once
 
 #include <algorithm>
@@ -25,7 +25,7 @@ class EventTable {
     rows_max_ = static_cast<int32_t>(std::min<size_t>(length / EVENT_WORDS, INT32_MAX));
   }
 
-  /** Starts again from the first row, with what was held back. */
+  /** Starts again from the first row, with the rows that were held back. */
   void restart() {
     rows_ = std::min(rows_max_, static_cast<int32_t>(held_.size()));
     std::copy_n(held_.begin(), rows_, table_);
@@ -41,7 +41,7 @@ class EventTable {
     }
   }
 
-  /** From outside of a poll and a flush: the row comes with the next of them. */
+  /** For calls outside of a poll or flush: the row comes with the next one. */
   void put_later(int32_t kind, int32_t connection, int32_t first, int32_t second) {
     held_.push_back(Row{kind, connection, first, second});
   }

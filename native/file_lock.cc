@@ -11,9 +11,9 @@ namespace millrace {
 // lockFile(descriptor: number): void
 static Napi::Value lock_file(const Napi::CallbackInfo& info) {
   Napi::Env env = info.Env();
-  if (info.Length() != 1 || !info[0].IsNumber()) return refuse(env, "lockFile: a descriptor");
+  if (info.Length() != 1 || !info[0].IsNumber()) return throw_range_error(env, "lockFile: a descriptor");
   const int descriptor = info[0].As<Napi::Number>().Int32Value();
-  // Of the open file, not of the process: two threads keep each other out too. l_pid must be 0.
+  // The lock belongs to the open file, not the process, so two threads exclude each other too. l_pid must be 0.
   struct flock whole = {};
   whole.l_type = F_WRLCK;
   whole.l_whence = SEEK_SET;

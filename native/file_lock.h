@@ -1,4 +1,5 @@
-// A lock on a file, held by an open file description: as Kafka's brokers lock their directories, so each keeps the other out.
+// A file lock that an open file description holds. It conflicts with the lock that Kafka's brokers take on their
+// directories.
 #pragma once
 
 #include <napi.h>

@@ -1,6 +1,6 @@
-// Bytes from a file to a socket without passing through this process.
+// Sends bytes from a file to a socket without copying them through this process.
 //
-// sendfile blocks while a page is read from the disk: whoever asks sees to it that the range is cached.
+// sendfile blocks while a page is read from the disk, so the caller makes sure that the range is cached.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@ namespace millrace {
 
 enum class FileSend {
   Done,
-  Yielded,    // sent what it was allowed
+  Yielded,    // it has sent `bytes_max`
   Blocked,    // the socket takes no more
   Truncated,  // the file ends before the range does
   Failed,     // errno says why
@@ -21,7 +21,7 @@ struct FileRange {
   uint32_t length;
 };
 
-/** Sends at most `bytes_max` bytes, moves `range` on past what has left, and says how far it came. */
+/** Sends at most `bytes_max` bytes, advances `range` past them, and returns why it stopped. */
 FileSend send_file(int socket, FileRange& range, uint32_t bytes_max, uint32_t& calls);
 
 }  // namespace millrace

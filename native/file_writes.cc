@@ -42,7 +42,7 @@ class SliceCursor {
 
   size_t left() const { return left_; }
 
-  /** Puts the next `bytes` into `piece`. There are so many left. */
+  /** Puts the next `bytes` into `piece`. That many must be left. */
   void take(size_t bytes, std::vector<iovec>& piece) {
     piece.clear();
     left_ -= bytes;
@@ -62,7 +62,10 @@ class SliceCursor {
   size_t left_ = 0;
 };
 
-/** The file needs a descriptor of its own for this, because O_DIRECT on the shared one would hold for its readers too. -1 if there is none. */
+/**
+ * Opens a second file descriptor, because O_DIRECT on the shared one would affect its readers too. Returns -1 on
+ * failure.
+ */
 static int open_uncached(int descriptor) {
   char path[32];
   std::snprintf(path, sizeof path, "/proc/self/fd/%d", descriptor);
@@ -88,7 +91,7 @@ int write_uncached(int descriptor, off_t position, std::vector<iovec>& slices, A
       buffer.gather(piece);
       const iovec gathered = piece[0];
       error = write_slices(uncached, position, piece, waits_for_room);
-      // The disk's blocks are larger than ours, or it took a part that ends within one.
+      // The disk's blocks are larger than BLOCK_BYTES, or a short write ended within one.
       if (error == EINVAL) error = write_slices(descriptor, position, piece = {gathered}, waits_for_room);
     }
     position += static_cast<off_t>(bytes);

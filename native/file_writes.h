@@ -1,4 +1,4 @@
-// Writes slices to a file, through the page cache or past it. The thread of a disk queue calls this, since it may sleep.
+// Writes slices to a file, through the page cache or bypassing it. It may sleep, so a disk queue's thread calls it.
 #pragma once
 
 #include <sys/types.h>
@@ -11,15 +11,16 @@
 
 namespace millrace {
 
-/** Says whether to try again after the disk had no room. */
+/** Says whether to retry after the disk was full. */
 using WaitsForRoom = std::function<bool()>;
 
-/** Writes all of the slices, whatever the kernel takes at a time, and moves their beginnings. Returns an errno, or 0. */
+/** Writes all of the slices, continuing after short writes, and advances them. Returns an errno, or 0. */
 int write_slices(int descriptor, off_t position, std::vector<iovec>& slices, const WaitsForRoom& waits_for_room);
 
 /**
- * As `write_slices`, but the whole blocks go past the page cache (O_DIRECT), by way of `buffer`. The bytes before and behind them go
- * through it, so the file has no padding. Where the filesystem has no O_DIRECT, everything goes through the page cache.
+ * Like `write_slices`, but whole blocks bypass the page cache (O_DIRECT), through `buffer`. The bytes before and after
+ * them use the page cache, so the file has no padding. If the file system has no O_DIRECT, everything uses the page
+ * cache.
  */
 int write_uncached(int descriptor, off_t position, std::vector<iovec>& slices, AlignedBuffer& buffer,
                    const WaitsForRoom& waits_for_room);

@@ -24,8 +24,8 @@ Received FrameInput::receive(int descriptor, int32_t connection, Intake& intake)
   if (state_ == State::Waiting) return Received::Waiting;
   const int32_t rows_free = intake.events.rows_free();
   if (rows_free < EVENT_ROWS_MIN) return Received::NoRows;
-  // Each row is good for the 12 bytes that a frame takes at least; one is kept for the frame that is unfinished now, one
-  // for the end of the connection.
+  // Each row allows for 12 bytes, the smallest frame. One row is reserved for the current partial frame, and one for
+  // the end of the connection.
   const int64_t row_bytes = int64_t{rows_free - 2} * (FRAME_PREFIX_BYTES + FRAME_BYTES_MIN);
   const int32_t bytes_max = static_cast<int32_t>(std::min<int64_t>(RECEIVE_BYTES_MAX, row_bytes));
   if (state_ == State::Placed) return receive_placed(descriptor, connection, intake, bytes_max);
@@ -48,7 +48,7 @@ Received FrameInput::receive(int descriptor, int32_t connection, Intake& intake)
 
 Received FrameInput::receive_placed(int descriptor, int32_t connection, Intake& intake, int32_t bytes_max) {
   ReceiveWindow& window = window_;
-  // What comes after the frame goes on to the window in the same call.
+  // The bytes after the frame go to the window in the same call.
   const int32_t missing = std::min(length_ - filled_, RECEIVE_BYTES_MAX);
   const int32_t beyond = window.is_open() ? std::min(RECEIVE_BYTES_MAX - missing, std::min(room_for_next(), bytes_max)) : 0;
   iovec targets[2] = {{window.at(place_ + filled_), static_cast<size_t>(missing)},
@@ -77,7 +77,9 @@ void FrameInput::finish(int32_t place, int32_t length, int32_t connection, Intak
   frames_++;
 }
 
-/** Hands out the frames of `[start, end)`, which begins at the window's offset, and finds a place for what is left. */
+/**
+ * Reports the frames in `[start, end)`, which begins at the window's offset, and finds a place for the partial rest.
+ */
 Received FrameInput::split(int32_t start, int32_t end, int32_t connection, Intake& intake) {
   ReceiveWindow& window = window_;
   int32_t at = start;
@@ -105,13 +107,13 @@ Received FrameInput::split(int32_t start, int32_t end, int32_t connection, Intak
   length_ = length;
   filled_ = end - place_;
   window.hold(place_);
-  is_asked_ = length > window.block_bytes() || (!is_trusted_ && length > intake.first_frame_bytes_max);
-  if (!is_asked_ && length <= window.end() - place_) {
+  is_need_reported_ = length > window.block_bytes() || (!is_trusted_ && length > intake.first_frame_bytes_max);
+  if (!is_need_reported_ && length <= window.end() - place_) {
     state_ = State::Placed;
     window.advance(place_ + length);
     return Received::Bytes;
   }
-  const int32_t place = is_asked_ ? -1 : window.reserve_in_spare(length);
+  const int32_t place = is_need_reported_ ? -1 : window.reserve_in_spare(length);
   state_ = State::Waiting;
   if (place >= 0) {
     window.advance(at);
@@ -119,7 +121,7 @@ Received FrameInput::split(int32_t start, int32_t end, int32_t connection, Intak
     return Received::Bytes;
   }
   window.advance(end);
-  if (is_asked_) {
+  if (is_need_reported_) {
     intake.events.put(EVENT_NEED, connection, length, load_big_endian(window.at(place_)));
   } else {
     window.give_up_current();
@@ -132,14 +134,14 @@ void FrameInput::move_to(int32_t place, Intake& intake) {
   intake.counters.moved_input_bytes += filled_;
   window_.release(place_);
   place_ = place;
-  is_asked_ = false;
+  is_need_reported_ = false;
   state_ = State::Placed;
 }
 
 void FrameInput::drop() {
   if (state_ != State::Between) window_.release(place_);
   state_ = State::Between;
-  is_asked_ = false;
+  is_need_reported_ = false;
   clear_stash();
 }
 

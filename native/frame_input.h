@@ -1,15 +1,14 @@
-// One connection's input: receives into the window, splits length-prefixed frames where they lie, and keeps what is
-// unfinished. Every finished frame is contiguous and becomes one EVENT_FRAME.
+// One connection's input: receives into the window, splits length-prefixed frames in place, and keeps the partial rest.
+// Every complete frame is contiguous and becomes one EVENT_FRAME.
 //
-// An unfinished frame lies in one of three places:
-//   stash     up to 4 KiB received so far, prefix included, in memory of its own: an idle connection holds no block
-//   place     where the finished frame will lie, reserved: it receives straight there
-//   waiting   as far as received, where it happened to land; it goes on once a place is found: in a fresh block, or, for
-//             one longer than a block (than a first frame may be), where JavaScript says (EVENT_NEED, SEND_ASSIGN). Till
-//             then nothing is received.
+// A partial frame is in one of three states:
+//   stashed   up to 4 KiB, prefix included, are in heap memory, so that an idle connection holds no block
+//   placed    room for the whole frame is reserved, and it receives straight there
+//   waiting   it is where it happened to land, and receives nothing until it has a place. That is a fresh block, or
+//             where JavaScript says (EVENT_NEED, SEND_ASSIGN) if it exceeds a block or the limit for a first frame.
 //
-// Invariants: a placed or waiting frame has one hold on the block it lies in, which a finished frame hands over to the
-//             receiver of its event; a stashed one has none.
+// Invariants: a placed or waiting frame has one hold on its block, which a complete frame hands over to the receiver
+//             of its event. A stashed one has none.
 #pragma once
 
 #include <cstdint>
@@ -25,12 +24,15 @@ constexpr int32_t FRAME_PREFIX_BYTES = 4;
 constexpr int32_t FRAME_BYTES_MIN = 8;
 constexpr int32_t RECEIVE_BYTES_MAX = 256 * 1024;
 constexpr int32_t STASH_BYTES_MAX = 4096;
-/** So much is received first of a frame that will hardly fit into its block. It is too much for the stash, so the frame finds its place next. */
+/**
+ * This much is received first of a frame that is unlikely to fit its block. It exceeds the stash, so the frame gets its
+ * place next.
+ */
 constexpr int32_t BEGINNING_BYTES = 2 * STASH_BYTES_MAX;
 /** With fewer rows free than this nothing is received. */
 constexpr int32_t EVENT_ROWS_MIN = 64;
 
-/** What the connections of one reactor share. */
+/** The state that the connections of one reactor share. */
 struct Intake {
   EventTable events;
   Counters counters;
@@ -43,40 +45,40 @@ enum class Received {
   Nothing,        // the socket is empty
   NoRows,         // left for the next poll: the event table has no room for what may come
   NoWindow,       // left until the window has a block again
-  Waiting,        // an unfinished frame waits for its place
-  End,            // the peer sends no more
+  Waiting,        // a partial frame waits for its place
+  End,            // the remote end sends no more
   BadLength,      // a frame's length is out of range
   Failed,         // errno says why
 };
 
 class FrameInput {
  public:
-  /** `window` is where it receives: others receive there, too. */
+  /** `window` is where it receives. Other connections share it. */
   explicit FrameInput(ReceiveWindow& window) : window_(window) {}
   FrameInput(const FrameInput&) = delete;
   FrameInput& operator=(const FrameInput&) = delete;
   ~FrameInput() { free(stash_); }
 
-  /** One receive. */
+  /** Makes one receive call. */
   Received receive(int descriptor, int32_t connection, Intake& intake);
 
   bool is_waiting() const { return state_ == State::Waiting; }
-  /** Waits until JavaScript says where, or that the connection ends. */
-  bool needs_assignment() const { return is_waiting() && is_asked_; }
-  /** A part of a frame has come. */
+  /** Whether it waits for JavaScript to assign a place, or to close the connection. */
+  bool needs_assignment() const { return is_waiting() && is_need_reported_; }
+  /** Whether a partial frame has arrived. */
   bool is_begun() const { return state_ != State::Between || stashed_ > 0; }
-  /** Of the frame that is begun: 0 while it is not known, and what has come of it. */
+  /** The partial frame's length, 0 while it is unknown, and how much of it has arrived. */
   int32_t length() const { return state_ == State::Between ? 0 : length_; }
   int32_t filled() const { return state_ == State::Between ? stashed_ : filled_; }
-  /** After Received::BadLength. */
-  int32_t refused_length() const { return length_; }
-  /** How many were finished: tells one frame that is begun from the next. */
+  /** Valid after Received::BadLength. */
+  int32_t rejected_length() const { return length_; }
+  /** The number of complete frames, which tells one partial frame from the next. */
   uint32_t frames() const { return frames_; }
-  /** From now on frames may be as long as any. */
+  /** From now on frames may have the full length. */
   void trust() { is_trusted_ = true; }
-  /** Goes on at `place`, on whose block it takes over one hold. */
+  /** Continues the frame at `place`, and takes over one hold on that block. */
   void move_to(int32_t place, Intake& intake);
-  /** Lets go of what is unfinished. */
+  /** Drops the partial frame. */
   void drop();
 
  private:
@@ -84,8 +86,8 @@ class FrameInput {
 
   Received receive_placed(int descriptor, int32_t connection, Intake& intake, int32_t bytes_max);
   /**
-   * The window takes so much in one receive. Frames are mostly as long as the last one. If such a frame will not fit, only its beginning is
-   * received, since that must be moved.
+   * How much to receive into the window at once. Frames are mostly as long as the previous one. If such a frame would
+   * not fit, only its beginning is received, since that must be moved.
    */
   int32_t room_for_next() const;
   void finish(int32_t place, int32_t length, int32_t connection, Intake& intake);
@@ -96,14 +98,14 @@ class FrameInput {
   ReceiveWindow& window_;
   State state_ = State::Between;
   bool is_trusted_ = false;
-  bool is_asked_ = false;  // EVENT_NEED is out
+  bool is_need_reported_ = false;  // EVENT_NEED was reported
   uint32_t frames_ = 0;
   int32_t stashed_ = 0;
   uint8_t* stash_ = nullptr;
-  int32_t place_ = 0;   // of the frame, its prefix left out
-  int32_t length_ = 0;  // of the whole frame
+  int32_t place_ = 0;   // the frame's offset, after its prefix
+  int32_t length_ = 0;  // the whole frame's length
   int32_t filled_ = 0;  // received so far
-  int32_t last_length_ = 0;  // of the frame before
+  int32_t last_length_ = 0;  // the previous frame's length
 };
 
 }  // namespace millrace

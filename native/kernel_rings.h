@@ -1,4 +1,4 @@
-// io_uring, as far as the add-on uses it: for small synced writes (disk_ring.cc) and for the sends of a tick (send_ring.cc).
+// io_uring, as far as the add-on uses it: for small fsynced writes (disk_ring.cc) and for the sends of a tick (send_ring.cc).
 #pragma once
 
 #include <linux/io_uring.h>
@@ -30,7 +30,7 @@ struct TimeoutArgument {
 };
 
 /**
- * The two rings that the kernel shares with a process: entries for what it shall do, completions for what became of it.
+ * The two rings that the kernel shares with a process: submission entries, and their completions.
  *
  * Ownership: the submission ring's tail and the completion ring's head are ours, the other ends the kernel's.
  */
@@ -71,7 +71,7 @@ class KernelRings {
     return syscall(SYS_io_uring_register, descriptor_, IORING_REGISTER_EVENTFD, &doorbell, 1) == 0 ? 0 : errno;
   }
 
-  /** An entry to fill in, cleared, of those that are submitted next. All are free: the kernel takes a copy of each at once. */
+  /** Returns a cleared entry of the next submission. All are free, because the kernel copies each at once. */
   io_uring_sqe& entry(uint32_t index) {
     io_uring_sqe& entry = static_cast<io_uring_sqe*>(entries_)[(*submission_tail_ + index) % entry_count_];
     std::memset(&entry, 0, sizeof entry);
@@ -84,8 +84,8 @@ class KernelRings {
   uint32_t submit(uint32_t count) { return hand_over(count, 0, 0, nullptr); }
 
   /**
-   * The same, and sleeps till there is a completion, for `nanoseconds` at most. The doorbell does not ring for one that comes meanwhile.
-   * It may miss one that comes just when the sleep is over: look again later.
+   * Like `submit`, but sleeps until there is a completion, for `nanoseconds` at most. The doorbell does not ring for
+   * one that comes meanwhile. It may miss one that comes just as the sleep ends, so poll again later.
    */
   uint32_t submit_and_wait(uint32_t count, long nanoseconds) {
     set_quiet(true);
@@ -96,7 +96,7 @@ class KernelRings {
     return taken;
   }
 
-  /** While it is quiet, no completion rings the doorbell. Only where `can_wait`. */
+  /** While the ring is quiet, no completion rings the doorbell. It needs `can_wait`. */
   void set_quiet(bool is_quiet) { std::atomic_ref<uint32_t>(*completion_flags_).store(is_quiet ? DOORBELL_DISABLED : 0); }
 
   void wait() { enter(0, 1, IORING_ENTER_GETEVENTS, nullptr); }
@@ -119,7 +119,7 @@ class KernelRings {
     const uint32_t before = tail.load(std::memory_order_relaxed);
     tail.store(before + count, std::memory_order_release);
     const auto taken = static_cast<uint32_t>(std::max(enter(count, completions_min, flags, timeout), 0L));
-    // The kernel looks at the tail only when it is entered, so entries that it did not take can be taken back.
+    // The kernel reads the tail only when it is entered, so entries that it did not take can be withdrawn.
     tail.store(before + taken, std::memory_order_release);
     return taken;
   }

@@ -70,7 +70,7 @@ void* look_up(void* argument) {
   return nullptr;
 }
 
-// The caller holds the mutex. If there is no thread to be had, a later call tries again.
+// The caller holds the mutex. If no thread can be started, a later call retries.
 void refresh(Table::value_type& entry) {
   Name& name = entry.second;
   if (name.is_in_flight || Clock::now() < name.refresh_at || names().lookup_count == LOOKUPS_MAX) return;
@@ -98,7 +98,7 @@ Name resolve(const std::string& host) {
 // resolveName(host: string): ResolvedName
 Napi::Value resolve_name(const Napi::CallbackInfo& info) {
   Napi::Env env = info.Env();
-  if (info.Length() != 1 || !info[0].IsString()) return refuse(env, "resolveName: a host name");
+  if (info.Length() != 1 || !info[0].IsString()) return throw_range_error(env, "resolveName: a host name");
   const Name name = resolve(info[0].As<Napi::String>());
   Napi::Array addresses = Napi::Array::New(env, name.addresses.size());
   for (uint32_t i = 0; i < name.addresses.size(); i++) addresses.Set(i, name.addresses[i]);

@@ -9,19 +9,21 @@
 
 namespace millrace {
 
-/** What one connection may send in one tick before others have their turn. */
+/** The most that one connection may send in one tick before others have their turn. */
 constexpr uint32_t SHARE_BYTES = 4 * 1024 * 1024;
-/** Of a file, at a time: what must be cached to be sent, and as much again behind it is read ahead. */
+/** A file is sent in pieces of this size. A piece must be cached to be sent, and as much again is read ahead. */
 constexpr uint32_t PIECE_BYTES = 1024 * 1024;
 constexpr uint32_t AHEAD_BYTES_MIN = 128 * 1024;
-/** Who is sent so much at once is behind: what follows is looked at before they ask for it. */
+/** A client that is sent this much at once is lagging, so the following bytes are checked before it fetches them. */
 constexpr uint32_t BEHIND_BYTES_MIN = 64 * 1024;
-/** Small copies are gathered in chunks of this size, so that a queue of tiny answers costs little more than its bytes. */
+/**
+ * Small copies are gathered in chunks of this size, so that a queue of tiny responses costs little more than its bytes.
+ */
 constexpr uint32_t CHUNK_BYTES_MIN = 4096;
-/** Of a file so few bytes are copied, and leave in one call with what is before and behind them; and so many of a queue. */
+/** File ranges up to this size are copied, and sent in one call with their neighbors. The second limit is per queue. */
 constexpr uint32_t COPIED_FILE_BYTES_MAX = 8 * 1024;
 constexpr uint32_t COPIED_FILES_BYTES_MAX = 64 * 1024;
-/** A queue that once grew beyond this gives its table back when it is empty. */
+/** A queue that has grown beyond this frees its table when it is empty. */
 constexpr size_t SEGMENTS_KEPT = 64;
 
 OutputQueue::~OutputQueue() {
@@ -38,7 +40,7 @@ void OutputQueue::push_leased(uint8_t* bytes, uint32_t length, int32_t token) {
 
 void OutputQueue::push_file(FileRange range, int32_t token) {
   const bool is_small = range.length > 0 && range.length <= COPIED_FILE_BYTES_MAX;
-  // Where others wait before it a copy would save no call.
+  // If other output waits before it, a copy would save no call.
   if (is_small && !blocked_ && awaited_ == 0 && file_bytes_ + range.length <= COPIED_FILES_BYTES_MAX) {
     uint8_t* chunk = static_cast<uint8_t*>(malloc(range.length));
     if (read_cached(range, chunk)) {
@@ -62,7 +64,7 @@ int OutputQueue::send(int descriptor, int32_t connection, ReadAhead& reads, Even
     } else if (first.kind != Kind::File) {
       const int error = send_bytes(descriptor, share, connection, events, counters);
       if (error != 0) return error;
-    } else if (cached_bytes_ > 0 || is_at_hand(first.range, connection, reads, counters)) {
+    } else if (cached_bytes_ > 0 || is_ready(first.range, connection, reads, counters)) {
       const uint32_t before = first.range.length;
       const FileSend result = send_file(descriptor, first.range, std::min(share, cached_bytes_), counters.sendfile_calls);
       const uint32_t sent = before - first.range.length;
@@ -71,12 +73,12 @@ int OutputQueue::send(int descriptor, int32_t connection, ReadAhead& reads, Even
       counters.sendfile_bytes += sent;
       counters.sent_bytes += sent;
       if (result == FileSend::Failed) return errno;
-      // The peer has been promised more than there is: nothing that follows could be told from it.
+      // The file is shorter than the response has announced, so the client could not parse anything that follows.
       if (result == FileSend::Truncated) return EIO;
       if (result == FileSend::Blocked) blocked_ = true;
     }
   }
-  // A queue that is never quite empty must not keep what has left.
+  // A queue that is never quite empty must not keep the segments that it has sent.
   if (head_ > SEGMENTS_KEPT && head_ * 2 > segments_.size()) {
     segments_.erase(segments_.begin(), segments_.begin() + head_);
     head_ = 0;
@@ -84,8 +86,10 @@ int OutputQueue::send(int descriptor, int32_t connection, ReadAhead& reads, Even
   return 0;
 }
 
-/** Whether the next piece can be sent now; else it is awaited. Has what will be asked for after it read, too. */
-bool OutputQueue::is_at_hand(const FileRange& range, int32_t connection, ReadAhead& reads, Counters& counters) {
+/**
+ * Whether the next piece can be sent now; otherwise the queue waits for its read. Also starts the read-ahead after it.
+ */
+bool OutputQueue::is_ready(const FileRange& range, int32_t connection, ReadAhead& reads, Counters& counters) {
   FileRange piece = range;
   piece.length = cached_bytes_ = std::min(range.length, PIECE_BYTES);
   const bool is_behind = piece.length >= BEHIND_BYTES_MIN;
@@ -97,7 +101,7 @@ bool OutputQueue::is_at_hand(const FileRange& range, int32_t connection, ReadAhe
   }
   const uint32_t ahead = std::max(piece.length, AHEAD_BYTES_MIN);
   counters.cold_read_bytes += reads.expect({piece.descriptor, piece.position + piece.length, ahead});
-  // Without a thread to read it, it is sent all the same, and everybody waits.
+  // Without a thread to read it, the piece is sent anyway, and the whole shard waits.
   return awaited_ == 0;
 }
 
@@ -132,7 +136,7 @@ bool OutputQueue::begin_message(Message& message) const {
       message.slices[count++] = {segment.bytes, segment.range.length};
     }
   }
-  // More follows at once: let it share packets.
+  // If more follows at once, MSG_MORE lets it share packets.
   message.flags = MSG_NOSIGNAL | MSG_DONTWAIT | (message.end < segments_.size() ? MSG_MORE : 0);
   message.header = {};
   message.header.msg_iov = message.slices;

@@ -11,14 +11,14 @@
 
 namespace millrace {
 
-/** The kernel takes no more of one advice than it reads ahead by itself, which is this as a rule. */
+/** The kernel caps one advice at its read-ahead size, which is usually this. */
 constexpr uint32_t STEP_BYTES = 128 * 1024;
 
-/** Of this process: ranges that are being brought in. Their pages count as there before the disk has filled them. */
-static std::atomic<int32_t> ranges_under_way{0};
+/** The number of ranges that this process is reading. Their pages count as cached before the disk has filled them. */
+static std::atomic<int32_t> ranges_in_flight{0};
 static std::atomic<bool> has_cachestat{true};
 
-/** False too if the kernel can't say. */
+/** Also returns false if the kernel cannot tell. */
 static bool has_all_pages(const FileRange& range) {
 #ifdef SYS_cachestat
   constexpr long CACHESTAT = SYS_cachestat;
@@ -41,7 +41,9 @@ static bool has_all_pages(const FileRange& range) {
   return found.cached > static_cast<uint64_t>(last / page_bytes - range.position / page_bytes);
 }
 
-/** Whether a byte can be read without waiting; true too if the file ends before it, or its filesystem can't say. */
+/**
+ * Whether a byte can be read without blocking. Also true if the file ends before it, or its file system cannot tell.
+ */
 static bool has_byte(int descriptor, int64_t position) {
   char byte;
   iovec into{&byte, 1};
@@ -58,7 +60,7 @@ static bool has_samples(const FileRange& range) {
 
 bool is_cached(const FileRange& range) {
   if (has_cachestat.load(std::memory_order_relaxed)) {
-    if (has_all_pages(range)) return ranges_under_way.load(std::memory_order_relaxed) == 0 || has_samples(range);
+    if (has_all_pages(range)) return ranges_in_flight.load(std::memory_order_relaxed) == 0 || has_samples(range);
     if (has_cachestat.load(std::memory_order_relaxed)) return false;
   }
   return has_samples(range);
@@ -70,16 +72,16 @@ bool read_cached(const FileRange& range, uint8_t* into) {
 }
 
 void bring_into_cache(FileRange range, int nowhere) {
-  ranges_under_way.fetch_add(1, std::memory_order_relaxed);
-  // All of it is asked for before any of it is waited for.
+  ranges_in_flight.fetch_add(1, std::memory_order_relaxed);
+  // The whole range is requested before any of it is waited for.
   for (uint32_t asked = 0; asked < range.length; asked += STEP_BYTES) {
     const uint32_t step = std::min(STEP_BYTES, range.length - asked);
     posix_fadvise(range.descriptor, range.position + asked, step, POSIX_FADV_WILLNEED);
   }
-  // What fails here fails again when it is sent, and is told then.
+  // An error here recurs when the range is sent, and is reported then.
   uint32_t calls = 0;
   send_file(nowhere, range, range.length, calls);
-  ranges_under_way.fetch_sub(1, std::memory_order_relaxed);
+  ranges_in_flight.fetch_sub(1, std::memory_order_relaxed);
 }
 
 }  // namespace millrace

@@ -15,7 +15,7 @@ namespace millrace {
 
 class RaisedCount {
  public:
-  /** Only the thread that raises it may ask. */
+  /** Only the thread that raises the count may call this. */
   uint32_t own() const { return count_.load(std::memory_order_relaxed); }
 
   /** The thread that waits sees all that was written before this count. */

@@ -31,9 +31,9 @@ constexpr int32_t SEND_TRUST = 9;
 constexpr int32_t SEND_EVICT = 10;
 
 constexpr int EPOLL_EVENTS_MAX = 256;
-/** How long bytes that were seen in the page cache are taken to be there. */
+/** How long bytes that were seen in the page cache are assumed to stay there. */
 constexpr uint64_t CACHED_MS = 1000;
-/** What epoll tells beside a connection's number. */
+/** The epoll tags that are not connection numbers. */
 constexpr uint64_t TAG_DOORBELL = UINT64_MAX;
 constexpr uint64_t TAG_TIMER = UINT64_MAX - 1;
 // ---------------------------------------------------------------------------------------------------------------
@@ -107,11 +107,11 @@ bool Reactor::take_tables(const Napi::Object& tables) {
     int32_t* table = &lane == &lanes_[0] ? window.data : opened_window.data;
     lane.window.attach(own->data, static_cast<int32_t>(own->length), holders.data, static_cast<int32_t>(block_bytes), table);
   }
-  ask_for_huge_pages(*own);
+  request_huge_pages(*own);
   intake_.events.attach(events.data, events.length);
   intake_.frame_bytes_max = static_cast<int32_t>(frame_bytes_max);
   intake_.first_frame_bytes_max = static_cast<int32_t>(first_frame_bytes_max);
-  vigil_.set_limits(first_frame_ms, progress_ms, idle_ms);
+  timeouts_.set_limits(first_frame_ms, progress_ms, idle_ms);
   counter_words_ = counters.data;
   is_ring_wanted_ = tables.Get("isRingWanted").ToBoolean();
   output_bytes_max_ = static_cast<uint32_t>(output_bytes_max);
@@ -130,22 +130,22 @@ Napi::Value Reactor::add(const Napi::CallbackInfo& info) {
   int type;
   socklen_t type_length = sizeof type;
   const bool is_socket = getsockopt(descriptor, SOL_SOCKET, SO_TYPE, &type, &type_length) == 0;
-  const auto refuse = [&](const char* syscall, int error) {
+  const auto fail = [&](const char* syscall, int error) {
     if (is_socket) ::close(descriptor);
     throw_system_error(env, syscall, error);
     return Napi::Value();
   };
-  if (!is_socket) return refuse("getsockopt", errno);
-  if (is_closed_) return refuse("add", EBADF);
-  if (is_full()) return refuse("add", ENOBUFS);
-  if (type != SOCK_STREAM) return refuse("add", ESOCKTNOSUPPORT);
+  if (!is_socket) return fail("getsockopt", errno);
+  if (is_closed_) return fail("add", EBADF);
+  if (is_full()) return fail("add", ENOBUFS);
+  if (type != SOCK_STREAM) return fail("add", ESOCKTNOSUPPORT);
   int yes = 1;
-  if (ioctl(descriptor, FIONBIO, &yes) != 0) return refuse("ioctl", errno);
+  if (ioctl(descriptor, FIONBIO, &yes) != 0) return fail("ioctl", errno);
   sockaddr_in6 peer{};
   socklen_t peer_length = sizeof peer;
   getpeername(descriptor, reinterpret_cast<sockaddr*>(&peer), &peer_length);
   const int32_t number = take_in(descriptor, peer, lanes_[0], is_trusted);
-  return number < 0 ? refuse("epoll_ctl", errno) : Napi::Number::New(env, number);
+  return number < 0 ? fail("epoll_ctl", errno) : Napi::Number::New(env, number);
 }
 
 Napi::Value Reactor::flush(const Napi::CallbackInfo& info) {
@@ -157,25 +157,25 @@ Napi::Value Reactor::flush(const Napi::CallbackInfo& info) {
   if (is_closed_) return Napi::Number::New(env, 0);
 
   intake_.events.restart();
-  const char* refusal = nullptr;
-  if (send_count < 0 || static_cast<size_t>(send_count) > sends_.length / SEND_WORDS) refusal = "reactor: bad send count";
-  if (!adopt_windows()) refusal = "reactor: bad window";
-  for (int32_t index = 0; refusal == nullptr && index < send_count; index++) {
-    if (!carry_out(sends_.data + size_t{SEND_WORDS} * index)) refusal = "reactor: bad send row";
+  const char* problem = nullptr;
+  if (send_count < 0 || static_cast<size_t>(send_count) > sends_.length / SEND_WORDS) problem = "reactor: bad send count";
+  if (!adopt_windows()) problem = "reactor: bad window";
+  for (int32_t index = 0; problem == nullptr && index < send_count; index++) {
+    if (!carry_out(sends_.data + size_t{SEND_WORDS} * index)) problem = "reactor: bad send row";
   }
   send_together();
   for (const int32_t number : touched_) {
-    // It may have been forgotten since it was touched.
+    // The connection may have been forgotten since it was touched.
     Connection* connection = find(number);
     if (connection != nullptr && connection->is_touched) settle(number, *connection);
   }
   touched_.clear();
   bound_output();
-  for (Lane& lane : lanes_) go_on_receiving(lane);
+  for (Lane& lane : lanes_) resume_receiving(lane);
   set_deadline(wait_ms);
   if (were_windows_used_up() || intake_.events.holds_back()) ring_self();
   intake_.counters.publish(counter_words_);
-  if (refusal != nullptr) Napi::RangeError::New(env, refusal).ThrowAsJavaScriptException();
+  if (problem != nullptr) Napi::RangeError::New(env, problem).ThrowAsJavaScriptException();
   return Napi::Number::New(env, intake_.events.rows());
 }
 
@@ -183,7 +183,7 @@ Napi::Value Reactor::flush(const Napi::CallbackInfo& info) {
 Napi::Value Reactor::release(const Napi::CallbackInfo& info) {
   int32_t number = -1;
   napi_get_value_int32(info.Env(), info[0], &number);
-  return Napi::Number::New(info.Env(), let_go(number));
+  return Napi::Number::New(info.Env(), detach(number));
 }
 
 /** peer(connection: number): string */
@@ -207,7 +207,7 @@ bool Reactor::start(Napi::Env env) {
   timer_ = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
   if (epoll_ < 0 || doorbell_ < 0 || timer_ < 0) return false;
   epoll_event event{};
-  // Edge-triggered: each ring is told once, and nobody has to read the count.
+  // Edge-triggered, so each ring is reported once and the count need not be read.
   event.events = EPOLLIN | EPOLLET;
   event.data.u64 = TAG_DOORBELL;
   if (epoll_ctl(epoll_, EPOLL_CTL_ADD, doorbell_, &event) != 0) return false;
@@ -257,7 +257,7 @@ void Reactor::tear_down() {
     close_descriptor(self->timer_);
     const napi_async_cleanup_hook_handle hook = self->cleanup_hook_;
     self->Unref();
-    // Last: the environment may go now, and this object with it.
+    // This comes last, because the environment may end now, and this object with it.
     napi_remove_async_cleanup_hook(hook);
   });
 }
@@ -278,14 +278,14 @@ void Reactor::poll() {
     if (tag == TAG_DOORBELL) {
       is_due = true;
     } else if (tag == TAG_TIMER) {
-      // It may go off before the deadline, which has been put off since: see set_deadline.
+      // The timer may fire before a deadline that has been postponed since: see set_deadline.
       uint64_t count;
       if (read(timer_, &count, sizeof count) > 0) armed_ns_ = NEVER;
     } else {
       handle_socket(static_cast<int32_t>(tag), ready[index].events);
     }
   }
-  if (is_due) go_on_sending();
+  if (is_due) resume_sending();
   sweep();
   if (deadline_ns_ != NEVER && now_ns() >= deadline_ns_) {
     deadline_ns_ = NEVER;
@@ -303,14 +303,14 @@ void Reactor::handle_socket(int32_t number, uint32_t events) {
   Connection& connection = *connections_[number];
   if ((events & EPOLLOUT) != 0) {
     connection.output.unblock();
-    if (now_ms_ > connection.watched.left_ms + CACHED_MS) connection.output.forget_cached();
+    if (now_ms_ > connection.watched.sent_ms + CACHED_MS) connection.output.forget_cached();
     settle(number, connection);
     if (connection.descriptor < 0) return;
   }
   if ((connection.interest & EPOLLIN) != 0) {
     if ((events & (EPOLLIN | EPOLLERR | EPOLLHUP)) != 0) receive(number, connection);
   } else if ((events & (EPOLLERR | EPOLLHUP)) != 0) {
-    // Nobody reads it, so nobody else would find out.
+    // The socket is not being read, so no receive would report the error.
     int error = 0;
     socklen_t length = sizeof error;
     getsockopt(connection.descriptor, SOL_SOCKET, SO_ERROR, &error, &length);
@@ -327,21 +327,21 @@ void Reactor::receive(int32_t number, Connection& connection) {
     case Received::NoRows:
       return;
     case Received::NoWindow:
-      // Level-triggered: left as it is it would wake the loop again and again. If the window only ran out in this poll,
-      // the flush that ends it may well fill it.
+      // The socket is level-triggered, so left alone it would wake the loop again and again. But if the window only ran
+      // out in this poll, the flush that follows may well refill it.
       if (connection.lane.was_open) return;
       connection.is_starved = true;
-      vigil_.on_short(now_ms_);
+      timeouts_.on_short(now_ms_);
       connection.lane.starved.push_back(number);
       return update_interest(number, connection);
     case Received::Waiting:
       if (!connection.input.needs_assignment()) connection.lane.waiting.push_back(number);
-      vigil_.on_short(now_ms_);
+      timeouts_.on_short(now_ms_);
       return update_interest(number, connection);
     case Received::End:
       return end_input(number, connection, CLOSED_BY_PEER, 0);
     case Received::BadLength:
-      return shut(number, connection, CLOSED_BAD_FRAME_LENGTH, connection.input.refused_length());
+      return shut(number, connection, CLOSED_BAD_FRAME_LENGTH, connection.input.rejected_length());
     case Received::Failed:
       return shut(number, connection, CLOSED_BY_ERROR, errno);
   }
@@ -364,7 +364,7 @@ void Reactor::call_tick(int32_t rows) {
 // ---------------------------------------------------------------------------------------------------------------
 // The flush.
 
-/** One row of `sends`; false if it can only come from a defect of the caller. */
+/** Carries out one row of `sends`. Returns false for a row that only a bug in the caller can produce. */
 bool Reactor::carry_out(const int32_t* row) {
   const int32_t number = row[1];
   Connection* connection = find(number);
@@ -422,22 +422,22 @@ bool Reactor::push_output(const int32_t* row, Connection& connection, int32_t nu
   return true;
 }
 
-/** Takes in the blocks that JavaScript has put into the tables; false if one of them is no block's part. */
+/** Takes over the blocks that JavaScript has put into the tables. Returns false if a span is not within one block. */
 bool Reactor::adopt_windows() {
-  bool is_well = true;
-  for (Lane& lane : lanes_) is_well = lane.window.adopt() && is_well;
-  return is_well;
+  bool is_valid = true;
+  for (Lane& lane : lanes_) is_valid = lane.window.adopt() && is_valid;
+  return is_valid;
 }
 
-/** Whether a block was given up since this was asked last. */
+/** Whether a block was given up since the last call. */
 bool Reactor::were_windows_used_up() {
   bool was_used_up = false;
   for (Lane& lane : lanes_) was_used_up = lane.window.was_used_up() || was_used_up;
   return was_used_up;
 }
 
-/** Lets connections read again that have waited for the window. */
-void Reactor::go_on_receiving(Lane& lane) {
+/** Resumes the connections that have waited for the window. */
+void Reactor::resume_receiving(Lane& lane) {
   ReceiveWindow& window = lane.window;
   size_t still_waiting = 0;
   for (size_t index = 0; index < lane.waiting.size(); index++) {
@@ -450,7 +450,7 @@ void Reactor::go_on_receiving(Lane& lane) {
       update_interest(number, *connection);
       continue;
     }
-    // Neither block has the room: with a fresh one, which JavaScript puts in at its next flush, the first in the line has.
+    // Neither block has room. The first in line fits the fresh one that JavaScript puts in at its next flush.
     if (still_waiting == 0) window.give_up_current();
     lane.waiting[still_waiting++] = number;
   }
@@ -480,7 +480,7 @@ static void ring_doorbell(const Napi::CallbackInfo& info) {
   const uint64_t one = 1;
   int32_t doorbell = -1;
   napi_get_value_int32(info.Env(), info[0], &doorbell);
-  // Full (EAGAIN) is rung already.
+  // A full eventfd (EAGAIN) has rung already.
   (void)!write(doorbell, &one, sizeof one);
 }
 

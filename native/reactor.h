@@ -1,11 +1,13 @@
-// One shard's sockets. The contract stands in src/native/contract.ts.
+// One shard's sockets. The contract is in src/native/contract.ts.
 //
-// Owned by the thread that made it. One epoll set holds the sockets, the doorbell and the deadline; libuv watches that
-// set's descriptor, so a poll costs the event loop one wake-up however many sockets are ready. Each poll receives,
-// splits and writes rows, then calls JavaScript at most once; all that JavaScript wants comes back by flush().
+// Owned by the thread that created it. One epoll set holds the sockets, the doorbell and the deadline timer. libuv
+// watches that set's file descriptor, so a poll costs the event loop one wake-up however many sockets are ready. Each
+// poll receives, splits frames and writes rows, then calls JavaScript at most once. JavaScript's output comes back
+// through flush().
 //
 // Teardown: close() or the end of the environment, whichever comes first, closes the sockets at once and the uv handle
-// on the loop; JavaScript is never called after it. The object holds itself until libuv has let the handle go.
+// on the loop. JavaScript is never called after it. The object holds a reference to itself until libuv has closed the
+// handle.
 #pragma once
 
 #include <napi.h>
@@ -22,7 +24,7 @@
 #include "frame_input.h"
 #include "output_queue.h"
 #include "send_ring.h"
-#include "vigil.h"
+#include "timeouts.h"
 
 namespace millrace {
 
@@ -47,7 +49,7 @@ struct Lane {
   ReceiveWindow window;
   bool was_open = true;  // at the start of this poll
   std::vector<int32_t> starved;
-  std::vector<int32_t> waiting;  // for a place in the window, in the order they began to
+  std::vector<int32_t> waiting;  // for a place in the window, first come first served
 };
 
 class Reactor : public Napi::ObjectWrap<Reactor> {
@@ -64,18 +66,18 @@ class Reactor : public Napi::ObjectWrap<Reactor> {
     int descriptor;
     Lane& lane;
     sockaddr_in6 peer{};      // or a sockaddr_in
-    uint32_t interest = 0;   // what epoll is asked for
-    bool is_reported = false;  // EVENT_CLOSED is out
+    uint32_t interest = 0;   // the events registered with epoll
+    bool is_reported = false;  // EVENT_CLOSED was reported
     bool is_paused = false;
     bool is_starved = false;  // left unread until the window has a block
-    bool is_touched = false;  // stands in `touched_`
+    bool is_touched = false;  // is in `touched_`
     bool is_sending = false;  // has a message in the send ring
-    bool is_timed = false;    // the vigil knows that a frame is begun
+    bool is_timed = false;    // `timeouts_` knows of its partial frame
     Watched watched;
     FrameInput input;
     OutputQueue output;
 
-    /** It has sent a valid request. */
+    /** Called when the connection has sent a valid request. */
     void trust() {
       watched.is_trusted = true;
       input.trust();
@@ -107,8 +109,8 @@ class Reactor : public Napi::ObjectWrap<Reactor> {
   void settle(int32_t number, Connection& connection);
   bool adopt_windows();
   bool were_windows_used_up();
-  void go_on_receiving(Lane& lane);
-  void go_on_sending();
+  void resume_receiving(Lane& lane);
+  void resume_sending();
   void set_deadline(int32_t wait_ms);
   void note_begun(int32_t number, Connection& connection);
   void sweep();
@@ -127,7 +129,7 @@ class Reactor : public Napi::ObjectWrap<Reactor> {
   void evict(int32_t number, Connection& connection, int32_t ms);
   void bound_output();
   void forget(int32_t number, Connection& connection);
-  int let_go(int32_t number);
+  int detach(int32_t number);
   void touch(int32_t number, Connection& connection);
   void ring_self();
   void tear_down();
@@ -140,7 +142,7 @@ class Reactor : public Napi::ObjectWrap<Reactor> {
   int32_t own_ = 0;
   uint32_t output_bytes_max_ = 0;
   uint32_t output_bytes_high_ = 0;
-  uint64_t held_output_bytes_ = 0;  // copied, of all connections
+  uint64_t held_output_bytes_ = 0;  // copied bytes of all connections
   uint64_t held_output_bytes_max_ = 0;
   int32_t connections_max_ = 0;
 
@@ -148,23 +150,23 @@ class Reactor : public Napi::ObjectWrap<Reactor> {
   std::vector<std::unique_ptr<Connection>> connections_;
   std::vector<int32_t> free_numbers_;
   std::vector<int32_t> touched_;
-  std::array<Lane, 2> lanes_;  // of the connections that came, and of those that were opened here
+  std::array<Lane, 2> lanes_;  // for accepted and for outbound connections
 
-  /** It is opened by the first flush that has a use for it. */
+  /** The first flush that needs it opens it. */
   std::unique_ptr<SendRing> send_ring_;
   bool is_ring_wanted_ = false;
 
   ReadAhead reads_;
   std::vector<ReadAhead::Waiter> have_read_;
 
-  Vigil vigil_;
-  uint64_t now_ms_ = 0;  // of this poll
+  Timeouts timeouts_;
+  uint64_t now_ms_ = 0;  // the time of this poll
 
   int epoll_ = -1;
   int doorbell_ = -1;
   int timer_ = -1;
   uint64_t deadline_ns_ = UINT64_MAX;  // when tick is due
-  uint64_t armed_ns_ = UINT64_MAX;     // when the timer goes off: never later
+  uint64_t armed_ns_ = UINT64_MAX;     // when the timer fires, which is never later
   bool is_closed_ = true;
   uv_poll_t poll_handle_;
   napi_async_cleanup_hook_handle cleanup_hook_ = nullptr;

@@ -1,4 +1,4 @@
-// A reactor's connections: how they begin, what is asked of epoll for each, how they end, and what they are given time for.
+// A reactor's connections: how they open and close, their epoll interest, and their timeouts.
 #include <netinet/tcp.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
@@ -20,8 +20,9 @@ void close_descriptor(int& descriptor) {
 }
 
 /**
- * A broker that cannot be reached is to be asked anew within seconds. TCP itself tries again after ever longer pauses: when the
- * path is back after 15 seconds, the connection goes on after 25. The peer's kernel answers, however busy its process is.
+ * Makes a connection to an unreachable broker fail within seconds, so that it is reopened. TCP's own backoff keeps
+ * growing: when the path is back after 15 seconds, the connection resumes after 25. The remote kernel acknowledges
+ * keepalives however busy its process is.
  */
 static void notice_lost_path(int descriptor) {
   const int yes = 1;
@@ -39,32 +40,32 @@ Napi::Value Reactor::connect(const Napi::CallbackInfo& info) {
   const std::string text = info[0].ToString().Utf8Value();
   int32_t port = -1;
   napi_get_value_int32(env, info[1], &port);
-  const auto refuse = [&](int error) {
+  const auto fail = [&](int error) {
     throw_system_error(env, "connect", error);
     return Napi::Value();
   };
   sockaddr_in6 peer{};
   const bool is_port = port > 0 && port <= UINT16_MAX;
   const bool is_four = uv_ip4_addr(text.c_str(), port, reinterpret_cast<sockaddr_in*>(&peer)) == 0;
-  if (!is_port || (!is_four && uv_ip6_addr(text.c_str(), port, &peer) != 0)) return refuse(EINVAL);
-  if (is_closed_) return refuse(EBADF);
-  if (is_full()) return refuse(ENOBUFS);
+  if (!is_port || (!is_four && uv_ip6_addr(text.c_str(), port, &peer) != 0)) return fail(EINVAL);
+  if (is_closed_) return fail(EBADF);
+  if (is_full()) return fail(ENOBUFS);
   const int descriptor = socket(peer.sin6_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-  if (descriptor < 0) return refuse(errno);
+  if (descriptor < 0) return fail(errno);
   notice_lost_path(descriptor);
   const socklen_t peer_length = is_four ? sizeof(sockaddr_in) : sizeof(sockaddr_in6);
-  const int refused = ::connect(descriptor, reinterpret_cast<const sockaddr*>(&peer), peer_length) == 0 ? 0 : errno;
+  const int connect_error = ::connect(descriptor, reinterpret_cast<const sockaddr*>(&peer), peer_length) == 0 ? 0 : errno;
   const int32_t number = take_in(descriptor, peer, lanes_[1], true);
   if (number < 0) {
     const int error = errno;
     ::close(descriptor);
-    return refuse(error);
+    return fail(error);
   }
-  if (refused != 0 && refused != EINPROGRESS) {
+  if (connect_error != 0 && connect_error != EINPROGRESS) {
     Connection& connection = *connections_[number];
     close_socket(connection);
     connection.is_reported = true;
-    intake_.events.put_later(EVENT_CLOSED, number, CLOSED_BY_ERROR, refused);
+    intake_.events.put_later(EVENT_CLOSED, number, CLOSED_BY_ERROR, connect_error);
     ring_self();
   }
   return Napi::Number::New(env, number);
@@ -74,12 +75,12 @@ bool Reactor::is_full() const {
   return free_numbers_.empty() && static_cast<int32_t>(connections_.size()) >= connections_max_;
 }
 
-/** The number of the new connection; -1 if epoll refuses it. */
+/** Returns the number of the new connection, or -1 if epoll rejects it. */
 int32_t Reactor::take_in(int descriptor, const sockaddr_in6& peer, Lane& lane, bool is_trusted) {
   const int yes = 1;
   setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
-  // A loss-based congestion control makes sendfile over loopback cost less than half. Where it is refused, and for every
-  // peer on a network, the operator's choice stays.
+  // A loss-based congestion control makes sendfile over loopback cost less than half. If that is not allowed, and for
+  // every connection over a network, the operator's choice stays.
   if (is_loopback(peer) && setsockopt(descriptor, IPPROTO_TCP, TCP_CONGESTION, "cubic", 5) != 0) {
     setsockopt(descriptor, IPPROTO_TCP, TCP_CONGESTION, "reno", 4);
   }
@@ -99,7 +100,7 @@ int32_t Reactor::take_in(int descriptor, const sockaddr_in6& peer, Lane& lane, b
     free_numbers_.pop_back();
     connections_[number] = std::move(connection);
   }
-  vigil_.add(number, connections_[number]->watched, now_ns() / 1'000'000);
+  timeouts_.add(number, connections_[number]->watched, now_ns() / 1'000'000);
   set_deadline(WAIT_UNCHANGED);
   return number;
 }
@@ -109,7 +110,7 @@ Reactor::Connection* Reactor::find(int32_t number) const {
   return connections_[number].get();
 }
 
-/** The number may be another connection's by now. */
+/** Like `find`, for a number that may belong to another connection by now. */
 Reactor::Connection* Reactor::find_in(const Lane& lane, int32_t number) const {
   Connection* connection = find(number);
   return connection != nullptr && &connection->lane == &lane ? connection : nullptr;
@@ -139,9 +140,9 @@ void Reactor::update_interest(int32_t number, Connection& connection) {
   if (wants_input(connection)) interest |= EPOLLIN;
   if (connection.output.is_blocked()) interest |= EPOLLOUT;
   if (connection.descriptor < 0 || interest == connection.interest) return;
-  // What it does not send while nobody reads is not its delay.
+  // Time in which the socket is not read is not the client's delay.
   if ((interest & EPOLLIN) == 0) connection.watched.marked_ms = NEVER_MS;
-  else if ((connection.interest & EPOLLIN) == 0 && connection.input.is_begun()) vigil_.on_begun(number, now_ms_);
+  else if ((connection.interest & EPOLLIN) == 0 && connection.input.is_begun()) timeouts_.on_begun(number, now_ms_);
   connection.interest = interest;
   epoll_event event{};
   event.events = interest;
@@ -149,7 +150,7 @@ void Reactor::update_interest(int32_t number, Connection& connection) {
   epoll_ctl(epoll_, EPOLL_CTL_MOD, connection.descriptor, &event);
 }
 
-/** No more frames come. */
+/** Ends the input: no more frames come. */
 void Reactor::end_input(int32_t number, Connection& connection, int32_t reason, int32_t error) {
   connection.input.drop();
   if (!connection.is_reported) intake_.events.put(EVENT_CLOSED, number, reason, error);
@@ -157,30 +158,33 @@ void Reactor::end_input(int32_t number, Connection& connection, int32_t reason, 
   update_interest(number, connection);
 }
 
-/** A process that the host is starting may have the socket, too, for a moment: then closing it does not end its events. */
+/**
+ * Removes the socket from epoll first. A child process that is being spawned may share it for a moment, and then
+ * closing it would not end its events.
+ */
 void Reactor::close_socket(Connection& connection) {
   if (connection.descriptor >= 0) epoll_ctl(epoll_, EPOLL_CTL_DEL, connection.descriptor, nullptr);
   close_descriptor(connection.descriptor);
 }
 
-/** Neither in nor out. */
+/** Ends both input and output. */
 void Reactor::shut(int32_t number, Connection& connection, int32_t reason, int32_t error) {
   close_socket(connection);
   connection.output.drop(number, intake_.events);
   end_input(number, connection, reason, error);
 }
 
-/** Memory is short: what it does not read it must not keep. */
+/** Closes a connection that does not read its responses, because memory is short. */
 void Reactor::evict(int32_t number, Connection& connection, int32_t ms) {
   if (connection.descriptor < 0 || !connection.output.is_blocked()) return;
-  // It may have read while we were late.
+  // The client may have read while this thread was busy.
   connection.output.unblock();
   settle(number, connection);
   if (connection.descriptor < 0 || !connection.output.is_blocked()) return;
-  if (now_ms_ >= connection.watched.left_ms + static_cast<uint64_t>(ms)) shut(number, connection, CLOSED_EVICTED, 0);
+  if (now_ms_ >= connection.watched.sent_ms + static_cast<uint64_t>(ms)) shut(number, connection, CLOSED_EVICTED, 0);
 }
 
-/** All together hold too much: who holds most goes first, so that who reads stays. */
+/** While all connections together hold too much output, closes the one with the most, so that those that read stay. */
 void Reactor::bound_output() {
   while (held_output_bytes_ > held_output_bytes_max_) {
     int32_t greatest = -1;
@@ -199,15 +203,15 @@ void Reactor::forget(int32_t number, Connection& connection) {
   close_socket(connection);
   connection.output.drop(number, intake_.events);
   connections_[number] = nullptr;
-  vigil_.remove(number);
+  timeouts_.remove(number);
   free_numbers_.push_back(number);
 }
 
-/** Its descriptor, open and no more ours; -1 if something of it is under way. */
-int Reactor::let_go(int32_t number) {
+/** Detaches the connection, and returns its open file descriptor; -1 if it has input or output in flight. */
+int Reactor::detach(int32_t number) {
   Connection* connection = find(number);
   if (connection == nullptr || connection->descriptor < 0 || connection->is_reported) return -1;
-  // Held back events would speak of a number that may be another connection's by then.
+  // Events that are held back would name a number that may be another connection's by then.
   if (connection->input.is_begun() || !connection->output.is_empty() || intake_.events.holds_back()) return -1;
   const int descriptor = connection->descriptor;
   epoll_ctl(epoll_, EPOLL_CTL_DEL, descriptor, nullptr);
@@ -228,9 +232,9 @@ void Reactor::touch(int32_t number, Connection& connection) {
 void Reactor::set_deadline(int32_t wait_ms) {
   if (wait_ms == WAIT_NONE) deadline_ns_ = NEVER;
   if (wait_ms >= 0) deadline_ns_ = now_ns() + static_cast<uint64_t>(wait_ms) * 1'000'000;
-  const uint64_t sweep_ms = vigil_.due_ms();
+  const uint64_t sweep_ms = timeouts_.due_ms();
   const uint64_t due_ns = sweep_ms == NEVER_MS ? deadline_ns_ : std::min(deadline_ns_, sweep_ms * 1'000'000);
-  // A timer that goes off too early is armed again then: most deadlines are put off before they come, without a call.
+  // A timer that fires too early is rearmed then. Most deadlines are postponed before they come, which costs no call.
   if (due_ns >= armed_ns_) return;
   armed_ns_ = due_ns;
   itimerspec when{};
@@ -239,33 +243,33 @@ void Reactor::set_deadline(int32_t wait_ms) {
   timerfd_settime(timer_, TFD_TIMER_ABSTIME, &when, nullptr);
 }
 
-/** After a receive: bytes have come, and perhaps a frame is begun. */
+/** Called after a receive, which may have left a partial frame. */
 void Reactor::note_begun(int32_t number, Connection& connection) {
-  // Who only asks and never reads is idle.
+  // A client that only sends and never reads counts as idle.
   if (!connection.output.is_blocked()) connection.watched.active_ms = now_ms_;
   const bool is_begun = connection.input.is_begun();
-  if (is_begun && !connection.is_timed) vigil_.on_begun(number, now_ms_);
+  if (is_begun && !connection.is_timed) timeouts_.on_begun(number, now_ms_);
   connection.is_timed = is_begun;
 }
 
 void Reactor::sweep() {
   bool is_short = false;
   for (const Lane& lane : lanes_) is_short = is_short || !lane.starved.empty() || !lane.waiting.empty();
-  vigil_.sweep(now_ms_, is_short, [this](int32_t number) { judge(number); });
+  timeouts_.sweep(now_ms_, is_short, [this](int32_t number) { judge(number); });
 }
 
 void Reactor::judge(int32_t number) {
   Connection& connection = *connections_[number];
   const bool is_read = (connection.interest & EPOLLIN) != 0;
-  switch (vigil_.judge(connection.watched, connection.input, is_read, now_ms_)) {
-    case Verdict::Well:
+  switch (timeouts_.judge(connection.watched, connection.input, is_read, now_ms_)) {
+    case Verdict::Ok:
       return;
     case Verdict::NoRequest:
       return shut(number, connection, CLOSED_NO_REQUEST, 0);
     case Verdict::SlowFrame:
       return shut(number, connection, CLOSED_SLOW_FRAME, 0);
     case Verdict::Idle:
-      // It has answers to read and does not, perhaps since it is gone without a word.
+      // The client does not read its responses, perhaps because it is gone without closing.
       if (connection.output.is_blocked()) return shut(number, connection, CLOSED_SLOW_READER, 0);
       if (!connection.is_reported) intake_.events.put(EVENT_IDLE, number, 0, 0);
   }

@@ -19,7 +19,7 @@ void Reactor::send_together() {
     for (; next < touched_.size() && count < SendRing::SENDS_MAX; next++) {
       Connection* connection = find(touched_[next]);
       SendRing::Send& send = send_ring_->sends[count];
-      // A connection stands there twice if it was settled and touched again.
+      // A connection is listed twice if it was settled and touched again.
       if (connection == nullptr || connection->descriptor < 0 || connection->is_sending) continue;
       if (!connection->output.begin_message(send.message)) continue;
       connection->is_sending = true;
@@ -35,29 +35,29 @@ void Reactor::send_together() {
       Connection& connection = *connections_[number];
       connection.is_sending = false;
       if (index >= sent) continue;
-      if (result > 0) connection.watched.active_ms = connection.watched.left_ms = now_ms_;
+      if (result > 0) connection.watched.active_ms = connection.watched.sent_ms = now_ms_;
       const int error = connection.output.end_message(message, result, number, intake_.events, intake_.counters);
       if (error != 0) shut(number, connection, CLOSED_BY_ERROR, error);
     }
   }
 }
 
-/** Sends what there is, keeps what can't leave, and asks epoll for what is then of interest. */
+/** Sends the queued output, copies what cannot be sent, and updates the epoll interest. */
 void Reactor::settle(int32_t number, Connection& connection) {
   connection.is_touched = false;
   OutputQueue& output = connection.output;
   if (connection.descriptor < 0) return output.drop(number, intake_.events);
   const uint64_t sent_before = intake_.counters.sent_bytes;
   const int error = output.send(connection.descriptor, number, reads_, intake_.events, intake_.counters);
-  if (intake_.counters.sent_bytes != sent_before) connection.watched.active_ms = connection.watched.left_ms = now_ms_;
+  if (intake_.counters.sent_bytes != sent_before) connection.watched.active_ms = connection.watched.sent_ms = now_ms_;
   if (error != 0) return shut(number, connection, CLOSED_BY_ERROR, error);
   if (!output.keep(output_bytes_max_, intake_.counters)) return shut(number, connection, CLOSED_OUTPUT_OVERFLOW, 0);
   output.is_high = output.copied_bytes() > output_bytes_high_ || (output.is_high && !output.is_empty());
   update_interest(number, connection);
 }
 
-/** Lets connections send again that have waited for a disk. */
-void Reactor::go_on_sending() {
+/** Resumes the connections that have waited for a disk read. */
+void Reactor::resume_sending() {
   reads_.take_done(have_read_);
   for (const auto [number, ticket] : have_read_) {
     Connection* connection = find(number);

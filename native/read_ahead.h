@@ -1,7 +1,7 @@
-// Brings ranges of files into the page cache, on threads that may sleep for it.
+// Reads file ranges into the page cache, on threads that may block.
 //
-// Owned by one reactor, on whose thread all is called. Each range has a descriptor of its own until it is there: whoever
-// asked for it may close theirs before. A thread begins when there is work for one more.
+// Owned by one reactor, whose thread makes all calls. Each range has a duplicate of its file descriptor until it is
+// read, so the caller may close the original. A thread is started when there is work for one more.
 #pragma once
 
 #include <pthread.h>
@@ -18,7 +18,7 @@ namespace millrace {
 
 class ReadAhead {
  public:
-  /** A connection that waited, and the number of its wait. */
+  /** A waiting connection, and the ticket of its read. */
   struct Waiter {
     int32_t connection;
     uint32_t ticket;
@@ -31,24 +31,24 @@ class ReadAhead {
 
   /** Rings `doorbell` whenever there is something for take_done(). */
   void open(int doorbell) { doorbell_ = doorbell; }
-  /** Ends the threads, each after the range it is at. */
+  /** Ends the threads, each after its current range. */
   void close();
 
-  /** For a connection that waits. Returns the wait's number, or 0 if it can't be done. */
+  /** Reads a range that a connection waits for. Returns the ticket, or 0 if the read cannot be started. */
   uint32_t read(const FileRange& range, int32_t connection);
-  /** What will be asked for soon, as far as the file has it. Returns how many bytes of it are not cached and will be. */
+  /** Reads ahead a range that will be fetched soon, as far as the file has it. Returns how many bytes it will read. */
   uint32_t expect(FileRange range);
-  /** Whose ranges have come since the last time. */
+  /** Returns the waiters whose reads have completed since the last call. */
   void take_done(std::vector<Waiter>& done);
 
  private:
   static constexpr size_t THREADS_MAX = 4;
-  /** Ranges that nobody waits for yet; beyond these none is taken. */
+  /** The limit for queued ranges that no connection waits for yet. */
   static constexpr size_t EXPECTED_MAX = 32;
 
   struct Task {
     FileRange range;
-    Waiter waiter;  // ticket 0: nobody
+    Waiter waiter;  // ticket 0 for a read-ahead
   };
 
   bool submit(Task task);
@@ -59,7 +59,7 @@ class ReadAhead {
   uint32_t last_ticket_ = 0;
   std::vector<pthread_t> threads_;
 
-  std::mutex mutex_;  // of all that follows
+  std::mutex mutex_;  // guards all that follows
   std::condition_variable has_task_;
   std::deque<Task> awaited_;
   std::deque<Task> expected_;

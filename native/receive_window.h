@@ -25,7 +25,7 @@ class ReceiveWindow {
  public:
   void attach(uint8_t* arena, int32_t arena_bytes, int32_t* block_holders, int32_t block_bytes, int32_t* table);
 
-  /** Takes in the blocks that JavaScript has put into the table; false if one of them is no block's part. */
+  /** Takes over the blocks that JavaScript has put into the table. Returns false if a span is not within one block. */
   bool adopt();
 
   bool is_open() const { return current_.offset >= 0; }
@@ -35,18 +35,21 @@ class ReceiveWindow {
   int32_t block_bytes() const { return block_bytes_; }
   uint8_t* at(int32_t offset) const { return arena_ + offset; }
 
-  /** Everything before `offset` has found an owner. Gives current up if too little is left. */
+  /** Marks everything before `offset` as used. Gives the current block up if too little is left. */
   void advance(int32_t offset);
 
-  /** Room for a frame that current cannot hold: where, with one hold on its block, or -1. */
+  /**
+   * Reserves room for a frame that does not fit the current block. Returns its offset, with one hold on its block, or
+   * -1.
+   */
   int32_t reserve_in_spare(int32_t length);
-  /** Room for a frame in either block: where, with one hold on its block, or -1. */
+  /** Reserves room for a frame in either block. Returns its offset, with one hold on its block, or -1. */
   int32_t reserve(int32_t length);
-  /** Makes way for a fresh block, if there is a spare one to go on with. */
+  /** Makes way for a fresh block, if there is a spare one to continue with. */
   void give_up_current();
   void give_up_all();
 
-  /** Whether a block was given up since this was asked last: JavaScript must have its chance to put in another one. */
+  /** Whether a block was given up since the last call, so that JavaScript needs a tick to put in another one. */
   bool was_used_up();
 
   void hold(int32_t offset) { block_holders_[offset / block_bytes_]++; }

@@ -6,7 +6,7 @@ namespace millrace {
 
 static constexpr int64_t NO_TIME = std::numeric_limits<int64_t>::max();
 
-// Reads forward over the pieces of a batch, and never past the last. Once something did not fit, `failed` stays set.
+// Reads forward over the pieces of a batch, and never past the last. After an overrun, `failed` stays set.
 class Cursor {
  public:
   Cursor(const uint8_t* body, size_t length, Unpacker* unpacker, size_t bytes_max)
@@ -23,12 +23,12 @@ class Cursor {
   bool failed = false;
   bool is_too_long = false;
 
-  /** In the piece. */
+  /** The bytes left in the current piece. */
   size_t left() const { return static_cast<size_t>(end - at); }
-  /** From the first byte of the first piece. */
+  /** The position from the first byte of the first piece. */
   uint64_t position() const { return before_ + static_cast<uint64_t>(at - piece_); }
 
-  /** Whether there is another byte, if need be in the next piece. False for what is damaged, too: `failed`. */
+  /** Whether there is another byte, if need be in the next piece. Corrupt input returns false and sets `failed`. */
   bool has_more() { return at < end || begin_piece(); }
 
   /** A zigzag varint of five bytes at most; bits above the 32nd are dropped, as Kafka does. */
@@ -43,7 +43,7 @@ class Cursor {
     return 0;
   }
 
-  /** A zigzag varint of ten bytes at most; one of more than eight, beyond any time, is NO_TIME. */
+  /** A zigzag varint of ten bytes at most. One of more than eight is beyond any timestamp, and returned as NO_TIME. */
   int64_t varlong() {
     uint64_t value = 0;
     for (int shift = 0; shift < 70 && has_more(); shift += 7) {
@@ -67,7 +67,7 @@ class Cursor {
     at += count;
   }
 
-  /** Over a length and as many bytes; `least` is -1 where null is allowed. Returns the length. */
+  /** Skips a length and that many bytes, and returns the length. `least` is -1 where null is allowed. */
   int32_t skip_field(int32_t least) {
     const int32_t length = varint();
     if (length > 0) {
@@ -102,7 +102,7 @@ class Cursor {
   uint64_t before_ = 0;
 };
 
-// Over the headers, which end the record.
+// Skips the headers, which end the record.
 static void skip_headers(Cursor& cursor) {
   const int32_t count = cursor.varint();
   if (count < 0) cursor.failed = true;
@@ -112,11 +112,11 @@ static void skip_headers(Cursor& cursor) {
   }
 }
 
-static int64_t held(int64_t time) { return std::clamp(time, -TIME_MAX, TIME_MAX); }
+static int64_t clamped(int64_t time) { return std::clamp(time, -TIME_MAX, TIME_MAX); }
 
-// The timestamps of a batch by their deltas, so that the walk adds nothing up.
+// Tracks a batch's timestamps as deltas, so that the walk needs no additions.
 struct Deltas {
-  // That of a record without a timestamp.
+  // The delta of a record without a timestamp.
   int64_t none;
   int64_t least = std::numeric_limits<int64_t>::max();
   int64_t most = std::numeric_limits<int64_t>::min();
@@ -130,10 +130,10 @@ struct Deltas {
 
 static constexpr uint32_t ZIGZAG_NULL = 1;
 
-// At most this much is read before, or from the last byte before, a record's end is looked at.
+// The fast path reads at most this far without checking the record's end.
 static constexpr size_t PLAIN_SLACK_BYTES = 16;
 
-// Stands for a varint of more than three bytes. The value is odd, so every check of a length refuses it.
+// Stands for a varint of more than three bytes. The value is odd, so every check of a length rejects it.
 static constexpr uint32_t NOT_SHORT = UINT32_MAX;
 
 // Reads a varint of at most three bytes, unsigned. A longer one is NOT_SHORT.
@@ -154,7 +154,7 @@ static inline uint32_t read_short(const uint8_t*& at) {
   return third < 0x80 ? both - 0x4000 + (third << 14) : NOT_SHORT;
 }
 
-// Goes over a short length (-1: null) and as many bytes. False unless a byte of the record is left behind them.
+// Skips a short length (-1 for null) and that many bytes. Returns false unless a byte of the record is left after them.
 static inline bool skip_short_field(const uint8_t*& at, const uint8_t* end, uint32_t& zigzag) {
   zigzag = read_short(at);
   if (zigzag == ZIGZAG_NULL) return at < end;
@@ -174,9 +174,9 @@ static bool are_plain_headers(const uint8_t* at, const uint8_t* end) {
   return at == end;
 }
 
-// Accepts up to `count_max` records of the usual kind, and returns how many. Their varints have three bytes at most, and their
-// offset deltas count up from `delta`. They are not among the last bytes of the piece, so no varint needs a look at how much is
-// left. The record that ends the run is never refused here: it is looked at closely.
+// The fast path: accepts up to `count_max` records of the usual kind, and returns how many. Their varints have three
+// bytes at most, and their offset deltas count up from `delta`. They are not among the last bytes of the piece, so no
+// varint needs a bounds check. The record that stops the loop is never rejected here: the slow path checks it.
 //
 // The loop works on copies. A byte may alias anything, so the compiler would store the originals before each load.
 static int32_t accept_plain_records(Cursor& cursor, uint32_t delta, int32_t count_max, bool& has_null_key, Deltas& times) {
@@ -209,8 +209,8 @@ static int32_t accept_plain_records(Cursor& cursor, uint32_t delta, int32_t coun
   return count;
 }
 
-// Whether the records fill the body exactly, their offset deltas being 0, 1, 2 … or, with gaps allowed, ever greater and at
-// most that of the batch.
+// Whether the records fill the body exactly, with offset deltas 0, 1, 2 … or, with gaps allowed, ascending ones up to
+// the batch's last.
 static bool are_valid(Cursor& cursor, const RecordRules& rules, SeenRecords& seen, Deltas& times) {
   int64_t delta_min = 0;
   for (int32_t index = 0; index < rules.count; index++) {
@@ -231,7 +231,7 @@ static bool are_valid(Cursor& cursor, const RecordRules& rules, SeenRecords& see
     cursor.skip_field(-1);
     skip_headers(cursor);
     if (cursor.failed || cursor.position() != end) return false;
-    times.add(held(timestamp_delta));
+    times.add(clamped(timestamp_delta));
     delta_min = int64_t{delta} + 1;
   }
   return !cursor.has_more() && !cursor.failed;
@@ -239,14 +239,14 @@ static bool are_valid(Cursor& cursor, const RecordRules& rules, SeenRecords& see
 
 RecordsVerdict walk_records(const uint8_t* body, size_t length, Unpacker* unpacker, const RecordRules& rules, SeenRecords& seen) {
   Cursor cursor(body, length, unpacker, rules.bytes_max);
-  const int64_t base = held(rules.base_timestamp);
+  const int64_t base = clamped(rules.base_timestamp);
   Deltas times{NO_TIMESTAMP - base};
   if (!are_valid(cursor, rules, seen, times)) {
     return cursor.is_too_long ? RecordsVerdict::TOO_LONG : RecordsVerdict::INVALID;
   }
   if (times.least <= times.most) {
-    seen.timestamp_max = held(base + times.most);
-    seen.timestamp_min = held(base + times.least);
+    seen.timestamp_max = clamped(base + times.most);
+    seen.timestamp_min = clamped(base + times.least);
   }
   return RecordsVerdict::VALID;
 }

@@ -1,4 +1,4 @@
-// Walks the records of one batch and says what is to be known of them. Pure; stores nothing of what it walks over.
+// Validates the records of one batch, and sums up their keys and timestamps. Pure; it stores no record.
 #pragma once
 
 #include <cstddef>
@@ -9,7 +9,7 @@
 
 namespace millrace {
 
-/** Beyond it JavaScript does not count exactly, and nobody lives. */
+/** Timestamps are clamped to this, so that JavaScript holds them exactly. */
 inline constexpr int64_t TIME_MAX = int64_t{1} << 52;
 inline constexpr int64_t NO_TIMESTAMP = -1;
 
@@ -20,20 +20,20 @@ struct RecordRules {
   int64_t base_timestamp;
   /** Compaction has left gaps between the offset deltas. */
   bool has_gaps;
-  /** Uncompressed bytes; more is RECORDS_TOO_LONG. */
+  /** The limit for decompressed bytes. More is RecordsVerdict::TOO_LONG. */
   size_t bytes_max;
 };
 
 struct SeenRecords {
   bool has_null_key = false;
-  // NO_TIMESTAMP if no record has one. Both are held between -TIME_MAX and TIME_MAX.
+  // NO_TIMESTAMP if no record has one. Both are clamped to ±TIME_MAX.
   int64_t timestamp_max = NO_TIMESTAMP;
   int64_t timestamp_min = NO_TIMESTAMP;
 };
 
 enum class RecordsVerdict { VALID, INVALID, TOO_LONG };
 
-/** The records lie in `body`; or, if there is an unpacker, they are in it, compressed. */
+/** `body` has the records. With an unpacker they are compressed. */
 RecordsVerdict walk_records(const uint8_t* body, size_t length, Unpacker* unpacker, const RecordRules& rules, SeenRecords& seen);
 
 }  // namespace millrace

@@ -24,7 +24,7 @@ class SendRing {
     int32_t result;
   };
 
-  /** Null where the kernel has no io_uring, or allows none. */
+  /** Returns null if the kernel has no io_uring, or forbids it. */
   static std::unique_ptr<SendRing> open();
 
   /** The caller fills in the first `count` before `send_all`. */

@@ -1,4 +1,4 @@
-// Slice tables as JavaScript hands them over: where the bytes of a write lie, row by row.
+// Slice tables, in which JavaScript lists the byte ranges of a write.
 #pragma once
 
 #include <sys/uio.h>
@@ -15,8 +15,8 @@ namespace millrace {
 inline constexpr int32_t SLICE_WORDS = 3;
 
 /**
- * Finds the first `count` rows in memory, empty ones left out. Returns their bytes in all; -1 if one lies outside of its
- * arena, or of the table.
+ * Resolves the first `count` rows to memory, without empty ones. Returns their total bytes, or -1 if a row is outside
+ * of its arena or the table.
  */
 inline int64_t find_slices(const ArenaTable& arenas, const Words<int32_t>& table, uint32_t count,
                            std::vector<iovec>& found) {
@@ -35,7 +35,7 @@ inline int64_t find_slices(const ArenaTable& arenas, const Words<int32_t>& table
   return total;
 }
 
-/** What JavaScript asks to have written: `submit(descriptor, position, slices: Int32Array, sliceCount, flags)`. */
+/** The arguments of `submit(descriptor, position, slices: Int32Array, sliceCount, flags)`. */
 struct WriteRequest {
   int32_t descriptor;
   double position;
@@ -43,7 +43,7 @@ struct WriteRequest {
   uint32_t slice_count;
   int32_t flags;
 
-  /** False after it has thrown a TypeError. */
+  /** Returns false after throwing a TypeError. */
   bool read(const Napi::CallbackInfo& info) {
     const Napi::Env env = info.Env();
     slices = int32_words(env, info[2]);

@@ -13,7 +13,7 @@
 
 namespace millrace {
 
-// A pinned shard hands its one CPU down to the threads it makes; these may run wherever the main thread may.
+// Threads inherit the one CPU of a pinned shard. This lets them run wherever the main thread may.
 static void leave_owners_cpu() {
   cpu_set_t set;
   if (sched_getaffinity(getpid(), sizeof(set), &set) == 0) sched_setaffinity(0, sizeof(set), &set);
@@ -21,7 +21,7 @@ static void leave_owners_cpu() {
 
 // On a machine without an idle core a woken thread waits for the running one's time slice, about 4 ms of a busy shard.
 // A short slice of its own lets it go first (EEVDF, Linux 6.12 and later; no privilege needed, ignored before).
-static void ask_for_early_wakeup() {
+static void request_early_wakeup() {
   // The kernel's struct sched_attr, which the C library has from glibc 2.41 only.
   struct {
     uint32_t size = 48;
@@ -47,7 +47,7 @@ void begin_helper_thread(const char* name) {
 
 void begin_disk_thread(const char* name) {
   begin_helper_thread(name);
-  ask_for_early_wakeup();
+  request_early_wakeup();
 }
 
 // pinThread(cpu: number): void

@@ -1,8 +1,8 @@
-// gzip and zstd, by the libraries that are in the process: Node has zlib inside and exports it, and so it does with zstd from
-// 22.15 on. An older Node takes the system's zstd, if there is one.
+// gzip and zstd, by the libraries that are in the process. Node contains and exports zlib, and from 22.15 on zstd too.
+// With an older Node the system's zstd is used, if there is one.
 //
-// Both are found when they are first needed, so that the add-on needs none of them to be built or loaded. The few types that
-// their stable interfaces have are declared here.
+// Both are looked up on first use, so that the add-on needs neither to be built or loaded. The few types of their
+// stable interfaces are declared here.
 #include <dlfcn.h>
 
 #include "unpacker.h"
@@ -106,7 +106,7 @@ class GzipUnpacker : public Unpacker {
   }
 
  private:
-  // Members may stand one behind the other. What else comes behind one does not count.
+  // Members may be concatenated. Any other bytes after a member are ignored.
   void begin_next_member() {
     has_ended_ = stream_.avail_in < 2 || stream_.next_in[0] != 0x1f || stream_.next_in[1] != 0x8b;
     if (!has_ended_) zlib_.inflateReset(&stream_);

@@ -1,10 +1,10 @@
 // LZ4 frames, as Kafka's clients write them:
 //
-//   magic, flags, block size, [content size], header checksum; blocks, each behind its length and perhaps before its
-//   checksum; 0 for the end, perhaps a checksum of the content. Integers are little-endian.
+//   magic, flags, block size, [content size], header checksum; blocks, each with its length before it and perhaps a
+//   checksum after it; 0 for the end, perhaps a checksum of the content. Integers are little-endian.
 //
-// A frame that Kafka's Java client cannot read is refused: one with blocks that refer to blocks before them, a dictionary, or
-// a wrong checksum of its header or of a block. Bytes behind its end do not count, nor does the content's checksum.
+// A frame that Kafka's Java client cannot read is rejected: one with dependent blocks, a dictionary, or a wrong
+// checksum of its header or of a block. Bytes after its end are ignored, and so is the content checksum.
 #include <algorithm>
 
 #include "unpacker.h"
@@ -21,7 +21,7 @@ static constexpr uint8_t HAS_CONTENT_CHECKSUM = 0x04;
 static constexpr uint8_t RESERVED_FLAGS = 0x03;
 static constexpr uint8_t RESERVED_BLOCK_BITS = 0x8f;
 static constexpr uint32_t IS_PLAIN = 0x80000000;
-/** A byte of a block stands for so many at most. */
+/** The largest compression ratio of a block. */
 static constexpr size_t RATIO_MAX = 255;
 
 // XXH32 with seed 0.
@@ -47,7 +47,7 @@ static uint32_t xxhash32(const uint8_t* at, size_t length) {
   return hash ^ (hash >> 16);
 }
 
-// A length of four bits goes on in bytes of 255, up to the first that is less.
+// A length of four bits continues in bytes of 255, up to the first that is less.
 static inline bool read_more(const uint8_t*& in, const uint8_t* in_end, size_t& length) {
   uint8_t byte;
   do {

@@ -1,10 +1,10 @@
-// Snappy, in the two ways that Kafka's clients send it: blocks behind a header, as xerial's Java library writes them, or the
-// whole as one raw block.
+// Snappy, in the two framings that Kafka's clients send: blocks after a header, as xerial's Java library writes them,
+// or one raw block.
 //
-//   xerial: 82 'SNAPPY' 00, version, oldest compatible version; then blocks, each behind its length. All of them int32,
-//   big-endian; but clients have written the two versions in either byte order.
+//   xerial: 82 'SNAPPY' 00, version, oldest compatible version; then blocks, each after its length. All are int32,
+//   big-endian, but clients have written the two versions in either byte order.
 //
-//   A block: its length when unpacked, seven bits a byte, the lowest first; then literals, and copies of what came before.
+//   A block: its uncompressed length, seven bits a byte, the lowest first; then literals and back references.
 #include <algorithm>
 
 #include "unpacker.h"
@@ -13,7 +13,7 @@ namespace millrace {
 
 static constexpr uint8_t MAGIC[8] = {0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0};
 static constexpr size_t HEADER_BYTES = 16;
-/** Three bytes stand for 64 at most. */
+/** Three bytes expand to 64 at most. */
 static constexpr size_t RATIO_MAX = 22;
 
 static bool is_header(const uint8_t* at, const uint8_t* end) {
@@ -23,7 +23,7 @@ static bool is_header(const uint8_t* at, const uint8_t* end) {
 static inline void copy_back(uint8_t* out, size_t distance, size_t length) {
   const uint8_t* from = out - distance;
   if (distance >= 16) {
-    // At most 64 bytes: four at a time of 16, of which the last may go beyond the end.
+    // A copy has at most 64 bytes: up to four pieces of 16, of which the last may go beyond the end.
     for (size_t done = 0; done < length; done += 16) std::memcpy(out + done, from + done, 16);
   } else {
     for (size_t index = 0; index < length; index++) out[index] = from[index];
@@ -94,12 +94,12 @@ class SnappyUnpacker : public Unpacker {
     while (!has_failed_ && at_ < end_) {
       const size_t left = end_ - at_;
       if (!has_blocks_) return unpack(left);
-      // Streams may stand one behind the other, each with its header.
+      // Streams may be concatenated, each with its header.
       if (is_header(at_, end_)) {
         at_ += HEADER_BYTES;
         continue;
       }
-      // Less than a length is no block: the Java library takes it for the end.
+      // The Java library takes a rest that is shorter than a length for the end.
       if (left < 4) return {};
       const size_t length = __builtin_bswap32(little_endian<uint32_t>(at_));
       if (length > left - 4) return fail();

@@ -1,7 +1,7 @@
-// Opens the records of a compressed batch, a piece at a time, so that they are never in memory as a whole.
+// Decompresses the records of a batch a piece at a time, so that they are never in memory as a whole.
 //
-// Thread: an unpacker belongs to one thread, and is used again for batch after batch.
-// Memory: the bytes are hostile. What they say of their size is held against what their codec can do.
+// Thread: an unpacker belongs to one thread, and is reused for batch after batch.
+// Memory: input is untrusted. A size that it declares is checked against the codec's largest ratio.
 #pragma once
 
 #include <cstddef>
@@ -19,7 +19,7 @@ struct Piece {
 class Unpacker {
  public:
   virtual ~Unpacker() = default;
-  /** The batch's bytes behind its header. They are read until the last `next`. */
+  /** Starts on the batch's bytes after its header. They are read until the last `next`. */
   virtual void begin(const uint8_t* data, size_t length) = 0;
   /** Valid until the next call. Empty at the end, which is a clean one unless `has_failed`. */
   virtual Piece next() = 0;
@@ -34,10 +34,10 @@ class Unpacker {
   bool has_failed_ = false;
 };
 
-/** The pieces of one unpacker: memory that grows to what is asked for, and is not kept when that was much. */
+/** An unpacker's output buffer. It grows on demand, and a very large one is not kept. */
 class Scratch {
  public:
-  /** A decoder may write so much behind the end of what it was asked for. */
+  /** A decoder may write this much beyond the size that it requested. */
   static constexpr size_t SLACK_BYTES = 64;
 
   uint8_t* take(size_t bytes) {
@@ -64,14 +64,14 @@ inline Unsigned little_endian(const uint8_t* at) {
 
 std::unique_ptr<Unpacker> new_lz4_unpacker();
 std::unique_ptr<Unpacker> new_snappy_unpacker();
-/** Null where this process has no zlib, or no zstd. */
+/** These return null if the process has no zlib, or no zstd. */
 std::unique_ptr<Unpacker> new_gzip_unpacker();
 std::unique_ptr<Unpacker> new_zstd_unpacker();
 
-/** One thread's unpackers, by Kafka's number of the codec. Each is made when it is first asked for. */
+/** One thread's unpackers, by Kafka's codec number. Each is created on first use. */
 class Unpackers {
  public:
-  /** Null for a codec that this process cannot open here. */
+  /** Returns null for a codec that the add-on cannot decompress in this process. */
   Unpacker* find(int32_t codec) {
     Entry& entry = entries_[codec & 7];
     if (!entry.is_known) {

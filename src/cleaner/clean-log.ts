@@ -53,7 +53,7 @@ export interface CleaningWorld {
   readonly crc32c: Crc32c
   readonly hash: KeyHash
   readonly memory: CleaningMemory
-  /** Resolves when so many bytes may be read or written. */
+  /** Resolves when this many bytes may be read or written. */
   throttle(bytes: number): Promise<void>
   /**
    * Swaps the cleaned segment in, and resolves when that is durable. False means that the log has changed and the pass

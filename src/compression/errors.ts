@@ -1,11 +1,11 @@
-// What decompressing bytes of a stranger may end in.
+// The errors of decompressing untrusted bytes.
 
-/** The bytes are not what the codec writes. */
+/** The bytes are not valid for the codec. */
 export class CorruptCompressionError extends Error {
   override name = 'CorruptCompressionError'
 }
 
-/** They hold more than the caller said that it takes. */
+/** The output exceeds the caller's limit. */
 export class DecompressedTooLongError extends Error {
   override name = 'DecompressedTooLongError'
 

@@ -1,25 +1,25 @@
 // gzip, by Node's own zlib.
 //
-// Members may stand one behind the other. What else comes behind one does not count: so it is in Java, but Node's zlib refuses
-// it.
+// Members may be concatenated. Any other bytes after a member are ignored, as in Java, although Node's zlib rejects
+// them.
 import { gunzipSync, gzipSync, inflateRawSync } from 'node:zlib'
 import { CorruptCompressionError, DecompressedTooLongError } from './errors.ts'
 
-/** Of output at a time: a batch's records are a few of these. */
+/** The size of an output chunk. A batch's records are a few of these. */
 const CHUNK_BYTES = 128 << 10
 
 const HEADER_BYTES = 10
 const TRAILER_BYTES = 8
-/** The fourth byte of a member: which fields its header has more. */
+/** The fourth byte of a member says which optional fields its header has. */
 const Flag = { Checksum: 0x02, Extra: 0x04, Name: 0x08, Comment: 0x10 } as const
 
 export function gunzip(bytes: Uint8Array, bytesMax: number): Uint8Array {
   try {
-    return open(bytes, bytesMax)
+    return inflate(bytes, bytesMax)
   } catch (error) {
     const end = error instanceof CorruptCompressionError ? endOfMember(bytes, bytesMax) : bytes.length
     if (end >= bytes.length) throw error
-    const first = open(bytes.subarray(0, end), bytesMax)
+    const first = inflate(bytes.subarray(0, end), bytesMax)
     const isFollowed = bytes[end] === 0x1f && bytes[end + 1] === 0x8b
     return isFollowed ? Buffer.concat([first, gunzip(bytes.subarray(end), bytesMax - first.length)]) : first
   }
@@ -29,7 +29,7 @@ export function gzip(bytes: Uint8Array, level = -1): Uint8Array {
   return gzipSync(bytes, { level, chunkSize: CHUNK_BYTES })
 }
 
-function open(bytes: Uint8Array, bytesMax: number): Uint8Array {
+function inflate(bytes: Uint8Array, bytesMax: number): Uint8Array {
   try {
     const output = gunzipSync(bytes, { maxOutputLength: Math.max(1, bytesMax), chunkSize: CHUNK_BYTES })
     if (output.length <= bytesMax) return output
@@ -41,7 +41,7 @@ function open(bytes: Uint8Array, bytesMax: number): Uint8Array {
   throw new DecompressedTooLongError(bytesMax)
 }
 
-/** Where the first member ends; the end of the bytes if it is damaged. */
+/** The end of the first member; the end of the bytes if it is corrupt. */
 function endOfMember(bytes: Uint8Array, bytesMax: number): number {
   const flags = bytes[3] ?? 0
   let at = HEADER_BYTES

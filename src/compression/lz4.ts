@@ -1,11 +1,11 @@
-// LZ4 frames: written by the library, but read block by block here, so that no block takes more than is left of what the
-// caller allows.
+// LZ4 frames. The library writes them, but they are read block by block here, so that no block can exceed what is left
+// of the caller's limit.
 //
-//   magic, flags, block size, [content size], header checksum; blocks, each behind its length and perhaps before its
-//   checksum; 0 for the end, perhaps a checksum of the content. Integers are little-endian.
+//   magic, flags, block size, [content size], header checksum; blocks, each with its length before it and perhaps a
+//   checksum after it; 0 for the end, perhaps a checksum of the content. Integers are little-endian.
 //
-// A frame that Kafka's Java client cannot read is refused, as in native/unpack_lz4.cc: one with blocks that refer to blocks before
-// them, a dictionary, or a wrong checksum of its header or of a block. Bytes behind its end do not count, nor does the content's
+// A frame that Kafka's Java client cannot read is rejected, as in native/unpack_lz4.cc: one with dependent blocks, a
+// dictionary, or a wrong checksum of its header or of a block. Bytes after its end are ignored, and so is the content
 // checksum.
 import { createRequire } from 'node:module'
 import { CorruptCompressionError, DecompressedTooLongError } from './errors.ts'
@@ -27,12 +27,12 @@ const RESERVED_BLOCK_BITS = 0x8f
 
 /** The highest bit of a block's length says that the block is not compressed. */
 const LENGTH_MASK = 0x7fffffff
-/** A byte of a block stands for so many at most. */
+/** The largest compression ratio of a block. */
 const RATIO_MAX = 255
 
 interface Lz4 {
   compressFrameSync(input: Buffer): Uint8Array
-  /** A block behind the length of its output, or more. */
+  /** Takes a block that is prefixed with an upper bound of its output length. */
   uncompressSync(block: Uint8Array): Uint8Array
 }
 
@@ -43,7 +43,8 @@ export function compressLz4(bytes: Uint8Array): Uint8Array {
 }
 
 export function decompressLz4(bytes: Uint8Array, bytesMax: number): Uint8Array {
-  // A copy, for a block's length is overwritten with that of its output: that is where the library looks for it.
+  // The input is copied, because each block's length is overwritten with its output length, where the library expects
+  // that.
   const input = Buffer.from(bytes)
   const isFrame = input.length >= HEADER_BYTES_MIN && input.readUInt32LE(0) === MAGIC
   const flags = isFrame ? input[4]! : 0
@@ -53,7 +54,7 @@ export function decompressLz4(bytes: Uint8Array, bytesMax: number): Uint8Array {
   const headerEnd = HEADER_BYTES_MIN - 1 + ((flags & HAS_CONTENT_SIZE) === 0 ? 0 : 8)
   const isReserved = (flags & RESERVED_FLAGS) !== 0 || (input[5]! & RESERVED_BLOCK_BITS) !== 0
   if (isReserved || input[headerEnd] !== ((xxhash32(input.subarray(4, headerEnd)) >>> 8) & 0xff))
-    throw corrupt('a damaged header')
+    throw corrupt('a corrupt header')
 
   const blocks: Uint8Array[] = []
   let left = bytesMax
@@ -67,12 +68,12 @@ export function decompressLz4(bytes: Uint8Array, bytesMax: number): Uint8Array {
     }
     const length = head & LENGTH_MASK
     const end = at + 4 + length
-    if (length > blockBytesMax || end + checksumBytes > input.length) throw corrupt('a block is cut short')
+    if (length > blockBytesMax || end + checksumBytes > input.length) throw corrupt('a block is truncated')
     if (checksumBytes > 0 && xxhash32(input.subarray(at + 4, end)) !== input.readUInt32LE(end))
-      throw corrupt('a damaged block')
+      throw corrupt('a corrupt block')
     const bytesIn = input.subarray(at, end)
     const block =
-      head === length ? openBlock(bytesIn, Math.min(blockBytesMax, length * RATIO_MAX), left) : bytesIn.subarray(4)
+      head === length ? decompressBlock(bytesIn, Math.min(blockBytesMax, length * RATIO_MAX), left) : bytesIn.subarray(4)
     if (block === null || block.length > left) throw new DecompressedTooLongError(bytesMax)
     left -= block.length
     blocks.push(block)
@@ -81,8 +82,8 @@ export function decompressLz4(bytes: Uint8Array, bytesMax: number): Uint8Array {
   throw corrupt('a frame without its end')
 }
 
-/** A block behind its length. Null when it comes to more than `left`. */
-function openBlock(block: Buffer, outputMax: number, left: number): Uint8Array | null {
+/** Decompresses a block with its length prefix. Returns null if the output exceeds `left`. */
+function decompressBlock(block: Buffer, outputMax: number, left: number): Uint8Array | null {
   block.writeUInt32LE(Math.min(outputMax, left))
   try {
     return load().uncompressSync(block)

@@ -1,4 +1,4 @@
-// Record batches into and out of their codecs.
+// Compresses and decompresses the records of a batch.
 import type { Crc32c } from '../lib/crc32c.ts'
 import { Codec } from '../model/codec.ts'
 import {
@@ -14,8 +14,8 @@ import {
 import { compress, decompress } from './codecs.ts'
 
 /**
- * The batch with its records uncompressed, in an array of its own; its CRC is void. Throws what `decompress` does: the
- * records may take `bytesMax`.
+ * Returns a new array with the batch decompressed, and an invalid CRC. Throws like `decompress`, with `bytesMax` as the
+ * limit for the records.
  */
 export function decompressedBatch(batch: Uint8Array, bytesMax: number): Uint8Array<ArrayBuffer> {
   const codec = batchCompression(new DataView(batch.buffer, batch.byteOffset, batch.byteLength), 0)
@@ -23,7 +23,9 @@ export function decompressedBatch(batch: Uint8Array, bytesMax: number): Uint8Arr
   return withRecords(batch, codec === Codec.None ? records : decompress(codec, records, bytesMax), Codec.None)
 }
 
-/** An uncompressed batch with its records in `codec`, in an array of its own, CRC and all. For the level see `compress`. */
+/**
+ * Returns a new array with an uncompressed batch compressed by `codec`, and a valid CRC. For the level see `compress`.
+ */
 export function compressedBatch(
   batch: Uint8Array,
   codec: number,

@@ -1,9 +1,9 @@
-// Snappy, in the two ways that Kafka's clients send it: blocks behind a header, as xerial's Java library writes them (and so
-// do we), or the whole as one raw block.
+// Snappy, in the two framings that Kafka's clients send: blocks after a header, as xerial's Java library and this file
+// write them, or one raw block.
 //
-//   xerial: 82 'SNAPPY' 00, version, oldest compatible version; then blocks, each behind its length. All of them int32.
+//   xerial: 82 'SNAPPY' 00, version, oldest compatible version; then blocks, each after its length. All are int32.
 //
-// The two versions are not looked at: clients have written them in either byte order.
+// The two versions are ignored, because clients have written them in either byte order.
 import { createRequire } from 'node:module'
 import { CorruptCompressionError, DecompressedTooLongError } from './errors.ts'
 
@@ -11,9 +11,9 @@ const MAGIC = Buffer.from([0x82, ...Buffer.from('SNAPPY'), 0])
 const MAGIC_START = MAGIC.readUInt32BE()
 const HEADER_BYTES = 16
 const HEADER = Buffer.concat([MAGIC, Buffer.from([0, 0, 0, 1, 0, 0, 0, 1])])
-/** Of input, for each block: what xerial's library takes. */
+/** The input size of a block, as in xerial's library. */
 const BLOCK_BYTES = 32 << 10
-/** Three bytes stand for 64 at most. */
+/** Three bytes expand to 64 at most. */
 const RATIO_MAX = 22
 
 interface Snappy {
@@ -28,16 +28,16 @@ export function decompressSnappy(bytes: Uint8Array, bytesMax: number): Uint8Arra
   if (!input.subarray(0, MAGIC.length).equals(MAGIC)) return decompressBlock(input, bytesMax)
   const blocks: Uint8Array[] = []
   let left = bytesMax
-  // Less than a length is no block: the Java library takes it for the end.
+  // The Java library takes a rest that is shorter than a length for the end.
   for (let at = HEADER_BYTES; at + 4 <= input.length; ) {
     const length = input.readUInt32BE(at)
     if (length === MAGIC_START) {
-      // Streams may stand one behind the other, each with its header.
+      // Streams may be concatenated, each with its header.
       at += HEADER_BYTES
       continue
     }
     at += 4
-    if (at + length > input.length) throw new CorruptCompressionError('snappy: a block is cut short')
+    if (at + length > input.length) throw new CorruptCompressionError('snappy: a block is truncated')
     const block = decompressBlock(input.subarray(at, at + length), left, bytesMax)
     left -= block.length
     blocks.push(block)
@@ -58,10 +58,10 @@ export function compressSnappy(bytes: Uint8Array): Uint8Array {
   return Buffer.concat(parts)
 }
 
-/** The library takes memory for what the block says of its length, so that has to be possible. */
+/** The library allocates the length that the block declares, so that is validated first. */
 function decompressBlock(block: Buffer, left: number, bytesMax = left): Uint8Array {
   const length = declaredLength(block)
-  if (length > block.length * RATIO_MAX) throw new CorruptCompressionError('snappy: a length that cannot be')
+  if (length > block.length * RATIO_MAX) throw new CorruptCompressionError('snappy: an impossible length')
   if (length > left) throw new DecompressedTooLongError(bytesMax)
   try {
     return load().uncompressSync(block)
@@ -70,7 +70,7 @@ function decompressBlock(block: Buffer, left: number, bytesMax = left): Uint8Arr
   }
 }
 
-/** What a block begins with: how long it was, seven bits a byte, the lowest first. */
+/** Reads the uncompressed length at the start of a block: seven bits a byte, the lowest first. */
 function declaredLength(block: Buffer): number {
   let length = 0
   for (let i = 0; i < 5 && i < block.length; i++) {

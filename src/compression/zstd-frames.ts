@@ -1,8 +1,8 @@
-// How much Zstandard frames may hold, told by their blocks: none holds more than 128 KiB, while the size that a frame
-// declares, if it does, may be a lie.
+// Bounds the output of Zstandard frames by their blocks. No block holds more than 128 KiB, while the size that a frame
+// declares, if any, may be false.
 //
-//   magic, descriptor, [window], [dictionary id], [content size]; blocks, each behind three bytes: whether it is the last,
-//   its type, its length; [checksum]. Or a frame to be skipped: magic, length. Integers are little-endian.
+//   magic, descriptor, [window], [dictionary id], [content size]; blocks, each after three bytes: whether it is the
+//   last, its type, its length; [checksum]. Or a skippable frame: magic, length. Integers are little-endian.
 import { CorruptCompressionError } from './errors.ts'
 
 const MAGIC = 0xfd2fb528
@@ -17,7 +17,7 @@ const CONTENT_SIZE_BYTES = [0, 2, 4, 8]
 
 const BlockType = { Raw: 0, Repeated: 1, Compressed: 2 } as const
 
-/** Throws CorruptCompressionError for what is no run of whole frames. */
+/** Throws CorruptCompressionError unless the bytes are a sequence of complete frames. */
 export function measureZstd(bytes: Uint8Array): { frames: number; outputMax: number } {
   const input = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   let frames = 0
@@ -25,7 +25,7 @@ export function measureZstd(bytes: Uint8Array): { frames: number; outputMax: num
   let at = 0
   const take = (length: number): number => {
     at += length
-    if (at > input.length) throw new CorruptCompressionError('zstd: a frame is cut short')
+    if (at > input.length) throw new CorruptCompressionError('zstd: a frame is truncated')
     return at - length
   }
   do {
@@ -38,7 +38,7 @@ export function measureZstd(bytes: Uint8Array): { frames: number; outputMax: num
     if (magic !== MAGIC) throw new CorruptCompressionError('zstd: no frame')
     const descriptor = input[take(1)]!
     const isSingle = (descriptor & IS_SINGLE_SEGMENT) !== 0
-    // Of a single segment the size is always there, in place of the window.
+    // A single-segment frame always has the content size, in place of the window.
     take(DICTIONARY_ID_BYTES[descriptor & 3]! + CONTENT_SIZE_BYTES[descriptor >> 6]!)
     if (!isSingle || descriptor >> 6 === 0) take(1)
     for (let isLast = false; !isLast; ) {

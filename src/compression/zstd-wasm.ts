@@ -1,17 +1,17 @@
 // Zstandard's reference implementation as WebAssembly, for what Node's zlib can't do.
 //
-// Thread: each has an instance of its own. Its memory grows to what its largest batch took, and stays so.
+// Thread: each has its own instance, whose memory grows to fit the largest batch and never shrinks.
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname, join } from 'node:path'
 import { CorruptCompressionError, DecompressedTooLongError } from './errors.ts'
 
-/** What the functions return is a length, or the negative number of an error: this is the one of too little room. */
+/** The functions return a length or a negative error code. This code means that the output buffer is too small. */
 const OUTPUT_TOO_SMALL = -70
 
 /** The package's inner module: functions of zstd.h, and memory to call them with. */
 interface Zstd {
-  /** Missing until it has begun. */
+  /** Missing until the module is initialized. */
   readonly HEAPU8: Uint8Array
   _malloc(bytes: number): number
   _free(at: number): void
@@ -22,7 +22,7 @@ interface Zstd {
   init(): void
 }
 
-/** The types of the oldest Node do not have it. */
+/** The type declarations of the oldest supported Node lack it. */
 declare const WebAssembly: {
   Module: new (bytes: Uint8Array) => object
   Instance: new (module: object, imports: object) => object
@@ -40,7 +40,7 @@ export function compressByWasm(bytes: Uint8Array, level: number): Uint8Array {
   return result
 }
 
-/** `possibleMax`: what the frames may hold; memory is taken for that, or for `bytesMax` if it is less. */
+/** `possibleMax` bounds the frames' output. It allocates that much, or `bytesMax` if that is less. */
 export function decompressByWasm(bytes: Uint8Array, bytesMax: number, possibleMax: number): Uint8Array {
   const outputMax = Math.min(possibleMax, bytesMax)
   const zstd = load()
@@ -75,7 +75,7 @@ function load(): Zstd {
   if (loaded !== undefined) return loaded
   const entry = createRequire(import.meta.url).resolve('@bokuweb/zstd-wasm')
   const { Module } = createRequire(entry)('./zstd.js') as { Module: Zstd }
-  // Of the thread, not of this module: one that was bundled has a copy of this, which may have begun it.
+  // The module is shared by the thread. A bundled copy of this file may have initialized it already.
   if (Module.HEAPU8 === undefined) {
     const program = readFileSync(join(dirname(entry), 'zstd.wasm'))
     // The package's own way to load it is asynchronous; this hook, which Emscripten has for it, is not.

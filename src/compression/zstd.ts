@@ -1,17 +1,17 @@
 // Zstandard: by Node's zlib, which has it from 22.15 on; before, by WebAssembly.
 //
-// Node's takes what is cut short for the whole, and leaves out what comes behind the first frame: so frames are looked at
-// first, and several are opened by the other.
+// Node's zlib accepts a truncated frame, and drops whatever follows the first frame. So the frames are checked first,
+// and an input with several goes to WebAssembly.
 import * as zlib from 'node:zlib'
 import { CorruptCompressionError, DecompressedTooLongError } from './errors.ts'
 import { measureZstd } from './zstd-frames.ts'
 import { compressByWasm, decompressByWasm } from './zstd-wasm.ts'
 
 const LEVEL = 3
-/** Of output at a time. */
+/** The size of an output chunk. */
 const CHUNK_BYTES = 1 << 20
 
-/** The types of the oldest Node do not have it. */
+/** The type declarations of the oldest supported Node lack it. */
 interface ZlibWithZstd {
   zstdCompressSync(bytes: Uint8Array, options: { params: Record<number, number> }): Uint8Array
   zstdDecompressSync(bytes: Uint8Array, options: { maxOutputLength: number; chunkSize: number }): Uint8Array

@@ -1,4 +1,4 @@
-// Where the add-on is: built on this machine, or brought by the package.
+// Locates the add-on: built on this machine, or prebuilt in the package.
 import { closeSync, existsSync, openSync, readSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -9,22 +9,22 @@ const SEGMENT_BYTES = 56
 const LOADER = 3
 const PATH_BYTES_MAX = 64
 
-/** `src/native` and `dist/native` lie equally deep below the package. */
+/** `src/native` and `dist/native` are equally deep below the package. */
 const packageFolder = fileURLToPath(new URL('../../', import.meta.url))
 
 export function addonPath(environment: NodeJS.ProcessEnv = process.env, folder = packageFolder): string {
   if (environment.MILLRACE_ADDON) return environment.MILLRACE_ADDON
   const built = join(folder, 'build', 'Release', 'millrace.node')
-  const brought = prebuiltPath(folder)
-  return existsSync(built) || !existsSync(brought) ? built : brought
+  const prebuilt = prebuiltPath(folder)
+  return existsSync(built) || !existsSync(prebuilt) ? built : prebuilt
 }
 
-/** The package has it for the usual machines. One build does for all versions of Node. */
+/** The package has prebuilt add-ons for the usual platforms. One build works with all versions of Node. */
 export function prebuiltPath(folder = packageFolder): string {
   return join(folder, 'prebuilds', `linux-${process.arch}-${libraryOf(process.execPath)}`, 'millrace.node')
 }
 
-/** Which C library a program runs with. Alpine's is musl. */
+/** Tells which C library a program uses. Alpine's is musl. */
 export function libraryOf(program: string): 'glibc' | 'musl' {
   const file = openSync(program, 'r')
   const read = (position: number, length: number): Buffer => {
@@ -33,7 +33,7 @@ export function libraryOf(program: string): 'glibc' | 'musl' {
     return bytes
   }
   try {
-    // An ELF file of 64 bits names its loader in a segment, whose place the program headers tell.
+    // A 64-bit ELF file names its loader in a segment, which the program headers locate.
     const header = read(0, ELF_HEADER_BYTES)
     const entryBytes = header.readUInt16LE(54)
     const entries = read(Number(header.readBigUInt64LE(32)), entryBytes * header.readUInt16LE(56))

@@ -1,11 +1,10 @@
-// The border to the kernel, as TypeScript sees it. Two implementations keep these contracts: the C++ add-on, and a
-// pure-Node stand-in for one shard (MILLRACE_NATIVE=off). Every constant below is exported by the add-on too, and the
-// loader asserts that both agree.
+// The native interface, as TypeScript sees it. It has two implementations: the C++ add-on, and a pure-Node stand-in for
+// one shard (MILLRACE_NATIVE=off). The add-on exports every constant below too, and the loader asserts that both agree.
 //
-// Nothing here is an object per frame, per batch or per record: the two sides meet in typed arrays ("tables") that
-// are made once, and a call crosses the border once per tick.
+// Nothing here is an object per frame, batch or record. The two sides share typed arrays ("tables") that are created
+// once, and one call per tick crosses between them.
 
-/** One SharedArrayBuffer a shard, mapped into every isolate; only its own shard hands out its blocks. */
+/** A shard's SharedArrayBuffer, mapped into every isolate. Only that shard allocates its blocks. */
 export type ArenaBytes = Uint8Array
 
 // ---------------------------------------------------------------------------------------------------------------
@@ -13,25 +12,28 @@ export type ArenaBytes = Uint8Array
 
 /** Words of one row of `ReactorTables.events`. */
 export const EVENT_WORDS = 4
-/** `[FRAME, connection, offset, length]`: a whole frame in the own arena, its 4-byte length prefix left out. */
+/** `[FRAME, connection, offset, length]`: a complete frame in the local arena, without its 4-byte length prefix. */
 export const EVENT_FRAME = 1
 /**
- * `[CLOSED, connection, reason, detail]`, once a connection: no more frames come. The detail of CLOSED_BY_ERROR is the errno,
- * of CLOSED_BAD_FRAME_LENGTH the length, of the others 0. After CLOSED_BY_PEER (it sent FIN, but may still read) rows for it are carried out and their tokens come back until SEND_CLOSE or SEND_FORGET; after any other
- * reason its socket is closed, and rows for it only give their tokens back. Its number is free after SEND_FORGET.
+ * `[CLOSED, connection, reason, detail]`, once per connection: no more frames come. The detail is the errno for
+ * CLOSED_BY_ERROR, the length for CLOSED_BAD_FRAME_LENGTH, and else 0. After CLOSED_BY_PEER (the remote end sent FIN,
+ * but may still read) its send rows are carried out and their tokens return, until SEND_CLOSE or SEND_FORGET. After any
+ * other reason the socket is closed, and its rows only return their tokens. The connection's number is free after
+ * SEND_FORGET.
  */
 export const EVENT_CLOSED = 2
 /**
- * `[NEED, connection, length, key]`: a frame of `length` bytes that no block can hold, or that is longer than a connection
- * without SEND_TRUST may begin; `key` is its first four bytes (API key and version). Answer with SEND_ASSIGN or SEND_CLOSE.
+ * `[NEED, connection, length, key]`: a frame of `length` bytes that fits no block, or is longer than a connection may
+ * send before SEND_TRUST. `key` is its first four bytes (API key and version). The owner must follow with SEND_ASSIGN
+ * or SEND_CLOSE.
  */
 export const EVENT_NEED = 3
 /**
- * `[SENT, connection, token, 0]`: the leased bytes of that token, and all before them on the connection, have left, or
- * never will. Exactly once a token; a row with a token below zero has none.
+ * `[SENT, connection, token, 0]`: the token's leased bytes, and all before them on the connection, have been sent or
+ * never will be. It comes exactly once per token. A row with a negative token gets none.
  */
 export const EVENT_SENT = 4
-/** `[IDLE, connection, 0, 0]`: nothing has come or left for `idleMs`; said again after as long. */
+/** `[IDLE, connection, 0, 0]`: nothing was received or sent for `idleMs`. It repeats at that interval. */
 export const EVENT_IDLE = 5
 
 /** Reasons in EVENT_CLOSED. */
@@ -42,46 +44,57 @@ export const CLOSED_BY_US = 3
 export const CLOSED_OUTPUT_OVERFLOW = 4
 /** No SEND_TRUST came within `firstFrameMs`. */
 export const CLOSED_NO_REQUEST = 5
-/** A frame was begun and did not get on: see `progressMs`. */
+/** A partial frame made too little progress: see `progressMs`. */
 export const CLOSED_SLOW_FRAME = 6
 /** Output was blocked for `idleMs`. */
 export const CLOSED_SLOW_READER = 7
-/** SEND_EVICT has found that it reads nothing. */
+/** SEND_EVICT has found that the remote end reads nothing. */
 export const CLOSED_EVICTED = 8
 
-/** Words of one row of `ReactorTables.sends`; rows of one connection go out in the order they stand. */
+/** Words of one row of `ReactorTables.sends`. The rows of one connection are sent in table order. */
 export const SEND_WORDS = 8
-/** `[BYTES, connection, 0, offset, length]`: from the own arena; what can't leave at once is copied, so the bytes are free after flush. */
+/**
+ * `[BYTES, connection, 0, offset, length]`: from the local arena. Whatever cannot be sent at once is copied, so the
+ * bytes are free after the flush.
+ */
 export const SEND_BYTES = 1
 /** `[LEASED, connection, arena, offset, length, 0, 0, token]`: from any arena, never copied; EVENT_SENT returns the token. */
 export const SEND_LEASED = 2
 /**
- * `[FILE, connection, fd, positionLow, positionHigh, length, 0, token]`: by sendfile; EVENT_SENT returns the token. What is not
- * in the page cache is read first by a thread that may wait for it: the connection's answers wait meanwhile, and nobody else.
- * A few KiB that are there are copied instead, and leave in one call with what is beside them.
+ * `[FILE, connection, fd, positionLow, positionHigh, length, 0, token]`: by sendfile; EVENT_SENT returns the token. A
+ * background thread first reads whatever is not in the page cache, and only this connection's responses wait for that.
+ * A few cached KiB are copied instead, and sent in one call with their neighbors.
  */
 export const SEND_FILE = 3
-/** `[CLOSE, connection]`: closed after the rows before it are sent as far as they go at once; the rest is dropped. */
+/**
+ * `[CLOSE, connection]`: closes the socket after sending what it accepts at once of the earlier rows. The rest is
+ * dropped.
+ */
 export const SEND_CLOSE = 4
-/** `[FORGET, connection]`: after EVENT_CLOSED only: closed like SEND_CLOSE, and the number may be used again. */
+/** `[FORGET, connection]`: only after EVENT_CLOSED. Closes like SEND_CLOSE, and frees the number for reuse. */
 export const SEND_FORGET = 5
 /**
- * `[ASSIGN, connection, offset]`: where the frame of EVENT_NEED goes: `length` bytes of the own arena from `offset` (a block's
- * start). The owner holds that block once and hands the hold over: it becomes that of the frame's EVENT_FRAME, or is given
- * up if the connection ends before.
+ * `[ASSIGN, connection, offset]`: the place for the frame of EVENT_NEED, `length` bytes of the local arena from
+ * `offset` (a block's start). The owner holds that block once and hands the hold over. It becomes the hold of the
+ * frame's EVENT_FRAME, or is released if the connection ends first.
  */
 export const SEND_ASSIGN = 6
-/** `[PAUSE, connection]`, `[RESUME, connection]`: stop and go on reading its socket. Frames already split still come. */
+/**
+ * `[PAUSE, connection]`, `[RESUME, connection]`: stop and resume reading the socket. Frames that are already split
+ * still come.
+ */
 export const SEND_PAUSE = 7
 export const SEND_RESUME = 8
-/** `[TRUST, connection]`: it has sent a valid request: its frames may be long, and it need not send more. */
+/** `[TRUST, connection]`: it has sent a valid request, which lifts `firstFrameBytesMax` and `firstFrameMs`. */
 export const SEND_TRUST = 9
-/** `[EVICT, connection, ms]`: if its output is blocked and nothing of it has left for `ms`, its end: CLOSED_EVICTED. */
+/**
+ * `[EVICT, connection, ms]`: closes it with CLOSED_EVICTED if its output is blocked and has made no progress for `ms`.
+ */
 export const SEND_EVICT = 10
 
 /**
- * Words of `ReactorTables.window`: the two blocks that the next receives go to, an offset of -1 for none. The owner writes
- * only where it finds -1 (the spare, as a rule), from a tick's events on up to its flush.
+ * Words of `ReactorTables.window`: the two blocks that the next receives go to, with an offset of -1 for none. The
+ * owner writes only where it finds -1 (usually the spare), between a tick's events and its flush.
  */
 export const WINDOW_OFFSET = 0
 export const WINDOW_END = 1
@@ -89,7 +102,7 @@ export const WINDOW_SPARE_OFFSET = 2
 export const WINDOW_SPARE_END = 3
 export const WINDOW_WORDS = 4
 
-/** Words of `ReactorTables.counters`, all ever-growing and wrapping at 2^32. */
+/** Words of `ReactorTables.counters`. All only grow, and wrap at 2^32. */
 export const COUNTER_TICKS = 0
 export const COUNTER_RECEIVE_CALLS = 1
 export const COUNTER_SEND_CALLS = 2
@@ -100,9 +113,9 @@ export const COUNTER_SENT_BYTES = 6
 export const COUNTER_SENDFILE_BYTES = 8
 export const COUNTER_COPIED_OUTPUT_BYTES = 10
 export const COUNTER_MOVED_INPUT_BYTES = 12
-/** Of files that were sent: what was not in the page cache, what was read ahead for the next answer included. */
+/** Bytes of sent files that were not in the page cache, including the read-ahead for the next response. */
 export const COUNTER_COLD_READ_BYTES = 14
-/** How often an answer had to wait for such bytes. (The stand-in counts neither.) */
+/** How often a response had to wait for such bytes. The stand-in counts neither. */
 export const COUNTER_COLD_READS = 16
 export const COUNTER_WORDS = 17
 
@@ -113,22 +126,26 @@ export const WAIT_NONE = -1
 export interface ReactorTables {
   /** Every shard's arena by shard number. */
   arenas: readonly ArenaBytes[]
-  /** The number of the own arena: frames are received into it, SEND_BYTES and SEND_ASSIGN speak of it. */
+  /** The number of the local arena. Frames are received into it, and SEND_BYTES and SEND_ASSIGN refer to it. */
   own: number
   /**
-   * How many holders each block of the own arena has. The reactor adds one for each EVENT_FRAME, which the receiver of
-   * the event gives back; it takes one away when it has done with a window block. Plain words of one thread.
+   * The hold count of each block of the local arena. The reactor adds one for each EVENT_FRAME, which the event's
+   * receiver releases, and releases one when it has finished with a window block. One thread uses the words, without
+   * atomics.
    */
   blockHolders: Int32Array
   /** At least 32 KiB. */
   blockBytes: number
-  /** The receive window. The owner puts in blocks it holds once (one holder); the reactor gives that hold up when a block is full. */
+  /**
+   * The receive window. The owner puts in blocks with one hold each, which the reactor releases when the block is full.
+   */
   window: Int32Array
-  /** The same for the connections of `connect`: they have memory of their own, whatever comes by the others. */
+  /**
+   * The window for outbound connections (`connect`), so that they have memory however much the accepted ones receive.
+   */
   openedWindow: Int32Array
   /**
-   * At least 128 rows. A receive takes no more bytes than these have room for, 12 a row: 21,848 rows let it take the 256 KiB
-   * that it takes at most.
+   * At least 128 rows. A receive takes at most 12 bytes for each free row, so 21,848 rows allow its limit of 256 KiB.
    */
   events: Int32Array
   sends: Int32Array
@@ -139,16 +156,19 @@ export interface ReactorTables {
   outputBytesMax: number
   /** Above this the connection is not read until its queue is empty again. */
   outputBytesHigh: number
-  /** Beyond this, of all connections, the one with most is closed (CLOSED_OUTPUT_OVERFLOW), as often as it takes. */
+  /**
+   * If all connections together exceed this, the one with the most is closed (CLOSED_OUTPUT_OVERFLOW) until they do
+   * not.
+   */
   heldOutputBytesMax: number
-  /** At most this many connections; `add` refuses more (ENOBUFS). */
+  /** The connection limit. `add` rejects more with ENOBUFS. */
   connectionsMax: number
-  /** A longer frame asks (EVENT_NEED) until SEND_TRUST. */
+  /** Before SEND_TRUST, a longer frame causes EVENT_NEED. */
   firstFrameBytesMax: number
-  /** What a connection has for SEND_TRUST to come. */
+  /** The timeout for a new connection's SEND_TRUST. */
   firstFrameMs: number
   /**
-   * Of a frame that is begun 4 KiB and a 64th of its length, or its end, must come in each such interval; in each second
+   * A partial frame must complete, or grow by 4 KiB and a 64th of its length, in each such interval; in each second
    * while frames wait for memory. Time in which its socket is not read does not count.
    */
   progressMs: number
@@ -160,27 +180,28 @@ export interface ReactorTables {
 /**
  * One shard's sockets: receives into the arena, splits length-prefixed frames, calls back once a tick, sends at its end.
  *
- * Thread:  the one that made it, which it does not keep alive; `close` before that thread's environment goes.
- * Memory:  input goes bump-wise into the window's blocks, shared by all connections, so that small frames lie dense. A
- *          frame that does not fit the rest of its block is moved to the next block; one longer than a block asks
- *          (EVENT_NEED). Of an unfinished frame up to 4 KiB are kept outside the arena, so an idle connection holds none.
- *          With no block left in their window no sockets are read: back-pressure is TCP's.
- * Order:   `tick(events)` is called after each poll that brought events, a doorbell or the deadline, or that used up a block
- *          of the window, so that another one can be put in: what waits for it goes on in the flush. One receive a
- *          connection a tick. The callback ends with exactly one `flush`; `flush` may also be called from outside a tick.
- * Time:    deadlines are looked at once a second at most, and not before one is due: no timer for each connection.
- * Errors:  the constructor and `add` throw `{ code, errno }`; a socket's errors are EVENT_CLOSED.
+ * Thread:  the one that created it, which it does not keep alive. Call `close` before that thread's environment ends.
+ * Memory:  input is bump-allocated in the window's blocks, shared by all connections, so that small frames are dense.
+ *          A frame that does not fit the rest of its block moves to the next, and one longer than a block causes
+ *          EVENT_NEED. Up to 4 KiB of a partial frame are kept outside the arena, so an idle connection holds no
+ *          block. With no block left in their window sockets are not read, and TCP provides the backpressure.
+ * Order:   `tick(events)` is called after each poll that brought events, a doorbell or the deadline, or that used up
+ *          a window block. Frames that wait for a new block continue in the flush. A connection gets one receive
+ *          a tick. The callback ends with exactly one `flush`, which may also be called outside a tick.
+ * Time:    timeouts are checked once a second at most, and only when one is due. No connection has a timer.
+ * Errors:  the constructor and `add` throw `{ code, errno }`. A socket's errors are reported by EVENT_CLOSED.
  */
 export interface Reactor {
   /**
-   * Takes a connected stream socket's descriptor and owns it: a socket that it refuses (by throwing) is closed. Sets
-   * non-blocking and TCP_NODELAY. Returns the connection's number. `isTrusted`: as after SEND_TRUST.
+   * Takes ownership of a connected stream socket's file descriptor, and closes it if it throws. Sets non-blocking mode
+   * and TCP_NODELAY. Returns the connection's number. `isTrusted` has the effect of SEND_TRUST.
    */
   add(descriptor: number, isTrusted?: boolean): number
   /**
-   * Opens a connection to a numeric address (IPv4 or IPv6). Returns its number at once: rows for it are carried out when it is
-   * there, and if it never is, EVENT_CLOSED has the errno. Its frames are answers. They begin with a correlation id, which is
-   * the key of EVENT_NEED then. It is trusted, as after SEND_TRUST. Throws `{ code, errno }` if there is no socket to be had.
+   * Opens a connection to a numeric address (IPv4 or IPv6), and returns its number at once. Its rows are carried out
+   * once it is established; if that fails, EVENT_CLOSED has the errno. Its frames are responses, so the key of
+   * EVENT_NEED is a correlation id. It is trusted, as after SEND_TRUST. Throws `{ code, errno }` if no socket can be
+   * created.
    */
   connect(address: string, port: number): number
   /**
@@ -192,16 +213,16 @@ export interface Reactor {
   /** The descriptor that other threads ring with `ringDoorbell` to have `tick` called (the stand-in has none: -1). */
   readonly doorbell: number
   /**
-   * Lets go of a connection between two frames: returns its descriptor, which is the caller's from now on; its number is free.
-   * -1, and nothing has changed, while a frame is begun, an answer has not left, or events wait for room. Not within a poll's
-   * events: after the flush. (The stand-in, which has one shard, gives none away.)
+   * Detaches a connection between two frames: returns its file descriptor, which the caller then owns, and frees its
+   * number. Returns -1 and changes nothing while a frame is partial, a response is unsent, or events wait for room.
+   * Call it after the flush, not within a poll's events. The stand-in has one shard, and always returns -1.
    */
   release(connection: number): number
-  /** The peer's address and port, as text for a log line; empty for a number that is free. */
+  /** The remote address and port, as text for a log line; empty for a free number. */
   peer(connection: number): string
   /**
-   * Closes every socket, gives up the window's and the unfinished frames' holds and stops polling; no event comes any more,
-   * tokens that are out are void. Nobody may ring the doorbell after it. Safe to call twice.
+   * Closes every socket, releases the holds of the window and of partial frames, and stops polling. No more events
+   * come, and outstanding tokens are void. The doorbell must not be rung afterwards. Safe to call twice.
    */
   close(): void
 }
@@ -211,32 +232,36 @@ export type OnTick = (eventCount: number) => void
 // Acceptor: listening sockets, on the control thread.
 
 /**
- * Listens, without keeping its thread alive, and hands accepted descriptors to its callback: `(descriptor, listener, address)`, where `listener` is what
- * `listen` was called with and `address` is the peer's, without its port. The descriptor belongs to the callee. Out of descriptors (EMFILE): accepting rests 100 ms, and the
- * connection waits in the backlog.
+ * Listens without keeping its thread alive, and passes accepted sockets to its callback as `(descriptor, listener,
+ * address)`. `listener` is the argument of `listen`, and `address` the remote address without its port. The callee owns
+ * the file descriptor. When the process runs out of them (EMFILE), accepting backs off for 100 ms, and the connection
+ * waits in the backlog.
  */
 export interface Acceptor {
   /** Binds a numeric address (IPv4 or IPv6) with SO_REUSEADDR; port 0 picks one. Returns the bound port. Throws `{ code, errno }`. */
   listen(listener: number, address: string, port: number, backlog: number): number
-  /** Accepts nothing for so long: what connects meanwhile waits in the backlog. */
+  /** Accepts nothing for `ms`. New connections wait in the backlog meanwhile. */
   rest(ms: number): void
   close(): void
 }
 export type OnAccepted = (descriptor: number, listener: number, address: string) => void
 
 // ---------------------------------------------------------------------------------------------------------------
-// DiskQueue: writes and syncs off the event loop.
+// DiskQueue: writes and fsyncs off the event loop.
 
 /** Words of a queue's `progress` (shared memory, read with Atomics). Tickets count from 1; after 2^31 - 1 comes 1 again. */
 export const PROGRESS_WRITTEN = 0
-/** The last ticket that is done: written, and synced where asked. */
+/** The last ticket that is done: written, and fsynced if that was requested. */
 export const PROGRESS_DONE = 1
-/** The ticket whose write or sync failed first, and its errno, set before it; no later ticket is carried out or counted. */
+/**
+ * The first ticket whose write or fsync failed, and its errno, which is stored first. No later ticket is carried out or
+ * counted.
+ */
 export const PROGRESS_FAILED = 2
 export const PROGRESS_ERRNO = 3
-/** 1 while a write finds no room (ENOSPC, EDQUOT) and is tried again until there is; the doorbell tells of it, and of its end. */
+/** 1 while a write is being retried on a full disk (ENOSPC, EDQUOT). The doorbell rings at each change. */
 export const PROGRESS_WAITING = 4
-/** The owner's word: 1 for writes to wait so. While it is 0, no room is a failure as any other. */
+/** Set by the owner: 1 makes writes wait on a full disk. While it is 0, a full disk is a failure like any other. */
 export const PROGRESS_PATIENT = 5
 export const PROGRESS_WORDS = 6
 
@@ -246,82 +271,88 @@ export const SLICE_WORDS = 3
 /** Flags of `DiskQueue.submit`. */
 /** Gather into the queue's own aligned buffer, pad with zeros to 4 KiB, one write. Needs position % 4096 = 0. */
 export const DISK_ALIGNED = 1
-/** fdatasync after the write. With no slices: only the sync. */
+/** fdatasync after the write. With no slices: only the fsync. */
 export const DISK_SYNC = 2
 /** Ring the doorbell when written too, not only when done. */
 export const DISK_RING_WRITTEN = 4
 /**
- * Alone: a small write is done before `submit` returns, without the thread, where it is not likely to wait for the disk: the queue
- * has nothing under way, and such writes were quick lately. `progress` says so then, and no doorbell. (The stand-in never does.)
+ * Only without other flags. A small write is done inline, before `submit` returns, if it is unlikely to block: the
+ * queue has nothing in flight, and such writes were quick lately. `progress` shows it then, and no doorbell rings. The
+ * stand-in never does this.
  */
 export const DISK_HERE = 8
 /**
- * The whole 4 KiB blocks of the write go past the page cache, where the filesystem allows it, in pieces of `alignedBytesMax`. The file is
- * the same as after any other write, and needs its sync as well. Not with DISK_ALIGNED. (The stand-in uses the page cache.)
+ * The write's whole 4 KiB blocks bypass the page cache, where the file system allows it, in pieces of
+ * `alignedBytesMax`. The file ends up as after any other write, and still needs its fsync. It excludes DISK_ALIGNED.
+ * The stand-in uses the page cache.
  */
 export const DISK_UNCACHED = 32
 /**
- * No client waits for this ticket. Its doorbell may come with that of the next unhurried one, and its sync may first begin to write back
- * the files of the unhurried syncs behind it.
+ * No client waits for this ticket. Its doorbell may be merged with that of the next unhurried one, and its fsync may
+ * first start writeback for the files of the unhurried fsyncs queued after it.
  */
 export const DISK_UNHURRIED = 64
 
 /**
- * One thread that carries out writes in the order they were submitted. It begins with the first.
+ * One thread that carries out writes in the order of submission. The first write starts the thread.
  *
- * Thread:  submit from the one that made it. Completion is published in `progress` and by the reactor's doorbell.
- * Memory:  the slices' bytes are read until the ticket is written: leave them alone till then. The table itself is copied.
- *          Arenas and progress are held until `close`. The doorbell is duplicated: the reactor may close first.
- * Errors:  the first failure stops the queue for good (a failed sync is never retried). `submit` throws RangeError for a
- *          slice outside of its arena, more than `alignedBytesMax`, or a position that is none.
- * Ending:  an environment that goes without `close` ends the thread after the write or sync it is at, and drops the rest.
+ * Thread:  submit from the one that created it. Completion is published in `progress` and by the reactor's doorbell.
+ * Memory:  the slices' bytes must not change until the ticket is written. The table itself is copied. Arenas and
+ *          progress are held until `close`. The doorbell is duplicated, so the reactor may close first.
+ * Errors:  the first failure stops the queue for good: a failed fsync is never retried. `submit` throws RangeError
+ *          for a slice outside of its arena, more than `alignedBytesMax`, or an invalid position.
+ * Ending:  if the environment ends without `close`, the thread finishes its current write or fsync and drops the rest.
  */
 export interface DiskQueue {
   /**
-   * Writes the slices one after the other to `descriptor` at `position`. Returns the ticket, or 0 if 64 are under way.
+   * Writes the slices one after the other to `descriptor` at `position`. Returns the ticket, or 0 if 64 are in flight.
    */
   submit(descriptor: number, position: number, slices: Int32Array, sliceCount: number, flags: number): number
   /**
-   * Waits for what is under way, then ends the thread. (The stand-in can't wait: it carries it out afterwards, so leave
-   * descriptors open until PROGRESS_DONE says so.) Safe to call twice.
+   * Waits for the tickets in flight, then ends the thread. The stand-in cannot wait, and completes them afterwards, so
+   * leave file descriptors open until PROGRESS_DONE says so. Safe to call twice.
    */
   close(): void
 }
 
 // ---------------------------------------------------------------------------------------------------------------
-// DiskRing: a small write and its sync, without a thread between.
+// DiskRing: a small write and its fsync, without a thread between.
 
-/** The most that one write takes. */
+/** The size limit of one write. */
 export const RING_BYTES_MAX = 16_384
 
 /**
- * Flag of `DiskRing.submit`: it returns when the write is synced, or with DISK_RING_WRITTEN when it is written; after a millisecond at the
- * latest. `poll` tells which. The doorbell rings only for what comes later, and in rare cases misses that: poll again after a while.
+ * Flag of `DiskRing.submit`: it blocks until the write is fsynced, or with DISK_RING_WRITTEN until it is written, for a
+ * millisecond at most. `poll` tells which. The doorbell rings only for later progress, and in rare cases misses it, so
+ * poll again after a while.
  */
 export const DISK_WAIT = 16
-/** Flag of `DiskRing.submit`, alone: the doorbell does not ring for this write before the next `poll`. No thread is woken for its sync. */
+/**
+ * Flag of `DiskRing.submit`, only without others: the doorbell does not ring for this write before the next `poll`. No
+ * thread is woken for its fsync.
+ */
 export const DISK_QUIET = 128
 
-/** What `DiskRing.poll` says of the last write; below zero it failed, with that errno. */
+/** The states of the last write that `DiskRing.poll` returns. A negative result is the errno of a failure. */
 export const RING_UNDER_WAY = 0
 export const RING_WRITTEN = 1
 export const RING_SYNCED = 2
-/** Not done for want of room, on the disk or in memory: all of it is to be written anew, by a `DiskQueue`, which can wait. */
+/** The disk is full or memory is short. The whole write must be repeated by a `DiskQueue`, which can wait. */
 export const RING_REFUSED = 3
 
 /**
- * One aligned write at a time, each with its sync, carried out by the kernel alone (io_uring). No thread is woken to begin
- * it, so a small one is durable in two thirds of the time; `submit` costs the caller what the thread would have done.
+ * One aligned write at a time, each with its fsync, carried out by the kernel alone (io_uring). No thread is woken to
+ * start it, so a small one is durable in two thirds of the time. In return, `submit` does the work of that thread.
  *
- * Thread:  the one that made it. The doorbell rings when a write is synced or has failed; with DISK_RING_WRITTEN also
- *          when it is written.
+ * Thread:  the one that created it. The doorbell rings when a write is fsynced or has failed; with DISK_RING_WRITTEN
+ *          also when it is written.
  * Memory:  `submit` copies the slices.
- * Errors:  the constructor throws `{ code, errno }` where the kernel has no io_uring, or allows none. `submit` throws
- *          RangeError for what `DiskQueue.submit` refuses, and while a write is under way.
- * Ending:  `close`, or the end of the environment, waits for the write that is under way.
+ * Errors:  the constructor throws `{ code, errno }` if the kernel has no io_uring, or forbids it. `submit` throws
+ *          RangeError for arguments that `DiskQueue.submit` rejects, and while a write is in flight.
+ * Ending:  `close`, or the end of the environment, waits for the write in flight.
  */
 export interface DiskRing {
-  /** From 1 to RING_BYTES_MAX bytes, padded with zeros to 4 KiB, at a position that is a multiple of it. */
+  /** Writes 1 to RING_BYTES_MAX bytes, padded with zeros to 4 KiB, at a position that is a multiple of 4 KiB. */
   submit(descriptor: number, position: number, slices: Int32Array, sliceCount: number, flags: number): void
   poll(): number
   /** Safe to call twice. */
@@ -329,50 +360,53 @@ export interface DiskRing {
 }
 
 // ---------------------------------------------------------------------------------------------------------------
-// Batches.
+// Batches. A run is a contiguous sequence of record batches, such as one partition's records in a request.
 
 /** Words of one row of `runs`: arena, offset, length, most batches to accept (the low 16 bits) and flags. */
 export const RUN_WORDS = 4
 export const RUN_BATCHES_MAX_MASK = 0xffff
 /**
- * Flag of a run: it comes from a log of the cluster's own (replay, replication), not from a client. Then these are no
- * faults: control batches, a base offset other than 0, gaps in the offset deltas and batches emptied (compaction), a
- * producer id without a sequence, a transactional batch without a producer id, an empty run.
+ * Flag of a run: it comes from a log of the cluster (replay, replication), not from a client. These are then valid:
+ * control batches, a base offset other than 0, gaps in the offset deltas and empty batches (compaction), a producer id
+ * without a sequence, a transactional batch without a producer id, an empty run.
  */
 export const RUN_TRUSTED = 1 << 16
-/** Flag of a run: compressed batches are opened, as far as the validator may, and their records checked. */
+/** Flag of a run: compressed batches are decompressed, within the validator's limit, and their records validated. */
 export const RUN_OPENS = 1 << 17
 /**
- * Words of one row of `runResults`: status, how many batches are good, the first one's row in `batches`, and where
- * validation stopped: the arena's offset of the batch at fault (or first left out), the run's end if OK.
+ * Words of one row of `runResults`: status, number of valid batches, the first one's row in `batches`, and where
+ * validation stopped. That is the arena offset of the invalid or first omitted batch, or the run's end if it is OK.
  */
 export const RUN_RESULT_WORDS = 4
 
-/** Statuses of a run. A client's run that is not OK is refused as a whole; a replay may use the good batches before the fault. */
+/**
+ * Statuses of a run. A client's run that is not OK is rejected as a whole. Replay may use the valid batches before the
+ * error.
+ */
 export const RUN_OK = 0
-/** Truncated, a length that lies, or a header field out of its range (compression codec). */
+/** The batch is truncated, has a wrong length, or has a header field out of range (compression codec). */
 export const RUN_CORRUPT = 1
 /** The CRC-32C of attributes..end differs. */
 export const RUN_BAD_CRC = 2
 /** A magic other than 2. */
 export const RUN_BAD_MAGIC = 3
 /**
- * Well-formed, but against a rule: no batch, record count, offset deltas not 0..n-1, a record that overruns or does not
- * fill its length; from a client also a control batch, a base offset other than 0, a producer id without a sequence, a
- * transactional batch without a producer id.
+ * The batch is well-formed but breaks a rule: no batch, a wrong record count, offset deltas other than 0..n-1, a record
+ * that overruns or does not fill its length. From a client also: a control batch, a base offset other than 0, a
+ * producer id without a sequence, a transactional batch without a producer id.
  */
 export const RUN_INVALID_RECORD = 4
-/** More batches than accepted. */
+/** The run has more batches than it may. */
 export const RUN_TOO_MANY = 5
-/** No room in `batches` any more: validate the rest, from where this stopped, in the next call. */
+/** `batches` is full. Validate the rest in another call, from where this one stopped. */
 export const RUN_TABLE_FULL = 6
-/** The records take more than `openedBytesMax` when they are uncompressed: a `BatchOpener` refuses such a batch. */
+/** The decompressed records exceed `openedBytesMax`. A `BatchOpener` rejects such a batch. */
 export const RUN_TOO_LONG = 7
 
 /** Words of one row of `batches`. */
 export const BATCH_WORDS = 18
-export const BATCH_OFFSET = 0 // of the batch's first byte in the arena
-export const BATCH_LENGTH = 1 // whole, with the 12 bytes before its length field's count
+export const BATCH_OFFSET = 0 // the arena offset of the batch's first byte
+export const BATCH_LENGTH = 1 // including the 12 bytes that its length field does not count
 export const BATCH_RECORD_COUNT = 2
 export const BATCH_ATTRIBUTES = 3
 export const BATCH_PRODUCER_ID = 4 // 64-bit, low word first
@@ -386,40 +420,48 @@ export const BATCH_FLAGS = 13
 export const BATCH_BASE_OFFSET = 14 // 64-bit, low word first, as it came
 
 /**
- * 64-bit, low word first: the smallest of the timestamps that are not -1, or -1 if there are none. Both timestamps are held
- * between -2^52 and 2^52.
+ * 64-bit, low word first: the smallest timestamp other than -1, or -1 if there is none. Both timestamps are clamped to
+ * ±2^52.
  */
 export const BATCH_MIN_TIMESTAMP = 16
 
 /** Bit of BATCH_FLAGS: a record has a null key. */
 export const BATCH_HAS_NULL_KEY = 1
-/** Bit of BATCH_FLAGS: the header of a client's batch does not have the largest timestamp of its records, which is in the row. */
+/**
+ * Bit of BATCH_FLAGS: the max timestamp in a client's batch header is not the largest of its records. The row has the
+ * right one.
+ */
 export const BATCH_HAS_LATER_RECORD = 2
 /**
- * Bit of BATCH_FLAGS: the batch is compressed and was not opened. Null keys are not known then, and the timestamps are those
- * that the header tells: the first record has the base timestamp.
+ * Bit of BATCH_FLAGS: the batch is compressed and was not decompressed. Null keys are unknown then, and the timestamps
+ * come from the header, taking the base timestamp for the first record's.
  */
 export const BATCH_IS_UNOPENED = 4
 /**
- * Validates runs of record batches (format v2) where they lie, record by record. Compressed ones are opened with RUN_OPENS, if
- * the records take no more than `openedBytesMax` uncompressed. Words that hold an offset or a length are unsigned (`>>> 0`).
+ * Validates runs of record batches (format v2) in place, record by record. With RUN_OPENS it decompresses compressed
+ * ones, up to `openedBytesMax` of records. Words that hold an offset or a length are unsigned (`>>> 0`).
  *
- * Order:  one batch is checked for 61 bytes, length, magic, CRC, codec, counts and client's rules, records, in this
- *         order; the first fault is the run's status. Runs don't influence each other, but for the room in `batches`.
- * Errors: throws RangeError for a run outside of its arena or tables that are too short.
+ * Order:  a batch is checked for 61 bytes, length, magic, CRC, codec, counts and client rules, and records, in this
+ *         order. The first error is the run's status. Runs are independent, except for the room in `batches`.
+ * Errors: throws RangeError for a run outside of its arena, or tables that are too short.
  */
 export interface BatchValidator {
   validate(runs: Int32Array, runCount: number, runResults: Int32Array, batches: Int32Array): void
 }
 
-/** Batches that an opener holds at a time. */
+/** The number of batches that an opener holds at a time. */
 export const OPENER_SLOTS = 256
-/** Words of `OpenerTables.progress`: how many batches are done, which wraps; and whether the doorbell has rung. */
+/**
+ * Words of `OpenerTables.progress`: the number of completed batches, which wraps, and whether the doorbell has rung.
+ */
 export const OPENER_DONE = 0
 export const OPENER_RUNG = 1
 export const OPENER_WORDS = 2
 
-/** All in shared memory. The n-th batch has row `n % OPENER_SLOTS` of both tables, as `BatchValidator.validate` fills them. */
+/**
+ * The tables are in shared memory. The n-th batch has row `n % OPENER_SLOTS` of both, as `BatchValidator.validate`
+ * fills them.
+ */
 export interface OpenerTables {
   readonly progress: Int32Array
   readonly results: Int32Array
@@ -427,24 +469,24 @@ export interface OpenerTables {
 }
 
 /**
- * One thread that validates clients' batches with RUN_OPENS, in the order they were submitted. It begins with the first.
+ * One thread that decompresses and validates clients' batches, in the order of submission. The first batch starts it.
  *
- * Thread:   submit from the one that made it. Clear OPENER_RUNG before you look at OPENER_DONE: the doorbell rings once for
- *           each time.
- * Memory:   the batch's bytes, and its rows from `submit` to OPENER_DONE, belong to the thread.
- * Errors:   `submit` throws RangeError for a batch outside of its arena. Never submit more than OPENER_SLOTS that are not done.
+ * Thread:   submit from the one that created it. Clear OPENER_RUNG before reading OPENER_DONE: the doorbell rings
+ *           once after each clearing.
+ * Memory:   from `submit` to OPENER_DONE, the batch's bytes and its rows belong to the thread.
+ * Errors:   `submit` throws RangeError for a batch outside of its arena. At most OPENER_SLOTS may be in flight.
  */
 export interface BatchOpener {
   submit(arena: number, offset: number, length: number): void
-  /** Waits for the batch that is being opened; the others are dropped. Safe to call twice. */
+  /** Waits for the batch in progress, and drops the others. Safe to call twice. */
   close(): void
 }
 
 // ---------------------------------------------------------------------------------------------------------------
 
-/** A name is looked up again when it is asked for so long after its last look-up has ended. */
+/** A name is looked up again when it is requested this long after its last lookup ended. */
 export const NAME_REFRESH_MS = 250
-/** Beyond so many names, the one that was looked up longest ago is forgotten. */
+/** Beyond this many names, the one that was looked up longest ago is evicted. */
 export const NAMES_MAX = 4096
 
 /** A name with neither addresses nor an error is being looked up for the first time. */
@@ -464,7 +506,7 @@ export type ResolveName = (host: string) => ResolvedName
 
 // ---------------------------------------------------------------------------------------------------------------
 
-/** What an implementation offers; `src/native/load.ts` picks one. */
+/** The interface of both implementations. `src/native/load.ts` picks one. */
 export interface Native {
   readonly kind: 'addon' | 'stand-in'
   createReactor(tables: ReactorTables, onTick: OnTick): Reactor
@@ -476,26 +518,26 @@ export interface Native {
     alignedBytesMax: number,
   ): DiskQueue
   createDiskRing(arenas: readonly ArenaBytes[], doorbell: number): DiskRing
-  /** `openedBytesMax`: of records, uncompressed, for RUN_OPENS. */
+  /** `openedBytesMax` limits the decompressed records of a batch, for RUN_OPENS. */
   createBatchValidator(arenas: readonly ArenaBytes[], openedBytesMax: number): BatchValidator
-  /** Null where compressed batches can't be opened. */
+  /** Returns null if the implementation cannot decompress batches. */
   createBatchOpener(
     arenas: readonly ArenaBytes[],
     tables: OpenerTables,
     doorbell: number,
     openedBytesMax: number,
   ): BatchOpener | null
-  /** CRC-32C (Castagnoli) of `bytes[offset, offset + length)`, going on from `seed` (0 to start). Unsigned. */
+  /** The unsigned CRC-32C (Castagnoli) of `bytes[offset, offset + length)`, continuing from `seed` (0 to start). */
   crc32c(bytes: Uint8Array, offset: number, length: number, seed: number): number
-  /** Has the reactor whose `doorbell` this is tick soon. From any thread. */
+  /** Makes the doorbell's reactor tick soon. Any thread may call it. */
   ringDoorbell(doorbell: number): void
   /** Pins the calling thread to one CPU. Throws `{ code, errno }`. */
   pinThread(cpu: number): void
-  /** What `top -H` and /proc call the calling thread: 1 to 15 bytes. */
+  /** Sets the calling thread's name in `top -H` and /proc: 1 to 15 bytes. */
   nameThread(name: string): void
   /**
-   * Locks the whole file until its descriptor is closed, which must be open for writing. Throws `{ code, errno, syscall }`:
-   * EAGAIN, if another has it locked.
+   * Locks the whole file until its file descriptor, which must be open for writing, is closed. Throws `{ code, errno,
+   * syscall }`, with EAGAIN if another process has the lock.
    */
   lockFile(descriptor: number): void
   readonly resolveName: ResolveName

@@ -1,7 +1,7 @@
-// Picks the implementation of the border: the C++ add-on, or with MILLRACE_NATIVE=off the pure-Node stand-in.
+// Picks the native implementation: the C++ add-on, or with MILLRACE_NATIVE=off the pure-Node stand-in.
 //
-// Called once a thread. A missing add-on is an error, never a silent step down to the slow implementation; an add-on
-// built from other sources than this JavaScript is found out by its constants.
+// Each thread calls it once. A missing add-on is an error, never a silent fallback to the slow implementation. An
+// add-on built from other sources than this JavaScript is detected by its constants.
 import { existsSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { assert } from '../lib/assert.ts'
@@ -23,7 +23,7 @@ import type {
 import * as contract from './contract.ts'
 import { standIn } from './stand-in/stand-in.ts'
 
-/** What the add-on's module table holds. */
+/** The add-on's exports. */
 export interface Addon
   extends Pick<Native, 'crc32c' | 'ringDoorbell' | 'pinThread' | 'nameThread' | 'lockFile' | 'resolveName'> {
   readonly constants: Readonly<Record<string, number>>
@@ -43,7 +43,7 @@ export interface Addon
     doorbell: number,
     openedBytesMax: number,
   ) => BatchOpener
-  /** `crc32c` by tables, whatever the CPU: for the tests. */
+  /** The table-driven `crc32c`, whatever the CPU. Only tests use it. */
   readonly crc32cSoftware: Native['crc32c']
 }
 
@@ -56,7 +56,7 @@ export function loadNative(environment: NodeJS.ProcessEnv = process.env): Native
   return fromAddon(loadAddon(addonPath(environment)))
 }
 
-/** The bare module at `path`, its constants checked. */
+/** Loads the bare module at `path`, and checks its constants. */
 export function loadAddon(path: string = addonPath()): Addon {
   if (!existsSync(path)) {
     throw new Error(

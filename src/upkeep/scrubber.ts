@@ -250,7 +250,7 @@ export class Scrubber {
     }
   }
 
-  /** Resolves when so many bytes may be read. */
+  /** Resolves when this many bytes may be read. */
   async #throttle(bytes: number): Promise<void> {
     if (this.#isClosed) return
     if (this.#nowMs < this.#pieceMs) {

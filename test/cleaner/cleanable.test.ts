@@ -6,7 +6,7 @@ import type { PartitionLog } from '../../src/log/partition-log.ts'
 import { Transactions } from '../../src/log/producers/transactions.ts'
 import { logOf as segmentedLog } from '../log/segmented-log.ts'
 
-/** Offsets from 0 on, ten to a segment of so many bytes; the last one is active. */
+/** Offsets from 0 on, ten to a segment of this many bytes; the last one is active. */
 function logOf(sizes: readonly number[], config: Partial<TopicSettings> = {}): PartitionLog {
   const settings = {
     cleanupPolicy: { compact: true, delete: false },

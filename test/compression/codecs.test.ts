@@ -1,4 +1,4 @@
-// What Kafka's clients compress is opened, what comes out fits what was allowed, and bytes of strangers do no harm.
+// What Kafka's clients compress can be decompressed, the output respects its limit, and untrusted bytes do no harm.
 import { readFileSync } from 'node:fs'
 import { Worker } from 'node:worker_threads'
 import { gzipSync } from 'node:zlib'
@@ -51,7 +51,7 @@ test.each(golden)('$client, $codec', ({ batch }) => {
 
 describe.each(CODECS)('%s', (_, codec) => {
   test.each([0, 1, 100, 32 << 10, (64 << 10) + 1, 3 * MEGABYTE])(
-    '%i bytes there and back, and not one too many',
+    '%i bytes make a round trip, and exceed a limit of one less',
     (length) => {
       for (const bytes of [text(length), Buffer.alloc(length)]) {
         const compressed = compress(codec, bytes)
@@ -75,14 +75,14 @@ describe.each(CODECS)('%s', (_, codec) => {
     expect(Buffer.compare(decompress(codec, shared(compressed), MEGABYTE), bytes)).toBe(0)
   })
 
-  test('damage is an error of its own, or bytes within bounds', () => {
+  test('corrupt input gives a typed error, or output within the limit', () => {
     for (let seed = 1; seed <= 1500; seed++) {
       const random = new Random(seed)
       const bytes = text(random.below(random.chance(20) ? 200_000 : 2000), random)
-      const damaged = damage(Buffer.from(compress(codec, bytes)), random)
+      const corrupted = corrupt(Buffer.from(compress(codec, bytes)), random)
       const bytesMax = random.below(4000)
       try {
-        expect(decompress(codec, damaged, bytesMax).length, `seed ${seed}`).toBeLessThanOrEqual(bytesMax)
+        expect(decompress(codec, corrupted, bytesMax).length, `seed ${seed}`).toBeLessThanOrEqual(bytesMax)
       } catch (error) {
         const isTyped = error instanceof CorruptCompressionError || error instanceof DecompressedTooLongError
         if (!isTyped) throw new Error(`seed ${seed}`, { cause: error })
@@ -91,8 +91,8 @@ describe.each(CODECS)('%s', (_, codec) => {
   })
 })
 
-/** One to four of: a byte changed, a piece cut out, a piece doubled, the end gone, a length that lies. */
-function damage(bytes: Buffer, random: Random): Buffer {
+/** Applies one to four of: a changed byte, a removed piece, a doubled piece, a missing end, a wrong length. */
+function corrupt(bytes: Buffer, random: Random): Buffer {
   for (let i = random.below(4); i >= 0 && bytes.length > 0; i--) {
     const at = random.below(random.chance(2) ? bytes.length : Math.min(32, bytes.length))
     const end = Math.min(bytes.length, at + 1 + random.below(16))
@@ -120,7 +120,7 @@ describe('snappy', () => {
   const bytes = text(50_000)
   const xerial = Buffer.from(compress(Codec.Snappy, bytes))
 
-  test('versions in the header are not looked at', () => {
+  test('versions in the header are ignored', () => {
     for (const versions of ['01000000' + '01000000', '00000000' + 'ffffffff']) {
       const odd = Buffer.from(xerial)
       odd.write(versions, 8, 'hex')
@@ -128,7 +128,7 @@ describe('snappy', () => {
     }
   })
 
-  test('streams one behind the other are one', () => {
+  test('concatenated streams count as one', () => {
     const twice = decompress(Codec.Snappy, Buffer.concat([xerial, xerial]), MEGABYTE)
     expect(Buffer.compare(twice, Buffer.concat([bytes, bytes]))).toBe(0)
   })
@@ -153,7 +153,7 @@ describe('a bomb costs what is allowed, not what it holds', () => {
     expect(process.memoryUsage().rss - before).toBeLessThan(24 * MEGABYTE)
   })
 
-  test('snappy: a length that so few bytes cannot come to', () => {
+  test('snappy: a length that so few bytes cannot expand to', () => {
     const lie = Buffer.from([0xff, 0xff, 0xff, 0x7f, 0, 0])
     expect(() => decompress(Codec.Snappy, lie, 2 ** 30)).toThrow(CorruptCompressionError)
   })
@@ -170,10 +170,10 @@ test('threads have codecs of their own, and end with them', async () => {
   const url = new URL(`data:text/javascript,${encodeURIComponent(program)}`)
   for (let round = 0; round < 2; round++) {
     const workers = Array.from({ length: 3 }, () => new Worker(url))
-    const answers = workers.map(
+    const results = workers.map(
       (worker) => new Promise((resolve, reject) => worker.once('message', resolve).once('error', reject)),
     )
-    expect(await Promise.all(answers)).toEqual(workers.map(() => [true, true, true, true]))
+    expect(await Promise.all(results)).toEqual(workers.map(() => [true, true, true, true]))
     await Promise.all(workers.map((worker) => worker.terminate()))
   }
 })

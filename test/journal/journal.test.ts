@@ -468,7 +468,7 @@ describe('replay', () => {
     }
     for (const at of [0, 8, 70, 3000, 20_480, 20_480 + 9000, 2 * 20_480 + 64]) {
       world.corrupt(0, at)
-      await expect(world.replay(), `damaged at ${at}`).rejects.toThrow(CorruptJournalError)
+      await expect(world.replay(), `corrupt at ${at}`).rejects.toThrow(CorruptJournalError)
       world.corrupt(0, at)
     }
     // Writes that are no longer needed may be corrupt.
@@ -484,9 +484,9 @@ describe('replay', () => {
     for (const at of [0, 3000, 8192, 8192 + 4, 8192 + 3000]) {
       world.corrupt(0, at)
       // A file without its first write is skipped, unless it is the last one: then it counts as corrupt.
-      if (at > 0) expect(await world.replay(3), `damaged at ${at}`).toEqual({ offsets: [2, 3, 4], next: 6 })
+      if (at > 0) expect(await world.replay(3), `corrupt at ${at}`).toEqual({ offsets: [2, 3, 4], next: 6 })
       else for (const from of [3, 5]) await expect(world.replay(from)).rejects.toThrow(CorruptJournalError)
-      await expect(world.replay(1), `damaged at ${at}`).rejects.toThrow(CorruptJournalError)
+      await expect(world.replay(1), `corrupt at ${at}`).rejects.toThrow(CorruptJournalError)
       world.corrupt(0, at)
     }
   })
@@ -498,7 +498,7 @@ describe('replay', () => {
     }
     for (const at of [0, 4, 10, 24, 70]) {
       world.corrupt(0, at)
-      await expect(world.replay(), `damaged at ${at}`).rejects.toThrow(CorruptJournalError)
+      await expect(world.replay(), `corrupt at ${at}`).rejects.toThrow(CorruptJournalError)
       world.corrupt(0, at)
     }
     // A single write may be torn, since it was the last.

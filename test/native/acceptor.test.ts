@@ -15,7 +15,7 @@ describe.each([
   { name: 'add-on', native: loadNative({ ...process.env, MILLRACE_NATIVE: 'on' }) },
   { name: 'stand-in', native: loadNative({ MILLRACE_NATIVE: 'off' }) },
 ])('$name', ({ native }) => {
-  /** An acceptor whose sockets a reactor owns; what it was called with. */
+  /** An acceptor whose sockets go to a reactor, and the listeners that it has reported. */
   function open() {
     const shard = new SmallShard(native)
     const listeners: number[] = []
@@ -41,7 +41,7 @@ describe.each([
     }
   }
 
-  test('tells which of its listeners a connection came by', async () => {
+  test('reports which listener a connection came in on', async () => {
     const { acceptor, listeners } = open()
     const first = acceptor.listen(10, '127.0.0.1', 0, 16)
     const second = acceptor.listen(20, '127.0.0.2', 0, 16)
@@ -51,14 +51,14 @@ describe.each([
     expect(listeners).toEqual([20, 10])
   })
 
-  test('a port of its own choice, or the one asked for', async () => {
+  test('binds an ephemeral port, or the requested one', async () => {
     const { acceptor } = open()
     const port = acceptor.listen(0, '127.0.0.1', 0, 16)
     expect(port).toBeGreaterThan(0)
     expect(acceptor.listen(1, '127.0.0.2', port, 16)).toBe(port)
   })
 
-  test('an address that is taken', async () => {
+  test('fails on an address that is in use', async () => {
     const taken = createServer().listen(0, '127.0.0.1')
     cleanups.push(() => taken.close())
     await once(taken, 'listening')
@@ -69,12 +69,12 @@ describe.each([
     )
   })
 
-  test.each(['localhost', '', '127.0.0.1.5', ':::1'])('what is no numeric address: %j', (address) => {
+  test.each(['localhost', '', '127.0.0.1.5', ':::1'])('rejects an address that is not numeric: %j', (address) => {
     const { acceptor } = open()
     expect(() => acceptor.listen(0, address, 0, 16)).toThrow(expect.objectContaining({ code: 'EINVAL' }))
   })
 
-  test.each([-1, 65_536])('what is no port: %i', (port) => {
+  test.each([-1, 65_536])('rejects an invalid port: %i', (port) => {
     const { acceptor } = open()
     expect(() => acceptor.listen(0, '127.0.0.1', port, 16)).toThrow(expect.objectContaining({ code: 'EINVAL' }))
   })
@@ -89,7 +89,7 @@ describe.each([
     expect(await reaches(six, '127.0.0.1')).toBe(false)
   })
 
-  test('closed, its port is free at once', () => {
+  test('frees its port at once when it is closed', () => {
     const { acceptor } = open()
     const port = acceptor.listen(0, '127.0.0.1', 0, 16)
     acceptor.close()

@@ -21,7 +21,7 @@ const addon = loadAddon()
 type Validator = new (arenas: readonly Uint8Array[], openedBytesMax: number) => contract.BatchValidator
 const implementations: Record<string, Validator> = { addon: addon.BatchValidator, 'stand-in': StandInBatchValidator }
 
-/** Validates one run that ends where its arena ends, so that a sanitizer sees a read too far. */
+/** Validates one run that ends where its arena ends, so that a sanitizer sees an overread. */
 function validate(Implementation: Validator, run: Uint8Array, limits = 1, rowsMax = 8) {
   const start = 5
   const arena = new Uint8Array(new SharedArrayBuffer(start + run.length))
@@ -51,14 +51,14 @@ const two: BatchRecord[] = [
 describe.each(Object.entries(implementations))('batch validator, %s', (_name, Implementation) => {
   const statusOf = (run: Uint8Array, limits?: number) => validate(Implementation, run, limits).status
   const statusWith = (fields: BatchFields, limits?: number) => statusOf(recordBatch(two, fields), limits)
-  /** The status of a batch whose one record is `record` as it is, after which come other records that are right. */
+  /** The status of a batch that has `record` as it is, followed by a valid record. */
   const statusOfRecord = (record: readonly number[], trusted = false) => {
     const body = [...record, ...encodeRecord({ value: 'x'.repeat(50) }, 1)]
     return statusOf(encodeBatch({ recordCount: 2 }, Uint8Array.from(body)), trusted ? RUN_TRUSTED | 1 : 1)
   }
   const framed = (...body: number[]) => [...varint(body.length), ...body]
 
-  test('takes what a real client sends, and tells its header', () => {
+  test('accepts what a real client sends, and reports its header', () => {
     const { status, count, stopped, rows } = validate(Implementation, idempotentBatch)
     expect([status, count, stopped]).toEqual([RUN_OK, 1, idempotentBatch.length])
     const [row] = rows
@@ -72,7 +72,7 @@ describe.each(Object.entries(implementations))('batch validator, %s', (_name, Im
     expect(statusOf(plainBatch)).toBe(RUN_OK)
   })
 
-  test('tells negative and large header fields as they are', () => {
+  test('reports negative and large header fields as they are', () => {
     const fields = { baseOffset: 0x12345678_9abcdef0n, leaderEpoch: -2, attributes: 0x7f78, maxTimestamp: -1n }
     const batch = recordBatch(two, { ...fields, producerId: 2n ** 62n, producerEpoch: -1, baseSequence: 2 ** 31 - 1 })
     const [row] = validate(Implementation, batch, RUN_TRUSTED | 1).rows
@@ -96,7 +96,7 @@ describe.each(Object.entries(implementations))('batch validator, %s', (_name, Im
     expect(flags([filler, { ...filler, key: null }])).toBe(contract.BATCH_HAS_NULL_KEY)
   })
 
-  test("tells the largest timestamp of a client's records, which the header may not say", () => {
+  test("reports the largest timestamp of a client's records, even if the header has another", () => {
     const times = (fields: BatchFields, limits?: number) => {
       const long = { value: 'x'.repeat(60) }
       const records = [{ ...long, timestampDelta: 5 }, { ...long, timestampDelta: 2 ** 33 }, long]
@@ -110,12 +110,12 @@ describe.each(Object.entries(implementations))('batch validator, %s', (_name, Im
     expect(times({ maxTimestamp: latest })).toEqual([latest, 0])
     for (const maxTimestamp of [-1n, 0n, 1005n, latest + 1n]) expect(times({ maxTimestamp })).toEqual([latest, later])
     expect(times({ maxTimestamp: -1n }, RUN_TRUSTED | 1)).toEqual([-1n, 0])
-    // What is compressed is not opened: the first record has the base timestamp.
+    // A compressed batch is not decompressed here, so its first record has the base timestamp.
     expect(times({ maxTimestamp: -1n, attributes: 4 })).toEqual([1000n, later])
     expect(times({ maxTimestamp: 1005n, attributes: 4 })).toEqual([1005n, 0])
   })
 
-  test('truncated at any length, or with a length that lies', () => {
+  test('rejects a batch that is truncated at any length, or has a wrong length', () => {
     for (let length = 1; length < plainBatch.length; length++) {
       expect(statusOf(plainBatch.subarray(0, length)), `${length} bytes`).toBe(RUN_CORRUPT)
     }
@@ -126,12 +126,12 @@ describe.each(Object.entries(implementations))('batch validator, %s', (_name, Im
     }
   })
 
-  test('magic, checksum, codec, in this order', () => {
+  test('checks magic, checksum and codec, in this order', () => {
     expect(statusWith({ magic: 1 })).toBe(RUN_BAD_MAGIC)
     for (let at = 21; at < plainBatch.length; at++) {
-      const rotten = Buffer.from(plainBatch)
-      rotten[at]! ^= 1 << (at % 8)
-      expect(statusOf(rotten), `bit at ${at}`).toBe(RUN_BAD_CRC)
+      const corrupt = Buffer.from(plainBatch)
+      corrupt[at]! ^= 1 << (at % 8)
+      expect(statusOf(corrupt), `bit at ${at}`).toBe(RUN_BAD_CRC)
     }
     for (const codec of [5, 6, 7]) expect(statusWith({ attributes: codec })).toBe(RUN_CORRUPT)
     for (const codec of [1, 2, 3, 4]) {
@@ -140,7 +140,7 @@ describe.each(Object.entries(implementations))('batch validator, %s', (_name, Im
   })
 
   test("a client's batch begins at offset 0, counts its records, is no control batch, has a sequence, and a producer if it is transactional", () => {
-    const refused: BatchFields[] = [
+    const rejected: BatchFields[] = [
       { baseOffset: 1n },
       { baseOffset: 2n ** 40n },
       { baseOffset: -1n },
@@ -149,7 +149,7 @@ describe.each(Object.entries(implementations))('batch validator, %s', (_name, Im
       { producerId: 0n, baseSequence: -1 },
       { lastOffsetDelta: 2 },
     ]
-    for (const fields of refused) {
+    for (const fields of rejected) {
       expect(statusWith(fields), 'client').toBe(RUN_INVALID_RECORD)
       expect(statusWith(fields, RUN_TRUSTED | 1), 'trusted').toBe(RUN_OK)
     }
@@ -220,7 +220,7 @@ describe.each(Object.entries(implementations))('batch validator, %s', (_name, Im
     expect(statusOfRecord([...more(5), 0])).toBe(RUN_INVALID_RECORD)
   })
 
-  test('several batches: as many as accepted, as long as there is room', () => {
+  test('validates several batches, up to the limit of the run and the room in the table', () => {
     const three = Buffer.concat([plainBatch, plainBatch, plainBatch])
     const end = plainBatch.length
     const outcome = (limits: number, rowsMax: number, run: Uint8Array = three) => {
@@ -256,7 +256,7 @@ describe.each(Object.entries(implementations))('batch validator, %s', (_name, Im
     expect([...batches.subarray(3 * BATCH_WORDS)]).toEqual(Array(15).fill(0))
   })
 
-  test('refuses runs outside of an arena, and short tables', () => {
+  test('rejects runs outside of an arena, and short tables', () => {
     const validator = new Implementation([new Uint8Array(new SharedArrayBuffer(100))], 0)
     const rows = new Int32Array(16)
     for (const run of [
@@ -281,7 +281,7 @@ describe('both validators agree', () => {
     return native.status
   }
 
-  test('on a lie at every byte', () => {
+  test('on a mutation of every byte', () => {
     const records = [{ value: 'x'.repeat(70), key: null }, ...two, { value: null, key: 'k'.repeat(70) }, ...two]
     const batch = recordBatch(records.map((record, offsetDelta) => ({ ...record, offsetDelta })))
     const statuses = new Set<number>()

@@ -1,5 +1,5 @@
-// Record batches written field by field, by the protocol's description alone: nothing of src/ but the checksum's
-// reference is used, and that only here.
+// Encodes record batches field by field, from the protocol's description alone. It uses nothing of src/ but the
+// reference checksum.
 import { crc32c } from '../../src/native/stand-in/crc32c.ts'
 
 export interface BatchRecord {

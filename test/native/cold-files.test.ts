@@ -1,6 +1,6 @@
-// Files that are not in the page cache, on the add-on and on the stand-in: whose answers wait for a disk, and whose don't.
+// Sending files that are not in the page cache, on the add-on and on the stand-in: which responses wait for the disk.
 //
-// They are cold by having holes: no memory has a page of a hole until it is read, on any filesystem.
+// The files are cold because they have holes. No file system has a page of a hole in memory until it is read.
 import { closeSync, ftruncateSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -22,7 +22,7 @@ afterEach(() => {
   for (const cleanup of cleanups.splice(0).reverse()) cleanup()
 })
 
-/** A hole of `length` bytes, and what was written behind it. */
+/** A file with a hole of `length` bytes, followed by `end`. */
 function coldFile(length: number, end: string): number {
   const folder = mkdtempSync(join(tmpdir(), 'millrace-cold-'))
   const descriptor = openSync(join(folder, 'segment'), 'w+')
@@ -53,7 +53,7 @@ describe.each([
     return { socket, connection: shard.connections[before]! }
   }
 
-  /** What the socket has received once it is so much. */
+  /** Resolves to the received bytes once there are `length` of them. */
   async function got(socket: Socket, length: number): Promise<Buffer> {
     const chunks: Buffer[] = []
     let received = 0
@@ -65,7 +65,7 @@ describe.each([
     return Buffer.concat(chunks)
   }
 
-  test('all comes, in its order, and who wants nothing cold is answered before', async () => {
+  test('everything arrives in order, and a connection that needs no cold bytes is served first', async () => {
     const shard = open()
     const [one, other] = [await connected(shard), await connected(shard)]
     const file = coldFile(5 * MEBIBYTE, 'the end')
@@ -77,10 +77,10 @@ describe.each([
     shard.sendFile(other.connection, file, 5 * MEBIBYTE, 7, 3)
     shard.flush()
     if (isAddon) {
-      // The flush is over, and has waited for nothing.
+      // The flush has returned without blocking.
       expect(shard.happenings).toEqual([['sent', other.connection, 3]])
       expect([shard.counter(COUNTER_COLD_READS), shard.counter(COUNTER_SENDFILE_BYTES)]).toEqual([1, 0])
-      // What is behind what it waits for is asked for too.
+      // The bytes after the awaited piece are read ahead too.
       expect(shard.counter(COUNTER_COLD_READ_BYTES)).toBe(2 * MEBIBYTE)
     }
     expect(`${await got(other.socket, 7)}`).toBe('the end')
@@ -94,7 +94,7 @@ describe.each([
     expect(tokens.map(([, , token]) => token)).toEqual([1, 2])
   })
 
-  test('a connection and its file may go while the disk is at it', async () => {
+  test('a connection and its file may be closed while a read is in flight', async () => {
     const shard = open()
     for (let round = 0; round < 20; round++) {
       const { socket, connection } = await connected(shard)
@@ -112,7 +112,7 @@ describe.each([
       shard.flush()
       socket.destroy()
     }
-    // It has the number of the last one, and gets what is its own.
+    // The new connection reuses the last one's number, and gets only its own bytes.
     const { socket, connection } = await connected(shard)
     const file = coldFile(MEBIBYTE, 'mine')
     cleanups.push(() => closeSync(file))
@@ -122,7 +122,7 @@ describe.each([
     await shard.until(() => shard.happened('sent').length === 21)
   })
 
-  test('the reactor may be closed while the disk is at it', async () => {
+  test('the reactor may be closed while reads are in flight', async () => {
     const shard = open()
     const links = await Promise.all(Array.from({ length: 8 }, () => connected(shard)))
     const file = coldFile(64 * MEBIBYTE, '')

@@ -28,7 +28,7 @@ await once(reactor, 'message')
 const { Acceptor } = createRequire(import.meta.url)(addonPath)
 const acceptor = new Acceptor((descriptor) => {
   reactor.postMessage(descriptor)
-  // Answered when the reactor has the connection.
+  // The worker responds once the reactor has the connection.
   reactor.postMessage('loops')
 })
 // The second sees IPv4 addresses as mapped ones.

@@ -1,4 +1,4 @@
-// The system's congestion control is the operator's choice, for whom the broker reaches by a network.
+// For connections over a network, the system's congestion control stays as the operator chose it.
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
@@ -8,7 +8,7 @@ const inOwnNetwork = (command: readonly string[]) => spawnSync('unshare', ['-Urn
 // A container may not make namespaces, or has neither `ip` nor `ss`.
 const isPossible = inOwnNetwork(['sh', '-c', 'ip link set lo up && ss -Htin']).status === 0
 
-test.skipIf(!isPossible)('only connections from loopback leave the congestion control of the system', () => {
+test.skipIf(!isPossible)('only connections from loopback change their congestion control', () => {
   const program = fileURLToPath(new URL('./congestion-child.mjs', import.meta.url))
   const { stdout, stderr } = inOwnNetwork([process.execPath, program, addonPath()])
   expect(stdout.trim().split('\n'), stderr).toEqual([

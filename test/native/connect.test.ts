@@ -22,30 +22,30 @@ describe.each([
     return shard
   }
 
-  /** `asking` opens a connection to `answering`. */
-  async function connected(asking: SmallShard, answering: SmallShard) {
-    const opened = asking.connect(answering.port)
-    asking.flush()
-    await answering.until(() => answering.connections.length === 1)
-    return { opened, accepted: answering.connections[0]! }
+  /** `requester` opens a connection to `responder`. */
+  async function connected(requester: SmallShard, responder: SmallShard) {
+    const opened = requester.connect(responder.port)
+    requester.flush()
+    await responder.until(() => responder.connections.length === 1)
+    return { opened, accepted: responder.connections[0]! }
   }
 
-  test('what is sent before the connection is there arrives, and so do the answers', async () => {
-    const [asking, answering] = [open(), open()]
-    const connection = asking.connect(answering.port)
-    expect(asking.reactor.peer(connection)).toBe(`127.0.0.1:${answering.port}`)
-    asking.send(connection, framed(Buffer.alloc(100, 7)))
-    asking.flush()
-    await answering.until(() => answering.frames.length === 1)
-    answering.send(answering.connections[0]!, framed(Buffer.alloc(50_000, 8)))
-    answering.flush()
-    await asking.until(() => asking.frames.length === 1)
-    expect(answering.frames[0]!.bytes).toEqual(Buffer.alloc(100, 7))
-    expect(asking.frames).toEqual([{ connection, bytes: Buffer.alloc(50_000, 8) }])
-    expect([asking.holders, answering.holders]).toEqual([0, 0])
+  test('bytes sent before the connection is established arrive, and so do the responses', async () => {
+    const [requester, responder] = [open(), open()]
+    const connection = requester.connect(responder.port)
+    expect(requester.reactor.peer(connection)).toBe(`127.0.0.1:${responder.port}`)
+    requester.send(connection, framed(Buffer.alloc(100, 7)))
+    requester.flush()
+    await responder.until(() => responder.frames.length === 1)
+    responder.send(responder.connections[0]!, framed(Buffer.alloc(50_000, 8)))
+    responder.flush()
+    await requester.until(() => requester.frames.length === 1)
+    expect(responder.frames[0]!.bytes).toEqual(Buffer.alloc(100, 7))
+    expect(requester.frames).toEqual([{ connection, bytes: Buffer.alloc(50_000, 8) }])
+    expect([requester.holders, responder.holders]).toEqual([0, 0])
   })
 
-  test('nobody listens there: the end says so', async () => {
+  test('a refused connection closes with its errno', async () => {
     const server = createServer().listen(0, '127.0.0.1')
     await once(server, 'listening')
     const { port } = server.address() as { port: number }
@@ -62,31 +62,31 @@ describe.each([
   })
 
   test('the other side closes it', async () => {
-    const [asking, answering] = [open(), open()]
-    const { opened, accepted } = await connected(asking, answering)
-    answering.close(accepted)
-    answering.flush()
-    await asking.until(() => asking.happenings.length > 0)
-    expect(asking.happenings).toEqual([['closed', opened, CLOSED_BY_PEER, 0]])
+    const [requester, responder] = [open(), open()]
+    const { opened, accepted } = await connected(requester, responder)
+    responder.close(accepted)
+    responder.flush()
+    await requester.until(() => requester.happenings.length > 0)
+    expect(requester.happenings).toEqual([['closed', opened, CLOSED_BY_PEER, 0]])
   })
 
-  test('answers are read while other connections have taken all their memory', async () => {
-    const [asking, answering] = [open(), open()]
-    const { opened, accepted } = await connected(asking, answering)
-    const client = answering.connect(asking.port)
-    await asking.until(() => asking.connections.length === 1)
-    asking.isOutOfBlocks = true
-    for (let i = 0; i < 100; i++) answering.send(client, framed(Buffer.alloc(2000, 1)))
-    answering.flush()
-    await asking.until(() => asking.tables.window[WINDOW_OFFSET]! < 0)
-    answering.send(accepted, framed(Buffer.alloc(100, 2)))
-    answering.flush()
-    await asking.until(() => asking.frames.at(-1)!.bytes[0] === 2)
-    expect(asking.frames.at(-1)!.connection).toBe(opened)
-    expect(asking.frames.length).toBeLessThan(101)
-    asking.isOutOfBlocks = false
-    asking.flush()
-    await asking.until(() => asking.frames.length === 101)
+  test('responses are read while accepted connections have used up their memory', async () => {
+    const [requester, responder] = [open(), open()]
+    const { opened, accepted } = await connected(requester, responder)
+    const client = responder.connect(requester.port)
+    await requester.until(() => requester.connections.length === 1)
+    requester.isOutOfBlocks = true
+    for (let i = 0; i < 100; i++) responder.send(client, framed(Buffer.alloc(2000, 1)))
+    responder.flush()
+    await requester.until(() => requester.tables.window[WINDOW_OFFSET]! < 0)
+    responder.send(accepted, framed(Buffer.alloc(100, 2)))
+    responder.flush()
+    await requester.until(() => requester.frames.at(-1)!.bytes[0] === 2)
+    expect(requester.frames.at(-1)!.connection).toBe(opened)
+    expect(requester.frames.length).toBeLessThan(101)
+    requester.isOutOfBlocks = false
+    requester.flush()
+    await requester.until(() => requester.frames.length === 101)
   })
 
   test.each([
@@ -94,7 +94,7 @@ describe.each([
     ['127.0.0.1', 0],
     ['127.0.0.1', 65_536],
     ['', 80],
-  ])('%j and port %i are refused', (address, port) => {
+  ])('%j and port %i are rejected', (address, port) => {
     expect(() => open().reactor.connect(address, port)).toThrow(expect.objectContaining({ code: 'EINVAL' }))
   })
 })

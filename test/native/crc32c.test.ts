@@ -51,16 +51,16 @@ describe.each(Object.entries(implementations))('crc32c, %s', (_name, crc32c) => 
     }
   })
 
-  test('goes on from where an earlier part ended', () => {
+  test('continues from the checksum of an earlier part', () => {
     const random = seededIntegers(7)
     const bytes = Uint8Array.from({ length: 3000 }, () => random(256))
     const whole = crc32c(bytes, 0, 3000, 0)
-    for (const cut of [0, 1, 63, 64, 127, 128, 129, 1500, 2999, 3000]) {
-      expect(crc32c(bytes, cut, 3000 - cut, crc32c(bytes, 0, cut, 0))).toBe(whole)
+    for (const split of [0, 1, 63, 64, 127, 128, 129, 1500, 2999, 3000]) {
+      expect(crc32c(bytes, split, 3000 - split, crc32c(bytes, 0, split, 0))).toBe(whole)
     }
   })
 
-  test('refuses what lies outside', () => {
+  test('rejects a range outside of the bytes', () => {
     const bytes = new Uint8Array(10)
     expect(crc32c(bytes, 10, 0, 5)).toBe(5)
     for (const [offset, length] of [
@@ -82,7 +82,7 @@ test('reads shared memory', () => {
   expect(addon.crc32c(bytes, 0, 9, 0)).toBe(0xe3069283)
 })
 
-test('refuses what is not bytes', () => {
+test('rejects an argument that is not bytes', () => {
   expect(() => addon.crc32c([1, 2] as never, 0, 2, 0)).toThrow(TypeError)
   expect(() => addon.crc32c(new Int32Array(2) as never, 0, 2, 0)).toThrow(TypeError)
 })

@@ -1,5 +1,5 @@
-// What a connection is given time for, on the add-on and on the stand-in: its first request, more of a frame that it has
-// begun, anything at all. Deadlines are short here, and nothing else is waited for.
+// Connection timeouts, on the add-on and on the stand-in: for the first request, for progress of a partial frame, and
+// for idleness. The timeouts are short here, and nothing else is waited for.
 import { connect, type Socket } from 'node:net'
 import { afterEach, describe, expect, test } from 'vitest'
 import {
@@ -40,7 +40,7 @@ describe.each([
   const closed = (shard: SmallShard, connection: number) =>
     shard.happenings.find(([kind, number]) => kind === 'closed' && number === connection)
 
-  test('without a valid request it is closed, with one it may be silent', async () => {
+  test('a connection without a valid request is closed, and one with it may be silent', async () => {
     const shard = open({ firstFrameMs: 50 })
     const silent = await connected(shard)
     const honest = await connected(shard)
@@ -51,7 +51,7 @@ describe.each([
     expect(shard.holders).toBe(0)
   })
 
-  test('a frame that is begun must get on, be it a part of its length, or nearly all of it', async () => {
+  test('a partial frame must make progress, however little or much of it has arrived', async () => {
     const shard = open({ progressMs: 50 })
     const links = [await connected(shard), await connected(shard), await connected(shard)]
     for (const { connection } of links) shard.trust(connection)
@@ -66,7 +66,7 @@ describe.each([
     expect(shard.holders).toBe(0)
   })
 
-  test('one that gets on is let be, however long it takes', async () => {
+  test('a frame that makes progress may take any time', async () => {
     const shard = open({ progressMs: 1100 })
     const { socket, connection } = await connected(shard)
     const stalled = await connected(shard)
@@ -97,7 +97,7 @@ describe.each([
     expect(closed(shard, again.connection)).toBeUndefined()
   })
 
-  test('what is not read does not count against it', async () => {
+  test('time in which a connection is not read does not count against it', async () => {
     const shard = open({ progressMs: 50, firstFrameMs: 50 })
     const paused = await connected(shard)
     const control = await connected(shard)
@@ -110,7 +110,7 @@ describe.each([
     expect(closed(shard, paused.connection)).toBeUndefined()
   })
 
-  test('an idle one is told of, again and again, and stays', async () => {
+  test('an idle connection is reported again and again, and stays open', async () => {
     const shard = open({ idleMs: 50 })
     const { socket, connection } = await connected(shard)
     shard.trust(connection)
@@ -121,7 +121,7 @@ describe.each([
     expect(shard.happened('closed')).toEqual([])
   })
 
-  test('one that does not read its answers is closed when nothing has left for long', async () => {
+  test('a connection that does not read its responses is closed after the idle timeout', async () => {
     const shard = open({ idleMs: 50, outputBytesMax: 64 << 20, outputBytesHigh: 32 << 20 })
     const { socket, connection } = await connected(shard)
     socket.pause()
@@ -134,7 +134,7 @@ describe.each([
     expect(closed(shard, connection)).toEqual(['closed', connection, CLOSED_SLOW_READER, 0])
   })
 
-  test('while memory is short one that has answers and reads nothing is evicted, and nobody else', async () => {
+  test('while memory is short, only a connection that does not read its responses is evicted', async () => {
     const shard = open({ outputBytesMax: 64 << 20, outputBytesHigh: 32 << 20 })
     const stuck = await connected(shard)
     const idle = await connected(shard)
@@ -160,7 +160,7 @@ describe.each([
     expect(shard.happened('closed')).toEqual([['closed', stuck.connection, CLOSED_EVICTED, 0]])
   })
 
-  test('of connections that hold too much together the one with most is closed, and the others get all of theirs', async () => {
+  test('if connections hold too much output together, the one with the most is closed, and the others get all of theirs', async () => {
     const shard = open({ outputBytesMax: 64 << 20, outputBytesHigh: 32 << 20, heldOutputBytesMax: 24 << 20 })
     const greedy = await connected(shard)
     const modest = await connected(shard)
@@ -187,7 +187,7 @@ describe.each([
     expect(received).toBe(8 << 20)
   })
 
-  test('a long frame asks first while the connection is not trusted, and says of what kind it is', async () => {
+  test('a long frame of an untrusted connection needs an assignment, and reports its API key', async () => {
     const shard = open({ firstFrameBytesMax: 16 << 10 })
     const { socket, connection } = await connected(shard)
     const payload = Buffer.alloc(40_000)
@@ -212,14 +212,14 @@ describe.each([
     expect(shard.holders).toBe(0)
   })
 
-  test('the peer has a name for log lines', async () => {
+  test('the remote address is available for log lines', async () => {
     const shard = open({})
     const { socket, connection } = await connected(shard)
     expect(shard.reactor.peer(connection)).toBe(`127.0.0.1:${socket.localPort}`)
     expect(shard.reactor.peer(99)).toBe('')
   })
 
-  test('who connects while an acceptor rests is taken after it', async () => {
+  test("a client that connects during the acceptor's backoff is accepted after it", async () => {
     const shard = open({})
     shard.acceptor.rest(100)
     const { socket } = await connected(shard)

@@ -45,7 +45,7 @@ const folder = mkdtempSync(join(tmpdir(), 'millrace-disk-'))
 afterAll(() => rmSync(folder, { recursive: true }))
 let files = 0
 
-/** `toEqual` looks at each byte by itself. */
+/** `toEqual` compares byte by byte, which is slow. */
 function expectSame(written: Buffer, expected: Buffer): void {
   expect(written.length).toBe(expected.length)
   expect(written.equals(expected)).toBe(true)
@@ -126,7 +126,7 @@ describe.each(Object.entries(implementations))('disk queue, %s', (_name, create)
     await disk.end(0)
   })
 
-  test('a write that finds no room waits for it while its owner has patience, then it fails', async () => {
+  test('a write to a full disk waits while its owner allows that, then fails', async () => {
     const disk = open()
     const full = openSync('/dev/full', 'r+')
     Atomics.store(disk.progress, PROGRESS_PATIENT, 1)
@@ -140,14 +140,14 @@ describe.each(Object.entries(implementations))('disk queue, %s', (_name, create)
     closeSync(full)
   })
 
-  test('small writes that may be done at once are, or are done by the thread, in their order', async () => {
+  test('inline writes keep their order with those that the thread does', async () => {
     const disk = open()
     const expected = Buffer.alloc(8192)
     const random = seededIntegers(12)
     let last = 0
     for (let round = 0; round < 200; round++) {
       const position = random(4000)
-      // Now and then one that is too long for it.
+      // Now and then a write is too large to be done inline.
       const slices = [[random(2), random(1 << 19), 1 + random(round % 10 === 0 ? 20_000 : 1000)]]
       const ticket = disk.submit(position, slices, DISK_HERE)
       if (ticket > 0) last = ticket
@@ -162,7 +162,7 @@ describe.each(Object.entries(implementations))('disk queue, %s', (_name, create)
     expectSame(written.subarray(0, expected.length), expected)
   })
 
-  test('a small write that fails at once is told of, and nothing after it is done', async () => {
+  test('a failed inline write is reported, and nothing after it is done', async () => {
     const disk = open(1 << 20, constants.O_RDONLY)
     expect(disk.submit(0, [[0, 0, 100]], DISK_HERE)).toBe(1)
     await disk.reaches(PROGRESS_FAILED, 1)
@@ -222,9 +222,9 @@ describe.each(Object.entries(implementations))('disk queue, %s', (_name, create)
     },
   )
 
-  test('refuses what no write can be, and takes the next', async () => {
+  test('rejects invalid writes, and accepts the next', async () => {
     const disk = open(8192)
-    const refused: [number, number[][], number][] = [
+    const rejected: [number, number[][], number][] = [
       [0, [[0, 0, 8193]], DISK_ALIGNED],
       [
         0,
@@ -246,7 +246,7 @@ describe.each(Object.entries(implementations))('disk queue, %s', (_name, create)
       [0, [[0, 0, -1]], 0],
       [0, [[0, 0, 1]], 16],
     ]
-    for (const [position, slices, flags] of refused) {
+    for (const [position, slices, flags] of rejected) {
       expect(() => disk.submit(position, slices, flags), `${position} ${slices} ${flags}`).toThrow(RangeError)
     }
     expect(() => disk.queue.submit(disk.descriptor, 0, new Int32Array(5), 2, 0)).toThrow(RangeError)
@@ -254,7 +254,7 @@ describe.each(Object.entries(implementations))('disk queue, %s', (_name, create)
     expect((await disk.end(1)).length).toBe(8192)
   })
 
-  test('a sync alone, and nothing at all, are tickets too', async () => {
+  test('an fsync alone, and an empty task, get tickets too', async () => {
     const disk = open()
     expect(disk.submit(0, [], DISK_SYNC)).toBe(1)
     expect(disk.submit(0, [], 0)).toBe(2)
@@ -273,7 +273,7 @@ describe.each(Object.entries(implementations))('disk queue, %s', (_name, create)
     expect(disk.progress[PROGRESS_ERRNO]).toBe(9) // EBADF
     let last = 3
     for (let ticket = last; ticket !== 0; ticket = disk.submit(300, [[0, 0, 10]])) last = ticket
-    expect(last, 'one done, 64 under way').toBe(65)
+    expect(last, 'one done, 64 in flight').toBe(65)
     disk.queue.close()
     expect([...disk.progress.subarray(0, 4)]).toEqual([1, 1, 2, 9])
     expect(fstatSync(disk.descriptor).size).toBe(10)
@@ -281,7 +281,7 @@ describe.each(Object.entries(implementations))('disk queue, %s', (_name, create)
     closeSync(disk.descriptor)
   })
 
-  test('a full disk is ENOSPC, a sync that cannot be done is written and not done', async () => {
+  test('a full disk fails with ENOSPC, and a failed fsync leaves its ticket written but not done', async () => {
     const full = openSync('/dev/full', 'w')
     const disk = open()
     disk.queue.submit(full, 0, Int32Array.of(0, 0, 10), 1, 0)
@@ -298,7 +298,7 @@ describe.each(Object.entries(implementations))('disk queue, %s', (_name, create)
     for (const descriptor of [full, nul, disk.descriptor, other.descriptor]) closeSync(descriptor)
   })
 
-  test('64 tickets are under way at most', async () => {
+  test('at most 64 tickets are in flight', async () => {
     const disk = open(0)
     let accepted = 0
     while (disk.submit(accepted * 100, [[0, accepted, 100]], DISK_SYNC) !== 0) accepted++
@@ -307,7 +307,7 @@ describe.each(Object.entries(implementations))('disk queue, %s', (_name, create)
     expect((await disk.end(accepted)).length).toBe(accepted * 100)
   })
 
-  test('close carries out what is under way; afterwards nothing is taken', async () => {
+  test('close completes the tickets in flight, and later ones are rejected', async () => {
     const disk = open()
     for (let ticket = 1; ticket <= 40; ticket++) disk.submit((ticket - 1) * 1000, [[0, ticket, 1000]], DISK_SYNC)
     disk.queue.close()
@@ -318,7 +318,7 @@ describe.each(Object.entries(implementations))('disk queue, %s', (_name, create)
   })
 })
 
-test('of an uncached write, only the two ends are in the page cache', () => {
+test('an uncached write leaves only its two ends in the page cache', () => {
   const cachedBytes = (flags: number) => {
     const path = join(folder, `cached-${flags}`)
     const descriptor = openSync(path, 'w')
@@ -348,7 +348,7 @@ test('the add-on drains before close returns', () => {
   closeSync(descriptor)
 })
 
-test('refuses a doorbell that is no descriptor, and tables of another kind', () => {
+test('rejects an invalid doorbell, and tables of the wrong type', () => {
   const progress = new Int32Array(PROGRESS_WORDS)
   expect(() => new AddonDiskQueue([], progress, 1_000_000, 0)).toThrow(expect.objectContaining({ code: 'EBADF' }))
   expect(() => new AddonDiskQueue([], new Int32Array(3), -1, 0)).toThrow(TypeError)
@@ -356,7 +356,7 @@ test('refuses a doorbell that is no descriptor, and tables of another kind', () 
   expect(() => new AddonDiskQueue([], progress, -1, -1)).toThrow(RangeError)
 })
 
-test('the doorbell rings when done, when failed, and when written if asked', () => {
+test('the doorbell rings when done, when failed, and when written if that is requested', () => {
   const path = join(folder, 'doorbell')
   const descriptor = openSync(path, 'a')
   const rings = (flags: number, target = descriptor) => {

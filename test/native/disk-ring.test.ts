@@ -61,9 +61,9 @@ function open(doorbell = -1) {
 }
 
 describe.skipIf(isForbidden())('disk ring', () => {
-  test('writes are gathered, padded with zeros, synced, one after the other', async () => {
+  test('writes are gathered, padded with zeros and fsynced, one after the other', async () => {
     const disk = open()
-    const groups = [
+    const writes = [
       [
         [0, 1, 5000],
         [1, 0, 0],
@@ -77,7 +77,7 @@ describe.skipIf(isForbidden())('disk ring', () => {
     ]
     const expected = Buffer.alloc(1 << 18)
     let position = 4096
-    for (const slices of groups) {
+    for (const slices of writes) {
       disk.submit(position, slices)
       expect(await disk.ended()).toBe(RING_SYNCED)
       disk.bytes(slices).copy(expected, position)
@@ -87,7 +87,7 @@ describe.skipIf(isForbidden())('disk ring', () => {
     disk.close()
   })
 
-  test('who waits finds the write synced, or at least written, and any mix of writes comes out right', async () => {
+  test('any mix of blocking, quiet and plain writes comes out right', async () => {
     const disk = open()
     const expected = Buffer.alloc(1 << 18)
     for (let at = 0; at < 60; at++) {
@@ -100,10 +100,10 @@ describe.skipIf(isForbidden())('disk ring', () => {
     disk.close()
   })
 
-  test('refuses what no write can be, also while one is under way, and takes the next', async () => {
+  test('rejects invalid writes and a second one in flight, and accepts the next', async () => {
     const disk = open()
     const fits = [[0, 0, 100]]
-    const refused: [number, number[][], number][] = [
+    const rejected: [number, number[][], number][] = [
       [512, fits, 0],
       [-4096, fits, 0],
       [Number.NaN, fits, 0],
@@ -113,11 +113,11 @@ describe.skipIf(isForbidden())('disk ring', () => {
       [0, [[0, (1 << 17) - 1, 2]], 0],
       [0, fits, 1],
     ]
-    for (const [position, slices, flags] of refused) {
+    for (const [position, slices, flags] of rejected) {
       expect(() => disk.submit(position, slices, flags), `${position} ${slices} ${flags}`).toThrow(RangeError)
     }
     disk.submit(0, fits)
-    expect(() => disk.submit(0, fits)).toThrow('under way')
+    expect(() => disk.submit(0, fits)).toThrow('in flight')
     expect(await disk.ended()).toBe(RING_SYNCED)
     disk.submit(0, fits)
     disk.close()
@@ -125,7 +125,7 @@ describe.skipIf(isForbidden())('disk ring', () => {
     expect(() => disk.submit(0, fits)).toThrow('closed')
   })
 
-  test('a write that fails says why, one without room that it is to be done again, and neither is taken for the next', async () => {
+  test('a failed write reports its errno, one to a full disk must be repeated, and neither affects the next', async () => {
     const disk = open()
     const slices = [[0, 0, 100]]
     const readOnly = openSync(disk.path, 'r')
@@ -136,7 +136,7 @@ describe.skipIf(isForbidden())('disk ring', () => {
       expect(await disk.ended()).toBe(-osConstants.errno.EBADF)
       disk.submit(0, slices, DISK_RING_WRITTEN, full)
       expect(await disk.ended()).toBe(RING_REFUSED)
-      // Written, but there is nothing to sync.
+      // The write succeeds, but /dev/null cannot be fsynced.
       disk.submit(0, slices, round % 2 === 0 ? DISK_RING_WRITTEN : 0, nul)
       expect(await disk.ended()).toBe(-osConstants.errno.EINVAL)
       disk.submit(0, slices)
@@ -146,7 +146,7 @@ describe.skipIf(isForbidden())('disk ring', () => {
     disk.close()
   })
 
-  test('the doorbell rings when synced or failed, and when written if asked', async () => {
+  test('the doorbell rings when fsynced or failed, and when written if that is requested', async () => {
     const shard = new SmallShard(loadNative())
     const disk = open(shard.reactor.doorbell)
     const seen: number[] = []

@@ -19,7 +19,7 @@ function put(path: string, content: string | Buffer = ''): string {
   return path
 }
 
-/** As much of a program as says what loads it. Tools that change a program move that to its end. */
+/** Just enough of an ELF program to name its loader. Tools that patch a program move that part to its end. */
 function programOf(loader: string, at = 100_000): Buffer {
   const program = Buffer.alloc(at + 200)
   program.write('\x7fELF')
@@ -34,17 +34,17 @@ function programOf(loader: string, at = 100_000): Buffer {
 }
 
 describe('which add-on', () => {
-  test('the one that was built here, else the one that the package brings, and before both the one that is named', () => {
+  test('MILLRACE_ADDON comes first, then the one built here, then the prebuilt one', () => {
     const built = join(folder, 'build/Release/millrace.node')
     expect(addonPath({}, folder)).toBe(built)
-    const brought = put(prebuiltPath(folder))
-    expect(addonPath({}, folder)).toBe(brought)
+    const prebuilt = put(prebuiltPath(folder))
+    expect(addonPath({}, folder)).toBe(prebuilt)
     put(built)
     expect(addonPath({}, folder)).toBe(built)
     expect(addonPath({ MILLRACE_ADDON: '/elsewhere.node' }, folder)).toBe('/elsewhere.node')
   })
 
-  test('it is for the C library that Node runs with, by the loader that its program names', () => {
+  test('the C library is told by the loader that the program names', () => {
     expect(libraryOf(put(join(folder, 'alpine'), programOf('/lib/ld-musl-x86_64.so.1')))).toBe('musl')
     expect(libraryOf(put(join(folder, 'debian'), programOf('/lib64/ld-linux-x86-64.so.2')))).toBe('glibc')
   })
@@ -60,7 +60,7 @@ describe('the install', () => {
     cpSync(join(repository, 'binding.gyp'), join(folder, 'binding.gyp'))
     cpSync(join(repository, 'dist/esm/addon-path.js'), join(folder, 'dist/esm/addon-path.js'))
     put(join(folder, 'package.json'), '{ "type": "module" }')
-    // What the package manager names, in place of a machine without a compiler.
+    // A node-gyp that fails, as on a machine without a compiler.
     const nodeGyp = put(join(folder, 'node-gyp.js'), 'console.log("compiles"); process.exit(1)')
     const program = [join(folder, 'scripts/build-native.mjs')]
     const env = { npm_config_node_gyp: nodeGyp, ...environment }

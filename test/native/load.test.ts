@@ -11,7 +11,7 @@ const folder = mkdtempSync(join(tmpdir(), 'millrace-load-'))
 afterAll(() => rmSync(folder, { recursive: true }))
 
 describe('which implementation', () => {
-  test('the add-on by default, the stand-in when asked for', () => {
+  test('the add-on by default, the stand-in on request', () => {
     expect(loadNative().kind).toBe('addon')
     expect(loadNative({ ...process.env, MILLRACE_NATIVE: 'on' }).kind).toBe('addon')
     expect(loadNative({ MILLRACE_NATIVE: 'off' }).kind).toBe('stand-in')
@@ -26,7 +26,7 @@ describe('which implementation', () => {
 })
 
 describe('constants', () => {
-  test('an add-on that lacks or changes one is refused by its name', () => {
+  test('an add-on that lacks or changes one is rejected, with the name', () => {
     const { constants } = loadAddon()
     expect(() => checkConstants({ ...constants, BATCH_CRC: 12 })).toThrow(/BATCH_CRC = 12, the contract 11: rebuild/)
     const { DISK_SYNC: _dropped, ...lacking } = constants
@@ -49,7 +49,7 @@ function run(script: string): string {
   return execFileSync(process.execPath, ['-e', prelude + script], { encoding: 'utf8', timeout: 60_000 }).trim()
 }
 
-/** The body of a worker with a disk queue that has 64 writes and syncs to do, and a ring that has one. */
+/** The body of a worker with a disk queue that has 64 writes and fsyncs in flight, and a ring that has one. */
 const busy = `
   const fs = require('node:fs')
   const { parentPort, workerData } = require('node:worker_threads')
@@ -83,7 +83,7 @@ describe('the add-on and its environments', () => {
     expect(run(script)).toBe(Array(4).fill(0xe3069283).join())
   })
 
-  test('a worker terminated with writes under way, 50 times', () => {
+  test('a worker terminated with writes in flight, 50 times', () => {
     const script = `
       const busy = ${JSON.stringify(busy)}
       async function once(index) {
@@ -104,7 +104,7 @@ describe('the add-on and its environments', () => {
     expect(run(script)).toBe('terminated 0')
   })
 
-  test('a process that exits with writes under way', () => {
+  test('a process that exits with writes in flight', () => {
     const script = `
       const busy = ${JSON.stringify(busy)}
       const worker = new Worker(busy, { eval: true, workerData: { path, folder, index: 9 } })

@@ -15,7 +15,7 @@ afterAll(async () => {
   rmSync(base, { recursive: true, force: true })
 })
 
-/** The process asks for the names again and again, and prints what it knows of the last whenever that changes. */
+/** The process resolves the names again and again, and prints the result for the last whenever it changes. */
 function resolver(native: string, hosts: readonly string[]): NodeProcess {
   const program = `
     const { resolveName } = (await import('${new URL('../../dist/native/load.js', import.meta.url)}')).loadNative()
@@ -46,7 +46,7 @@ test.each(['on', 'off'])(
   },
 )
 
-test('names whose look-ups hang hold up no other, and each has one in flight', async () => {
+test('names whose lookups hang delay no other, and each has one lookup in flight', async () => {
   const silent = ['a', 'b', 'c', 'd', 'e']
   for (const host of silent) names.set(host, 'silent')
   const child = resolver('on', [...silent, 'living'])

@@ -1,5 +1,5 @@
-// Compressed batches as the add-on opens them: the same is to be known of their records as if they were not compressed, and
-// damaged ones are refused whenever the codecs of src/compression refuse them.
+// The add-on's decompression. Compressed records give the same results as uncompressed ones, and corrupt ones are
+// rejected whenever the codecs of src/compression reject them.
 import { describe, expect, test } from 'vitest'
 import { compress } from '../../src/compression/codecs.ts'
 import { Codec } from '../../src/model/codec.ts'
@@ -57,7 +57,7 @@ function randomRecords(random: (below: number) => number, count: number): BatchR
 describe.each(Object.entries(CODECS))('%s', (name, codec) => {
   const seed = Number(process.env.MILLRACE_SEED ?? 20261220)
 
-  test('the records say the same as if they were not compressed', () => {
+  test('compressed records give the same results as uncompressed ones', () => {
     const random = seededIntegers(seed)
     for (let round = 0; round < 60; round++) {
       const fields: BatchFields = {
@@ -71,37 +71,37 @@ describe.each(Object.entries(CODECS))('%s', (name, codec) => {
     }
   })
 
-  test('what is damaged is refused, and nothing else', () => {
+  test('corrupt batches are rejected, and no others', () => {
     const random = seededIntegers(seed + codec)
     const rules = { codec: null, level: undefined, checksRecords: true, openedBytesMax: 64 * MEGABYTE }
     const rounds = Number(process.env.MILLRACE_FUZZ_ROUNDS ?? 600)
-    const tally = { taken: 0, refused: 0, unnoticed: 0 }
+    const tally = { taken: 0, rejected: 0, unnoticed: 0 }
     for (let round = 0; round < rounds; round++) {
       const plain = recordBatch(randomRecords(random, 1 + random(20)), { baseTimestamp: 1_700_000_000_000n })
-      const batch = packed(plain, codec, (bytes) => damaged(bytes, random))
+      const batch = packed(plain, codec, (bytes) => corrupted(bytes, random))
       const { status, row } = validate(batch)
       const expected = recompress(batch, rules, crc32c)
       const what = `${name}, seed ${seed}, round ${round}`
       if (codec === Codec.Zstd && typeof expected === 'number' && status === RUN_OK) tally.unnoticed++
       else if (typeof expected === 'number') {
         expect([status, expected], what).toEqual([RUN_INVALID_RECORD, ErrorCode.InvalidRecord])
-        tally.refused++
+        tally.rejected++
       } else {
         const { batch: _, ...seen } = expected
         expect({ status, ...seenOf(row) }, what).toEqual({ status: RUN_OK, ...seen })
         tally.taken++
       }
     }
-    expect(Math.min(tally.taken, tally.refused)).toBeGreaterThan(rounds / 20)
-    // Releases of zstd differ a little in which damage they notice, and there may be two of them here.
+    expect(Math.min(tally.taken, tally.rejected)).toBeGreaterThan(rounds / 20)
+    // Releases of zstd differ a little in which corruption they notice, and there may be two of them here.
     expect(tally.unnoticed).toBeLessThanOrEqual(rounds / 200)
   })
 
-  test('what is longer than it may be stays closed', () => {
+  test('a batch that exceeds the limit stays compressed', () => {
     const plain = recordBatch([{ value: 'x'.repeat(100_000) }], { baseTimestamp: 5n, maxTimestamp: 3n })
     const { status, row } = validate(packed(plain, codec), 50_000)
     expect([status, row[BATCH_FLAGS]! & BATCH_IS_UNOPENED]).toEqual([RUN_OK, BATCH_IS_UNOPENED])
-    // What the header says: the first record has the base timestamp.
+    // The timestamps come from the header: the first record has the base timestamp.
     expect(seenOf(row)).toEqual({ hasNullKey: false, timestampMax: 5, timestampMin: 5 })
     expect(validate(packed(plain, codec), 200_000).row[BATCH_FLAGS]! & BATCH_IS_UNOPENED).toBe(0)
     expect(validate(packed(plain, codec), 200_000, 1).row[BATCH_FLAGS]! & BATCH_IS_UNOPENED).toBe(BATCH_IS_UNOPENED)
@@ -117,7 +117,7 @@ test('a batch of a log that was compacted may have gaps, also compressed', () =>
   expect(validate(empty, MEGABYTE, 1 | RUN_OPENS | contract.RUN_TRUSTED).status).toBe(RUN_OK)
 })
 
-function damaged(bytes: Uint8Array, random: (below: number) => number): Uint8Array {
+function corrupted(bytes: Uint8Array, random: (below: number) => number): Uint8Array {
   const result = Buffer.from(bytes)
   const way = random(6)
   if (way === 0) return result

@@ -62,12 +62,12 @@ describe('threads', () => {
         const socket = dial(port)
         const request = framed(Buffer.alloc(100 + index, index))
         socket.write(request)
-        let answer = Buffer.alloc(0)
-        while (answer.length < request.length) {
+        let response = Buffer.alloc(0)
+        while (response.length < request.length) {
           const [chunk] = await once(socket, 'data')
-          answer = Buffer.concat([answer, chunk])
+          response = Buffer.concat([response, chunk])
         }
-        return answer.equals(request)
+        return response.equals(request)
       }),
     )
     expect(echoes).toEqual(Array(10).fill(true))
@@ -89,7 +89,7 @@ describe('threads', () => {
     expect(counters[COUNTER_TICKS]).toBe(1)
   })
 
-  test('sockets that have bytes, but no block to go to, do not keep it busy', async () => {
+  test('readable sockets without a free block do not make the reactor spin', async () => {
     const { worker, counters } = await startThread({ hasBlocks: false })
     let lastDescriptor = 0
     const port = listen((descriptor) => {
@@ -171,23 +171,23 @@ describe('processes', () => {
     expect({ status, stderr }).toEqual({ status: 0, stderr: '' })
   })
 
-  test('bad tables are refused', () => {
+  test('bad tables are rejected', () => {
     const { status, stdout, stderr } = run(`
       var onTick = () => {}
-      const refusals = [() => new addon.Reactor(), () => new addon.Reactor(tables), () => reactor.flush.call({}, 0, 0)]
+      const attempts = [() => new addon.Reactor(), () => new addon.Reactor(tables), () => reactor.flush.call({}, 0, 0)]
       for (const wrong of [{ own: 1 }, { blockBytes: 1000 }, { events: new Int32Array(4) }, { sends: [] }, { arenas: [1] },
         { counters: new Int32Array(3) }, { connectionsMax: -1 }, { blockHolders: new Int32Array(3) }, { window: 7 }]) {
-        refusals.push(() => new addon.Reactor({ ...tables, ...wrong }, () => {}))
+        attempts.push(() => new addon.Reactor({ ...tables, ...wrong }, () => {}))
       }
-      for (const refusal of refusals) {
-        try { refusal(); console.log('taken:', refusal.toString()) } catch (error) { console.log(error.constructor.name) }
+      for (const attempt of attempts) {
+        try { attempt(); console.log('taken:', attempt.toString()) } catch (error) { console.log(error.constructor.name) }
       }
       process.exit(0)`)
     expect({ status, stderr }).toEqual({ status: 0, stderr: '' })
     expect(stdout).toBe('TypeError\n'.repeat(12))
   })
 
-  test('out of descriptors, accepting rests 100 ms, and then goes on', async () => {
+  test('out of file descriptors, accepting backs off for 100 ms, and then continues', async () => {
     // The child leaves itself room for 5 of the 10, and makes more once it has had to stop.
     const script = `${preamble}
       var onTick = () => {}
@@ -200,7 +200,7 @@ describe('processes', () => {
         longest = Math.max(longest, taken.length === 6 ? performance.now() - lastAt : 0)
         lastAt = performance.now()
         if (taken.length === 5) setTimeout(() => { for (const one of taken) closeSync(one) }, 20)
-        if (taken.length === 10) { console.log('rested', longest); process.exit(0) }
+        if (taken.length === 10) { console.log('backoff', longest); process.exit(0) }
       }
       console.log(port)
       const fillers = []
@@ -215,6 +215,6 @@ describe('processes', () => {
     await once(child.stdout, 'data')
     for (let count = 0; count < 10; count++) dial(Number(output))
     expect(await once(child, 'exit')).toEqual([0, null])
-    expect(Number(/rested (.+)/.exec(output)![1])).toBeGreaterThan(90)
+    expect(Number(/backoff (.+)/.exec(output)![1])).toBeGreaterThan(90)
   })
 })

@@ -50,7 +50,7 @@ function tick(rows) {
   for (let row = 0; row < rows; row++) {
     const [kind, connection, offset, length] = events.subarray(row * EVENT_WORDS, (row + 1) * EVENT_WORDS)
     if (kind === EVENT_FRAME) {
-      // Back with its prefix, which lies before it.
+      // The frame goes back with its prefix, which is just before it.
       sends.set([SEND_BYTES, connection, 0, offset - 4, length + 4], SEND_WORDS * sendCount++)
       echoed.push(offset)
     } else if (kind === EVENT_CLOSED) {

@@ -183,18 +183,18 @@ describe.each([
       const { client } = await connected(shard)
       const payloads = [patterned(8, 1), patterned(11, 2), patterned(9, 3)]
       const bytes = Buffer.concat(payloads.map(framed))
-      for (let cut = 1; cut < bytes.length; cut++) {
+      for (let split = 1; split < bytes.length; split++) {
         shard.frames.length = 0
-        await written(client.socket, bytes.subarray(0, cut))
+        await written(client.socket, bytes.subarray(0, split))
         await turn()
-        client.socket.write(bytes.subarray(cut))
+        client.socket.write(bytes.subarray(split))
         await shard.until(() => shard.frames.length === 3)
         expect(shard.frames.map(({ bytes }) => bytes)).toEqual(payloads)
       }
       expect(shard.holders).toBe(0)
     })
 
-    test.each([1, 2, 3, 4, 5, 6])('of every size, cut anywhere, past the ends of blocks (seed %i)', async (seed) => {
+    test.each([1, 2, 3, 4, 5, 6])('of every size, split anywhere, past the ends of blocks (seed %i)', async (seed) => {
       const random = seededIntegers(seed)
       const shard = open({ blocks: 8, eventRows: 128 + random(200) })
       const { client } = await connected(shard)
@@ -203,7 +203,7 @@ describe.each([
         const size = random(2) === 0 ? 8 + random(3000) : sizes[random(sizes.length)]!
         return patterned(size, index)
       })
-      answerNeeds(shard)
+      assignNeeds(shard)
       let received = 0
       shard.onFrame = (_, bytes) => {
         expect(digest(bytes), `frame ${received} of seed ${seed}`).toBe(digest(payloads[received]!))
@@ -238,7 +238,7 @@ describe.each([
       expect(shard.holders).toBe(0)
     })
 
-    test('one longer than a block asks for room', async () => {
+    test('one longer than a block needs an assignment', async () => {
       const shard = open()
       const { client, connection } = await connected(shard)
       const payload = patterned(300_000, 5)
@@ -286,7 +286,7 @@ describe.each([
   })
 
   describe('the window', () => {
-    test('with no block left nothing is read; refilled, all comes', async () => {
+    test('with no block left nothing is read, and after a refill everything arrives', async () => {
       const shard = open()
       const { client } = await connected(shard)
       shard.isOutOfBlocks = true
@@ -324,7 +324,7 @@ describe.each([
       },
     )
 
-    test('small frames lie dense', async () => {
+    test('small frames are packed densely', async () => {
       const shard = open()
       const { client } = await connected(shard)
       client.socket.write(Buffer.concat(Array.from({ length: 500 }, () => framed(patterned(16, 0)))))
@@ -333,7 +333,7 @@ describe.each([
       expect(shard.counter(COUNTER_MOVED_INPUT_BYTES)).toBe(0)
     })
 
-    test('of frames that reach over the end of a block only the beginnings are moved', async () => {
+    test('only the beginning of a frame that crosses the end of a block is moved', async () => {
       const shard = open({ blocks: 12 })
       const { client } = await connected(shard)
       const payload = patterned(50_000, 9)
@@ -349,7 +349,7 @@ describe.each([
       ['reaches into the next block', [0, 70_000]],
       ['lies beyond the arena', [2 ** 30, 2 ** 30 + 65_536]],
       ['is too small to serve', [0, 16_000]],
-    ])('a block that %s is refused', (_, [offset, end]) => {
+    ])('a block that %s is rejected', (_, [offset, end]) => {
       const { tables } = open()
       const window = Int32Array.of(offset!, end!, -1, -1)
       expect(() => native.createReactor({ ...tables, window }, () => {})).toThrow()
@@ -385,24 +385,24 @@ describe.each([
   })
 
   describe('output', () => {
-    test('pipelined requests of 100 connections are each answered in order', async () => {
+    test('pipelined requests of 100 connections each get their responses in order', async () => {
       const shard = open()
       shard.onFrame = (connection, bytes) => shard.send(connection, framed(bytes))
       const requests = Array.from({ length: 100 }, (_, index) =>
         Buffer.concat(Array.from({ length: 20 }, (_, nth) => framed(patterned(8 + ((index * nth) % 700), nth)))),
       )
-      const answers = await Promise.all(
+      const responses = await Promise.all(
         requests.map((request) => {
           const client = dial(shard.port)
           client.socket.write(request)
           return client.got(request.length)
         }),
       )
-      expect(answers.map(digest)).toEqual(requests.map(digest))
+      expect(responses.map(digest)).toEqual(requests.map(digest))
       expect(shard.holders).toBe(0)
     })
 
-    test('bytes, leases and files leave in the order they were asked for', async () => {
+    test('bytes, leases and files are sent in the order of their rows', async () => {
       const shard = open()
       const { client, connection } = await connected(shard)
       const file = fileOf(patterned(100_000, 77))
@@ -429,7 +429,7 @@ describe.each([
       expect(shard.happenings.map((happening) => happening[2])).toEqual([11, 12, 13, 14])
     })
 
-    test('a lease without a token is told of by the one after it', async () => {
+    test('a lease without a token is covered by the token after it', async () => {
       const shard = open({ outputBytesMax: 1024 * 1024 })
       const { client, connection } = await connected(shard)
       const file = fileOf(patterned(1000, 7))
@@ -481,7 +481,7 @@ describe.each([
       expect(client.receivedBytes).toBeLessThanOrEqual(6000)
     })
 
-    test('a slow reader: what cannot leave is kept, and it is not read until it has read that', async () => {
+    test("a slow reader's unsent output is kept, and it is not read until it has caught up", async () => {
       const shard = open({ outputBytesMax: 32 * 1024 * 1024, outputBytesHigh: 256 * 1024 })
       const { client, connection } = await connected(shard)
       const { client: other } = await connected(shard)
@@ -503,7 +503,7 @@ describe.each([
       expect(shard.frames[1]!.connection).toBe(connection)
     })
 
-    test('small answers to a slow reader come out in order', async () => {
+    test('small responses to a slow reader arrive in order', async () => {
       const shard = open({ outputBytesMax: 32 * 1024 * 1024 })
       const { client, connection } = await connected(shard)
       client.socket.pause()
@@ -556,7 +556,7 @@ describe.each([
       expect(shard.counter(COUNTER_COPIED_OUTPUT_BYTES)).toBe(0)
     })
 
-    test('a peer that resets under a response: every token comes back once, and before the end', async () => {
+    test('when a client resets during a response, every token returns once, before the close event', async () => {
       const shard = open()
       const { client, connection } = await connected(shard)
       client.socket.pause()
@@ -571,7 +571,7 @@ describe.each([
       await shard.until(() => shard.happened('closed').length === 1)
       expect(shard.happened('sent').map((happening) => happening[2])).toEqual([...Array(20).keys()])
       expect(shard.happenings.at(-1)!.slice(0, 3)).toEqual(['closed', connection, CLOSED_BY_ERROR])
-      // Rows for what has gone give their token back at once.
+      // Rows for a closed connection return their token at once.
       shard.sendLeased(connection, lease, 10, 99)
       shard.send(connection, Buffer.from('nobody'))
       shard.flush()
@@ -591,7 +591,7 @@ describe.each([
       expect(client.received().toString()).toBe('good bye')
     })
 
-    test('rows that cannot be are refused', async () => {
+    test('invalid rows are rejected', async () => {
       const shard = open()
       const { connection } = await connected(shard)
       shard.sendLeased(connection, 0, 10, 1, 5)
@@ -608,7 +608,7 @@ describe.each([
   })
 
   describe('the end of a connection', () => {
-    test('a peer that has said all is still answered', async () => {
+    test('a client that has sent FIN still gets its responses', async () => {
       const shard = open()
       const { client, connection } = await connected(shard)
       client.socket.end(Buffer.concat([framed(patterned(10, 1)), framed(patterned(20, 2))]))
@@ -655,26 +655,26 @@ describe.each([
 
     test('no more connections than allowed: the next one is closed', async () => {
       const shard = open({ connectionsMax: 2 })
-      const refused: unknown[] = []
+      const rejected: unknown[] = []
       const { onAccepted } = shard
       shard.onAccepted = (descriptor) => {
         try {
           onAccepted(descriptor)
         } catch (error) {
-          refused.push(error)
-          shard.happenings.push(['refused', descriptor])
+          rejected.push(error)
+          shard.happenings.push(['rejected', descriptor])
           shard.flush()
         }
       }
       await connected(shard)
       await connected(shard)
       const { closed } = dial(shard.port)
-      await shard.until(() => refused.length === 1)
+      await shard.until(() => rejected.length === 1)
       await closed
-      expect(refused[0]).toMatchObject({ code: 'ENOBUFS', errno: constants.errno.ENOBUFS })
+      expect(rejected[0]).toMatchObject({ code: 'ENOBUFS', errno: constants.errno.ENOBUFS })
     })
 
-    test('a descriptor that is no socket is refused', () => {
+    test('a file descriptor that is no socket is rejected', () => {
       const shard = open()
       expect(() => shard.reactor.add(-1)).toThrow(
         expect.objectContaining({ code: 'EBADF', errno: constants.errno.EBADF }),
@@ -710,7 +710,7 @@ describe.each([
       expect(shard.ticks).toBe(before + 1)
     })
 
-    test('the deadline may be put off, brought forward, and taken back', async () => {
+    test('the deadline may be postponed, brought forward and canceled', async () => {
       const shard = open()
       await idle(shard)
       const before = shard.ticks
@@ -783,12 +783,12 @@ describe.each([
   })
 })
 
-/** Everything that is under way in this turn of the event loop has had its say. */
+/** Lets everything that is pending in this turn of the event loop run. */
 function turn(): Promise<void> {
   return new Promise((resolve) => setImmediate(() => setImmediate(resolve)))
 }
 
-/** For what must not happen: that can only be seen by giving it time. */
+/** Gives time to something that must not happen, which is the only way to see that. */
 function timePasses(durationMs: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, durationMs))
 }
@@ -807,7 +807,7 @@ async function eventually(condition: () => boolean): Promise<void> {
   while (!condition()) await turn()
 }
 
-describe('a connection that is given away', () => {
+describe('a connection that is handed to another reactor', () => {
   const native = loadNative({ ...process.env, MILLRACE_NATIVE: 'on' })
   async function pair() {
     const [first, second] = [new SmallShard(native), new SmallShard(native)]
@@ -817,7 +817,7 @@ describe('a connection that is given away', () => {
     return { first, second, client, connection: first.connections[0]! }
   }
 
-  test('goes on elsewhere, with all that has not been read', async () => {
+  test('continues there, with all its unread bytes', async () => {
     const { first, second, client, connection } = await pair()
     client.socket.write(framed(patterned(20, 1)))
     await first.until(() => first.frames.length === 1)
@@ -840,7 +840,7 @@ describe('a connection that is given away', () => {
     expect([first.happenings, first.frames.length, first.holders]).toEqual([[], 1, 0])
   })
 
-  test('stays while a frame is begun, and while an answer has not left', async () => {
+  test('stays while a frame is partial, and while a response is unsent', async () => {
     const { first, client, connection } = await pair()
     const frame = framed(patterned(20, 1))
     client.socket.write(frame.subarray(0, 7))
@@ -861,7 +861,7 @@ describe('a connection that is given away', () => {
     await client.closed
   })
 
-  test('is none that has ended, or never was', async () => {
+  test('must be open', async () => {
     const { first, client, connection } = await pair()
     client.socket.end()
     await first.until(() => first.happened('closed').length === 1)
@@ -870,12 +870,12 @@ describe('a connection that is given away', () => {
 })
 
 /** Gives each EVENT_NEED its room. */
-function answerNeeds(shard: SmallShard): void {
-  let answered = 0
+function assignNeeds(shard: SmallShard): void {
+  let assigned = 0
   shard.onTick = () => {
     const needs = shard.happened('need')
-    for (; answered < needs.length; answered++) {
-      const [, connection, length] = needs[answered] as ['need', number, number]
+    for (; assigned < needs.length; assigned++) {
+      const [, connection, length] = needs[assigned] as ['need', number, number]
       shard.assign(connection, shard.takeBlocks(Math.ceil(length / shard.options.blockBytes)))
     }
   }

@@ -1,5 +1,5 @@
-// The least that drives a reactor: an arena in blocks, a listening socket, and a record of what happened. Histories are
-// told by it: the test does something, then awaits `until(condition)`, which is looked at after every tick.
+// A minimal driver for a reactor: an arena in blocks, a listening socket, and a record of the events. A test does
+// something, then awaits `until(condition)`, which is checked after every tick.
 import {
   type Acceptor,
   COUNTER_TICKS,
@@ -77,7 +77,7 @@ export class SmallShard {
   readonly happenings: Happening[] = []
   /** The numbers of accepted connections, in order. */
   readonly connections: number[] = []
-  /** First four bytes of the frames that asked for room. */
+  /** The first four bytes of the frames that needed an assignment. */
   readonly needKeys: number[] = []
   readonly frames: { connection: number; bytes: Buffer }[] = []
   /** Called with every frame: its bytes lie in the arena until it returns. */
@@ -100,7 +100,7 @@ export class SmallShard {
     this.native = native
     this.options = { ...defaults, ...options }
     const { blockBytes, blocks, eventRows } = this.options
-    // Behind the blocks lies what SEND_BYTES is sent from.
+    // SEND_BYTES sends from the space after the blocks.
     this.#scratch = blocks * blockBytes
     this.#arena = new Uint8Array(new SharedArrayBuffer(this.#scratch + 4 * 1024 * 1024))
     this.tables = {
@@ -211,7 +211,7 @@ export class SmallShard {
 
   // --- what it may look at
 
-  /** Resolves once `condition` holds: looked at now, and after every tick, flush and accept. */
+  /** Resolves once `condition` holds. It is checked now, and after every tick, flush and accept. */
   until(condition: () => boolean): Promise<void> {
     if (condition()) return Promise.resolve()
     return new Promise((resolve) => this.#waiters.push({ condition, resolve }))

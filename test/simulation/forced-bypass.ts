@@ -2,7 +2,7 @@
 import { BypassChoice } from '../../src/storage/write/bypass-choice.ts'
 import { replaceMethod } from './replace-method.ts'
 
-/** Logs with so many bytes for each fsync bypass the journal while `isChosen` says so. Returns how to undo it. */
+/** Logs with this many bytes for each fsync bypass the journal while `isChosen` says so. Returns how to undo it. */
 export function forceBypass(bytesPerSyncMin: number, isChosen = () => true): () => void {
   const admits: BypassChoice['admits'] = (bytesPerSync, isBypassing) =>
     isChosen() && bytesPerSync >= bytesPerSyncMin / (isBypassing ? 4 : 1)

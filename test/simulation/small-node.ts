@@ -127,7 +127,7 @@ export class SmallNode {
   readonly #queues: FakeQueue[] = []
   #nowMs = 0
   #sleepers: { readonly untilMs: number; readonly wake: () => void }[] = []
-  /** How often a shard asked for one more tick. Here one always comes. */
+  /** How often a shard has called `wake`. Here the next tick always comes. */
   wakeCount = 0
   /** Whether writes on the shard's own thread complete at once. */
   isDiskQuick = false

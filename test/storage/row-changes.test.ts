@@ -11,7 +11,7 @@ import { DirtyLogs } from '../../src/storage/write/dirty-logs.ts'
 
 const rows = new RowChanges([])
 
-/** A log with so many durable batches of one record in memory. */
+/** A log with this many durable batches of one record in memory. */
 function logWith(partition: number, batches: number): PartitionLog {
   const identity = { topic: 't', topicId: 'AAAAAAAAAAAAAAAAAAAAEQ', partition, directory: `data/t-${partition}` }
   const settings = {

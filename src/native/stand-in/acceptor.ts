@@ -1,8 +1,8 @@
-// The stand-in's Acceptor: node:net servers in the thread of the reactor that takes the sockets. A "descriptor" here is a
-// number in a table of accepted sockets, which `takeAccepted` empties.
+// The stand-in's Acceptor: node:net servers in the thread of the reactor that takes the sockets. A "descriptor" here is
+// a number in a table of accepted sockets, from which `takeAccepted` removes them.
 //
-// A listener must be bound when `listen` returns, which net.Server only promises for later: the socket is made, bound
-// and listening by Node's own handle first, and the server is given that.
+// A listener must be bound when `listen` returns, but net.Server binds asynchronously. So the socket is created, bound
+// and put into listening through Node's internal handle first, and the server gets that handle.
 
 import { createServer, isIPv4, isIPv6, type Server, type Socket } from 'node:net'
 import { getSystemErrorName } from 'node:util'
@@ -25,7 +25,7 @@ interface TcpBinding {
 const accepted = new Map<number, Socket>()
 let lastDescriptor = 0
 
-/** The accepted socket of that number, which then is the caller's; undefined if there is none. */
+/** Hands the accepted socket of that number to the caller. Returns undefined if there is none. */
 export function takeAccepted(descriptor: number): Socket | undefined {
   const socket = accepted.get(descriptor)
   accepted.delete(descriptor)
@@ -35,9 +35,9 @@ export function takeAccepted(descriptor: number): Socket | undefined {
 export class StandInAcceptor implements Acceptor {
   readonly #onAccepted: OnAccepted
   readonly #servers: Server[] = []
-  /** Accepted while resting, to be handed over after it. */
-  readonly #resting: (() => void)[] = []
-  #restTimer: NodeJS.Timeout | undefined
+  /** Sockets accepted during a backoff, which are handed over after it. */
+  readonly #deferred: (() => void)[] = []
+  #backoffTimer: NodeJS.Timeout | undefined
   #isClosed = false
 
   constructor(onAccepted: OnAccepted) {
@@ -48,17 +48,18 @@ export class StandInAcceptor implements Acceptor {
     if (this.#isClosed) throw systemError('listen', 'EBADF')
     if (!(port >= 0 && port <= 65535)) throw systemError('listen', 'EINVAL')
     const handle = bindAndListen(address, port, backlog)
-    // Half-open: a peer that has said all still reads its answers. Paused: nothing is read before a reactor takes it.
+    // Half-open, because a client that has sent FIN still reads its responses. Paused, so that nothing is read before a
+    // reactor takes it.
     const server = createServer({ allowHalfOpen: true, pauseOnConnect: true, noDelay: true }, (socket) => {
       socket.unref()
-      // Till a reactor has it, its end interests nobody.
+      // Until a reactor has the socket, its errors do not matter.
       socket.on('error', () => {})
       lastDescriptor++
       const descriptor = lastDescriptor
       accepted.set(descriptor, socket)
       const handOver = () => this.#onAccepted(descriptor, listener, plainAddress(socket.remoteAddress ?? ''))
-      if (this.#restTimer === undefined) handOver()
-      else this.#resting.push(handOver)
+      if (this.#backoffTimer === undefined) handOver()
+      else this.#deferred.push(handOver)
     })
     server.listen(handle, backlog).unref()
     this.#servers.push(server)
@@ -68,23 +69,23 @@ export class StandInAcceptor implements Acceptor {
   }
 
   rest(ms: number): void {
-    clearTimeout(this.#restTimer)
-    this.#restTimer = setTimeout(() => this.#advance(), ms)
+    clearTimeout(this.#backoffTimer)
+    this.#backoffTimer = setTimeout(() => this.#advance(), ms)
   }
 
   close(): void {
     this.#isClosed = true
-    clearTimeout(this.#restTimer)
+    clearTimeout(this.#backoffTimer)
     for (const server of this.#servers.splice(0)) server.close()
   }
 
   #advance(): void {
-    this.#restTimer = undefined
-    for (const handOver of this.#resting.splice(0)) handOver()
+    this.#backoffTimer = undefined
+    for (const handOver of this.#deferred.splice(0)) handOver()
   }
 }
 
-/** An IPv4 address that came mapped into IPv6, as itself. */
+/** Unwraps an IPv4-mapped IPv6 address. */
 export function plainAddress(address: string): string {
   return address.replace(/^::ffff:(?=\d+\.)/, '')
 }

@@ -1,5 +1,5 @@
-// Validation of record batches, step by step as native/batch.cc does it: the same statuses, the same rows. But a compressed
-// batch stays unopened, whatever the run says.
+// Validates record batches step by step as native/batch.cc does, with the same statuses and rows. But it never
+// decompresses a batch, whatever the run's flags say.
 import { fromWords, highWord, lowWord } from '../../lib/int64.ts'
 import {
   type ArenaBytes,
@@ -50,7 +50,7 @@ const atProducerEpoch = 51
 const atBaseSequence = 53
 const atRecordCount = 57
 const headerBytes = 61
-/** What the length field counts begins after it. */
+/** The length field counts the bytes after this many. */
 const uncountedBytes = 12
 
 const compressionMask = 7
@@ -60,7 +60,7 @@ const controlBit = 1 << 5
 const timeMax = 2 ** 52
 const noTimestamp = -1
 
-/** Reads forward in `[at, end)` and never past it. Once something did not fit, `failed` stays set. */
+/** Reads forward in `[at, end)` and never past it. After an overrun, `failed` stays set. */
 class Cursor {
   at = 0
   end = 0
@@ -90,7 +90,7 @@ class Cursor {
     return 0
   }
 
-  /** A zigzag varint of ten bytes at most; one of more than eight, beyond any time, is Infinity. */
+  /** A zigzag varint of ten bytes at most. One of more than eight is beyond any timestamp, and returned as Infinity. */
   varlong(): number {
     let value = 0
     let sign = 0
@@ -112,7 +112,7 @@ class Cursor {
     else this.at += count
   }
 
-  /** Over a length and as many bytes; `least` is -1 where null is allowed. Returns the length. */
+  /** Skips a length and that many bytes, and returns the length. `least` is -1 where null is allowed. */
   skipField(least: number): number {
     const length = this.varint()
     if (length > 0) this.skip(length)
@@ -121,14 +121,14 @@ class Cursor {
   }
 }
 
-/** One arena: its bytes, and two cursors that are made once. */
+/** One arena: its bytes, and two cursors that are reused. */
 class ArenaView {
   readonly bytes: ArenaBytes
   readonly #view: DataView
   readonly #body: Cursor
   readonly #record: Cursor
   #nullKey = false
-  /** The timestamp deltas of the records, but for those without a timestamp, whose delta is `#noTimeDelta`. */
+  /** The range of the records' timestamp deltas, without records that have no timestamp (`#noTimeDelta`). */
   #timestampDeltaMin = 0
   #timestampDeltaMax = 0
   #noTimeDelta = 0
@@ -166,13 +166,13 @@ class ArenaView {
       if (!baseOffsetIsZero || (hasProducer && baseSequence < 0)) return RUN_INVALID_RECORD
     }
 
-    const base = heldTime(view, batch + atBaseTimestamp)
+    const base = clampedTime(view, batch + atBaseTimestamp)
     this.#nullKey = false
     this.#timestampDeltaMin = Number.POSITIVE_INFINITY
     this.#timestampDeltaMax = Number.NEGATIVE_INFINITY
     this.#noTimeDelta = noTimestamp - base
-    const isOpen = (attributes & compressionMask) === 0
-    if (isOpen) {
+    const isUncompressed = (attributes & compressionMask) === 0
+    if (isUncompressed) {
       const body = this.#body.over(batch + headerBytes, batch + length)
       if (!this.#recordsAreValid(body, recordCount, lastDelta, trusted)) return RUN_INVALID_RECORD
     }
@@ -184,27 +184,29 @@ class ArenaView {
     this.#copy64(batch + atProducerId, batches, row + BATCH_PRODUCER_ID)
     batches[row + BATCH_PRODUCER_EPOCH] = view.getInt16(batch + atProducerEpoch)
     batches[row + BATCH_BASE_SEQUENCE] = baseSequence
-    const told = heldTime(view, batch + atMaxTimestamp)
+    const declared = clampedTime(view, batch + atMaxTimestamp)
     const hasTime = this.#timestampDeltaMax >= this.#timestampDeltaMin
-    let latest = hasTime ? held(base + this.#timestampDeltaMax) : noTimestamp
-    if (!isOpen) latest = Math.max(told, base)
-    const isTold = trusted || latest === told
-    if (isTold) this.#copy64(batch + atMaxTimestamp, batches, row + BATCH_MAX_TIMESTAMP)
+    let latest = hasTime ? clamped(base + this.#timestampDeltaMax) : noTimestamp
+    if (!isUncompressed) latest = Math.max(declared, base)
+    const isHeaderRight = trusted || latest === declared
+    if (isHeaderRight) this.#copy64(batch + atMaxTimestamp, batches, row + BATCH_MAX_TIMESTAMP)
     else put64(batches, row + BATCH_MAX_TIMESTAMP, latest)
-    const earliest = hasTime ? held(base + this.#timestampDeltaMin) : noTimestamp
-    put64(batches, row + BATCH_MIN_TIMESTAMP, isOpen ? earliest : base)
+    const earliest = hasTime ? clamped(base + this.#timestampDeltaMin) : noTimestamp
+    put64(batches, row + BATCH_MIN_TIMESTAMP, isUncompressed ? earliest : base)
     batches[row + BATCH_LAST_OFFSET_DELTA] = lastDelta
     batches[row + BATCH_CRC] = crc
     batches[row + BATCH_LEADER_EPOCH] = view.getInt32(batch + atLeaderEpoch)
     batches[row + BATCH_FLAGS] =
       (this.#nullKey ? BATCH_HAS_NULL_KEY : 0) |
-      (isTold ? 0 : BATCH_HAS_LATER_RECORD) |
-      (isOpen ? 0 : BATCH_IS_UNOPENED)
+      (isHeaderRight ? 0 : BATCH_HAS_LATER_RECORD) |
+      (isUncompressed ? 0 : BATCH_IS_UNOPENED)
     this.#copy64(batch, batches, row + BATCH_BASE_OFFSET)
     return RUN_OK
   }
 
-  /** Whether `count` records fill the body exactly, with offset deltas 0, 1, 2 … or, with gaps allowed, ever greater. */
+  /**
+   * Whether `count` records fill the body exactly, with offset deltas 0, 1, 2 … or, with gaps allowed, ascending ones.
+   */
   #recordsAreValid(body: Cursor, count: number, deltaMax: number, gaps: boolean): boolean {
     let deltaMin = 0
     for (let index = 0; index < count; index++) {
@@ -215,7 +217,7 @@ class ArenaView {
       body.at += length
 
       record.skip(1) // attributes, of which none is defined
-      const timestampDelta = held(record.varlong())
+      const timestampDelta = clamped(record.varlong())
       const delta = record.varint()
       if (delta < deltaMin || delta > deltaMax || (delta > deltaMin && !gaps)) return false
       if (record.skipField(-1) < 0) this.#nullKey = true
@@ -237,13 +239,13 @@ class ArenaView {
   }
 }
 
-/** Beyond it not every number is exact. */
-function held(time: number): number {
+/** Clamps a timestamp to the range in which every number is exact. */
+function clamped(time: number): number {
   return Math.max(-timeMax, Math.min(timeMax, time))
 }
 
-function heldTime(view: DataView, at: number): number {
-  return held(fromWords(view.getInt32(at + 4), view.getInt32(at)))
+function clampedTime(view: DataView, at: number): number {
+  return clamped(fromWords(view.getInt32(at + 4), view.getInt32(at)))
 }
 
 function put64(row: Int32Array, word: number, value: number): void {

@@ -10,7 +10,7 @@ export class Counters {
     this.#words[word] = this.#words[word]! + count
   }
 
-  /** Of a 64-bit counter, low word first. */
+  /** Adds to a 64-bit counter, low word first. */
   addPair(word: number, count: number): void {
     const low = (this.#words[word]! >>> 0) + count
     this.#words[word] = low

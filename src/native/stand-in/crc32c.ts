@@ -14,7 +14,7 @@ for (let at = 256; at < tables.length; at++) {
   tables[at] = (before >>> 8) ^ tables[before & 0xff]!
 }
 
-/** CRC-32C of `bytes[offset, offset + length)`, going on from `seed`. */
+/** The CRC-32C of `bytes[offset, offset + length)`, continuing from `seed`. */
 export function crc32c(bytes: Uint8Array, offset: number, length: number, seed: number): number {
   if (!(offset >= 0 && length >= 0 && offset + length <= bytes.length)) throw new RangeError('crc32c: outside of bytes')
   const end = offset + length

@@ -1,8 +1,8 @@
-// The disk queue over node:fs, one write or sync at a time on libuv's pool.
+// The disk queue over node:fs, one write or fsync at a time on libuv's pool.
 //
-// Owned by its thread, where completions arrive as callbacks; they are published in `progress` as the add-on's thread
-// does it, then `wake` takes the doorbell's place. `close` cannot wait without the event loop: what is under way is
-// carried out after it has returned, so leave descriptors open until PROGRESS_DONE has come to the last ticket.
+// Owner: its thread, where completions arrive as callbacks. They are published in `progress` as the add-on's thread
+// does it, and `wake` replaces the doorbell. `close` cannot wait without the event loop. Tasks in flight complete after
+// it has returned, so leave file descriptors open until PROGRESS_DONE has reached the last ticket.
 
 import { fdatasync, writev } from 'node:fs'
 import { setTimeout } from '../../lib/timers.ts'
@@ -34,7 +34,7 @@ const wasmPageBytes = 65_536
 const roomWaitMs = 20
 const noRoom = new Set(['ENOSPC', 'EDQUOT'])
 
-// Node has it; of the type libraries only the browser's does.
+// Node has WebAssembly, but only the browser's type library declares it.
 declare const WebAssembly: {
   readonly Memory: new (pages: { initial: number; maximum: number }) => { readonly buffer: ArrayBuffer }
 }
@@ -52,7 +52,7 @@ export class StandInDiskQueue implements DiskQueue {
   readonly #progress: Int32Array
   readonly #alignedBytesMax: number
   readonly #aligned: Uint8Array
-  /** What is not done yet, the task at work first; after a failure nothing leaves it any more. */
+  /** The pending tasks, the running one first. After a failure none is removed any more. */
   readonly #tasks: Task[] = []
   #nextTicket = 1
   #isClosed = false
@@ -65,7 +65,7 @@ export class StandInDiskQueue implements DiskQueue {
     this.#arenas = arenas
     this.#progress = progress
     this.#alignedBytesMax = alignedBytesMax
-    // The one memory that plain Node puts on a page boundary, as O_DIRECT wants it.
+    // This is the only memory that plain Node aligns to a page, as O_DIRECT needs it.
     const pages = Math.ceil(alignedBytesMax / wasmPageBytes)
     this.#aligned = new Uint8Array(new WebAssembly.Memory({ initial: pages, maximum: pages }).buffer)
   }
@@ -117,7 +117,7 @@ export class StandInDiskQueue implements DiskQueue {
     else this.#write(task, (task.flags & DISK_ALIGNED) !== 0 ? [this.#gather(task.slices)] : task.slices, task.position)
   }
 
-  /** Writes all of the slices, whatever the kernel takes at a time. */
+  /** Writes all of the slices, continuing after short writes. */
   #write(task: Task, slices: readonly Uint8Array[], position: number): void {
     writev(task.descriptor, slices, position, (error, written) => {
       if (error !== null) {
@@ -125,7 +125,7 @@ export class StandInDiskQueue implements DiskQueue {
         else this.#fail(task, error)
         return
       }
-      this.#sayWaiting(0)
+      this.#publishWaiting(0)
       const rest = after(slices, written)
       if (rest.length === 0) this.#written(task)
       else if (written === 0) this.#fail(task, { errno: -5 })
@@ -135,11 +135,11 @@ export class StandInDiskQueue implements DiskQueue {
 
   #waitsForRoom({ code = '' }: NodeJS.ErrnoException): boolean {
     if (!noRoom.has(code) || Atomics.load(this.#progress, PROGRESS_PATIENT) === 0) return false
-    this.#sayWaiting(1)
+    this.#publishWaiting(1)
     return true
   }
 
-  #sayWaiting(value: number): void {
+  #publishWaiting(value: number): void {
     if (Atomics.exchange(this.#progress, PROGRESS_WAITING, value) !== value) wake()
   }
 
@@ -182,7 +182,7 @@ export class StandInDiskQueue implements DiskQueue {
   }
 }
 
-/** What is left of the slices after their first `count` bytes. */
+/** Returns the slices without their first `count` bytes. */
 function after(slices: readonly Uint8Array[], count: number): readonly Uint8Array[] {
   let first = 0
   let rest = count

@@ -1,5 +1,5 @@
-// The rows that the stand-in reactor writes: native/event_table.h in TypeScript. What is put in while no poll or flush is
-// collecting, or finds no room, is held back and stands first next time; the order is always the order of putting in.
+// The stand-in reactor's event rows: native/event_table.h in TypeScript. An event that is put in while no poll or flush
+// is collecting, or that finds the table full, is held back and comes first next time. Events always keep their order.
 import { EVENT_WORDS } from '../contract.ts'
 
 export class EventTable {
@@ -21,7 +21,7 @@ export class EventTable {
     this.#isCollecting = true
   }
 
-  /** Ends the collecting: how many rows there are. */
+  /** Stops collecting, and returns the number of rows. */
   finish(): number {
     this.#isCollecting = false
     return this.rows

@@ -1,5 +1,5 @@
-// One connection's input: native/frame_input.h in TypeScript. What a socket holds back is copied to where the add-on would
-// have received it, so that frames, holds and events come out the same.
+// One connection's input: native/frame_input.h in TypeScript. A socket's buffered bytes are copied to where the add-on
+// would have received them, so that frames, holds and events come out the same.
 import { assert } from '../../lib/assert.ts'
 import {
   COUNTER_MOVED_INPUT_BYTES,
@@ -18,7 +18,7 @@ const receiveBytesMax = 256 * 1024
 const stashBytesMax = 4096
 const eventRowsMin = 64
 
-/** What the connections of one reactor share. */
+/** The state that the connections of one reactor share. */
 export interface Intake {
   window: ReceiveWindow
   events: EventTable
@@ -27,7 +27,7 @@ export interface Intake {
   firstFrameBytesMax: number
 }
 
-/** What a socket has for us. */
+/** A socket's buffered input. */
 export interface ByteSource {
   readonly readableLength: number
   read(length: number): Uint8Array | null
@@ -41,8 +41,8 @@ interface Unfinished {
   length: number
   filled: number
   isWaiting: boolean
-  /** EVENT_NEED is out. */
-  isAsked: boolean
+  /** Whether EVENT_NEED was reported for it. */
+  isNeedReported: boolean
 }
 
 export class FrameInput {
@@ -50,11 +50,11 @@ export class FrameInput {
   readonly #intake: Intake
   #stash = new Uint8Array(0)
   #frame: Unfinished | undefined
-  /** How many were finished: tells one frame that is begun from the next. */
+  /** The number of complete frames, which tells one partial frame from the next. */
   frames = 0
-  /** After 'bad-length'. */
+  /** Set after 'bad-length'. */
   refusedLength = 0
-  /** Frames may be as long as any. */
+  /** Whether frames may have the full length. */
   isTrusted = false
 
   constructor(connection: number, intake: Intake) {
@@ -65,7 +65,7 @@ export class FrameInput {
   get isWaiting(): boolean {
     return this.#frame?.isWaiting === true
   }
-  /** A part of a frame has come. */
+  /** Whether a partial frame has arrived. */
   get isBegun(): boolean {
     return this.#frame !== undefined || this.#stash.length > 0
   }
@@ -73,13 +73,13 @@ export class FrameInput {
     return this.#frame?.filled ?? this.#stash.length
   }
   get needsAssignment(): boolean {
-    return this.isWaiting && this.#frame!.isAsked
+    return this.isWaiting && this.#frame!.isNeedReported
   }
   /** Whether a receive would find room. */
   get hasRoom(): boolean {
     return !this.isWaiting && (this.#frame !== undefined || this.#intake.window.isOpen)
   }
-  /** Of the frame that is begun; 0 while it is not known. */
+  /** The length of the partial frame; 0 while it is unknown. */
   get length(): number {
     return this.#frame?.length ?? 0
   }
@@ -107,7 +107,7 @@ export class FrameInput {
     return this.#split(start, end)
   }
 
-  /** Goes on at `place`, on whose block it takes over one hold. */
+  /** Continues the frame at `place`, and takes over one hold on that block. */
   moveTo(place: number): void {
     const { window, counters } = this.#intake
     const frame = this.#frame
@@ -117,10 +117,10 @@ export class FrameInput {
     window.release(frame.place)
     frame.place = place
     frame.isWaiting = false
-    frame.isAsked = false
+    frame.isNeedReported = false
   }
 
-  /** Lets go of what is unfinished. */
+  /** Drops the partial frame. */
   drop(): void {
     if (this.#frame) this.#intake.window.release(this.#frame.place)
     this.#frame = undefined
@@ -163,14 +163,14 @@ export class FrameInput {
       return 'bytes'
     }
     const place = at + prefixBytes
-    const isAsked = length > window.blockBytes || (!this.isTrusted && length > firstFrameBytesMax)
-    this.#frame = { place, length, filled: end - place, isWaiting: false, isAsked }
+    const isNeedReported = length > window.blockBytes || (!this.isTrusted && length > firstFrameBytesMax)
+    this.#frame = { place, length, filled: end - place, isWaiting: false, isNeedReported }
     window.hold(place)
-    if (!isAsked && length <= window.end - place) {
+    if (!isNeedReported && length <= window.end - place) {
       window.advance(place + length)
       return 'bytes'
     }
-    const spare = isAsked ? -1 : window.reserveInSpare(length)
+    const spare = isNeedReported ? -1 : window.reserveInSpare(length)
     if (spare >= 0) {
       window.advance(at)
       this.moveTo(spare)
@@ -178,7 +178,7 @@ export class FrameInput {
     }
     this.#frame.isWaiting = true
     window.advance(end)
-    if (isAsked) events.put(EVENT_NEED, this.#connection, length, view.getInt32(place))
+    if (isNeedReported) events.put(EVENT_NEED, this.#connection, length, view.getInt32(place))
     else window.giveUpCurrent()
     return 'waiting'
   }

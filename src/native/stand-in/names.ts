@@ -1,4 +1,4 @@
-// Host names and their addresses, for this thread. Look-ups run in libuv's pool, so two slow names hold up the others.
+// This thread's cache of host names. Lookups run in libuv's pool, so two slow names delay the others.
 import { lookup } from 'node:dns/promises'
 import { setTimeout } from '../../lib/timers.ts'
 import { NAME_REFRESH_MS, NAMES_MAX, type ResolvedName } from '../contract.ts'

@@ -1,8 +1,8 @@
 // The stand-in's Reactor: node:net sockets in the thread of the shard, ticks gathered with setImmediate.
 //
-// What differs from the add-on: "descriptors" are the acceptor's numbers, there is no doorbell (wake.ts instead), and
-// Node receives into buffers of its own, from which bytes are copied to where the add-on would have received them. A
-// socket that nobody may read fills Node's buffer once, then TCP's; its end is then seen only when it is read again.
+// It differs from the add-on in that "descriptors" are the acceptor's numbers, wake.ts replaces the doorbell, and Node
+// receives into its own buffers, from which bytes are copied to where the add-on would have received them. A socket
+// that may not be read fills Node's buffer once, then TCP's. Its end is seen only when it is read again.
 
 import { connect, isIP, type Socket } from 'node:net'
 import { clearImmediate, clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } from '../../lib/timers.ts'
@@ -43,7 +43,7 @@ import { FrameInput, type Intake } from './frame-input.ts'
 import { ReceiveWindow } from './receive-window.ts'
 import { SocketOutput } from './socket-output.ts'
 import { systemError } from './system-error.ts'
-import { judge, SWEEP_MS, Watched } from './vigil.ts'
+import { judge, SWEEP_MS, Watched } from './timeouts.ts'
 import { onWake } from './wake.ts'
 
 interface Connection {
@@ -54,7 +54,7 @@ interface Connection {
   readonly output: SocketOutput
   readonly watched: Watched
   readonly peer: string
-  /** EVENT_CLOSED is out. */
+  /** Whether EVENT_CLOSED was reported. */
   isReported: boolean
   isPaused: boolean
   hasEnded: boolean
@@ -65,7 +65,7 @@ export class StandInReactor implements Reactor {
   readonly doorbell = -1
   readonly #tables: ReactorTables
   readonly #onTick: OnTick
-  /** For connections that came, and for those that were opened here: each kind has a window of its own, and shares the rest. */
+  /** Accepted and outbound connections each have their own window, and share the rest. */
   readonly #accepted: Intake
   readonly #opened: Intake
   readonly #windows: readonly ReceiveWindow[]
@@ -132,7 +132,7 @@ export class StandInReactor implements Reactor {
       input: new FrameInput(number, intake),
       output: new SocketOutput(socket, intake.counters, {
         onSent: (token) => {
-          connection.watched.onLeft(this.#nowMs)
+          connection.watched.onSent(this.#nowMs)
           this.#report(EVENT_SENT, number, token, 0)
         },
         onEmpty: () => this.#drained(connection),
@@ -172,7 +172,7 @@ export class StandInReactor implements Reactor {
     for (let row = 0; row < sendCount; row++) this.#carryOut(row * SEND_WORDS, touched)
     for (const connection of touched) this.#afterSends(connection)
     this.#boundOutput()
-    this.#goOnReceiving()
+    this.#resumeReceiving()
     this.#setDeadline(waitMs)
     if (this.#wereWindowsUsedUp() || events.holdsBack) this.#schedule(true)
     this.#scheduleIfReady()
@@ -255,10 +255,10 @@ export class StandInReactor implements Reactor {
       return
     }
     const received = input.receive(socket)
-    // Who only asks and never reads is idle.
+    // A client that only sends and never reads counts as idle.
     const isActive = connection.output.isEmpty && (received === 'bytes' || received === 'waiting')
     if (isActive) connection.watched.activeMs = this.#nowMs
-    // Asks for more, and for the end, which the stream tells only when it is read empty.
+    // Requests more input, and the end, which the stream reports only when it is read empty.
     if (socket.readableLength === 0 && !connection.hasEnded) {
       this.#ready.delete(connection)
       socket.read(0)
@@ -311,8 +311,8 @@ export class StandInReactor implements Reactor {
         connection.input.isTrusted = true
         break
       case SEND_EVICT:
-        // Time goes in steps here: of what left in this one it is not known when.
-        if (!connection.output.isEmpty && this.#nowMs > connection.watched.leftMs + sends[at + 2]!)
+        // Time advances in whole sweeps here, so the exact time of the last send is unknown.
+        if (!connection.output.isEmpty && this.#nowMs > connection.watched.sentMs + sends[at + 2]!)
           this.#shut(connection, CLOSED_EVICTED, 0)
         return
       case SEND_PAUSE:
@@ -348,7 +348,7 @@ export class StandInReactor implements Reactor {
     }
   }
 
-  #goOnReceiving(): void {
+  #resumeReceiving(): void {
     const givenUp = new Set<ReceiveWindow>()
     for (const connection of this.#waiting) {
       const { window } = connection
@@ -396,10 +396,10 @@ export class StandInReactor implements Reactor {
 
   #judge(connection: Connection, isShort: boolean): void {
     const { watched, input, output, number } = connection
-    // What a socket holds for us is not its delay.
+    // Input that waits in the socket's buffer is not the client's delay.
     const isRead = this.#wantsInput(connection) && !this.#ready.has(connection)
     switch (judge(watched, input, this.#tables, { nowMs: this.#nowMs, isRead, isShort })) {
-      case 'well':
+      case 'ok':
         break
       case 'no-request':
         this.#shut(connection, CLOSED_NO_REQUEST, 0)
@@ -421,12 +421,12 @@ export class StandInReactor implements Reactor {
   }
 
   #drained(connection: Connection): void {
-    connection.watched.onLeft(this.#nowMs)
+    connection.watched.onSent(this.#nowMs)
     connection.isHigh = false
     this.#scheduleIfReady()
   }
 
-  /** No more frames come. */
+  /** Ends the input: no more frames come. */
   #endInput(connection: Connection, reason: number, errno: number): void {
     connection.input.drop()
     this.#ready.delete(connection)
@@ -435,7 +435,7 @@ export class StandInReactor implements Reactor {
     connection.isReported = true
   }
 
-  /** Neither in nor out. */
+  /** Ends both input and output. */
   #shut(connection: Connection, reason: number, errno: number): void {
     if (this.#connections[connection.number] !== connection) return
     connection.output.drop()

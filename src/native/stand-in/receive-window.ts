@@ -12,7 +12,7 @@ export class ReceiveWindow {
   readonly #words: Int32Array
   #wasUsedUp = false
 
-  /** `words`: one of the windows of `tables`. */
+  /** `words` is one of the windows of `tables`. */
   constructor(tables: ReactorTables, words: Int32Array) {
     this.arena = tables.arenas[tables.own]!
     this.blockBytes = tables.blockBytes
@@ -20,7 +20,7 @@ export class ReceiveWindow {
     this.#words = words
   }
 
-  /** Looks at what the owner has put in. */
+  /** Validates and takes over the blocks that the owner has put in. */
   adopt(): void {
     this.#check(WINDOW_OFFSET)
     this.#check(WINDOW_SPARE_OFFSET)
@@ -40,13 +40,16 @@ export class ReceiveWindow {
     return this.end - this.offset
   }
 
-  /** Everything before `offset` has found an owner. Gives current up if too little is left. */
+  /** Marks everything before `offset` as used. Gives the current block up if too little is left. */
   advance(offset: number): void {
     this.#words[WINDOW_OFFSET] = offset
     while (this.isOpen && this.room < receiveBytesMin) this.#replaceCurrent()
   }
 
-  /** Room for a frame that current cannot hold: where, with one hold on its block, or -1. */
+  /**
+   * Reserves room for a frame that does not fit the current block. Returns its offset, with one hold on its block, or
+   * -1.
+   */
   reserveInSpare(length: number): number {
     const offset = this.#words[WINDOW_SPARE_OFFSET]!
     const end = this.#words[WINDOW_SPARE_END]!
@@ -61,7 +64,7 @@ export class ReceiveWindow {
     return offset
   }
 
-  /** Room for a frame in either block: where, with one hold on its block, or -1. */
+  /** Reserves room for a frame in either block. Returns its offset, with one hold on its block, or -1. */
   reserve(length: number): number {
     const { offset } = this
     if (offset < 0 || this.room < length) return this.reserveInSpare(length)
@@ -70,7 +73,7 @@ export class ReceiveWindow {
     return offset
   }
 
-  /** Makes way for a fresh block, if there is a spare one to go on with. */
+  /** Makes way for a fresh block, if there is a spare one to continue with. */
   giveUpCurrent(): void {
     if (this.#words[WINDOW_SPARE_OFFSET]! >= 0) this.#replaceCurrent()
   }
@@ -79,7 +82,7 @@ export class ReceiveWindow {
     while (this.isOpen) this.#replaceCurrent()
   }
 
-  /** Whether a block was given up since this was asked last: the owner must have its chance to put in another one. */
+  /** Whether a block was given up since the last call, so that the owner needs a tick to put in another one. */
   wasUsedUp(): boolean {
     const was = this.#wasUsedUp
     this.#wasUsedUp = false

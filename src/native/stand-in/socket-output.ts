@@ -1,5 +1,5 @@
-// One connection's output over a node:net socket: native/output_queue.h in TypeScript. Bytes are copied, leased bytes are
-// handed to the socket where they lie, files are read and written piece by piece (nothing is sent by sendfile).
+// One connection's output over a node:net socket: native/output_queue.h in TypeScript. Bytes are copied, leased bytes
+// are handed to the socket in place, and files are read and written piece by piece, without sendfile.
 //
 // Invariants: segments reach the socket in the order they were pushed; each token is given back exactly once.
 import { read } from 'node:fs'
@@ -13,7 +13,7 @@ const filePieceBytes = 64 * 1024
 interface Segment {
   bytes: Uint8Array
   isCopy: boolean
-  /** Below zero: none. */
+  /** Negative if there is none. */
   token: number
   file: { descriptor: number; position: number; left: number } | undefined
 }
@@ -29,7 +29,7 @@ export class SocketOutput {
   readonly #socket: Socket
   readonly #events: OutputEvents
   readonly #counters: Counters
-  /** In order; the first `#handedOver` of them are with the socket. */
+  /** The queued segments, in order. The socket has the first `#handedOver` of them. */
   readonly #segments: Segment[] = []
   #handedOver = 0
   #copiedBytes = 0
@@ -58,7 +58,7 @@ export class SocketOutput {
   get isEmpty(): boolean {
     return this.#segments.length === 0
   }
-  /** Copied bytes that have not left. */
+  /** The copied bytes that are not sent yet. */
   get copiedBytes(): number {
     let waiting = this.#socket.writableLength
     for (let index = this.#handedOver; index < this.#segments.length; index++)
@@ -66,7 +66,7 @@ export class SocketOutput {
     return Math.min(this.#copiedBytes, waiting)
   }
 
-  /** Hands the socket all that lies before the next file. */
+  /** Hands the socket everything before the next file. */
   send(): void {
     while (this.#handedOver < this.#segments.length && !this.#isSendingFile && !this.#isDropped) {
       const segment = this.#segments[this.#handedOver++]!
@@ -77,7 +77,7 @@ export class SocketOutput {
     }
   }
 
-  /** Forgets everything and gives the tokens back. */
+  /** Drops everything and returns the tokens. */
   drop(): void {
     this.#isDropped = true
     for (const { token } of this.#segments.splice(0)) {
@@ -98,7 +98,7 @@ export class SocketOutput {
     read(file.descriptor, piece, 0, piece.length, file.position, (error, count) => {
       if (this.#isDropped) return
       if (error) return this.#events.onError(-(error.errno ?? -constants.errno.EIO))
-      // The peer has been promised more than there is.
+      // The file is shorter than the response has announced.
       if (count === 0) return this.#events.onError(constants.errno.EIO)
       file.position += count
       file.left -= count

@@ -1,4 +1,5 @@
-// The border kept by plain Node, for one shard: no add-on to build, no promise of speed. Same contracts, same results.
+// The native interface in plain Node, for one shard. It needs no add-on and is slow, but has the same contracts and
+// results.
 //
 // `wake.ts` takes the doorbell's place (every doorbell is -1), threads are neither pinned nor named, and files are not locked.
 import type { Native } from '../contract.ts'

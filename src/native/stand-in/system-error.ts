@@ -1,4 +1,4 @@
-// Refusals of the stand-in, in the shape that the add-on throws them in.
+// The stand-in's errors, in the shape that the add-on throws.
 import { constants } from 'node:os'
 
 export interface SystemError extends Error {

@@ -1,11 +1,11 @@
-// How the stand-in's parts have their shard's tick called: the stand-in has no doorbell, and all of it lives in one
-// thread. What completes calls `wake`; the reactor listens.
+// The stand-in's replacement for the doorbell, since all of it runs in one thread. Whatever completes calls `wake`, and
+// the reactor listens.
 
 type Listener = () => void
 
 const listeners = new Set<Listener>()
 
-/** Returns what ends the listening. */
+/** Returns a function that removes the listener. */
 export function onWake(listener: Listener): () => void {
   listeners.add(listener)
   return () => listeners.delete(listener)

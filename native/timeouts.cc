@@ -1,30 +1,30 @@
-#include "vigil.h"
+#include "timeouts.h"
 
 #include <algorithm>
 
 namespace millrace {
 
-/** Of a frame that is begun this much must come in each interval, or the rest of it. */
+/** A partial frame must grow by this much in each interval, or complete. */
 constexpr int32_t PROGRESS_BYTES_MIN = 4096;
 constexpr int32_t PROGRESS_PARTS = 64;
 /** The interval while memory is short. */
 constexpr uint64_t SHORT_PROGRESS_MS = SWEEP_MS;
 
-void Vigil::add(int32_t number, Watched& watched, uint64_t now_ms) {
+void Timeouts::add(int32_t number, Watched& watched, uint64_t now_ms) {
   if (static_cast<size_t>(number) >= due_ms_.size()) due_ms_.resize(number + 1, NEVER_MS);
-  watched.added_ms = watched.active_ms = watched.left_ms = now_ms;
+  watched.added_ms = watched.active_ms = watched.sent_ms = now_ms;
   due_ms_[number] = now_ms + std::min(first_frame_ms_, idle_ms_);
   sweep_ms_ = std::min(sweep_ms_, due_ms_[number]);
 }
 
-void Vigil::on_short(uint64_t now_ms) { sweep_ms_ = std::min(sweep_ms_, now_ms + SWEEP_MS); }
+void Timeouts::on_short(uint64_t now_ms) { sweep_ms_ = std::min(sweep_ms_, now_ms + SWEEP_MS); }
 
-void Vigil::bring_forward(int32_t number, uint64_t due_ms) {
+void Timeouts::bring_forward(int32_t number, uint64_t due_ms) {
   due_ms_[number] = std::min(due_ms_[number], due_ms);
   sweep_ms_ = std::min(sweep_ms_, due_ms_[number]);
 }
 
-Verdict Vigil::judge(Watched& watched, const FrameInput& input, bool is_read, uint64_t now_ms) {
+Verdict Timeouts::judge(Watched& watched, const FrameInput& input, bool is_read, uint64_t now_ms) {
   const uint64_t first_due = watched.added_ms + first_frame_ms_;
   if (!watched.is_trusted) {
     if (now_ms >= first_due && is_read && !is_late_) return Verdict::NoRequest;
@@ -49,10 +49,10 @@ Verdict Vigil::judge(Watched& watched, const FrameInput& input, bool is_read, ui
   if (now_ms >= watched.active_ms + idle_ms_) {
     watched.active_ms = now_ms;
     next_ms_ = std::min(next_ms_, now_ms + idle_ms_);
-    return is_late_ ? Verdict::Well : Verdict::Idle;
+    return is_late_ ? Verdict::Ok : Verdict::Idle;
   }
   next_ms_ = std::min(next_ms_, watched.active_ms + idle_ms_);
-  return Verdict::Well;
+  return Verdict::Ok;
 }
 
 }  // namespace millrace

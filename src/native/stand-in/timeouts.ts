@@ -1,5 +1,5 @@
-// How long a connection may keep us waiting: native/vigil.h in TypeScript. Time is counted in sweeps: when the process
-// stands still, so does it.
+// Connection timeouts: native/timeouts.h in TypeScript. Time is counted in sweeps, so it stands still while the process is
+// stalled.
 import type { ReactorTables } from '../contract.ts'
 import type { FrameInput } from './frame-input.ts'
 
@@ -7,14 +7,14 @@ const PROGRESS_BYTES_MIN = 4096
 const PROGRESS_PARTS = 64
 export const SWEEP_MS = 1000
 
-/** What is known of one connection. */
+/** The timeout state of one connection. */
 export class Watched {
   readonly addedMs: number
-  /** When bytes last came or left. */
+  /** When bytes were last received or sent. */
   activeMs: number
-  /** When bytes last left. */
-  leftMs: number
-  /** Since when the frame that is begun is timed; Infinity for none. */
+  /** When bytes were last sent. */
+  sentMs: number
+  /** When the partial frame's current interval began; Infinity if there is none. */
   markedMs = Number.POSITIVE_INFINITY
   markedFrame = 0
   markedBytes = 0
@@ -23,16 +23,16 @@ export class Watched {
   constructor(nowMs: number) {
     this.addedMs = nowMs
     this.activeMs = nowMs
-    this.leftMs = nowMs
+    this.sentMs = nowMs
   }
 
-  onLeft(nowMs: number): void {
+  onSent(nowMs: number): void {
     this.activeMs = nowMs
-    this.leftMs = nowMs
+    this.sentMs = nowMs
   }
 }
 
-export type Verdict = 'well' | 'no-request' | 'slow-frame' | 'idle'
+export type Verdict = 'ok' | 'no-request' | 'slow-frame' | 'idle'
 
 export function judge(
   watched: Watched,
@@ -53,7 +53,7 @@ export function judge(
       watched.markedBytes = input.filled
     }
   }
-  if (nowMs < watched.activeMs + idleMs) return 'well'
+  if (nowMs < watched.activeMs + idleMs) return 'ok'
   watched.activeMs = nowMs
   return 'idle'
 }
