@@ -174,7 +174,7 @@ export abstract class ShardParts {
       directory,
       storage,
       settingsOf: (topic) => manager.configOf(topic),
-      transactionQuestions: { addPartition: (question) => this.transactions.questions.addPartition(question) },
+      verificationRequests: { addPartition: (request) => this.transactions.verificationRequests.addPartition(request) },
       relieve: () => this.relieveMemory(),
     })
 
@@ -248,7 +248,7 @@ export abstract class ShardParts {
     const groups = new GroupCoordinators({
       ...common,
       trustedMs,
-      checkTransaction: (route, producer) => this.produces.checkTransaction(route, producer),
+      verifyTransaction: (route, producer) => this.produces.verifyTransaction(route, producer),
     })
     this.transactions = new Transactions({
       ...common,
@@ -265,10 +265,10 @@ export abstract class ShardParts {
       crc32c,
       scan: new BatchScan(drainer, files, holds, fileChanges),
       pieces: new Pieces(arena),
-      appendOwn: (caller, answerIndex, route, offset, length, transaction) =>
-        this.produces.appendOwn(caller, answerIndex, route, offset, length, commitMs, transaction),
-      awaitCommitted: (caller, answerIndex, route) =>
-        this.produces.awaitCommitted(caller, answerIndex, route, commitMs),
+      appendInternal: (caller, resultIndex, route, offset, length, transaction) =>
+        this.produces.appendInternal(caller, resultIndex, route, offset, length, commitMs, transaction),
+      awaitCommitted: (caller, resultIndex, route) =>
+        this.produces.awaitCommitted(caller, resultIndex, route, commitMs),
     })
     this.coordinatorRequests = new CoordinatorRequests({
       ...common,
@@ -279,8 +279,8 @@ export abstract class ShardParts {
       ...common,
       builder: new RecordBatchBuilder(crc32c),
       pieces: new Pieces(arena),
-      append: (caller, answerIndex, route, offset, length, transaction) =>
-        this.produces.appendOwn(caller, answerIndex, route, offset, length, MARKER_TIMEOUT_MS, transaction),
+      append: (caller, resultIndex, route, offset, length, transaction) =>
+        this.produces.appendInternal(caller, resultIndex, route, offset, length, MARKER_TIMEOUT_MS, transaction),
       sync: (log) => directWrites.sync(log),
       groupsOf: ({ handle }) => this.coordinators.byHandle(handle) as GroupCoordinator | undefined,
       wake,

@@ -71,12 +71,12 @@ export class ShardReports {
 
   /** Of the transactions that are coordinated here. */
   get refusedMarkers(): RefusedMarker[] {
-    return this.#options.transactions.coordinators.refusedMarkers(TROUBLES_MAX)
+    return this.#options.transactions.coordinators.rejectedMarkers(TROUBLES_MAX)
   }
 
   get heldPartitions(): HeldPartition[] {
     const { transactions, nowMs } = this.#options
-    return transactions.heldReaders.partitions(nowMs(), TROUBLES_MAX)
+    return transactions.hanging.partitions(nowMs(), TROUBLES_MAX)
   }
 
   partitionLoads(countMax: number): Promise<PartitionLoad[]> {

@@ -36,14 +36,14 @@ function world(blocks = 8) {
     loaded: () => heard.push('loaded'),
     close: () => heard.push('closed'),
   }
-  const queued: { answerIndex: number; length: number }[] = []
+  const queued: { resultIndex: number; length: number }[] = []
   const settled: GroupCoordinator[] = []
   let steps = 0
   const host: CoordinatorHost = {
     clock: { nowMs: () => 5, wallMs: () => 1_700_000_000_000, sleep: async () => undefined },
     builder: new RecordBatchBuilder(crc32c),
     pieces: new Pieces(new Arena(createArenaMemory(blocks * BLOCK, BLOCK))),
-    appendOwn: (_caller, answerIndex, _route, _offset, length) => queued.push({ answerIndex, length }),
+    appendInternal: (_caller, resultIndex, _route, _offset, length) => queued.push({ resultIndex, length }),
     awaitCommitted: () => undefined,
     onStepped: (stepped) => {
       steps++
@@ -56,13 +56,13 @@ function world(blocks = 8) {
     host,
     machine as unknown as GroupMachine,
     async () => ({
-      check: null,
+      verification: null,
       error: ErrorCode.None,
     }),
   )
   const request = (name: string) =>
     coordinator.request(
-      { onCoordinatorAnswer: (response, error) => answers.push(`${name}: ${response} ${error}`) },
+      { onResponse: (response, error) => answers.push(`${name}: ${response} ${error}`) },
       11,
       9,
       CALLER,
@@ -106,7 +106,7 @@ describe('appends', () => {
     coordinator.open()
     machine.onRequest = (token) => at().append(token, [record, record])
     for (const name of ['a', 'b', 'c']) request(name)
-    expect(queued.map(({ answerIndex }) => answerIndex)).toEqual([1, 2, 3])
+    expect(queued.map(({ resultIndex }) => resultIndex)).toEqual([1, 2, 3])
     heard.length = 0
     coordinator.onAppended(2, ErrorCode.MessageTooLarge)
     expect(settled).toEqual([coordinator])
@@ -128,7 +128,7 @@ describe('appends', () => {
       at().append(token, token === 1 ? [record] : [{ ...record, value: new Uint8Array(4050) }])
     request('fits')
     request('does not')
-    expect(queued.map(({ answerIndex }) => answerIndex)).toEqual([1])
+    expect(queued.map(({ resultIndex }) => resultIndex)).toEqual([1])
     heard.length = 0
     coordinator.run()
     expect(heard).toEqual([])

@@ -39,7 +39,7 @@ function stage(leaders: number[]) {
     brokerRequests: { send, isLocal: (id: number) => id === 1 } as unknown as Brokers,
     wake: () => undefined,
   })
-  const asker = {
+  const requester = {
     isClosed: false,
     onMarked: (_ticket: number, { topic, partition }: TopicPartition, error: ErrorCode) =>
       world.told.push(`${topic}-${partition} ${errorName(error)}`),
@@ -55,7 +55,7 @@ function stage(leaders: number[]) {
     ...{ world, partitions, after },
     mark: (...all: number[]) =>
       sender.mark(
-        asker,
+        requester,
         1,
         MARKER,
         all.map((partition) => ({ topic: 'orders', partition })),

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { ANONYMOUS } from '../../src/model/caller.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { OFFSETS_TOPIC } from '../../src/model/ids.ts'
-import type { PartitionQuestion } from '../../src/shard/produce/verification-requests.ts'
+import type { PartitionVerification } from '../../src/shard/produce/verification-requests.ts'
 import { offsetFetchCodec } from '../../src/wire/generated/09-offset-fetch.ts'
 import { txnOffsetCommitCodec } from '../../src/wire/generated/28-txn-offset-commit.ts'
 import { partitionChange, partitionRecord, topicRecord } from '../metadata/records.ts'
@@ -21,14 +21,14 @@ const METADATA = {
 
 let disk: FakeDisk
 let node: SmallNode
-let asked: PartitionQuestion[]
+let asked: PartitionVerification[]
 /** The coordinator's answer. */
 let answer: Promise<ErrorCode>
 
 async function start(run: number): Promise<void> {
   node = new SmallNode(disk, 2, run, 4 * 32 * 1024, METADATA)
   for (const { transactions } of node.shards) {
-    transactions.questions.addPartition = (question) => {
+    transactions.verificationRequests.addPartition = (question) => {
       asked.push(question)
       return answer
     }

@@ -2,7 +2,7 @@
 // plays the coordinator.
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import type { PartitionQuestion } from '../../src/shard/produce/verification-requests.ts'
+import type { PartitionVerification } from '../../src/shard/produce/verification-requests.ts'
 import { TRANSACTIONAL } from '../../src/wire/record-batch.ts'
 import { RecordBatchBuilder } from '../../src/wire/record-batch-builder.ts'
 import { partitionChange, partitionRecord, topicRecord } from '../metadata/records.ts'
@@ -20,7 +20,7 @@ const METADATA = {
 const ADDS = 12
 const VERIFIES = 11
 
-interface Asked extends PartitionQuestion {
+interface Asked extends PartitionVerification {
   readonly answer: (error: ErrorCode) => void
 }
 
@@ -32,7 +32,7 @@ beforeEach(async () => {
   await node.start()
   asked = []
   for (const { transactions } of node.shards) {
-    transactions.questions.addPartition = (question) =>
+    transactions.verificationRequests.addPartition = (question) =>
       new Promise((answer) => {
         asked.push({ ...question, answer })
       })
@@ -207,7 +207,7 @@ test('while the last transaction still ends, the coordinator is asked soon and t
   const times: number[] = []
   let refusals = Number.POSITIVE_INFINITY
   for (const { transactions } of node.shards) {
-    transactions.questions.addPartition = async () => {
+    transactions.verificationRequests.addPartition = async () => {
       times.push(node.clock.nowMs())
       return refusals-- > 0 ? ConcurrentTransactions : None
     }

@@ -48,12 +48,12 @@ async function append(topic: string, count: number): Promise<void> {
 }
 
 /** As a coordinator does. */
-function appendOwn(topic: string, onAppended: (error: number) => void): void {
+function appendInternal(topic: string, onAppended: (error: number) => void): void {
   const [arena, { produces, routes }] = [node.arenas[0]!, node.shards[0]!]
   const offset = arena.allocate(BATCH.length)
   arena.bytes.set(BATCH, offset)
   const caller = { onAppended: (_row: number, error: number) => onAppended(error) }
-  produces.appendOwn(caller, 0, routes.topicByName(topic)!.partitions[0]!, offset, BATCH.length, 5000)
+  produces.appendInternal(caller, 0, routes.topicByName(topic)!.partitions[0]!, offset, BATCH.length, 5000)
 }
 
 /** How many batches a reader gets from `offset` on. */
@@ -230,7 +230,7 @@ describe('the metadata says', () => {
     const told: string[] = []
     const answer = node.append(0, 'replicated', 0, BATCH).then(({ error }) => told.push(`produced: ${error}`))
     for (let i = 0; i < 10; i++) await node.tick()
-    appendOwn('replicated', (error) => told.push(`group committed: ${error}`))
+    appendInternal('replicated', (error) => told.push(`group committed: ${error}`))
     for (let i = 0; i < 10; i++) await node.tick()
     const part = new FetchPart({ onGrown: () => told.push('fetch goes on') } as unknown as FetchCall)
     log.waits.consumers.add(part)

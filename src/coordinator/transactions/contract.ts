@@ -66,7 +66,7 @@ export interface TransactionMachineOptions {
   /** Returns the partition of __consumer_offsets that a group belongs to. */
   readonly offsetsPartitionOf: (groupId: string) => number
   /** Reports a rejected marker to the operator. */
-  readonly onMarkerRefused?: (rejected: RefusedMarker) => void
+  readonly onMarkerRejected?: (rejected: RefusedMarker) => void
   /** Returns the time that ids expire by. The default is the wall clock, which may jump. */
   readonly trustedMs?: () => number
 }

@@ -67,7 +67,7 @@ export class Markers {
     const topic = ending?.left.get(at.topic)
     assert(ending !== undefined && topic !== undefined, 'a marked partition was waiting for its marker')
     if (error !== ErrorCode.None) {
-      if (topic.get(at.partition) !== error) this.#options.onMarkerRefused?.({ transactionalId: ending.id, at, error })
+      if (topic.get(at.partition) !== error) this.#options.onMarkerRejected?.({ transactionalId: ending.id, at, error })
       topic.set(at.partition, error)
       return
     }

@@ -107,7 +107,7 @@ export class TransactionMachine implements CoordinatorMachine<TransactionEvent, 
   }
 
   /** Visits the rejected markers, whose ids are blocked until an operator acts. */
-  forEachRefusedMarker(visit: (rejected: RefusedMarker) => void): void {
+  forEachRejectedMarker(visit: (rejected: RefusedMarker) => void): void {
     this.#markers.forEachRejected(visit)
   }
 

@@ -23,7 +23,7 @@ export class ClusterGroups implements Pick<CoordinatorCalls, 'ask'> {
     this.#options = options
   }
 
-  /** Never rejects. */
+  /** Never rejects. `NOT_COORDINATOR` and the like arrive as error codes within the response. */
   async ask<Request, Response>(
     codec: Codec<Request, Response>,
     groupId: string,

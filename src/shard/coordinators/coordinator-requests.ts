@@ -1,9 +1,8 @@
-// Requests about groups and transactions on their way to the coordinator, on this shard or another, and its answers on their
-// way back.
+// Routes requests to the group or transaction coordinator on this shard or another, and routes the responses back.
 //
-// Owner: the shard. Between shards a request is a message that lends its bytes: the caller, then the request in the
-// client's version. The answer lends bytes likewise. They hold no credits, since some wait for minutes: each is told, and
-// answered once, also when it was cancelled.
+// Owner: the shard. Between shards a request is a message that lends its bytes: the caller, then the request in the client's version. The
+// response lends its bytes too. These messages take no credits, because some wait for minutes. Each request gets exactly one response
+// message, even if it is cancelled.
 import type { ColdCall } from '../../api/cold-call.ts'
 import type { CoordinatorAnswer, CoordinatorCalls } from '../../api/coordinator-calls.ts'
 import type { ArenaView } from '../../memory/arena.ts'
@@ -32,17 +31,17 @@ import { describeTransactionsCodec } from '../../wire/generated/65-describe-tran
 import { listTransactionsCodec } from '../../wire/generated/66-list-transactions.ts'
 import { Reader } from '../../wire/reader.ts'
 import { Writer } from '../../wire/writer.ts'
-import { GroupGone, GroupMessage, GroupAnswer as GroupReply } from '../cross-shard/messages/group.ts'
+import { GroupAnswer, GroupGone, GroupMessage } from '../cross-shard/messages/group.ts'
 import { ticketOf } from '../cross-shard/messages/message.ts'
 import type { Asker, ShardChannels } from '../cross-shard/shard-channels.ts'
 import { INTERNAL_CALLER } from '../inter-broker/local-broker.ts'
-import type { AnyCoordinator, CoordinatorAsker } from './coordinator.ts'
+import type { AnyCoordinator, Requester } from './coordinator.ts'
 import type { Coordinators } from './coordinators.ts'
 
-/** The bytes are our own: how much they may become is bounded by what they were made from. */
+/** The bytes come from another shard, so their decoded size is bounded by the objects that they were encoded from. */
 const DECODED_BYTES_MAX = 2 ** 40
 
-/** By API key. */
+/** The APIs that coordinators serve, by key. */
 const codecs: ReadonlyMap<number, AnyCodec> = new Map(
   [
     offsetCommitCodec,
@@ -73,11 +72,11 @@ export interface CoordinatorRequestsOptions {
   routes: Routes
   coordinators: Coordinators
   arenas: readonly ArenaView[]
-  /** For messages, which are read soon. */
+  /** The memory for messages, which are short-lived. */
   pieces: Pieces
   peers: ShardChannels
   metadataVersion: () => number
-  /** Has a tick run soon. */
+  /** Schedules a tick. */
   wake: () => void
 }
 
@@ -86,36 +85,36 @@ export class CoordinatorRequests {
   readonly #message = new GroupMessage()
   readonly #writer = new Writer()
   readonly #reader = new Reader()
-  /** Requests of other shards that are not answered yet, by (thread, ticket). */
-  readonly #guests = new Map<number, { coordinator: AnyCoordinator; token: number }>()
+  /** The requests in flight from other shards, by thread and ticket. */
+  readonly #received = new Map<number, { coordinator: AnyCoordinator; token: number }>()
 
   constructor(options: CoordinatorRequestsOptions) {
     this.#options = options
   }
 
-  /** What a handler asks the coordinators of that topic with: on behalf of `caller`, whose request is `call`. */
+  /** Returns the calls with which a handler reaches the coordinators of an internal topic, on behalf of `caller` and its `call`. */
   callsOf(topic: string, caller: Caller, apiVersion: number, call: Pick<ColdCall, 'onGone'>): CoordinatorCalls {
     const routes = () => this.#options.routes.topicByName(topic)?.partitions ?? []
-    const askAt = <Request, Response>(
+    const sendTo = <Request, Response>(
       route: PartitionRoute | undefined,
       codec: Codec<Request, Response>,
       request: Request,
     ) =>
       new Promise<CoordinatorAnswer<Response>>((resolve) => {
-        const onCoordinatorAnswer = (response: unknown, error: ErrorCode) => {
+        const onResponse = (response: unknown, error: ErrorCode) => {
           call.onGone = null
           resolve(response === null ? { response, error } : { response: response as Response, error: null })
         }
-        const cancel = this.#ask({ onCoordinatorAnswer }, route, codec, apiVersion, caller, request)
+        const cancel = this.#send({ onResponse }, route, codec, apiVersion, caller, request)
         if (cancel !== null && waitsForOthers(codec)) call.onGone = cancel
       })
     return {
       ask: (codec, id, request) => {
         const partitions = routes()
         const route = partitions[coordinatorPartition(id, partitions.length)]
-        return askAt(route, codec, request)
+        return sendTo(route, codec, request)
       },
-      askAll: (codec, request) => Promise.all(routes().map((route) => askAt(route, codec, request))),
+      askAll: (codec, request) => Promise.all(routes().map((route) => sendTo(route, codec, request))),
     }
   }
 
@@ -124,9 +123,11 @@ export class CoordinatorRequests {
     return this.callsOf(topic, INTERNAL_CALLER, apiVersion, { onGone: null })
   }
 
-  /** Returns what cancels it: then it is not answered any more. Null if it is answered already. */
-  #ask(
-    asker: CoordinatorAsker,
+  /**
+   * Returns a function that cancels the request, after which no response comes. Returns null if the response has been delivered already.
+   */
+  #send(
+    requester: Requester,
     route: PartitionRoute | undefined,
     codec: AnyCodec,
     apiVersion: number,
@@ -135,25 +136,25 @@ export class CoordinatorRequests {
   ): (() => void) | null {
     const { shardIndex, coordinators } = this.#options
     if (route !== undefined && route.shard !== shardIndex)
-      return this.#askPeer(asker, route, codec, apiVersion, caller, request)
+      return this.#forward(requester, route, codec, apiVersion, caller, request)
     const coordinator = route === undefined ? undefined : coordinators.byHandle(route.handle)
     if (coordinator === undefined) {
-      asker.onCoordinatorAnswer(null, ErrorCode.NotCoordinator)
+      requester.onResponse(null, ErrorCode.NotCoordinator)
       return null
     }
-    let isAnswered = false
-    const once: CoordinatorAsker = {
-      onCoordinatorAnswer(response, error) {
-        isAnswered = true
-        asker.onCoordinatorAnswer(response, error)
+    let hasResponded = false
+    const once: Requester = {
+      onResponse(response, error) {
+        hasResponded = true
+        requester.onResponse(response, error)
       },
     }
     const token = coordinator.request(once, codec.key, apiVersion, caller, request)
-    return isAnswered ? null : () => coordinator.gone(token)
+    return hasResponded ? null : () => coordinator.gone(token)
   }
 
-  #askPeer(
-    asker: CoordinatorAsker,
+  #forward(
+    requester: Requester,
     route: PartitionRoute,
     codec: AnyCodec,
     apiVersion: number,
@@ -166,11 +167,11 @@ export class CoordinatorRequests {
       codec.writeRequest(writer, apiVersion, request)
     })
     if (offset < 0) {
-      asker.onCoordinatorAnswer(null, ErrorCode.CoordinatorNotAvailable)
+      requester.onResponse(null, ErrorCode.CoordinatorNotAvailable)
       return null
     }
-    const asked = new AskedCoordinator(this, asker, route.shard, codec, apiVersion)
-    const ticket = peers.issueTicket(asked)
+    const forwarded = new ForwardedRequest(this, requester, route.shard, codec, apiVersion)
+    const ticket = peers.issueTicket(forwarded)
     const message = this.#message
     message.ticket = ticket
     message.handle = route.handle
@@ -182,14 +183,14 @@ export class CoordinatorRequests {
     peers.tell(route.shard, message)
     wake()
     return () => {
-      asked.cancel()
+      forwarded.cancel()
       peers.tell(route.shard, Object.assign(new GroupGone(), { ticket, metadataVersion: metadataVersion() }))
       wake()
     }
   }
 
-  /** The response that another shard lends, as an object; the loan ends. */
-  readAnswer(thread: number, { offset, length }: GroupReply, { codec, apiVersion }: AskedCoordinator): unknown {
+  /** Decodes the response that another shard lends, and ends the loan. */
+  readResponse(thread: number, { offset, length }: GroupAnswer, { codec, apiVersion }: ForwardedRequest): unknown {
     return this.#read(thread, offset, length, (reader) => codec.readResponse(reader, apiVersion))
   }
 
@@ -202,39 +203,41 @@ export class CoordinatorRequests {
     }))
     const coordinator = this.#options.coordinators.byHandle(handle)
     if (coordinator === undefined) {
-      this.#answerPeer(thread, ticket, ErrorCode.NotCoordinator, -1, 0)
+      this.#respondToShard(thread, ticket, ErrorCode.NotCoordinator, -1, 0)
       return
     }
-    const key = guestKey(thread, ticket)
-    let isAnswered = false
-    const onCoordinatorAnswer = (response: unknown, error: ErrorCode) => {
-      isAnswered = true
-      this.#guests.delete(key)
+    const key = receivedKey(thread, ticket)
+    let hasResponded = false
+    const onResponse = (response: unknown, error: ErrorCode) => {
+      hasResponded = true
+      this.#received.delete(key)
       const lent = response === null ? -1 : this.#lend((writer) => codec.writeResponse(writer, apiVersion, response))
       const isShort = response !== null && lent < 0
-      this.#answerPeer(thread, ticket, isShort ? ErrorCode.CoordinatorNotAvailable : error, lent, this.#writer.mark)
+      this.#respondToShard(thread, ticket, isShort ? ErrorCode.CoordinatorNotAvailable : error, lent, this.#writer.mark)
     }
-    const token = coordinator.request({ onCoordinatorAnswer }, codec.key, apiVersion, caller, request)
-    if (!isAnswered) this.#guests.set(key, { coordinator, token })
+    const token = coordinator.request({ onResponse }, codec.key, apiVersion, caller, request)
+    if (!hasResponded) this.#received.set(key, { coordinator, token })
   }
 
   onPeerGone(thread: number, words: Int32Array, at: number): void {
     const ticket = ticketOf(words, at)
-    const key = guestKey(thread, ticket)
-    const guest = this.#guests.get(key)
-    if (guest === undefined) return
-    this.#guests.delete(key)
-    guest.coordinator.gone(guest.token)
-    this.#answerPeer(thread, ticket, ErrorCode.None, -1, 0)
+    const key = receivedKey(thread, ticket)
+    const received = this.#received.get(key)
+    if (received === undefined) return
+    this.#received.delete(key)
+    received.coordinator.gone(received.token)
+    this.#respondToShard(thread, ticket, ErrorCode.None, -1, 0)
   }
 
-  #answerPeer(thread: number, ticket: number, error: ErrorCode, offset: number, length: number): void {
+  #respondToShard(thread: number, ticket: number, error: ErrorCode, offset: number, length: number): void {
     const { peers, wake } = this.#options
-    peers.tell(thread, Object.assign(new GroupReply(), { ticket, error, offset, length }))
+    peers.tell(thread, Object.assign(new GroupAnswer(), { ticket, error, offset, length }))
     wake()
   }
 
-  /** Writes into the own arena, for another shard to read; `writer.mark` is the length. -1: no memory. */
+  /**
+   * Encodes into this shard's arena for another shard to read. Returns the offset, or -1 if memory is short. `writer.mark` is the length.
+   */
   #lend(write: (writer: Writer) => void): number {
     const writer = this.#writer
     writer.rewind()
@@ -242,7 +245,7 @@ export class CoordinatorRequests {
     return this.#options.pieces.put(writer.written())
   }
 
-  /** Reads what another shard lends; the loan ends. */
+  /** Decodes the bytes that another shard lends, and ends the loan. */
   #read<T>(thread: number, offset: number, length: number, read: (reader: Reader) => T): T {
     const arena = this.#options.arenas[thread]!
     const reader = this.#reader
@@ -253,37 +256,31 @@ export class CoordinatorRequests {
   }
 }
 
-/** A request asked of another shard. */
-class AskedCoordinator implements Asker {
+/** A request in flight to another shard. */
+class ForwardedRequest implements Asker {
   readonly #owner: CoordinatorRequests
   /** Null once cancelled. */
-  #asker: CoordinatorAsker | null
+  #requester: Requester | null
   readonly #thread: number
   readonly codec: AnyCodec
   readonly apiVersion: number
 
-  constructor(
-    owner: CoordinatorRequests,
-    asker: CoordinatorAsker,
-    thread: number,
-    codec: AnyCodec,
-    apiVersion: number,
-  ) {
+  constructor(owner: CoordinatorRequests, requester: Requester, thread: number, codec: AnyCodec, apiVersion: number) {
     this.#owner = owner
-    this.#asker = asker
+    this.#requester = requester
     this.#thread = thread
     this.codec = codec
     this.apiVersion = apiVersion
   }
 
   cancel(): void {
-    this.#asker = null
+    this.#requester = null
   }
 
   onAnswer(words: Int32Array, at: number): void {
-    const answer = new GroupReply().read(words, at)
-    const response = answer.offset < 0 ? null : this.#owner.readAnswer(this.#thread, answer, this)
-    this.#asker?.onCoordinatorAnswer(response, answer.error as ErrorCode)
+    const reply = new GroupAnswer().read(words, at)
+    const response = reply.offset < 0 ? null : this.#owner.readResponse(this.#thread, reply, this)
+    this.#requester?.onResponse(response, reply.error as ErrorCode)
   }
 }
 
@@ -300,6 +297,6 @@ function readCaller(reader: Reader): Caller {
   }
 }
 
-function guestKey(thread: number, ticket: number): number {
+function receivedKey(thread: number, ticket: number): number {
   return thread * 2 ** 32 + ticket
 }

@@ -1,9 +1,8 @@
-// The coordinator of one partition of __consumer_offsets or __transaction_state: drives its machine, gives it requests and
-// time, and carries out its effects in order.
+// Drives the machine of one partition of __consumer_offsets or __transaction_state: gives it events, and carries out its effects in order.
 //
-// Owner: the shard that owns the partition. Life: loading (its records are read from the log) -> ready, or failed when
-// they can't be read -> closed when another node leads the partition, or when it goes.
-// Invariant: the machine hears of its batches in the order it appended them, and never within a step.
+// Owner: the shard that owns the partition.
+// States: loading → ready, or failed if the log cannot be read → closed, when another node leads the partition or it is deleted.
+// Invariant: the machine learns the outcomes of its appends in their order, and never within a step.
 
 import { errorOfRecords } from '../../api/record-errors.ts'
 import type {
@@ -23,58 +22,57 @@ import { ErrorCode } from '../../model/error-codes.ts'
 import type { PartitionRoute } from '../../storage/routes.ts'
 import { TRANSACTIONAL } from '../../wire/record-batch.ts'
 import type { RecordBatchBuilder } from '../../wire/record-batch-builder.ts'
-import type { AppendCaller, OwnTransaction } from '../produce/append.ts'
+import type { AppendCaller, InternalTransaction } from '../produce/append.ts'
 
-/** Whoever a request came from. */
-export interface CoordinatorAsker {
-  /** Once a request: the response, or why there is none. */
-  onCoordinatorAnswer(response: unknown, error: ErrorCode): void
+export interface Requester {
+  /** Called once per request, with the response or with null and an error. */
+  onResponse(response: unknown, error: ErrorCode): void
 }
 
-/** What coordinators need of their shard. */
+/** The services that a shard provides to its coordinators. */
 export interface CoordinatorHost {
   readonly clock: Clock
   readonly builder: RecordBatchBuilder
-  /** For batches, which live until they are drained. */
+  /** The memory for batches, which live until they are drained. */
   readonly pieces: Pieces
-  /** Queues the batch at `offset` of the own arena; then `caller.onAppended(answerIndex, …)`. */
-  appendOwn(
+  /** Queues the batch at `offset` of this shard's arena. `caller.onAppended(resultIndex, …)` follows. */
+  appendInternal(
     caller: AppendCaller,
-    answerIndex: number,
+    resultIndex: number,
     route: PartitionRoute,
     offset: number,
     length: number,
-    transaction?: OwnTransaction,
+    transaction?: InternalTransaction,
   ): void
-  /** Has `caller.onAppended(answerIndex, …)` called when all that the partition's log has is committed, or not in time. */
-  awaitCommitted(caller: AppendCaller, answerIndex: number, route: PartitionRoute): void
-  /** `nextDeadlineMs` may be another. */
+  /** Calls `caller.onAppended(resultIndex, …)` once everything in the partition's log is committed, or on a timeout. */
+  awaitCommitted(caller: AppendCaller, resultIndex: number, route: PartitionRoute): void
+  /** The machine's `nextDeadlineMs` may have changed. */
   onStepped(coordinator: AnyCoordinator): void
-  /** An append is done or refused: `run` has to be called. */
+  /** An append has succeeded or failed, so the coordinator's `run` must be called. */
   onAppendsDone(coordinator: AnyCoordinator): void
 }
 
 interface Appending {
   readonly ticket: number
-  /** Null while it is under way. */
+  /** Null while the append is in flight. */
   error: number | null
 }
 
-/** `Event`: what only machines of this kind are told. */
+/** `Event` and `Effects` are those of the machine's kind. */
 export abstract class Coordinator<Event, Effects> implements CoordinatorEffects, AppendCaller, RecordReader {
   readonly route: PartitionRoute
   protected readonly host: CoordinatorHost
   readonly #machine: CoordinatorMachine<Event, Effects>
-  /** Why nothing is served, or None. */
-  #refusal: ErrorCode = ErrorCode.CoordinatorLoadInProgress
+  /** The error that every request gets, or None when the coordinator is ready. */
+  #error: ErrorCode = ErrorCode.CoordinatorLoadInProgress
   #isClosed = false
-  readonly #asking = new Map<number, CoordinatorAsker>()
+  readonly #requesters = new Map<number, Requester>()
   #lastToken = 0
-  /** Oldest first. */
+  /** The appends whose outcome the machine has not learned yet, oldest first. */
   readonly #appending: Appending[] = []
   /** The changes that arrived during the load: the loaded records may refer to their topics. */
   readonly #missedMetadata: MetadataEvent[] = []
-  /** When the machine wants to hear of the time. */
+  /** The time at which the machine's next `time` event is due. */
   deadlineMs = Number.POSITIVE_INFINITY
   heapIndex = -1
   hasAppended = false
@@ -85,20 +83,19 @@ export abstract class Coordinator<Event, Effects> implements CoordinatorEffects,
     this.#machine = machine
   }
 
-  /** This, with what only its kind does for a machine. */
+  /** Returns `this`, typed with the effects that the subclass adds. */
   protected abstract get effects(): Effects
 
   get isClosed(): boolean {
     return this.#isClosed
   }
 
-  /** The machine has not heard of all its appends. */
   get isAppending(): boolean {
     return this.#appending.length > 0
   }
 
   protected get isReady(): boolean {
-    return this.#refusal === ErrorCode.None
+    return this.#error === ErrorCode.None
   }
 
   replay(key: Uint8Array, value: Uint8Array | null): void {
@@ -110,69 +107,72 @@ export abstract class Coordinator<Event, Effects> implements CoordinatorEffects,
 
   replayEnd(_producerId: number, _isCommit: boolean): void {}
 
-  /** Everything is replayed. `isCommitted`: every replica in sync has it too. */
+  /** Ends the load. `isCommitted` says whether the whole ISR has the loaded records. */
   open(isCommitted = true): void {
     if (this.#isClosed) return
     const { clock } = this.host
-    this.#refusal = ErrorCode.None
+    this.#error = ErrorCode.None
     this.#machine.loaded(clock.nowMs(), clock.wallMs(), this.effects, isCommitted)
     this.#afterStep()
     for (const event of this.#missedMetadata.splice(0)) this.step(event)
   }
 
   /**
-   * It could not be loaded: a client is told to look for another one, and finds none until the next start. A list of all
-   * groups leaves its out, as in Kafka.
+   * The load has failed. Clients get NOT_COORDINATOR, and find no other coordinator until the next start. As in Kafka, ListGroups omits
+   * this partition's groups.
    */
   fail(): void {
-    this.#refusal = ErrorCode.NotCoordinator
+    this.#error = ErrorCode.NotCoordinator
   }
 
-  /** Another node leads the partition, it is deleted, or the shard ends. What waits for other replicas fails, whatever they have. */
+  /**
+   * Another node leads the partition, it is deleted, or the shard stops. Every waiting request fails, even if the ISR already has its
+   * records.
+   */
   close(): void {
     this.#isClosed = true
-    this.#refusal = ErrorCode.NotCoordinator
+    this.#error = ErrorCode.NotCoordinator
     this.deadlineMs = Number.POSITIVE_INFINITY
     this.#machine.close()
-    const asking = [...this.#asking.values()]
-    this.#asking.clear()
-    for (const asker of asking) asker.onCoordinatorAnswer(null, ErrorCode.NotCoordinator)
+    const requesters = [...this.#requesters.values()]
+    this.#requesters.clear()
+    for (const requester of requesters) requester.onResponse(null, ErrorCode.NotCoordinator)
   }
 
-  /** Returns the request's token, 0 if it is refused already. */
-  request(asker: CoordinatorAsker, apiKey: number, apiVersion: number, caller: Caller, request: unknown): number {
-    const token = this.admit(asker)
+  /** Returns the request's token, or 0 if it has been rejected already. */
+  request(requester: Requester, apiKey: number, apiVersion: number, caller: Caller, request: unknown): number {
+    const token = this.admit(requester)
     if (token !== 0) this.step({ type: 'request', token, apiKey, apiVersion, caller, request })
     return token
   }
 
   /** Returns a token for the machine to respond to. If the coordinator is not ready, rejects the requester and returns 0. */
-  protected admit(asker: CoordinatorAsker): number {
+  protected admit(requester: Requester): number {
     if (!this.isReady) {
-      asker.onCoordinatorAnswer(null, this.#refusal)
+      requester.onResponse(null, this.#error)
       return 0
     }
-    this.#asking.set(++this.#lastToken, asker)
+    this.#requesters.set(++this.#lastToken, requester)
     return this.#lastToken
   }
 
-  /** The connection of that request is gone. True if it was not answered before; then it never is. */
+  /** The request's connection has closed. Returns true if the request was still waiting, and then it gets no response. */
   gone(token: number): boolean {
-    if (!this.#asking.delete(token)) return false
+    if (!this.#requesters.delete(token)) return false
     this.step({ type: 'gone', token })
     return true
   }
 
   onMetadata(event: MetadataEvent): void {
     if (this.isReady) this.step(event)
-    else if (this.#refusal === ErrorCode.CoordinatorLoadInProgress) this.#missedMetadata.push(event)
+    else if (this.#error === ErrorCode.CoordinatorLoadInProgress) this.#missedMetadata.push(event)
   }
 
   onTime(): void {
     this.step({ type: 'time' })
   }
 
-  /** Tells the machine what has become of its batches. */
+  /** Tells the machine the outcomes of its appends. */
   run(): void {
     this.hasAppended = false
     for (;;) {
@@ -184,9 +184,9 @@ export abstract class Coordinator<Event, Effects> implements CoordinatorEffects,
   }
 
   respond(token: number, response: unknown): void {
-    const asker = this.#asking.get(token)
-    this.#asking.delete(token)
-    asker?.onCoordinatorAnswer(response, ErrorCode.None)
+    const requester = this.#requesters.get(token)
+    this.#requesters.delete(token)
+    requester?.onResponse(response, ErrorCode.None)
   }
 
   append(ticket: number, records: readonly CoordinatorRecord[], producer?: TransactionProducer): void {
@@ -202,18 +202,18 @@ export abstract class Coordinator<Event, Effects> implements CoordinatorEffects,
     this.appendBatch(ticket, builder.finish())
   }
 
-  /** `transaction`: what the batch is to one. */
-  protected appendBatch(ticket: number, batch: Uint8Array, transaction?: OwnTransaction): void {
+  /** `transaction` is given for a marker, and for records that belong to a transaction. */
+  protected appendBatch(ticket: number, batch: Uint8Array, transaction?: InternalTransaction): void {
     const offset = this.host.pieces.put(batch)
     this.#appending.push({ ticket, error: null })
     if (offset < 0) this.onAppended(ticket, ErrorCode.NotEnoughReplicas)
-    else this.host.appendOwn(this, ticket, this.route, offset, batch.length, transaction)
+    else this.host.appendInternal(this, ticket, this.route, offset, batch.length, transaction)
   }
 
   onAppended(ticket: number, error: number): void {
     // Tickets are numbered without a gap.
     const appending = this.#appending[ticket - this.#appending[0]!.ticket]
-    assert(appending?.ticket === ticket, 'an append ends once')
+    assert(appending?.ticket === ticket, 'an append settles once')
     appending.error = errorOfRecords(error)
     if (this.hasAppended || this.#isClosed) return
     this.hasAppended = true
@@ -233,12 +233,12 @@ export abstract class Coordinator<Event, Effects> implements CoordinatorEffects,
     this.host.onStepped(this)
   }
 
-  /** For the heap of deadlines, which must not see it change while it is in there. */
+  /** Updates `deadlineMs`. The coordinator must not be in the heap of deadlines meanwhile. */
   takeDeadline(): number {
     this.deadlineMs = this.#isClosed ? Number.POSITIVE_INFINITY : this.#machine.nextDeadlineMs()
     return this.deadlineMs
   }
 }
 
-/** Whatever it coordinates. */
+/** A coordinator of any kind. */
 export type AnyCoordinator = Coordinator<unknown, unknown>

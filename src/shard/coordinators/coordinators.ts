@@ -1,8 +1,7 @@
-// The coordinators of this shard: one for each partition of __consumer_offsets and of __transaction_state that lives here
-// and that this node leads, from metadata to machine and back.
+// Creates, loads and closes this shard's coordinators as the metadata changes. There is one for each partition of __consumer_offsets and
+// __transaction_state that this shard owns and this node leads.
 //
-// Owner: the shard. A coordinator begins when this node comes to lead its partition, and ends when another one does. If the partition has
-// records it reads them first, a piece at a time, and is asked in vain meanwhile (COORDINATOR_LOAD_IN_PROGRESS).
+// Owner: the shard. A new coordinator first replays its partition in slices. Meanwhile requests get COORDINATOR_LOAD_IN_PROGRESS.
 
 import type { Crc32c } from '../../lib/crc32c.ts'
 import { Deadlines } from '../../lib/deadlines.ts'
@@ -21,21 +20,21 @@ import { RecordBatchBuilder } from '../../wire/record-batch-builder.ts'
 import type { AnyCoordinator, CoordinatorHost } from './coordinator.ts'
 
 const LOADED_AT_ONCE = 4
-/** Between two looks at the sockets no more than this is replayed. */
+/** The limit on bytes replayed between two polls of the sockets. */
 const REPLAYED_BYTES_MAX = 256 << 10
 
-/** What is coordinated by the partitions of one topic. */
+/** A kind of coordinator, with the internal topic that holds its state. */
 export interface CoordinatorKind {
   readonly topic: string
-  /** Whom a coordinator serves, for the log. */
+  /** The plural noun for what the coordinator serves, for log lines. */
   readonly served: string
-  /** What it does carries the leader epoch of its partition: a new epoch needs a new coordinator. */
+  /** Whether the machine's effects carry the partition's leader epoch, so that each new epoch needs a new coordinator. */
   readonly hasEpoch: boolean
-  /** Read at once while it is loaded. */
+  /** The size of one read during the load. */
   readonly loadBytesMax: number
   create(route: PartitionRoute, host: CoordinatorHost): AnyCoordinator
   onRemoved(coordinator: AnyCoordinator): void
-  /** Once a tick. */
+  /** Runs once a tick. */
   run?(nowMs: number): void
 }
 
@@ -48,10 +47,10 @@ export interface CoordinatorsOptions {
   crc32c: Crc32c
   scan: BatchScan
   pieces: Pieces
-  appendOwn: CoordinatorHost['appendOwn']
+  appendInternal: CoordinatorHost['appendInternal']
   awaitCommitted: CoordinatorHost['awaitCommitted']
   log: Log
-  /** Has a tick run soon. */
+  /** Schedules a tick. */
   wake: () => void
 }
 
@@ -66,12 +65,12 @@ export class Coordinators implements CoordinatorHost, ImageListener {
   readonly clock: Clock
   readonly builder: RecordBatchBuilder
   readonly pieces: Pieces
-  readonly appendOwn: CoordinatorHost['appendOwn']
+  readonly appendInternal: CoordinatorHost['appendInternal']
   readonly awaitCommitted: CoordinatorHost['awaitCommitted']
   readonly #byHandle = new Map<number, Coordinating>()
   readonly #deadlines = new Deadlines<AnyCoordinator>()
   readonly #loads = new Limited(LOADED_AT_ONCE)
-  /** Those with appends to be told of. */
+  /** The coordinators with outcomes of appends to pass to their machines. */
   #appended: AnyCoordinator[] = []
   /** The topics that the current batch of metadata has changed. */
   readonly #grownTopicIds = new Set<Uuid>()
@@ -83,11 +82,11 @@ export class Coordinators implements CoordinatorHost, ImageListener {
     this.clock = options.clock
     this.builder = new RecordBatchBuilder(options.crc32c)
     this.pieces = options.pieces
-    this.appendOwn = options.appendOwn
+    this.appendInternal = options.appendInternal
     this.awaitCommitted = options.awaitCommitted
   }
 
-  /** From here on appends are possible. */
+  /** Starts the coordinators. The shard must be able to append. */
   open(): void {
     this.#isOpen = true
     for (const kind of this.#options.kinds) {
@@ -97,13 +96,13 @@ export class Coordinators implements CoordinatorHost, ImageListener {
     }
   }
 
-  /** The shard ends: nothing is coordinated any more. */
+  /** Closes every coordinator when the shard stops. */
   close(): void {
     this.#isOpen = false
     for (const handle of this.#byHandle.keys()) this.#remove(handle)
   }
 
-  /** Undefined if the partition is not here, or another node leads it. */
+  /** Returns undefined if this shard does not own the partition, or another node leads it. */
   byHandle(handle: number): AnyCoordinator | undefined {
     return this.#byHandle.get(handle)?.coordinator
   }
@@ -147,7 +146,7 @@ export class Coordinators implements CoordinatorHost, ImageListener {
     return this.#appended.length > 0
   }
 
-  /** Once a tick, after the journal has said what is durable. */
+  /** Runs once a tick, after the journal has reported what is durable. */
   run(nowMs: number): void {
     const { kinds } = this.#options
     for (let i = 0; i < kinds.length; i++) kinds[i]!.run?.(nowMs)
@@ -180,7 +179,7 @@ export class Coordinators implements CoordinatorHost, ImageListener {
     this.#options.wake()
   }
 
-  /** A coordinator of groups goes on in the next epoch. After a leap of epochs others may have written what it does not know. */
+  /** A group coordinator survives into the next leader epoch. If epochs were skipped, another leader may have written, so it reloads. */
   #coordinateIfLed(kind: CoordinatorKind, route: PartitionRoute): void {
     const { shardIndex, nodeId } = this.#options
     const { handle, topic, partition, shard, placement, log } = route
@@ -208,9 +207,9 @@ export class Coordinators implements CoordinatorHost, ImageListener {
     kind.onRemoved(coordinator)
   }
 
-  /** One that began without its records would tell its groups that they have committed nothing. */
+  /** A coordinator must not serve before the load, or it would tell its groups that they have no committed offsets. */
   async #load(kind: CoordinatorKind, coordinator: AnyCoordinator, partition: PartitionLog): Promise<void> {
-    // Records that the last leader does not have may be about to go, and others on their way to the disk.
+    // A truncation to the last leader's end may be pending, and some records may not be on disk yet.
     await partition.whole()
     await partition.durable(partition.endOffset)
     await this.#loads.run(() => this.#read(kind, coordinator, partition))

@@ -1,4 +1,4 @@
-// The coordinator of the groups of one partition of __consumer_offsets: what the driver does for groups alone.
+// The driver of a group machine. It adds transactional offset commits and markers to `Coordinator`.
 //
 // Owner: the shard that owns the partition.
 import type { GroupEffects, GroupEvent, ReceivedMarker, VisitCommitted } from '../../coordinator/groups/contract.ts'
@@ -8,30 +8,30 @@ import type { Caller } from '../../model/caller.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { PartitionRoute } from '../../storage/routes.ts'
 import { type TxnOffsetCommitRequest, txnOffsetCommitApi } from '../../wire/generated/28-txn-offset-commit.ts'
-import type { OwnTransaction } from '../produce/append.ts'
+import type { InternalTransaction } from '../produce/append.ts'
 import type { Produces } from '../produce/produces.ts'
 import { errorForProducer } from '../produce/transaction-verification.ts'
-import { Coordinator, type CoordinatorAsker, type CoordinatorHost } from './coordinator.ts'
+import { Coordinator, type CoordinatorHost, type Requester } from './coordinator.ts'
 
-/** From this version on the partition is added to the transaction by the first offsets. Before, clients add it. */
+/** From this version on, TxnOffsetCommit adds the partition to the transaction (KIP-890). Older clients send AddOffsetsToTxn. */
 const ADDS_FROM = 5
 const ABORTABLE_FROM = 4
 
 export class GroupCoordinator extends Coordinator<GroupEvent, GroupEffects> implements GroupEffects {
   readonly #machine: GroupMachine
-  readonly #checkTransaction: Produces['checkTransaction']
-  /** The transaction of the records that the machine appends now; undefined for none. */
-  #transaction: OwnTransaction | undefined
+  readonly #verifyTransaction: Produces['verifyTransaction']
+  /** The transaction that the current step's records belong to, if any. */
+  #transaction: InternalTransaction | undefined
 
   constructor(
     route: PartitionRoute,
     host: CoordinatorHost,
     machine: GroupMachine,
-    checkTransaction: Produces['checkTransaction'],
+    verifyTransaction: Produces['verifyTransaction'],
   ) {
     super(route, host, machine)
     this.#machine = machine
-    this.#checkTransaction = checkTransaction
+    this.#verifyTransaction = verifyTransaction
   }
 
   protected override get effects(): GroupEffects {
@@ -46,36 +46,30 @@ export class GroupCoordinator extends Coordinator<GroupEvent, GroupEffects> impl
     this.#machine.replayEnd(producerId, isCommit)
   }
 
-  /** Offsets in a transaction are nobody's concern until the transaction's coordinator has answered. Nothing of them is cancelled. */
-  override request(
-    asker: CoordinatorAsker,
-    apiKey: number,
-    apiVersion: number,
-    caller: Caller,
-    request: unknown,
-  ): number {
+  /** A TxnOffsetCommit reaches the machine only after the transaction coordinator has verified it. It cannot be cancelled. */
+  override request(requester: Requester, apiKey: number, apiVersion: number, caller: Caller, request: unknown): number {
     if (apiKey !== txnOffsetCommitApi.key || !this.isReady) {
-      return super.request(asker, apiKey, apiVersion, caller, request)
+      return super.request(requester, apiKey, apiVersion, caller, request)
     }
     const { transactionalId, producerId, producerEpoch } = request as TxnOffsetCommitRequest
     const producer = { transactionalId, producerId, producerEpoch, addsPartition: apiVersion >= ADDS_FROM }
-    this.#checkTransaction(this.route, producer).then(({ check, error }) => {
-      if (error !== ErrorCode.None) asker.onCoordinatorAnswer(null, commitError(error, apiVersion))
+    this.#verifyTransaction(this.route, producer).then(({ verification, error }) => {
+      if (error !== ErrorCode.None) requester.onResponse(null, commitError(error, apiVersion))
       else {
-        this.#transaction = { check }
-        super.request(asker, apiKey, apiVersion, caller, request)
+        this.#transaction = { verification }
+        super.request(requester, apiKey, apiVersion, caller, request)
         this.#transaction = undefined
       }
     })
     return 0
   }
 
-  /** Resolves when the marker is in the log, and what it ends has ended here. Never rejects. */
+  /** Resolves once the marker is committed and the machine has applied it. Never rejects. */
   endTransaction(marker: ReceivedMarker): Promise<ErrorCode> {
     return new Promise((resolve) => {
-      // Whoever sends markers knows leaders of partitions, and no coordinators.
+      // The sender of a marker expects the errors of a partition leader, not those of a coordinator.
       const token = this.admit({
-        onCoordinatorAnswer: (error) => resolve((error as ErrorCode | null) ?? ErrorCode.NotLeaderOrFollower),
+        onResponse: (error) => resolve((error as ErrorCode | null) ?? ErrorCode.NotLeaderOrFollower),
       })
       if (token !== 0) this.step({ type: 'marker', token, marker })
     })
@@ -90,15 +84,15 @@ export class GroupCoordinator extends Coordinator<GroupEvent, GroupEffects> impl
     super.appendBatch(ticket, batch, transaction)
   }
 
-  /** Visits nothing while it is loading. */
+  /** Visits nothing during the load. */
   forEachCommitted(visit: VisitCommitted): void {
     if (this.isReady) this.#machine.forEachCommitted(visit)
   }
 }
 
-/** The error of the transaction's coordinator, to a client that asks a coordinator of groups. */
+/** Maps the transaction coordinator's error to one for a TxnOffsetCommit response. */
 function commitError(error: ErrorCode, apiVersion: number): ErrorCode {
-  // Older clients do not expect a failed connection, and try again after this one.
+  // Older clients do not expect NETWORK_EXCEPTION, but retry after this error.
   if (error === ErrorCode.NetworkException) return ErrorCode.CoordinatorLoadInProgress
   return errorForProducer(error, apiVersion >= ABORTABLE_FROM)
 }

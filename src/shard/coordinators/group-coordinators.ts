@@ -1,4 +1,4 @@
-// Makes the coordinators of groups, and tells them of topics that go.
+// Creates the group coordinators of a shard, and reports on them.
 //
 // Owner: the shard.
 
@@ -18,7 +18,7 @@ import type { CoordinatorHost } from './coordinator.ts'
 import type { CoordinatorKind } from './coordinators.ts'
 import { GroupCoordinator } from './group-coordinator.ts'
 
-/** In characters. A longer one is left out: a member id is a text that must fit a message itself. */
+/** A longer prefix, in characters, is omitted, because the member id must still fit into a string of the protocol. */
 const MEMBER_PREFIX_MAX = 1024
 
 export interface GroupCoordinatorsOptions {
@@ -26,9 +26,9 @@ export interface GroupCoordinatorsOptions {
   settings: Settings
   clock: Clock
   random: Random
-  /** The time of day, if the clock has jumped as far as it is trusted. */
+  /** Returns the wall-clock time, following a jump of the clock only as far as it is trusted. */
   trustedMs: () => number
-  checkTransaction: Produces['checkTransaction']
+  verifyTransaction: Produces['verifyTransaction']
   log: Log
 }
 
@@ -38,7 +38,7 @@ export class GroupCoordinators implements CoordinatorKind {
   readonly hasEpoch = false
   readonly loadBytesMax: number
   readonly #options: GroupCoordinatorsOptions
-  /** What groups do is what strangers make them do. */
+  /** Clients decide how much groups log, so the rate is limited. */
   readonly #log: LimitedLog
   readonly #memory: CoordinatorMemory
   readonly #coordinators = new Set<GroupCoordinator>()
@@ -51,7 +51,7 @@ export class GroupCoordinators implements CoordinatorKind {
     this.#log = new LimitedLog(log, settings['millrace.log.client.lines.max'], () => clock.nowMs())
   }
 
-  /** What members, ids given out and committed offsets take. */
+  /** The memory of members, pending members and committed offsets. */
   get heldBytes(): number {
     return this.#memory.heldBytes
   }
@@ -82,7 +82,7 @@ export class GroupCoordinators implements CoordinatorKind {
       newMemberId: (prefix) => `${prefix.length <= MEMBER_PREFIX_MAX ? prefix : ''}-${randomHex(random)}`,
       log: (message) => this.#log.write('info', () => ({ coordinator: route.partition }), shortened(message)),
     })
-    const coordinator = new GroupCoordinator(route, host, machine, this.#options.checkTransaction)
+    const coordinator = new GroupCoordinator(route, host, machine, this.#options.verifyTransaction)
     this.#coordinators.add(coordinator)
     return coordinator
   }
@@ -96,7 +96,7 @@ export class GroupCoordinators implements CoordinatorKind {
   }
 }
 
-/** 128 bits, as a UUID is written. */
+/** Returns 128 random bits, formatted as a UUID. */
 function randomHex(random: Random): string {
   const digits = Array.from(random.bytes(16), (byte) => byte.toString(16).padStart(2, '0')).join('')
   return digits.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')

@@ -1,43 +1,42 @@
-// Connections to other brokers, as a shard uses them: requests out, answers in. net/peer-connections.ts opens them.
+// The interface through which a shard uses connections to other brokers. net/ implements it.
 //
-// All calls, in both directions, come within the shard's tick.
+// All calls, in both directions, happen within the shard's tick.
 import type { Reader } from '../../wire/reader.ts'
 import type { Writer } from '../../wire/writer.ts'
 
-/** Is told what happens to a link. */
+/** Receives the events of a link. */
 export interface LinkUser {
-  /** Reads the answers. */
+  /** The reader that responses are decoded with. */
   readonly reader: Reader
-  /** The connection is there, and has said which versions the other broker speaks. */
+  /** The connection is established, and the other broker's API versions are known. */
   onReady(): void
   /**
-   * The answer to the oldest request that had none: `reader` stands at its body. It lies in the shard's own arena, in `block`, which is
-   * held until this returns. What throws a DecodeError ends the connection.
+   * Receives the response to the oldest request in flight, with `reader` at its body. The bytes are in `block` of the shard's arena, which
+   * is held until this returns. A DecodeError closes the connection.
    */
   onAnswer(reader: Reader, block: number): void
-  /** The connection has ended. Requests without an answer get none. It is opened anew, and `onReady` says when it is there. */
+  /** The connection has closed, and its requests in flight get no response. The link reconnects, and `onReady` follows. */
   onLost(): void
 }
 
-/** Versions of an API, as its generated codec names them. */
 export interface SpokenApi {
   readonly key: number
   readonly minVersion: number
   readonly maxVersion: number
 }
 
-/** A connection to one broker, which is opened anew whenever it ends. */
+/** A connection to one broker, which reconnects whenever it is lost. */
 export interface BrokerLink {
   readonly isReady: boolean
-  /** The highest version that both sides speak; -1 if there is none. While `isReady`. */
+  /** Returns the highest version that both sides support, or -1. Requires `isReady`. */
   versionOf(api: SpokenApi): number
-  /** Sends a request with this tick. False if there is no room for it now: then try again in a later tick. While `isReady`. */
+  /** Sends a request in this tick. Returns false if there is no room, and the caller retries in a later tick. Requires `isReady`. */
   send(apiKey: number, apiVersion: number, writeBody: (writer: Writer) => void): boolean
-  /** Ends it for good. Its user hears nothing more. */
+  /** Closes the link permanently. Its user gets no more events. */
   close(): void
 }
 
 export interface BrokerLinks {
-  /** `host`: a name or an address. */
+  /** `host` is a host name or an IP address. */
   open(host: string, port: number, user: LinkUser): BrokerLink
 }

@@ -1,93 +1,101 @@
-// One partition's batch on its way into the log of this shard, and back to who asked: a call of this shard, or a ticket
-// of another. Pooled.
+// One partition's batch from a produce request, until its result goes back to a call on this shard or a ticket of another. Pooled.
 //
-// Life: queued in the tick -> validated with all others in one native call -> perhaps opened, or written anew, by another
-// thread -> refused, or appended -> answered (acks=0 and 1: see `Appends`; acks=all: once the high watermark covers it).
+// An append is queued during a tick, and validated with all others in one native call. Another thread may then decompress or recompress
+// it. It is rejected or appended. With acks=all its result waits for the high watermark. For acks=0 and 1, see `Appends`.
 
 import type { AppendWaiter } from '../../log/batch.ts'
 import type { AwaitsOffset } from '../../log/commit-queue.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { AskedMarker } from '../../log/producers/transaction-marker.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
-import type { Appends } from './appends.ts'
-import type { OpenedBatch } from './recompress.ts'
-import type { TransactionVerification } from './transaction-verification.ts'
+import type { DecompressedBatch } from './recompress.ts'
 
-/** Is told on this shard what became of an append. */
+/** Receives the result of an append, on the caller's shard. */
 export interface AppendCaller {
   /**
-   * `answerIndex` is what it gave with the append; the error may be one of api/record-errors.ts. Once, perhaps before the append
-   * was queued.
+   * Called once, possibly before the call that queues the append returns. `resultIndex` is the value that the caller passed with it. The
+   * error may be one of api/record-errors.ts.
    */
-  onAppended(answerIndex: number, error: number, baseOffset: number, appendTimeMs: number, logStartOffset: number): void
+  onAppended(resultIndex: number, error: number, baseOffset: number, appendTimeMs: number, logStartOffset: number): void
 }
 
-/** What a batch of the broker's own is to a transaction: its marker, or records that belong to it. */
-export interface OwnTransaction {
+interface AppendOwner {
+  complete(append: Append, error: number): void
+}
+
+/** The part of a `TransactionVerification` that a batch is validated against. */
+export interface VerificationGuard {
+  readonly leaderEpoch: number
+  readonly lowestSequence: number
+  readonly addsPartition: boolean
+}
+
+/** The role of an internal batch in a transaction: its marker, or records that belong to it. */
+export interface InternalTransaction {
   readonly marker?: AskedMarker
-  /** Null if the transaction was open. */
-  readonly check?: TransactionVerification | null
+  /** Null if the transaction was already open in the partition. */
+  readonly verification?: VerificationGuard | null
 }
 
 export class Append implements AppendWaiter, AwaitsOffset {
-  readonly #owner: Appends
-  /** Null while it is not known to be here. `enter` sets it. */
+  readonly #owner: AppendOwner
+  /** Null until `enter` sets it. */
   log: PartitionLog | null = null
   arena = 0
   block = 0
   offset = 0
   length = 0
   acks = 0
-  /** Of its Produce request. */
+  /** The version of the Produce request. */
   apiVersion = 0
   transactionalId: string | null = null
-  /** It may go on into its transaction: see `TransactionVerifications`. */
+  /** Whether the batch has been admitted to its transaction: see `TransactionVerifications`. */
   isAdmitted = false
-  /** What the coordinator was asked for it; null if its transaction was open. */
-  check: TransactionVerification | null = null
-  /** It has been with the opener thread: see `Openings`. */
-  isChecked = false
-  /** It has been with a background thread, and its batch is as its topic wants it: see `Recodings`. */
-  isRecoded = false
-  /** The broker's own, which need no proof. */
-  isOwn = false
-  /** It is a transaction's marker; null for records. */
+  /** The verification that admitted the batch. Null if its transaction was already open in the partition. */
+  verification: VerificationGuard | null = null
+  /** Whether the add-on's thread has validated the records: see `Decompressions`. */
+  isValidated = false
+  /** Whether the batch has passed through `Recompressions`, and so has its topic's codec. */
+  isRecompressed = false
+  /** Whether the broker built the batch itself. Then it is not validated. */
+  isInternal = false
+  /** Set if the batch is a transaction marker. */
   marker: AskedMarker | null = null
-  /** The records as that thread has seen them; null if it did not look. */
-  opened: OpenedBatch | null = null
-  /** Null for another shard's. */
+  /** The summary of the records from `Recompressions`. Null if they were not decompressed there. */
+  decompressed: DecompressedBatch | null = null
+  /** Null if the append came from another shard. */
   call: AppendCaller | null = null
-  /** What the caller knows it by. */
-  answerIndex = 0
+  /** The number by which the caller identifies the append. */
+  resultIndex = 0
   fromShard = 0
   ticket = 0
-  /** acks=all: how long other replicas may take. */
+  /** With acks=all, the time that replication may take. */
   timeoutMs = 0
   deadlineMs = 0
-  /** acks=all: answered when the high watermark reaches it. */
+  /** With acks=all, the append completes when the high watermark reaches this offset. */
   requiredOffset = 0
   baseOffset = -1
-  /** -1 under CreateTime; of records that are untimely the time at which they are. */
+  /** The log append time, or -1 with CreateTime. If timestamps are out of range, the time that they were validated against. */
   appendTimeMs = -1
   next: AwaitsOffset | null = null
 
-  constructor(owner: Appends) {
+  constructor(owner: AppendOwner) {
     this.#owner = owner
   }
 
   onWritten(): void {
-    this.#owner.answer(this, ErrorCode.None)
+    this.#owner.complete(this, ErrorCode.None)
   }
 
   onReached(): void {
-    this.#owner.answer(this, ErrorCode.None)
+    this.#owner.complete(this, ErrorCode.None)
   }
 
   onGone(error: number): void {
-    this.#owner.answer(this, error)
+    this.#owner.complete(this, error)
   }
 
-  /** Its log is known. Until it is answered, the log counts it. */
+  /** Sets the log, which counts the append as pending until it completes. */
   enter(log: PartitionLog): void {
     this.log = log
     log.waits.appends++
@@ -98,14 +106,14 @@ export class Append implements AppendWaiter, AwaitsOffset {
     this.log = null
     this.call = null
     this.next = null
-    this.isChecked = false
-    this.isRecoded = false
-    this.isOwn = false
+    this.isValidated = false
+    this.isRecompressed = false
+    this.isInternal = false
     this.marker = null
     this.transactionalId = null
     this.isAdmitted = false
-    this.check = null
-    this.opened = null
+    this.verification = null
+    this.decompressed = null
     this.baseOffset = -1
     this.appendTimeMs = -1
   }

@@ -1,9 +1,9 @@
-// Appends the batches of produce requests: validates them, gives them offsets, and hands them to the journal, or to the segment of a
+// Appends the batches of produce requests: validates them, assigns their offsets, and hands them to the journal, or to the segment of a
 // direct log.
 //
-// Owner: the shard. Once a tick, one native call validates all batches that came by socket or ring. Then they are appended in the order
-// in which they came. Batches that take long to open go through `Openings` first, and batches that their topic keeps in another codec
-// through `Recodings`. Later batches of the same log wait behind them.
+// Owner: the shard. Once a tick, one native call validates all batches that arrived by socket or ring. Then they are appended in order of
+// arrival. A batch that is slow to decompress first goes through `Decompressions`, and one whose topic has another codec through
+// `Recompressions`. Later batches of the same log wait behind it.
 
 import { isOfRecords, RECORDS_UNTIMELY, RECORDS_WITHOUT_KEY } from '../../api/record-errors.ts'
 import { LIMITS } from '../../config/limits.ts'
@@ -63,11 +63,11 @@ import { Append } from './append.ts'
 import { stampOffset, stampTimestamp } from './batch-stamps.ts'
 import { CommitTimeouts } from './commit-timeouts.ts'
 import type { Decompressions } from './decompressions.ts'
-import type { OpenedBatch } from './recompress.ts'
+import type { DecompressedBatch } from './recompress.ts'
 import type { Recompressions } from './recompressions.ts'
-import { CHECKING, type TransactionVerifications } from './transaction-verification.ts'
+import { type TransactionVerifications, VERIFYING } from './transaction-verification.ts'
 
-const RUNS_A_CALL = 4096
+const RUNS_PER_CALL = 4096
 /** Produce before this version may not carry zstd. */
 const ZSTD_FROM = 7
 
@@ -89,24 +89,24 @@ export interface AppendsOptions {
   batches: Pool<Batch>
   counters: Counters
   tick: TickClock
-  openings: Decompressions
-  recodings: Recompressions
-  checks: TransactionVerifications
-  /** Answers another shard's append. */
-  answerPeer: (append: Append, error: number) => void
+  decompressions: Decompressions
+  recompressions: Recompressions
+  verifications: TransactionVerifications
+  /** Sends the result of another shard's append. */
+  respondToShard: (append: Append, error: number) => void
 }
 
 export class Appends {
   readonly #options: AppendsOptions
   readonly #validator: BatchValidator
   readonly #pool: Pool<Append> = new Pool(() => new Append(this))
-  readonly #runs = new Int32Array(RUNS_A_CALL * RUN_WORDS)
-  readonly #results = new Int32Array(RUNS_A_CALL * RUN_RESULT_WORDS)
-  readonly #rows = new Int32Array(RUNS_A_CALL * BATCH_WORDS)
+  readonly #runs = new Int32Array(RUNS_PER_CALL * RUN_WORDS)
+  readonly #results = new Int32Array(RUNS_PER_CALL * RUN_RESULT_WORDS)
+  readonly #rows = new Int32Array(RUNS_PER_CALL * BATCH_WORDS)
   readonly #queued: Append[] = []
   #queuedCount = 0
   readonly timeouts = new CommitTimeouts()
-  /** Time of day of this tick. */
+  /** The wall-clock time of the current tick. */
   wallMs = 0
 
   constructor(options: AppendsOptions) {
@@ -121,10 +121,10 @@ export class Appends {
     return this.#pool.take()
   }
 
-  /** Queues an append for this tick. The caller holds `block` for it; the hold goes with it. */
+  /** Queues an append for this tick. The append takes over the caller's hold on `block`. */
   queue(append: Append): void {
     this.#queued[this.#queuedCount++] = append
-    if (this.#queuedCount === RUNS_A_CALL) this.run()
+    if (this.#queuedCount === RUNS_PER_CALL) this.run()
   }
 
   get hasQueued(): boolean {
@@ -133,22 +133,22 @@ export class Appends {
 
   /** Appends the batches that other threads have finished, then validates and appends what is queued. */
   run(): void {
-    const { openings, recodings, checks } = this.#options
-    if (!recodings.isIdle) {
-      const recoded = recodings.takeRecoded()
-      this.#appendAll(recoded, recoded.length)
+    const { decompressions, recompressions, verifications } = this.#options
+    if (!recompressions.isIdle) {
+      const finished = recompressions.takeFinished()
+      this.#appendAll(finished, finished.length)
     }
-    openings.run()
-    if (!checks.isIdle) this.#appendChecked(checks.run())
+    decompressions.run()
+    if (!verifications.isIdle) this.#appendVerified(verifications.run())
     const count = this.#queuedCount
     this.#queuedCount = 0
     this.#appendAll(this.#queued, count)
-    if (!recodings.isIdle) recodings.begin()
+    if (!recompressions.isIdle) recompressions.begin()
   }
 
-  #appendChecked(checked: readonly Append[]): void {
-    for (let i = 0; i < checked.length; i += RUNS_A_CALL) {
-      const next = checked.slice(i, i + RUNS_A_CALL)
+  #appendVerified(verified: readonly Append[]): void {
+    for (let i = 0; i < verified.length; i += RUNS_PER_CALL) {
+      const next = verified.slice(i, i + RUNS_PER_CALL)
       this.#appendAll(next, next.length)
     }
   }
@@ -161,33 +161,33 @@ export class Appends {
       this.#runs[run] = append.arena
       this.#runs[run + 1] = append.offset
       this.#runs[run + 2] = append.length
-      if (append.isOwn) this.#runs[run + 3] = 1 | RUN_TRUSTED
-      else this.#runs[run + 3] = append.log!.config.checksRecords && !append.isRecoded ? 1 | RUN_OPENS : 1
+      if (append.isInternal) this.#runs[run + 3] = 1 | RUN_TRUSTED
+      else this.#runs[run + 3] = append.log!.config.checksRecords && !append.isRecompressed ? 1 | RUN_OPENS : 1
     }
     this.#validator.validate(this.#runs, count, this.#results, this.#rows)
     for (let i = 0; i < count; i++) {
       const batchRow = this.#results[i * RUN_RESULT_WORDS + 2]!
-      this.#appendOrRefuse(appends[i]!, this.#results[i * RUN_RESULT_WORDS]!, this.#rows, batchRow * BATCH_WORDS)
+      this.#appendOrReject(appends[i]!, this.#results[i * RUN_RESULT_WORDS]!, this.#rows, batchRow * BATCH_WORDS)
     }
   }
 
-  /** The batch was with the opener thread, which has validated it. */
-  onOpened(append: Append, slot: number): void {
-    const { results, rows } = this.#options.openings
-    this.#appendOrRefuse(append, results[slot * RUN_RESULT_WORDS]!, rows, slot * BATCH_WORDS)
+  /** Continues with a batch that the add-on's thread has validated. */
+  onDecompressed(append: Append, slot: number): void {
+    const { results, rows } = this.#options.decompressions
+    this.#appendOrReject(append, results[slot * RUN_RESULT_WORDS]!, rows, slot * BATCH_WORDS)
   }
 
-  #appendOrRefuse(append: Append, status: number, rows: Int32Array, at: number): void {
+  #appendOrReject(append: Append, status: number, rows: Int32Array, at: number): void {
     const error = status === RUN_OK ? this.#append(append, rows, at) : (RUN_ERRORS[status] ?? ErrorCode.CorruptMessage)
-    if (error !== ErrorCode.None) this.refuse(append, error)
+    if (error !== ErrorCode.None) this.reject(append, error)
   }
 
-  answer(append: Append, error: number): void {
+  complete(append: Append, error: number): void {
     const { call } = append
-    if (call === null) this.#options.answerPeer(append, error)
+    if (call === null) this.#options.respondToShard(append, error)
     else
       call.onAppended(
-        append.answerIndex,
+        append.resultIndex,
         error,
         append.baseOffset,
         append.appendTimeMs,
@@ -197,30 +197,30 @@ export class Appends {
     this.#pool.give(append)
   }
 
-  /** Gives the batch's block back. But a peer that has to look into the records once more keeps it. */
-  refuse(append: Append, error: number): void {
+  /** Releases the batch's block, unless another shard still has to read the records to name the invalid ones. */
+  reject(append: Append, error: number): void {
     const { arena, block } = append
-    const goesBack = append.call === null && isOfRecords(error)
+    const isStillHeld = append.call === null && isOfRecords(error)
     if (error === RECORDS_UNTIMELY) append.appendTimeMs = this.wallMs
-    this.answer(append, error)
-    if (!goesBack) this.#options.arenas[arena]!.release(block)
+    this.complete(append, error)
+    if (!isStillHeld) this.#options.arenas[arena]!.release(block)
   }
 
-  /** Appends one validated batch, whose row is in `rows` from `at` on; returns the error that refuses it. */
+  /** Appends one validated batch, whose row begins at `rows[at]`. Returns the error that rejects it, or None. */
   #append(append: Append, rows: Int32Array, at: number): number {
     const log = append.log!
     if (log.isClosed) return log.closedError
-    // A partition moves to another shard while nobody appends, but a marker may be late.
+    // A partition moves to another shard only while nothing is appended, but a marker may arrive late.
     if (!log.partition.isLeader || log.isMoving) return ErrorCode.NotLeaderOrFollower
     if (append.acks === -1 && !log.partition.hasEnoughInSync) return ErrorCode.NotEnoughReplicas
     const length = rows[at + BATCH_LENGTH]!
-    const { checks } = this.#options
+    const { verifications } = this.#options
     const journal = this.#options.journal()
     if (length > log.config.maxMessageBytes) return ErrorCode.MessageTooLarge
     if (length > log.config.segmentBytes) return ErrorCode.RecordListTooLarge
     if (length > journal.batchBytesMax && !log.isDirect) {
       this.#options.directWrites.onTooLong(log)
-      // Clients try again after this error.
+      // Clients retry after this error.
       return ErrorCode.NotLeaderOrFollower
     }
     const attributes = rows[at + BATCH_ATTRIBUTES]!
@@ -232,24 +232,24 @@ export class Appends {
     const producerEpoch = rows[at + BATCH_PRODUCER_EPOCH]!
     const baseSequence = rows[at + BATCH_BASE_SEQUENCE]!
     if (isTransactional) {
-      const standing = checks.admit(append, producerId, producerEpoch, baseSequence)
-      if (standing !== ErrorCode.None) return standing === CHECKING ? ErrorCode.None : standing
+      const admission = verifications.admit(append, producerId, producerEpoch, baseSequence)
+      if (admission !== ErrorCode.None) return admission === VERIFYING ? ErrorCode.None : admission
     }
-    if (append.opened !== null) this.#tellOpened(append, append.opened, rows, at)
-    else if (this.#goesRound(append, log, rows, at)) return ErrorCode.None
-    const refusal = this.#refusalOfRecords(log, rows, at)
-    if (refusal !== ErrorCode.None) return refusal
+    if (append.decompressed !== null) this.#applySummary(append, append.decompressed, rows, at)
+    else if (this.#offload(append, log, rows, at)) return ErrorCode.None
+    const error = this.#validateRecords(log, rows, at)
+    if (error !== ErrorCode.None) return error
     const recordCount = rows[at + BATCH_RECORD_COUNT]!
     let verdict = SEQUENCE_OK
     if (marker !== null) verdict = markerRefusal(log, marker)
-    else if (append.isOwn)
+    else if (append.isInternal)
       verdict = producerEpoch < lastEpochOf(log, producerId) ? ErrorCode.InvalidProducerEpoch : SEQUENCE_OK
     else verdict = log.checkSequence(producerId, producerEpoch, baseSequence, recordCount, isTransactional)
-    if (verdict === SEQUENCE_DUPLICATE) return this.#answerDuplicate(append)
-    // Producers go on after the error of an old epoch, and not after that of a transaction that has ended.
+    if (verdict === SEQUENCE_DUPLICATE) return this.#completeDuplicate(append)
+    // A producer recovers from INVALID_PRODUCER_EPOCH, but not from the error for an ended transaction, so the former takes precedence.
     if (isTransactional && verdict !== ErrorCode.InvalidProducerEpoch) {
-      const refusal = checks.refusal(append, producerId, producerEpoch, baseSequence)
-      if (refusal !== ErrorCode.None) return refusal
+      const error = verifications.validate(append, producerId, producerEpoch, baseSequence)
+      if (error !== ErrorCode.None) return error
     }
     if (verdict !== SEQUENCE_OK) return verdict
     const { logAppendTime } = log.config
@@ -259,7 +259,7 @@ export class Appends {
     batch.block = append.block
     batch.offset = rows[at + BATCH_OFFSET]!
     batch.length = length
-    // Straight into the field: a timestamp that is passed on in a variable would be a new object for each batch.
+    // The timestamp goes straight into the field: in a variable, V8 would box it for each batch.
     if (logAppendTime) batch.maxTimestamp = this.wallMs
     else batch.maxTimestamp = fromWords(rows[at + BATCH_MAX_TIMESTAMP]!, rows[at + BATCH_MAX_TIMESTAMP + 1]!)
     batch.crc = rows[at + BATCH_CRC]!
@@ -280,8 +280,8 @@ export class Appends {
     stampOffset(arena, batch)
     if ((attributes & TRANSACTIONAL) !== 0) {
       log.followTransaction(arena.bytes, arena.view, batch.offset)
-      if (marker === null) checks.onAppended(log, producerId, producerEpoch)
-      else checks.onMarker(log, producerId, producerEpoch)
+      if (marker === null) verifications.onAppended(log, producerId, producerEpoch)
+      else verifications.onMarker(log, producerId, producerEpoch)
     }
     append.baseOffset = batch.baseOffset
     this.#count(append, batch, recordCount)
@@ -292,62 +292,67 @@ export class Appends {
     return ErrorCode.None
   }
 
-  /** Hands the batch to another thread if it needs that, or if an earlier batch of its log is there. False if neither. */
-  #goesRound(append: Append, log: PartitionLog, rows: Int32Array, at: number): boolean {
-    if (append.isRecoded || append.marker !== null) return false
-    const { openings, recodings } = this.#options
+  /** Hands the batch to another thread if it needs one, or if an earlier batch of its log is there. Returns whether it did. */
+  #offload(append: Append, log: PartitionLog, rows: Int32Array, at: number): boolean {
+    if (append.isRecompressed || append.marker !== null) return false
+    const { decompressions, recompressions } = this.#options
     const { codec, checksRecords } = log.config
-    const isUnchecked = checksRecords && (rows[at + BATCH_FLAGS]! & BATCH_IS_UNOPENED) !== 0
-    const isOtherwise = codec !== null && codec !== (rows[at + BATCH_ATTRIBUTES]! & COMPRESSION_MASK)
-    if (!append.isChecked && (openings.has(log) || (isUnchecked && !isOtherwise)) && openings.add(append)) return true
-    if (!isUnchecked && !isOtherwise && !recodings.has(log)) return false
-    recodings.add(append)
+    const isUnvalidated = checksRecords && (rows[at + BATCH_FLAGS]! & BATCH_IS_UNOPENED) !== 0
+    const needsOtherCodec = codec !== null && codec !== (rows[at + BATCH_ATTRIBUTES]! & COMPRESSION_MASK)
+    if (
+      !append.isValidated &&
+      (decompressions.has(log) || (isUnvalidated && !needsOtherCodec)) &&
+      decompressions.add(append)
+    )
+      return true
+    if (!isUnvalidated && !needsOtherCodec && !recompressions.has(log)) return false
+    recompressions.add(append)
     return true
   }
 
-  /** Replaces what the header says of the records by what a background thread has found in them. */
-  #tellOpened(append: Append, opened: OpenedBatch, rows: Int32Array, at: number): void {
-    const { timestampMin, timestampMax, hasNullKey } = opened
-    const told = batchMaxTimestamp(this.#options.arenas[append.arena]!.view, append.offset)
+  /** Replaces the header's claims about the records with what a background thread has found in them. */
+  #applySummary(append: Append, decompressed: DecompressedBatch, rows: Int32Array, at: number): void {
+    const { timestampMin, timestampMax, hasNullKey } = decompressed
+    const declared = batchMaxTimestamp(this.#options.arenas[append.arena]!.view, append.offset)
     rows[at + BATCH_MAX_TIMESTAMP] = lowWord(timestampMax)
     rows[at + BATCH_MAX_TIMESTAMP + 1] = highWord(timestampMax)
     rows[at + BATCH_MIN_TIMESTAMP] = lowWord(timestampMin)
     rows[at + BATCH_MIN_TIMESTAMP + 1] = highWord(timestampMin)
     rows[at + BATCH_FLAGS] =
-      (hasNullKey ? BATCH_HAS_NULL_KEY : 0) | (timestampMax === told ? 0 : BATCH_HAS_LATER_RECORD)
+      (hasNullKey ? BATCH_HAS_NULL_KEY : 0) | (timestampMax === declared ? 0 : BATCH_HAS_LATER_RECORD)
   }
 
-  #refusalOfRecords({ config }: PartitionLog, rows: Int32Array, at: number): number {
+  #validateRecords({ config }: PartitionLog, rows: Int32Array, at: number): number {
     if ((rows[at + BATCH_FLAGS]! & BATCH_HAS_NULL_KEY) !== 0 && config.cleanupPolicy.compact) return RECORDS_WITHOUT_KEY
-    return this.#isTimely(config, rows, at) ? ErrorCode.None : RECORDS_UNTIMELY
+    return this.#hasValidTimestamps(config, rows, at) ? ErrorCode.None : RECORDS_UNTIMELY
   }
 
-  /** Says when the producer is answered: at once (acks=0), after the write (acks=1), or at the high watermark (acks=all). */
+  /** Decides when the append completes: at once (acks=0), after the write (acks=1), or at the high watermark (acks=all). */
   #wait(append: Append, batch: Batch): void {
     const { log, nextOffset } = batch
     append.requiredOffset = nextOffset
-    if (append.acks === 0) this.answer(append, ErrorCode.None)
+    if (append.acks === 0) this.complete(append, ErrorCode.None)
     else if (append.acks === -1) this.#awaitCommit(append, log)
     else if (log.isDirect) log.waits.awaitWritten(append)
     else batch.waiter = append
   }
 
-  /** A producer sends a batch again. It gets the same answer as before, once that batch is as durable as it asks for. */
-  #answerDuplicate(append: Append): number {
+  /** A retried batch gets the same result as the original, once that is as durable as the retry requires. */
+  #completeDuplicate(append: Append): number {
     const log = append.log!
     this.#options.arenas[append.arena]!.release(append.block)
     append.baseOffset = log.producers!.duplicateOffset
     if (log.config.logAppendTime) append.appendTimeMs = log.producers!.duplicateTimestamp
-    if (append.acks === 0 || append.baseOffset < log.highWatermark) this.answer(append, ErrorCode.None)
+    if (append.acks === 0 || append.baseOffset < log.highWatermark) this.complete(append, ErrorCode.None)
     else {
-      // Offsets in the queue must not fall, so it waits for the log's present end.
+      // Offsets in the commit queue must not decrease, so the duplicate waits for the current log end offset.
       append.requiredOffset = log.endOffset
       this.#awaitCommit(append, log)
     }
     return ErrorCode.None
   }
 
-  /** Answers an append that has no batch when all that the log has is committed. */
+  /** Completes an append without a batch once everything in the log is committed. */
   awaitCommitted(append: Append, log: PartitionLog): void {
     append.requiredOffset = log.endOffset
     this.#awaitCommit(append, log)
@@ -370,10 +375,10 @@ export class Appends {
   }
 
   /**
-   * Whether the batch's timestamps are within the topic's limits. Producers may not say themselves that records have the time of their
-   * append. It is given the batch's place in the table, because a timestamp as an argument would be a new object.
+   * Returns whether the batch's timestamps are within the topic's limits. A producer may not claim LogAppendTime itself. The method takes
+   * the batch's row, because V8 would box a timestamp argument.
    */
-  #isTimely(config: TopicSettings, rows: Int32Array, at: number): boolean {
+  #hasValidTimestamps(config: TopicSettings, rows: Int32Array, at: number): boolean {
     const latest = fromWords(rows[at + BATCH_MAX_TIMESTAMP]!, rows[at + BATCH_MAX_TIMESTAMP + 1]!)
     const isStamped = (rows[at + BATCH_ATTRIBUTES]! & LOG_APPEND_TIME) !== 0
     if (config.logAppendTime || latest === NO_TIMESTAMP) return !isStamped

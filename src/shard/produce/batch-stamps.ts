@@ -1,4 +1,4 @@
-// Writes into a batch's bytes what its log decides: offset, leader epoch, and the time of its records.
+// Writes the fields that the leader assigns into a batch's bytes: base offset, leader epoch and timestamp.
 import type { Crc32c } from '../../lib/crc32c.ts'
 import type { Batch } from '../../log/batch.ts'
 import type { ArenaView } from '../../memory/arena.ts'
@@ -17,7 +17,7 @@ export function stampOffset({ view }: ArenaView, batch: Batch): void {
   setBatchLeaderEpoch(view, batch.offset, batch.leaderEpoch)
 }
 
-/** The largest timestamp, and the attribute that says whose it is, are under the CRC, which is computed anew. */
+/** The CRC covers the maximum timestamp and the timestamp type, so it is computed again. */
 export function stampTimestamp({ view, bytes }: ArenaView, batch: Batch, attributes: number, crc32c: Crc32c): void {
   setBatchAttributes(view, batch.offset, attributes)
   setBatchMaxTimestamp(view, batch.offset, batch.maxTimestamp)

@@ -1,34 +1,33 @@
-// Ends the wait of producers with acks=all whose time is up while other replicas lack their records. The records stay in the log.
+// Times out acks=all appends that the ISR has not replicated within the request's timeout. Their records stay in the log.
 //
-// Owner: the shard. Nearly all waits end within milliseconds, so no wait has a timer of its own. A log with waits is looked at now and
-// then, until it has none.
+// Owner: the shard. Nearly all waits end within milliseconds, so they have no timers. A log with waits is scanned periodically instead.
 import { List } from '../../lib/list.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 
-/** The time between two looks: a wait may last that much longer than its producer asked for. */
-const LOOK_MS = 100
+/** The interval between scans. A wait may exceed its timeout by this much. */
+const SCAN_INTERVAL_MS = 100
 
 export class CommitTimeouts {
-  /** Logs whose waits are timed; and the same list of before, while it is gone through. */
+  /** The logs with waits. The two lists are swapped for each scan. */
   #logs = new List<PartitionLog>()
-  #looking = new List<PartitionLog>()
-  #lookAtMs = Number.POSITIVE_INFINITY
+  #scanning = new List<PartitionLog>()
+  #scanAtMs = Number.POSITIVE_INFINITY
   nowMs = 0
 
-  /** The log has a wait more. */
+  /** Notes that the log has a new wait. */
   add(log: PartitionLog): void {
     if (!log.waits.commits.startTiming()) return
-    if (this.#logs.count === 0) this.#lookAtMs = this.nowMs + LOOK_MS
+    if (this.#logs.count === 0) this.#scanAtMs = this.nowMs + SCAN_INTERVAL_MS
     this.#logs.push(log)
   }
 
-  /** Once a tick. */
+  /** Runs once a tick. */
   run(): void {
-    if (this.nowMs < this.#lookAtMs) return
+    if (this.nowMs < this.#scanAtMs) return
     const logs = this.#logs
-    this.#logs = this.#looking
-    this.#looking = logs
-    this.#lookAtMs = Number.POSITIVE_INFINITY
+    this.#logs = this.#scanning
+    this.#scanning = logs
+    this.#scanAtMs = Number.POSITIVE_INFINITY
     for (let i = 0; i < logs.count; i++) {
       const log = logs.at(i)
       log.waits.commits.stopTiming()
@@ -38,8 +37,8 @@ export class CommitTimeouts {
     logs.clear()
   }
 
-  /** When `run` must be called at the latest: Infinity for never. */
+  /** Returns when `run` is due at the latest, or Infinity. */
   nextDeadlineMs(): number {
-    return this.#lookAtMs
+    return this.#scanAtMs
   }
 }

@@ -1,7 +1,7 @@
-// Has a thread of the add-on check the records of long compressed batches, while the shard's own thread goes on with its sockets.
+// Has a thread of the add-on decompress and validate large compressed batches, while the shard keeps serving its sockets.
 //
 // Owner: the shard.
-// Order: as added. While a batch of a log is here, later batches of the log come here too, compressed or not.
+// Order: first in, first out. While a batch of a log is here, later batches of that log come here too, compressed or not.
 // Memory: a batch stays where it was received, and its block is held.
 import { LIMITS } from '../../config/limits.ts'
 import { Queue } from '../../lib/queue.ts'
@@ -23,8 +23,8 @@ export interface DecompressionsOptions {
   native: Native
   arenas: readonly ArenaView[]
   doorbell: number
-  /** The batch's rows in `results` and `rows` are at `slot`, and only during this call. */
-  onOpened: (append: Append, slot: number) => void
+  /** The batch's rows are at `slot` of `results` and `rows`, and are valid only during this call. */
+  onDecompressed: (append: Append, slot: number) => void
 }
 
 export class Decompressions {
@@ -32,13 +32,13 @@ export class Decompressions {
   readonly rows = sharedWords(OPENER_SLOTS * BATCH_WORDS)
   readonly #progress = sharedWords(OPENER_WORDS)
   readonly #options: DecompressionsOptions
-  /** Null if there is no such thread, undefined before the first batch. */
+  /** Undefined before the first batch. Null if the thread is not available. */
   #opener: BatchOpener | null | undefined
-  /** Batches that are with the thread, oldest first. */
-  readonly #line = new Queue<Append>()
-  /** Batches that the thread has no slot for yet. */
+  /** The batches in flight on the thread, oldest first. */
+  readonly #inFlight = new Queue<Append>()
+  /** The batches for which the thread has no slot yet. */
   readonly #waiting = new Queue<Append>()
-  /** How many batches each log has here. */
+  /** The number of batches here, by log. */
   readonly #counts = new Map<PartitionLog, number>()
   #done = 0
 
@@ -47,42 +47,42 @@ export class Decompressions {
   }
 
   get isIdle(): boolean {
-    return this.#line.length === 0
+    return this.#inFlight.length === 0
   }
 
-  /** Whether a batch of the log is here: what comes for the log meanwhile waits behind it. */
+  /** Returns whether a batch of the log is here. Later batches of the log must then queue behind it. */
   has(log: PartitionLog): boolean {
     return this.#counts.size > 0 && this.#counts.has(log)
   }
 
-  /** False if there is no such thread: then the caller has to find another way. */
+  /** Returns false if the thread is not available, and the caller has to validate the batch in another way. */
   add(append: Append): boolean {
     this.#opener ??= this.#createOpener()
     if (this.#opener === null) return false
     const log = append.log!
     this.#counts.set(log, (this.#counts.get(log) ?? 0) + 1)
-    if (this.#waiting.length === 0 && this.#line.length < OPENER_SLOTS) this.#submit(append)
+    if (this.#waiting.length === 0 && this.#inFlight.length < OPENER_SLOTS) this.#submit(append)
     else this.#waiting.push(append)
     return true
   }
 
-  /** Passes on the batches that are checked. Once a tick, before anything else is appended. */
+  /** Passes on the validated batches. Runs once a tick, before newer batches are appended. */
   run(): void {
     if (this.isIdle) return
     const progress = this.#progress
-    // In this order, because the thread rings for batches that it finishes after the first line.
+    // The flag is cleared first, so that the thread rings the doorbell for any batch that the load below misses.
     Atomics.store(progress, OPENER_RUNG, 0)
     const done = Atomics.load(progress, OPENER_DONE)
     for (; this.#done !== done; this.#done = (this.#done + 1) | 0) {
-      const append = this.#line.shift()!
+      const append = this.#inFlight.shift()!
       this.#leave(append.log!)
-      append.isChecked = true
-      this.#options.onOpened(append, (this.#done >>> 0) % OPENER_SLOTS)
+      append.isValidated = true
+      this.#options.onDecompressed(append, (this.#done >>> 0) % OPENER_SLOTS)
     }
-    while (this.#waiting.length > 0 && this.#line.length < OPENER_SLOTS) this.#submit(this.#waiting.shift()!)
+    while (this.#waiting.length > 0 && this.#inFlight.length < OPENER_SLOTS) this.#submit(this.#waiting.shift()!)
   }
 
-  /** Appends that wait are not answered any more. */
+  /** Waiting appends get no result. */
   close(): void {
     this.#opener?.close()
     this.#opener = null
@@ -95,7 +95,7 @@ export class Decompressions {
   }
 
   #submit(append: Append): void {
-    this.#line.push(append)
+    this.#inFlight.push(append)
     this.#opener!.submit(append.arena, append.offset, append.length)
   }
 

@@ -1,7 +1,7 @@
-// Keeps batches that come for a log which this node does not lead yet. Brokers hear of a new leader at different times, and a producer that
-// is refused by the next leader pauses before it tries again.
+// Holds batches for a partition that this node may be about to lead. Brokers learn of a new leader at different times, and a producer that
+// the new leader rejects would back off before it retries.
 //
-// Owner: the shard of the logs. Whoever led a log until now refuses at once: it knows what the client has yet to learn.
+// Owner: the shard of the logs. The previous leader rejects at once, because its metadata is newer than the client's.
 import { LIMITS } from '../../config/limits.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { Append } from './append.ts'
@@ -13,14 +13,14 @@ interface Waiting {
 
 export class ElectionWaits {
   readonly #waits = new Map<PartitionLog, Waiting>()
-  /** Of this tick. */
+  /** The time of the current tick. */
   nowMs = 0
 
   get isEmpty(): boolean {
     return this.#waits.size === 0
   }
 
-  /** Keeps the append if its log is not led here, but may be soon. False: nobody has to wait. */
+  /** Holds the append if this node does not lead its partition but soon may. Returns false if it need not wait. */
   keep(append: Append): boolean {
     const log = append.log!
     if (this.isEmpty && log.partition.isLeader) return false
@@ -32,7 +32,7 @@ export class ElectionWaits {
     return true
   }
 
-  /** Hands over what has waited long enough, in order. Once a tick. */
+  /** Queues, in order, the appends whose wait has ended. Runs once a tick. */
   run(queue: (append: Append) => void): void {
     for (const [log, { appends, deadlineMs }] of this.#waits) {
       if (mayBeElected(log) && this.nowMs < deadlineMs) continue
@@ -41,7 +41,7 @@ export class ElectionWaits {
     }
   }
 
-  /** When `run` must be called at the latest: Infinity for never. */
+  /** Returns when `run` is due at the latest, or Infinity. */
   nextDeadlineMs(): number {
     let nextMs = Number.POSITIVE_INFINITY
     for (const { deadlineMs } of this.#waits.values()) nextMs = Math.min(nextMs, deadlineMs)

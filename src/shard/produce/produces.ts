@@ -1,8 +1,7 @@
-// Produce requests: each partition's batch goes into the path of appends, or to the shard that the partition lives on. So do
-// the batches that come from other shards, and the broker's own.
+// Routes each partition's batch to `Appends` on this shard, or to the shard that owns the partition. Batches from other shards and the
+// broker's internal batches enter here too.
 //
-// Owner: the shard. Whoever hands over a batch holds its block for it; that hold ends in `Appends`, or with the answer of
-// another shard.
+// Owner: the shard. Whoever hands over a batch holds its block. That hold ends in `Appends`, or with the result from another shard.
 import type { ProduceCall, ProduceContext } from '../../api/00-produce.ts'
 import { isOfRecords } from '../../api/record-errors.ts'
 import { LIMITS } from '../../config/limits.ts'
@@ -25,12 +24,12 @@ import type { Background } from '../background.ts'
 import { ProduceAnswer, ProduceMessage } from '../cross-shard/messages/produce.ts'
 import type { Asker, ShardChannels } from '../cross-shard/shard-channels.ts'
 import type { MovingPartition } from '../moving-partition.ts'
-import type { Append, AppendCaller, OwnTransaction } from './append.ts'
+import type { Append, AppendCaller, InternalTransaction } from './append.ts'
 import { Appends } from './appends.ts'
 import { Decompressions } from './decompressions.ts'
 import { ElectionWaits } from './election-waits.ts'
 import { Recompressions } from './recompressions.ts'
-import { type CheckAnswer, type CheckedProducer, TransactionVerifications } from './transaction-verification.ts'
+import { TransactionVerifications, type VerificationResult, type VerifiedProducer } from './transaction-verification.ts'
 import type { VerificationRequests } from './verification-requests.ts'
 
 export interface ProducesOptions {
@@ -53,11 +52,11 @@ export interface ProducesOptions {
   counters: Counters
   tick: TickClock
   metadataVersion: () => number
-  transactionQuestions: Pick<VerificationRequests, 'addPartition'>
-  /** Memory runs short. */
+  verificationRequests: Pick<VerificationRequests, 'addPartition'>
+  /** Frees memory when the arena is short of it. */
   relieve: () => void
   log: Log
-  /** Has a tick run soon, if none is under way. */
+  /** Schedules a tick, unless one is running. */
   wake: () => void
 }
 
@@ -68,14 +67,16 @@ export class Produces implements ProduceContext {
   readonly settingsOf: (topic: string) => TopicSettings
   readonly #options: ProducesOptions
   readonly #appends: Appends
-  readonly #openings: Decompressions
-  readonly #recodings: Recompressions
+  readonly #decompressions: Decompressions
+  readonly #recompressions: Recompressions
   readonly #elections = new ElectionWaits()
-  readonly #checks: TransactionVerifications
+  readonly #verifications: TransactionVerifications
   readonly #reader = new Reader()
   readonly #request = new ProduceMessage()
-  readonly #answer = new ProduceAnswer()
-  readonly #asked: Pool<AskedProduce> = new Pool(() => new AskedProduce(this.arena, this.#asked, this.#answer))
+  readonly #result = new ProduceAnswer()
+  readonly #forwarded: Pool<ForwardedProduce> = new Pool(
+    () => new ForwardedProduce(this.arena, this.#forwarded, this.#result),
+  )
   #isClosed = false
 
   constructor(options: ProducesOptions) {
@@ -86,28 +87,28 @@ export class Produces implements ProduceContext {
     this.settingsOf = options.settingsOf
     const { shardIndex, native, arena, arenas, storage, background, doorbell, counters, tick, relieve, log, wake } =
       options
-    this.#openings = new Decompressions({
+    this.#decompressions = new Decompressions({
       native,
       arenas,
       doorbell,
-      onOpened: (append, slot) => this.#appends.onOpened(append, slot),
+      onDecompressed: (append, slot) => this.#appends.onDecompressed(append, slot),
     })
-    this.#recodings = new Recompressions({
+    this.#recompressions = new Recompressions({
       shardIndex,
       arena,
       arenas,
-      recode: (job) => background.recode(job),
-      refuse: (append, error) => this.#appends.refuse(append, error),
+      recompress: (job) => background.recode(job),
+      reject: (append, error) => this.#appends.reject(append, error),
       onFailure: (error) => {
-        if (!this.#isClosed) log.error({ err: error }, 'batches could not be opened')
+        if (!this.#isClosed) log.error({ err: error }, 'batches could not be decompressed')
       },
       relieve,
       wake,
     })
-    this.#checks = new TransactionVerifications({
+    this.#verifications = new TransactionVerifications({
       arenas,
-      questions: options.transactionQuestions,
-      refuse: (append, error) => this.#appends.refuse(append, error),
+      requests: options.verificationRequests,
+      reject: (append, error) => this.#appends.reject(append, error),
       wake,
     })
     this.#appends = new Appends({
@@ -119,24 +120,24 @@ export class Produces implements ProduceContext {
       batches: storage.batches,
       counters,
       tick,
-      openings: this.#openings,
-      recodings: this.#recodings,
-      checks: this.#checks,
-      answerPeer: (append, error) => this.#answerPeer(append, error),
+      decompressions: this.#decompressions,
+      recompressions: this.#recompressions,
+      verifications: this.#verifications,
+      respondToShard: (append, error) => this.#respondToShard(append, error),
     })
   }
 
-  /** From here on all that comes is refused. */
+  /** Rejects all later batches. */
   close(): void {
     this.#isClosed = true
-    this.#openings.close()
+    this.#decompressions.close()
   }
 
   beginTick(nowMs: number, wallMs: number): void {
     this.#appends.wallMs = wallMs
     this.#appends.timeouts.nowMs = nowMs
-    this.#recodings.nowMs = nowMs
-    this.#checks.nowMs = nowMs
+    this.#recompressions.nowMs = nowMs
+    this.#verifications.nowMs = nowMs
     this.#elections.nowMs = nowMs
   }
 
@@ -145,20 +146,20 @@ export class Produces implements ProduceContext {
     return leader === nodeId || (hasFollowers && isr.includes(nodeId))
   }
 
-  /** Appends what has come. Once a tick. */
+  /** Appends the queued batches. Runs once a tick. */
   run(): void {
     if (!this.#elections.isEmpty) this.#elections.run((append) => this.#appends.queue(append))
     this.#appends.timeouts.run()
     this.#appends.run()
   }
 
-  /** When `run` must be called at the latest: Infinity for never. */
+  /** Returns when `run` is due at the latest, or Infinity. */
   nextDeadlineMs(): number {
     return Math.min(
-      this.#recodings.nextDeadlineMs(),
+      this.#recompressions.nextDeadlineMs(),
       this.#appends.timeouts.nextDeadlineMs(),
       this.#elections.nextDeadlineMs(),
-      this.#checks.nextDeadlineMs(),
+      this.#verifications.nextDeadlineMs(),
     )
   }
 
@@ -167,23 +168,23 @@ export class Produces implements ProduceContext {
     return this.#appends.hasQueued
   }
 
-  /** Nothing waits to be appended. */
+  /** Whether no batch waits to be appended. */
   get isIdle(): boolean {
-    const isNoneElsewhere = this.#openings.isIdle && this.#recodings.isIdle && this.#checks.isIdle
-    return !this.#appends.hasQueued && isNoneElsewhere && this.#elections.isEmpty
+    const isNoneOffloaded = this.#decompressions.isIdle && this.#recompressions.isIdle && this.#verifications.isIdle
+    return !this.#appends.hasQueued && isNoneOffloaded && this.#elections.isEmpty
   }
 
-  append(call: ProduceCall, answerIndex: number, route: PartitionRoute, offset: number, length: number): void {
+  append(call: ProduceCall, resultIndex: number, route: PartitionRoute, offset: number, length: number): void {
     this.arena.hold(call.block)
-    if (route.moved === null) this.#send(call, answerIndex, route, offset, length)
-    else this.#options.moving.keep(() => this.#send(call, answerIndex, route, offset, length))
+    if (route.moved === null) this.#send(call, resultIndex, route, offset, length)
+    else this.#options.moving.keep(() => this.#send(call, resultIndex, route, offset, length))
   }
 
-  #send(call: ProduceCall, answerIndex: number, route: PartitionRoute, offset: number, length: number): void {
+  #send(call: ProduceCall, resultIndex: number, route: PartitionRoute, offset: number, length: number): void {
     const { shardIndex, counters } = this.#options
     if (route.shard !== shardIndex) {
       counters.add(COUNTER.peerProduces, 1)
-      this.#ask(call, answerIndex, route, offset, length)
+      this.#forward(call, resultIndex, route, offset, length)
       return
     }
     const append = this.#appends.take()
@@ -196,22 +197,22 @@ export class Produces implements ProduceContext {
     append.apiVersion = call.apiVersion
     append.transactionalId = call.transactionalId
     append.call = call
-    append.answerIndex = answerIndex
-    this.#queueOfClient(append, route)
+    append.resultIndex = resultIndex
+    this.#queueFromClient(append, route)
   }
 
   /**
-   * A batch of the broker's own, acks=all: records, or a transaction's marker. Its block is held for it. `timeoutMs`: how long it waits
-   * for other replicas.
+   * Appends an internal batch with acks=all: a coordinator's records, or a marker. The caller holds its block. `timeoutMs` limits the wait
+   * for replication.
    */
-  appendOwn(
+  appendInternal(
     caller: AppendCaller,
-    answerIndex: number,
+    resultIndex: number,
     route: PartitionRoute,
     offset: number,
     length: number,
     timeoutMs: number,
-    transaction: OwnTransaction = {},
+    transaction: InternalTransaction = {},
   ): void {
     const append = this.#appends.take()
     append.arena = this.#options.shardIndex
@@ -221,34 +222,34 @@ export class Produces implements ProduceContext {
     append.acks = -1
     append.timeoutMs = timeoutMs
     append.apiVersion = produceApi.maxVersion
-    append.isOwn = true
+    append.isInternal = true
     append.isAdmitted = true
     append.marker = transaction.marker ?? null
-    append.check = transaction.check ?? null
+    append.verification = transaction.verification ?? null
     append.call = caller
-    append.answerIndex = answerIndex
-    // Also while the disk is full: it is little, and groups go on reading.
+    append.resultIndex = resultIndex
+    // An internal batch is appended even when the disk is full. It is small, and groups must be able to keep consuming.
     this.#queue(append, route)
     this.#options.wake()
   }
 
-  /** Asks whether records of the broker's own may be written into a transaction of that partition. */
-  checkTransaction(route: PartitionRoute, producer: CheckedProducer): Promise<CheckAnswer> {
+  /** Verifies that internal records may be written to the producer's transaction in that partition. */
+  verifyTransaction(route: PartitionRoute, producer: VerifiedProducer): Promise<VerificationResult> {
     const log = this.routes.logOf(route)
-    if (log === null) return Promise.resolve({ check: null, error: ErrorCode.NotCoordinator })
-    return this.#checks.check(log, producer)
+    if (log === null) return Promise.resolve({ verification: null, error: ErrorCode.NotCoordinator })
+    return this.#verifications.verify(log, producer)
   }
 
-  /** Calls `caller.onAppended(answerIndex, …)` when all that the log has is committed, or with an error after `timeoutMs`. */
-  awaitCommitted(caller: AppendCaller, answerIndex: number, route: PartitionRoute, timeoutMs: number): void {
+  /** Calls `caller.onAppended(resultIndex, …)` once everything in the log is committed, or with an error after `timeoutMs`. */
+  awaitCommitted(caller: AppendCaller, resultIndex: number, route: PartitionRoute, timeoutMs: number): void {
     const log = this.routes.logOf(route)
     const append = this.#appends.take()
     append.call = caller
-    append.answerIndex = answerIndex
+    append.resultIndex = resultIndex
     append.timeoutMs = timeoutMs
     if (log !== null) append.enter(log)
     if (log?.partition.isLeader) this.#appends.awaitCommitted(append, log)
-    else this.#appends.answer(append, ErrorCode.NotLeaderOrFollower)
+    else this.#appends.complete(append, ErrorCode.NotLeaderOrFollower)
     this.#options.wake()
   }
 
@@ -265,10 +266,10 @@ export class Produces implements ProduceContext {
     append.timeoutMs = request.timeoutMs
     append.apiVersion = request.apiVersion
     append.transactionalId = this.#transactionalIdOf(request)
-    this.#queueOfClient(append, this.routes.byHandle(request.handle))
+    this.#queueFromClient(append, this.routes.byHandle(request.handle))
   }
 
-  /** It begins the body of the request, whose block is held with the batch. */
+  /** The transactional id is the first field of the request's body, whose block is held with the batch. */
   #transactionalIdOf({ arena, transactionalIdOffset: offset, apiVersion }: ProduceMessage): string | null {
     if (offset < 0) return null
     const { bytes, view } = this.#options.arenas[arena]!
@@ -276,34 +277,34 @@ export class Produces implements ProduceContext {
     return this.#reader.readNullableString(apiVersion >= produceApi.flexibleFrom)
   }
 
-  #queueOfClient(append: Append, route: PartitionRoute | undefined): void {
+  #queueFromClient(append: Append, route: PartitionRoute | undefined): void {
     const { directory, storage } = this.#options
-    // Nobody is answered any more when the broker is about to end.
+    // No result is sent once the broker is about to stop.
     if (storage.isLost && !directory.isLost) return
-    if (storage.isFull) this.#appends.refuse(append, ErrorCode.KafkaStorageError)
+    if (storage.isFull) this.#appends.reject(append, ErrorCode.KafkaStorageError)
     else this.#queue(append, route, true)
   }
 
-  /** Refused at once if the log is not here. `isPatient`: it may wait until the log is led here. */
-  #queue(append: Append, route: PartitionRoute | undefined, isPatient = false): void {
+  /** Rejects the append if the log is not on this shard. With `mayAwaitElection` it can wait for this node to become the leader. */
+  #queue(append: Append, route: PartitionRoute | undefined, mayAwaitElection = false): void {
     const log = this.routes.logOf(route)
-    if (log === null || this.#isClosed) this.#appends.refuse(append, ErrorCode.NotLeaderOrFollower)
+    if (log === null || this.#isClosed) this.#appends.reject(append, ErrorCode.NotLeaderOrFollower)
     else {
       append.enter(log)
-      if (!isPatient || !this.#elections.keep(append)) this.#appends.queue(append)
+      if (!mayAwaitElection || !this.#elections.keep(append)) this.#appends.queue(append)
     }
   }
 
-  /** The block is held for the message; whoever appends or refuses it gives that hold back (see `Appends.refuse`). */
-  #ask(call: ProduceCall, answerIndex: number, route: PartitionRoute, offset: number, length: number): void {
+  /** The message carries a hold on the block. The shard that appends or rejects the batch releases it (see `Appends.reject`). */
+  #forward(call: ProduceCall, resultIndex: number, route: PartitionRoute, offset: number, length: number): void {
     const { shardIndex, peers, metadataVersion } = this.#options
-    const asked = this.#asked.take()
-    asked.call = call
-    asked.route = route
+    const forwarded = this.#forwarded.take()
+    forwarded.call = call
+    forwarded.route = route
     route.appendsAsked++
-    asked.answerIndex = answerIndex
+    forwarded.resultIndex = resultIndex
     const request = this.#request
-    request.ticket = peers.issueTicket(asked)
+    request.ticket = peers.issueTicket(forwarded)
     request.handle = route.handle
     request.metadataVersion = metadataVersion()
     request.arena = shardIndex
@@ -317,41 +318,41 @@ export class Produces implements ProduceContext {
     peers.ask(route.shard, request)
   }
 
-  #answerPeer(append: Append, error: number): void {
-    const answer = this.#answer
-    answer.ticket = append.ticket
-    answer.error = error
-    answer.baseOffset = append.baseOffset
-    answer.appendTimeMs = append.appendTimeMs
-    answer.logStartOffset = append.log === null ? -1 : append.log.logStartOffset
-    this.#options.peers.answer(append.fromShard, answer)
+  #respondToShard(append: Append, error: number): void {
+    const result = this.#result
+    result.ticket = append.ticket
+    result.error = error
+    result.baseOffset = append.baseOffset
+    result.appendTimeMs = append.appendTimeMs
+    result.logStartOffset = append.log === null ? -1 : append.log.logStartOffset
+    this.#options.peers.answer(append.fromShard, result)
   }
 }
 
-/** A partition's part of a produce request, asked of another shard. */
-class AskedProduce implements Asker {
+/** One partition's batch in flight to another shard. */
+class ForwardedProduce implements Asker {
   readonly #arena: Arena
-  readonly #pool: Pool<AskedProduce>
-  readonly #answer: ProduceAnswer
+  readonly #pool: Pool<ForwardedProduce>
+  readonly #result: ProduceAnswer
   call: ProduceCall | null = null
   route: PartitionRoute | null = null
-  answerIndex = 0
+  resultIndex = 0
 
-  constructor(arena: Arena, pool: Pool<AskedProduce>, answer: ProduceAnswer) {
+  constructor(arena: Arena, pool: Pool<ForwardedProduce>, result: ProduceAnswer) {
     this.#arena = arena
     this.#pool = pool
-    this.#answer = answer
+    this.#result = result
   }
 
   onAnswer(words: Int32Array, at: number): void {
-    const { answerIndex, call } = this
-    const { error, baseOffset, appendTimeMs, logStartOffset } = this.#answer.read(words, at)
+    const { resultIndex, call } = this
+    const { error, baseOffset, appendTimeMs, logStartOffset } = this.#result.read(words, at)
     const { block } = call!
     this.route!.appendsAsked--
     this.call = null
     this.route = null
     this.#pool.give(this)
-    call!.onAppended(answerIndex, error, baseOffset, appendTimeMs, logStartOffset)
+    call!.onAppended(resultIndex, error, baseOffset, appendTimeMs, logStartOffset)
     if (isOfRecords(error)) this.#arena.release(block)
   }
 }

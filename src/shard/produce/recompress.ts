@@ -1,7 +1,7 @@
-// A client's record batch as its topic wants it: opened, checked record by record, and in the topic's codec. The add-on checks
-// most compressed batches faster, see `Openings`; this is for those that are written anew, or that it cannot open.
+// Decompresses a client's batch, validates each record, and compresses it with the topic's `compression.type`. The add-on validates most
+// compressed batches faster (see `Decompressions`). This path is for those that need another codec, or that the add-on cannot decompress.
 //
-// Thread: a background one, as a rule. No state.
+// Thread: usually a background thread. Stateless.
 import { CorruptCompressionError, DecompressedTooLongError } from '../../compression/errors.ts'
 import { compressedBatch, decompressedBatch } from '../../compression/record-batches.ts'
 import type { Crc32c } from '../../lib/crc32c.ts'
@@ -11,43 +11,43 @@ import { DecodeError } from '../../wire/errors.ts'
 import { batchBaseTimestamp, batchCompression, NO_TIMESTAMP } from '../../wire/record-batch.ts'
 import { RecordCursor } from '../../wire/record-cursor.ts'
 
-/** How a topic wants its batches. */
+/** A topic's settings for compression. */
 export interface RecompressionRules {
-  /** Null: each batch keeps its own. */
+  /** Null keeps the producer's codec. */
   readonly codec: number | null
-  /** For `codec`; its default if not given. */
+  /** The compression level, or undefined for the codec's default. */
   readonly level: number | undefined
-  /** The records of compressed batches are checked, too. */
+  /** Whether the records of compressed batches are validated too. */
   readonly checksRecords: boolean
-  /** The records of one batch may not be longer than that, uncompressed. */
+  /** The limit on the uncompressed records of one batch. */
   readonly openedBytesMax: number
 }
 
 export interface RecompressionJob {
   readonly rules: RecompressionRules
-  /** They may lie in memory that threads share. */
+  /** The batches may be in shared memory. */
   readonly batches: readonly Uint8Array[]
-  /** After so many bytes of new batches the others are left for another job. */
+  /** Once the new batches reach this size, the remaining ones are left to the next job. */
   readonly resultBytesMax: number
 }
 
 /** The keys and timestamps of a batch's records, as far as appends need them. */
-interface SeenRecords {
+interface RecordsSummary {
   readonly hasNullKey: boolean
-  /** The largest and the smallest, without those that are NO_TIMESTAMP; that, if there are no others. */
+  /** The extremes of the timestamps other than NO_TIMESTAMP. Both are NO_TIMESTAMP if there are none. */
   readonly timestampMax: number
   readonly timestampMin: number
 }
 
-export interface OpenedBatch extends SeenRecords {
-  /** The batch that takes its place; null if it stays as it is. */
+export interface DecompressedBatch extends RecordsSummary {
+  /** The replacement batch, or null if the original stays. */
   readonly batch: Uint8Array | null
 }
 
-/** ErrorCode.None for a batch that only waited for its turn; another error refuses it. */
-export type Recompressed = OpenedBatch | number
+/** A number is an error that rejects the batch, or None for a batch that only waited for its turn. */
+export type Recompressed = DecompressedBatch | number
 
-/** Recodes one batch after the other, until the results are long enough; the first one always. */
+/** Recompresses batches in order until the results reach `resultBytesMax`. The first batch is always done. */
 export function recompressAll({ rules, batches, resultBytesMax }: RecompressionJob, crc32c: Crc32c): Recompressed[] {
   const results: Recompressed[] = []
   let bytes = 0
@@ -61,14 +61,17 @@ export function recompressAll({ rules, batches, resultBytesMax }: RecompressionJ
 }
 
 export function recompress(batch: Uint8Array, rules: RecompressionRules, crc32c: Crc32c): Recompressed {
-  const shardIndex = batchCompression(new DataView(batch.buffer, batch.byteOffset, batch.length), 0)
-  const codec = rules.codec ?? shardIndex
-  if (codec === shardIndex && (shardIndex === Codec.None || !rules.checksRecords)) return ErrorCode.None
+  const producerCodec = batchCompression(new DataView(batch.buffer, batch.byteOffset, batch.length), 0)
+  const codec = rules.codec ?? producerCodec
+  if (codec === producerCodec && (producerCodec === Codec.None || !rules.checksRecords)) return ErrorCode.None
   try {
-    const opened = decompressedBatch(batch, rules.openedBytesMax)
-    const seen = readRecords(opened)
-    if (seen === null) return ErrorCode.InvalidRecord
-    return { ...seen, batch: codec === shardIndex ? null : compressedBatch(opened, codec, crc32c, rules.level) }
+    const decompressed = decompressedBatch(batch, rules.openedBytesMax)
+    const summary = readRecords(decompressed)
+    if (summary === null) return ErrorCode.InvalidRecord
+    return {
+      ...summary,
+      batch: codec === producerCodec ? null : compressedBatch(decompressed, codec, crc32c, rules.level),
+    }
   } catch (error) {
     if (error instanceof DecompressedTooLongError) return ErrorCode.MessageTooLarge
     if (error instanceof CorruptCompressionError || error instanceof DecodeError) return ErrorCode.InvalidRecord
@@ -76,8 +79,8 @@ export function recompress(batch: Uint8Array, rules: RecompressionRules, crc32c:
   }
 }
 
-/** Throws DecodeError for what are no records, or not as many as the header says; null if their offsets are not 0, 1, 2 … */
-function readRecords(batch: Uint8Array): SeenRecords | null {
+/** Returns null if the offset deltas are not 0, 1, 2 and so on. Throws a DecodeError if the records are corrupt or their count is wrong. */
+function readRecords(batch: Uint8Array): RecordsSummary | null {
   const view = new DataView(batch.buffer, batch.byteOffset, batch.length)
   const baseTimestamp = batchBaseTimestamp(view, 0)
   const cursor = new RecordCursor()

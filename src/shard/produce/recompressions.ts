@@ -1,10 +1,10 @@
-// Has background threads compress batches anew whose topic keeps another codec, and check batches that the opener thread cannot open;
-// see recompress.ts.
+// Has background threads recompress the batches whose topic has another codec, and validate those that the add-on cannot decompress. See
+// recompress.ts.
 //
 // Owner: the shard.
-// Order:   a log has one job at a time. Later batches of the log wait behind it, whether they need a job or not.
-// Memory:  batches wait where they were received. The number of jobs is bounded, and so are the bytes that one brings back (or it
-//          brings one batch). The next job begins when these bytes have found room in the arena.
+// Order: a log has one job at a time. Later batches of the log wait behind it, whether they need a job or not.
+// Memory: batches wait where they were received. The number of jobs is bounded, and so is the size of a job's results, except for its
+// first batch. A job counts until its results have found room in the arena.
 import { LIMITS } from '../../config/limits.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { Arena, ArenaView } from '../../memory/arena.ts'
@@ -14,18 +14,18 @@ import { ErrorCode } from '../../model/error-codes.ts'
 import type { Append } from './append.ts'
 import type { Recompressed, RecompressionJob, RecompressionRules } from './recompress.ts'
 
-/** How often a job looks for room again: other threads give memory back without telling. */
+/** The interval at which a result retries to allocate. Other threads free memory without a notification. */
 const ROOM_RETRY_MS = 1
 
 export interface RecompressionsOptions {
   shardIndex: number
   arena: Arena
   arenas: readonly ArenaView[]
-  recode: (job: RecompressionJob) => Promise<Recompressed[]>
-  refuse: (append: Append, error: number) => void
-  /** A job has failed, not a batch of it: memory, or a library that is not there. */
+  recompress: (job: RecompressionJob) => Promise<Recompressed[]>
+  reject: (append: Append, error: number) => void
+  /** A whole job has failed, for lack of memory or of a compression library. */
   onFailure: (error: Error) => void
-  /** Memory runs short. */
+  /** Frees memory when the arena is short of it. */
   relieve: () => void
   wake: () => void
 }
@@ -40,15 +40,15 @@ export class Recompressions {
   readonly #options: RecompressionsOptions
   readonly #pieces: Pieces
   /** The batches of each log that wait or are in its job, oldest first. */
-  readonly #lines = new Map<PartitionLog, Append[]>()
-  /** Logs whose next job may begin, the one that waits longest first. */
+  readonly #queues = new Map<PartitionLog, Append[]>()
+  /** The logs whose next job may begin, oldest first. */
   readonly #ready: PartitionLog[] = []
   readonly #done: Done[] = []
-  readonly #recoded: Append[] = []
+  readonly #finished: Append[] = []
   #jobs = 0
-  /** Since when there is no room for the next batch; -1 if there is. */
+  /** The time since which there has been no room for the next batch, or -1. */
   #shortSinceMs = -1
-  /** The time of this tick. */
+  /** The time of the current tick. */
   nowMs = 0
 
   constructor(options: RecompressionsOptions) {
@@ -57,48 +57,48 @@ export class Recompressions {
   }
 
   get isIdle(): boolean {
-    return this.#lines.size === 0
+    return this.#queues.size === 0
   }
 
-  /** Whether a batch of the log is here: what comes for the log meanwhile waits behind it. */
+  /** Returns whether a batch of the log is here. Later batches of the log must then queue behind it. */
   has(log: PartitionLog): boolean {
-    return this.#lines.size > 0 && this.#lines.has(log)
+    return this.#queues.size > 0 && this.#queues.has(log)
   }
 
   nextDeadlineMs(): number {
     return this.#shortSinceMs < 0 ? Number.POSITIVE_INFINITY : this.nowMs + ROOM_RETRY_MS
   }
 
-  /** Its log is known, and its batch is valid as far as that can be seen from outside. */
+  /** The append must have its log, and its batch header must have been validated. */
   add(append: Append): void {
     const log = append.log!
-    const line = this.#lines.get(log)
-    if (line !== undefined) {
-      line.push(append)
+    const queue = this.#queues.get(log)
+    if (queue !== undefined) {
+      queue.push(append)
       return
     }
-    this.#lines.set(log, [append])
+    this.#queues.set(log, [append])
     this.#ready.push(log)
   }
 
-  /** Once a tick, when all that came is queued. */
+  /** Starts jobs. Runs once a tick, after that tick's batches have been added. */
   begin(): void {
     while (this.#jobs < LIMITS.recodingJobsMax && this.#ready.length > 0) this.#beginJob(this.#ready.shift()!)
   }
 
-  /** Once a tick. Returns the batches to append now, in this order, before anything else. The array is used again. */
-  takeRecoded(): readonly Append[] {
-    this.#recoded.length = 0
+  /** Returns the batches to append now, in order and before any others. Runs once a tick, and reuses the array. */
+  takeFinished(): readonly Append[] {
+    this.#finished.length = 0
     while (this.#done.length > 0 && this.#pass(this.#done[0]!)) this.#done.shift()
-    return this.#recoded
+    return this.#finished
   }
 
   #beginJob(log: PartitionLog): void {
-    const { arenas, recode, onFailure, wake } = this.#options
-    const appends = this.#lines.get(log)!.slice(0, LIMITS.recodingBatchesMax)
+    const { arenas, recompress, onFailure, wake } = this.#options
+    const appends = this.#queues.get(log)!.slice(0, LIMITS.recodingBatchesMax)
     const batches = appends.map(({ arena, offset, length }) => arenas[arena]!.bytes.subarray(offset, offset + length))
     this.#jobs++
-    recode({ rules: rulesOf(log), batches, resultBytesMax: LIMITS.recodedBytesMax })
+    recompress({ rules: rulesOf(log), batches, resultBytesMax: LIMITS.recodedBytesMax })
       .catch((error) => {
         onFailure(error)
         return appends.map(() => ErrorCode.UnknownServerError)
@@ -109,34 +109,34 @@ export class Recompressions {
       })
   }
 
-  /** False when there is no room for all of it. */
+  /** Returns false if there is no room for all of the results. */
   #pass({ log, results }: Done): boolean {
-    const line = this.#lines.get(log)!
+    const queue = this.#queues.get(log)!
     let count = 0
-    while (count < results.length && this.#passOne(line[count]!, results[count]!)) count++
-    line.splice(0, count)
+    while (count < results.length && this.#passOne(queue[count]!, results[count]!)) count++
+    queue.splice(0, count)
     results.splice(0, count)
     if (results.length > 0) return false
     this.#jobs--
-    if (line.length > 0) this.#ready.push(log)
-    else this.#lines.delete(log)
+    if (queue.length > 0) this.#ready.push(log)
+    else this.#queues.delete(log)
     return true
   }
 
   #passOne(append: Append, result: Recompressed): boolean {
     const batch = typeof result === 'number' ? null : result.batch
-    if (typeof result === 'number' && result !== ErrorCode.None) this.#options.refuse(append, result)
+    if (typeof result === 'number' && result !== ErrorCode.None) this.#options.reject(append, result)
     else if (batch === null || this.#place(append, batch)) {
-      append.isRecoded = true
-      append.opened = typeof result === 'number' ? null : result
-      this.#recoded.push(append)
+      append.isRecompressed = true
+      append.decompressed = typeof result === 'number' ? null : result
+      this.#finished.push(append)
     } else if (!this.#isOutOfTime()) return false
-    else this.#options.refuse(append, ErrorCode.RequestTimedOut)
+    else this.#options.reject(append, ErrorCode.RequestTimedOut)
     this.#shortSinceMs = -1
     return true
   }
 
-  /** Puts the new batch where the old one lay, if it is not longer; else in the own arena, if there is room. */
+  /** Overwrites the old batch if the new one is no longer. Otherwise allocates in this shard's arena, and returns false if it is full. */
   #place(append: Append, batch: Uint8Array): boolean {
     const { shardIndex, arena, arenas } = this.#options
     const before = arenas[append.arena]!

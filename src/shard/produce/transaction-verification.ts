@@ -1,10 +1,10 @@
-// Asks the coordinator about the first batch of each transaction, before a partition appends it.
+// Verifies the first batch of each transaction with the coordinator before the partition appends it (KIP-890).
 //
-// Owner: the shard of the partition. While the coordinator is asked, the producer's transactional batches of that partition wait here in
-// the order in which they came, and their memory is held. Nobody else is held up.
+// Owner: the shard of the partition. While the request is in flight, the producer's transactional batches for that partition wait here in
+// order, and their memory is held. Other producers are not delayed.
 //
-// A check is a token, too. It ends with the first batch that is appended, and with the transaction's marker. Without that, an answer that
-// comes late would let a batch of an ended transaction into the next one.
+// A verification is also a guard, like Kafka's VerificationGuard. It ends with the first appended batch, or with the transaction's marker.
+// Otherwise a late response could let a batch of an ended transaction into the next one.
 import { LIMITS } from '../../config/limits.ts'
 import { Deadlines, type Timed } from '../../lib/deadlines.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
@@ -15,55 +15,55 @@ import { batchProducerEpoch, NO_SEQUENCE } from '../../wire/record-batch.ts'
 import type { Append } from './append.ts'
 import type { VerificationRequests } from './verification-requests.ts'
 
-/** From this version of Produce on, a partition is added to the transaction by its first batch. Before, clients add it. */
+/** From this version of Produce on, the first batch adds the partition to the transaction. Older clients add it themselves. */
 const ADDS_FROM = 12
 const ABORTABLE_FROM = 11
 /**
- * The last transaction often still ends when the next one begins. To try again here is cheaper than to have the client do it. Mostly two
- * syncs are missing, so the first pause is short. Each is twice as long as the one before, up to a limit.
+ * The previous transaction is often still ending when the next one begins, and a retry here is cheaper than one by the client. Usually
+ * only two fsyncs remain, so the first backoff is short. It doubles up to the limit.
  */
-const PAUSE_MS_MIN = 2
-const PAUSE_MS_MAX = 20
+const BACKOFF_MS_MIN = 2
+const BACKOFF_MS_MAX = 20
 const RETRIES_MS_MAX = 100
 
 export interface TransactionVerificationsOptions {
   arenas: readonly ArenaView[]
-  questions: Pick<VerificationRequests, 'addPartition'>
-  refuse: (append: Append, error: number) => void
+  requests: Pick<VerificationRequests, 'addPartition'>
+  reject: (append: Append, error: number) => void
   wake: () => void
 }
 
-/** Whose records are to be written into a transaction. */
-export interface CheckedProducer {
+/** The producer whose records are to be written to a transaction. */
+export interface VerifiedProducer {
   readonly transactionalId: string
   readonly producerId: number
   readonly producerEpoch: number
-  /** Has the partition added to the transaction. Else it must be there already. */
+  /** Whether the partition is added to the transaction. Otherwise it must be in it already. */
   readonly addsPartition: boolean
 }
 
-export interface CheckAnswer {
-  /** What the records are appended with; null if the transaction is open in the partition. */
-  readonly check: TransactionVerification | null
+export interface VerificationResult {
+  /** The verification to append the records with. Null if the transaction is open in the partition. */
+  readonly verification: TransactionVerification | null
   readonly error: ErrorCode
 }
 
-/** `admit` returns an error code or this: the batch waits here. */
-export const CHECKING = -200
+/** `admit` returns this in place of an error code if the batch waits here. */
+export const VERIFYING = -200
 
 export class TransactionVerification implements Timed {
   readonly log: PartitionLog
   readonly producerId: number
   readonly producerEpoch: number
-  /** Later versions have an epoch for each transaction, and markers have the next one. */
+  /** Whether the producer uses transaction version 2, where each marker carries the next epoch. */
   readonly addsPartition: boolean
   readonly leaderEpoch: number
-  /** The lowest sequence of the batches that were checked. Later batches are not appended before that one. */
+  /** The lowest sequence among the verified batches. No later batch is appended before that one. */
   lowestSequence: number
   isAllowed = false
-  readonly line: Append[] = []
+  readonly queue: Append[] = []
   retryUntilMs = 0
-  pauseMs = 0
+  backoffMs = 0
   deadlineMs = 0
   heapIndex = -1
 
@@ -82,7 +82,7 @@ export class TransactionVerification implements Timed {
     this.lowestSequence = baseSequence
   }
 
-  /** Whether its answer is good for another batch, too. */
+  /** Returns whether the result also applies to a batch with these properties. */
   isFor(producerEpoch: number, addsPartition: boolean): boolean {
     const isSameProducer = producerEpoch === this.producerEpoch && addsPartition === this.addsPartition
     return isSameProducer && this.leaderEpoch === this.log.partition.leaderEpoch
@@ -91,214 +91,221 @@ export class TransactionVerification implements Timed {
 
 export class TransactionVerifications {
   readonly #options: TransactionVerificationsOptions
-  readonly #checks = new Map<PartitionLog, Map<number, TransactionVerification>>()
-  /** Checks that no batch waits for, the one that rests longest first. */
-  readonly #resting = new Set<TransactionVerification>()
+  readonly #verifications = new Map<PartitionLog, Map<number, TransactionVerification>>()
+  /** The verifications that no batch waits for, least recently used first. */
+  readonly #idle = new Set<TransactionVerification>()
   readonly #retries = new Deadlines<TransactionVerification>()
-  #answers: { check: TransactionVerification; error: ErrorCode }[] = []
-  /** Checks that batches wait for. */
+  #results: { verification: TransactionVerification; error: ErrorCode }[] = []
+  /** The number of verifications that batches wait for. */
   #waiting = 0
-  /** The time of this tick. */
+  /** The time of the current tick. */
   nowMs = 0
 
   constructor(options: TransactionVerificationsOptions) {
     this.#options = options
   }
 
-  /** No batch waits. */
+  /** Whether no batch waits. */
   get isIdle(): boolean {
     return this.#waiting === 0
   }
 
-  /**
-   * ErrorCode.None if the transactional batch may go on: `refusal` judges it when it is appended. CHECKING if it waits here. Else the
-   * error that refuses it.
-   */
+  /** Returns None if the transactional batch may proceed to `validate`, VERIFYING if it waits here, or else the error that rejects it. */
   admit(append: Append, producerId: number, producerEpoch: number, baseSequence: number): number {
     if (append.isAdmitted) return ErrorCode.None
     if (append.transactionalId === null) return ErrorCode.TransactionalIdAuthorizationFailed
     const log = append.log!
     if (producerEpoch < lastEpochOf(log, producerId)) return ErrorCode.InvalidProducerEpoch
-    if (!isOpen(log, producerId, producerEpoch)) return this.#check(append, producerId, producerEpoch, baseSequence)
+    if (!isOpen(log, producerId, producerEpoch)) return this.#enqueue(append, producerId, producerEpoch, baseSequence)
     append.isAdmitted = true
     return ErrorCode.None
   }
 
-  #check(append: Append, producerId: number, producerEpoch: number, baseSequence: number): number {
+  #enqueue(append: Append, producerId: number, producerEpoch: number, baseSequence: number): number {
     const log = append.log!
     const addsPartition = append.apiVersion >= ADDS_FROM
-    let check = this.#find(log, producerId)
-    const isWaiting = check !== undefined && check.line.length > 0
-    const isSame = check?.isFor(producerEpoch, addsPartition) === true
-    if (check === undefined || !(isWaiting || isSame)) {
-      if (check?.isAllowed && producerEpoch < check.producerEpoch) return ErrorCode.InvalidProducerEpoch
-      check = new TransactionVerification(log, producerId, producerEpoch, addsPartition, baseSequence)
-      this.#put(check)
-    } else if (isSame) check.lowestSequence = Math.min(check.lowestSequence, baseSequence)
-    if (check.isAllowed) {
-      append.check = check
+    let verification = this.#find(log, producerId)
+    const isWaiting = verification !== undefined && verification.queue.length > 0
+    const isSame = verification?.isFor(producerEpoch, addsPartition) === true
+    if (verification === undefined || !(isWaiting || isSame)) {
+      if (verification?.isAllowed && producerEpoch < verification.producerEpoch) return ErrorCode.InvalidProducerEpoch
+      verification = new TransactionVerification(log, producerId, producerEpoch, addsPartition, baseSequence)
+      this.#put(verification)
+    } else if (isSame) verification.lowestSequence = Math.min(verification.lowestSequence, baseSequence)
+    if (verification.isAllowed) {
+      append.verification = verification
       append.isAdmitted = true
       return ErrorCode.None
     }
-    check.line.push(append)
-    if (!isWaiting) this.#begin(check)
-    return CHECKING
+    verification.queue.push(append)
+    if (!isWaiting) this.#begin(verification)
+    return VERIFYING
   }
 
-  /** Why an admitted batch, which is about to be appended and no duplicate, belongs to no transaction, or is not the first of it. */
-  refusal({ log, check }: Append, producerId: number, producerEpoch: number, baseSequence: number): ErrorCode {
+  /**
+   * Validates an admitted batch just before its append: it must belong to an open transaction, or be the first of a verified one.
+   * Duplicates do not get here.
+   */
+  validate({ log, verification }: Append, producerId: number, producerEpoch: number, baseSequence: number): ErrorCode {
     if (isOpen(log!, producerId, producerEpoch)) return ErrorCode.None
-    if (check === null || this.#find(log!, producerId) !== check) return ErrorCode.InvalidTxnState
-    // Another leader may have written a marker meanwhile. The producer tries again.
-    if (check.leaderEpoch !== log!.partition.leaderEpoch) return ErrorCode.NotLeaderOrFollower
-    // An earlier batch was refused for now, and comes again.
-    if (baseSequence > check.lowestSequence) return ErrorCode.OutOfOrderSequenceNumber
+    if (verification === null || this.#find(log!, producerId) !== verification) return ErrorCode.InvalidTxnState
+    // Another leader may have written a marker meanwhile. The producer retries.
+    if (verification.leaderEpoch !== log!.partition.leaderEpoch) return ErrorCode.NotLeaderOrFollower
+    // An earlier batch got a retriable error, and will be sent again.
+    if (baseSequence > verification.lowestSequence) return ErrorCode.OutOfOrderSequenceNumber
     const isUnknown = lastEpochOf(log!, producerId) < 0
-    return check.addsPartition && isUnknown && baseSequence > 0 ? ErrorCode.OutOfOrderSequenceNumber : ErrorCode.None
+    return verification.addsPartition && isUnknown && baseSequence > 0
+      ? ErrorCode.OutOfOrderSequenceNumber
+      : ErrorCode.None
   }
 
-  /** Asks for records that this broker writes itself: see `OwnTransaction`. */
-  async check(log: PartitionLog, producer: CheckedProducer): Promise<CheckAnswer> {
+  /** Verifies a transaction for records that this broker writes itself: see `InternalTransaction`. */
+  async verify(log: PartitionLog, producer: VerifiedProducer): Promise<VerificationResult> {
     const { transactionalId, producerId, producerEpoch, addsPartition } = producer
-    if (producerEpoch < lastEpochOf(log, producerId)) return { check: null, error: ErrorCode.InvalidProducerEpoch }
-    if (isOpen(log, producerId, producerEpoch)) return { check: null, error: ErrorCode.None }
-    let check = this.#find(log, producerId)
-    if (!check?.isFor(producerEpoch, addsPartition)) {
-      check = new TransactionVerification(log, producerId, producerEpoch, addsPartition, NO_SEQUENCE)
-      this.#put(check)
+    if (producerEpoch < lastEpochOf(log, producerId))
+      return { verification: null, error: ErrorCode.InvalidProducerEpoch }
+    if (isOpen(log, producerId, producerEpoch)) return { verification: null, error: ErrorCode.None }
+    let verification = this.#find(log, producerId)
+    if (!verification?.isFor(producerEpoch, addsPartition)) {
+      verification = new TransactionVerification(log, producerId, producerEpoch, addsPartition, NO_SEQUENCE)
+      this.#put(verification)
     }
-    const error = check.isAllowed ? ErrorCode.None : await this.#question(check, transactionalId)
-    check.isAllowed ||= error === ErrorCode.None
-    if (this.#find(log, producerId) === check) this.#rest(check)
-    return { check, error }
+    const error = verification.isAllowed ? ErrorCode.None : await this.#request(verification, transactionalId)
+    verification.isAllowed ||= error === ErrorCode.None
+    if (this.#find(log, producerId) === verification) this.#markIdle(verification)
+    return { verification, error }
   }
 
-  /** A batch of the producer's transaction was appended: from now on the log knows of it. */
+  /** A batch of the producer's transaction has been appended, so the log now tracks the transaction. */
   onAppended(log: PartitionLog, producerId: number, producerEpoch: number): void {
-    const check = this.#find(log, producerId)
-    if (check?.producerEpoch === producerEpoch) this.#drop(check)
+    const verification = this.#find(log, producerId)
+    if (verification?.producerEpoch === producerEpoch) this.#drop(verification)
   }
 
   /** A marker has ended the producer's transaction. */
   onMarker(log: PartitionLog, producerId: number, producerEpoch: number): void {
-    const check = this.#find(log, producerId)
-    if (check === undefined) return
-    // With an epoch for each transaction, the next one begins with the epoch of the marker, and may be waiting for it.
-    const endedEpoch = check.addsPartition ? producerEpoch - 1 : producerEpoch
-    if (check.producerEpoch <= endedEpoch) this.#drop(check)
+    const verification = this.#find(log, producerId)
+    if (verification === undefined) return
+    // In transaction version 2 the next transaction has the marker's epoch, and its verification may already be waiting.
+    const endedEpoch = verification.addsPartition ? producerEpoch - 1 : producerEpoch
+    if (verification.producerEpoch <= endedEpoch) this.#drop(verification)
   }
 
   /**
-   * Once a tick. Refuses batches, and returns those that go on, in order: they come before all others. An answer says nothing about
-   * batches of another epoch, which are then checked themselves.
+   * Rejects the batches whose verification has failed, and returns the others in order, to be appended first. A result does not apply to
+   * batches of another epoch, which are verified separately. Runs once a tick.
    */
   run(): readonly Append[] {
     for (let due = this.#retries.popDue(this.nowMs); due !== undefined; due = this.#retries.popDue(this.nowMs)) {
-      this.#ask(due)
+      this.#send(due)
     }
-    if (this.#answers.length === 0) return NOTHING
-    const answers = this.#answers
-    this.#answers = []
-    return answers.flatMap(({ check, error }) => this.#settle(check, error))
+    if (this.#results.length === 0) return NOTHING
+    const results = this.#results
+    this.#results = []
+    return results.flatMap(({ verification, error }) => this.#settle(verification, error))
   }
 
-  /** When `run` must be called at the latest: Infinity for never. */
+  /** Returns when `run` is due at the latest, or Infinity. */
   nextDeadlineMs(): number {
     return this.#retries.nextMs()
   }
 
   #find(log: PartitionLog, producerId: number): TransactionVerification | undefined {
-    return this.#checks.size === 0 ? undefined : this.#checks.get(log)?.get(producerId)
+    return this.#verifications.size === 0 ? undefined : this.#verifications.get(log)?.get(producerId)
   }
 
-  #put(check: TransactionVerification): void {
-    const { log, producerId } = check
+  #put(verification: TransactionVerification): void {
+    const { log, producerId } = verification
     const known = this.#find(log, producerId)
     if (known !== undefined) this.#drop(known)
-    const ofLog = this.#checks.get(log)
-    if (ofLog === undefined) this.#checks.set(log, new Map([[producerId, check]]))
-    else ofLog.set(producerId, check)
+    const ofLog = this.#verifications.get(log)
+    if (ofLog === undefined) this.#verifications.set(log, new Map([[producerId, verification]]))
+    else ofLog.set(producerId, verification)
   }
 
-  #drop(check: TransactionVerification): void {
-    const ofLog = this.#checks.get(check.log)
-    this.#resting.delete(check)
-    if (ofLog?.get(check.producerId) !== check) return
-    ofLog.delete(check.producerId)
-    if (ofLog.size === 0) this.#checks.delete(check.log)
+  #drop(verification: TransactionVerification): void {
+    const ofLog = this.#verifications.get(verification.log)
+    this.#idle.delete(verification)
+    if (ofLog?.get(verification.producerId) !== verification) return
+    ofLog.delete(verification.producerId)
+    if (ofLog.size === 0) this.#verifications.delete(verification.log)
   }
 
-  #begin(check: TransactionVerification): void {
-    this.#resting.delete(check)
+  #begin(verification: TransactionVerification): void {
+    this.#idle.delete(verification)
     this.#waiting++
-    check.retryUntilMs = this.nowMs + RETRIES_MS_MAX
-    check.pauseMs = PAUSE_MS_MIN
-    this.#ask(check)
+    verification.retryUntilMs = this.nowMs + RETRIES_MS_MAX
+    verification.backoffMs = BACKOFF_MS_MIN
+    this.#send(verification)
   }
 
-  #ask(check: TransactionVerification): void {
-    this.#question(check, check.line[0]!.transactionalId!).then((error) => {
-      this.#answers.push({ check, error })
+  #send(verification: TransactionVerification): void {
+    this.#request(verification, verification.queue[0]!.transactionalId!).then((error) => {
+      this.#results.push({ verification, error })
       this.#options.wake()
     })
   }
 
-  #question({ log, producerId, producerEpoch, addsPartition }: TransactionVerification, transactionalId: string) {
+  #request({ log, producerId, producerEpoch, addsPartition }: TransactionVerification, transactionalId: string) {
     const { topic, partition } = log.identity
     const isVerifyOnly = !addsPartition
-    const question = { transactionalId, producerId, producerEpoch, topic, partition, isVerifyOnly }
-    return this.#options.questions.addPartition(question)
+    const request = { transactionalId, producerId, producerEpoch, topic, partition, isVerifyOnly }
+    return this.#options.requests.addPartition(request)
   }
 
-  #settle(check: TransactionVerification, error: ErrorCode): Append[] {
-    if (error === ErrorCode.ConcurrentTransactions && check.addsPartition && this.nowMs < check.retryUntilMs) {
-      check.deadlineMs = this.nowMs + check.pauseMs
-      check.pauseMs = Math.min(2 * check.pauseMs, PAUSE_MS_MAX)
-      this.#retries.add(check)
+  #settle(verification: TransactionVerification, error: ErrorCode): Append[] {
+    if (
+      error === ErrorCode.ConcurrentTransactions &&
+      verification.addsPartition &&
+      this.nowMs < verification.retryUntilMs
+    ) {
+      verification.deadlineMs = this.nowMs + verification.backoffMs
+      verification.backoffMs = Math.min(2 * verification.backoffMs, BACKOFF_MS_MAX)
+      this.#retries.add(verification)
       return []
     }
     this.#waiting--
-    check.isAllowed = error === ErrorCode.None
-    if (this.#find(check.log, check.producerId) === check) this.#rest(check)
+    verification.isAllowed = error === ErrorCode.None
+    if (this.#find(verification.log, verification.producerId) === verification) this.#markIdle(verification)
     const admitted: Append[] = []
-    for (const append of check.line.splice(0)) {
+    for (const append of verification.queue.splice(0)) {
       const { view } = this.#options.arenas[append.arena]!
-      append.isAdmitted = batchProducerEpoch(view, append.offset) === check.producerEpoch
-      append.check = append.isAdmitted ? check : null
+      append.isAdmitted = batchProducerEpoch(view, append.offset) === verification.producerEpoch
+      append.verification = append.isAdmitted ? verification : null
       if (append.isAdmitted && error !== ErrorCode.None) {
-        this.#options.refuse(append, producerError(error, append.apiVersion))
+        this.#options.reject(append, producerError(error, append.apiVersion))
       } else admitted.push(append)
     }
     return admitted
   }
 
-  #rest(check: TransactionVerification): void {
-    this.#resting.add(check)
-    const [oldest] = this.#resting
-    if (this.#resting.size > LIMITS.transactionChecksRestingMax) this.#drop(oldest!)
+  #markIdle(verification: TransactionVerification): void {
+    this.#idle.add(verification)
+    const [oldest] = this.#idle
+    if (this.#idle.size > LIMITS.transactionChecksRestingMax) this.#drop(oldest!)
   }
 }
 
 const NOTHING: readonly Append[] = []
 
-/** A newer epoch is of a later transaction: the open one may have ended elsewhere. */
+/** A newer epoch belongs to a later transaction: the open one may have ended elsewhere. */
 function isOpen(log: PartitionLog, producerId: number, producerEpoch: number): boolean {
   return log.transactions?.isOpen(producerId) === true && lastEpochOf(log, producerId) === producerEpoch
 }
 
-/** The coordinator's error as a producer understands it that knows TRANSACTION_ABORTABLE, or does not. */
+/** Maps the coordinator's error to one that the producer understands. */
 export function errorForProducer(error: ErrorCode, knowsAbortable: boolean): ErrorCode {
   if (error === ErrorCode.ProducerFenced) return ErrorCode.InvalidProducerEpoch
   if (error === ErrorCode.ClusterAuthorizationFailed) return ErrorCode.InvalidTxnState
   return error === ErrorCode.TransactionAbortable && !knowsAbortable ? ErrorCode.InvalidTxnState : error
 }
 
-/** The same for a version of Produce. */
+/** Maps the coordinator's error for a version of Produce. */
 function producerError(error: ErrorCode, apiVersion: number): ErrorCode {
   switch (error) {
     case ErrorCode.ConcurrentTransactions:
       return apiVersion >= ADDS_FROM ? error : ErrorCode.NotEnoughReplicas
-    // Producers try again after this one, and ask for no metadata.
+    // Producers retry after NOT_ENOUGH_REPLICAS without refreshing their metadata.
     case ErrorCode.NetworkException:
     case ErrorCode.CoordinatorLoadInProgress:
     case ErrorCode.CoordinatorNotAvailable:

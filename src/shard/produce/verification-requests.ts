@@ -1,5 +1,5 @@
-// Asks the coordinators of transactions about partitions, for the leaders of these partitions. What is asked at once of one
-// broker is one AddPartitionsToTxn.
+// Sends AddPartitionsToTxn to transaction coordinators on behalf of partition leaders. The partitions that are verified at the same time
+// share one request for each other broker, and one for each transaction on this broker.
 //
 // Owner: the shard of the partition.
 import type { MetadataImage } from '../../metadata/image.ts'
@@ -13,17 +13,17 @@ import {
 } from '../../wire/generated/24-add-partitions-to-txn.ts'
 import { type Brokers, inVersion } from '../inter-broker/broker-requests.ts'
 
-/** Brokers speak it to each other: its errors are for clients of transactions of version 2. */
+/** Brokers use version 5, whose errors are those for clients of transaction version 2. */
 const codec = inVersion(addPartitionsToTxnCodec, 5)
 
 /** A partition of a producer's transaction. */
-export interface PartitionQuestion {
+export interface PartitionVerification {
   readonly transactionalId: string
   readonly producerId: number
   readonly producerEpoch: number
   readonly topic: string
   readonly partition: number
-  /** Adds nothing, and only asks whether the partition was added. */
+  /** Only verifies that the partition has been added. */
   readonly isVerifyOnly: boolean
 }
 
@@ -32,64 +32,64 @@ export interface VerificationRequestsOptions {
   readonly brokerRequests: Brokers
 }
 
-/** The questions about one transaction that are asked together. */
-interface Asked extends AddPartitionsToTxnTransaction {
-  readonly answers: { readonly question: PartitionQuestion; readonly resolve: (error: ErrorCode) => void }[]
+/** The partitions of one transaction that are sent together. */
+interface Gathered extends AddPartitionsToTxnTransaction {
+  readonly waiting: { readonly verification: PartitionVerification; readonly resolve: (error: ErrorCode) => void }[]
 }
 
 export class VerificationRequests {
   readonly #options: VerificationRequestsOptions
-  /** By transaction, until all that comes at once is there. */
-  #gathered = new Map<string, Asked>()
+  /** The requests by transaction, collected until the next microtask. */
+  #gathered = new Map<string, Gathered>()
 
   constructor(options: VerificationRequestsOptions) {
     this.#options = options
   }
 
-  /** Has the partition added to the open transaction, or verified. Resolves to the coordinator's error. Never rejects. */
-  addPartition(question: PartitionQuestion): Promise<ErrorCode> {
+  /** Adds the partition to the open transaction, or verifies it. Resolves to the coordinator's error, and never rejects. */
+  addPartition(verification: PartitionVerification): Promise<ErrorCode> {
     return new Promise((resolve) => {
-      if (this.#gathered.size === 0) queueMicrotask(() => this.#ask())
-      const asked = this.#gather(question)
-      const topic = asked.topics.find(({ name }) => name === question.topic)
-      if (topic === undefined) asked.topics.push({ name: question.topic, partitions: [question.partition] })
-      else if (!topic.partitions.includes(question.partition)) topic.partitions.push(question.partition)
-      asked.answers.push({ question, resolve })
+      if (this.#gathered.size === 0) queueMicrotask(() => this.#flush())
+      const gathered = this.#gather(verification)
+      const topic = gathered.topics.find(({ name }) => name === verification.topic)
+      if (topic === undefined) gathered.topics.push({ name: verification.topic, partitions: [verification.partition] })
+      else if (!topic.partitions.includes(verification.partition)) topic.partitions.push(verification.partition)
+      gathered.waiting.push({ verification, resolve })
     })
   }
 
-  #gather({ transactionalId, producerId, producerEpoch, isVerifyOnly }: PartitionQuestion): Asked {
+  #gather({ transactionalId, producerId, producerEpoch, isVerifyOnly }: PartitionVerification): Gathered {
     const key = `${producerId} ${producerEpoch} ${isVerifyOnly} ${transactionalId}`
-    let asked = this.#gathered.get(key)
-    if (asked === undefined) {
-      asked = { transactionalId, producerId, producerEpoch, verifyOnly: isVerifyOnly, topics: [], answers: [] }
-      this.#gathered.set(key, asked)
+    let gathered = this.#gathered.get(key)
+    if (gathered === undefined) {
+      gathered = { transactionalId, producerId, producerEpoch, verifyOnly: isVerifyOnly, topics: [], waiting: [] }
+      this.#gathered.set(key, gathered)
     }
-    return asked
+    return gathered
   }
 
-  #ask(): void {
+  #flush(): void {
     const { image, brokerRequests } = this.#options
     const partitions = image.topics.byName(TRANSACTIONS_TOPIC)?.partitions ?? []
-    /** A request to another broker names each id once, since the answer names only the id. */
-    const requests: { leader: number; byId: Map<string, Asked> }[] = []
-    for (const asked of this.#gathered.values()) {
-      const { transactionalId: id } = asked
+    /** A request names each transactional id once, because the response identifies results by the id alone. */
+    const requests: { leader: number; byId: Map<string, Gathered> }[] = []
+    for (const gathered of this.#gathered.values()) {
+      const { transactionalId: id } = gathered
       const leader = partitions[coordinatorPartition(id, partitions.length)]?.leader ?? NO_BROKER
       if (leader === NO_BROKER) {
-        settle(asked, null)
+        settle(gathered, null)
         continue
       }
       const isBatched = !brokerRequests.isLocal(leader)
       const request = isBatched ? requests.find((each) => each.leader === leader && !each.byId.has(id)) : undefined
-      if (request === undefined) requests.push({ leader, byId: new Map([[id, asked]]) })
-      else request.byId.set(id, asked)
+      if (request === undefined) requests.push({ leader, byId: new Map([[id, gathered]]) })
+      else request.byId.set(id, gathered)
     }
     this.#gathered = new Map()
     for (const { leader, byId } of requests) this.#send(leader, byId)
   }
 
-  async #send(leader: number, byId: ReadonlyMap<string, Asked>): Promise<void> {
+  async #send(leader: number, byId: ReadonlyMap<string, Gathered>): Promise<void> {
     const response = await this.#options.brokerRequests.send(leader, codec, {
       transactions: [...byId.values()],
       v3AndBelowTransactionalId: '',
@@ -97,15 +97,15 @@ export class VerificationRequests {
       v3AndBelowProducerEpoch: -1,
       v3AndBelowTopics: [],
     })
-    for (const asked of byId.values()) settle(asked, response)
+    for (const gathered of byId.values()) settle(gathered, response)
   }
 }
 
-function settle(asked: Asked, response: AddPartitionsToTxnResponse | null): void {
-  const topics = response?.resultsByTransaction.find((each) => each.transactionalId === asked.transactionalId)
-  for (const { question, resolve } of asked.answers) {
-    const results = topics?.topicResults.find(({ name }) => name === question.topic)?.resultsByPartition
-    const result = results?.find(({ partitionIndex }) => partitionIndex === question.partition)
+function settle(gathered: Gathered, response: AddPartitionsToTxnResponse | null): void {
+  const topics = response?.resultsByTransaction.find((each) => each.transactionalId === gathered.transactionalId)
+  for (const { verification, resolve } of gathered.waiting) {
+    const results = topics?.topicResults.find(({ name }) => name === verification.topic)?.resultsByPartition
+    const result = results?.find(({ partitionIndex }) => partitionIndex === verification.partition)
     resolve((result?.partitionErrorCode ?? (response?.errorCode || ErrorCode.CoordinatorNotAvailable)) as ErrorCode)
   }
 }

@@ -1,25 +1,25 @@
-// Tells who holds back the readers of committed records: the oldest open transaction of each partition, once it is open for a while.
+// Reports the transactions that block read_committed consumers: the oldest open one of each partition, once it has been open for a while.
 //
-// Its coordinator ends it when its producer does not come back. But a partition may have one that no coordinator knows, from a log of Apache
-// Kafka or after a loss. Nobody ends that: the log names it, with the command that does.
+// A coordinator aborts the transaction of a producer that does not return. But a log from Apache Kafka, or one that lost records, may have
+// a transaction that no coordinator knows (KIP-664). Such a hanging transaction is logged with the command that aborts it.
 //
-// Owner: the shard that leads the partition. Time counts from when the shard has seen the transaction first: records have the time that
-// their clients like.
+// Owner: the shard that leads the partition. Age counts from when the shard first saw the transaction, because clients choose the
+// timestamps of their records.
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { Log } from '../../observe/log.ts'
 import type { TransactionState } from '../../wire/generated/65-describe-transactions.ts'
 import type { TransactionOwners } from './transaction-owners.ts'
 
-/** A shard with many logs looks less often, so that looking takes the same share of its time. */
-const LOOK_MS_MIN = 1000
-const LOOK_MS_MAX = 10_000
+/** A shard with many logs scans less often, so that scanning takes a constant share of its time. */
+const SCAN_MS_MIN = 1000
+const SCAN_MS_MAX = 10_000
 const LOGS_PER_MS = 10
-/** Coordinators are asked about a transaction that two looks have seen, and then again at this interval. */
-const ASKED_AGAIN_MS = 10_000
+/** A transaction is looked up at the coordinators once two scans have seen it, and then again at this interval. */
+const LOOKUP_INTERVAL_MS = 10_000
 const LONG_MS = 30_000
-/** Partitions of which coordinators are asked at once. */
-const ASKED_MAX = 1000
+/** The limit on partitions in one lookup. */
+const LOOKUP_PARTITIONS_MAX = 1000
 
 export interface HangingTransactionsOptions {
   readonly nodeId: number
@@ -29,70 +29,72 @@ export interface HangingTransactionsOptions {
   readonly log: Log
 }
 
-/** A partition whose readers of committed records wait. */
+/** A partition whose last stable offset is held back by an open transaction. */
 export interface HeldPartition {
   readonly topic: string
   readonly partition: number
   readonly startOffset: number
   readonly producerId: number
-  /** Null: none is known. */
+  /** Null if it is unknown. */
   readonly transactionalId: string | null
-  /** As its coordinator says; Hanging if there is none that will end it, Unknown if not all can be asked. */
+  /** The state at the coordinator. It is Hanging if no coordinator knows the transaction, and Unknown if some did not respond. */
   readonly state: string
   readonly ms: number
 }
 
-interface Holder {
+interface OpenTransaction {
   readonly log: PartitionLog
   readonly producerId: number
   readonly producerEpoch: number
   readonly startOffset: number
   readonly sinceMs: number
-  /** When coordinators are asked about it next. */
-  askAtMs: number
-  /** Null: it hangs. Undefined: that is not known. */
+  /** The time of the next lookup. */
+  lookUpAtMs: number
+  /** The coordinator's view of the transaction: null if it hangs, undefined if that is unknown. */
   owner: TransactionState | null | undefined
 }
 
 export class HangingTransactions {
   readonly #options: HangingTransactionsOptions
-  #holders = new Map<PartitionLog, Holder>()
+  #oldest = new Map<PartitionLog, OpenTransaction>()
   #nextMs = 0
 
   constructor(options: HangingTransactionsOptions) {
     this.#options = options
   }
 
-  /** Once a tick. */
+  /** Runs once a tick. */
   run(nowMs: number): void {
     if (nowMs < this.#nextMs) return
-    const before = this.#holders
-    this.#holders = new Map()
+    const before = this.#oldest
+    this.#oldest = new Map()
     let logCount = 0
     for (const log of this.#options.logs()) {
       logCount++
-      const holder = this.#holderOf(log, nowMs)
-      if (holder === null) continue
+      const open = this.#oldestOf(log, nowMs)
+      if (open === null) continue
       const known = before.get(log)
-      this.#holders.set(log, known !== undefined && isSame(known, holder) ? known : holder)
+      this.#oldest.set(log, known !== undefined && isSame(known, open) ? known : open)
     }
-    this.#nextMs = nowMs + Math.min(LOOK_MS_MAX, Math.max(LOOK_MS_MIN, logCount / LOGS_PER_MS))
-    const due = [...this.#holders.values()].filter(({ askAtMs }) => nowMs >= askAtMs).slice(0, ASKED_MAX)
-    for (const holder of due) holder.askAtMs = nowMs + ASKED_AGAIN_MS
+    this.#nextMs = nowMs + Math.min(SCAN_MS_MAX, Math.max(SCAN_MS_MIN, logCount / LOGS_PER_MS))
+    const due = [...this.#oldest.values()]
+      .filter(({ lookUpAtMs }) => nowMs >= lookUpAtMs)
+      .slice(0, LOOKUP_PARTITIONS_MAX)
+    for (const open of due) open.lookUpAtMs = nowMs + LOOKUP_INTERVAL_MS
     if (due.length > 0) this.#findOwners(due)
   }
 
   /**
-   * When `run` must be called at the latest. A reader that waits fetches again and again, and each fetch has a tick run. So an idle shard
-   * sleeps, and its next tick finds what holds readers back.
+   * Returns when `run` is due at the latest. An idle shard may sleep: a blocked consumer keeps fetching, and each fetch runs a tick that
+   * can find the transaction.
    */
   nextDeadlineMs(): number {
-    return this.#holders.size === 0 ? Number.POSITIVE_INFINITY : this.#nextMs
+    return this.#oldest.size === 0 ? Number.POSITIVE_INFINITY : this.#nextMs
   }
 
-  /** Those whose transaction hangs or has been open for long; not more than `countMax`. */
+  /** Returns at most `countMax` partitions whose transaction hangs or has been open for long. */
   partitions(nowMs: number, countMax: number): HeldPartition[] {
-    return [...this.#holders.values()]
+    return [...this.#oldest.values()]
       .filter(({ sinceMs, owner }) => owner === null || nowMs - sinceMs >= LONG_MS)
       .slice(0, countMax)
       .map(({ log, startOffset, producerId, owner, sinceMs }) => ({
@@ -103,7 +105,7 @@ export class HangingTransactions {
       }))
   }
 
-  #holderOf(log: PartitionLog, nowMs: number): Holder | null {
+  #oldestOf(log: PartitionLog, nowMs: number): OpenTransaction | null {
     const [oldest] = log.transactions?.open ?? []
     if (oldest === undefined) return null
     const { nodeId, image } = this.#options
@@ -116,26 +118,26 @@ export class HangingTransactions {
       producerEpoch,
       startOffset,
       sinceMs: nowMs,
-      askAtMs: nowMs + LOOK_MS_MIN,
+      lookUpAtMs: nowMs + SCAN_MS_MIN,
       owner: undefined,
     }
   }
 
-  async #findOwners(holders: readonly Holder[]): Promise<void> {
+  async #findOwners(transactions: readonly OpenTransaction[]): Promise<void> {
     const { owners, log } = this.#options
-    const found = await owners.of([...new Set(holders.map(({ producerId }) => producerId))])
-    for (const holder of holders) {
-      const { topic, partition } = holder.log.identity
+    const found = await owners.of([...new Set(transactions.map(({ producerId }) => producerId))])
+    for (const open of transactions) {
+      const { topic, partition } = open.log.identity
       const owner = found?.find(
         ({ producerId, topics }) =>
-          producerId === holder.producerId &&
+          producerId === open.producerId &&
           topics.some((each) => each.topic === topic && each.partitions.includes(partition)),
       )
-      const wasHanging = holder.owner === null
-      // Coordinators also do not know a transaction that has ended meanwhile.
-      holder.owner = found === null || !this.#isStillOpen(holder) ? undefined : (owner ?? null)
-      if (holder.owner !== null || wasHanging) continue
-      const { producerId, producerEpoch, startOffset } = holder
+      const wasHanging = open.owner === null
+      // A transaction that has ended meanwhile is unknown to the coordinators too.
+      open.owner = found === null || !this.#isStillOpen(open) ? undefined : (owner ?? null)
+      if (open.owner !== null || wasHanging) continue
+      const { producerId, producerEpoch, startOffset } = open
       const command = `millrace transaction abort --topic ${topic}:${partition} --start-offset ${startOffset}`
       log.warn(
         { partition: `${topic}-${partition}`, producerId, producerEpoch, startOffset },
@@ -144,12 +146,12 @@ export class HangingTransactions {
     }
   }
 
-  #isStillOpen(holder: Holder): boolean {
-    const [oldest] = holder.log.transactions?.open ?? []
-    return oldest?.producerId === holder.producerId && oldest.firstOffset === holder.startOffset
+  #isStillOpen(open: OpenTransaction): boolean {
+    const [oldest] = open.log.transactions?.open ?? []
+    return oldest?.producerId === open.producerId && oldest.firstOffset === open.startOffset
   }
 }
 
-function isSame(a: Holder, b: Holder): boolean {
+function isSame(a: OpenTransaction, b: OpenTransaction): boolean {
   return a.producerId === b.producerId && a.startOffset === b.startOffset
 }

@@ -1,6 +1,6 @@
-// Ends transactions in partitions: writes the marker into the partition's log, on the shard that owns it. Asked by promise.
+// Writes a transaction marker to a partition that this broker leads, on the shard that owns it.
 //
-// Owner: the shard. The answer waits for the commit, so between shards a question holds no credit.
+// Owner: the shard. The result waits for replication, so the message to another shard takes no credit.
 
 import type { MarkerRequest } from '../../api/define-api.ts'
 import type { Clock } from '../../lib/env.ts'
@@ -24,24 +24,23 @@ export interface MarkerWritesOptions {
   clock: Clock
   builder: RecordBatchBuilder
   pieces: Pieces
-  append: CoordinatorHost['appendOwn']
-  /** Resolves when all that was acknowledged of the log survives a power cut. */
+  append: CoordinatorHost['appendInternal']
+  /** Resolves once every acknowledged record of the log is fsynced. */
   sync: (log: PartitionLog) => Promise<void>
-  /** The coordinator of groups that has the partition; undefined if it is not here. */
+  /** Returns the partition's group coordinator, or undefined if it is not on this shard. */
   groupsOf: (route: PartitionRoute) => GroupCoordinator | undefined
   peers: ShardChannels
   metadataVersion: () => number
   wake: () => void
 }
 
-/** What became of a marker. */
-export interface MarkerAnswer {
+export interface MarkerResult {
   readonly error: ErrorCode
-  /** The producer has an open transaction in the partition. */
+  /** Whether the producer has an open transaction in the partition. */
   readonly isOpen: boolean
 }
 
-const NOT_HERE: MarkerAnswer = { error: ErrorCode.NotLeaderOrFollower, isOpen: false }
+const NOT_HERE: MarkerResult = { error: ErrorCode.NotLeaderOrFollower, isOpen: false }
 
 export class MarkerWrites {
   readonly #options: MarkerWritesOptions
@@ -50,8 +49,8 @@ export class MarkerWrites {
     this.#options = options
   }
 
-  /** Resolves when the marker is committed and on the leader's disk, or refused. Never rejects. */
-  write(route: PartitionRoute, marker: MarkerRequest): Promise<MarkerAnswer> {
+  /** Resolves once the marker is committed and fsynced on the leader, or rejected. Never rejects. */
+  write(route: PartitionRoute, marker: MarkerRequest): Promise<MarkerResult> {
     const { shardIndex, peers, metadataVersion, wake } = this.#options
     if (route.shard === shardIndex) return this.#writeHere(route, marker)
     return new Promise((resolve) => {
@@ -82,7 +81,7 @@ export class MarkerWrites {
         partitions: partitionIndexes.map((partitionIndex) => {
           const result = { partitionIndex, errorCode: ErrorCode.NotLeaderOrFollower as ErrorCode }
           const route = this.#options.routes.topicByName(name)?.partitions[partitionIndex]
-          const onWritten = ({ error, isOpen }: MarkerAnswer): void => {
+          const onWritten = ({ error, isOpen }: MarkerResult): void => {
             result.errorCode = isFencingError(error) && !isOpen ? ErrorCode.None : error
           }
           if (route !== undefined) writes.push(this.write(route, { ...fields, isCommit }).then(onWritten))
@@ -98,13 +97,13 @@ export class MarkerWrites {
     const { routes, peers, wake } = this.#options
     const request = new WriteMarkerMessage().read(words, at)
     const { ticket } = request
-    this.#writeHere(routes.byHandle(request.handle), request).then((answer) => {
-      peers.tell(thread, Object.assign(new WriteMarkerAnswer(), answer, { ticket }))
+    this.#writeHere(routes.byHandle(request.handle), request).then((result) => {
+      peers.tell(thread, Object.assign(new WriteMarkerAnswer(), result, { ticket }))
       wake()
     })
   }
 
-  /** A coordinator's epoch is that of the leader of its partition. */
+  /** A coordinator epoch is the leader epoch of the coordinator's partition. */
   get #coordinatorEpochMax(): number {
     let max = 0
     const partitions = this.#options.routes.topicByName(TRANSACTIONS_TOPIC)?.image.partitions ?? []
@@ -112,14 +111,14 @@ export class MarkerWrites {
     return max
   }
 
-  async #writeHere(route: PartitionRoute | undefined, marker: MarkerRequest): Promise<MarkerAnswer> {
+  async #writeHere(route: PartitionRoute | undefined, marker: MarkerRequest): Promise<MarkerResult> {
     const log = this.#options.routes.logOf(route)
     if (route === undefined || log === null) return NOT_HERE
     const error = (await this.#append(route, marker)) || (await this.#sync(log))
     return { error, isOpen: log.transactions?.isOpen(marker.producerId) === true }
   }
 
-  /** Its coordinator forgets the transaction, and could not write the marker again. */
+  /** The marker must be fsynced, because its coordinator then forgets the transaction and could not send it again. */
   async #sync(log: PartitionLog): Promise<ErrorCode> {
     try {
       await this.#options.sync(log)
@@ -131,18 +130,18 @@ export class MarkerWrites {
 
   #append(route: PartitionRoute, marker: MarkerRequest): Promise<ErrorCode> {
     const { clock, builder, pieces, append, groupsOf } = this.#options
-    const asked = { ...marker, coordinatorEpochMax: this.#coordinatorEpochMax }
-    // Offsets that were committed in the transaction are known there, and not only in the log.
+    const received = { ...marker, coordinatorEpochMax: this.#coordinatorEpochMax }
+    // The group coordinator must apply the marker to the transaction's pending offsets.
     if (route.topic.image.name === OFFSETS_TOPIC) {
-      return groupsOf(route)?.endTransaction(asked) ?? Promise.resolve(ErrorCode.NotLeaderOrFollower)
+      return groupsOf(route)?.endTransaction(received) ?? Promise.resolve(ErrorCode.NotLeaderOrFollower)
     }
     const batch = markerBatch(builder, { ...marker, timestampMs: clock.wallMs() })
     const offset = pieces.put(batch)
-    // Clients, and Kafka's tools, take it for a reason to ask again.
+    // Clients and Kafka's tools retry after this error.
     if (offset < 0) return Promise.resolve(ErrorCode.NotEnoughReplicas)
     return new Promise((resolve) => {
       const caller = { onAppended: (_row: number, error: number) => resolve(error as ErrorCode) }
-      append(caller, 0, route, offset, batch.length, { marker: asked })
+      append(caller, 0, route, offset, batch.length, { marker: received })
     })
   }
 }

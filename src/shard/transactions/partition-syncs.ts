@@ -1,9 +1,9 @@
-// Has partitions synced before a transaction that wrote to them is committed: those of topics whose records are acknowledged
-// before a sync (`millrace.durability=os`). Else a power cut could take a part of what the log says is committed.
+// Has a transaction's partitions fsynced before it commits, if their topics acknowledge before an fsync (`millrace.durability=os`).
+// Otherwise a power cut could lose part of a committed transaction.
 //
-// Owner: the shard of the coordinators. Every replica in the ISR is asked, because any of them may lead after a power cut. The request is
-// ListOffsets with a mark of ours. Apache Kafka's brokers do not know it: they sync when they see fit, and their replicas count as they are.
-// Replicas that join the ISR later sync by themselves: see `ReplicaFetcher`.
+// Owner: the shard of the coordinators. Every replica in the ISR gets the request, because any of them may lead after a power cut. The
+// request is ListOffsets with a special timestamp of millrace's. Apache Kafka's brokers reject it and fsync on their own schedule, so
+// their replicas count as fsynced. A replica that joins the ISR later fsyncs by itself: see `ReplicaFetcher`.
 import type { TopicPartition } from '../../coordinator/transactions/contract.ts'
 import type { Clock } from '../../lib/env.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
@@ -13,7 +13,7 @@ import { listOffsetsCodec } from '../../wire/generated/02-list-offsets.ts'
 import { type Brokers, inVersion } from '../inter-broker/broker-requests.ts'
 
 const SYNC_MS_MAX = 15_000
-const PAUSE_MS = 50
+const BACKOFF_MS = 50
 const ANY_EPOCH = -1
 const codec = inVersion(listOffsetsCodec, 6)
 
@@ -21,7 +21,7 @@ export interface PartitionSyncsOptions {
   nodeId: number
   image: MetadataImage
   clock: Clock
-  /** Whether each record of the topic is synced before it is acknowledged. */
+  /** Returns whether the topic's records are fsynced before they are acknowledged. */
   isDurable: (topic: string) => boolean
   brokerRequests: Brokers
 }
@@ -31,7 +31,10 @@ interface Replica extends TopicPartition {
   readonly leads: boolean
 }
 
-/** By replica that has synced: until when it may have lost records, by this node's wall clock. Below zero if it lost none. */
+/**
+ * The replicas that have fsynced, each with the time up to which it may have lost records, by this node's wall clock. Negative for no
+ * loss.
+ */
 type Synced = Map<string, number>
 
 export class PartitionSyncs {
@@ -42,8 +45,8 @@ export class PartitionSyncs {
   }
 
   /**
-   * The partitions were written to since `sinceMs`. Resolves to TransactionAbortable if a power cut after that may have taken some of it,
-   * and to another error if some replica could not be asked for a while. Never rejects.
+   * The transaction wrote to the partitions since `sinceMs`. Resolves to TRANSACTION_ABORTABLE if a power cut since then may have lost
+   * some of it, and to another error if a replica does not respond in time. Never rejects.
    */
   async sync(partitions: readonly TopicPartition[], sinceMs: number): Promise<ErrorCode> {
     const { clock, isDurable } = this.#options
@@ -53,20 +56,20 @@ export class PartitionSyncs {
     for (let round = 0; ; round++) {
       // The ISR may have changed since the last round.
       const replicas = unsynced.flatMap((at) => this.#replicasOf(at))
-      // A follower that lost records has copied them again before it joined the ISR.
+      // A follower that lost records has replicated them again before it rejoined the ISR.
       const isLost = (replica: Replica) => replica.leads && (synced.get(keyOf(replica)) ?? -1) >= sinceMs
       if (replicas.some(isLost)) return ErrorCode.TransactionAbortable
       const left = replicas.filter((replica) => !synced.has(keyOf(replica)))
       if (left.length === 0) return ErrorCode.None
       if (clock.nowMs() >= endMs) return ErrorCode.CoordinatorNotAvailable
-      if (round > 0) await clock.sleep(PAUSE_MS)
+      if (round > 0) await clock.sleep(BACKOFF_MS)
       const replicasOn = (broker: number) => left.filter((replica) => replica.broker === broker)
       const brokers = new Set(left.map(({ broker }) => broker))
       await Promise.all(Array.from(brokers, (broker) => this.#request(replicasOn(broker), synced)))
     }
   }
 
-  /** A partition that is gone has none. One without a leader has one that never responds. */
+  /** A deleted partition has no replicas. A partition without a leader has one that never responds. */
   #replicasOf(at: TopicPartition): Replica[] {
     const found = this.#options.image.topics.byName(at.topic)?.partitions[at.partition]
     if (found === undefined) return []

@@ -1,28 +1,27 @@
-// The coordinator of the transactional ids of one partition of __transaction_state: what the driver does for transactions
-// alone.
+// The driver of a transaction machine. It adds producer ids, fsyncs and markers to `Coordinator`.
 //
-// Owner: the shard that owns the partition. Answers that come after it was closed go nowhere.
+// Owner: the shard that owns the partition. Results that arrive after the coordinator has closed are dropped.
 import type { CoordinatorMachine, Marker } from '../../coordinator/contract.ts'
 import type { TopicPartition, TransactionEffects, TransactionEvent } from '../../coordinator/transactions/contract.ts'
 import type { ErrorCode } from '../../model/error-codes.ts'
 import type { PartitionRoute } from '../../storage/routes.ts'
 import { Coordinator, type CoordinatorHost } from '../coordinators/coordinator.ts'
 
-/** A coordinator that has markers written. */
+/** A coordinator, as `MarkerSender` sees it. */
 export interface MarkerRequester {
-  /** It takes no more answers. */
+  /** A closed requester's markers are dropped. */
   readonly isClosed: boolean
-  /** Once for a partition with None; before that perhaps why its leader refuses the marker. */
+  /** Called once for each partition with None, and possibly before that with a fencing error. */
   onMarked(ticket: number, at: TopicPartition, error: ErrorCode): void
 }
 
-/** What coordinators of transactions need of the world. */
+/** The services that carry out a transaction machine's effects. */
 export interface TransactionServices {
-  /** Resolves to -1 if there is none now. Never rejects. */
+  /** Resolves to -1 if no producer id is available now. Never rejects. */
   takeProducerId(): Promise<number>
   /** See `TransactionEffects`. Never rejects. */
   sync(partitions: readonly TopicPartition[], sinceMs: number): Promise<ErrorCode>
-  /** Writes the marker to every partition, as long as it takes. `requester` hears nothing within this call. */
+  /** Writes the marker to every partition, and retries as long as it takes. `requester` is never called within this call. */
   mark(requester: MarkerRequester, ticket: number, marker: Marker, partitions: readonly TopicPartition[]): void
 }
 

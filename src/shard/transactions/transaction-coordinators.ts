@@ -1,4 +1,4 @@
-// Makes the coordinators of transactions.
+// Creates the transaction coordinators of a shard, and reports on them.
 //
 // Owner: the shard.
 import type { Settings } from '../../config/settings.ts'
@@ -19,7 +19,7 @@ export interface TransactionCoordinatorsOptions {
   image: MetadataImage
   settings: Settings
   services: TransactionServices
-  /** The time of day, if the clock has jumped as far as it is trusted. */
+  /** Returns the wall-clock time, following a jump of the clock only as far as it is trusted. */
   trustedMs: () => number
   log: Log
 }
@@ -40,7 +40,7 @@ export class TransactionCoordinators implements CoordinatorKind {
     this.#memory = new CoordinatorMemory(settings['millrace.shard.transaction.bytes.max'])
   }
 
-  /** What transactional ids take. */
+  /** The memory of the transactional ids. */
   get heldBytes(): number {
     return this.#memory.heldBytes
   }
@@ -50,15 +50,15 @@ export class TransactionCoordinators implements CoordinatorKind {
     return false
   }
 
-  /** Markers that partitions refuse for good; not more than `countMax`. */
-  refusedMarkers(countMax: number): RefusedMarker[] {
-    const refused: RefusedMarker[] = []
+  /** Returns at most `countMax` markers that partitions reject with a fencing error. */
+  rejectedMarkers(countMax: number): RefusedMarker[] {
+    const rejected: RefusedMarker[] = []
     for (const machine of this.#machines.values()) {
-      machine.forEachRefusedMarker((marker) => {
-        if (refused.length < countMax) refused.push(marker)
+      machine.forEachRejectedMarker((marker) => {
+        if (rejected.length < countMax) rejected.push(marker)
       })
     }
-    return refused
+    return rejected
   }
 
   create(route: PartitionRoute, host: CoordinatorHost): TransactionCoordinator {
@@ -79,7 +79,7 @@ export class TransactionCoordinators implements CoordinatorKind {
       },
       memory: this.#memory.part(),
       offsetsPartitionOf: (groupId) => coordinatorPartition(groupId, offsetsPartitions()),
-      onMarkerRefused: (refused) => this.#tellRefused(refused),
+      onMarkerRejected: (rejected) => this.#logRejected(rejected),
       trustedMs,
     })
     const coordinator = new TransactionCoordinator(route, host, machine, services)
@@ -91,10 +91,10 @@ export class TransactionCoordinators implements CoordinatorKind {
     this.#machines.delete(coordinator)
   }
 
-  #tellRefused({ transactionalId, at, error }: RefusedMarker): void {
+  #logRejected({ transactionalId, at, error }: RefusedMarker): void {
     this.#options.log.error(
       { transactionalId, partition: `${at.topic}-${at.partition}`, error: errorName(error) },
-      'a partition refuses the end of a transaction: its transactional id waits until `millrace transaction abort` ends it there',
+      'a partition rejects a transaction marker: the transactional id is blocked until `millrace transaction abort` ends the transaction there',
     )
   }
 }

@@ -1,5 +1,5 @@
-// What a shard does for transactions: it coordinates those whose ids belong to its partitions of __transaction_state, and asks
-// the coordinators of others on behalf of its own partitions.
+// Assembles a shard's parts for transactions: its coordinators, their markers and fsyncs, and the requests that its partitions send to the
+// coordinators of other ids.
 //
 // Owner: the shard.
 
@@ -18,89 +18,89 @@ import { PartitionSyncs } from './partition-syncs.ts'
 import { TransactionCoordinators } from './transaction-coordinators.ts'
 import { TransactionOwners } from './transaction-owners.ts'
 
-/** A marker is answered when all replicas in sync have it, which its leader waits 30 s for. */
+/** A leader responds to a marker once the whole ISR has it, and waits up to 30 s for that. */
 const MARKER_MS_MAX = 40_000
-/** Transactions follow each other: a connection is kept so long for the next one. */
+/** A connection stays open this long for the next transaction. */
 const IDLE_MS_MAX = 60_000
 
 export interface TransactionsOptions {
   nodeId: number
   image: MetadataImage
-  /** Those of this shard. */
+  /** Returns this shard's logs. */
   logs: () => Iterable<PartitionLog>
   settings: Settings
   clock: Clock
   links: BrokerLinks | undefined
   local: () => LocalBroker
-  /** Whether each record of the topic is synced before it is acknowledged. */
+  /** Returns whether the topic's records are fsynced before they are acknowledged. */
   isDurable: (topic: string) => boolean
-  /** Resolves to -1 if there is none now. Never rejects. */
+  /** Resolves to -1 if no producer id is available now. Never rejects. */
   takeProducerId: () => Promise<number>
   trustedMs: () => number
   log: Log
-  /** Of this tick. */
+  /** Returns the time of the current tick. */
   nowMs: () => number
-  /** Has a tick run soon. */
+  /** Schedules a tick. */
   wake: () => void
 }
 
 export class Transactions {
   readonly coordinators: TransactionCoordinators
-  readonly questions: VerificationRequests
-  readonly heldReaders: HangingTransactions
+  readonly verificationRequests: VerificationRequests
+  readonly hanging: HangingTransactions
   readonly #markers: MarkerSender
-  /** Questions that are answered soon, and markers, which wait for disks and replicas. */
-  readonly #questioned: BrokerRequests
-  readonly #marked: BrokerRequests
+  /** Markers and fsyncs wait for disks and replicas, so they do not share connections with the requests to coordinators. */
+  readonly #toCoordinators: BrokerRequests
+  readonly #toReplicas: BrokerRequests
 
   constructor(options: TransactionsOptions) {
     const { nodeId, image, settings, clock, wake, isDurable, takeProducerId } = options
     const shared = { ...options, listenerName: settings['inter.broker.listener.name'], idleMsMax: IDLE_MS_MAX }
-    this.#questioned = new BrokerRequests(shared)
-    this.#marked = new BrokerRequests({ ...shared, timeoutMs: MARKER_MS_MAX })
-    this.#markers = new MarkerSender({ image, brokerRequests: this.#marked, wake })
-    const syncs = new PartitionSyncs({ nodeId, image, clock, isDurable, brokerRequests: this.#marked })
+    this.#toCoordinators = new BrokerRequests(shared)
+    this.#toReplicas = new BrokerRequests({ ...shared, timeoutMs: MARKER_MS_MAX })
+    this.#markers = new MarkerSender({ image, brokerRequests: this.#toReplicas, wake })
+    const syncs = new PartitionSyncs({ nodeId, image, clock, isDurable, brokerRequests: this.#toReplicas })
     this.coordinators = new TransactionCoordinators({
       image,
       settings,
       services: {
         takeProducerId,
-        sync: (...asked) => syncs.sync(...asked),
-        mark: (...marked) => this.#markers.mark(...marked),
+        sync: (...args) => syncs.sync(...args),
+        mark: (...args) => this.#markers.mark(...args),
       },
       trustedMs: options.trustedMs,
       log: options.log,
     })
-    const owners = new TransactionOwners({ nodeId, image, brokerRequests: this.#questioned })
-    this.heldReaders = new HangingTransactions({ nodeId, image, logs: options.logs, owners, log: options.log })
-    this.questions = new VerificationRequests({ image, brokerRequests: this.#questioned })
+    const owners = new TransactionOwners({ nodeId, image, brokerRequests: this.#toCoordinators })
+    this.hanging = new HangingTransactions({ nodeId, image, logs: options.logs, owners, log: options.log })
+    this.verificationRequests = new VerificationRequests({ image, brokerRequests: this.#toCoordinators })
   }
 
-  /** Once a tick. */
+  /** Runs once a tick. */
   run(nowMs: number): void {
     this.#markers.run(nowMs)
-    this.heldReaders.run(nowMs)
-    this.#questioned.run(nowMs)
-    this.#marked.run(nowMs)
+    this.hanging.run(nowMs)
+    this.#toCoordinators.run(nowMs)
+    this.#toReplicas.run(nowMs)
   }
 
-  /** Whether markers, or records of coordinators, are under way. A marker that was refused is not. */
+  /** Whether markers or coordinator records are in flight. A rejected marker does not count. */
   get areEnding(): boolean {
     return this.#markers.isBusy || this.coordinators.isAppending
   }
 
-  /** When `run` must be called at the latest: Infinity for never. */
+  /** Returns when `run` is due at the latest, or Infinity. */
   nextDeadlineMs(): number {
     return Math.min(
       this.#markers.nextDeadlineMs(),
-      this.heldReaders.nextDeadlineMs(),
-      this.#questioned.nextDeadlineMs(),
-      this.#marked.nextDeadlineMs(),
+      this.hanging.nextDeadlineMs(),
+      this.#toCoordinators.nextDeadlineMs(),
+      this.#toReplicas.nextDeadlineMs(),
     )
   }
 
   beginClose(): void {
-    this.#questioned.beginClose()
-    this.#marked.beginClose()
+    this.#toCoordinators.beginClose()
+    this.#toReplicas.beginClose()
   }
 }

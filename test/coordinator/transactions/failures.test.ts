@@ -93,7 +93,7 @@ test('a marker that a leader refuses is told, and the id waits until an operator
   for (let again = 0; again < 2; again++) bench.step({ type: 'marked', ticket, at: refused.at, error: refused.error })
   expect(bench.refused).toEqual([refused])
   const listed: unknown[] = []
-  bench.machine.forEachRefusedMarker((each) => listed.push(each))
+  bench.machine.forEachRejectedMarker((each) => listed.push(each))
   expect(listed).toEqual([refused])
   expect(bench.describe()).toMatchObject({
     transactionState: 'PrepareCommit',
@@ -103,7 +103,7 @@ test('a marker that a leader refuses is told, and the id waits until an operator
 
   bench.step({ type: 'marked', ticket, at: refused.at, error: 0 })
   expect(bench.addForLeader(next)).toBe(0)
-  bench.machine.forEachRefusedMarker((each) => expect(each).toBeUndefined())
+  bench.machine.forEachRejectedMarker((each) => expect(each).toBeUndefined())
 })
 
 test('without a producer id to be had clients come again, and nothing is held up', () => {

@@ -99,7 +99,7 @@ export class Bench {
       },
       memory: this.memory.part(),
       offsetsPartitionOf: () => 0,
-      onMarkerRefused: (refused) => this.refused.push(refused),
+      onMarkerRejected: (refused) => this.refused.push(refused),
       trustedMs: () => this.wallMs - this.jumpMs,
     })
     for (const { key, value } of this.log) this.#machine.replay(key, value)

@@ -175,9 +175,9 @@ export class Shard {
     this.#appends = takeAppends({
       ...common,
       arenas: [arena],
-      openings: { has: () => false, run: nothing },
-      recodings: { isIdle: true, has: () => false },
-      checks: { isIdle: true },
+      decompressions: { has: () => false, run: nothing },
+      recompressions: { isIdle: true, has: () => false },
+      verifications: { isIdle: true },
     } as unknown as AppendsOptions)
     const trustedRuns = new FollowerAppends({
       ...common,
@@ -327,7 +327,7 @@ export class Shard {
     const leader = this.image.topics.byId(topicId)?.partitions[partition]?.leader
     const log =
       leader === this.#host.nodeId ? this.#routes.logOf(this.#routes.topicById(topicId)?.partitions[partition]) : null
-    if (log === null) this.#appends.item.refuse(append, ErrorCode.NotLeaderOrFollower)
+    if (log === null) this.#appends.item.reject(append, ErrorCode.NotLeaderOrFollower)
     else {
       append.log = log
       this.#appends.item.queue(append)

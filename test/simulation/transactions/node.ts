@@ -200,7 +200,7 @@ export class Node {
       storage,
       hasFollowers: false,
       directory: { isLost: false },
-      transactionQuestions: questions,
+      verificationRequests: questions,
     } as unknown as ProducesOptions)
     this.#trustedRuns = new FollowerAppends({
       ...common,
@@ -208,8 +208,8 @@ export class Node {
       journal: () => ({ ...storage.journal, enqueue: nothing }),
       wallMs: () => clock.wallMs(),
     } as unknown as FollowerAppendsOptions)
-    const appendOwn: CoordinatorsOptions['appendOwn'] = (caller, index, route, offset, length, transaction) =>
-      this.#produces.appendOwn(caller, index, route, offset, length, COMMIT_MS_MAX, transaction)
+    const appendInternal: CoordinatorsOptions['appendInternal'] = (caller, index, route, offset, length, transaction) =>
+      this.#produces.appendInternal(caller, index, route, offset, length, COMMIT_MS_MAX, transaction)
     const awaitCommitted: CoordinatorsOptions['awaitCommitted'] = (caller, index, route) =>
       this.#produces.awaitCommitted(caller, index, route, COMMIT_MS_MAX)
     const sync = (log: PartitionLog) => this.#sync(log)
@@ -228,7 +228,7 @@ export class Node {
     const groups = new GroupCoordinators({
       ...common,
       random: { uint32: () => 1, bytes: (count) => new Uint8Array(count) },
-      checkTransaction: (route, producer) => this.#produces.checkTransaction(route, producer),
+      verifyTransaction: (route, producer) => this.#produces.verifyTransaction(route, producer),
     })
     const transactions = new TransactionCoordinators({
       ...common,
@@ -242,7 +242,7 @@ export class Node {
       ...common,
       kinds: [groups, transactions],
       scan: { runs: (log: PartitionLog) => this.#scan(log) },
-      appendOwn,
+      appendInternal,
       awaitCommitted,
     } as unknown as CoordinatorsOptions)
     this.#requests = new CoordinatorRequests({
@@ -252,7 +252,7 @@ export class Node {
     this.#writes = new MarkerWrites({
       ...common,
       builder: new RecordBatchBuilder(standIn.crc32c),
-      append: appendOwn,
+      append: appendInternal,
       sync: (log: PartitionLog) => this.syncMarker(log),
       groupsOf: ({ handle }: PartitionRoute) => this.coordinators.byHandle(handle) as GroupCoordinator | undefined,
     } as unknown as MarkerWritesOptions)
