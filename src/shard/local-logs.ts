@@ -182,7 +182,7 @@ export class LocalLogs {
       manager: this.manager,
       drainer,
       entries: records,
-      truncateFully: (log, offset) => this.truncations.restart(log, offset),
+      truncateFully: (log, offset) => this.truncations.truncateFully(log, offset),
     })
     this.upkeep = new Upkeep({
       shard,

@@ -154,7 +154,7 @@ export class LogMoves {
       leaderEpoch: 0,
       checkpointRow,
       logStartOffset: checkpointRow.logStartOffset,
-      cutOffset: Number.POSITIVE_INFINITY,
+      truncationOffset: Number.POSITIVE_INFINITY,
       fullTruncationOffset: null,
       syncedOffset: 0,
       crc32c,

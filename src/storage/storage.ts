@@ -412,7 +412,7 @@ export class Storage {
       log.beforeRowChange()
       // After the checkpoint the log leaves the direct writes, which takes an fsync.
       await this.checkpointAgain()
-      await this.directWrites.rested(log)
+      await this.directWrites.whenWritten(log)
     }
     await this.directWrites.whenIdle(log)
   }

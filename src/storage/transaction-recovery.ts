@@ -21,17 +21,17 @@ export interface TransactionRecoveryOptions {
   endOffset: number
   checkpointRow: PartitionCheckpoint
   /** The log was truncated after the row was written, so transactions may be open again. */
-  isCut: boolean
+  wasTruncated: boolean
 }
 
 /** Null if the log never had a transaction. */
 export async function recoverTransactions(options: TransactionRecoveryOptions): Promise<Transactions | null> {
-  const { disk, names, segments, endOffset, checkpointRow, isCut } = options
+  const { disk, names, segments, endOffset, checkpointRow, wasTruncated } = options
   const stored = new Set(names.filter((name) => name.endsWith('.txnindex')).map((name) => Number(name.slice(0, 20))))
   const known = checkpointRow.transactions
   if (known === undefined && stored.size === 0 && !(await mayBeUntold(options))) return null
   const isMissing = known?.abortedSegments.some((base) => !stored.has(base) && segments.some(isAt(base))) ?? true
-  if (isMissing || isCut) return rebuildTransactions(disk, segments, endOffset)
+  if (isMissing || wasTruncated) return rebuildTransactions(disk, segments, endOffset)
   const listed = new Set(known!.abortedSegments)
   for (const segment of segments) {
     const { baseOffset } = segment

@@ -58,21 +58,21 @@ class SimulatedPeer<Place extends QuorumPlace> implements PeerClient {
 
   request<Request, Response>(api: ClientApi<Request, Response>, request: Request): Promise<Response> {
     const { from, timeoutMs } = this.#way
-    const answer = this.#ask(api, request)
+    const response = this.#send(api, request)
     // A request to a node that is paused has no response either.
     const timeout = from.sleep(timeoutMs).then(() => {
       throw new ConnectionError('no response in time')
     })
-    answer.catch(() => undefined)
+    response.catch(() => undefined)
     timeout.catch(() => undefined)
-    return Promise.race([answer, timeout])
+    return Promise.race([response, timeout])
   }
 
   close(): void {
     this.#isClosed = true
   }
 
-  async #ask<Request, Response>(api: ClientApi<Request, Response>, request: Request): Promise<Response> {
+  async #send<Request, Response>(api: ClientApi<Request, Response>, request: Request): Promise<Response> {
     const { cluster, from, to, timeoutMs } = this.#way
     const version = api.maxVersion
     const writer = new Writer()
@@ -83,14 +83,14 @@ class SimulatedPeer<Place extends QuorumPlace> implements PeerClient {
       throw new ConnectionError('the node has closed the connection')
     }
     const served = servedQuorumApis.get(api.key)!
-    const asked = served.readRequest(readerOf(bytes), version, cluster)
-    const answer = new Writer()
-    if (typeof asked === 'number') served.writeRefusal(answer, version, asked)
-    else served.writeAnswer(answer, version, await to.driver.ask(asked))
-    const answered = answer.written().slice()
+    const received = served.readRequest(readerOf(bytes), version, cluster)
+    const response = new Writer()
+    if (typeof received === 'number') served.writeRefusal(response, version, received)
+    else served.writeAnswer(response, version, await to.driver.ask(received))
+    const responseBytes = response.written().slice()
     await this.#way.cross(to, from, timeoutMs)
     if (this.#isClosed) throw new ConnectionError('the connection was closed')
-    return api.read(readerOf(answered), version)
+    return api.read(readerOf(responseBytes), version)
   }
 }
 

@@ -456,7 +456,7 @@ export class SmallNode {
   /** Empties the log and starts it at `offset`. */
   truncateFully(topic: string, partition: number, offset: number): Promise<number> {
     const { shard } = this.shards[0]!.routes.topicByName(topic)!.partitions[partition]!
-    return this.shards[shard]!.truncations.restart(this.logOf(topic, partition), offset)
+    return this.shards[shard]!.truncations.truncateFully(this.logOf(topic, partition), offset)
   }
 
   /** One tick of every shard and one step of every disk thread. Throws what ended the node. */

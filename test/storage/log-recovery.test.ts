@@ -35,9 +35,9 @@ test('records beyond the row are removed durably', async () => {
 })
 
 test('a log without a row is truncated again, since the journal has what came after', async () => {
-  const segmentsOf = async (cutOffset: number) => {
+  const segmentsOf = async (truncationOffset: number) => {
     const disk = await diskWith([0, 1, 2], [3, 4])
-    const { endOffset } = await recover(disk, { cutOffset })
+    const { endOffset } = await recover(disk, { truncationOffset })
     return [
       endOffset,
       ...[...disk.names.keys()].filter((path) => path.endsWith('.log')).map((path) => Number(path.slice(-6, -4))),
@@ -52,7 +52,7 @@ test('a log without a row is truncated again, since the journal has what came af
 })
 
 test('a log without a row that was truncated before its first segment continues in a segment that begins there', async () => {
-  const { endOffset, segments } = await recover(await diskWith([4, 5]), { cutOffset: 2 })
+  const { endOffset, segments } = await recover(await diskWith([4, 5]), { truncationOffset: 2 })
   expect([endOffset, ...segments.map(({ baseOffset }) => baseOffset)]).toEqual([2, 2])
 })
 

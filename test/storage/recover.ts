@@ -18,7 +18,7 @@ export function recover(disk: FakeDisk, some: Partial<RecoveryOptions> = {}) {
     leaderEpoch: 0,
     checkpointRow: undefined,
     logStartOffset: 0,
-    cutOffset: Number.POSITIVE_INFINITY,
+    truncationOffset: Number.POSITIVE_INFINITY,
     fullTruncationOffset: null,
     mayHaveGaps: false,
     syncedOffset: 0,

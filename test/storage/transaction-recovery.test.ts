@@ -103,7 +103,7 @@ test('they are also rebuilt where none was aborted, if Apache Kafka has left a _
 
 test('a truncation reopens transactions, and removes later aborts', async () => {
   const { disk, checkpointRow } = await taken()
-  const { transactions } = await recover(disk, { checkpointRow, cutOffset: 10 })
+  const { transactions } = await recover(disk, { checkpointRow, truncationOffset: 10 })
   expect(Array.from(transactions!.open, ({ producerId }) => producerId)).toEqual([3, 4])
   expect(abortedIn(disk)).toEqual([ABORTED[0], ABORTED[1], null])
 })

@@ -28,7 +28,7 @@ export async function cleanedBySelf({ crc32c, batch }, job, deleteRetentionMs) {
   }
   const state = await recoverLog({
     ...{ disk, identity, config, crc32c, isBatchIntact, leaderEpoch: 0, row: undefined, logStartOffset: 0 },
-    ...{ cutOffset: NEVER, fullTruncationOffset: null, mayHaveGaps: false, syncedOffset: 0, nowMs: Date.now() },
+    ...{ truncationOffset: NEVER, fullTruncationOffset: null, mayHaveGaps: false, syncedOffset: 0, nowMs: Date.now() },
   })
   const log = new PartitionLog(identity, new Int32Array(4), config, state, { wallMs: 0, chance: () => 0 })
   // Another replica has no more than that, so no more is committed.

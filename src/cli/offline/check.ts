@@ -214,7 +214,7 @@ class DirectoryCheck {
       directory: `${this.#directory}/${name}-${partition}`,
     }
     const control = controls.get(topicId, partition) ?? NO_ENTRIES
-    const { syncedOffset, cutOffset, fullTruncationOffset } = control
+    const { syncedOffset, truncationOffset, fullTruncationOffset } = control
     const hasGaps = config.cleanupPolicy.compact || (this.#cleanOffsets.get(`${name} ${partition}`) ?? 0) > 0
     this.#disk.reset()
     const recovered = await recoverLog({
@@ -225,7 +225,7 @@ class DirectoryCheck {
       leaderEpoch,
       checkpointRow: rows.get(topicId, partition),
       logStartOffset: logStartOf(control, this.#starts.get(`${name} ${partition}`) ?? 0),
-      cutOffset,
+      truncationOffset,
       fullTruncationOffset,
       syncedOffset: Math.max(syncedOffset, this.#recoveryPoints.get(`${name} ${partition}`) ?? 0),
       crc32c: this.#native.crc32c,

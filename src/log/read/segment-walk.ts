@@ -37,7 +37,7 @@ export interface WalkOptions {
   /** Whether the bytes are a batch with a valid CRC. */
   isBatchIntact: (bytes: Uint8Array) => boolean
   /** The log was truncated to this batch boundary, or further, and the journal has what came after. Infinity if it was not. */
-  cutOffset: number
+  truncationOffset: number
   /** Offsets may be missing, because another broker compacted these segments. This broker's compaction leaves walked segments alone. */
   mayHaveGaps: boolean
   /**
@@ -116,18 +116,18 @@ export function checkEnd({ syncedOffset, mayHaveGaps }: WalkOptions, { endOffset
 /** Whether a segment can begin at `base`. It may follow a gap only if the gap is too large for one segment. */
 function canBegin(options: WalkOptions, walked: Walked, base: number): boolean {
   if (continues(options, walked, base)) return true
-  return options.isSparse === true && base < options.cutOffset && base - walked.endOffset > SEGMENT_GAP_MAX
+  return options.isSparse === true && base < options.truncationOffset && base - walked.endOffset > SEGMENT_GAP_MAX
 }
 
 /** Whether a batch at `offset` can follow. */
 function canFollow(options: WalkOptions, walked: Walked, offset: number): boolean {
   if (continues(options, walked, offset)) return true
-  return options.isSparse === true && offset < options.cutOffset && offset > walked.endOffset
+  return options.isSparse === true && offset < options.truncationOffset && offset > walked.endOffset
 }
 
 /** Whether `offset` continues the log. */
-function continues({ mayHaveGaps, cutOffset }: WalkOptions, { endOffset }: Walked, offset: number): boolean {
-  return offset < cutOffset && (offset === endOffset || (mayHaveGaps && offset > endOffset))
+function continues({ mayHaveGaps, truncationOffset }: WalkOptions, { endOffset }: Walked, offset: number): boolean {
+  return offset < truncationOffset && (offset === endOffset || (mayHaveGaps && offset > endOffset))
 }
 
 /** Applies every valid batch, and truncates the file after the last. Returns false if there was something to truncate. */

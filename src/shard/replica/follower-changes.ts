@@ -17,10 +17,10 @@ import type { FollowerAppends } from './follower-appends.ts'
 
 export interface FollowerChangesOptions {
   arena: Arena
-  truncations: Pick<Truncations, 'truncate' | 'restart'>
+  truncations: Pick<Truncations, 'truncate' | 'truncateFully'>
   starts: Pick<LogStarts, 'advance'>
   trustedRuns: Pick<FollowerAppends, 'append'>
-  directWrites: Pick<DirectWrites, 'rested' | 'sync'>
+  directWrites: Pick<DirectWrites, 'whenWritten' | 'sync'>
   isDiskFull: () => boolean
   onFailure: (error: Error) => void
 }
@@ -40,7 +40,7 @@ export class FollowerChanges {
 
   /** Truncates the log fully, and starts it at `offset`, which is beyond its end. */
   restart(log: PartitionLog, offset: number): Promise<void> {
-    return this.#deleteBefore(log, offset, () => this.#options.truncations.restart(log, offset))
+    return this.#deleteBefore(log, offset, () => this.#options.truncations.truncateFully(log, offset))
   }
 
   /** Whether the batch at `offset` in the arena was rejected only because the log is empty, and starts within that batch. */
@@ -61,7 +61,7 @@ export class FollowerChanges {
     const { leaderEpoch } = log.partition
     arena.hold(block)
     return this.#run(async () => {
-      await truncations.restart(log, baseOffset)
+      await truncations.truncateFully(log, baseOffset)
       if (!log.isClosed && !log.partition.isLeader && log.partition.leaderEpoch === leaderEpoch) {
         trustedRuns.append(log, offset, length, block)
         // The full truncation has reset the high watermark, and the leader does not send the same one twice.
@@ -89,7 +89,7 @@ export class FollowerChanges {
   sync(log: PartitionLog): Promise<void> {
     const { directWrites } = this.#options
     return this.#run(async () => {
-      await directWrites.rested(log)
+      await directWrites.whenWritten(log)
       await directWrites.sync(log).catch(() => undefined)
     })
   }

@@ -74,13 +74,13 @@ async function recoverFiles(options: RecoveryOptions, names: readonly string[]):
     .map((name) => Number(name.slice(0, 20)))
     .sort((a, b) => a - b)
   if (checkpointRow === undefined) return recoverByWalking(options, bases)
-  if (checkpointRow.isWalked && options.cutOffset >= checkpointRow.drainedOffset)
+  if (checkpointRow.isWalked && options.truncationOffset >= checkpointRow.drainedOffset)
     return recoverOnward(options, names, bases, checkpointRow)
-  const isCut = options.cutOffset < checkpointRow.drainedOffset
-  const found = isCut
+  const wasTruncated = options.truncationOffset < checkpointRow.drainedOffset
+  const found = wasTruncated
     ? await recoverTruncated(options, bases, checkpointRow)
     : await recoverFromRow(options, bases, checkpointRow)
-  found.transactions = await recoverTransactions({ disk, names, checkpointRow, isCut, ...found })
+  found.transactions = await recoverTransactions({ disk, names, checkpointRow, wasTruncated, ...found })
   return found
 }
 
@@ -92,22 +92,24 @@ async function recoverTruncated(
   bases: number[],
   checkpointRow: PartitionCheckpoint,
 ): Promise<RecoveredLog> {
-  const { cutOffset, logStartOffset } = options
-  const base = bases.findLast((each) => each <= cutOffset)
-  if (base === undefined && cutOffset > Math.max(logStartOffset, checkpointRow.logStartOffset)) {
-    throw new Error(`${options.identity.directory}: no segment holds offset ${cutOffset}, where the log was truncated`)
+  const { truncationOffset, logStartOffset } = options
+  const base = bases.findLast((each) => each <= truncationOffset)
+  if (base === undefined && truncationOffset > Math.max(logStartOffset, checkpointRow.logStartOffset)) {
+    throw new Error(
+      `${options.identity.directory}: no segment holds offset ${truncationOffset}, where the log was truncated`,
+    )
   }
-  const position = base === undefined ? 0 : await positionOf(options, base, cutOffset)
+  const position = base === undefined ? 0 : await positionOf(options, base, truncationOffset)
   // The row's timestamps are those of the segment that was active then.
   const times =
     base === checkpointRow.segmentBaseOffset ? {} : { segmentFirstTimestamp: -1, segmentLargestTimestamp: -1 }
   return recoverFromRow(options, bases, {
     ...checkpointRow,
     ...times,
-    drainedOffset: cutOffset,
-    segmentBaseOffset: base ?? cutOffset,
+    drainedOffset: truncationOffset,
+    segmentBaseOffset: base ?? truncationOffset,
     segmentBytes: position,
-    leaderEpochs: checkpointRow.leaderEpochs.filter(([, startOffset]) => startOffset < cutOffset),
+    leaderEpochs: checkpointRow.leaderEpochs.filter(([, startOffset]) => startOffset < truncationOffset),
   })
 }
 
@@ -236,7 +238,7 @@ async function recoverOnward(
     await openActive(disk, active, drainedOffset, config, false)
     walked.segments.push(active)
   }
-  walked.transactions = await recoverTransactions({ disk, names, checkpointRow, isCut: false, ...walked })
+  walked.transactions = await recoverTransactions({ disk, names, checkpointRow, wasTruncated: false, ...walked })
   const onward = bases.filter((base) => base >= from)
   await walkSegments(options, walked, onward)
   await leaveLostSegment(options, walked)
@@ -260,9 +262,9 @@ async function leaveLostSegment({ disk, identity }: RecoveryOptions, { segments,
 }
 
 async function recoverByWalking(options: RecoveryOptions, bases: number[]): Promise<RecoveredLog> {
-  const { identity, leaderEpoch, cutOffset } = options
+  const { identity, leaderEpoch, truncationOffset } = options
   // An earlier recovery may have removed only some of the truncated segments.
-  const logStartOffset = Math.min(bases[0] ?? 0, cutOffset)
+  const logStartOffset = Math.min(bases[0] ?? 0, truncationOffset)
   const leaderEpochs = new LeaderEpochs()
   const producers = new ProducerState()
   const walked: Walked = { endOffset: logStartOffset, segments: [], leaderEpochs, producers, transactions: null }
@@ -304,12 +306,12 @@ function recovered(leaderEpoch: number, logStartOffset: number, walked: Walked):
  * files are read.
  */
 async function producersOf(
-  { disk, identity, cutOffset, crc32c, nowMs }: RecoveryOptions,
+  { disk, identity, truncationOffset, crc32c, nowMs }: RecoveryOptions,
   bases: readonly number[],
   checkpointRow: PartitionCheckpoint,
 ): Promise<ProducerState | null> {
   const known = restoreProducers(checkpointRow)
-  if (cutOffset === Number.POSITIVE_INFINITY || bases.length === 0) return known
+  if (truncationOffset === Number.POSITIVE_INFINITY || bases.length === 0) return known
   return producersAt({ disk, directory: identity.directory, crc32c, nowMs }, checkpointRow.drainedOffset, known)
 }
 

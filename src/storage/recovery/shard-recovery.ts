@@ -217,7 +217,9 @@ function takeLastEpoch(
 ): void {
   const { endOffset, leaderEpochs } = log
   const isInRow =
-    checkpointRow !== undefined && journalEntries.fullTruncationOffset === null && endOffset <= journalEntries.cutOffset
+    checkpointRow !== undefined &&
+    journalEntries.fullTruncationOffset === null &&
+    endOffset <= journalEntries.truncationOffset
   for (const last of [isInRow ? checkpointRow.leaderEpochs.at(-1) : undefined, journalEntries.leaderEpoch]) {
     if (last?.[1] === endOffset && last[0] > leaderEpochs.latest()) leaderEpochs.assign(last[0], endOffset)
   }
@@ -286,7 +288,7 @@ async function openLogs(
     const identity = manager.identityOf(route)
     const checkpointRow = rows.get(identity.topicId, identity.partition)
     const entries = journalEntries.get(identity.topicId, identity.partition) ?? NO_ENTRIES
-    const { syncedOffset, cutOffset, fullTruncationOffset } = entries
+    const { syncedOffset, truncationOffset, fullTruncationOffset } = entries
     // If the row says that something was drained, the directory is certainly this topic's.
     const mayBeOther = hasDirectory && (checkpointRow?.drainedOffset ?? 0) === 0
     const isNew = mayBeOther && (await clearOtherTopic(disk, identity))
@@ -301,7 +303,7 @@ async function openLogs(
       leaderEpoch: 0,
       checkpointRow,
       logStartOffset: logStartOf(entries, starts.get(`${identity.topic} ${identity.partition}`) ?? 0),
-      cutOffset,
+      truncationOffset,
       fullTruncationOffset,
       hasNoDirectory: !hasDirectory,
       syncedOffset: Math.max(syncedOffset, recoveryPoint),
@@ -309,7 +311,7 @@ async function openLogs(
       isBatchIntact: (bytes) => isBatchIntact(bytes, native.crc32c),
       nowMs,
     })
-    const highWatermark = fullTruncationOffset ?? Math.min(checkpointRow?.highWatermark ?? 0, cutOffset)
+    const highWatermark = fullTruncationOffset ?? Math.min(checkpointRow?.highWatermark ?? 0, truncationOffset)
     const log = manager.open(route, state, highWatermark)
     log.markClean(cleanOffset)
   })

@@ -120,7 +120,7 @@ class StrayOpener {
       leaderEpoch: 0,
       checkpointRow: this.#rows.get(identity.topicId, identity.partition),
       logStartOffset: entries.logStartOffset,
-      cutOffset: entries.cutOffset,
+      truncationOffset: entries.truncationOffset,
       fullTruncationOffset: entries.fullTruncationOffset,
       syncedOffset: entries.syncedOffset,
       crc32c: native.crc32c,

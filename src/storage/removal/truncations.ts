@@ -87,7 +87,7 @@ export class Truncations {
   /**
    * Empties the log and starts it at `offset`, which may be before or after its old records. Resolves like `truncate`.
    */
-  restart(log: PartitionLog, offset: number): Promise<number> {
+  truncateFully(log: PartitionLog, offset: number): Promise<number> {
     return this.#change(log, () => this.#truncateFully(log, offset))
   }
 

@@ -164,11 +164,11 @@ export class DirectWrites {
   async whenIdle(log: PartitionLog): Promise<void> {
     await this.#flushes.whenIdle(log)
     await this.#options.streamSyncs.whenIdle(log)
-    await this.rested(log)
+    await this.whenWritten(log)
   }
 
   /** Resolves when no write of the log is in flight or queued. */
-  async rested(log: PartitionLog): Promise<void> {
+  async whenWritten(log: PartitionLog): Promise<void> {
     if (!log.writes.isBusy) return
     await new Promise<void>((resolve) => {
       this.#awaitingWritten.set(log, [...(this.#awaitingWritten.get(log) ?? []), resolve])

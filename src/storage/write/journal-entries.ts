@@ -21,7 +21,7 @@ export interface JournalEntries {
   /** The offsets to which the log was truncated, in order. */
   truncations: number[]
   /** The lowest truncation offset that is newer than the log's row; Infinity if there is none. */
-  cutOffset: number
+  truncationOffset: number
   /** The last leader epoch that began before it had a batch, and where it began; null if there is none. */
   leaderEpoch: readonly [epoch: number, startOffset: number] | null
   /** The start offset after a full truncation that is newer than the log's row, which voids its files; else null. */
@@ -32,7 +32,7 @@ export const NO_ENTRIES: JournalEntries = {
   logStartOffset: 0,
   syncedOffset: 0,
   truncations: [],
-  cutOffset: Number.POSITIVE_INFINITY,
+  truncationOffset: Number.POSITIVE_INFINITY,
   leaderEpoch: null,
   fullTruncationOffset: null,
 }
@@ -86,7 +86,7 @@ export class EntryCollector {
       if (entries.leaderEpoch !== null && entries.leaderEpoch[1] >= baseOffset) entries.leaderEpoch = null
       entries.syncedOffset = Math.min(entries.syncedOffset, baseOffset)
       entries.truncations.push(baseOffset)
-      if (!isInRows) entries.cutOffset = Math.min(entries.cutOffset, baseOffset)
+      if (!isInRows) entries.truncationOffset = Math.min(entries.truncationOffset, baseOffset)
     }
   }
 

@@ -125,17 +125,17 @@ export class Storage {
   truncate(log: PartitionLog, offset: number): Promise<number> {
     if (offset >= log.endOffset) return Promise.resolve(log.endOffset)
     return this.#change(log, () => {
-      if (offset < log.logStartOffset) this.#restart(log, offset)
+      if (offset < log.logStartOffset) this.#truncateFully(log, offset)
       else this.#cut(log, offset)
     })
   }
 
-  restart(log: PartitionLog, offset: number): Promise<number> {
-    return this.#change(log, () => this.#restart(log, offset))
+  truncateFully(log: PartitionLog, offset: number): Promise<number> {
+    return this.#change(log, () => this.#truncateFully(log, offset))
   }
 
   advanceStart(log: PartitionLog, offset: number): Promise<void> {
-    if (offset > log.endOffset) return this.restart(log, offset).then(() => undefined)
+    if (offset > log.endOffset) return this.truncateFully(log, offset).then(() => undefined)
     return new Promise((resolve) => {
       this.#write(log, () => {
         if (!log.isClosed && !log.isTruncating && offset > log.logStartOffset) {
@@ -175,7 +175,7 @@ export class Storage {
     const file = this.fileOf(log)
     const end = file.batches[file.indexOf(offset)]!.baseOffset
     if (end < log.logStartOffset) {
-      this.#restart(log, end)
+      this.#truncateFully(log, end)
       return
     }
     const segment = new Segment(log.identity, log.segmentOf(end).baseOffset, 0)
@@ -183,7 +183,7 @@ export class Storage {
     file.cutAt(end)
   }
 
-  #restart(log: PartitionLog, offset: number): void {
+  #truncateFully(log: PartitionLog, offset: number): void {
     log.restartAt(offset)
     this.fileOf(log).restartAt(offset)
   }
