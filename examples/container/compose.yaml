@@ -1,10 +1,10 @@
-# Three nodes that keep three copies of everything: docker compose -f examples/container/compose.yaml up
+# Three nodes with replication factor 3: docker compose -f examples/container/compose.yaml up
 #
 # Clients on this machine connect to localhost:19092, 29092 and 39092; those in other containers to node-1:9092.
 x-node: &node
   image: millrace
   restart: unless-stopped
-  # A clean stop hands leadership over, and syncs.
+  # A clean shutdown hands over leadership and fsyncs.
   stop_grace_period: 60s
   ulimits:
     nofile: 1048576

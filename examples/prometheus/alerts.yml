@@ -1,20 +1,20 @@
-# What deserves an alert: docs/operating.md says why, and what to do. `promtool check rules` knows whether it is right.
+# Alert rules for millrace. docs/operating.md explains each one. Validate changes with `promtool check rules`.
 groups:
   - name: millrace
     rules:
-      # A node that is down has no metrics to say so. The job's name finds a node that has never been up.
+      # A node that is down serves no metrics. The job name finds a node that has never been up.
       - alert: MillraceNodeDown
         expr: up{job="millrace"} == 0 or (up == 0 and on (job, instance) last_over_time(millrace_build_info[1d]))
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.instance }} does not answer Prometheus.'
+          summary: '{{ $labels.instance }} cannot be scraped.'
       - alert: MillraceNodeSilent
         expr: max by (node) (millrace_node_up) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'Node {{ $labels.node }} does not fetch metadata: it is down, is cut off, or has never joined.'
+          summary: 'Node {{ $labels.node }} does not fetch metadata: it is down, is unreachable, or has never joined.'
       - alert: MillraceControllerWithoutVote
         expr: millrace_quorum_voter == 0
         for: 5m
@@ -26,53 +26,53 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'Thread {{ $labels.shard }} of {{ $labels.instance }} does not respond.'
+          summary: 'Shard {{ $labels.shard }} of {{ $labels.instance }} does not respond.'
       - alert: MillracePartitionsOffline
         expr: max(millrace_offline_partitions) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $value }} partitions have no leader that serves them.'
+          summary: '{{ $value }} partitions are offline.'
       - alert: MillracePartitionsRefuseProducers
         expr: max(millrace_under_min_isr_partitions) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $value }} partitions refuse acks=all, for want of replicas in sync.'
+          summary: '{{ $value }} partitions reject acks=all: their ISR is below min.insync.replicas.'
       - alert: MillracePartitionsLackReplicas
         expr: max(millrace_under_replicated_partitions) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $value }} partitions have a replica that is not in sync.'
+          summary: '{{ $value }} partitions are under-replicated.'
       - alert: MillraceReplicaLags
         expr: millrace_replica_lag_seconds > 10
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'A replica has lacked records for {{ $value | humanizeDuration }}, as {{ $labels.instance }} sees it.'
+          summary: 'A follower has been behind its leader on {{ $labels.instance }} for {{ $value | humanizeDuration }}.'
       - alert: MillraceUncleanElection
         expr: increase(millrace_unclean_elections_total[10m]) > 0
         labels: {severity: critical}
         annotations:
-          summary: 'A partition has a leader that may lack acknowledged records.'
+          summary: 'An unclean leader election may have lost acknowledged records.'
       - alert: MillraceBrokerFenced
         expr: max(millrace_brokers_fenced) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $value }} brokers do not serve.'
+          summary: '{{ $value }} brokers are fenced.'
       - alert: MillraceNoController
         expr: max(millrace_quorum_leader) == -1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'No node hears an active controller: the quorum has lost its majority.'
+          summary: 'No node reaches an active controller: the quorum has lost its majority.'
       - alert: MillraceDiskFull
         expr: millrace_disk_full == 1
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.instance }} refuses producers: its disk is full.'
+          summary: '{{ $labels.instance }} rejects produce requests: its disk is full.'
       - alert: MillraceLogDirectoryFailed
         expr: millrace_log_directory_offline == 1
         labels: {severity: critical}
@@ -82,7 +82,7 @@ groups:
         expr: increase(millrace_damaged_segments_total[1h]) > 0
         labels: {severity: warning}
         annotations:
-          summary: 'The disk of {{ $labels.instance }} has changed stored records.'
+          summary: 'A segment on {{ $labels.instance }} is corrupt.'
       - alert: MillraceTransactionHangs
         expr: millrace_open_transaction_seconds{state="Hanging"}
         for: 1m
@@ -93,13 +93,13 @@ groups:
         expr: millrace_open_transaction_seconds{state!="Hanging"} > 900
         labels: {severity: warning}
         annotations:
-          summary: 'Readers of {{ $labels.topic }}-{{ $labels.partition }} have waited {{ $value | humanizeDuration }} for a transaction.'
+          summary: 'read_committed consumers of {{ $labels.topic }}-{{ $labels.partition }} have waited {{ $value | humanizeDuration }} for a transaction.'
       - alert: MillraceTransactionMarkerRefused
         expr: millrace_transaction_marker_refused > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.topic }}-{{ $labels.partition }} refuses the end of transaction {{ $labels.transactional_id }}.'
+          summary: '{{ $labels.topic }}-{{ $labels.partition }} rejects the marker of transaction {{ $labels.transactional_id }}.'
       - alert: MillraceGroupLagUnknown
         expr: count by (group, cause) (millrace_group_lag_unknown)
         for: 5m
@@ -111,9 +111,9 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'A group that retention waits for is far behind: soon its records are deleted unread.'
+          summary: 'A retention hold is near its limit: records will soon be deleted unread.'
       - alert: MillraceGroupMissedRecords
         expr: increase(millrace_unread_deleted_bytes_total[1h]) > 0
         labels: {severity: critical}
         annotations:
-          summary: 'Records were deleted before a group had read them that retention waits for.'
+          summary: 'A retention hold reached its limit: records were deleted unread.'

@@ -1,2 +1,2 @@
-// Only so that vitest does not find that of the project around it.
+// This empty config keeps vitest from using the config of the enclosing project.
 export default {}

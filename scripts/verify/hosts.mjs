@@ -8,8 +8,8 @@ import { createSocket } from 'node:dgram'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { ClusterPage } from '../../test/kit/cluster-page.ts'
 import { Host } from './hosts/host.mjs'
-import { ClusterPage } from './lib/cluster-page.mjs'
 import { readCorpus } from './lib/corpus.mjs'
 import { kafkaCommand } from './lib/kafka.mjs'
 import { killNodes } from './lib/node-process.mjs'
@@ -64,14 +64,9 @@ await verify('hosts', { part: { type: 'string' } }, async ({ small, part }, { di
     }
     await play()
   }
-  if (part === undefined)
-    check(
-      page.untaken.length === 0,
-      `every block of the page has run${page.untaken.map((title) => `; not "${title}"`).join('')}`,
-    )
 
   async function tryOut() {
-    const lines = page.lines('Cluster')
+    const lines = page.lines('Set up and run a cluster')
     await client.type(lines.slice(0, -1))
     await eventually('the tried cluster is well', () => client.shell(lines.at(-1)))
     check((await client.node.stop()) === 0, 'cluster try serves, and ends at a signal')
@@ -83,9 +78,9 @@ await verify('hosts', { part: { type: 'string' } }, async ({ small, part }, { di
       await host.type(page.commandsOf(host.id))
       await host.shell(`millrace topic create orders --replication-factor 1 --bootstrap ${host.name}:9092`)
       await host.shell(`kcat -b ${host.name} -P -t orders`, { input: someLines(host.id) })
-      await host.type(page.lines('Upgrade').slice(0, 2))
+      await host.type(page.lines('Rolling upgrade and rolling restart').slice(0, 2))
     }
-    await one.type(page.lines('Upgrade')[2])
+    await one.type(page.lines('Rolling upgrade and rolling restart')[2])
     for (const host of [two, three]) {
       const sums = () => host.shell('cd /var/lib/millrace; find . -type f ! -name .lock | sort | xargs cksum')
       const before = await sums()
@@ -97,7 +92,7 @@ await verify('hosts', { part: { type: 'string' } }, async ({ small, part }, { di
       )
       await host.type(page.lines('Nodes that ran apart'))
     }
-    await client.type(page.lines('Make one node three'))
+    await client.type(page.lines('Expand a single node to a cluster'))
     await client.shell('millrace feature set eligible.leader.replicas.version=1')
     await isWhole('the records of all three are in one cluster', [1, 2, 3].map(someLines).join(''))
   }
@@ -116,7 +111,7 @@ await verify('hosts', { part: { type: 'string' } }, async ({ small, part }, { di
       await host.type(page.commandsOf(host.id).map((line) => line.replace(/(?<=--cluster-id )\S+/, clusterId)))
     }
     await client.shell('kcat -b node-1 -P -t orders', { input: someLines(1) })
-    await client.type(page.lines('Make one node three'))
+    await client.type(page.lines('Expand a single node to a cluster'))
     await isWhole('one node has become three', someLines(0) + someLines(1))
     await one.node.kill()
     const rest = await client.shell('millrace consume orders --group readers --until-end')
@@ -132,12 +127,12 @@ await verify('hosts', { part: { type: 'string' } }, async ({ small, part }, { di
     await isWhole(`${megabytes(corpus.length)} of lines come out identical`, lines)
 
     await one.loseDisk()
-    await one.type(page.lines('Its disk is lost'))
+    await one.type(page.lines('A node has lost its disk'))
     await isWhole('the first node has lost its disk, and is back', lines)
 
     for (const host of nodes) {
-      host.file += `${page.lines('Read nearby').join('\n')}\nbroker.rack=rack-${host.id}\n`
-      await host.type(page.lines('Upgrade'))
+      host.file += `${page.lines('Rack awareness and follower fetching').join('\n')}\nbroker.rack=rack-${host.id}\n`
+      await host.type(page.lines('Rolling upgrade and rolling restart'))
     }
     await isWhole('the nodes are restarted one by one', lines)
     await readNearby()
@@ -147,15 +142,15 @@ await verify('hosts', { part: { type: 'string' } }, async ({ small, part }, { di
     await isWhole('all nodes were killed at once', lines)
 
     await three.node.kill()
-    await four.type(page.lines('Its disk is lost'))
-    await client.type(page.lines('It is replaced by another node'))
+    await four.type(page.lines('A node has lost its disk'))
+    await client.type(page.lines('Decommission a node'))
     await isWhole('node-4 has replaced node-3', lines)
     await reassign([4, 2, 1])
 
     await Promise.all([two, four].map((host) => host.loseDisk()))
     await one.node.stop()
-    await one.type(page.lines('Two of three nodes are gone'))
-    for (const host of [two, four]) await host.type(page.lines('Its disk is lost'))
+    await one.type(page.lines('The quorum is lost'))
+    for (const host of [two, four]) await host.type(page.lines('A node has lost its disk'))
     await isWhole('one node was rescued, and the lost ones have begun anew', lines)
 
     await moveAll([one, two, four])
@@ -211,7 +206,7 @@ await verify('hosts', { part: { type: 'string' } }, async ({ small, part }, { di
 
   async function reassign(replicas) {
     client.write('plan.json', JSON.stringify({ version: 1, partitions: [{ topic: 'orders', partition: 0, replicas }] }))
-    const [execute, verify] = page.lines('Move replicas')
+    const [execute, verify] = page.lines('Partition reassignment')
     await client.type(execute, 'millrace cluster moves --wait', verify)
     check(`${(await partition()).replicas}` === `${replicas}`, "Apache Kafka's tool reassigns a partition")
   }
@@ -235,7 +230,7 @@ await verify('hosts', { part: { type: 'string' } }, async ({ small, part }, { di
     const host = hosts[(await eventually('a leader', () => partition('new-1'))).leader - 1]
     await client.shell('millrace produce orders', { input: someLines(0) })
     await host.loseDisk()
-    await host.type(page.lines('Its disk is lost'))
+    await host.type(page.lines('A node has lost its disk'))
     check(/offline/.test((await client.attempt(status)).stdout), 'a partition whose only replica is lost is offline')
     const [allow, forbid] = page.lines('A partition is offline')
     await client.type(allow)

@@ -1,27 +1,9 @@
-// The files and commands of docs/cluster.md, for tests and scripts that run them verbatim.
-import { readFileSync } from 'node:fs'
+// The file and the commands of docs/cluster.md for each node, for tests and scripts that run them verbatim.
+import { Page } from '../docs/manual.ts'
 
-const PAGE = new URL('../../docs/cluster.md', import.meta.url)
-
-export class ClusterPage {
-  /** Each block has the heading or the bold words that it follows, and its lines. */
-  readonly #blocks: { title: string; lines: string[]; isTaken: boolean }[] = []
-
+export class ClusterPage extends Page {
   constructor() {
-    let title = ''
-    const parts = /^#+ ([^\n]*)$|^\*\*([^*]*?)\.?\*\*|^ *```\w+\n(.*?)^ *```/gms
-    for (const [, heading, bold, code] of readFileSync(PAGE, 'utf8').matchAll(parts)) {
-      if (code === undefined) title = heading ?? bold!
-      else this.#blocks.push({ title, lines: code.trim().split(/\n */), isTaken: false })
-    }
-  }
-
-  /** Returns the lines of the n-th block under this title. */
-  lines(title: string, nth = 0): string[] {
-    const block = this.#blocks.filter((each) => each.title === title)[nth]
-    if (block === undefined) throw new Error(`docs/cluster.md has no block ${nth} under "${title}"`)
-    block.isTaken = true
-    return block.lines
+    super('docs/cluster.md')
   }
 
   /** Returns the file of "Start three nodes" with the node's own id and host name. */
@@ -35,10 +17,5 @@ export class ClusterPage {
   commandsOf(id: number): string[] {
     const others = id === 1 ? '# the others' : '# node 1'
     return this.lines('Start three nodes', 1).filter((line) => !line.endsWith(others))
-  }
-
-  /** The titles of the blocks that nobody has requested. */
-  get untaken(): string[] {
-    return this.#blocks.filter(({ isTaken }) => !isTaken).map(({ title }) => title)
   }
 }

@@ -1,6 +1,6 @@
 // The results of a run, to read.
 
-const TABLE = /^\| client .*\n(?:\|.*\n)+/m
+const TABLE = /^\| Client .*\n(?:\|.*\n)+/m
 
 export function isOk({ error, codecs, groups }) {
   if (error !== undefined) return false
@@ -21,7 +21,7 @@ export function table(results) {
     error !== undefined ? 'failed' : listed(codecs, (found) => found === 'ok'),
     error !== undefined ? 'failed' : listed(groups, ({ ok }) => ok),
   ])
-  const head = ['client', 'version', 'runtime', 'corpus there and back', 'group of three']
+  const head = ['Client', 'Version', 'Runtime', 'Round trip', 'Consumer group']
   return `${[head, head.map(() => '---'), ...rows].map((row) => `| ${row.join(' | ')} |`).join('\n')}\n`
 }
 

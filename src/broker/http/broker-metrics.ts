@@ -136,6 +136,11 @@ export class BrokerMetrics {
 
   /** In Prometheus' text format. */
   async text(): Promise<string> {
+    return render(await this.families())
+  }
+
+  /** Returns every family, including those that have no samples now. */
+  async families(): Promise<Family[]> {
     const [ofAnyProcess, states, lags, offsets] = await Promise.all([
       processMetrics(),
       this.#asked((shard) => shard.state()),
@@ -144,7 +149,7 @@ export class BrokerMetrics {
     ])
     const { image, inSyncMinOf } = this.#options
     const quorum = this.#options.quorum?.()
-    return render([
+    return [
       ...this.#counted(),
       ...this.#times(),
       this.#errors(),
@@ -157,7 +162,7 @@ export class BrokerMetrics {
       buildInfo(),
       ...ofAnyProcess,
       ...ofProcess(),
-    ])
+    ]
   }
 
   /** What is wrong, in words; nothing when all is well. */

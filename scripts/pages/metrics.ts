@@ -1,0 +1,69 @@
+// The tables of docs/metrics.md, from the families of a staged node on which every metric has a sample.
+import type { ControlPlane } from '../../src/broker/control/control-plane.ts'
+import { quorumMetrics } from '../../src/broker/http/quorum-metrics.ts'
+import { MetadataImage } from '../../src/metadata/image.ts'
+import { ErrorCode } from '../../src/model/error-codes.ts'
+import { HISTOGRAM } from '../../src/observe/histograms.ts'
+import type { Family } from '../../src/observe/prometheus.ts'
+import { shardWith, stage } from '../../test/broker/staged-metrics.ts'
+import { code, sections } from './markdown.ts'
+
+const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
+  ['Requests and traffic', /^millrace_(request|connections|received|sent|sendfile|appended|fetched|cold)/],
+  ['Partitions and replication', /^millrace_(topics|partition|moving|under|offline|replica|throttled)/],
+  ['Consumer groups and transactions', /^millrace_(group|open_transaction|transaction)/],
+  [
+    'Journal and disks',
+    /^millrace_(journal|drained|direct|uncached|stream|carried|checkpoint|disk|log_dir|scrub|damaged|repaired)/,
+  ],
+  ['Retention and compaction', /^millrace_(retention|held|unread|cleaner)/],
+  ['KRaft quorum and controller', /^millrace_(quorum|node|unclean|controller|brokers)/],
+  ['Shards and process', /^millrace_(shard|arena|event_loop|build)|process_/],
+]
+
+export async function metricTables(): Promise<Record<string, string>> {
+  const rows = (await stagedFamilies()).map(({ prefix = 'millrace_', name, type, help, samples }) => {
+    if (samples.length === 0)
+      throw new Error(`${name} has no sample to take its labels from: stage one in ${import.meta.url}`)
+    const labels = new Set(samples.flatMap((sample) => Object.keys(sample.labels ?? {})))
+    labels.delete('le')
+    return [`${prefix}${name}`, type, Array.from(labels, code).join(', '), help] as const
+  })
+  rows.sort(([a], [b]) => (a < b ? -1 : 1))
+  return { metrics: sections(SECTIONS, ['Metric', 'Type', 'Labels', 'Description'], rows) }
+}
+
+function stagedFamilies(): Promise<Family[]> {
+  const at = { topic: 'orders', partition: 0 }
+  const committed = { ...at, group: 'readers', committedOffset: 0 }
+  const shard = shardWith({
+    groupLags: async () => ({
+      lags: [
+        { ...committed, endOffset: 1 },
+        { ...committed, endOffset: { unknown: 'offline' } },
+      ],
+      leftOut: 0,
+    }),
+    partitionOffsets: async () => ({
+      offsets: [{ ...at, durableOffset: 1, highWatermark: 1, logEndOffset: 1 }],
+      lags: [{ ...at, replica: 2, records: 1, ms: 1 }],
+      leftOut: 0,
+    }),
+  })
+  const description = { isLeaderHeard: true, voters: [{ id: 1, endOffset: 1, fetchedAtMs: 1 }], observers: [] }
+  const plane = {
+    quorum: { describe: () => description },
+    image: new MetadataImage(),
+    isActive: true,
+    uncleanElections: {},
+  }
+  const { metrics, histograms, errors } = stage({
+    shards: [shard],
+    // A help text quotes this value of a real node.
+    stateTimeoutMs: 2000,
+    quorum: () => quorumMetrics(plane as unknown as ControlPlane, true),
+  })
+  for (const histogram of Object.values(HISTOGRAM)) histograms.observe(histogram, 0, 1)
+  errors.add(0, ErrorCode.NotLeaderOrFollower)
+  return metrics.families()
+}

@@ -1,0 +1,66 @@
+// The tables of docs/settings.md, from the definitions in src/config/.
+import { DEFINITIONS, type Definition } from '../../src/config/definitions.ts'
+import { HARMLESS_SETTINGS } from '../../src/config/harmless-settings.ts'
+import { PROTECTIVE_SETTINGS } from '../../src/config/protective-settings.ts'
+import { topicConfigs } from '../../src/config/topic-configs.ts'
+import { code, sections, table } from './markdown.ts'
+
+const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
+  ['Node', /^(process\.roles|node\.id|broker\.(id|rack))$/],
+  ['Cluster', /^(broker|initial\.broker|log\.dir\.failure|controller\.quorum|(millrace\.)?metadata)\./],
+  ['Replication', /^(replica|auto\.leader|leader|unclean)\./],
+  ['Listeners', /listener|^security\.inter|^millrace\.http\./],
+  [
+    'Topics',
+    /^(num\.partitions|default\.|min\.insync|auto\.create|delete\.topic|compression\.|message\.max|producer\.|millrace\.records)/,
+  ],
+  ['Durability and disks', /^(log\.dirs?|log\.flush\..*|millrace\.(durability|journal|io|stop|scrub)\b.*)$/],
+  ['Segments', /^log\.(segment|index|roll|message)\./],
+  ['Retention', /^log\.(retention|cleanup|initial)\.|^millrace\.retention\./],
+  ['Compaction', /^log\.cleaner\./],
+  ['Consumer groups', /^(group|offsets?)\.|\.group\./],
+  ['Transactions', /transaction/],
+  ['Connections and requests', /connection|request|fetch|output/],
+  ['Threads and memory', /^millrace\.(shard|pin|arena)/],
+  ['Logging', /^millrace\.log\./],
+]
+
+export function settingsTables(): Record<string, string> {
+  return {
+    settings: sections(
+      SECTIONS,
+      ['Setting', 'Default', 'Values', 'Description'],
+      Array.from(DEFINITIONS.values(), (each) => [
+        each.name,
+        code(each.default),
+        allowedValues(each),
+        each.documentation,
+      ]),
+    ),
+    'topic configs': table(
+      ['Config', 'Default', 'Broker setting', 'Description'],
+      Array.from(topicConfigs.values(), ({ name, default: value, synonyms, documentation }) => [
+        code(name),
+        code(value),
+        synonyms.map((synonym) => code(synonym.name)).join(', '),
+        documentation,
+      ]),
+    ),
+    'rejected settings': table(
+      ['Setting', 'Why it prevents startup'],
+      Array.from(PROTECTIVE_SETTINGS, ([name, reason]) => [code(name), `It ${reason}.`]),
+    ),
+    'ignored settings': table(
+      ['Settings', 'Why they can be ignored'],
+      HARMLESS_SETTINGS.map(({ names, reason }) => [names.map(code).join(', '), reason]),
+    ),
+  }
+}
+
+function allowedValues({ type, min, max, values }: Definition): string {
+  if (type === 'BOOLEAN') return '`true`, `false`'
+  if (values !== undefined) return values.map(code).join(', ')
+  if (min !== undefined && max !== undefined) return `${min} to ${max}`
+  if (min !== undefined) return `from ${min}`
+  return max === undefined ? '' : `up to ${max}`
+}

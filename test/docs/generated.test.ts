@@ -1,0 +1,84 @@
+// The generated tables of the manual are current and complete.
+import { afterAll, expect, test } from 'vitest'
+import { GENERATED, regenerate } from '../../scripts/pages/write.ts'
+import { brokerApis, controllerApis } from '../../src/api/table.ts'
+import { DEFINITIONS } from '../../src/config/definitions.ts'
+import { topicConfigs } from '../../src/config/topic-configs.ts'
+import { millrace } from '../cli/millrace.ts'
+import { startBroker, startNode } from '../kit/broker-process.ts'
+import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
+import { killNodes } from '../kit/node-process.ts'
+import { freePorts } from '../kit/ports.ts'
+import { nodeSettings } from '../kit/settings.ts'
+import { readPage } from './manual.ts'
+
+const base = temporaryDirectory('metrics-page')
+
+afterAll(async () => {
+  await killNodes()
+  await removeDirectory(base)
+})
+
+test.each(Object.keys(GENERATED))('%s is current; if not, `npm run docs:pages` writes it', async (page) => {
+  expect(readPage(page)).toBe(await regenerate(page))
+})
+
+test('every setting and topic config has one row, with its default', () => {
+  const page = readPage('docs/settings.md')
+  const rows = page.slice(0, page.indexOf('<!-- end of topic configs')).match(/^\| `[a-z0-9.]+` \|[^|]*\|/gm)!
+  const expected = [...DEFINITIONS.values(), ...topicConfigs.values()].map(
+    ({ name, default: value }) => `| \`${name}\` | ${value ? `\`${value}\`` : ''} |`,
+  )
+  expect(rows.toSorted()).toEqual(expected.sort())
+})
+
+test('each API key of Kafka 4.3 is listed once, as supported exactly if a listener advertises it', () => {
+  const [supported, unsupported] = readPage('docs/apis.md').split('## Unsupported APIs') as [string, string]
+  const range = (from: number, to = from) => Array.from({ length: to - from + 1 }, (_, index) => from + index)
+  const served = supported.match(/(?<=^\| )\d+/gm)!.map(Number)
+  const others = Array.from(unsupported.matchAll(/(?<=\| |\d, )(\d+)(?:-(\d+))?/g)).flatMap(([, from, to = from]) =>
+    range(Number(from), Number(to)),
+  )
+  expect(new Set(served)).toEqual(
+    new Set([...brokerApis.advertised, ...controllerApis.advertised].map(({ key }) => key)),
+  )
+  expect([...served, ...others].sort((a, b) => a - b)).toEqual(range(0, 92))
+})
+
+test('the page has every metric that a single node, a broker and a controller serve, with its type, labels and help', async () => {
+  const [quorumPort, ...httpPorts] = await freePorts(4)
+  const http = (index: number) => ({
+    'millrace.http.listener': `127.0.0.1:${httpPorts[index]}`,
+    'group.initial.rebalance.delay.ms': 0,
+  })
+  const voter = `127.0.0.1:${quorumPort}`
+  const member = (id: number, settings: object) =>
+    startNode(base, nodeSettings(base, id, `1@${voter}`, { ...http(id), ...settings }))
+  const [single, , broker] = await Promise.all([
+    startBroker({ directory: `${base}/single`, settings: http(0) }),
+    member(1, { 'process.roles': 'controller', listeners: `CONTROLLER://${voter}` }),
+    member(2, { 'process.roles': 'broker' }),
+  ])
+  for (const { port } of [single, broker]) {
+    await millrace('produce orders', `127.0.0.1:${port}`, { input: ['a kettle\n'] })
+    expect(await millrace('consume orders --group readers --count 1', `127.0.0.1:${port}`)).toContain('a kettle')
+  }
+  const scrapes = await Promise.all(
+    httpPorts.map(async (port) => (await fetch(`http://127.0.0.1:${port}/metrics`)).text()),
+  )
+  const page = readPage('docs/metrics.md')
+  for (const scrape of scrapes) {
+    const rows = Array.from(
+      scrape.matchAll(/^# HELP (\w+) (.*)\n# TYPE \w+ (\w+)\n(.*)/gm),
+      ([, name, help, type, sample]) => {
+        const labels = sample!.match(/\w+(?==")/g)?.filter((label) => label !== 'le') ?? []
+        return `| \`${name}\` | ${type} | ${labels.map((label) => `\`${label}\``).join(', ')} | ${help} |`
+      },
+    )
+    expect(rows.length).toBeGreaterThan(20)
+    expect(rows.filter((row) => !page.includes(row))).toEqual([])
+  }
+  const serves = (name: string) => scrapes.map((scrape) => scrape.includes(`# TYPE millrace_${name} `))
+  expect(serves('group_lag')).toEqual([true, false, true])
+  expect(serves('quorum_leader')).toEqual([false, true, true])
+})

@@ -1,0 +1,78 @@
+// The code blocks of the manual, and the test or script that runs each. Scripts use this file too, so it does not import vitest.
+import { readdirSync, readFileSync } from 'node:fs'
+import { fileURLToPath } from 'node:url'
+
+export const ROOT = fileURLToPath(new URL('../..', import.meta.url))
+
+export const PAGES = [
+  'README.md',
+  'CHANGELOG.md',
+  'examples/vitest/README.md',
+  ...readdirSync(`${ROOT}docs`).flatMap((name) => (name.endsWith('.md') ? [`docs/${name}`] : [])),
+]
+
+export interface Block {
+  readonly page: string
+  /** The nearest heading above the block. */
+  readonly heading: string
+  /** The number of earlier blocks under that heading. */
+  readonly nth: number
+  readonly language: string
+  readonly lines: readonly string[]
+  /** The `text` block that follows: the expected output of the last line. */
+  output?: string
+}
+
+/** The first rule that matches names the runner of a block. Scripts take what needs Java, root, several hosts or minutes. */
+const RUNNERS: readonly (readonly [runner: string, matches: (block: Block) => boolean])[] = [
+  ['test/docs/programs.test.ts', ({ language }) => language === 'ts'],
+  ['scripts/verify/clone.ts', ({ lines }) => lines[0]!.startsWith('npm ')],
+  ['scripts/verify/hosts/cluster.ts', ({ page }) => page === 'docs/cluster.md'],
+  ['scripts/verify/hosts/listeners.ts', ({ page }) => page === 'docs/listeners.md'],
+  ['scripts/verify/hosts/migration.ts', ({ page }) => page === 'docs/migration.md'],
+  ['scripts/verify/controller-changes.mjs', ({ heading }) => heading === 'Add and remove controllers'],
+  ['test/docs/command.test.ts', ({ page }) => page === 'docs/command.md'],
+  ['test/docs/sessions.test.ts', () => true],
+]
+
+export function runnerOf(block: Block): string {
+  return RUNNERS.find(([, matches]) => matches(block))![0]
+}
+
+export function readPage(page: string): string {
+  return readFileSync(`${ROOT}${page}`, 'utf8')
+}
+
+export function parseBlocks(page: string, text = readPage(page)): Block[] {
+  const blocks: Block[] = []
+  let heading = ''
+  for (const [, title, indent, language, code] of text.matchAll(/^#+ ([^\n]*)$|^( *)```(\w*)\n(.*?)\n *```$/gms)) {
+    const previous = blocks.at(-1)
+    if (title !== undefined) heading = title
+    else if (language === 'text' && previous?.language === 'sh' && previous.heading === heading && !previous.output) {
+      previous.output = code!
+    } else {
+      const lines = code!.split('\n').map((line) => line.slice(indent!.length))
+      const nth = previous?.heading === heading ? previous.nth + 1 : 0
+      blocks.push({ page, heading, nth, language: language!, lines })
+    }
+  }
+  return blocks
+}
+
+/** A page whose blocks a script takes one by one. coverage.test.ts finds the calls of `lines` in the script's source. */
+export class Page {
+  readonly #path: string
+  readonly #blocks: readonly Block[]
+
+  constructor(path: string) {
+    this.#path = path
+    this.#blocks = parseBlocks(path)
+  }
+
+  lines(heading: string, nth = 0): readonly string[] {
+    const block = this.#blocks.find((each) => each.heading === heading && each.nth === nth)
+    if (block === undefined) throw new Error(`${this.#path} has no block ${nth} under "${heading}"`)
+    return block.lines
+  }
+}
