@@ -17,7 +17,8 @@ const COUNTS = [10, 4]
 beforeAll(async () => {
   broker = await Broker.start({ memory: true, settings: { 'group.initial.rebalance.delay.ms': 0 } })
   client = await Client.connect(broker.port)
-  await millrace('topic create orders -p 2')
+  // The records are from 1970, so retention would delete them in a slow run.
+  await millrace('topic create orders -p 2 --config retention.ms=-1')
   const producer = await RecordsClient.connect({ host: '127.0.0.1', port: broker.port })
   for (const [partition, count] of COUNTS.entries()) {
     const records = Array.from({ length: count }, (_, n) => ({ value: Buffer.from(`${n}`), timestampMs: n * 1000 }))

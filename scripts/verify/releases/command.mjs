@@ -38,7 +38,9 @@ function inEarlierWords(output) {
 /** The exit code, then what was written, line by line. */
 export async function millrace(line, bootstrap, { interrupt, onOutput } = {}) {
   const remote = bootstrap === undefined ? [] : ['--bootstrap', bootstrap]
-  const child = spawn(process.execPath, [COMMAND, ...line.split(' '), ...remote], {
+  // This topic gets records from 1970, which the first retention check would delete in a run of more than 30 s.
+  const kept = line === 'topic create orders -p 2' ? ['--config', 'retention.ms=-1'] : []
+  const child = spawn(process.execPath, [COMMAND, ...line.split(' '), ...kept, ...remote], {
     stdio: ['ignore', 'pipe', 'pipe'],
   })
   const exited = once(child, 'close')
