@@ -1,4 +1,4 @@
-// Groups that Apache Kafka has left in the log, of kinds that are not coordinated here.
+// Groups that Apache Kafka has left in the log, of kinds that millrace does not coordinate.
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { Bench, bytes, SETTINGS } from './harness.ts'
@@ -18,7 +18,7 @@ test.each(['consumer', 'share', 'streams'] as const)('a %s group is neither expi
   logGroup(bench, kind)
   const logged = bench.log.length
   bench.pass(LONG_MS)
-  expect(bench.ask(42, 2, { groupsNames: ['g'] }).results[0].errorCode).toBe(ErrorCode.NonEmptyGroup)
+  expect(bench.request(42, 2, { groupsNames: ['g'] }).results[0].errorCode).toBe(ErrorCode.NonEmptyGroup)
   expect([bench.committed(0), bench.log.length]).toEqual([5, logged])
 
   logGroup(bench, kind, false)
@@ -26,7 +26,7 @@ test.each(['consumer', 'share', 'streams'] as const)('a %s group is neither expi
   expect([bench.committed(0), bench.memory.heldBytes]).toEqual([-1, 0])
 })
 
-test('classic consumers go on from the offsets of a consumer group, and the group is classic from then on', () => {
+test('classic consumers resume from the offsets of a consumer group, which then becomes classic', () => {
   const bench = new Bench()
   logGroup(bench, 'consumer')
   bench.commit({ 0: 5 })
@@ -41,5 +41,5 @@ test('classic consumers go on from the offsets of a consumer group, and the grou
 test('classic consumers cannot take the id of a share group', () => {
   const bench = new Bench()
   logGroup(bench, 'share')
-  expect(bench.answer(bench.join()).errorCode).toBe(ErrorCode.InconsistentGroupProtocol)
+  expect(bench.response(bench.join()).errorCode).toBe(ErrorCode.InconsistentGroupProtocol)
 })

@@ -1,5 +1,4 @@
-// A machine whose time, disk and clients are the test's: requests go in, answers are looked at; appends are durable at
-// once unless they are held.
+// A group machine whose clock, log and clients are the test's. Appends are durable at once unless they are held.
 
 import type { CoordinatorRecord, Marker, TransactionProducer } from '../../src/coordinator/contract.ts'
 import type { GroupEffects, GroupSettings } from '../../src/coordinator/groups/contract.ts'
@@ -9,8 +8,8 @@ import { type GroupMetadataValue, readGroupMetadataValue } from '../../src/wire/
 import { callerNamed } from '../model/callers.ts'
 import { readerOf } from '../wire/support/messages.ts'
 
-// biome-ignore lint/suspicious/noExplicitAny: answers are looked into field by field
-export type Answer = any
+// biome-ignore lint/suspicious/noExplicitAny: tests inspect responses field by field
+export type Response = any
 
 export const SETTINGS: GroupSettings = {
   groupMinSessionTimeoutMs: 6000,
@@ -52,7 +51,7 @@ interface LoggedRecord extends CoordinatorRecord {
 
 export class Bench {
   nowMs = 0
-  /** How far the wall clock is from what it should be. */
+  /** The offset of the wall clock from the true time. */
   jumpMs = 0
   readonly log: LoggedRecord[] = []
   readonly topicIds = new Map([['orders', ORDERS]])
@@ -65,7 +64,7 @@ export class Bench {
   #tokens = 0
   #members = 0
   memory!: CoordinatorMemory
-  readonly #answers = new Map<number, Answer>()
+  readonly #responses = new Map<number, Response>()
 
   constructor(settings: Partial<GroupSettings> = {}, groupBytesMax = Number.POSITIVE_INFINITY) {
     this.#groupBytesMax = groupBytesMax
@@ -73,7 +72,7 @@ export class Bench {
     this.restart()
   }
 
-  /** With what the log holds. */
+  /** Starts a new machine from the log. */
   restart(): void {
     const topics = {
       idOf: (name: string) => this.topicIds.get(name),
@@ -99,7 +98,7 @@ export class Bench {
     this.#settleAll()
   }
 
-  /** The token, for an answer that is not there yet. */
+  /** Returns the token, under which the response appears when it is sent. */
   send(apiKey: number, apiVersion: number, request: unknown): number {
     const token = ++this.#tokens
     this.#step({
@@ -113,12 +112,12 @@ export class Bench {
     return token
   }
 
-  answer(token: number): Answer {
-    return this.#answers.get(token)
+  response(token: number): Response {
+    return this.#responses.get(token)
   }
 
-  ask(apiKey: number, apiVersion: number, request: unknown): Answer {
-    return this.answer(this.send(apiKey, apiVersion, request))
+  request(apiKey: number, apiVersion: number, request: unknown): Response {
+    return this.response(this.send(apiKey, apiVersion, request))
   }
 
   gone(token: number): void {
@@ -129,7 +128,7 @@ export class Bench {
     this.#step({ type: 'metadata', grownTopicIds: [], deletedTopicIds: topicIds })
   }
 
-  /** Time goes on, and every deadline on the way comes. */
+  /** Advances the clock, and fires every deadline on the way. */
   pass(ms: number): void {
     const endMs = this.nowMs + ms
     while (this.#machine.nextDeadlineMs() <= endMs) {
@@ -139,7 +138,7 @@ export class Bench {
     this.nowMs = endMs
   }
 
-  /** The first held append has succeeded, or failed. */
+  /** Settles the oldest held append. */
   settle(error = 0): void {
     const { ticket, records } = this.#held.shift()!
     if (error === 0) this.log.push(...records)
@@ -150,7 +149,7 @@ export class Bench {
     return this.#held.length
   }
 
-  /** As metrics see them. */
+  /** Returns the committed offsets as the metrics see them. */
   everyCommitted(): string[] {
     const found: string[] = []
     this.#machine.forEachCommitted((group, topic, partition, offset) => {
@@ -180,9 +179,9 @@ export class Bench {
     })
   }
 
-  /** A dynamic member's two steps: it is given its id, and joins with it. */
+  /** Joins in a dynamic member's two steps: it gets its member id, and then joins with it. */
   joinDynamic(options: JoinOptions = {}): { id: string; token: number } {
-    const { memberId: id } = this.answer(this.join(options))
+    const { memberId: id } = this.response(this.join(options))
     return { id, token: this.join({ ...options, member: id }) }
   }
 
@@ -201,12 +200,12 @@ export class Bench {
 
   heartbeat(member: string, generation: number, instance: string | null = null, group = 'g'): number {
     const request = { groupId: group, generationId: generation, memberId: member, groupInstanceId: instance }
-    return this.ask(12, 4, request).errorCode
+    return this.request(12, 4, request).errorCode
   }
 
-  leave(...members: [member: string, instance?: string][]): Answer {
+  leave(...members: [member: string, instance?: string][]): Response {
     const named = members.map(([memberId, instance]) => ({ memberId, groupInstanceId: instance ?? null, reason: null }))
-    return this.ask(13, 5, { groupId: 'g', memberId: '', members: named })
+    return this.request(13, 5, { groupId: 'g', memberId: '', members: named })
   }
 
   commit(offsets: Record<number, number>, more: object = {}, version = 9, topic: object = {}): number {
@@ -227,7 +226,7 @@ export class Bench {
     return this.send(8, version, { ...base, topics, ...more })
   }
 
-  /** Offsets of partitions in a transaction of `producerId`. */
+  /** Commits offsets in a transaction of `producerId`. */
   commitPending(offsets: Record<number, number>, producerId = 1, more: object = {}): number {
     const partitions = Object.entries(offsets).map(([partition, committedOffset]) => ({
       partitionIndex: Number(partition),
@@ -241,7 +240,7 @@ export class Bench {
     })
   }
 
-  /** The producer's transaction ends. */
+  /** Sends the marker of the producer's transaction. */
   end(producerId: number, isCommit: boolean): number {
     const token = ++this.#tokens
     const epochs = { producerEpoch: 0, coordinatorEpoch: 0, coordinatorEpochMax: 0 }
@@ -250,29 +249,29 @@ export class Bench {
   }
 
   commitErrors(token: number): number[] | undefined {
-    return this.answer(token)?.topics[0].partitions.map((each: Answer) => each.errorCode)
+    return this.response(token)?.topics[0].partitions.map((each: Response) => each.errorCode)
   }
 
-  /** What is committed for the partition, -1 for nothing. */
+  /** Returns the partition's committed offset, or -1. */
   committed(partition: number, group = 'g'): number {
     return this.fetch([partition], group)[0].committedOffset
   }
 
-  fetch(partitionIndexes: number[], group = 'g', requireStable = false): Answer {
+  fetch(partitionIndexes: number[], group = 'g', requireStable = false): Response {
     const topics = [{ name: 'orders', topicId: ORDERS, partitionIndexes }]
     const groups = [{ groupId: group, memberId: null, memberEpoch: -1, topics }]
-    return this.ask(9, 8, { groupId: '', topics: null, groups, requireStable }).groups[0].topics[0].partitions
+    return this.request(9, 8, { groupId: '', topics: null, groups, requireStable }).groups[0].topics[0].partitions
   }
 
-  describe(group = 'g', version = 6): Answer {
-    return this.ask(15, version, { groups: [group], includeAuthorizedOperations: false }).groups[0]
+  describe(group = 'g', version = 6): Response {
+    return this.request(15, version, { groups: [group], includeAuthorizedOperations: false }).groups[0]
   }
 
-  /** A stable group of one dynamic member with generation 1. */
+  /** Makes a stable group of one dynamic member in generation 1. */
   stable(options: JoinOptions = {}): string {
     const { id, token } = this.joinDynamic(options)
     this.pass(SETTINGS.groupInitialRebalanceDelayMs)
-    this.sync(id, this.answer(token).generationId, { [id]: bytes(1) }, { protocolType: options.type ?? 'consumer' })
+    this.sync(id, this.response(token).generationId, { [id]: bytes(1) }, { protocolType: options.type ?? 'consumer' })
     return id
   }
 
@@ -282,8 +281,8 @@ export class Bench {
 
   readonly #effects: GroupEffects = {
     respond: (token: number, response: unknown): void => {
-      if (this.#answers.has(token)) throw new Error(`token ${token} is answered twice`)
-      this.#answers.set(token, response)
+      if (this.#responses.has(token)) throw new Error(`token ${token} gets two responses`)
+      this.#responses.set(token, response)
     },
     append: (ticket, records, transaction) => {
       this.#held.push({ ticket, records: records.map((record) => ({ ...record, transaction })) })

@@ -9,8 +9,8 @@ import { bytes, SETTINGS } from './harness.ts'
 const MEMBERS = 10_000
 const ROUNDS = 20
 
-test('heartbeats of 10,000 members move no timer and leave one small answer each', () => {
-  let answers = 0
+test('heartbeats of 10,000 members move no timer and get one response each', () => {
+  let responses = 0
   let members = 0
   const joined = new Map<number, string>()
   const machine = new GroupMachine({
@@ -23,7 +23,7 @@ test('heartbeats of 10,000 members move no timer and leave one small answer each
   const effects = {
     appendMarker: () => expect.unreachable(),
     respond(token: number, response: unknown): void {
-      answers++
+      responses++
       const { memberId, errorCode } = response as { memberId?: string; errorCode: number }
       errors += errorCode
       if (memberId) joined.set(token, memberId)
@@ -54,7 +54,7 @@ test('heartbeats of 10,000 members move no timer and leave one small answer each
     caller,
     request: { groupId: 'g', generationId: 1, memberId, groupInstanceId: null },
   }))
-  const before = answers
+  const before = responses
   const startedAt = performance.now()
   for (let round = 0; round < ROUNDS; round++) {
     nowMs += 1000
@@ -64,6 +64,6 @@ test('heartbeats of 10,000 members move no timer and leave one small answer each
   }
   const microseconds = ((performance.now() - startedAt) * 1000) / (ROUNDS * MEMBERS)
   process.stdout.write(`a heartbeat among ${MEMBERS} takes ${microseconds.toFixed(2)} µs\n`)
-  expect(answers - before).toBe(ROUNDS * MEMBERS)
+  expect(responses - before).toBe(ROUNDS * MEMBERS)
   expect(errors).toBe(0)
 })

@@ -1,4 +1,4 @@
-// What groups take of memory: counted as they come and go, and refused, when there is no more, to what would be new.
+// Groups account for their memory, and new state is rejected at the limit.
 import { expect, test } from 'vitest'
 import { subscribedTopicsOf } from '../../src/coordinator/groups/classic/consumer-protocol.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
@@ -6,89 +6,89 @@ import { Random } from '../kit/random.ts'
 import { Bench, bytes, subscription } from './harness.ts'
 
 const FULL = 1 << 20
-/** Up to here there is memory for what is new. */
-const KEPT_FROM_NEW = (FULL / 8) * 7
+/** The limit for new state. */
+const NEW_STATE_MAX = (FULL / 8) * 7
 
-/** Strangers ask to join groups of their own until there is no memory; returns how many were let in. */
-function fillWithStrangers(bench: Bench): number {
+/** New clients each join a new group until memory runs out. Returns how many were admitted. */
+function fillWithNewGroups(bench: Bench): number {
   for (let count = 0; ; count++) {
-    const answer = bench.answer(bench.join({ group: `stranger-${count}` }))
+    const response = bench.response(bench.join({ group: `stranger-${count}` }))
     expect(bench.memory.heldBytes).toBeLessThanOrEqual(FULL)
-    if (answer.errorCode === ErrorCode.MemberIdRequired) continue
-    expect([ErrorCode.CoordinatorNotAvailable, ErrorCode.GroupMaxSizeReached]).toContain(answer.errorCode)
+    if (response.errorCode === ErrorCode.MemberIdRequired) continue
+    expect([ErrorCode.CoordinatorNotAvailable, ErrorCode.GroupMaxSizeReached]).toContain(response.errorCode)
     return count
   }
 }
 
-/** As if other groups of the shard had the rest; returns how much that is. */
+/** Uses up the remaining memory, as other groups of the shard would. Returns how much that was. */
 function fill({ memory }: Bench): number {
   const rest = FULL - memory.heldBytes
   memory.add(rest)
   return rest
 }
 
-test('groups of strangers end where memory does, and when they do not come back it is free again', () => {
+test('new groups are admitted until memory runs out, and free it when their pending members expire', () => {
   const bench = new Bench({}, FULL)
-  const count = fillWithStrangers(bench)
+  const count = fillWithNewGroups(bench)
   expect(count).toBeGreaterThan(100)
   bench.pass(10_000)
   expect(bench.memory.heldBytes).toBe(0)
   expect(bench.describe('stranger-0').errorCode).toBe(ErrorCode.GroupIdNotFound)
-  expect(fillWithStrangers(bench)).toBe(count)
+  expect(fillWithNewGroups(bench)).toBe(count)
 })
 
-test('without memory a group takes no new member, and goes on with those it has', () => {
+test('without memory a group rejects new members and keeps serving its current ones', () => {
   const bench = new Bench({}, FULL)
   const id = bench.stable()
   fill(bench)
-  expect(bench.answer(bench.join()).errorCode).toBe(ErrorCode.GroupMaxSizeReached)
-  expect(bench.answer(bench.join({ instance: 'static' })).errorCode).toBe(ErrorCode.GroupMaxSizeReached)
+  expect(bench.response(bench.join()).errorCode).toBe(ErrorCode.GroupMaxSizeReached)
+  expect(bench.response(bench.join({ instance: 'static' })).errorCode).toBe(ErrorCode.GroupMaxSizeReached)
   expect(bench.heartbeat(id, 1)).toBe(0)
   const again = bench.join({ member: id })
-  expect(bench.answer(again)).toMatchObject({ errorCode: 0, generationId: 2 })
+  expect(bench.response(again)).toMatchObject({ errorCode: 0, generationId: 2 })
   bench.sync(id, 2, { [id]: bytes(1) })
   expect(bench.describe().groupState).toBe('Stable')
 })
 
-test('a static member that restarts takes its own place, memory or not', () => {
+test('a restarted static member replaces itself even without free memory', () => {
   const bench = new Bench({}, FULL)
   const first = bench.join({ instance: 'one' })
   bench.pass(3000)
-  const { memberId } = bench.answer(first)
+  const { memberId } = bench.response(first)
   bench.sync(memberId, 1, { [memberId]: bytes(1) }, { groupInstanceId: 'one' })
   fill(bench)
-  expect(bench.answer(bench.join({ instance: 'one' })).errorCode).toBe(0)
+  expect(bench.response(bench.join({ instance: 'one' })).errorCode).toBe(0)
 })
 
-test('a member that joins again with more than there is memory for stays what it was, and may ask again', () => {
+test('a member that rejoins with too much metadata is unchanged and can retry', () => {
   const bench = new Bench({}, FULL)
   const id = bench.stable()
   const more = { member: id, protocols: { range: new Uint8Array(FULL) } }
-  expect(bench.answer(bench.join(more)).errorCode).toBe(ErrorCode.CoordinatorNotAvailable)
+  expect(bench.response(bench.join(more)).errorCode).toBe(ErrorCode.CoordinatorNotAvailable)
   expect(bench.heartbeat(id, 1)).toBe(0)
   expect(bench.describe().groupState).toBe('Stable')
-  expect(bench.answer(bench.join({ member: id }))).toMatchObject({ errorCode: 0, generationId: 2 })
+  expect(bench.response(bench.join({ member: id }))).toMatchObject({ errorCode: 0, generationId: 2 })
 })
 
-test('when there is no memory for anything new, what is there may grow', () => {
+test('existing state may grow when there is no memory for new state', () => {
   const bench = new Bench({}, FULL)
   const id = bench.stable()
-  bench.memory.add(KEPT_FROM_NEW - bench.memory.heldBytes)
-  expect(bench.answer(bench.join({ group: 'other' })).errorCode).toBe(ErrorCode.CoordinatorNotAvailable)
-  expect(bench.answer(bench.join()).errorCode).toBe(ErrorCode.GroupMaxSizeReached)
+  bench.memory.add(NEW_STATE_MAX - bench.memory.heldBytes)
+  expect(bench.response(bench.join({ group: 'other' })).errorCode).toBe(ErrorCode.CoordinatorNotAvailable)
+  expect(bench.response(bench.join()).errorCode).toBe(ErrorCode.GroupMaxSizeReached)
   const again = bench.join({ member: id, protocols: { range: subscription('orders', 'payments') } })
-  expect(bench.answer(again)).toMatchObject({ errorCode: 0, generationId: 2 })
-  expect(bench.answer(bench.sync(id, 2, { [id]: new Uint8Array(1000) })).errorCode).toBe(0)
+  expect(bench.response(again)).toMatchObject({ errorCode: 0, generationId: 2 })
+  expect(bench.response(bench.sync(id, 2, { [id]: new Uint8Array(1000) })).errorCode).toBe(0)
 })
 
-test('without memory an id that nobody knows is told so', () => {
+test('without memory an unknown member still gets UNKNOWN_MEMBER_ID', () => {
   const bench = new Bench({}, FULL)
   bench.stable()
   fill(bench)
-  expect(bench.answer(bench.join({ member: 'nobody' })).errorCode).toBe(ErrorCode.UnknownMemberId)
+  expect(bench.response(bench.join({ member: 'nobody' })).errorCode).toBe(ErrorCode.UnknownMemberId)
 })
 
-test('of members with too many topics, alone or together, the subscriptions are not known', () => {
+test('subscriptions are unknown if one member, or all together, name too many topics', () => {
   const named = (letter: string, count: number) => {
     const metadata = Buffer.alloc(10 + 10 * count, 0xff)
     metadata.writeInt16BE(0, 0)
@@ -106,21 +106,21 @@ test('of members with too many topics, alone or together, the subscriptions are 
   bench.joinDynamic({ protocols: { range: named('b', 60_000) } })
   const heldBytes = bench.memory.heldBytes
   bench.pass(6000)
-  expect(bench.answer(one.token).generationId).toBe(1)
+  expect(bench.response(one.token).generationId).toBe(1)
   expect(bench.memory.heldBytes).toBe(heldBytes)
 })
 
-test('an assignment that there is no memory for is given to nobody', () => {
+test('an assignment that does not fit into memory starts another rebalance', () => {
   const bench = new Bench({}, FULL)
   const { id, token } = bench.joinDynamic()
   bench.pass(3000)
-  expect(bench.answer(token).generationId).toBe(1)
+  expect(bench.response(token).generationId).toBe(1)
   const sync = bench.sync(id, 1, { [id]: new Uint8Array(FULL) })
-  expect(bench.answer(sync).errorCode).toBe(ErrorCode.CoordinatorNotAvailable)
+  expect(bench.response(sync).errorCode).toBe(ErrorCode.CoordinatorNotAvailable)
   expect(bench.describe().groupState).toBe('PreparingRebalance')
 })
 
-test('without memory offsets that are there are renewed, and others are not taken', () => {
+test('without memory existing offsets can be updated, and new ones are rejected', () => {
   const bench = new Bench({}, FULL)
   bench.commit({ 0: 1 })
   const rest = fill(bench)
@@ -136,7 +136,7 @@ test('without memory offsets that are there are renewed, and others are not take
   expect(bench.commitErrors(bench.commit({ 7: 1 }))).toEqual([0])
 })
 
-test('what the log holds is loaded, however much it is', () => {
+test('the whole log is loaded even if it exceeds the memory limit', () => {
   const bench = new Bench({}, FULL)
   const partitions = Array.from({ length: 5000 }, (_, partition) => partition)
   bench.memory.add(-2 * FULL)
@@ -147,15 +147,15 @@ test('what the log holds is loaded, however much it is', () => {
   expect(bench.commitErrors(bench.commit({ 5000: 1 }))).toEqual([ErrorCode.CoordinatorNotAvailable])
 })
 
-test('positions of a million partitions in one request are refused', () => {
+test('an OffsetFetch for a million partitions is rejected', () => {
   const bench = new Bench()
   const topics = [{ name: 'orders', topicId: '', partitionIndexes: Array.from({ length: 1e6 }, (_, index) => index) }]
   const groups = [{ groupId: 'g', memberId: null, memberEpoch: -1, topics }]
-  const answer = bench.ask(9, 8, { groupId: '', topics: null, groups, requireStable: false })
-  expect(answer.groups).toEqual([{ groupId: 'g', topics: [], errorCode: ErrorCode.InvalidRequest }])
+  const response = bench.request(9, 8, { groupId: '', topics: null, groups, requireStable: false })
+  expect(response.groups).toEqual([{ groupId: 'g', topics: [], errorCode: ErrorCode.InvalidRequest }])
 })
 
-test('a group that lives on is counted as at first when members and offsets have come and gone', () => {
+test('a group’s memory returns to its earlier size after members and offsets have come and gone', () => {
   const bench = new Bench()
   const options = { sessionMs: 60_000, protocols: { range: subscription('payments') } }
   const stays = bench.stable(options)
@@ -179,12 +179,12 @@ test('a group that lives on is counted as at first when members and offsets have
   bench.pass(6000)
   bench.sync(stays, 3, { [stays]: bytes(1) })
   expect(bench.describe().groupState).toBe('Stable')
-  bench.ask(47, 0, { groupId: 'g', topics: [{ name: 'orders', partitions: [{ partitionIndex: 1 }] }] })
+  bench.request(47, 0, { groupId: 'g', topics: [{ name: 'orders', partitions: [{ partitionIndex: 1 }] }] })
   expect(bench.committed(1)).toBe(-1)
   expect(bench.memory.heldBytes).toBe(heldBytes)
 })
 
-test.each([1, 2, 3, 4, 5])('whatever groups have done, when all are gone nothing is held: seed %d', (seed) => {
+test.each([1, 2, 3, 4, 5])('no memory is held once all groups are gone: seed %d', (seed) => {
   const random = new Random(seed)
   const bench = new Bench({ offsetsRetentionMs: 50_000 })
   const known: { group: string; id: string }[] = []
@@ -197,7 +197,7 @@ test.each([1, 2, 3, 4, 5])('whatever groups have done, when all are gone nothing
     () => bench.sync(oneOf().id, 1 + random.below(6), { [oneOf().id]: new Uint8Array(random.below(50)) }),
     () => bench.commit({ [random.below(5)]: 1 }, { groupId: `g${random.below(3)}` }),
     () => bench.leave([oneOf().id]),
-    () => void bench.ask(42, 2, { groupsNames: [`g${random.below(3)}`] }),
+    () => void bench.request(42, 2, { groupsNames: [`g${random.below(3)}`] }),
     () => bench.pass(random.below(15_000)),
     () => {
       bench.holds = !bench.holds

@@ -4,11 +4,11 @@ import { Bench, ORDERS } from './harness.ts'
 
 const OTHER_ID = 'otherAAAAAAAAAAAAAAAAA'
 
-test('a commit is answered and found when it is durable', () => {
+test('a commit is acknowledged and visible once it is durable', () => {
   const bench = new Bench()
   bench.holds = true
   const token = bench.commit({ 0: 42 })
-  expect(bench.answer(token)).toBeUndefined()
+  expect(bench.response(token)).toBeUndefined()
   expect(bench.committed(0)).toBe(-1)
   bench.settle()
   expect(bench.commitErrors(token)).toEqual([0])
@@ -18,7 +18,7 @@ test('a commit is answered and found when it is durable', () => {
   expect(bench.fetch([0])).toEqual([found])
 })
 
-test('a commit that the log refuses is not there', () => {
+test('a commit whose append fails has no effect', () => {
   const bench = new Bench()
   bench.commit({ 0: 1 })
   bench.holds = true
@@ -29,18 +29,18 @@ test('a commit that the log refuses is not there', () => {
   expect(bench.committed(1)).toBe(-1)
 })
 
-test('a fetch that must be stable waits for what is being written', () => {
+test('a fetch with requireStable waits for the commits in flight', () => {
   const bench = new Bench()
   bench.holds = true
   bench.commit({ 0: 7 })
   const topics = [{ name: 'orders', topicId: ORDERS, partitionIndexes: [0] }]
   const token = bench.send(9, 7, { groupId: 'g', topics, groups: [], requireStable: true })
-  expect(bench.answer(token)).toBeUndefined()
+  expect(bench.response(token)).toBeUndefined()
   bench.settle()
-  expect(bench.answer(token).topics[0].partitions[0].committedOffset).toBe(7)
+  expect(bench.response(token).topics[0].partitions[0].committedOffset).toBe(7)
 })
 
-test('metrics see what is durable, of the topic that has the name now', () => {
+test('metrics see the durable offsets of the topic that has the name now', () => {
   const bench = new Bench()
   bench.commit({ 0: 3, 1: 4 })
   bench.commit({ 0: 9 }, { groupId: 'h' })
@@ -56,24 +56,19 @@ test('metrics see what is durable, of the topic that has the name now', () => {
 })
 
 test.each([
-  [
-    'a generation of a group that is not there',
-    { groupId: 'x', generationIdOrMemberEpoch: 1 },
-    8,
-    ErrorCode.IllegalGeneration,
-  ],
+  ['a generation for an unknown group', { groupId: 'x', generationIdOrMemberEpoch: 1 }, 8, ErrorCode.IllegalGeneration],
   ['the same from version 9 on', { groupId: 'x', generationIdOrMemberEpoch: 1 }, 9, ErrorCode.GroupIdNotFound],
-  ['no member where there are members', {}, 9, ErrorCode.UnknownMemberId],
+  ['no member id for a group with members', {}, 9, ErrorCode.UnknownMemberId],
   ['an unknown member', { memberId: 'x', generationIdOrMemberEpoch: 1 }, 9, ErrorCode.UnknownMemberId],
   ['another generation', { memberId: 'client-1', generationIdOrMemberEpoch: 2 }, 9, ErrorCode.IllegalGeneration],
-  ['all as it should be', { memberId: 'client-1', generationIdOrMemberEpoch: 1 }, 9, ErrorCode.None],
+  ['valid fields', { memberId: 'client-1', generationIdOrMemberEpoch: 1 }, 9, ErrorCode.None],
 ])('a commit with %s', (_what, more, version, errorCode) => {
   const bench = new Bench()
   bench.stable()
   expect(bench.commitErrors(bench.commit({ 0: 1 }, more, version))).toEqual([errorCode])
 })
 
-test('a commit while the assignment is awaited is refused, while members gather it is not', () => {
+test('a commit is rejected during CompletingRebalance, but not during PreparingRebalance', () => {
   const bench = new Bench()
   const { id } = bench.joinDynamic()
   bench.pass(3000)
@@ -87,7 +82,7 @@ test('a commit while the assignment is awaited is refused, while members gather 
   expect(commit()).toEqual([0])
 })
 
-test('metadata that is too long is refused, its neighbours are not', () => {
+test('only the partition whose metadata is too long is rejected', () => {
   const bench = new Bench()
   const partition = { committedOffset: 1, committedLeaderEpoch: -1 }
   const partitions = [
@@ -99,7 +94,7 @@ test('metadata that is too long is refused, its neighbours are not', () => {
   expect(bench.fetch([0, 1])).toMatchObject([{ committedOffset: -1 }, { committedOffset: 1, metadata: '' }])
 })
 
-test('a topic that is not there is refused, by name or by id', () => {
+test('an unknown topic is rejected, by name or by id', () => {
   const bench = new Bench()
   expect(bench.commitErrors(bench.commit({ 0: 1 }, {}, 9, { name: 'none' }))).toEqual([
     ErrorCode.UnknownTopicOrPartition,
@@ -109,11 +104,11 @@ test('a topic that is not there is refused, by name or by id', () => {
   expect(bench.committed(0)).toBe(1)
 })
 
-test('all offsets of a group, in the three forms of the answer', () => {
+test('all offsets of a group can be fetched in each of the three response formats', () => {
   const bench = new Bench()
   bench.commit({ 0: 10, 3: 13 })
   const fetchAll = (version: number, groupId = 'g') =>
-    bench.ask(9, version, {
+    bench.request(9, version, {
       groupId,
       topics: null,
       groups: [{ groupId, memberId: null, memberEpoch: -1, topics: null }],
@@ -126,17 +121,17 @@ test('all offsets of a group, in the three forms of the answer', () => {
   expect(fetchAll(9, 'none').groups).toMatchObject([{ groupId: 'none', topics: [], errorCode: 0 }])
 })
 
-test('a fetch by an id that nobody knows', () => {
+test('a fetch by an unknown topic id returns UNKNOWN_TOPIC_ID', () => {
   const bench = new Bench()
   const topics = [{ name: '', topicId: OTHER_ID, partitionIndexes: [0] }]
   const groups = [{ groupId: 'g', memberId: null, memberEpoch: -1, topics }]
-  const answer = bench.ask(9, 10, { groupId: '', topics: null, groups, requireStable: false })
-  expect(answer.groups[0].topics[0].partitions).toMatchObject([
+  const response = bench.request(9, 10, { groupId: '', topics: null, groups, requireStable: false })
+  expect(response.groups[0].topics[0].partitions).toMatchObject([
     { committedOffset: -1, errorCode: ErrorCode.UnknownTopicId },
   ])
 })
 
-test('a topic that is created again does not inherit, whether or not the machine heard of it', () => {
+test('a recreated topic inherits no offsets, with or without the metadata event', () => {
   const bench = new Bench()
   bench.commit({ 0: 1 })
   bench.topicIds.set('orders', OTHER_ID)
@@ -151,7 +146,7 @@ test('a topic that is created again does not inherit, whether or not the machine
   expect(bench.committed(0)).toBe(-1)
 })
 
-test('a commit that is under way when its topic goes, goes with it', () => {
+test('a commit in flight is deleted with its topic', () => {
   const bench = new Bench()
   bench.holds = true
   bench.commit({ 0: 1 })
@@ -163,9 +158,9 @@ test('a commit that is under way when its topic goes, goes with it', () => {
 })
 
 const deleteOffset = (bench: Bench, name = 'orders', groupId = 'g') =>
-  bench.ask(47, 0, { groupId, topics: [{ name, partitions: [{ partitionIndex: 0 }] }] })
+  bench.request(47, 0, { groupId, topics: [{ name, partitions: [{ partitionIndex: 0 }] }] })
 
-test('OffsetDelete takes what the group does not consume', () => {
+test('OffsetDelete deletes the offsets of topics that the group does not consume', () => {
   const bench = new Bench()
   expect(deleteOffset(bench).errorCode).toBe(ErrorCode.GroupIdNotFound)
   expect(deleteOffset(bench, 'orders', '').errorCode).toBe(ErrorCode.InvalidGroupId)
@@ -176,7 +171,7 @@ test('OffsetDelete takes what the group does not consume', () => {
   expect(bench.committed(0)).toBe(-1)
 })
 
-test('OffsetDelete of a topic that members are subscribed to is refused', () => {
+test('OffsetDelete is rejected for a subscribed topic', () => {
   const bench = new Bench()
   const id = bench.stable()
   bench.commit({ 0: 1 }, { memberId: id, generationIdOrMemberEpoch: 1 })
@@ -185,13 +180,13 @@ test('OffsetDelete of a topic that members are subscribed to is refused', () => 
   expect(deleteOffset(bench).topics[0].partitions[0].errorCode).toBe(0)
 })
 
-test('OffsetDelete of a group with members of another kind is refused', () => {
+test('OffsetDelete is rejected for an active group of another protocol type', () => {
   const bench = new Bench()
   bench.stable({ type: 'connect' })
   expect(deleteOffset(bench).errorCode).toBe(ErrorCode.NonEmptyGroup)
 })
 
-test('a commit of version 2 to 4 may say how long it lasts', () => {
+test('a commit of version 2 to 4 can set its retention time', () => {
   const bench = new Bench()
   bench.commit({ 0: 1 }, { retentionTimeMs: 25_000 }, 4)
   bench.restart()

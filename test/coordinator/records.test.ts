@@ -1,4 +1,4 @@
-// The log as other versions of Kafka wrote it, and as nobody did.
+// Records that other versions of Kafka wrote, and corrupt ones.
 import { expect, test } from 'vitest'
 import { subscribedTopicsOf } from '../../src/coordinator/groups/classic/consumer-protocol.ts'
 import { groupTombstone, offsetRecord, readGroupRecord } from '../../src/coordinator/groups/group-records.ts'
@@ -16,7 +16,7 @@ const VALUE = {
 }
 const OFFSET = { topic: 'orders', partition: 0, value: VALUE }
 
-test('an offset of before there were topic ids is one of the topic that there is', () => {
+test('an offset without a topic id belongs to the topic that has its name now', () => {
   const bench = new Bench()
   bench.log.push(offsetRecord('g', { ...OFFSET, value: { ...VALUE, topicId: ZERO_UUID } }))
   bench.restart()
@@ -25,27 +25,27 @@ test('an offset of before there were topic ids is one of the topic that there is
   expect(bench.committed(0)).toBe(-1)
 })
 
-test('a key of before Kafka 0.9 reads like one of today', () => {
+test('a key from before Kafka 0.9 is read like a current one', () => {
   const { key, value } = offsetRecord('g', OFFSET)
   key[1] = 0
   expect(readGroupRecord(key, value)).toEqual({ type: 'offset', group: 'g', ...OFFSET })
 })
 
-test('records of other kinds of groups are passed over', () => {
+test('records of other kinds of groups are skipped', () => {
   const bench = new Bench()
   bench.log.push({ key: bytes(0, 3, 0, 1, 103), value: bytes(0, 0, 0, 0, 0, 1) })
   bench.restart()
-  expect(bench.ask(16, 5, { statesFilter: [], typesFilter: [] }).groups).toEqual([])
+  expect(bench.request(16, 5, { statesFilter: [], typesFilter: [] }).groups).toEqual([])
 })
 
-test('a value of a version that nobody has is an error', () => {
+test('a value of an unknown version is an error', () => {
   const { key } = offsetRecord('g', OFFSET)
   expect(() => readGroupRecord(key, bytes(0, 5, 0))).toThrow(DecodeError)
   expect(() => readGroupRecord(key, bytes(0, 4, 0))).toThrow(DecodeError)
   expect(() => readGroupRecord(bytes(0, 1, 0), null)).toThrow(DecodeError)
 })
 
-test('tombstones of what is not there change nothing; one of a group leaves its offsets', () => {
+test('tombstones of unknown keys change nothing, and a group’s tombstone leaves its offsets', () => {
   const bench = new Bench()
   bench.log.push(groupTombstone('g'), offsetRecord('g', { ...OFFSET, value: null }))
   bench.log.push(offsetRecord('g', OFFSET), groupTombstone('g'))
@@ -54,7 +54,7 @@ test('tombstones of what is not there change nothing; one of a group leaves its 
   expect(bench.describe()).toMatchObject({ groupState: 'Empty', protocolType: '' })
 })
 
-test('a subscription is read as far as its topics, and is none if it is not one', () => {
+test('a subscription is decoded up to its topics, and invalid bytes give null', () => {
   expect(subscribedTopicsOf(subscription('a', 'bc'))).toEqual(['a', 'bc'])
   for (const not of [
     bytes(),

@@ -1,10 +1,10 @@
-// How groups and offsets go, and how operators see groups.
+// The deletion and expiry of groups and offsets, DescribeGroups and ListGroups.
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { Bench, bytes, subscription } from './harness.ts'
 
 const deleteGroup = (bench: Bench, groupId = 'g'): number =>
-  bench.ask(42, 2, { groupsNames: [groupId] }).results[0].errorCode
+  bench.request(42, 2, { groupsNames: [groupId] }).results[0].errorCode
 
 test('a group without members is deleted with its offsets', () => {
   const bench = new Bench()
@@ -20,50 +20,50 @@ test('a group without members is deleted with its offsets', () => {
   expect(bench.committed(0)).toBe(-1)
 })
 
-test('while it is being deleted nobody gets in, and if the log refuses it is back', () => {
+test('a group that is being deleted rejects requests, and is restored if the append fails', () => {
   const bench = new Bench()
   bench.commit({ 0: 1 })
   bench.holds = true
   const token = bench.send(42, 2, { groupsNames: ['g'] })
   expect(bench.describe().groupState).toBe('Dead')
-  expect(bench.answer(bench.join()).errorCode).toBe(ErrorCode.CoordinatorNotAvailable)
+  expect(bench.response(bench.join()).errorCode).toBe(ErrorCode.CoordinatorNotAvailable)
   expect(bench.commitErrors(bench.commit({ 0: 2 }))).toEqual([ErrorCode.CoordinatorNotAvailable])
   expect(bench.heartbeat('x', 1)).toBe(ErrorCode.CoordinatorNotAvailable)
-  expect(bench.answer(bench.sync('x', 1)).errorCode).toBe(ErrorCode.CoordinatorNotAvailable)
+  expect(bench.response(bench.sync('x', 1)).errorCode).toBe(ErrorCode.CoordinatorNotAvailable)
   expect(bench.leave(['x']).errorCode).toBe(ErrorCode.CoordinatorNotAvailable)
   expect(deleteGroup(bench)).toBe(ErrorCode.CoordinatorNotAvailable)
   expect(bench.committed(0)).toBe(1)
   bench.settle(ErrorCode.NotLeaderOrFollower)
   bench.settle(ErrorCode.NotLeaderOrFollower)
-  expect(bench.answer(token).results[0].errorCode).toBe(ErrorCode.NotCoordinator)
+  expect(bench.response(token).results[0].errorCode).toBe(ErrorCode.NotCoordinator)
   expect(bench.describe().groupState).toBe('Empty')
   expect(bench.committed(0)).toBe(1)
 })
 
-test('a commit that is under way when its group is deleted is deleted too', () => {
+test('a commit in flight is deleted with its group', () => {
   const bench = new Bench()
   bench.holds = true
   bench.commit({ 0: 1 })
   const token = bench.send(42, 2, { groupsNames: ['g'] })
   while (bench.heldCount > 0) bench.settle()
-  expect(bench.answer(token).results[0].errorCode).toBe(0)
+  expect(bench.response(token).results[0].errorCode).toBe(0)
   bench.restart()
   expect(bench.committed(0)).toBe(-1)
 })
 
-test('what a deletion writes comes in batches that the log takes', () => {
+test('the tombstones of a deletion are split into batches within message.max.bytes', () => {
   const bench = new Bench({ batchBytesMax: 1000 })
   bench.commit(Object.fromEntries(Array.from({ length: 30 }, (_, partition) => [partition, 1])))
   bench.holds = true
   const token = bench.send(42, 2, { groupsNames: ['g'] })
-  // Each takes up to 85 bytes; and the group's own comes last.
+  // Each offset's tombstone takes up to 85 bytes. The group's tombstone is the last batch.
   expect(bench.heldCount).toBe(3 + 1)
   while (bench.heldCount > 0) bench.settle()
-  expect(bench.answer(token).results[0].errorCode).toBe(0)
+  expect(bench.response(token).results[0].errorCode).toBe(0)
   expect(bench.committed(29)).toBe(-1)
 })
 
-test('offsets of a group that never had members expire by their own age', () => {
+test('offsets of a group that never had members expire by their commit time', () => {
   const bench = new Bench()
   bench.commit({ 0: 1 })
   bench.pass(60_000)
@@ -75,7 +75,7 @@ test('offsets of a group that never had members expire by their own age', () => 
   expect(bench.describe().errorCode).toBe(ErrorCode.GroupIdNotFound)
 })
 
-test('offsets of a group expire by how long it has been empty, also over a restart', () => {
+test('offsets expire by how long their group has been empty, across a restart too', () => {
   const bench = new Bench()
   const id = bench.stable()
   bench.commit({ 0: 1 }, { memberId: id, generationIdOrMemberEpoch: 1 })
@@ -94,7 +94,7 @@ test('offsets of a group expire by how long it has been empty, also over a resta
   expect(bench.describe().errorCode).toBe(ErrorCode.GroupIdNotFound)
 })
 
-test('a consumer group that lives loses the offsets of topics that it has turned away from', () => {
+test('an active consumer group loses the offsets of topics that it no longer subscribes to', () => {
   const bench = new Bench()
   bench.topicIds.set('other', 'otherAAAAAAAAAAAAAAAAA')
   const id = bench.stable()
@@ -105,11 +105,11 @@ test('a consumer group that lives loses the offsets of topics that it has turned
     bench.pass(5000)
     bench.heartbeat(id, 1)
   }
-  const { topics } = bench.ask(9, 5, { groupId: 'g', topics: null, groups: [], requireStable: false })
+  const { topics } = bench.request(9, 5, { groupId: 'g', topics: null, groups: [], requireStable: false })
   expect(topics.map((each: { name: string }) => each.name)).toEqual(['orders'])
 })
 
-test('a group of another kind loses nothing while it lives', () => {
+test('an active group of another protocol type loses no offsets', () => {
   const bench = new Bench()
   const id = bench.stable({ type: 'connect' })
   bench.commit({ 0: 1 }, { memberId: id, generationIdOrMemberEpoch: 1 })
@@ -138,7 +138,7 @@ test('a group is described in each of its states', () => {
     errorCode: ErrorCode.GroupIdNotFound,
     errorMessage: 'Group g not found.',
   })
-  // The longest id: a text with more around it could not be read.
+  // With the longest id, a message that quoted it in full would exceed the limit of a string.
   expect(bench.describe('g'.repeat(32_767), 6).errorMessage!.length).toBeLessThan(32_767)
   const { id } = bench.joinDynamic()
   expect(bench.describe().groupState).toBe('PreparingRebalance')
@@ -163,18 +163,18 @@ test('a group is described in each of its states', () => {
   })
 })
 
-test('groups are listed by state and type, whatever the case', () => {
+test('groups are filtered by state and type, ignoring case', () => {
   const bench = new Bench()
   bench.stable()
   bench.commit({ 0: 1 }, { groupId: 'simple' })
   const list = (statesFilter: string[], typesFilter: string[]): string[] =>
-    bench.ask(16, 5, { statesFilter, typesFilter }).groups.map((each: { groupId: string }) => each.groupId)
+    bench.request(16, 5, { statesFilter, typesFilter }).groups.map((each: { groupId: string }) => each.groupId)
   expect(list([], [])).toEqual(['g', 'simple'])
   expect(list(['stable'], [])).toEqual(['g'])
   expect(list(['EMPTY', 'Dead'], [])).toEqual(['simple'])
   expect(list([], ['Classic'])).toEqual(['g', 'simple'])
   expect(list([], ['consumer'])).toEqual([])
-  expect(bench.ask(16, 5, { statesFilter: [], typesFilter: [] }).groups[0]).toEqual({
+  expect(bench.request(16, 5, { statesFilter: [], typesFilter: [] }).groups[0]).toEqual({
     groupId: 'g',
     protocolType: 'consumer',
     groupState: 'Stable',

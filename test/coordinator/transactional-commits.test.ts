@@ -1,4 +1,4 @@
-// Positions in transactions: pending until the marker, whatever else happens to the group meanwhile.
+// Transactional offsets are pending until the marker, whatever else happens to the group meanwhile.
 import { describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { ZERO_UUID } from '../../src/model/uuid.ts'
@@ -6,7 +6,7 @@ import { Bench, bytes, ORDERS, SETTINGS } from './harness.ts'
 
 const { None, UnstableOffsetCommit } = ErrorCode
 
-/** What a client gets that wants to know, and one that does not mind transactions: an offset, or an error. */
+/** Returns what a fetch gets with and without `requireStable`. */
 function seen(bench: Bench, partition = 0): [stable: string | number, any: number] {
   const [stable] = bench.fetch([partition], 'g', true)
   if (stable.errorCode !== None) expect(stable).toMatchObject({ committedOffset: -1, committedLeaderEpoch: -1 })
@@ -17,34 +17,31 @@ function seen(bench: Bench, partition = 0): [stable: string | number, any: numbe
 test.each([
   [true, 20],
   [false, 10],
-])(
-  'offsets of a transaction count from its end on, if it is committed (%s), also after restarts',
-  (isCommit, offset) => {
-    const bench = new Bench()
-    bench.commit({ 0: 10, 1: 11 })
-    expect(bench.commitErrors(bench.commitPending({ 0: 20 }))).toEqual([None])
-    expect([seen(bench), seen(bench, 1)]).toEqual([
-      ['unstable', 10],
-      [11, 11],
-    ])
-    bench.restart()
-    expect(seen(bench)).toEqual(['unstable', 10])
-    // A transaction of somebody else.
-    bench.end(2, isCommit)
-    expect(seen(bench)).toEqual(['unstable', 10])
-    expect(bench.answer(bench.end(1, isCommit))).toBe(None)
-    expect(seen(bench)).toEqual([offset, offset])
-    bench.restart()
-    expect(seen(bench)).toEqual([offset, offset])
-  },
-)
+])('transactional offsets take effect with a commit marker (%s), across restarts too', (isCommit, offset) => {
+  const bench = new Bench()
+  bench.commit({ 0: 10, 1: 11 })
+  expect(bench.commitErrors(bench.commitPending({ 0: 20 }))).toEqual([None])
+  expect([seen(bench), seen(bench, 1)]).toEqual([
+    ['unstable', 10],
+    [11, 11],
+  ])
+  bench.restart()
+  expect(seen(bench)).toEqual(['unstable', 10])
+  // This marker ends another producer's transaction.
+  bench.end(2, isCommit)
+  expect(seen(bench)).toEqual(['unstable', 10])
+  expect(bench.response(bench.end(1, isCommit))).toBe(None)
+  expect(seen(bench)).toEqual([offset, offset])
+  bench.restart()
+  expect(seen(bench)).toEqual([offset, offset])
+})
 
 describe('the record that is later in the log wins', () => {
   const steps = {
     plain: (bench: Bench) => bench.commit({ 0: 30 }),
     deleted: (bench: Bench) => {
       const topics = [{ name: 'orders', partitions: [{ partitionIndex: 0 }] }]
-      expect(bench.ask(47, 0, { groupId: 'g', topics })).toMatchObject({ errorCode: None })
+      expect(bench.request(47, 0, { groupId: 'g', topics })).toMatchObject({ errorCode: None })
     },
     one: (bench: Bench) => bench.commitPending({ 0: 10 }, 1),
     two: (bench: Bench) => bench.commitPending({ 0: 20 }, 2),
@@ -76,7 +73,7 @@ describe('the record that is later in the log wins', () => {
     }
   })
 
-  test('and what lost is unstable until its end, as long as there is something', () => {
+  test('and a superseded offset is unstable until its transaction ends or it is deleted', () => {
     for (const isMoved of [false, true]) {
       const bench = new Bench()
       bench.commitPending({ 0: 10 })
@@ -90,12 +87,12 @@ describe('the record that is later in the log wins', () => {
   })
 })
 
-test('all offsets that are stable: those that a transaction may change are named', () => {
+test('a stable fetch of all offsets marks those that a transaction may change', () => {
   const bench = new Bench()
   bench.commit({ 0: 10, 1: 11 })
   bench.commitPending({ 0: 20, 2: 22 })
   const groups = [{ groupId: 'g', memberId: null, memberEpoch: -1, topics: null }]
-  const { topics } = bench.ask(9, 8, { groupId: '', topics: null, groups, requireStable: true }).groups[0]
+  const { topics } = bench.request(9, 8, { groupId: '', topics: null, groups, requireStable: true }).groups[0]
   expect(topics).toMatchObject([
     {
       partitions: [
@@ -106,21 +103,21 @@ test('all offsets that are stable: those that a transaction may change are named
   ])
 })
 
-test('the end is told when it is in the log, and not before; one that the log refuses comes again', () => {
+test('a marker gets its response only once it is committed, and can be retried after a failed append', () => {
   const bench = new Bench()
   bench.commitPending({ 0: 20 })
   bench.holds = true
-  const refused = bench.end(1, true)
-  expect(bench.answer(refused)).toBeUndefined()
+  const rejected = bench.end(1, true)
+  expect(bench.response(rejected)).toBeUndefined()
   bench.settle(ErrorCode.NotEnoughReplicas)
-  expect(bench.answer(refused)).toBe(ErrorCode.NotEnoughReplicas)
+  expect(bench.response(rejected)).toBe(ErrorCode.NotEnoughReplicas)
   const token = bench.end(1, true)
-  expect([bench.committed(0), bench.answer(token)]).toEqual([-1, undefined])
+  expect([bench.committed(0), bench.response(token)]).toEqual([-1, undefined])
   bench.settle()
-  expect([bench.committed(0), bench.answer(token)]).toEqual([20, None])
+  expect([bench.committed(0), bench.response(token)]).toEqual([20, None])
 })
 
-test('offsets that the log refuses are not pending', () => {
+test('offsets whose append fails are not pending', () => {
   const bench = new Bench()
   bench.holds = true
   const token = bench.commitPending({ 0: 20 })
@@ -132,7 +129,7 @@ test('offsets that the log refuses are not pending', () => {
   expect(bench.memory.heldBytes).toBe(0)
 })
 
-test('nothing expires that a transaction may still bring: neither the offset nor the group', () => {
+test('neither an offset nor its group expires while a transaction may change it', () => {
   const bench = new Bench()
   bench.commit({ 0: 10, 1: 11 })
   bench.commitPending({ 0: 20 })
@@ -149,11 +146,11 @@ test('nothing expires that a transaction may still bring: neither the offset nor
   expect(bench.memory.heldBytes).toBe(0)
 })
 
-test('with its group or its topic an offset goes for good, though its transaction is committed', () => {
+test('a pending offset is deleted with its group or topic, even if its transaction commits', () => {
   for (const isGroup of [true, false]) {
     const bench = new Bench()
     bench.commitPending({ 0: 20 })
-    if (isGroup) expect(bench.ask(42, 2, { groupsNames: ['g'] }).results[0].errorCode).toBe(None)
+    if (isGroup) expect(bench.request(42, 2, { groupsNames: ['g'] }).results[0].errorCode).toBe(None)
     else bench.topicsDeleted(ORDERS)
     bench.end(1, true)
     expect(bench.memory.heldBytes).toBe(0)
@@ -167,21 +164,21 @@ describe('a member', () => {
   const member = { memberId: 'client-1', generationId: 1 }
 
   test.each([
-    ['that nobody names may always commit', {}, None],
-    ['of the generation may', member, None],
-    ['that is none may not', { ...member, memberId: 'x' }, ErrorCode.UnknownMemberId],
-    ['that is none may not, without a generation either', { memberId: 'x' }, ErrorCode.UnknownMemberId],
+    ['without a member id or generation may always commit', {}, None],
+    ['of the current generation may', member, None],
+    ['that is unknown may not', { ...member, memberId: 'x' }, ErrorCode.UnknownMemberId],
+    ['that is unknown may not, even without a generation', { memberId: 'x' }, ErrorCode.UnknownMemberId],
     ['of another generation may not', { ...member, generationId: 2 }, ErrorCode.IllegalGeneration],
-    ['of a group that is not there may not', { ...member, groupId: 'none' }, ErrorCode.IllegalGeneration],
-    ['with an instance that is not there may not', { ...member, groupInstanceId: 'i' }, ErrorCode.UnknownMemberId],
-    ['of a group without a name may not', { groupId: '' }, ErrorCode.InvalidGroupId],
+    ['of an unknown group may not', { ...member, groupId: 'none' }, ErrorCode.IllegalGeneration],
+    ['with an unknown instance id may not', { ...member, groupInstanceId: 'i' }, ErrorCode.UnknownMemberId],
+    ['with an empty group id may not', { groupId: '' }, ErrorCode.InvalidGroupId],
   ])('%s', (_, more, error) => {
     const bench = new Bench()
     expect(bench.stable()).toBe('client-1')
     expect(bench.commitErrors(bench.commitPending({ 0: 1 }, 1, more))).toEqual([error])
   })
 
-  test('is not told of a rebalance, through which its offsets stay pending', () => {
+  test('gets no error during a rebalance, and its offsets stay pending', () => {
     const bench = new Bench()
     const { id, token } = bench.joinDynamic()
     bench.pass(SETTINGS.groupInitialRebalanceDelayMs)
@@ -189,7 +186,7 @@ describe('a member', () => {
     const commit = (generationId: number) =>
       bench.commitErrors(bench.commitPending({ 0: 7 }, 1, { memberId: id, generationId }))
     expect(commit(1)).toEqual([None])
-    bench.sync(id, bench.answer(token).generationId, { [id]: bytes(1) })
+    bench.sync(id, bench.response(token).generationId, { [id]: bytes(1) })
     bench.joinDynamic()
     expect(bench.describe().groupState).toBe('PreparingRebalance')
     expect(commit(1)).toEqual([None])
@@ -198,7 +195,7 @@ describe('a member', () => {
   })
 })
 
-test('a long transaction is loaded whatever it has written, and takes no more than what it may still change', () => {
+test('a transaction with many commits takes memory only for its latest offsets, after a load too', () => {
   const bench = new Bench()
   for (let i = 0; i <= 1000; i++) bench.commitPending({ 0: i })
   const { heldBytes } = bench.memory
@@ -208,7 +205,7 @@ test('a long transaction is loaded whatever it has written, and takes no more th
   expect(bench.committed(0)).toBe(1000)
 })
 
-test('offsets from before there were topic ids are of the topic that has the name after the load', () => {
+test('pending offsets without a topic id belong to the topic that has the name after the load', () => {
   const bench = new Bench()
   bench.topicIds.set('orders', ZERO_UUID)
   bench.commitPending({ 0: 20 })
@@ -220,7 +217,7 @@ test('offsets from before there were topic ids are of the topic that has the nam
   expect(bench.committed(0)).toBe(-1)
 })
 
-test('metadata that is too long, and topics that are not there, are refused alone', () => {
+test('only the partitions with too much metadata or an unknown topic are rejected', () => {
   const bench = new Bench()
   const partition = { partitionIndex: 0, committedOffset: 1, committedLeaderEpoch: -1 }
   const topics = [
@@ -228,21 +225,21 @@ test('metadata that is too long, and topics that are not there, are refused alon
     { name: 'none', partitions: [{ ...partition, committedMetadata: null }] },
     { name: 'orders', partitions: [{ ...partition, committedMetadata: null, partitionIndex: 1 }] },
   ]
-  const answer = bench.answer(bench.commitPending({}, 1, { topics }))
+  const response = bench.response(bench.commitPending({}, 1, { topics }))
   expect(
-    answer.topics.map(({ partitions }: { partitions: { errorCode: number }[] }) => partitions[0]!.errorCode),
+    response.topics.map(({ partitions }: { partitions: { errorCode: number }[] }) => partitions[0]!.errorCode),
   ).toEqual([ErrorCode.OffsetMetadataTooLarge, ErrorCode.UnknownTopicOrPartition, None])
 })
 
-test('what transactions hold is counted, refused when there is no memory, and given back at their end', () => {
+test('pending offsets take memory, are rejected without it, and free it when their transaction ends', () => {
   const bench = new Bench({}, 1 << 20)
-  const refusals: number[] = []
-  for (let partition = 0; refusals.length === 0; partition++) {
+  const errors: number[] = []
+  for (let partition = 0; errors.length === 0; partition++) {
     const [error] = bench.commitErrors(bench.commitPending({ [partition]: 1 }))!
-    if (error !== None) refusals.push(error!)
+    if (error !== None) errors.push(error!)
     expect(bench.memory.heldBytes).toBeLessThanOrEqual(1 << 20)
   }
-  expect(refusals).toEqual([ErrorCode.CoordinatorNotAvailable])
+  expect(errors).toEqual([ErrorCode.CoordinatorNotAvailable])
   const { heldBytes } = bench.memory
   // The same offsets again take no more.
   for (let i = 0; i < 100; i++) bench.commitPending({ 0: i })

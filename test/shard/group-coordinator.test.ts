@@ -1,4 +1,4 @@
-// The driver of a group machine, against a machine that writes down what it is told.
+// The driver of a group machine, against a fake machine that records its events.
 
 import { describe, expect, test } from 'vitest'
 import type { GroupEffects, GroupEvent } from '../../src/coordinator/groups/contract.ts'
@@ -18,11 +18,11 @@ const CALLER = callerNamed('c')
 
 function world(blocks = 8) {
   const heard: string[] = []
-  const answers: string[] = []
+  const responses: string[] = []
   let effects!: GroupEffects
   const machine = {
     deadlineMs: Number.POSITIVE_INFINITY,
-    /** What it does at the next request. */
+    /** The machine's reaction to the next request. */
     onRequest: (_token: number) => {},
     step(event: GroupEvent, _nowMs: number, _wallMs: number, into: GroupEffects) {
       effects = into
@@ -62,7 +62,7 @@ function world(blocks = 8) {
   )
   const request = (name: string) =>
     coordinator.request(
-      { onResponse: (response, error) => answers.push(`${name}: ${response} ${error}`) },
+      { onResponse: (response, error) => responses.push(`${name}: ${response} ${error}`) },
       11,
       9,
       CALLER,
@@ -73,7 +73,7 @@ function world(blocks = 8) {
     coordinator,
     machine,
     heard,
-    answers,
+    responses,
     queued,
     settled,
     request,
@@ -83,25 +83,25 @@ function world(blocks = 8) {
   }
 }
 
-test('nothing is asked of the machine before it is loaded, nor if it could not be', () => {
-  const { coordinator, heard, answers, request } = world()
+test('the machine gets no request before the load, or after a failed load', () => {
+  const { coordinator, heard, responses, request } = world()
   expect(request('early')).toBe(0)
   coordinator.onMetadata({ type: 'metadata', grownTopicIds: [], deletedTopicIds: ['early'] })
   coordinator.open()
   expect(request('on time')).toBe(1)
   coordinator.onMetadata({ type: 'metadata', grownTopicIds: [], deletedTopicIds: ['id'] })
   expect(heard).toEqual(['loaded', 'deleted early', 'request 1', 'deleted id'])
-  expect(answers).toEqual([`early: null ${ErrorCode.CoordinatorLoadInProgress}`])
+  expect(responses).toEqual([`early: null ${ErrorCode.CoordinatorLoadInProgress}`])
 
   const broken = world()
   broken.coordinator.fail()
   broken.request('late')
   expect(broken.heard).toEqual([])
-  expect(broken.answers).toEqual([`late: null ${ErrorCode.NotCoordinator}`])
+  expect(broken.responses).toEqual([`late: null ${ErrorCode.NotCoordinator}`])
 })
 
 describe('appends', () => {
-  test('are told in their order, also where a later one is settled first, and not within a step', () => {
+  test('settle in order, even if a later one completes first, and never within a step', () => {
     const { coordinator, machine, heard, queued, settled, request, record, at } = world()
     coordinator.open()
     machine.onRequest = (token) => at().append(token, [record, record])
@@ -114,7 +114,7 @@ describe('appends', () => {
     expect(heard).toEqual([])
     coordinator.onAppended(1, ErrorCode.None)
     coordinator.onAppended(3, ErrorCode.None)
-    // Asked for once.
+    // The coordinator asks for only one more run.
     expect(settled).toHaveLength(2)
     expect(heard).toEqual([])
     coordinator.run()
@@ -139,19 +139,19 @@ describe('appends', () => {
   })
 })
 
-test('an answer goes to who asked, once, and nowhere if the connection is gone', () => {
-  const { coordinator, heard, answers, request, at } = world()
+test('a response reaches its requester once, and is dropped if the connection has closed', () => {
+  const { coordinator, heard, responses, request, at } = world()
   coordinator.open()
   const [first, second] = [request('first'), request('second')]
   expect(coordinator.gone(first)).toBe(true)
   at().respond(first, 'late')
   at().respond(second, 'yes')
   expect(coordinator.gone(second)).toBe(false)
-  expect(answers).toEqual(['second: yes 0'])
+  expect(responses).toEqual(['second: yes 0'])
   expect(heard.slice(1)).toEqual(['request 1', 'request 2', 'gone 1'])
 })
 
-test('a deadline is told to the shard when it changes', () => {
+test('the shard learns of a deadline when it changes', () => {
   const { coordinator, machine, request, steps, heard } = world()
   coordinator.open()
   expect([steps(), coordinator.deadlineMs]).toEqual([0, Number.POSITIVE_INFINITY])
@@ -164,8 +164,8 @@ test('a deadline is told to the shard when it changes', () => {
   expect([steps(), coordinator.deadlineMs, heard.at(-1)]).toEqual([2, 70, 'time'])
 })
 
-test('with the partition everything ends: who waits is told, the machine hears no more', () => {
-  const { coordinator, machine, heard, answers, settled, request, record, at } = world()
+test('closing fails the waiting requests, and the machine gets no more events', () => {
+  const { coordinator, machine, heard, responses, settled, request, record, at } = world()
   coordinator.open()
   machine.onRequest = (token) => at().append(token, [record])
   request('waits')
@@ -175,7 +175,7 @@ test('with the partition everything ends: who waits is told, the machine hears n
   coordinator.onTime()
   request('late')
   const { NotCoordinator } = ErrorCode
-  expect(answers).toEqual([`waits: null ${NotCoordinator}`, `late: null ${NotCoordinator}`])
+  expect(responses).toEqual([`waits: null ${NotCoordinator}`, `late: null ${NotCoordinator}`])
   expect(heard).toEqual(['loaded', 'request 1', 'closed'])
   expect(settled).toEqual([])
 })

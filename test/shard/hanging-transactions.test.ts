@@ -1,4 +1,4 @@
-// Partitions with open transactions, of which coordinators know or not.
+// Partitions with open transactions that the coordinators do or do not know.
 import { expect, test } from 'vitest'
 import type { PartitionLog } from '../../src/log/partition-log.ts'
 import type { TransactionalProducer } from '../../src/log/producers/transactions.ts'
@@ -20,7 +20,7 @@ function stage({ leader = 1 } = {}) {
     owners: { of: async () => world.owners as TransactionState[] | null },
     log: { warn: (_: object, line: string) => world.lines.push(line) } as unknown as Log,
   })
-  /** What metrics show then. */
+  /** Lets time pass, and returns what the metrics show. */
   const after = async (seconds: number) => {
     for (const endMs = world.nowMs + seconds * SECOND_MS; world.nowMs < endMs; ) {
       world.nowMs += SECOND_MS
@@ -38,21 +38,21 @@ const ownerOf = (producerId: number, partitions = [0]) => ({
   topics: [{ topic: 'orders', partitions }],
 })
 
-test('a transaction that its coordinator will end is shown after half a minute, and no line is written', async () => {
+test('a transaction that its coordinator knows is reported after half a minute, and is not logged', async () => {
   const { world, open, after } = stage()
   world.owners = [ownerOf(7), ownerOf(8)]
   open.push(ofProducer(7, 3), ofProducer(8, 5))
   expect(await after(20)).toEqual([])
   expect(await after(21)).toEqual(['3 Ongoing 40'])
-  // Others are the oldest one by and by: readers have got on.
+  // The oldest transaction ends, so consumers have made progress.
   open.shift()
   expect(await after(20)).toEqual([])
   expect(world.lines).toEqual([])
 })
 
-test('a transaction that nobody will end is named once, with the command that aborts it', async () => {
+test('a hanging transaction is logged once, with the command that aborts it', async () => {
   const { world, open, after } = stage()
-  // The producer goes on elsewhere.
+  // The producer's current transaction is in another partition.
   world.owners = [ownerOf(7, [1])]
   open.push(ofProducer(7, 3))
   expect(await after(2)).toEqual(['3 Hanging 1'])
@@ -65,7 +65,7 @@ test('a transaction that nobody will end is named once, with the command that ab
   expect(await after(10)).toEqual([])
 })
 
-test('while a broker does not answer nobody knows, and nothing is claimed', async () => {
+test('the state is Unknown while a broker does not respond, and nothing is logged', async () => {
   const { world, open, after } = stage()
   world.owners = null
   open.push(ofProducer(7, 3))
@@ -73,13 +73,13 @@ test('while a broker does not answer nobody knows, and nothing is claimed', asyn
   expect(world.lines).toEqual([])
 })
 
-test('the leader tells, and no follower', async () => {
+test('only the leader reports', async () => {
   const { open, after } = stage({ leader: 2 })
   open.push(ofProducer(7, 3))
   expect(await after(60)).toEqual([])
 })
 
-test('a shard wakes by itself only while somebody is held back', async () => {
+test('a shard sets a deadline only while a transaction is open', async () => {
   const { open, after, held } = stage()
   await after(10)
   expect(held.nextDeadlineMs()).toBe(Number.POSITIVE_INFINITY)

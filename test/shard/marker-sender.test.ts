@@ -1,4 +1,4 @@
-// Markers on their way to partitions of this broker, 1, and of broker 2, which only seem to be there.
+// Markers for fake partitions on this broker, 1, and on broker 2.
 
 import { expect, test } from 'vitest'
 import type { TopicPartition } from '../../src/coordinator/transactions/contract.ts'
@@ -13,14 +13,14 @@ import { type WriteTxnMarkersRequest, writeTxnMarkersApi } from '../../src/wire/
 const { None, InvalidProducerEpoch, NotLeaderOrFollower } = ErrorCode
 const MARKER = { producerId: 7, producerEpoch: 1, isCommit: true, coordinatorEpoch: 0, transactionVersion: 2 }
 
-/** `leaders`: of the partitions of `orders`. */
+/** `leaders` has the leader of each partition of `orders`. */
 function stage(leaders: number[]) {
   const world = {
-    /** What a partition's leader says to the marker, and whether the transaction is open there. */
+    /** The leader's error for the marker, and whether the transaction is open in the partition. */
     error: None as ErrorCode,
     isOpen: true,
     nowMs: 0,
-    told: [] as string[],
+    results: [] as string[],
   }
   const partitions = leaders.map((leader) => ({ leader }))
   const topics = { byName: (name: string) => (name === 'orders' ? { partitions } : undefined) }
@@ -42,14 +42,14 @@ function stage(leaders: number[]) {
   const requester = {
     isClosed: false,
     onMarked: (_ticket: number, { topic, partition }: TopicPartition, error: ErrorCode) =>
-      world.told.push(`${topic}-${partition} ${errorName(error)}`),
+      world.results.push(`${topic}-${partition} ${errorName(error)}`),
   }
-  /** Takes what was told until then. */
+  /** Lets time pass, and returns the results since the last call. */
   const after = async (ms: number) => {
     world.nowMs += ms
     sender.run(world.nowMs)
     await new Promise(setImmediate)
-    return world.told.splice(0).sort()
+    return world.results.splice(0).sort()
   }
   return {
     ...{ world, partitions, after },
@@ -63,7 +63,7 @@ function stage(leaders: number[]) {
   }
 }
 
-test('every partition gets its marker, and one that is gone needs none', async () => {
+test('every partition gets its marker, and a deleted one needs none', async () => {
   const { mark, after } = stage([1, 2])
   mark(0, 1, 2)
   expect(await after(0)).toEqual(['orders-0 NONE', 'orders-1 NONE', 'orders-2 NONE'])
@@ -80,20 +80,23 @@ test('a partition without a leader gets its marker from the next one', async () 
 })
 
 test.each([
-  ['here', 1],
+  ['on this broker', 1],
   ['on another broker', 2],
-])('a refusal %s is told once, and the id goes on when somebody has ended the transaction there', async (_, leader) => {
-  const { world, mark, after } = stage([leader])
-  world.error = InvalidProducerEpoch
-  mark(0)
-  expect(await after(0)).toEqual(['orders-0 INVALID_PRODUCER_EPOCH'])
-  expect(await after(5000)).toEqual([])
-  world.isOpen = false
-  expect(await after(5000)).toEqual(['orders-0 NONE'])
-  expect(await after(5000)).toEqual([])
-})
+])(
+  'a fencing error %s is reported once, and the id is released when the transaction has been ended there',
+  async (_, leader) => {
+    const { world, mark, after } = stage([leader])
+    world.error = InvalidProducerEpoch
+    mark(0)
+    expect(await after(0)).toEqual(['orders-0 INVALID_PRODUCER_EPOCH'])
+    expect(await after(5000)).toEqual([])
+    world.isOpen = false
+    expect(await after(5000)).toEqual(['orders-0 NONE'])
+    expect(await after(5000)).toEqual([])
+  },
+)
 
-test('a partition that refuses the marker, and has no transaction open, needs none', async () => {
+test('a partition that rejects the marker needs none if it has no open transaction', async () => {
   const { world, mark, after } = stage([1, 2])
   Object.assign(world, { error: InvalidProducerEpoch, isOpen: false })
   mark(0, 1)

@@ -1,4 +1,4 @@
-// A coordinator on broker 9 has a partition of an `os` topic synced before a commit. Brokers 1, 2 and 3 have its replicas.
+// A coordinator on broker 9 has a partition of an `os` topic fsynced before a commit. Its replicas are on brokers 1, 2 and 3.
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { REPLICA_SYNCED, SYNCED, timestampOfLoss, timestampOfLossAge } from '../../src/model/offset-marks.ts'
@@ -20,14 +20,14 @@ type Respond = (
   setIsr: (isr: number[]) => void,
 ) => { errorCode?: number; timestamp?: number } | null
 
-/** Resolves to the result, and to the brokers in the order in which they were asked. */
+/** Resolves to the result, and to the brokers in the order of their requests. */
 async function commit(isr: number[], respond: Respond): Promise<[ErrorCode, number[]]> {
   const image = imageOf(topicRecord('t', 1), partitionRecord(1, 0, { replicas: [1, 2, 3], leader: 1, isr }))
   const setIsr = (isr: number[]) =>
     image.apply({ offset: image.offset + 1, epoch: 1, records: [partitionChange(1, 0, { isr })] })
-  const asked: number[] = []
+  const requested: number[] = []
   const send = async (broker: number, _codec: unknown, { topics }: ListOffsetsRequest) => {
-    asked.push(broker)
+    requested.push(broker)
     const result = respond(broker, topics[0]!.partitions[0]!.timestamp, setIsr)
     return result && { topics: [{ name: 't', partitions: [{ partitionIndex: 0, errorCode: 0, ...result }] }] }
   }
@@ -38,10 +38,10 @@ async function commit(isr: number[], respond: Respond): Promise<[ErrorCode, numb
   const clock = { nowMs: () => nowMs, wallMs: () => WALL_MS + nowMs, sleep }
   const options = { nodeId: 9, image, clock, isDurable: () => false, brokerRequests: { send } }
   const syncs = new PartitionSyncs(options as unknown as PartitionSyncsOptions)
-  return [await syncs.sync([{ topic: 't', partition: 0 }], WALL_MS - OPEN_MS), asked]
+  return [await syncs.sync([{ topic: 't', partition: 0 }], WALL_MS - OPEN_MS), requested]
 }
 
-test('every replica in the ISR is asked, also one that joins meanwhile', async () => {
+test('every replica in the ISR gets the request, including one that joins meanwhile', async () => {
   expect(await commit([1, 2], () => NO_LOSS)).toEqual([ErrorCode.None, [1, 2]])
   const joins: Respond = (broker, _, setIsr) => {
     if (broker === 2) setIsr([1, 2, 3])
@@ -50,7 +50,7 @@ test('every replica in the ISR is asked, also one that joins meanwhile', async (
   expect(await commit([1, 2], joins)).toEqual([ErrorCode.None, [1, 2, 3]])
 })
 
-test('a silent follower holds the commit up until it leaves the ISR', async () => {
+test('a silent follower delays the commit until it leaves the ISR', async () => {
   const [error] = await commit([1, 2], (broker) => (broker === 2 ? null : NO_LOSS))
   expect(error).toBe(ErrorCode.CoordinatorNotAvailable)
   let tries = 0
@@ -65,14 +65,14 @@ test.each([
   ['the leader within the transaction', 1, OPEN_MS - 1, ErrorCode.TransactionAbortable],
   ['the leader before the transaction', 1, OPEN_MS + 1, ErrorCode.None],
   ['a follower that has caught up since', 2, OPEN_MS - 1, ErrorCode.None],
-])('a power cut of %s', async (_, cut, ageMs, expected) => {
+])('a power cut of %s', async (_, victim, ageMs, expected) => {
   const [error] = await commit([1, 2], (broker) =>
-    broker === cut ? { timestamp: timestampOfLossAge(ageMs) } : NO_LOSS,
+    broker === victim ? { timestamp: timestampOfLossAge(ageMs) } : NO_LOSS,
   )
   expect(error).toBe(expected)
 })
 
-test('a leader of an earlier version is asked in its own way, and other brokers count as they are', async () => {
+test('a leader of an earlier release gets that release’s request, and brokers that support neither count as fsynced', async () => {
   const earlier =
     (lossMs: number): Respond =>
     (_, mark) =>

@@ -1,5 +1,5 @@
-// Batches that a topic wants in another codec, or with a key in every record: what becomes of them, in which order, and in how
-// much memory. The background thread is done when the test says so.
+// Batches whose topic needs another codec, or a key in every record: their results, their order and their memory. The test decides when
+// the background thread finishes a job.
 import { afterEach, describe, expect, test } from 'vitest'
 import { RECORDS_WITHOUT_KEY } from '../../src/api/record-errors.ts'
 import { compressedBatch, decompressedBatch } from '../../src/compression/record-batches.ts'
@@ -41,11 +41,11 @@ class Jobs implements Background {
   }
 
   findRecord(): never {
-    throw new Error('nobody asks for a time')
+    throw new Error('no test looks up a timestamp')
   }
 
-  /** One job, or all of them. */
-  letGo(all = false): void {
+  /** Releases one job, or all of them. */
+  release(all = false): void {
     do this.#waiting.shift()?.()
     while (all && this.#waiting.length > 0)
   }
@@ -74,7 +74,7 @@ async function start(configs: Record<string, string>, partitions = 1, arenaBytes
 
 async function stop(): Promise<void> {
   jobs.isHeld = false
-  jobs.letGo(true)
+  jobs.release(true)
   if (isOpen) await node.close()
   isOpen = false
 }
@@ -89,7 +89,7 @@ function batch(values: readonly string[], codec: number = Codec.None, options: B
   return compressedBatch(builder.finish(), codec, crc32c)
 }
 
-/** As `mend` leaves it: the header is covered by the CRC. */
+/** Applies `mend`, and then recomputes the CRC. */
 function mended(bytes: Uint8Array<ArrayBuffer>, mend: (bytes: Uint8Array, view: DataView) => void) {
   const view = new DataView(bytes.buffer)
   mend(bytes, view)
@@ -97,7 +97,7 @@ function mended(bytes: Uint8Array<ArrayBuffer>, mend: (bytes: Uint8Array, view: 
   return bytes
 }
 
-/** What calls itself a compressed batch of one record, and is none. */
+/** Returns a batch whose header claims one compressed record, but whose body is garbage. */
 const noBatch = (codec: number) => mended(batch(['x'], codec), (bytes) => bytes.fill(7, BATCH_HEADER_BYTES))
 
 const send = (bytes: Uint8Array, partition = 0, acks = -1): Promise<Appended> =>
@@ -108,7 +108,7 @@ async function sent(bytes: Uint8Array, partition = 0): Promise<number> {
   return error === ErrorCode.None ? baseOffset : -error
 }
 
-/** What lies in memory: codec and values of each batch, its CRC and offsets being right. */
+/** Returns the codec and values of each batch in memory, after checking its CRC and offsets. */
 function stored(partition = 0): [codec: number, ...values: string[]][] {
   const { tail } = node.logOf('t', partition)
   let nextOffset = tail!.count === 0 ? 0 : tail!.at(0).baseOffset
@@ -127,29 +127,29 @@ function stored(partition = 0): [codec: number, ...values: string[]][] {
 
 const LONG = 'a value that repeats itself, '.repeat(40)
 
-describe('a topic of', () => {
+describe('a topic with', () => {
   test.each([
     ['uncompressed', Codec.None],
     ['gzip', Codec.Gzip],
     ['snappy', Codec.Snappy],
     ['lz4', Codec.Lz4],
     ['zstd', Codec.Zstd],
-  ])('%s keeps every batch so, from whatever codec', async (type, shardIndex) => {
+  ])('%s stores every batch with that codec, whichever the producer used', async (type, topicCodec) => {
     await start({ 'compression.type': type })
     for (const [i, codec] of CODECS.entries()) expect(await sent(batch([`${i}`, LONG], codec))).toBe(2 * i)
-    expect(stored()).toEqual(CODECS.map((_, i) => [shardIndex, `${i}`, LONG]))
+    expect(stored()).toEqual(CODECS.map((_, i) => [topicCodec, `${i}`, LONG]))
   })
 
-  test('the producer’s codec keeps each batch as it came, and its records are checked', async () => {
+  test('the producer’s codec stores each batch unchanged, and validates its records', async () => {
     await start({ 'compression.type': 'producer' })
     for (const codec of CODECS) await sent(batch([LONG], codec))
     expect(stored()).toEqual(CODECS.map((codec) => [codec, LONG]))
-    // The stand-in opens nothing itself: a background thread does.
+    // The stand-in decompresses nothing itself, so a background thread does.
     expect(jobs.count).toBe(CODECS.length - 1)
     expect(await sent(noBatch(Codec.Gzip))).toBe(-ErrorCode.InvalidRecord)
   })
 
-  test('millrace.records.check=header believes the header, but where keys are needed', async () => {
+  test('millrace.records.check=header trusts the header, unless the topic needs keys', async () => {
     await start({ 'millrace.records.check': 'header' })
     expect(await sent(noBatch(Codec.Gzip))).toBe(0)
     expect(jobs.count).toBe(0)
@@ -158,7 +158,7 @@ describe('a topic of', () => {
   })
 })
 
-test('levels are the topic’s', async () => {
+test('recompression uses the topic’s compression level', async () => {
   const words = Array.from({ length: 3000 }, (_, i) => (i * i * 7919).toString(36))
   const lengths = []
   for (const level of ['1', '9']) {
@@ -169,41 +169,41 @@ test('levels are the topic’s', async () => {
   expect(lengths[1]).toBeLessThan(lengths[0]!)
 })
 
-test('what comes for a log while a batch of it is away waits behind it, and other logs go on', async () => {
+test('later batches of a log wait behind one that is being recompressed, and other logs do not', async () => {
   await start({ 'compression.type': 'gzip', 'millrace.records.check': 'header' }, 2)
   jobs.isHeld = true
-  const answers = [send(batch(['a'], Codec.Lz4)), send(batch(['b'], Codec.Gzip)), send(batch(['c']), 0, 1)]
+  const results = [send(batch(['a'], Codec.Lz4)), send(batch(['b'], Codec.Gzip)), send(batch(['c']), 0, 1)]
   await node.tick()
-  answers.push(send(batch(['d'], Codec.Gzip)))
+  results.push(send(batch(['d'], Codec.Gzip)))
   expect(await sent(batch(['other'], Codec.Gzip), 1)).toBe(0)
   expect(node.logOf('t', 0).endOffset).toBe(0)
   expect(node.shards[0]!.isQuiet).toBe(false)
   jobs.isHeld = false
-  jobs.letGo()
-  const offsets = (await node.settle(Promise.all(answers))).map(({ baseOffset }) => baseOffset)
+  jobs.release()
+  const offsets = (await node.settle(Promise.all(results))).map(({ baseOffset }) => baseOffset)
   expect(offsets).toEqual([0, 1, 2, 3])
   expect(stored().map(([, value]) => value)).toEqual(['a', 'b', 'c', 'd'])
 })
 
-test('in any order of coming and going each log keeps the order of its producers', async () => {
+test('each log keeps its producers’ order, in whichever order jobs finish', async () => {
   for (let seed = 1; seed <= 30; seed++) {
     const random = new Random(seed)
     await start({ 'compression.type': random.oneOf(['uncompressed', 'snappy', 'lz4']) }, 3)
     const heldBefore = node.arenas[0]!.heldBytes()
     jobs.isHeld = true
     const sequences = [0, 0, 0]
-    const answers: Promise<Appended>[] = []
+    const results: Promise<Appended>[] = []
     for (let i = 0; i < 60; i++) {
       const partition = random.below(3)
       const baseSequence = sequences[partition]!++
       const producer = { producerId: 1 + partition, producerEpoch: 0, baseSequence }
-      answers.push(send(batch([`${baseSequence}`], random.oneOf(CODECS), producer), partition, random.oneOf([1, -1])))
-      if (random.chance(3)) jobs.letGo()
+      results.push(send(batch([`${baseSequence}`], random.oneOf(CODECS), producer), partition, random.oneOf([1, -1])))
+      if (random.chance(3)) jobs.release()
       if (random.chance(2)) await node.tick()
     }
     jobs.isHeld = false
-    jobs.letGo(true)
-    const errors = (await node.settle(Promise.all(answers))).map(({ error }) => error)
+    jobs.release(true)
+    const errors = (await node.settle(Promise.all(results))).map(({ error }) => error)
     expect(errors, `seed ${seed}`).toEqual(errors.map(() => ErrorCode.None))
     for (const [partition, count] of sequences.entries()) {
       expect(node.logOf('t', partition).endOffset, `seed ${seed}`).toBe(count)
@@ -212,13 +212,13 @@ test('in any order of coming and going each log keeps the order of its producers
       expect(values, `seed ${seed}`).toEqual(Array.from({ length: count }, (_, i) => i))
     }
     await stop()
-    // One that small pieces share.
+    // One block remains, which small pieces share.
     expect(node.arenas[0]!.heldBytes()).toBeLessThanOrEqual(heldBefore + (1 << 20))
   }
 })
 
-describe('refused is', () => {
-  test('a compressed record without a key, of a compacted topic', async () => {
+describe('a batch is rejected if it has', () => {
+  test('a compressed record without a key, in a compacted topic', async () => {
     await start({ 'cleanup.policy': 'compact' })
     for (const codec of CODECS) {
       expect(await sent(batch(['x'], codec))).toBe(-RECORDS_WITHOUT_KEY)
@@ -227,7 +227,7 @@ describe('refused is', () => {
     expect(stored()).toEqual(CODECS.map((codec) => [codec, 'x']))
   })
 
-  test('what is no run of records, and as many as the header says', async () => {
+  test('corrupt records, or a wrong record count', async () => {
     await start({ 'compression.type': 'zstd' })
     const broken = [
       mended(batch(['a', 'b'], Codec.Gzip), (bytes) => bytes.fill(0x55, BATCH_HEADER_BYTES + 4)),
@@ -244,22 +244,22 @@ describe('refused is', () => {
     expect(await sent(batch(['fine'], Codec.Gzip))).toBe(0)
   })
 
-  test('what would be too long as the topic keeps it', async () => {
+  test('too many bytes in the topic’s codec', async () => {
     await start({ 'compression.type': 'uncompressed', 'max.message.bytes': '5000' })
     expect(await sent(batch([LONG.repeat(5)], Codec.Gzip))).toBe(-ErrorCode.MessageTooLarge)
     expect(await sent(batch([LONG.repeat(500)], Codec.Gzip))).toBe(-ErrorCode.MessageTooLarge)
     expect(await sent(batch([LONG], Codec.Gzip))).toBe(0)
   })
 
-  test('what waits for a log that is deleted', async () => {
+  test('waited for a log that is deleted', async () => {
     await start({ 'compression.type': 'gzip' })
     jobs.isHeld = true
-    const answers = [send(batch(['a'])), send(batch(['b']))]
+    const results = [send(batch(['a'])), send(batch(['b']))]
     await node.tick()
     node.shards[0]!.applyMetadata({ offset: 11, epoch: 1, records: [{ type: 'RemoveTopicRecord', topicId: uuid(1) }] })
     jobs.isHeld = false
-    jobs.letGo()
-    const errors = (await node.settle(Promise.all(answers))).map(({ error }) => error)
+    jobs.release()
+    const errors = (await node.settle(Promise.all(results))).map(({ error }) => error)
     expect(errors).toEqual([ErrorCode.UnknownTopicOrPartition, ErrorCode.UnknownTopicOrPartition])
   })
 })
@@ -270,13 +270,13 @@ test('a batch that grows waits for room in the arena', async () => {
   const bytes = batch([LONG.repeat(100)], Codec.Gzip)
   const taken: number[] = []
   jobs.isHeld = true
-  const answer = send(bytes)
+  const result = send(bytes)
   await node.tick()
   for (let offset = arena.allocate(1 << 20); offset >= 0; offset = arena.allocate(1 << 20)) taken.push(offset)
   jobs.isHeld = false
-  jobs.letGo()
+  jobs.release()
   for (let i = 0; i < 20; i++) await node.tick()
   expect(node.logOf('t', 0).endOffset).toBe(0)
   for (const offset of taken) arena.release(arena.blockOf(offset))
-  expect((await node.settle(answer)).baseOffset).toBe(0)
+  expect((await node.settle(result)).baseOffset).toBe(0)
 })

@@ -1,5 +1,5 @@
-// Offsets in transactions, from a request on one shard to the log and the coordinator on another, and back after a crash. The test plays the
-// coordinator of transactions.
+// Transactional offsets, from a request on one shard to the log and the group coordinator on another, and across a crash. The test plays
+// the transaction coordinator.
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { ANONYMOUS } from '../../src/model/caller.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
@@ -21,16 +21,16 @@ const METADATA = {
 
 let disk: FakeDisk
 let node: SmallNode
-let asked: PartitionVerification[]
-/** The coordinator's answer. */
-let answer: Promise<ErrorCode>
+let verifications: PartitionVerification[]
+/** The transaction coordinator's result. */
+let result: Promise<ErrorCode>
 
 async function start(run: number): Promise<void> {
   node = new SmallNode(disk, 2, run, 4 * 32 * 1024, METADATA)
   for (const { transactions } of node.shards) {
-    transactions.verificationRequests.addPartition = (question) => {
-      asked.push(question)
-      return answer
+    transactions.verificationRequests.addPartition = (request) => {
+      verifications.push(request)
+      return result
     }
   }
   await node.start()
@@ -38,8 +38,8 @@ async function start(run: number): Promise<void> {
 
 beforeEach(async () => {
   disk = new FakeDisk()
-  asked = []
-  answer = Promise.resolve(None)
+  verifications = []
+  result = Promise.resolve(None)
   await start(1)
 })
 
@@ -49,7 +49,7 @@ function calls(via: number, apiVersion: number) {
   return node.shards[via]!.coordinatorRequests.callsOf(OFFSETS_TOPIC, CALLER, apiVersion, { onGone: null })
 }
 
-/** The error of the position, or of the whole request. */
+/** Resolves to the partition's error, or to that of the whole request. */
 async function commit(
   committedOffset: number,
   { via = 0, version = 5, producerEpoch = 5, producerId = 7, more = {} } = {},
@@ -62,12 +62,12 @@ async function commit(
   return error ?? response!.topics[0]!.partitions[0]!.errorCode
 }
 
-/** What is committed; or the error. */
+/** Resolves to the committed offset, or to the error. */
 async function committed(requireStable = true, via = 0): Promise<number | string> {
   const topics = [{ name: 't', topicId: '', partitionIndexes: [0] }]
   const groups = [{ groupId: 'g', memberId: null, memberEpoch: -1, topics }]
-  const asked = { groupId: '', topics: null, groups, requireStable }
-  const { response, error } = await node.settle(calls(via, 8).ask(offsetFetchCodec, 'g', asked))
+  const request = { groupId: '', topics: null, groups, requireStable }
+  const { response, error } = await node.settle(calls(via, 8).ask(offsetFetchCodec, 'g', request))
   if (error !== null) return `error ${error}`
   const { committedOffset, errorCode } = response!.groups[0]!.topics[0]!.partitions[0]!
   return errorCode === UnstableOffsetCommit ? 'unstable' : committedOffset
@@ -82,7 +82,7 @@ async function mark(
   return (await node.settle(markers.write(routes.topicByName(OFFSETS_TOPIC)!.partitions[0]!, marker))).error
 }
 
-/** The power fails. Resolves when the coordinator has read its partition. */
+/** Cuts the power and restarts. Resolves when the coordinator has loaded its partition. */
 async function restart(run: number): Promise<void> {
   node.discard()
   disk = disk.afterPowerCut(() => 0)
@@ -90,9 +90,9 @@ async function restart(run: number): Promise<void> {
   while ((await committed()) === `error ${ErrorCode.CoordinatorLoadInProgress}`) await node.tick()
 }
 
-test.each([0, 1])('by way of shard %i: offsets count when the marker is in the log and applied', async (via) => {
+test.each([0, 1])('through shard %i: offsets take effect once the marker is committed and applied', async (via) => {
   expect(await node.settle(commit(20, { via }))).toBe(None)
-  expect(asked).toEqual([
+  expect(verifications).toEqual([
     {
       ...{ transactionalId: 'pay', producerId: 7, producerEpoch: 5 },
       ...{ topic: OFFSETS_TOPIC, partition: 0, isVerifyOnly: false },
@@ -100,26 +100,26 @@ test.each([0, 1])('by way of shard %i: offsets count when the marker is in the l
   ])
   // The transaction is open there.
   expect(await node.settle(commit(21, { via }))).toBe(None)
-  expect(asked).toHaveLength(1)
+  expect(verifications).toHaveLength(1)
   expect([await committed(), await committed(false)]).toEqual(['unstable', -1])
   expect(node.logOf(OFFSETS_TOPIC, 0).lastStableOffset).toBe(0)
   expect(await mark(true, { via })).toBe(None)
   expect([await committed(), await committed(false)]).toEqual([21, 21])
   expect(node.logOf(OFFSETS_TOPIC, 0).lastStableOffset).toBe(3)
-  // A repeat.
+  // The marker is retried.
   expect([await mark(true, { via }), await committed()]).toEqual([None, 21])
 })
 
-test('offsets before version 5 are taken only if the client has added the group', async () => {
-  answer = Promise.resolve(TransactionAbortable)
+test('before version 5 offsets are accepted only if the client has added the group', async () => {
+  result = Promise.resolve(TransactionAbortable)
   const errors: number[] = []
   for (const version of [0, 3, 4, 5]) errors.push(await node.settle(commit(20, { version })))
   expect(errors).toEqual([InvalidTxnState, InvalidTxnState, TransactionAbortable, TransactionAbortable])
-  expect(asked.map(({ isVerifyOnly }) => isVerifyOnly)).toEqual([true, true, true, false])
+  expect(verifications.map(({ isVerifyOnly }) => isVerifyOnly)).toEqual([true, true, true, false])
   expect([await committed(), node.logOf(OFFSETS_TOPIC, 0).endOffset]).toEqual([-1, 0])
 })
 
-test('what is pending outlives a crash, and the end of its transaction counts after it', async () => {
+test('pending offsets survive a crash, and a later marker applies to them', async () => {
   for (const [i, isCommit] of [true, false].entries()) {
     expect(await node.settle(commit(20 + i, { producerEpoch: 5 + i }))).toBe(None)
     await restart(2 + 2 * i)
@@ -131,7 +131,7 @@ test('what is pending outlives a crash, and the end of its transaction counts af
   }
 })
 
-test('what is pending moves with the coordinator', async () => {
+test('pending offsets move with the coordinator', async () => {
   expect(await node.settle(commit(20))).toBe(None)
   let offset = 10
   const lead = (leader: number) => {
@@ -144,7 +144,7 @@ test('what is pending moves with the coordinator', async () => {
   expect(await committed()).toBe(`error ${ErrorCode.NotCoordinator}`)
   expect(await mark(true)).toBe(ErrorCode.NotLeaderOrFollower)
   lead(1)
-  // The sender of markers knows no coordinator that is loading.
+  // A loading coordinator gives the sender of a marker a partition leader's error.
   expect(await mark(true)).toBe(ErrorCode.NotLeaderOrFollower)
   while ((await committed()) === `error ${ErrorCode.CoordinatorLoadInProgress}`) await node.tick()
   expect(await committed()).toBe('unstable')
@@ -152,14 +152,14 @@ test('what is pending moves with the coordinator', async () => {
   expect(await committed()).toBe(20)
 })
 
-test('offsets whose transaction ends while the coordinator is asked are not taken, and others do not wait', async () => {
+test('offsets whose transaction ends during their verification are rejected, and other requests do not wait', async () => {
   let tell!: (error: ErrorCode) => void
-  answer = new Promise((resolve) => {
+  result = new Promise((resolve) => {
     tell = resolve
   })
   const late = commit(20, { version: 3 })
   for (let i = 0; i < 5; i++) await node.tick()
-  expect(asked).toHaveLength(1)
+  expect(verifications).toHaveLength(1)
   expect(await committed()).toBe(-1)
   expect(await mark(true, { producerEpoch: 5, transactionVersion: 1 })).toBe(None)
   tell(None)
@@ -167,19 +167,19 @@ test('offsets whose transaction ends while the coordinator is asked are not take
   expect([await committed(), node.logOf(OFFSETS_TOPIC, 0).transactions!.isOpen(7)]).toEqual([-1, false])
 })
 
-test('an old epoch is refused, and a marker with the epoch of the transaction that it should follow', async () => {
+test('an old epoch is rejected, and so is a version 2 marker that does not bump the epoch', async () => {
   expect(await node.settle(commit(20))).toBe(None)
   expect(await mark(true, { producerEpoch: 5 })).toBe(ErrorCode.InvalidProducerEpoch)
   expect(await mark(true)).toBe(None)
   expect(await node.settle(commit(30))).toBe(ErrorCode.InvalidProducerEpoch)
-  expect(asked).toHaveLength(1)
+  expect(verifications).toHaveLength(1)
   expect(await committed()).toBe(20)
 })
 
-test('a member that is none leaves the group in the transaction, which ends all the same', async () => {
+test('an unknown member’s commit still adds the partition to the transaction, which can end', async () => {
   const more = { memberId: 'x', generationId: 1 }
   expect(await node.settle(commit(20, { more }))).toBe(ErrorCode.IllegalGeneration)
-  expect(asked).toHaveLength(1)
+  expect(verifications).toHaveLength(1)
   expect(await mark(true)).toBe(None)
   expect(await committed()).toBe(-1)
 })

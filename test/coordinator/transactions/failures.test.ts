@@ -1,38 +1,38 @@
-// What a coordinator of transactions does when its log, its partitions or its clocks fail it.
+// A transaction coordinator with a failing log, failing partitions or a jumping clock.
 import { expect, test } from 'vitest'
 import { Status } from '../../../src/coordinator/transactions/transaction-state.ts'
 import { ErrorCode } from '../../../src/model/error-codes.ts'
 import { Bench, type Producer } from './harness.ts'
 
-/** With an open transaction of two partitions. */
+/** Starts a producer with an open transaction of two partitions. */
 function open(bench: Bench, fields = {}): Producer {
   const producer = bench.init(fields)
   bench.addForLeader(producer, [0, 1])
   return producer
 }
 
-test('an id is free again when its record cannot be written, and the epoch is not raised twice', () => {
+test('an id is free again after a failed append, and the epoch is not bumped twice', () => {
   const bench = new Bench()
   open(bench)
   bench.holds.add('append')
   const failed = bench.sendInit()
   expect(bench.init().errorCode).toBe(ErrorCode.ConcurrentTransactions)
   bench.release('append', ErrorCode.NotEnoughReplicasAfterAppend)
-  expect(bench.answer(failed)).toMatchObject({ errorCode: ErrorCode.CoordinatorNotAvailable, producerId: -1 })
+  expect(bench.response(failed)).toMatchObject({ errorCode: ErrorCode.CoordinatorNotAvailable, producerId: -1 })
   bench.holds.clear()
   expect(bench.init().errorCode).toBe(ErrorCode.ConcurrentTransactions)
   expect(bench.init()).toMatchObject({ errorCode: 0, producerEpoch: 2 })
 })
 
-test('a disk that fails sends clients to look for another coordinator', () => {
+test('a failed disk returns NOT_COORDINATOR', () => {
   const bench = new Bench()
   bench.holds.add('append')
   const token = bench.sendInit()
   bench.release('append', ErrorCode.KafkaStorageError)
-  expect(bench.answer(token).errorCode).toBe(ErrorCode.NotCoordinator)
+  expect(bench.response(token).errorCode).toBe(ErrorCode.NotCoordinator)
 })
 
-test('the end of a transaction is written until the log takes it', () => {
+test('the Complete record is retried until its append succeeds', () => {
   const bench = new Bench()
   const producer = open(bench)
   bench.holds.add('append')
@@ -48,13 +48,13 @@ test('the end of a transaction is written until the log takes it', () => {
   expect(bench.markers).toHaveLength(1)
 })
 
-test('a commit whose partitions cannot be synced is asked for again, or runs out of time', () => {
+test('a commit whose partitions cannot be fsynced gets a retriable error, and the transaction times out', () => {
   const bench = new Bench()
   const producer = open(bench)
   bench.holds.add('sync')
   const token = bench.sendEnd(producer)
   bench.release('sync', ErrorCode.RequestTimedOut)
-  expect(bench.answer(token).errorCode).toBe(ErrorCode.CoordinatorNotAvailable)
+  expect(bench.response(token).errorCode).toBe(ErrorCode.CoordinatorNotAvailable)
   expect(bench.describe().transactionState).toBe('Ongoing')
   bench.pass(70_000)
   expect(bench.describe().transactionState).toBe('CompleteAbort')
@@ -82,42 +82,42 @@ test('a transaction that is loaded with a start in the future may be older than 
   expect(bench.syncedSinceMs).toBe(bench.wallMs)
 })
 
-test('a marker that a leader refuses is told, and the id waits until an operator has ended the transaction there', () => {
+test('a rejected marker is reported, and blocks the id until an operator has ended the transaction in that partition', () => {
   const bench = new Bench()
   const producer = open(bench)
   bench.holds.add('mark')
   const next = bench.end(producer)
   const { ticket, partitions } = bench.markers[0]!
-  const refused = { transactionalId: 'id', at: partitions[1]!, error: ErrorCode.TransactionCoordinatorFenced }
+  const rejected = { transactionalId: 'id', at: partitions[1]!, error: ErrorCode.TransactionCoordinatorFenced }
   bench.step({ type: 'marked', ticket, at: partitions[0]!, error: 0 })
-  for (let again = 0; again < 2; again++) bench.step({ type: 'marked', ticket, at: refused.at, error: refused.error })
-  expect(bench.refused).toEqual([refused])
+  for (let again = 0; again < 2; again++) bench.step({ type: 'marked', ticket, at: rejected.at, error: rejected.error })
+  expect(bench.rejected).toEqual([rejected])
   const listed: unknown[] = []
   bench.machine.forEachRejectedMarker((each) => listed.push(each))
-  expect(listed).toEqual([refused])
+  expect(listed).toEqual([rejected])
   expect(bench.describe()).toMatchObject({
     transactionState: 'PrepareCommit',
     topics: [{ topic: 'orders', partitions: [1] }],
   })
   expect(bench.addForLeader(next)).toBe(ErrorCode.ConcurrentTransactions)
 
-  bench.step({ type: 'marked', ticket, at: refused.at, error: 0 })
+  bench.step({ type: 'marked', ticket, at: rejected.at, error: 0 })
   expect(bench.addForLeader(next)).toBe(0)
   bench.machine.forEachRejectedMarker((each) => expect(each).toBeUndefined())
 })
 
-test('without a producer id to be had clients come again, and nothing is held up', () => {
+test('clients retry when no producer id is available, and the id is not blocked', () => {
   const bench = new Bench()
   bench.holds.add('producer-id')
   const token = bench.sendInit()
   expect(bench.init().errorCode).toBe(ErrorCode.ConcurrentTransactions)
   bench.release('producer-id', 1)
-  expect(bench.answer(token).errorCode).toBe(ErrorCode.CoordinatorLoadInProgress)
+  expect(bench.response(token).errorCode).toBe(ErrorCode.CoordinatorLoadInProgress)
   bench.holds.clear()
   expect(bench.init().errorCode).toBe(0)
 })
 
-test('at level 0 a request of version 2 is refused, and the id stays free', () => {
+test('at level 0 a request of version 2 is rejected, and the id stays free', () => {
   const bench = new Bench()
   bench.level = 0
   const producer = bench.init({}, 4)
@@ -126,7 +126,7 @@ test('at level 0 a request of version 2 is refused, and the id stays free', () =
   expect(bench.end(producer, true, 4).errorCode).toBe(0)
 })
 
-test('what the log has on this replica only is not acted upon: requests and markers wait until it is committed', () => {
+test('requests and markers wait until the loaded records are committed', () => {
   const bench = new Bench()
   const producer = open(bench)
   bench.holds.add('mark')
@@ -135,12 +135,12 @@ test('what the log has on this replica only is not acted upon: requests and mark
   bench.restart(false)
   const token = bench.sendInit()
   bench.release('append', ErrorCode.RequestTimedOut)
-  expect([bench.markers.length, bench.answer(token)]).toEqual([0, undefined])
+  expect([bench.markers.length, bench.response(token)]).toEqual([0, undefined])
   bench.release('append')
-  expect([bench.markers.length, bench.answer(token).errorCode]).toEqual([1, ErrorCode.ConcurrentTransactions])
+  expect([bench.markers.length, bench.response(token).errorCode]).toEqual([1, ErrorCode.ConcurrentTransactions])
 })
 
-test('a transaction is aborted when its time is over, by the monotonic clock and across restarts', () => {
+test('a transaction is aborted after its timeout, by the monotonic clock and across restarts', () => {
   const bench = new Bench()
   open(bench, { transactionTimeoutMs: 30_000 })
   bench.jumpMs = 3_600_000
@@ -154,7 +154,7 @@ test('a transaction is aborted when its time is over, by the monotonic clock and
   expect(bench.describe()).toMatchObject({ transactionState: 'CompleteAbort', producerEpoch: 1 })
 })
 
-test('a transaction of two-phase commit has no end in time', () => {
+test('a two-phase commit transaction never times out', () => {
   const bench = new Bench({ isTwoPhaseCommitEnabled: true, timeoutIntervalMs: 86_400_000 })
   const producer = bench.init({ enable2Pc: true, transactionTimeoutMs: 1 }, 6)
   bench.addForLeader(producer)
@@ -162,7 +162,7 @@ test('a transaction of two-phase commit has no end in time', () => {
   expect(bench.describe()).toMatchObject({ transactionState: 'Ongoing', transactionTimeoutMs: 2_147_483_647 })
 })
 
-test('a producer that was shut out by an older client stays shut out when that one has ended its transaction', () => {
+test('a producer that an older client has fenced stays fenced after that client’s transaction', () => {
   const bench = new Bench()
   const old = bench.init()
   const next = bench.init({}, 3)

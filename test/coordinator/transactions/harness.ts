@@ -1,4 +1,4 @@
-// A transaction machine whose time, disk, partitions and clients are the test's. Whatever it asks for is done at once, unless it is held.
+// A transaction machine whose clock, log, partitions and clients are the test's. Its effects succeed at once unless they are held.
 
 import type { CoordinatorRecord, Marker } from '../../../src/coordinator/contract.ts'
 import { CoordinatorMemory } from '../../../src/coordinator/memory.ts'
@@ -15,8 +15,8 @@ import type { ErrorCode } from '../../../src/model/error-codes.ts'
 import { INTERNAL_CALLER } from '../../../src/shard/inter-broker/local-broker.ts'
 import { callerNamed } from '../../model/callers.ts'
 
-// biome-ignore lint/suspicious/noExplicitAny: answers are looked into field by field
-export type Answer = any
+// biome-ignore lint/suspicious/noExplicitAny: tests inspect responses field by field
+export type Response = any
 
 export const WALL_START_MS = 1_700_000_000_000
 
@@ -27,8 +27,8 @@ export interface Producer {
 
 type Held = 'append' | 'producer-id' | 'sync' | 'mark'
 
-/** What the machine waits for. */
-interface Asked {
+/** An effect whose result the machine waits for. */
+interface PendingEffect {
   readonly kind: Held
   readonly events: (error: number) => TransactionEvent[]
   readonly done?: () => void
@@ -42,29 +42,29 @@ export interface SentMarker {
 
 export class Bench {
   nowMs = 0
-  /** How far the wall clock is from what it should be. */
+  /** The offset of the wall clock from the true time. */
   jumpMs = 0
   level = 2
   coordinatorEpoch = 7
   nextProducerId = 1000
   readonly log: CoordinatorRecord[] = []
-  /** Not done until `release`. */
+  /** The kinds of effects that wait for `release`. */
   readonly holds = new Set<Held>()
-  /** What the records of each batch take at least. */
+  /** The size of the keys and values of each batch. */
   readonly batches: number[] = []
   readonly markers: SentMarker[] = []
   readonly synced: (readonly TopicPartition[])[] = []
-  /** Since when the partitions of the last sync may have been written to. */
+  /** The `sinceMs` of the last `sync`. */
   syncedSinceMs = -1
-  readonly refused: RefusedMarker[] = []
+  readonly rejected: RefusedMarker[] = []
   memory!: CoordinatorMemory
   readonly #settings: Partial<TransactionSettings>
   readonly #bytesMax: number
   #machine!: TransactionMachine
   #tokens = 0
-  readonly #answers = new Map<number, Answer>()
-  /** In the order they were asked for. */
-  #asked: Asked[] = []
+  readonly #responses = new Map<number, Response>()
+  /** The pending effects, in order. */
+  #pending: PendingEffect[] = []
 
   constructor(settings: Partial<TransactionSettings> = {}, bytesMax = Number.POSITIVE_INFINITY) {
     this.#settings = settings
@@ -80,9 +80,9 @@ export class Bench {
     return this.#machine
   }
 
-  /** With what the log holds. */
+  /** Starts a new machine from the log. */
   restart(areCommitted = true): void {
-    this.#asked = []
+    this.#pending = []
     this.markers.length = 0
     this.memory = new CoordinatorMemory(this.#bytesMax)
     this.#machine = new TransactionMachine({
@@ -99,7 +99,7 @@ export class Bench {
       },
       memory: this.memory.part(),
       offsetsPartitionOf: () => 0,
-      onMarkerRejected: (refused) => this.refused.push(refused),
+      onMarkerRejected: (rejected) => this.rejected.push(rejected),
       trustedMs: () => this.wallMs - this.jumpMs,
     })
     for (const { key, value } of this.log) this.#machine.replay(key, value)
@@ -107,19 +107,19 @@ export class Bench {
     this.#settle()
   }
 
-  /** The token, for an answer that is not there yet. */
+  /** Returns the token, under which the response appears when it is sent. */
   send(apiKey: number, apiVersion: number, request: unknown, caller = callerNamed('client', '/10.0.0.1')): number {
     const token = ++this.#tokens
     this.step({ type: 'request', token, apiKey, apiVersion, caller, request })
     return token
   }
 
-  answer(token: number): Answer {
-    return this.#answers.get(token)
+  response(token: number): Response {
+    return this.#responses.get(token)
   }
 
-  ask(apiKey: number, apiVersion: number, request: unknown): Answer {
-    return this.answer(this.send(apiKey, apiVersion, request))
+  request(apiKey: number, apiVersion: number, request: unknown): Response {
+    return this.response(this.send(apiKey, apiVersion, request))
   }
 
   step(event: TransactionEvent): void {
@@ -127,7 +127,7 @@ export class Bench {
     this.#settle()
   }
 
-  /** Time goes on, and every deadline on the way comes. */
+  /** Advances the clock, and fires every deadline on the way. */
   pass(ms: number): void {
     const endMs = this.nowMs + ms
     while (this.#machine.nextDeadlineMs() <= endMs) {
@@ -137,28 +137,28 @@ export class Bench {
     this.nowMs = endMs
   }
 
-  /** Does the first thing of that kind that is held, or lets it fail. */
+  /** Completes or fails the oldest held effect of that kind. */
   release(kind: Held, error = 0): void {
-    const index = this.#asked.findIndex((each) => each.kind === kind)
-    const [asked] = this.#asked.splice(index, 1)
-    this.#do(asked!, error)
+    const index = this.#pending.findIndex((each) => each.kind === kind)
+    const [effect] = this.#pending.splice(index, 1)
+    this.#do(effect!, error)
     this.#settle()
   }
 
   heldCount(kind: Held): number {
-    return this.#asked.filter((each) => each.kind === kind).length
+    return this.#pending.filter((each) => each.kind === kind).length
   }
 
-  /** What the log says of an id at last. */
+  /** Returns the id's last state in the log. */
   logged(id = 'id') {
     const records = this.log.map(({ key, value }) => readStateRecord(key, value))
     return records.findLast((record) => record?.transactionalId === id)?.state
   }
 
-  // The requests, with what most tests say.
+  // The methods below send requests with the defaults that most tests need.
 
-  init(fields: Record<string, unknown> = {}, version = 5): Answer {
-    return this.answer(this.sendInit(fields, version))
+  init(fields: Record<string, unknown> = {}, version = 5): Response {
+    return this.response(this.sendInit(fields, version))
   }
 
   sendInit(fields: Record<string, unknown> = {}, version = 5): number {
@@ -173,46 +173,46 @@ export class Bench {
     })
   }
 
-  /** As a client of version 1 adds partitions. Returns the error of the first. */
+  /** Adds partitions as a client of version 1 does. Returns the error of the first. */
   add(producer: Producer, partitions = [0], topic = 'orders', version = 3, id = 'id'): number {
-    const answer = this.ask(24, version, {
+    const response = this.request(24, version, {
       v3AndBelowTransactionalId: id,
       v3AndBelowProducerId: producer.producerId,
       v3AndBelowProducerEpoch: producer.producerEpoch,
       v3AndBelowTopics: [{ name: topic, partitions }],
     })
-    return answer?.resultsByTopicV3AndBelow[0].resultsByPartition[0].partitionErrorCode
+    return response?.resultsByTopicV3AndBelow[0].resultsByPartition[0].partitionErrorCode
   }
 
-  /** As a leader does for a client of version 2. */
+  /** Adds partitions as a leader does for a client of version 2. */
   addForLeader(producer: Producer, partitions = [0], verifyOnly = false, id = 'id'): number {
     const topics = [{ name: 'orders', partitions }]
-    const answer = this.ask(24, 5, { transactions: [{ ...producer, transactionalId: id, verifyOnly, topics }] })
-    return answer?.resultsByTransaction[0].topicResults[0].resultsByPartition[0].partitionErrorCode
+    const response = this.request(24, 5, { transactions: [{ ...producer, transactionalId: id, verifyOnly, topics }] })
+    return response?.resultsByTransaction[0].topicResults[0].resultsByPartition[0].partitionErrorCode
   }
 
-  /** The same for a leader in the coordinator's own process. Returns what the answer has by now. */
-  addHere(producer: Producer, partitions: number[], id = 'id'): () => number | undefined {
+  /** Adds partitions as a leader on the coordinator's broker does. The returned function gives the error once there is a response. */
+  addLocally(producer: Producer, partitions: number[], id = 'id'): () => number | undefined {
     const topics = [{ name: 'orders', partitions }]
     const transactions = [{ ...producer, transactionalId: id, verifyOnly: false, topics }]
     const token = this.send(24, 5, { transactions }, INTERNAL_CALLER)
-    return () => this.answer(token)?.resultsByTransaction[0].topicResults[0].resultsByPartition[0].partitionErrorCode
+    return () => this.response(token)?.resultsByTransaction[0].topicResults[0].resultsByPartition[0].partitionErrorCode
   }
 
-  end(producer: Producer, committed = true, version = 5, id = 'id'): Answer {
-    return this.answer(this.sendEnd(producer, committed, version, id))
+  end(producer: Producer, committed = true, version = 5, id = 'id'): Response {
+    return this.response(this.sendEnd(producer, committed, version, id))
   }
 
   sendEnd({ producerId, producerEpoch }: Producer, committed = true, version = 5, id = 'id'): number {
     return this.send(26, version, { transactionalId: id, producerId, producerEpoch, committed })
   }
 
-  describe(id = 'id'): Answer {
-    return this.ask(65, 0, { transactionalIds: [id] }).transactionStates[0]
+  describe(id = 'id'): Response {
+    return this.request(65, 0, { transactionalIds: [id] }).transactionStates[0]
   }
 
-  list(fields: Record<string, unknown> = {}): Answer {
-    return this.ask(66, 2, {
+  list(fields: Record<string, unknown> = {}): Response {
+    return this.request(66, 2, {
       stateFilters: [],
       producerIdFilters: [],
       durationFilter: -1,
@@ -223,44 +223,44 @@ export class Bench {
 
   #settle(): void {
     for (;;) {
-      const index = this.#asked.findIndex(({ kind }) => !this.holds.has(kind))
+      const index = this.#pending.findIndex(({ kind }) => !this.holds.has(kind))
       if (index < 0) return
-      const [asked] = this.#asked.splice(index, 1)
-      this.#do(asked!, 0)
+      const [effect] = this.#pending.splice(index, 1)
+      this.#do(effect!, 0)
     }
   }
 
-  #do({ events, done }: Asked, error: number): void {
+  #do({ events, done }: PendingEffect, error: number): void {
     if (error === 0) done?.()
     for (const each of events(error)) this.#machine.step(each, this.nowMs, this.wallMs, this.#effects)
   }
 
   readonly #effects: TransactionEffects = {
     respond: (token, response) => {
-      if (this.#answers.has(token)) throw new Error(`token ${token} is answered twice`)
-      this.#answers.set(token, response)
+      if (this.#responses.has(token)) throw new Error(`token ${token} gets two responses`)
+      this.#responses.set(token, response)
     },
     append: (ticket, records) => {
       const events = (error: number): TransactionEvent[] => [{ type: 'appended', ticket, error }]
       this.batches.push(records.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0))
-      this.#asked.push({ kind: 'append', events, done: () => void this.log.push(...records) })
+      this.#pending.push({ kind: 'append', events, done: () => void this.log.push(...records) })
     },
     takeProducerId: (ticket) => {
       const events = (error: number): TransactionEvent[] => [
         { type: 'producer-id', ticket, producerId: error === 0 ? this.nextProducerId++ : -1 },
       ]
-      this.#asked.push({ kind: 'producer-id', events })
+      this.#pending.push({ kind: 'producer-id', events })
     },
     sync: (ticket, partitions, sinceMs) => {
       this.syncedSinceMs = sinceMs
       this.synced.push(partitions)
-      this.#asked.push({ kind: 'sync', events: (error) => [{ type: 'synced', ticket, error: error as ErrorCode }] })
+      this.#pending.push({ kind: 'sync', events: (error) => [{ type: 'synced', ticket, error: error as ErrorCode }] })
     },
     mark: (ticket, end, partitions) => {
       this.markers.push({ ticket, end, partitions })
       const events = (error: number): TransactionEvent[] =>
         partitions.map((at) => ({ type: 'marked', ticket, at, error: error as ErrorCode }))
-      this.#asked.push({ kind: 'mark', events })
+      this.#pending.push({ kind: 'mark', events })
     },
   }
 }

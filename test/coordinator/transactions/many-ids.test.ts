@@ -1,21 +1,22 @@
-// Many transactional ids at one coordinator: what they take of memory, how they expire, how they are listed.
+// Many transactional ids at one coordinator: their memory, their expiry and ListTransactions.
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../../src/model/error-codes.ts'
-import { type Answer, Bench } from './harness.ts'
+import { Bench, type Response } from './harness.ts'
 
 const DAY_MS = 86_400_000
-/** A look at timeouts each hour is enough where days pass. */
+/** An hourly check for timeouts is enough for tests in which days pass. */
 const SLOWLY = { timeoutIntervalMs: 3_600_000 }
 const ALL = { stateFilters: [], producerIdFilters: [], durationFilter: -1 }
 
-/** Each is used once. */
+/** Uses `count` new ids once each. */
 function use(bench: Bench, count: number, prefix = 'id-'): void {
   for (let i = 0; i < count; i++) expect(bench.init({ transactionalId: `${prefix}${i}` }).errorCode).toBe(0)
 }
 
-const idsOf = ({ transactionStates }: Answer): string[] => transactionStates.map((each: Answer) => each.transactionalId)
+const idsOf = ({ transactionStates }: Response): string[] =>
+  transactionStates.map((each: Response) => each.transactionalId)
 
-test('new ids end where memory does, and those that are there go on', () => {
+test('new ids are rejected when memory runs out, and existing ones keep working', () => {
   const bench = new Bench({}, 100_000)
   let count = 0
   while (bench.init({ transactionalId: `id-${count}` }).errorCode === 0) count++
@@ -31,7 +32,7 @@ test('new ids end where memory does, and those that are there go on', () => {
   expect(bench.memory.heldBytes).toBe(0)
 })
 
-test('ids that nobody has used for a week expire in batches that the topic takes, unless a transaction is open', () => {
+test('ids that are unused for a week expire in batches within message.max.bytes, unless a transaction is open', () => {
   const bench = new Bench({ ...SLOWLY, batchBytesMax: 4096 })
   const open = bench.init()
   bench.addForLeader(open)
@@ -53,7 +54,7 @@ test('ids that nobody has used for a week expire in batches that the topic takes
   expect(bench.memory.heldBytes).toBe(heldBytes)
 })
 
-test('a clock that jumps expires no id, and a tombstone that cannot be written is tried at the next look', () => {
+test('a clock jump expires no id, and a failed tombstone is retried in the next pass', () => {
   const bench = new Bench(SLOWLY)
   use(bench, 1)
   bench.jumpMs = 30 * DAY_MS
@@ -70,32 +71,32 @@ test('a clock that jumps expires no id, and a tombstone that cannot be written i
   expect(idsOf(bench.list())).toEqual([])
 })
 
-test('a list of many ids is made in pieces, and ends when nobody waits for it any more', () => {
+test('a list of many ids is built in slices, and is abandoned when its connection closes', () => {
   const bench = new Bench()
   use(bench, 2000, 'a producer with a long name of its own ')
   const pattern = { transactionalIdPattern: '.*(name|own){1,100} .*7' }
   const request = { ...ALL, ...pattern }
   const [first, second] = [bench.send(66, 2, request), bench.send(66, 2, request)]
-  expect(bench.answer(first)).toBeUndefined()
+  expect(bench.response(first)).toBeUndefined()
   bench.step({ type: 'gone', token: first })
   bench.pass(1000)
-  expect(idsOf(bench.answer(second))).toHaveLength(200)
-  expect(bench.answer(first)).toBeUndefined()
+  expect(idsOf(bench.response(second))).toHaveLength(200)
+  expect(bench.response(first)).toBeUndefined()
 })
 
-test('an id may be so long that a large pattern is not matched with it', () => {
+test('a large pattern is rejected for a very long id', () => {
   const bench = new Bench()
   use(bench, 1, 'x'.repeat(30_000))
   const token = bench.send(66, 2, { ...ALL, transactionalIdPattern: 'x*[0-9]{1,3}' })
   bench.pass(1)
-  expect(idsOf(bench.answer(token))).toHaveLength(1)
+  expect(idsOf(bench.response(token))).toHaveLength(1)
   expect(bench.list({ transactionalIdPattern: '(x?){300}' }).errorCode).toBe(ErrorCode.InvalidRegularExpression)
 })
 
 const OF_EITHER_CASE = '(?i)'.padEnd(400, '[a-ÿ]')
-const REFUSED = ['(', '(?=a)', 'a{2000}', '(x{100}){100}', 'x{1000}'.repeat(20), 'x'.repeat(1000), OF_EITHER_CASE]
+const REJECTED = ['(', '(?=a)', 'a{2000}', '(x{100}){100}', 'x{1000}'.repeat(20), 'x'.repeat(1000), OF_EITHER_CASE]
 
-test.each(REFUSED)('no list by the pattern %.20s', (transactionalIdPattern) => {
+test.each(REJECTED)('the pattern %.20s is rejected', (transactionalIdPattern) => {
   const bench = new Bench()
   use(bench, 1)
   expect(bench.list({ transactionalIdPattern })).toMatchObject({

@@ -1,4 +1,4 @@
-// Records of __transaction_state that no coordinator of this version has written: of later ones, and damaged ones.
+// Records of __transaction_state from later versions of Kafka, and corrupt ones.
 import { expect, test } from 'vitest'
 import { readStateRecord, stateRecord } from '../../../src/coordinator/transactions/transaction-records.ts'
 import { unusedState, withPartitions, withProducer } from '../../../src/coordinator/transactions/transaction-state.ts'
@@ -14,12 +14,12 @@ const open = withPartitions(
 )
 const { key, value } = stateRecord('id', open, 2)
 
-/** With another byte in the second place: the version. */
+/** Replaces the version, which is the second byte. */
 function ofVersion(version: number, bytes: Uint8Array): Uint8Array {
   return bytes.with(1, version)
 }
 
-test('what a later Kafka has written is left out when the log is loaded', () => {
+test('records of a later Kafka version are skipped during the load', () => {
   const bench = new Bench()
   bench.log.push({ key: ofVersion(1, key), value }, { key, value }, { key, value: ofVersion(2, value!) })
   bench.log.push({ key: ofVersion(1, key), value: null })
@@ -27,7 +27,7 @@ test('what a later Kafka has written is left out when the log is loaded', () => 
   expect(bench.describe()).toMatchObject({ transactionState: 'Ongoing', producerId: 7, producerEpoch: 3 })
 })
 
-test('damaged records are told from others, wherever they end and whatever they claim to have', () => {
+test('a truncated or corrupt record throws nothing but a DecodeError', () => {
   for (let length = 0; length < value!.length; length++) {
     expect(() => readStateRecord(key, value!.subarray(0, length))).toThrow(DecodeError)
   }

@@ -1,10 +1,10 @@
-// The life of a transaction at its coordinator: a producer starts, adds partitions, ends it; the partitions get their markers.
+// A transaction at its coordinator: a producer starts, adds partitions and ends it, and the partitions get their markers.
 import { expect, test } from 'vitest'
 import { Status } from '../../../src/coordinator/transactions/transaction-state.ts'
 import { ErrorCode } from '../../../src/model/error-codes.ts'
 import { Bench } from './harness.ts'
 
-test('a transaction with epochs of its own is committed, and the next one has the next epoch', () => {
+test('a commit in transaction version 2 bumps the epoch for the next transaction', () => {
   const bench = new Bench()
   const first = bench.init()
   expect(first).toMatchObject({ errorCode: 0, producerId: 1000, producerEpoch: 0 })
@@ -46,7 +46,7 @@ test('an old client keeps its epoch from one transaction to the next', () => {
   expect(bench.markers[1]!.end).toMatchObject({ producerEpoch: 0, isCommit: true })
 })
 
-test('the commit is answered when its partitions are synced and the log has it, and not when they have markers', () => {
+test('a commit is acknowledged after the fsyncs and the Prepare record, without waiting for the markers', () => {
   const bench = new Bench()
   const producer = bench.init()
   bench.addForLeader(producer)
@@ -54,9 +54,9 @@ test('the commit is answered when its partitions are synced and the log has it, 
   const token = bench.sendEnd(producer)
   expect([bench.heldCount('sync'), bench.heldCount('append')]).toEqual([1, 0])
   bench.release('sync')
-  expect([bench.heldCount('append'), bench.heldCount('mark'), bench.answer(token)]).toEqual([1, 0, undefined])
+  expect([bench.heldCount('append'), bench.heldCount('mark'), bench.response(token)]).toEqual([1, 0, undefined])
   bench.release('append')
-  expect([bench.heldCount('mark'), bench.answer(token).errorCode]).toEqual([1, 0])
+  expect([bench.heldCount('mark'), bench.response(token).errorCode]).toEqual([1, 0])
   expect(bench.end(producer).errorCode).toBe(ErrorCode.ConcurrentTransactions)
   expect(bench.describe()).toMatchObject({
     transactionState: 'PrepareCommit',
@@ -67,7 +67,7 @@ test('the commit is answered when its partitions are synced and the log has it, 
   expect(bench.describe().transactionState).toBe('CompleteCommit')
 })
 
-test('an abort waits for no sync', () => {
+test('an abort waits for no fsync', () => {
   const bench = new Bench()
   const producer = bench.init()
   bench.addForLeader(producer)
@@ -76,7 +76,7 @@ test('an abort waits for no sync', () => {
   expect(bench.logged()?.status).toBe(Status.CompleteAbort)
 })
 
-test('after a restart the markers of a transaction that was ending go out again, all of them', () => {
+test('after a restart all markers of an ending transaction are sent again', () => {
   const bench = new Bench()
   const producer = bench.init()
   bench.addForLeader(producer, [0, 1])
@@ -94,37 +94,37 @@ test('after a restart the markers of a transaction that was ending go out again,
   expect(bench.logged()?.status).toBe(Status.CompleteCommit)
 })
 
-test('leaders of the same process wait until the last transaction has ended, and their partitions are added at once', () => {
+test('additions from this broker wait until the previous transaction has ended, and are written together', () => {
   const bench = new Bench()
   const producer = bench.init()
   bench.addForLeader(producer)
   bench.holds.add('mark')
   const next = bench.end(producer)
-  const first = bench.addHere(next, [1])
-  const second = bench.addHere(next, [2, 3])
-  const fenced = bench.addHere({ ...next, producerEpoch: next.producerEpoch - 1 }, [4])
+  const first = bench.addLocally(next, [1])
+  const second = bench.addLocally(next, [2, 3])
+  const fenced = bench.addLocally({ ...next, producerEpoch: next.producerEpoch - 1 }, [4])
   expect([first(), second(), fenced()]).toEqual([undefined, undefined, undefined])
   bench.holds.delete('mark')
   const before = bench.log.length
   bench.release('mark')
   expect([first(), second()]).toEqual([ErrorCode.None, ErrorCode.None])
   expect(bench.logged()?.partitions).toEqual([{ topic: 'orders', partitionIds: [1, 2, 3] }])
-  // The end of the last transaction, and the beginning of this one.
+  // The two records complete the previous transaction and begin this one.
   expect(bench.log.length - before).toBe(2)
   expect(fenced()).toBe(ErrorCode.ProducerFenced)
 })
 
-test('they wait for a moment only, as other brokers come again', () => {
+test('additions from this broker get CONCURRENT_TRANSACTIONS after 100 ms', () => {
   const bench = new Bench()
   const producer = bench.init()
   bench.addForLeader(producer)
   bench.holds.add('mark')
   const next = bench.end(producer)
-  const early = bench.addHere(next, [1])
+  const early = bench.addLocally(next, [1])
   bench.pass(60)
   const other = bench.init({ transactionalId: 'other' })
   bench.addForLeader(other, [0], false, 'other')
-  const late = bench.addHere(bench.end(other, true, 5, 'other'), [1], 'other')
+  const late = bench.addLocally(bench.end(other, true, 5, 'other'), [1], 'other')
   bench.pass(50)
   expect([early(), late()]).toEqual([ErrorCode.ConcurrentTransactions, undefined])
   bench.pass(50)

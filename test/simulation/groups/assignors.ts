@@ -10,7 +10,7 @@ export type Partition = string
 export interface Subscription {
   readonly topics: readonly string[]
   readonly owned: readonly Partition[]
-  /** Of what is owned: of two that claim the same, the later one is right. */
+  /** The generation of `owned`. If two members claim a partition, the later generation wins. */
   readonly generation: number
 }
 
@@ -22,7 +22,7 @@ const reader = new Reader()
 const encoder = new TextEncoder()
 const decoder = new TextDecoder()
 
-/** As the consumer protocol has it: version, topics, user data. */
+/** Encodes in the consumer protocol's format: version, topics, user data. */
 export function encodeSubscription({ topics, owned, generation }: Subscription): Uint8Array {
   writer.rewind()
   writer.writeInt16(1)
@@ -73,7 +73,7 @@ function assignSticky(members: ReadonlyMap<string, Subscription>, partitions: re
     const owner = owners.get(partition)
     if (owner !== undefined) kept.get(owner)!.push(partition)
   }
-  // Those that own much keep one more, where it does not divide evenly.
+  // If the partitions do not divide evenly, the members that own the most keep one more.
   const least = Math.floor(partitions.length / ids.length)
   let extra = partitions.length % ids.length
   const byOwned = [...ids].sort((a, b) => kept.get(b)!.length - kept.get(a)!.length || (a < b ? -1 : 1))
@@ -88,7 +88,7 @@ function assignSticky(members: ReadonlyMap<string, Subscription>, partitions: re
   for (const id of byOwned) {
     const quota = least + (extra-- > 0 ? 1 : 0)
     const own = target.get(id)!
-    // What another still owns is given up first, and assigned in the rebalance that follows.
+    // A partition that another member still owns is revoked first, and assigned in the next rebalance.
     for (const partition of free.splice(0, quota - own.length)) if (!owners.has(partition)) own.push(partition)
   }
   return target

@@ -1,4 +1,4 @@
-// Bugs put into the machine on purpose. Each must be found, or the simulation looks the wrong way.
+// Bugs that are injected into the machine. The simulation must find each, or its checks are too weak.
 import type { RequestEvent } from '../../../src/coordinator/contract.ts'
 import { Group } from '../../../src/coordinator/groups/classic/group.ts'
 import { Rebalances } from '../../../src/coordinator/groups/classic/rebalance.ts'
@@ -10,21 +10,21 @@ const HEARTBEAT = 12
 const ILLEGAL_GENERATION = 22
 const UNKNOWN_MEMBER_ID = 25
 const FENCED_INSTANCE_ID = 82
-const REFUSALS = [ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID]
+const MEMBER_ERRORS = [ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID]
 
 const isHeartbeat = ({ apiKey }: RequestEvent): boolean => apiKey === HEARTBEAT
 
-/** What the bug is → the bug, and within how many seeds it is found. */
+/** The bugs by description, each with the number of seeds within which it must be found. */
 export const CANARIES: Readonly<Record<string, { readonly seeds: number; readonly canary: Canary }>> = {
-  'a commit is answered before it is durable': { seeds: 20, canary: { answersBeforeAppend: true } },
-  'an assignment is answered before it is durable': { seeds: 200, canary: { answersGroupsBeforeAppend: true } },
+  'a commit is acknowledged before it is durable': { seeds: 20, canary: { respondsBeforeAppend: true } },
+  'an assignment is sent before it is durable': { seeds: 200, canary: { assignsBeforeAppend: true } },
   'an append that failed counts as done': { seeds: 20, canary: { ignoresFailedAppends: true } },
   'tombstones are not written': { seeds: 20, canary: { dropsTombstones: true } },
   'a topic that is created again inherits offsets': { seeds: 20, canary: { seesOneTopicId: true } },
-  'a heartbeat of someone unknown is good': {
+  'a heartbeat of an unknown member succeeds': {
     seeds: 20,
     canary: {
-      answer: (event, response) => {
+      response: (event, response) => {
         if (isHeartbeat(event) && response.errorCode === UNKNOWN_MEMBER_ID) response.errorCode = 0
       },
     },
@@ -32,22 +32,22 @@ export const CANARIES: Readonly<Record<string, { readonly seeds: number; readonl
   'a static member that was replaced is not fenced': {
     seeds: 50,
     canary: {
-      answer: (_event, response) => {
+      response: (_event, response) => {
         if (response.errorCode === FENCED_INSTANCE_ID) response.errorCode = 0
       },
     },
   },
-  'a commit is answered well whoever asks': {
+  'a commit succeeds for any member and generation': {
     seeds: 50,
     canary: {
-      answer: (event, response) => {
+      response: (event, response) => {
         if (event.apiKey !== OFFSET_COMMIT) return
         for (const { partitions } of response.topics as { partitions: { errorCode: number }[] }[])
-          for (const partition of partitions) if (REFUSALS.includes(partition.errorCode)) partition.errorCode = 0
+          for (const partition of partitions) if (MEMBER_ERRORS.includes(partition.errorCode)) partition.errorCode = 0
       },
     },
   },
-  'the generation stays what it was': {
+  'the generation is not bumped': {
     seeds: 20,
     canary: {
       install: () =>
@@ -62,21 +62,21 @@ export const CANARIES: Readonly<Record<string, { readonly seeds: number; readonl
         ),
     },
   },
-  'offsets of a group that lives expire': {
+  'offsets of an active group expire': {
     seeds: 20,
     canary: { install: () => replaceMethod(Group.prototype, 'isSubscribedTo', () => () => false) },
   },
-  'sessions never end': {
+  'sessions never expire': {
     seeds: 20,
     canary: {
       install: () => replaceMethod(Rebalances.prototype, 'renewSession', () => (): void => {}),
     },
   },
-  'a rebalance does not wait for those who have joined before': {
+  'a rebalance does not wait for the existing members': {
     seeds: 20,
     canary: { install: () => replaceMethod(Group.prototype, 'allHaveJoined', () => () => true) },
   },
-  'a SyncGroup of a rebalance that is broken off is answered well': {
+  'a SyncGroup of an interrupted rebalance succeeds': {
     seeds: 200,
     canary: {
       install: () =>

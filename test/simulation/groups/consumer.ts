@@ -15,9 +15,9 @@ import type { World } from './world.ts'
 
 const RETRY_MS = 100
 const HEARTBEAT_MS = 1500
-/** Longer than a rebalance takes: who gives up earlier makes it begin again. */
-const JOIN_PATIENCE_MS = 14_000
-const PATIENCE_MS = 4000
+/** The timeout is longer than a rebalance, because a member that times out earlier would restart it. */
+const JOIN_TIMEOUT_MS = 14_000
+const TIMEOUT_MS = 4000
 
 export interface ConsumerOptions {
   readonly name: string
@@ -37,8 +37,8 @@ interface Versions {
   readonly fetch: number
 }
 
-// biome-ignore lint/suspicious/noExplicitAny: answers are looked into field by field
-type Answer = any
+// biome-ignore lint/suspicious/noExplicitAny: responses are inspected field by field
+type Response = any
 
 export class Consumer implements Owner {
   readonly name: string
@@ -46,20 +46,20 @@ export class Consumer implements Owner {
   readonly options: ConsumerOptions
   readonly owned = new Set<Partition>()
   joinedGeneration = -1
-  joinedLife = 0
+  joinedIncarnation = 0
   ownedGeneration = -1
   incarnation = 0
   isAlive = true
   isStable = false
   memberId = ''
   generation = -1
-  /** By partition: where it reads. Absent until its committed offset was fetched. */
+  /** The position in each partition. It is absent until the committed offset has been fetched. */
   readonly positions = new Map<Partition, number>()
   readonly #world: World
   readonly #random: Random
   readonly #versions: Versions
   readonly #isCooperative: boolean
-  /** Counts intentions: an answer to one that was given up is not listened to. */
+  /** Counts changes of plan. The response to an abandoned request is ignored. */
   #intent = 0
   #pausedUntilMs = 0
   readonly #sessionTimeoutMs: number
@@ -88,11 +88,11 @@ export class Consumer implements Owner {
 
   start(): void {
     this.#join()
-    this.#later(HEARTBEAT_MS, () => this.#beat())
+    this.#later(HEARTBEAT_MS, () => this.#heartbeat())
     this.#later(this.#random.below(1000), () => this.#consume())
   }
 
-  /** Gone without a word. What it owned is nobody's until its session ends. */
+  /** Stops without LeaveGroup. Its partitions have no owner until its session expires. */
   crash(): void {
     this.isAlive = false
     this.isStable = false
@@ -114,7 +114,7 @@ export class Consumer implements Owner {
     this.#pausedUntilMs = this.#world.nowMs + forMs
   }
 
-  /** As an application does with enforceRebalance. */
+  /** Rejoins, as an application does with enforceRebalance. */
   rejoin(): void {
     this.#commitAndJoin()
   }
@@ -135,25 +135,25 @@ export class Consumer implements Owner {
       protocols: protocols.map((name) => ({ name, metadata })),
       reason: null,
     }
-    this.#ask(11, this.#versions.join, request, JOIN_PATIENCE_MS, intent, (answer) => this.#onJoined(answer))
+    this.#send(11, this.#versions.join, request, JOIN_TIMEOUT_MS, intent, (response) => this.#onJoined(response))
   }
 
-  #onJoined(answer: JoinGroupResponse | null): void {
-    switch (answer?.errorCode) {
+  #onJoined(response: JoinGroupResponse | null): void {
+    switch (response?.errorCode) {
       case 0:
-        this.memberId = answer.memberId
-        this.generation = answer.generationId
-        this.joinedGeneration = answer.generationId
-        this.joinedLife = this.#world.lifeOf(answer.memberId)
-        this.incarnation = this.#world.incarnationOf(answer.memberId)
-        this.#sync(answer)
+        this.memberId = response.memberId
+        this.generation = response.generationId
+        this.joinedGeneration = response.generationId
+        this.joinedIncarnation = this.#world.coordinatorIncarnationOf(response.memberId)
+        this.incarnation = this.#world.incarnationOf(response.memberId)
+        this.#sync(response)
         return
       case 79:
-        this.memberId = answer.memberId
+        this.memberId = response.memberId
         this.#join()
         return
       default:
-        this.#onRefusal(answer?.errorCode)
+        this.#onError(response?.errorCode)
     }
   }
 
@@ -179,9 +179,9 @@ export class Consumer implements Owner {
         assignment: encodeAssignment(partitions),
       })),
     }
-    this.#ask(14, this.#versions.sync, request, PATIENCE_MS, this.#intent, (answer) => {
-      if (answer?.errorCode !== 0) this.#onRefusal(answer?.errorCode)
-      else this.#onAssigned(decodeAssignment(answer.assignment))
+    this.#send(14, this.#versions.sync, request, TIMEOUT_MS, this.#intent, (response) => {
+      if (response?.errorCode !== 0) this.#onError(response?.errorCode)
+      else this.#onAssigned(decodeAssignment(response.assignment))
     })
   }
 
@@ -196,7 +196,7 @@ export class Consumer implements Owner {
     for (const partition of added) this.owned.add(partition)
     this.ownedGeneration = this.generation
     truth.assigned(this.options.group, this, added, this.generation, this.#world.othersThan(this))
-    // What was given up can be assigned only when everyone has joined again.
+    // Revoked partitions can be assigned only after every member has rejoined.
     if (lost.length > 0 && this.#isCooperative) {
       this.#join()
       return
@@ -213,7 +213,7 @@ export class Consumer implements Owner {
     }
   }
 
-  /** Others have its partitions, or will: it is out of the group. */
+  /** The consumer has been removed from the group, and its partitions are lost. */
   #lose(forgetsId: boolean): void {
     this.#revoke([...this.owned])
     this.generation = -1
@@ -222,7 +222,7 @@ export class Consumer implements Owner {
     if (forgetsId) this.memberId = ''
   }
 
-  #onRefusal(errorCode: number | undefined): void {
+  #onError(errorCode: number | undefined): void {
     switch (errorCode) {
       case 82:
         this.#world.fenced(this)
@@ -242,8 +242,8 @@ export class Consumer implements Owner {
     }
   }
 
-  #beat(): void {
-    this.#later(HEARTBEAT_MS, () => this.#beat())
+  #heartbeat(): void {
+    this.#later(HEARTBEAT_MS, () => this.#heartbeat())
     if (this.generation < 0 || !this.isStable) return
     const request = {
       groupId: this.options.group,
@@ -251,14 +251,14 @@ export class Consumer implements Owner {
       memberId: this.memberId,
       groupInstanceId: this.options.instanceId,
     }
-    this.#ask(12, this.#versions.heartbeat, request, PATIENCE_MS, this.#intent, (answer) => {
-      if (answer === null || answer.errorCode === 0) return
-      if (answer.errorCode === 27) this.#commitAndJoin()
-      else this.#onRefusal(answer.errorCode)
+    this.#send(12, this.#versions.heartbeat, request, TIMEOUT_MS, this.#intent, (response) => {
+      if (response === null || response.errorCode === 0) return
+      if (response.errorCode === 27) this.#commitAndJoin()
+      else this.#onError(response.errorCode)
     })
   }
 
-  /** Before it gives anything up it says how far it got. */
+  /** Commits its positions before it revokes anything. */
   #commitAndJoin(): void {
     this.isStable = false
     if (this.#dirty.size === 0) this.#join()
@@ -296,8 +296,8 @@ export class Consumer implements Owner {
         })),
       })),
     }
-    const note = (answer: Answer): void => {
-      for (const { name, partitions } of answer.topics)
+    const note = (response: Response): void => {
+      for (const { name, partitions } of response.topics)
         for (const { partitionIndex, errorCode } of partitions) {
           const partition = `${name}-${partitionIndex}`
           if (errorCode === 0) this.#world.truth.committed(this.options.group, partition, committed.get(partition)!)
@@ -325,12 +325,12 @@ export class Consumer implements Owner {
       requireStable: true,
     }
     const ackedNow = new Map(wanted.map((partition) => [partition, this.#world.truth.acked(group, partition)]))
-    this.#ask(9, this.#versions.fetch, request, PATIENCE_MS, this.#intent, (answer) => {
-      if (answer === null) {
+    this.#send(9, this.#versions.fetch, request, TIMEOUT_MS, this.#intent, (response) => {
+      if (response === null) {
         this.#fetch()
         return
       }
-      for (const { name, partitions } of this.#versions.fetch >= 8 ? answer.groups[0].topics : answer.topics)
+      for (const { name, partitions } of this.#versions.fetch >= 8 ? response.groups[0].topics : response.topics)
         for (const { partitionIndex, committedOffset } of partitions) {
           const partition = `${name}-${partitionIndex}`
           this.#world.truth.fetched(group, partition, committedOffset, ackedNow.get(partition)!)
@@ -349,23 +349,23 @@ export class Consumer implements Owner {
     return [...topics]
   }
 
-  /** Answers once: with what came, or null when patience has ended. Not at all if the intention has changed. */
-  #ask(
+  /** Calls back once, with the response or with null after the timeout. Does not call back if `intent` has changed. */
+  #send(
     apiKey: number,
     version: number,
     request: unknown,
-    patienceMs: number,
+    timeoutMs: number,
     intent: number,
-    answered: (answer: Answer) => void,
+    onResponse: (response: Response) => void,
   ): void {
     let isOpen = true
-    const close = (answer: Answer): void => {
+    const close = (response: Response): void => {
       if (!isOpen || intent !== this.#intent || !this.isAlive) return
       isOpen = false
-      answered(answer)
+      onResponse(response)
     }
-    this.#world.send(apiKey, version, this.name, request, (answer) => this.#whenAwake(() => close(answer)))
-    this.#later(patienceMs, () => close(null))
+    this.#world.send(apiKey, version, this.name, request, (response) => this.#whenAwake(() => close(response)))
+    this.#later(timeoutMs, () => close(null))
   }
 
   #later(delayMs: number, run: () => void): void {

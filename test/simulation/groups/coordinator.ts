@@ -10,15 +10,15 @@ import type { Schedule } from './schedule.ts'
 import { requestOverTheWire, responseOverTheWire } from './wire.ts'
 
 export type Canary = Partial<{
-  /** Told that it is durable at once. */
-  readonly answersBeforeAppend: boolean
-  readonly answersGroupsBeforeAppend: boolean
+  /** The machine learns at once that an append is durable. */
+  readonly respondsBeforeAppend: boolean
+  readonly assignsBeforeAppend: boolean
   readonly ignoresFailedAppends: boolean
   readonly dropsTombstones: boolean
   readonly seesOneTopicId: boolean
   request(event: RequestEvent): RequestEvent
-  answer(event: RequestEvent, response: Record<string, unknown>): void
-  /** Over the machine's own parts; returns how to undo it. */
+  response(event: RequestEvent, response: Record<string, unknown>): void
+  /** Patches the machine's classes, and returns a function that undoes it. */
   install(): () => void
 }>
 
@@ -42,23 +42,23 @@ const JOIN_GROUP = 11
 const decoder = new TextDecoder()
 
 export class Coordinator {
-  /** What survives. */
+  /** The durable records. */
   readonly log: CoordinatorRecord[] = []
-  /** By member id: how often its group had been deleted when the id was given out. */
+  /** The number of times that the group had been deleted when each member id was issued. */
   readonly bornIn = new Map<string, number>()
-  /** By member id: which life last told it a generation. */
+  /** The coordinator incarnation that last gave each member a generation. */
   readonly joinedIn = new Map<string, number>()
   readonly #deletions = new Map<string, number>()
   readonly #options: CoordinatorOptions
   #machine: GroupMachine | null = null
-  /** Counts lives: what was under way in an earlier one comes to nothing. */
-  #life = 0
+  /** Counts restarts. Whatever was in flight in an earlier incarnation is dropped. */
+  #incarnation = 0
   #nextToken = 1
   #nextMember = 1
   #appends: Append[] = []
   #isWriting = false
   #wakeAtMs = Number.POSITIVE_INFINITY
-  /** Of a canary: up to here the machine was told too early. */
+  /** The last ticket that a canary has settled too early. */
   #toldTicket = 0
   readonly #callers = new Map<number, { event: RequestEvent; reply: (response: unknown) => void }>()
   /** While faults happen, some appends fail. */
@@ -84,11 +84,11 @@ export class Coordinator {
     this.#afterStep()
   }
 
-  /** What the disk had got so far is kept: none, some or all of what is under way. */
+  /** Cuts the power. None, some or all of the appends in flight survive. */
   powerCut(): void {
     const kept = this.#options.random.below(this.#appends.length + 1)
     for (const { records } of this.#appends.slice(0, kept)) this.#keep(records)
-    this.#life++
+    this.#incarnation++
     this.#machine = null
     this.#appends = []
     this.#isWriting = false
@@ -106,9 +106,9 @@ export class Coordinator {
     if (!this.#machine) return
     const token = this.#nextToken++
     const caller = callerNamed(clientId)
-    const said = requestOverTheWire(apiKey, apiVersion, request)
-    const asked: RequestEvent = { type: 'request', token, apiKey, apiVersion, caller, request: said }
-    const event = this.#options.canary.request?.(asked) ?? asked
+    const decoded = requestOverTheWire(apiKey, apiVersion, request)
+    const requested: RequestEvent = { type: 'request', token, apiKey, apiVersion, caller, request: decoded }
+    const event = this.#options.canary.request?.(requested) ?? requested
     this.#callers.set(token, { event, reply })
     this.#machine.step(event, this.#nowMs(), this.#wallMs(), this.#effects())
     this.#afterStep()
@@ -128,11 +128,11 @@ export class Coordinator {
     return {
       respond: (token: number, response: unknown): void => {
         const caller = this.#callers.get(token)
-        if (!caller) throw new Error(`token ${token} is answered twice, or was never asked`)
+        if (!caller) throw new Error(`token ${token} gets two responses, or belongs to no request`)
         this.#callers.delete(token)
         const { event, reply } = caller
         if (event.apiKey === JOIN_GROUP) this.#noteJoin(event, response)
-        this.#options.canary.answer?.(event, response as Record<string, unknown>)
+        this.#options.canary.response?.(event, response as Record<string, unknown>)
         reply(responseOverTheWire(event.apiKey, event.apiVersion, response))
       },
       append: (ticket: number, records: readonly CoordinatorRecord[]): void => {
@@ -151,11 +151,11 @@ export class Coordinator {
   }
 
   #tellEarly(): void {
-    const { answersBeforeAppend, answersGroupsBeforeAppend } = this.#options.canary
-    if (!answersBeforeAppend && !answersGroupsBeforeAppend) return
+    const { respondsBeforeAppend, assignsBeforeAppend } = this.#options.canary
+    if (!respondsBeforeAppend && !assignsBeforeAppend) return
     const early = this.#appends.filter(({ ticket, records }) => {
       const isGroup = records.some(({ key }) => key[1] === GROUP_KEY)
-      return ticket > this.#toldTicket && (answersBeforeAppend || isGroup)
+      return ticket > this.#toldTicket && (respondsBeforeAppend || isGroup)
     })
     // Tickets settle in order, so an early one takes those before it with it.
     const last = early.at(-1)?.ticket ?? this.#toldTicket
@@ -168,9 +168,9 @@ export class Coordinator {
     if (this.#isWriting || this.#appends.length === 0) return
     this.#isWriting = true
     const { random, schedule } = this.#options
-    const life = this.#life
+    const coordinatorIncarnation = this.#incarnation
     schedule.after(random.below(30), () => {
-      if (life !== this.#life) return
+      if (coordinatorIncarnation !== this.#incarnation) return
       const { ticket, records } = this.#appends.shift()!
       this.#isWriting = false
       const fails = this.appendsFail && random.chance(20)
@@ -194,16 +194,16 @@ export class Coordinator {
     const { memberId, errorCode } = response as { memberId: string; errorCode: number }
     const { groupId } = request as { groupId: string }
     if (!this.bornIn.has(memberId)) this.bornIn.set(memberId, this.#deletions.get(groupId) ?? 0)
-    if (errorCode === 0) this.joinedIn.set(memberId, this.#life)
+    if (errorCode === 0) this.joinedIn.set(memberId, this.#incarnation)
   }
 
   #wake(): void {
     const atMs = this.#machine!.nextDeadlineMs()
     if (atMs >= this.#wakeAtMs || atMs === Number.POSITIVE_INFINITY) return
     this.#wakeAtMs = atMs
-    const life = this.#life
+    const coordinatorIncarnation = this.#incarnation
     this.#options.schedule.after(Math.max(0, atMs - this.#nowMs()), () => {
-      if (life !== this.#life || this.#wakeAtMs !== atMs) return
+      if (coordinatorIncarnation !== this.#incarnation || this.#wakeAtMs !== atMs) return
       this.#wakeAtMs = Number.POSITIVE_INFINITY
       this.#step({ type: 'time' })
     })

@@ -1,17 +1,17 @@
-// A simulated operator: commits without a group, deletes offsets and groups, deletes topics and creates them again, one
-// thing after the other, and knows what may be found after each. An answer that is lost leaves two possibilities.
+// A simulated operator. One step at a time, it commits without a member, deletes offsets and groups, and recreates topics. It tracks which
+// offsets may be found after each step: a lost response leaves two possibilities.
 import type { Random } from '../../kit/random.ts'
 import type { World } from './world.ts'
 
 const PARTITIONS = 3
-const PATIENCE_MS = 1000
+const TIMEOUT_MS = 1000
 const NONE = -1
 /** After this long without a commit, an offset of a group without members may be gone. */
 const EXPIRES_MS = 55_000
 const GROUP_ID_NOT_FOUND = 69
 
-// biome-ignore lint/suspicious/noExplicitAny: answers are looked into field by field
-type Answer = any
+// biome-ignore lint/suspicious/noExplicitAny: responses are inspected field by field
+type Response = any
 
 export class Operator {
   readonly group: string
@@ -20,7 +20,7 @@ export class Operator {
   readonly #random: Random
   /** By partition: the offsets that may be found. */
   readonly #possible: Set<number>[] = Array.from({ length: PARTITIONS }, () => new Set([NONE]))
-  /** By partition: when it was last committed, for all that is known. */
+  /** The last known commit time of each partition. */
   readonly #committedAtMs: number[] = Array.from({ length: PARTITIONS }, () => 0)
   #nextOffset = 1
   #isStopped = false
@@ -36,7 +36,7 @@ export class Operator {
     this.#next()
   }
 
-  /** Before the last check: it must know what it has done. */
+  /** Stops before the last check, so that no request is in flight then. */
   stop(): void {
     this.#isStopped = true
   }
@@ -68,29 +68,29 @@ export class Operator {
       retentionTimeMs: -1,
       topics: [{ name: this.topic, topicId, partitions: [partition] }],
     }
-    this.#ask(8, byId ? 10 : 2 + this.#random.below(8), request, (answer) => {
-      this.#note(partitionIndex, committedOffset, answer?.topics[0].partitions[0].errorCode === 0)
+    this.#send(8, byId ? 10 : 2 + this.#random.below(8), request, (response) => {
+      this.#note(partitionIndex, committedOffset, response?.topics[0].partitions[0].errorCode === 0)
     })
   }
 
   #deleteOffset(): void {
     const partitionIndex = this.#random.below(PARTITIONS)
     const request = { groupId: this.group, topics: [{ name: this.topic, partitions: [{ partitionIndex }] }] }
-    this.#ask(47, 0, request, (answer) => {
-      const isDone = answer?.errorCode === 0 && answer.topics[0].partitions[0].errorCode === 0
-      this.#note(partitionIndex, NONE, isDone || answer?.errorCode === GROUP_ID_NOT_FOUND)
+    this.#send(47, 0, request, (response) => {
+      const isDone = response?.errorCode === 0 && response.topics[0].partitions[0].errorCode === 0
+      this.#note(partitionIndex, NONE, isDone || response?.errorCode === GROUP_ID_NOT_FOUND)
     })
   }
 
   #deleteGroup(): void {
-    this.#ask(42, this.#random.below(3), { groupsNames: [this.group] }, (answer) => {
-      const errorCode = answer?.results[0].errorCode
+    this.#send(42, this.#random.below(3), { groupsNames: [this.group] }, (response) => {
+      const errorCode = response?.results[0].errorCode
       const isDone = errorCode === 0 || errorCode === GROUP_ID_NOT_FOUND
       for (let partition = 0; partition < PARTITIONS; partition++) this.#note(partition, NONE, isDone)
     })
   }
 
-  /** Offsets of the old one are not those of the new one, whether or not the coordinator heard of it. */
+  /** The new topic must not inherit offsets, whether or not the coordinator got the metadata event. */
   #recreateTopic(): void {
     this.#world.recreateTopic(this.topic)
     for (let partition = 0; partition < PARTITIONS; partition++) this.#note(partition, NONE, true)
@@ -104,21 +104,21 @@ export class Operator {
   }
 
   check(then: () => void): void {
-    const asked = [{ name: this.topic, topicId: this.#world.topicId(this.topic), partitionIndexes: [0, 1, 2] }]
+    const requested = [{ name: this.topic, topicId: this.#world.topicId(this.topic), partitionIndexes: [0, 1, 2] }]
     const all = this.#random.chance(3)
     const version = all ? 2 + this.#random.below(9) : 1 + this.#random.below(10)
-    const topics = all ? null : asked
+    const topics = all ? null : requested
     const groups = [{ groupId: this.group, memberId: null, memberEpoch: -1, topics }]
     const request = { groupId: this.group, topics, groups, requireStable: version >= 7 && this.#random.chance(2) }
-    this.#request(9, version, request, (answer) => {
-      if (answer) this.#compare(version >= 8 ? answer.groups[0].topics : answer.topics)
+    this.#request(9, version, request, (response) => {
+      if (response) this.#compare(version >= 8 ? response.groups[0].topics : response.topics)
       then()
     })
   }
 
-  #compare(topics: Answer): void {
+  #compare(topics: Response): void {
     const found = new Map<number, number>(
-      (topics[0]?.partitions ?? []).map((each: Answer) => [each.partitionIndex, each.committedOffset]),
+      (topics[0]?.partitions ?? []).map((each: Response) => [each.partitionIndex, each.committedOffset]),
     )
     for (let partition = 0; partition < PARTITIONS; partition++) {
       const offset = found.get(partition) ?? NONE
@@ -133,21 +133,21 @@ export class Operator {
     }
   }
 
-  #ask(apiKey: number, version: number, request: unknown, answered: (answer: Answer) => void): void {
-    this.#request(apiKey, version, request, (answer) => {
-      answered(answer)
+  #send(apiKey: number, version: number, request: unknown, onResponse: (response: Response) => void): void {
+    this.#request(apiKey, version, request, (response) => {
+      onResponse(response)
       this.#next()
     })
   }
 
-  #request(apiKey: number, version: number, request: unknown, answered: (answer: Answer) => void): void {
+  #request(apiKey: number, version: number, request: unknown, onResponse: (response: Response) => void): void {
     let isOpen = true
-    const close = (answer: Answer): void => {
+    const close = (response: Response): void => {
       if (!isOpen) return
       isOpen = false
-      answered(answer)
+      onResponse(response)
     }
     this.#world.send(apiKey, version, this.group, request, close)
-    this.#world.schedule.after(PATIENCE_MS, () => close(null))
+    this.#world.schedule.after(TIMEOUT_MS, () => close(null))
   }
 }

@@ -1,4 +1,4 @@
-// What happens when: a heap of happenings by time, in the order they were scheduled where the time is the same.
+// A heap of simulated events, ordered by time and then by when they were scheduled.
 
 interface Happening {
   readonly atMs: number

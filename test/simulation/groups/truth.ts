@@ -1,22 +1,24 @@
-// What must hold, whatever happens, told by the clients' own callbacks and by what they were answered.
+// The invariants of groups, checked against the consumers' rebalance callbacks and the responses that they got.
 import type { Partition } from './assignors.ts'
 
 /** A claim on a group's partition, as a consumer makes it between its assign and revoke callbacks. */
 export interface Owner {
   readonly name: string
   readonly memberId: string
-  /** A static member's instance: who comes back under it is the same owner, and the one before is fenced. */
+  /** A static member's instance id. A consumer that returns with it is the same owner, and its predecessor is fenced. */
   readonly identity: string
   readonly owned: ReadonlySet<Partition>
-  /** Where it was in each. Absent until its committed offset was fetched. */
+  /** The position in each partition. It is absent until the committed offset has been fetched. */
   readonly positions: ReadonlyMap<Partition, number>
-  /** The generation of its last assignment; -1: it has none. */
+  /** The generation of its last assignment, or -1. */
   readonly ownedGeneration: number
-  /** The highest generation whose JoinGroup answer it has seen, of those it has not left. */
+  /** The highest generation whose JoinGroup response it has seen and that it has not left. */
   readonly joinedGeneration: number
-  /** Which life of the coordinator gave that answer: one that died before the assignment was written counts it again. */
-  readonly joinedLife: number
-  /** Which life of the group it is a member of: one that is deleted counts its generations anew. */
+  /**
+   * The coordinator incarnation that sent that response. A generation is reused if the coordinator dies before the assignment is written.
+   */
+  readonly joinedIncarnation: number
+  /** The incarnation of its group. A deleted group starts its generations again. */
   readonly incarnation: number
 }
 
@@ -27,8 +29,8 @@ export class Truth {
   generations = 0
   readonly #ownerIn = new Map<string, string>()
   readonly #committed = new Map<string, number>()
-  /** By group, incarnation and generation: who is in it, as its leader was told, and in which life of the coordinator. */
-  readonly #members = new Map<string, { readonly ids: Set<string>; readonly life: number }>()
+  /** The members that the leader was told of, with the coordinator's incarnation, by group, group incarnation and generation. */
+  readonly #members = new Map<string, { readonly ids: Set<string>; readonly coordinatorIncarnation: number }>()
   /** Generations in which a static member took another's place. */
   readonly #inherited = new Set<string>()
 
@@ -39,7 +41,7 @@ export class Truth {
   led(group: string, leader: Owner, generation: number, memberIds: readonly string[]): void {
     this.#members.set(keyOf(group, leader, generation), {
       ids: new Set(memberIds),
-      life: leader.joinedLife,
+      coordinatorIncarnation: leader.joinedIncarnation,
     })
   }
 
@@ -49,8 +51,8 @@ export class Truth {
   }
 
   /**
-   * One owner per partition and generation; and none that has joined the generation may still hold it, unless it has it
-   * from a later one: then it is this owner that was expelled before it read its assignment, and its commits are fenced.
+   * A partition has one owner per generation. No other member that has joined the generation may still hold it, unless it got it in a
+   * later one: then this owner was removed before it read its assignment, and its commits are fenced.
    */
   assigned(
     group: string,
@@ -76,7 +78,7 @@ export class Truth {
         if (
           other.identity !== owner.identity &&
           members?.ids.has(other.memberId) &&
-          other.joinedLife >= members.life &&
+          other.joinedIncarnation >= members.coordinatorIncarnation &&
           other.joinedGeneration >= generation &&
           other.ownedGeneration <= generation &&
           other.owned.has(partition)
@@ -86,9 +88,9 @@ export class Truth {
   }
 
   /**
-   * What a static member has kept since `before`, though it was someone else's in between: it was silent for a generation,
-   * the leader knew only what it claimed when it had last joined, and no one can know that its next claim is old. Each
-   * commit came in its turn, but the one who kept its position goes on from there.
+   * A static member has kept partitions since `before`, though another member owned them in between. It was silent for a generation, the
+   * leader knew only its last claim, and nothing shows that its next claim is stale. Every commit was valid, but this member resumes from
+   * its old position.
    */
   kept(group: string, owner: Owner, partitions: readonly Partition[], before: number, generation: number): void {
     for (const partition of partitions)
@@ -108,8 +110,8 @@ export class Truth {
     this.#committed.set(key, Math.max(before, offset))
   }
 
-  fetched(group: string, partition: Partition, offset: number, ackedWhenAsked: number): void {
-    if (offset < ackedWhenAsked) this.fail(`${group}: ${partition} was committed at ${ackedWhenAsked}, found ${offset}`)
+  fetched(group: string, partition: Partition, offset: number, ackedBefore: number): void {
+    if (offset < ackedBefore) this.fail(`${group}: ${partition} was committed at ${ackedBefore}, found ${offset}`)
   }
 
   acked(group: string, partition: Partition): number {

@@ -1,74 +1,35 @@
-// Clients and coordinator exchange bytes here too: each request and answer is written and read in its version.
-import * as commit from '../../../src/wire/generated/08-offset-commit.ts'
-import * as fetch from '../../../src/wire/generated/09-offset-fetch.ts'
-import * as join from '../../../src/wire/generated/11-join-group.ts'
-import * as heartbeat from '../../../src/wire/generated/12-heartbeat.ts'
-import * as leave from '../../../src/wire/generated/13-leave-group.ts'
-import * as sync from '../../../src/wire/generated/14-sync-group.ts'
-import * as describe from '../../../src/wire/generated/15-describe-groups.ts'
-import * as list from '../../../src/wire/generated/16-list-groups.ts'
-import * as remove from '../../../src/wire/generated/42-delete-groups.ts'
-import * as offsetDelete from '../../../src/wire/generated/47-offset-delete.ts'
+// Simulated clients and the coordinator exchange bytes: each request and response is encoded and decoded in its version.
+
+import type { Codec } from '../../../src/wire/codec.ts'
+import { offsetCommitCodec } from '../../../src/wire/generated/08-offset-commit.ts'
+import { offsetFetchCodec } from '../../../src/wire/generated/09-offset-fetch.ts'
+import { joinGroupCodec } from '../../../src/wire/generated/11-join-group.ts'
+import { heartbeatCodec } from '../../../src/wire/generated/12-heartbeat.ts'
+import { leaveGroupCodec } from '../../../src/wire/generated/13-leave-group.ts'
+import { syncGroupCodec } from '../../../src/wire/generated/14-sync-group.ts'
+import { describeGroupsCodec } from '../../../src/wire/generated/15-describe-groups.ts'
+import { listGroupsCodec } from '../../../src/wire/generated/16-list-groups.ts'
+import { deleteGroupsCodec } from '../../../src/wire/generated/42-delete-groups.ts'
+import { offsetDeleteCodec } from '../../../src/wire/generated/47-offset-delete.ts'
 import { Reader } from '../../../src/wire/reader.ts'
 import { Writer } from '../../../src/wire/writer.ts'
 
 type Read = (reader: Reader, version: number) => unknown
-// biome-ignore lint/suspicious/noExplicitAny: each writer takes the type of its own message
-type Write = (writer: Writer, version: number, value: any) => void
+type Write = (writer: Writer, version: number, value: unknown) => void
 
-/** By API key: request and response. */
-const CODECS: Record<number, readonly [Write, Read, Write, Read]> = {
-  8: [
-    commit.writeOffsetCommitRequest,
-    commit.readOffsetCommitRequest,
-    commit.writeOffsetCommitResponse,
-    commit.readOffsetCommitResponse,
-  ],
-  9: [
-    fetch.writeOffsetFetchRequest,
-    fetch.readOffsetFetchRequest,
-    fetch.writeOffsetFetchResponse,
-    fetch.readOffsetFetchResponse,
-  ],
-  11: [join.writeJoinGroupRequest, join.readJoinGroupRequest, join.writeJoinGroupResponse, join.readJoinGroupResponse],
-  12: [
-    heartbeat.writeHeartbeatRequest,
-    heartbeat.readHeartbeatRequest,
-    heartbeat.writeHeartbeatResponse,
-    heartbeat.readHeartbeatResponse,
-  ],
-  13: [
-    leave.writeLeaveGroupRequest,
-    leave.readLeaveGroupRequest,
-    leave.writeLeaveGroupResponse,
-    leave.readLeaveGroupResponse,
-  ],
-  14: [sync.writeSyncGroupRequest, sync.readSyncGroupRequest, sync.writeSyncGroupResponse, sync.readSyncGroupResponse],
-  15: [
-    describe.writeDescribeGroupsRequest,
-    describe.readDescribeGroupsRequest,
-    describe.writeDescribeGroupsResponse,
-    describe.readDescribeGroupsResponse,
-  ],
-  16: [
-    list.writeListGroupsRequest,
-    list.readListGroupsRequest,
-    list.writeListGroupsResponse,
-    list.readListGroupsResponse,
-  ],
-  42: [
-    remove.writeDeleteGroupsRequest,
-    remove.readDeleteGroupsRequest,
-    remove.writeDeleteGroupsResponse,
-    remove.readDeleteGroupsResponse,
-  ],
-  47: [
-    offsetDelete.writeOffsetDeleteRequest,
-    offsetDelete.readOffsetDeleteRequest,
-    offsetDelete.writeOffsetDeleteResponse,
-    offsetDelete.readOffsetDeleteResponse,
-  ],
-}
+const CODECS: readonly Codec<unknown, unknown>[] = [
+  offsetCommitCodec,
+  offsetFetchCodec,
+  joinGroupCodec,
+  heartbeatCodec,
+  leaveGroupCodec,
+  syncGroupCodec,
+  describeGroupsCodec,
+  listGroupsCodec,
+  deleteGroupsCodec,
+  offsetDeleteCodec,
+]
+const codecOf = (apiKey: number) => CODECS.find(({ key }) => key === apiKey)!
 
 const writer = new Writer()
 const reader = new Reader()
@@ -84,7 +45,7 @@ function overTheWire(write: Write, read: Read, version: number, value: unknown):
 }
 
 export const requestOverTheWire = (apiKey: number, version: number, request: unknown): unknown =>
-  overTheWire(CODECS[apiKey]![0], CODECS[apiKey]![1], version, request)
+  overTheWire(codecOf(apiKey).writeRequest, codecOf(apiKey).readRequest, version, request)
 
 export const responseOverTheWire = (apiKey: number, version: number, response: unknown): unknown =>
-  overTheWire(CODECS[apiKey]![2], CODECS[apiKey]![3], version, response)
+  overTheWire(codecOf(apiKey).writeResponse, codecOf(apiKey).readResponse, version, response)

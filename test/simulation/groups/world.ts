@@ -8,9 +8,9 @@ import { Schedule } from './schedule.ts'
 import { Truth } from './truth.ts'
 
 const FAULTS_MS = 60_000
-/** A rebalance or two, a session, and a coordinator that was just started. */
+/** The time for a coordinator's restart, a session timeout and a rebalance or two. */
 const SETTLE_MS = 40_000
-/** Two rebalances of members that are all there. */
+/** The time for two rebalances in which all members are present. */
 const ENFORCED_MS = 10_000
 const GROUPS = 3
 
@@ -76,7 +76,7 @@ export class World {
     schedule.runUntil(FAULTS_MS + SETTLE_MS)
     this.#enforceRebalances()
     this.#checkSettled()
-    // Once more, without warning: what was answered is found.
+    // After one more power cut, every acknowledged offset must still be there.
     this.#coordinator.powerCut()
     this.#coordinator.start()
     this.#operator.check(() => {})
@@ -85,12 +85,12 @@ export class World {
     return this.truth
   }
 
-  /** A consumer of the test's own. */
+  /** Adds a consumer that the test configures. */
   add(options: ConsumerOptions): Consumer {
     return this.#start(options)
   }
 
-  /** Without faults, and without the crowd that `run` brings. */
+  /** Runs without faults, and without the consumers that `run` adds. */
   runCalmly(forMs: number): void {
     this.#hasFaults = false
     if (!this.#coordinator.isUp) this.#coordinator.start()
@@ -116,7 +116,7 @@ export class World {
     return this.#coordinator.bornIn.get(memberId) ?? 0
   }
 
-  lifeOf(memberId: string): number {
+  coordinatorIncarnationOf(memberId: string): number {
     return this.#coordinator.joinedIn.get(memberId) ?? 0
   }
 
@@ -124,17 +124,17 @@ export class World {
     return this.#consumers.filter((other) => other !== consumer && other.options.group === consumer.options.group)
   }
 
-  /** Someone else has its name: a copy of it was started. */
+  /** Stops a static member that a copy with the same instance id has fenced. */
   fenced(consumer: Consumer): void {
     consumer.crash()
   }
 
-  /** Through a network that delays and, while there are faults, loses. */
-  send(apiKey: number, version: number, from: string, request: unknown, reply: (answer: unknown) => void): void {
+  /** Sends a request through a network that delays messages and, during the faults, loses some. */
+  send(apiKey: number, version: number, from: string, request: unknown, reply: (response: unknown) => void): void {
     if (this.#loses()) return
     this.schedule.after(this.#random.below(20), () => {
-      this.#coordinator.request(apiKey, version, from, request, (answer) => {
-        if (!this.#loses()) this.schedule.after(this.#random.below(20), () => reply(answer))
+      this.#coordinator.request(apiKey, version, from, request, (response) => {
+        if (!this.#loses()) this.schedule.after(this.#random.below(20), () => reply(response))
       })
     })
   }
@@ -179,7 +179,7 @@ export class World {
         return
       case 1:
         victim.crash()
-        // Nobody tells the group; if nobody comes instead either, only the end of its session does.
+        // The group is not told. Without a replacement, only the session timeout starts a rebalance.
         if (this.othersThan(victim).every(({ isAlive }) => !isAlive) || this.#random.chance(2))
           this.#start(victim.options)
         return
@@ -194,7 +194,7 @@ export class World {
         if (living.length < 16 && victim.options.instanceId === null) this.#start(victim.options)
         return
       case 5:
-        // A static member's copy: the first is fenced when it is next heard of.
+        // A copy of a static member starts, and the original is fenced at its next request.
         if (victim.options.instanceId !== null) this.#start(victim.options)
         return
     }
@@ -213,9 +213,9 @@ export class World {
   }
 
   /**
-   * A static member that restarts before it has read what it is to give up is given the rest, without a rebalance: whom
-   * the leader meant to have what was given up gets it in the next one, and the one that would have asked for that is
-   * gone. Kafka leaves it at that until something else makes the group rebalance; here it is an application.
+   * A static member may restart before it has read which partitions it must revoke. It then gets its reduced assignment without a
+   * rebalance, and never triggers the second rebalance that would hand those partitions over. Kafka leaves them unassigned until something
+   * else starts a rebalance. Here the application does.
    */
   #enforceRebalances(): void {
     for (const [group, consumers] of this.#livingByGroup()) {
@@ -252,9 +252,9 @@ export class World {
       const groups = [{ groupId: group, memberId: null, memberEpoch: -1, topics }]
       const owned = new Set(consumers[0]!.options.partitions)
       const acked = new Map([...owned].map((partition) => [partition, this.truth.acked(group, partition)]))
-      // biome-ignore lint/suspicious/noExplicitAny: the answer is looked into field by field
-      this.send(9, 8, 'check', { groupId: group, topics, groups, requireStable: false }, (answer: any) => {
-        for (const { name, partitions } of answer.groups[0].topics)
+      // biome-ignore lint/suspicious/noExplicitAny: responses are inspected field by field
+      this.send(9, 8, 'check', { groupId: group, topics, groups, requireStable: false }, (response: any) => {
+        for (const { name, partitions } of response.groups[0].topics)
           for (const { partitionIndex, committedOffset } of partitions) {
             const partition = `${name}-${partitionIndex}`
             if (owned.has(partition)) this.truth.fetched(group, partition, committedOffset, acked.get(partition)!)

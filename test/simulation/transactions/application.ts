@@ -1,5 +1,5 @@
-// An application that reads positions of some input and writes records for each in a transaction, as Kafka's clients do: version 1 or 2 of
-// transactions, whichever the cluster and the client know. Several of its processes may run at once: all but the newest are shut out.
+// An application that consumes input positions and writes records for each in a transaction, as Kafka's clients do. It uses transaction
+// version 1 or 2, whichever the cluster and the client support. Several of its processes may run at once: all but the newest are fenced.
 
 import { ErrorCode } from '../../../src/model/error-codes.ts'
 import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../../src/model/ids.ts'
@@ -19,8 +19,8 @@ import { type Produced, WALL_START_MS } from './node.ts'
 import type { Partition } from './partitions.ts'
 import type { Attempt, Truth } from './truth.ts'
 
-const PAUSE_MS = 50
-/** How long a record is sent again and again. */
+const BACKOFF_MS = 50
+/** The producer's `delivery.timeout.ms`. */
 const DELIVERY_MS = 2500
 const INPUT = 'input'
 const NONE = { producerId: -1, producerEpoch: -1 }
@@ -43,8 +43,8 @@ const {
   OutOfOrderSequenceNumber,
 } = ErrorCode
 
-/** The client asks again. */
-const passing: ReadonlySet<number> = new Set([
+/** The client retries after these errors. */
+const retriable: ReadonlySet<number> = new Set([
   NetworkException,
   ConcurrentTransactions,
   CoordinatorLoadInProgress,
@@ -55,10 +55,10 @@ const passing: ReadonlySet<number> = new Set([
   NotEnoughReplicasAfterAppend,
   RequestTimedOut,
   UnstableOffsetCommit,
-  // A batch before it is still on its way.
+  // An earlier batch is still in flight.
   OutOfOrderSequenceNumber,
 ])
-/** Of a partition's leader: the transaction is aborted, and the client goes on. */
+/** After these errors from a partition's leader, the client aborts the transaction and continues. */
 const abortable: ReadonlySet<number> = new Set([InvalidProducerEpoch, InvalidTxnState, TransactionAbortable])
 
 export interface ApplicationHost {
@@ -67,31 +67,31 @@ export interface ApplicationHost {
   readonly climate: Climate
   readonly level: number
   readonly truth: Truth
-  /** Those that applications write to. */
+  /** The partitions that applications write to. */
   readonly dataPartitions: readonly Partition[]
   readonly isOver: boolean
   after(ms: number, action: () => void): void
   chance(): number
-  /** Between two transactions. */
+  /** Returns the pause between two transactions. */
   thinkMs(): number
-  /** Resolves to null if nobody answers. */
+  /** Calls back with null if there is no response. */
   request<Request, Response>(
     topic: string,
     id: string,
     codec: Codec<Request, Response>,
     version: number,
     request: Request,
-    onAnswer: (response: Response | null) => void,
+    onResponse: (response: Response | null) => void,
   ): void
-  produce(partition: Partition, produced: Produced, onAnswer: (error: number | null) => void): void
+  produce(partition: Partition, produced: Produced, onResponse: (error: number | null) => void): void
 }
 
 /** The transaction cannot be committed. */
 class Abortable extends Error {}
-/** The process is shut out, or does not know how to go on. */
+/** The process is fenced, or cannot recover. */
 class Fatal extends Error {}
 
-/** Waits for all of them, whatever becomes of each. */
+/** Waits for all tasks, even if some fail, and then throws the first failure. */
 async function allOf(tasks: readonly Promise<void>[]): Promise<void> {
   for (const each of await Promise.allSettled(tasks)) if (each.status === 'rejected') throw each.reason
 }
@@ -107,11 +107,11 @@ export class Process {
   #held: (() => void)[] = []
   #producer = NONE
   #version: 1 | 2 = 1
-  /** The next one of each partition. */
+  /** The next sequence of each partition. */
   readonly #sequences = new Map<Partition, number>()
-  /** What became of a batch is not known: the next transaction needs a new epoch. */
+  /** The outcome of a batch is unknown, so the next transaction needs a new epoch. */
   #hasLost = false
-  /** Some partition has refused its batches as out of order to the last. */
+  /** A partition has rejected a batch as out of order until the delivery timeout. */
   #isOutOfOrder = false
 
   constructor(host: ApplicationHost, application: number) {
@@ -125,7 +125,7 @@ export class Process {
     return `application-${this.#application}`
   }
 
-  /** Nothing of it is left, but what is on its way. */
+  /** Kills the process. Its requests in flight may still arrive. */
   crash(): void {
     this.isDead = true
   }
@@ -154,15 +154,15 @@ export class Process {
     this.isDead = true
   }
 
-  /** The position that comes next. */
+  /** Resolves to the group's committed offset, which is the next position. */
   async committed(): Promise<number> {
     for (;;) {
       const topics = [{ name: INPUT, partitionIndexes: [0] }]
       const request = { groupId: this.id, topics, groups: [], requireStable: true }
-      const response = await this.#ask(OFFSETS_TOPIC, offsetFetchCodec, 7, request)
+      const response = await this.#send(OFFSETS_TOPIC, offsetFetchCodec, 7, request)
       const { committedOffset, errorCode } = response?.topics[0]?.partitions[0] ?? { errorCode: NetworkException }
       if (response?.errorCode === None && errorCode === None) return Math.max(0, committedOffset!)
-      await this.#sleep(PAUSE_MS)
+      await this.#sleep(BACKOFF_MS)
     }
   }
 
@@ -185,8 +185,8 @@ export class Process {
     if (random.chance(4)) await this.#sleep(this.#host.chance() * climate.timeoutMs)
     await this.#end(attempt, false)
     if (!this.#hasLost || this.#version === 2) return false
-    // What it did not hear of may be there, and then the next batch is taken for the same one.
-    // But nobody goes on for ever after a partition that finds its batches out of order.
+    // An unacknowledged batch may be in the log, and then the next batch is mistaken for its duplicate. A careless client ignores that,
+    // unless a partition keeps rejecting its batches as out of order.
     const isCareless = this.#host.chance() < climate.carelessness
     if (isCareless && !this.#isOutOfOrder) truth.mayMix(this.#producer)
     else await this.#start(this.#producer)
@@ -202,7 +202,7 @@ export class Process {
     await this.#commitOffset(attempt.position + 1)
   }
 
-  /** Some batches, all under way at once. */
+  /** Writes a few batches, all in flight at once. */
   async #writeTo(partition: Partition, attempt: Attempt): Promise<void> {
     const { random } = this.#host
     let next = this.#sequences.get(partition) ?? 0
@@ -229,11 +229,13 @@ export class Process {
     const produced = { topic, partition: number, apiVersion, transactionalId: this.id, ...this.#producer, batch }
     const untilMs = this.#host.nowMs + DELIVERY_MS
     for (let isLost = false; ; ) {
-      const error = await this.#answered<number | null>((onAnswer) => this.#host.produce(partition, produced, onAnswer))
+      const error = await this.#await<number | null>((onResponse) =>
+        this.#host.produce(partition, produced, onResponse),
+      )
       if (error === None) return
       isLost ||= error === null
-      if (error === null || passing.has(error)) {
-        await this.#sleep(PAUSE_MS)
+      if (error === null || retriable.has(error)) {
+        await this.#sleep(BACKOFF_MS)
         if (this.#host.nowMs < untilMs) continue
         isLost = true
         this.#isOutOfOrder ||= error === ErrorCode.OutOfOrderSequenceNumber
@@ -275,7 +277,7 @@ export class Process {
 
   async #end(attempt: Attempt, committed: boolean): Promise<void> {
     const request = { transactionalId: this.id, ...this.#producer, committed }
-    // Until there is an answer it may have been done.
+    // Until there is a response, the commit may or may not have happened.
     if (committed) attempt.end = 'unknown'
     const version = this.#version === 2 ? 5 : 4
     const response = await this.#until(TRANSACTIONS_TOPIC, endTxnCodec, version, request, (each) => each.errorCode)
@@ -286,7 +288,7 @@ export class Process {
 
   // --- the producer -------------------------------------------------------------------------------------------------
 
-  /** `known`: what it goes on with after an error. */
+  /** `known` is the producer id and epoch to recover with after an error. */
   async #start(known: typeof NONE): Promise<void> {
     const request = {
       transactionalId: this.id,
@@ -299,7 +301,7 @@ export class Process {
     this.#renew(response)
   }
 
-  /** Whatever is late has an older epoch. */
+  /** Adopts a new epoch, which fences all late requests. */
   #renew({ producerId, producerEpoch }: typeof NONE): void {
     this.#producer = { producerId, producerEpoch }
     this.#sequences.clear()
@@ -307,7 +309,7 @@ export class Process {
     this.#isOutOfOrder = false
   }
 
-  /** Between transactions. A client that changes to version 2 asks for a new epoch first. */
+  /** Runs between transactions. A client that switches to version 2 first gets a new epoch. */
   async #chooseVersion(): Promise<void> {
     const version = this.#knowsVersion2 && this.#host.level >= 2 ? 2 : 1
     const isUpgrade = version > this.#version
@@ -317,7 +319,7 @@ export class Process {
 
   // --- requests -----------------------------------------------------------------------------------------------------
 
-  /** Asks until the answer is no passing error. */
+  /** Retries the request until it gets no retriable error. */
   async #until<Request, Response>(
     topic: string,
     codec: Codec<Request, Response>,
@@ -326,37 +328,37 @@ export class Process {
     errorOf: (response: Response) => number,
   ): Promise<Response> {
     for (;;) {
-      const response = await this.#ask(topic, codec, version, request)
+      const response = await this.#send(topic, codec, version, request)
       const error = response === null ? NetworkException : errorOf(response)
       if (error === None) return response!
       if (error === TransactionAbortable) throw new Abortable()
-      if (!passing.has(error)) throw new Fatal()
-      await this.#sleep(PAUSE_MS)
+      if (!retriable.has(error)) throw new Fatal()
+      await this.#sleep(BACKOFF_MS)
     }
   }
 
-  #ask<Request, Response>(
+  #send<Request, Response>(
     topic: string,
     codec: Codec<Request, Response>,
     version: number,
     request: Request,
   ): Promise<Response | null> {
-    return this.#answered((onAnswer) => this.#host.request(topic, this.id, codec, version, request, onAnswer))
+    return this.#await((onResponse) => this.#host.request(topic, this.id, codec, version, request, onResponse))
   }
 
   #sleep(ms: number): Promise<void> {
-    return this.#answered((onAnswer) => this.#host.after(ms, () => onAnswer(undefined)))
+    return this.#await((onResponse) => this.#host.after(ms, () => onResponse(undefined)))
   }
 
-  /** A process that is dead hears nothing, and one that stands still hears it later. */
-  #answered<Answer>(ask: (onAnswer: (answer: Answer) => void) => void): Promise<Answer> {
+  /** A dead process gets no callback, and a paused one gets it when it resumes. */
+  #await<Result>(start: (onResponse: (result: Result) => void) => void): Promise<Result> {
     return new Promise((resolve) => {
-      const goOn = (answer: Answer): void => {
+      const deliver = (result: Result): void => {
         if (this.isDead) return
-        if (this.#isPaused) this.#held.push(() => goOn(answer))
-        else resolve(answer)
+        if (this.#isPaused) this.#held.push(() => deliver(result))
+        else resolve(result)
       }
-      ask(goOn)
+      start(deliver)
     })
   }
 }

@@ -1,4 +1,4 @@
-// One broker: a process that comes and goes, and stands still now and then.
+// One broker, whose process crashes, restarts and pauses.
 import type { Brokers } from '../../../src/shard/inter-broker/broker-requests.ts'
 import type { Writer } from '../../../src/wire/writer.ts'
 import type { Random } from '../../kit/random.ts'
@@ -30,7 +30,7 @@ export class Broker implements NodeHost {
   lossMs = -1
   #hasLostPower = false
   isPaused = false
-  /** Counts processes: what an earlier one had under way concerns nobody. */
+  /** Counts incarnations. Whatever an earlier one had in flight is dropped. */
   #run = 0
   #held: (() => void)[] = []
   #isTicking = false
@@ -119,7 +119,7 @@ export class Broker implements NodeHost {
     })
   }
 
-  /** Does it within a tick. While the process stands still it waits. */
+  /** Runs the action within a tick. While the process is paused, the action waits. */
   enter(action: () => void): void {
     const { node } = this
     if (node === null) return
@@ -165,11 +165,12 @@ export class Broker implements NodeHost {
       return new Promise((resolve) => {
         const run = this.#run
         const isThere = () => run === this.#run
-        const onAnswer = (answer: Message | null): void => {
-          if (isThere()) this.enter(() => resolve(answer && codec.readResponse(network.readerOf(answer), apiVersion)))
+        const onResponse = (response: Message | null): void => {
+          if (isThere())
+            this.enter(() => resolve(response && codec.readResponse(network.readerOf(response), apiVersion)))
         }
         const write = (writer: Writer) => codec.writeRequest(writer, apiVersion, request)
-        network.ask(this.id, to, { apiKey, apiVersion, write }, onAnswer, isThere)
+        network.send(this.id, to, { apiKey, apiVersion, write }, onResponse, isThere)
       })
     },
   }

@@ -1,4 +1,4 @@
-// Bugs that the simulation must find. Each is put over the product's own classes for a while. Those with a number Apache Kafka has had.
+// Bugs that the simulation must find. Each patches the product's classes for one test. Those with a number were bugs in Apache Kafka.
 import { TransactionMachine } from '../../../src/coordinator/transactions/transaction-machine.ts'
 import { isPrepared, Status, type TransactionState } from '../../../src/coordinator/transactions/transaction-state.ts'
 import { TransactionalIds } from '../../../src/coordinator/transactions/transactional-ids.ts'
@@ -15,15 +15,15 @@ import type { Climate } from './climate.ts'
 import { Node } from './node.ts'
 
 export interface Canary {
-  /** Where it shows soon. Not given: anywhere. */
+  /** A climate in which the bug shows quickly. By default any will do. */
   readonly climate?: Partial<Climate>
-  /** The first seeds that are played do not find it. */
+  /** The seed to start from, if the first seeds do not find the bug. */
   readonly firstSeed?: number
   /** Returns how to undo it. */
   install(): () => void
 }
 
-/** One transaction follows the other, and requests that were given up come all the same. */
+/** Transactions follow each other closely, and requests that have timed out still arrive. */
 const HASTY: Partial<Climate> = {
   ...{ level: 2, oldClients: 0, epochBefore: -1, partitionCount: 1, aborts: 0.3, thinkMsMax: 10, timeoutMs: 5000 },
   ...{ loss: 0.1, lateness: 0, lateMsMax: 300, delayMsMax: 2, diskMsMax: 1, replicationMsMax: 1 },
@@ -36,12 +36,12 @@ const FRAGILE: Partial<Climate> = {
 }
 /** All brokers lose their power now and then. */
 const DARK: Partial<Climate> = { ...HASTY, disturbances: [], powerCuts: 3, thinkMsMax: 300, diskMsMax: 20 }
-/** Nothing is out of order, so that no producer is to be shut out. */
+/** There are no faults, so no producer should be fenced. */
 const LAST_EPOCHS: Partial<Climate> = { ...HASTY, loss: 0, disturbances: [], epochBefore: 32_760 }
 
 type Change = TransactionalIds['change']
 
-/** `change` may do something else with a state that is to be written. */
+/** Lets `change` alter or intercept a state that is about to be written. */
 function replaceChange(change: (ids: TransactionalIds, original: Change, ...given: Parameters<Change>) => void) {
   return replaceMethod(
     TransactionalIds.prototype,
@@ -97,7 +97,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       }
     },
   },
-  'the end of a transaction is written twice, and ends the next one (KAFKA-10080)': {
+  'the Complete record is applied twice, and ends the next transaction (KAFKA-10080)': {
     climate: HASTY,
     install: () => {
       const ended = new Map<string, TransactionState>()
@@ -114,8 +114,8 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       )
     },
   },
-  'the end of a transaction is answered before its offsets are known (KAFKA-17507)': {
-    // Only a client that has just started asks for them.
+  'a marker is acknowledged before its offsets are applied (KAFKA-17507)': {
+    // Only a client that has just started fetches its offsets.
     climate: { ...FRAGILE, disturbances: ['crash-client', 'crash-client', 'move', 'stall'] },
     install: () =>
       replaceMethod(
@@ -128,7 +128,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
           },
       ),
   },
-  'the last record of a transaction is not written again when that has failed (KAFKA-5416)': {
+  'the Complete record is not retried after a failed append (KAFKA-5416)': {
     climate: FRAGILE,
     install: () =>
       replaceChange((_ids, original, id, next, settled) => {
@@ -145,7 +145,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
         }),
       ),
   },
-  'a producer whose epochs have ended does not get the next id (KAFKA-18660, KAFKA-20090)': {
+  'a producer whose epoch is exhausted does not get the next id (KAFKA-18660, KAFKA-20090)': {
     climate: LAST_EPOCHS,
     install: () =>
       replaceChange((_ids, original, id, next, settled) => {
@@ -153,7 +153,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
         original(id, hasNextId ? { ...next, producerId: next.previousProducerId, epoch: 32_767 } : next, settled)
       }),
   },
-  'readers of committed records get what is above the last stable offset (KAFKA-9807)': {
+  'read_committed consumers get records above the last stable offset (KAFKA-9807)': {
     install: () =>
       replaceMethod(
         AbortedSearch.prototype,
@@ -172,7 +172,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
         original(id, isPrepared(next) ? { ...next, partitions: next.partitions.slice(0, 1) } : next, settled),
       ),
   },
-  'readers do not hear of an abort whose marker is in a later segment': {
+  'consumers miss an abort whose marker is in a later segment': {
     climate: HASTY,
     install: () =>
       replaceMethod(
@@ -187,7 +187,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
           },
       ),
   },
-  'a commit is answered before it is in the log': {
+  'a commit is acknowledged before it is in the log': {
     climate: FRAGILE,
     install: () =>
       replaceChange((_ids, original, id, next, settled) => {
@@ -195,11 +195,11 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
         original(id, next, (error) => (isPrepared(next) ? undefined : settled(error)))
       }),
   },
-  'a power cut takes the end of a transaction that its coordinator has forgotten': {
+  'a power cut loses the marker of a transaction that its coordinator has forgotten': {
     climate: DARK,
     install: () => replaceMethod(Node.prototype, 'syncMarker', () => async () => undefined),
   },
-  'a commit does not ask whether a power cut has taken some of its records': {
+  'a commit does not check whether a power cut has lost some of its records': {
     climate: DARK,
     install: () =>
       replaceMethod(

@@ -1,4 +1,4 @@
-// The kind of world that a seed plays in: what its brokers and clients are like, and what happens to them.
+// The parameters that a seed chooses: the properties of brokers and clients, and the faults that hit them.
 import type { Random } from '../../kit/random.ts'
 
 export type Disturbance =
@@ -11,20 +11,20 @@ export type Disturbance =
   | 'stall'
   | 'divide'
   | 'crash-client'
-  /** It goes on later, when another process may have taken its place. */
+  /** The process resumes later, when another may have replaced it. */
   | 'pause-client'
   /** The level of the feature transaction.version. */
   | 'change-level'
 
 export interface Climate {
   readonly applicationCount: number
-  /** Of the topic that applications write to. */
+  /** The number of partitions of the topic that applications write to. */
   readonly partitionCount: number
-  /** Of the feature transaction.version in the beginning: 2 has clients speak version 2. */
+  /** The initial level of the feature transaction.version. At 2, clients use version 2. */
   readonly level: number
   /** The part of clients that know version 1 only. */
   readonly oldClients: number
-  /** How often one of these goes on after a batch that was not acknowledged, and asks for no new epoch. */
+  /** The probability that such a client continues after an unacknowledged batch without a new epoch. */
   readonly carelessness: number
   readonly loss: number
   readonly delayMsMax: number
@@ -36,19 +36,19 @@ export interface Climate {
   /** How long a broker may be behind the metadata. */
   readonly metadataMsMax: number
   readonly timeoutMs: number
-  /** The last one that the producers of all applications have had. They end at 32,766; -1: there were none. */
+  /** The initial epoch of all applications' producers, or -1 for no earlier producer. The highest is 32,766. */
   readonly epochBefore: number
-  /** Between two transactions of an application. */
+  /** The longest pause between two transactions of an application. */
   readonly thinkMsMax: number
   /** The part of transactions that their application aborts. */
   readonly aborts: number
-  /** How likely something happens to a partition's leader soon after it has written there. */
+  /** The probability that a fault hits a partition's leader soon after a write. */
   readonly fragility: number
-  /** Each is as likely as it is often here. None: all is in order. */
+  /** The faults to choose from. Repeating one makes it more likely. Empty for no faults. */
   readonly disturbances: readonly Disturbance[]
   readonly calmMsMax: number
   readonly chaosMs: number
-  /** How often all brokers lose their power at once, and with it what applications have written and nobody has synced. */
+  /** The number of power cuts, each of which hits all brokers and loses what is not fsynced. */
   readonly powerCuts: number
 }
 
@@ -69,7 +69,7 @@ const ANYTHING: readonly Disturbance[] = [
 const MOVES: readonly Disturbance[] = ['move', 'move', 'stall', 'pause-client']
 const CLIENTS: readonly Disturbance[] = ['crash-client', 'pause-client', 'pause-client', 'move']
 
-/** `seed`: power cuts do not depend on `random`, so that older histories stay as they are. */
+/** Power cuts depend on `seed` and not on `random`, so that the histories of known seeds stay the same. */
 export function climateOf(random: Random, seed: number): Climate {
   return {
     applicationCount: random.oneOf([1, 2, 3]),

@@ -1,4 +1,4 @@
-// What one broker knows of the cluster, in the shapes that the shard's classes ask for. Each broker hears of changes in its own time.
+// One broker's view of the cluster, in the shapes that the shard's classes need. Each broker learns of changes at its own time.
 import type { MetadataImage } from '../../../src/metadata/image.ts'
 import type { PartitionImage, TopicImage } from '../../../src/metadata/topics.ts'
 import { Routes } from '../../../src/storage/routes.ts'
@@ -18,7 +18,7 @@ export class Metadata {
   readonly image: MetadataImage
   readonly #topics = new Map<string, KnownTopic>()
 
-  /** As of now. `isAlive`: whether a broker answers. */
+  /** Starts with the current state. `isAlive` returns whether a broker responds. */
   constructor(partitions: readonly Partition[], level: number, isAlive: (id: number) => boolean) {
     this.features.set('transaction.version', level)
     for (const partition of partitions) this.#add(partition)
@@ -32,7 +32,7 @@ export class Metadata {
     return this.#topics.get(name)!
   }
 
-  /** False if it is no news. */
+  /** Returns false if the broker already has this leader epoch or a newer one. */
   learn({ topic, number }: Partition, { leader, leaderEpoch }: Leadership): boolean {
     const { partitions } = this.#topics.get(topic)!
     if (partitions[number]!.leaderEpoch >= leaderEpoch) return false

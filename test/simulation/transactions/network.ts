@@ -1,5 +1,5 @@
-// The network of the simulation: it delays messages, and loses connections. A request whose connection is lost may arrive all the same,
-// even long after its sender has given it up.
+// The simulated network, which delays messages and loses connections. A request whose connection is lost may still arrive, even long after
+// its sender has timed out.
 import { Reader } from '../../../src/wire/reader.ts'
 import type { Writer } from '../../../src/wire/writer.ts'
 import type { Random } from '../../kit/random.ts'
@@ -8,8 +8,8 @@ import type { Broker } from './broker.ts'
 import type { Climate } from './climate.ts'
 import { apis } from './node.ts'
 
-/** How long anybody waits for an answer. */
-const ANSWER_MS = 3000
+/** The timeout of every request. */
+const TIMEOUT_MS = 3000
 const DECODED_BYTES_MAX = 1 << 20
 
 export interface NetworkHost {
@@ -18,7 +18,7 @@ export interface NetworkHost {
   readonly brokers: readonly Broker[]
   after(ms: number, action: () => void): void
   chance(): number
-  /** A request is carried out that its sender has given up. */
+  /** Called when a request is handled after its sender has timed out. */
   onLate(request: unknown): void
 }
 
@@ -28,13 +28,13 @@ export interface Request {
   write(writer: Writer, version: number): void
 }
 
-/** `isLate`: whoever asks has given it up. */
-export type Serve<Answer> = (answer: (answer: Answer) => void, isLate: () => boolean) => void
+/** `isLate` returns whether the requester has timed out. */
+export type Serve<Result> = (respond: (result: Result) => void, isLate: () => boolean) => void
 
-/** `onAnswer`: null once it was called. */
+/** A request in flight. `onResponse` is null once it has been called. */
 interface Expected {
   readonly untilMs: number
-  onAnswer: ((answer: null) => void) | null
+  onResponse: ((result: null) => void) | null
 }
 
 export class Network {
@@ -44,7 +44,7 @@ export class Network {
   readonly #climate: Climate
   readonly #reader = new Reader()
   readonly #expected: Expected[] = []
-  /** Brokers that hear nothing of others, nor others of them. */
+  /** The brokers that are partitioned from all others. */
   #severed: ReadonlySet<number> = new Set()
 
   constructor(host: NetworkHost, climate: Climate) {
@@ -79,36 +79,36 @@ export class Network {
     this.#severed = new Set()
   }
 
-  /** Null: nobody answers. `isThere`: whoever asks still lives. */
-  ask(
+  /** Calls back with null if there is no response. `isThere` returns whether the requester is still alive. */
+  send(
     from: number,
     to: number,
     request: Request,
-    onAnswer: (answer: Message | null) => void,
+    onResponse: (result: Message | null) => void,
     isThere = () => true,
   ): void {
     const { apiKey, apiVersion } = request
     const message = write((writer) => request.write(writer, apiVersion))
-    const serve: Serve<Message> = (answer, isLate) => {
+    const serve: Serve<Message> = (respond, isLate) => {
       const broker = this.#host.brokers[to - 1]
       broker?.enter(async () => {
         const api = apis.get(apiKey)!
-        const asked = api.readRequest(this.readerOf(message), apiVersion)
-        if (isLate() || !isThere()) this.#host.onLate(asked)
-        const response = await broker.node!.serve(apiKey, apiVersion, asked)
-        answer(write((writer) => api.writeResponse(writer, apiVersion, response)))
+        const decoded = api.readRequest(this.readerOf(message), apiVersion)
+        if (isLate() || !isThere()) this.#host.onLate(decoded)
+        const response = await broker.node!.serve(apiKey, apiVersion, decoded)
+        respond(write((writer) => api.writeResponse(writer, apiVersion, response)))
       })
     }
-    this.carry(from, to, serve, onAnswer)
+    this.carry(from, to, serve, onResponse)
   }
 
-  /** `serve` is done at the other side, and tells the answer. */
-  carry<Answer>(from: number, to: number, serve: Serve<Answer>, onAnswer: (answer: Answer | null) => void): void {
-    const expected: Expected = { untilMs: this.#host.nowMs + ANSWER_MS, onAnswer }
-    const conclude = (answer: Answer | null): void => {
-      if (expected.onAnswer === null) return
-      expected.onAnswer = null
-      onAnswer(answer)
+  /** `serve` runs on the receiving side, and provides the response. */
+  carry<Result>(from: number, to: number, serve: Serve<Result>, onResponse: (result: Result | null) => void): void {
+    const expected: Expected = { untilMs: this.#host.nowMs + TIMEOUT_MS, onResponse }
+    const conclude = (result: Result | null): void => {
+      if (expected.onResponse === null) return
+      expected.onResponse = null
+      onResponse(result)
     }
     this.#expect(expected)
     const { random } = this.#host
@@ -117,30 +117,30 @@ export class Network {
     const isLost = isSevered || (!this.isCalm && this.#host.chance() < this.#climate.loss)
     if (isLost) this.#host.after(this.delayMs(), () => conclude(null))
     if (isSevered || (isLost && random.chance(2))) return
-    // What was on its way is read later, when its sender has long given it up.
+    // A request on a lost connection may be read long after its sender has timed out.
     const arrivesMs = isLost ? this.#host.chance() * this.#climate.lateMsMax : this.delayMs()
-    const tell = (answer: Answer): void => {
-      if (!isLost) this.#host.after(this.delayMs(), () => conclude(answer))
+    const reply = (result: Result): void => {
+      if (!isLost) this.#host.after(this.delayMs(), () => conclude(result))
     }
-    this.#host.after(arrivesMs, () => serve(tell, () => expected.onAnswer === null))
+    this.#host.after(arrivesMs, () => serve(reply, () => expected.onResponse === null))
   }
 
-  /** All wait equally long, so one look at a time will do. */
+  /** All requests have the same timeout, so one timer is enough. */
   #expect(expected: Expected): void {
-    if (this.#expected.push(expected) === 1) this.#look()
+    if (this.#expected.push(expected) === 1) this.#watch()
   }
 
-  #look(): void {
+  #watch(): void {
     const { nowMs } = this.#host
-    const isOver = ({ onAnswer, untilMs }: Expected) => onAnswer === null || untilMs <= nowMs
+    const isOver = ({ onResponse, untilMs }: Expected) => onResponse === null || untilMs <= nowMs
     let count = 0
     while (count < this.#expected.length && isOver(this.#expected[count]!)) count++
     for (const expected of this.#expected.splice(0, count)) {
-      const { onAnswer } = expected
-      expected.onAnswer = null
-      onAnswer?.(null)
+      const { onResponse } = expected
+      expected.onResponse = null
+      onResponse?.(null)
     }
     const [next] = this.#expected
-    if (next !== undefined) this.#host.after(next.untilMs - nowMs, () => this.#look())
+    if (next !== undefined) this.#host.after(next.untilMs - nowMs, () => this.#watch())
   }
 }

@@ -1,4 +1,4 @@
-// A broker's process, put together of the real classes that decide something about transactions: one shard without disks and sockets.
+// A broker's process, assembled from the real classes that take part in transactions: one shard without disks or sockets.
 
 import { listOffsets } from '../../../src/api/02-list-offsets.ts'
 import { offsetFetch } from '../../../src/api/09-offset-fetch.ts'
@@ -55,13 +55,13 @@ import { Metadata } from './metadata.ts'
 import { type Leadership, type Partition, StoredBatch } from './partitions.ts'
 
 export const WALL_START_MS = 1_700_000_000_000
-/** How often a coordinator looks for transactions whose time is over. */
+/** The interval at which a coordinator checks for transactions that have timed out. */
 const TIMEOUT_INTERVAL_MS = 1000
 /** Stands for all other replicas. */
 const OTHER = 0
 const COMMIT_MS_MAX = 2000
 const METADATA_WAIT_MS = 50
-/** So that transactions reach over segments. */
+/** Segments are small, so that transactions span several. */
 const SEGMENT_BYTES = 1000
 const CALLER = callerNamed('client')
 
@@ -99,13 +99,13 @@ export interface NodeHost {
   readonly level: number
   readonly lossMs: number
   isAlive(id: number): boolean
-  /** Within the process, if it is still there. */
+  /** Runs the action later, if the process is still alive. */
   later(ms: number, action: () => void): void
-  /** Has a tick run soon. */
+  /** Schedules a tick. */
   wake(): void
   diskMs(): number
   replicationMs(): number
-  /** Its records are not on other replicas yet. */
+  /** Called after a write that is not replicated yet. */
   onWritten(partition: Partition): void
   takeProducerId(): number
   readonly others: Pick<Brokers, 'send'>
@@ -127,7 +127,7 @@ export interface Fetched {
   readonly aborted: readonly AbortedTransaction[]
 }
 
-/** What the process has of a partition. */
+/** The process's replica of a partition. */
 interface Replica {
   readonly partition: Partition
   readonly log: PartitionLog
@@ -194,13 +194,13 @@ export class Node {
       brokerRequests,
       wake,
     }
-    const questions = new VerificationRequests(common)
+    const verificationRequests = new VerificationRequests(common)
     this.#produces = new Produces({
       ...common,
       storage,
       hasFollowers: false,
       directory: { isLost: false },
-      verificationRequests: questions,
+      verificationRequests: verificationRequests,
     } as unknown as ProducesOptions)
     this.#trustedRuns = new FollowerAppends({
       ...common,
@@ -234,7 +234,7 @@ export class Node {
       ...common,
       services: {
         takeProducerId: async () => host.takeProducerId(),
-        sync: (...asked) => syncs.sync(...asked),
+        sync: (...args) => syncs.sync(...args),
         mark: (...marked) => this.#markers.mark(...marked),
       },
     })
@@ -306,7 +306,7 @@ export class Node {
     const { metadata } = this
     const { leader, leaderEpoch } = leadership
     const leads = leader === this.#host.id
-    // By the time that it hears of its leadership another one may have it, of which it hears at once.
+    // If another broker already leads by the time that this one learns of its election, it learns of both at once.
     if ((leads && partition.leaderEpoch !== leaderEpoch) || !metadata.learn(partition, leadership)) return
     const { log } = this.#routeOf(partition)
     if (leads) this.#lead(partition)
@@ -317,7 +317,7 @@ export class Node {
     this.coordinators.partitionChanged(metadata.topic(partition.topic), partition.number)
   }
 
-  /** It has what the replicas in sync have left to the next leader. */
+  /** Becomes the leader, with the records that the ISR has left to it. */
   #lead(partition: Partition): void {
     const route = this.#routeOf(partition)
     const replica = this.#catchUp(partition, route)
@@ -331,7 +331,7 @@ export class Node {
     this.#replicate(log)
   }
 
-  /** The controllers have settled who is in sync. */
+  /** The controllers have committed a new ISR. */
   onIsrChanged(partition: Partition): void {
     const { log } = this.#routeOf(partition)
     if (!log?.partition.isLeader || log.partition.leaderEpoch !== partition.leaderEpoch) return
@@ -376,13 +376,13 @@ export class Node {
 
   // --- logs ---------------------------------------------------------------------------------------------------------
 
-  /** It is in the segment at once. */
+  /** Drains the batch to its segment at once. */
   #keep({ log, offset, length }: Batch): void {
     log.tail!.shift()
     this.#replicas.get(log)!.batches.push(new StoredBatch(arena.bytes.slice(offset, offset + length)))
   }
 
-  /** Everything that the log has goes to the disk, and to the other replicas: in order. */
+  /** Writes the log to the disk and replicates it, in order. */
   #replicate(log: PartitionLog): void {
     const { partition } = this.#replicas.get(log)!
     const { endOffset } = log
@@ -407,12 +407,12 @@ export class Node {
     this.#host.onWritten(partition)
   }
 
-  /** The log has a transaction's end. */
+  /** Fsyncs the log after a marker. A canary replaces this method. */
   syncMarker(log: PartitionLog): Promise<void> {
     return this.#sync(log)
   }
 
-  /** All that the log has by now. */
+  /** Fsyncs everything that the log has now. */
   async #sync(log: PartitionLog): Promise<void> {
     const { partition, batches } = this.#replicas.get(log)!
     if (!partition.isSyncedLate) return
@@ -435,14 +435,14 @@ export class Node {
     return apis.get(apiKey)!.handle(request, { ...this.#context, ...calls, apiVersion } as never)
   }
 
-  produce({ topic, partition, apiVersion, transactionalId, batch }: Produced, answer: (error: number) => void): void {
-    const onAppended: AppendCaller['onAppended'] = (_index, error) => answer(error)
+  produce({ topic, partition, apiVersion, transactionalId, batch }: Produced, respond: (error: number) => void): void {
+    const onAppended: AppendCaller['onAppended'] = (_index, error) => respond(error)
     const call = { block: 0, acks: -1, timeoutMs: COMMIT_MS_MAX, apiVersion, transactionalId, onAppended }
     const route = this.metadata.routes.topicByName(topic)!.partitions[partition]!
     this.#produces.append(call as never, 0, route, pieces.put(batch), batch.length)
   }
 
-  /** As consumers of committed records do. */
+  /** Fetches as a read_committed consumer does. */
   fetch(partition: Partition, offset: number): Fetched {
     const { log } = this.#routeOf(partition)
     const error = log?.partition.checkLeaderEpoch(-1) ?? ErrorCode.NotLeaderOrFollower
@@ -453,7 +453,7 @@ export class Node {
     return { error, aborted, batches: batches.filter((each) => each.nextOffset > offset && each.nextOffset <= limit) }
   }
 
-  /** Each by a name of its own. */
+  /** Returns a unique name for each open transaction. */
   openTransactions(partition: Partition): readonly string[] {
     const open = this.#routeOf(partition).log?.transactions?.open ?? []
     return Array.from(open, ({ producerId, firstOffset }) => `producer ${producerId} from ${firstOffset} on`)

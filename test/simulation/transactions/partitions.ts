@@ -1,8 +1,6 @@
-// The partitions of a simulated cluster, as its controllers and the replicas in sync know them together: who leads each, what it has, and
-// what of that is committed.
+// The partitions of a simulated cluster, as the controllers and the ISR know them: leader, records and high watermark.
 //
-// Replicas themselves are not played: whoever comes to lead a partition has all that was committed, and perhaps some more. After a power cut
-// it has what was synced.
+// Followers are not simulated. A new leader has all committed records and perhaps some more. After a power cut it has what was fsynced.
 import { NO_BROKER } from '../../../src/model/ids.ts'
 import { batchBaseOffset, batchLastOffset, setBatchBaseOffset } from '../../../src/wire/record-batch.ts'
 import type { Random } from '../../kit/random.ts'
@@ -31,18 +29,18 @@ export class Partition implements Leadership {
   readonly number: number
   leader = NO_BROKER
   leaderEpoch = -1
-  /** The leader's, which adds to them. Nobody's while there is none. */
+  /** The leader's batches, to which it appends. */
   batches: StoredBatch[] = []
   committedCount = 0
-  /** These survive a power cut. */
+  /** The number of batches that survive a power cut. */
   #syncedCount = 0
-  /** Its topic has `millrace.durability=os`; else everything that is committed is synced. */
+  /** Whether its topic has `millrace.durability=os`. Otherwise every committed record is fsynced. */
   readonly isSyncedLate: boolean
   /** The leader has begun to lead. */
   isLed = false
-  /** No other replica answers its leader: nothing is committed. */
+  /** No follower reaches the leader, so nothing is committed. */
   isStalled = false
-  /** Counts what its leader has heard of that. */
+  /** Counts the changes of the ISR. */
   partitionEpoch = 0
 
   constructor(topic: string, number: number, isSyncedLate = false) {
@@ -59,14 +57,14 @@ export class Partition implements Leadership {
     return this.batches[this.committedCount - 1]?.nextOffset ?? 0
   }
 
-  /** It has this from before. */
+  /** Adds a committed batch before the simulation starts. */
   begin(bytes: Uint8Array<ArrayBuffer>): void {
     setBatchBaseOffset(new DataView(bytes.buffer), 0, this.committedOffset)
     this.batches.push(new StoredBatch(bytes))
     this.committedCount++
   }
 
-  /** Of what was not committed the next leader has a part. One that leads on has all. */
+  /** A new leader keeps a prefix of the uncommitted batches. A re-elected leader keeps all. */
   elect(leader: number, random: Random): void {
     const { committedCount, batches } = this
     const isSame = leader === this.leader
@@ -78,7 +76,7 @@ export class Partition implements Leadership {
     this.isLed = false
   }
 
-  /** A leader has these on disk. Others may lead by now: what it has in common with them counts. */
+  /** A leader has fsynced these batches. Another may lead by now, so only their common prefix counts. */
   synced(batches: readonly StoredBatch[]): void {
     const different = batches.findIndex((batch, i) => batch !== this.batches[i])
     this.#syncedCount = Math.max(this.#syncedCount, different < 0 ? batches.length : different)
@@ -91,7 +89,7 @@ export class Partition implements Leadership {
     this.committedCount = Math.min(committedCount, this.batches.length)
   }
 
-  /** Its leader hears that the other replicas in sync have everything before `offset`. */
+  /** The leader learns that the whole ISR has everything before `offset`. */
   commit(offset: number): void {
     while (this.committedOffset < offset) this.committedCount++
   }

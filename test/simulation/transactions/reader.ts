@@ -1,4 +1,4 @@
-// A consumer of committed records, which leaves out aborted ones as Kafka's do.
+// A read_committed consumer, which skips aborted records as Kafka's consumers do.
 import type { AbortedTransaction } from '../../../src/log/producers/aborted-transactions.ts'
 import { readMarker } from '../../../src/log/producers/transaction-marker.ts'
 import { ErrorCode } from '../../../src/model/error-codes.ts'
@@ -8,18 +8,18 @@ import type { Fetched } from './node.ts'
 import type { Partition, StoredBatch } from './partitions.ts'
 import { valuesOf } from './truth.ts'
 
-const PAUSE_MS = 100
+const BACKOFF_MS = 100
 
 export interface ReaderHost {
   after(ms: number, action: () => void): void
-  fetch(partition: Partition, offset: number, onAnswer: (fetched: Fetched | null) => void): void
+  fetch(partition: Partition, offset: number, onResponse: (fetched: Fetched | null) => void): void
 }
 
 export class Reader {
   readonly partition: Partition
   readonly values: string[] = []
   offset = 0
-  /** Counts readers: what an earlier one has asked for concerns nobody. */
+  /** Counts restarts. The responses to an earlier incarnation are dropped. */
   #run = 0
   readonly #host: ReaderHost
   readonly #cursor = new RecordCursor()
@@ -29,7 +29,7 @@ export class Reader {
     this.partition = partition
   }
 
-  /** Another one, which has read nothing yet, takes its place. */
+  /** Restarts from the beginning. */
   begin(): void {
     this.#run++
     this.offset = 0
@@ -40,7 +40,7 @@ export class Reader {
     const run = this.#run
     this.#host.fetch(this.partition, this.offset, (fetched) => {
       if (fetched?.error === ErrorCode.None && run === this.#run) this.#take(fetched)
-      this.#host.after(PAUSE_MS, () => this.poll())
+      this.#host.after(BACKOFF_MS, () => this.poll())
     })
   }
 

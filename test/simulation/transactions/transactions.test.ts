@@ -8,17 +8,18 @@ const SEEDS = 200
 /** Within which a bug is found. */
 const CANARY_SEEDS = 100
 
-testHistories(
-  'whatever faults there are, a transaction is there as a whole or not at all',
-  SEEDS,
-  (seed) => new World(seed).run(),
-  { elections: 5000, crashes: 1000, powerCuts: 300, committed: 5000, aborted: 2000 },
-)
+testHistories('transactions are atomic under any faults', SEEDS, (seed) => new World(seed).run(), {
+  elections: 5000,
+  crashes: 1000,
+  powerCuts: 300,
+  committed: 5000,
+  aborted: 2000,
+})
 
-/** They have found bugs, which are mended. */
+/** These seeds have found bugs that are now fixed. */
 test.each([
-  [77, 'a producer of version 2 stays shut out when the next one, of version 1, has ended its transaction'],
-  [15790, 'a coordinator of groups learns what another one has written between two of its epochs'],
+  [77, 'a fenced producer of version 2 stays fenced after its successor of version 1 has ended a transaction'],
+  [15790, 'a group coordinator loads what another one has written between two of its epochs'],
 ])('seed %i: %s', async (seed) => {
   await new World(seed).run()
 })

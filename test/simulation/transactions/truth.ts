@@ -1,7 +1,7 @@
-// What applications have written and heard, held against what the logs say in the end.
+// Checks what the applications wrote and were told against the final logs.
 //
-// An application reads positions 0, 1, 2 … of some input, one in each transaction, and writes records for it. Its group's offset is a part
-// of the transaction, so that each position is done once, whatever happens. Records name the attempt that they belong to.
+// An application consumes input positions 0, 1, 2 …, one in each transaction, and writes records for each. Its group's committed offset is
+// part of the transaction, so each position must be processed exactly once. Records name the attempt that they belong to.
 import { readMarker } from '../../../src/log/producers/transaction-marker.ts'
 import { batchIsControl, batchProducerId } from '../../../src/wire/record-batch.ts'
 import { RecordCursor } from '../../../src/wire/record-cursor.ts'
@@ -12,28 +12,28 @@ interface Producer {
   readonly producerEpoch: number
 }
 
-/** What a request says of its producer, or of several. */
+/** The fields of a request that name its producers. */
 export interface LateRequest extends Partial<Producer> {
   readonly v3AndBelowProducerId?: number
   readonly v3AndBelowProducerEpoch?: number
   readonly markers?: readonly Producer[]
 }
 
-/** One try to do a position. */
+/** One attempt to process a position. */
 export interface Attempt {
   readonly id: number
   readonly application: number
   readonly position: number
-  /** Of transactions, as its client speaks them. */
+  /** The transaction version that the client uses. */
   readonly version: 1 | 2
   readonly producer: string
   /** By value: whether the partition's leader has acknowledged it. */
   readonly records: Map<string, boolean>
-  /** What the client knows of its end. */
+  /** The outcome as far as the client knows it. */
   end: 'open' | 'aborted' | 'unknown' | 'committed'
 }
 
-/** What readers of committed records must get from a partition, in order. Knows nothing of indexes and stable offsets. */
+/** Returns the values that read_committed consumers must get from a partition, in order. It uses neither indexes nor stable offsets. */
 export function committedValues({ batches }: Partition): string[] {
   const ended = new Map<number, boolean>()
   const byOffset: string[][] = []
@@ -63,10 +63,10 @@ export class Truth {
   readonly attempts: Attempt[] = []
   /** Transactions of version 1 that late requests have mixed with others. */
   mixed = 0
-  /** Producers, with their epochs. */
+  /** The producers, with their epochs, whose transactions late requests may have mixed. */
   readonly #mixable = new Set<string>()
 
-  /** The request is carried out though its sender has given it up, and perhaps gone on. */
+  /** Notes that a request is handled after its sender has timed out, and may have moved on. */
   mayMix(request: LateRequest): void {
     const { producerId = request.v3AndBelowProducerId, producerEpoch = request.v3AndBelowProducerEpoch } = request
     if (producerId !== undefined) this.#mixable.add(nameOf({ producerId, producerEpoch: producerEpoch! }))
@@ -81,7 +81,7 @@ export class Truth {
     return attempt
   }
 
-  /** `visible`: all committed records, of all partitions. `offsets`: of each application's group. */
+  /** `visible` has the committed records of all partitions, and `offsets` the committed offset of each application's group. */
   check(visible: readonly string[], offsets: readonly number[], check: Check): void {
     const seen = new Set(visible)
     check(seen.size === visible.length, () => `no record is there twice: ${duplicateOf(visible)}`)

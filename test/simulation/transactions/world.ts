@@ -1,5 +1,5 @@
-// Transactions under faults: coordinators, leaders of partitions, groups and their clients. Brokers crash and stand still, partitions move,
-// messages come late or not at all, and clients change from one version of transactions to the other. The same seed gives the same history.
+// Transactions under faults, with coordinators, partition leaders, groups and clients. Brokers crash and pause, leaders change, messages
+// are delayed or lost, and clients switch transaction versions. The same seed gives the same history.
 import { stateRecord } from '../../../src/coordinator/transactions/transaction-records.ts'
 import { unusedState, withProducer } from '../../../src/coordinator/transactions/transaction-state.ts'
 import { nextTurn } from '../../../src/lib/timers.ts'
@@ -26,8 +26,8 @@ const BROKERS = 3
 const DATA_TOPIC = 'orders'
 const INPUT_TOPIC = 'input'
 const CLIENT = 0
-const LOOK_MS = 200
-/** Until the controllers know that a broker is gone. */
+const CHECK_INTERVAL_MS = 200
+/** The time until the controllers fence a dead broker. */
 const SESSION_MS = 500
 const CALM_THINK_MS = 200
 /** How long after its timeout a transaction may be open, at most. */
@@ -46,7 +46,7 @@ export interface Outcome {
   aborted: number
   /** Transactions of version 1 that were mixed with others by late requests. */
   mixed: number
-  /** Of everything that happened. */
+  /** A hash of the whole history. */
   hash: number
 }
 
@@ -67,14 +67,14 @@ export class World implements Surroundings, NetworkHost, ApplicationHost, Reader
   readonly #written: readonly Partition[]
   /** The processes of each application, the newest last. */
   readonly #processes: Process[][]
-  /** For how long each transaction has been open while all was in order. */
+  /** The time for which each transaction has been open while there was no fault. */
   readonly #openMs = new Map<Partition, Map<string, number>>()
   #isHealed = false
   #producerIds = 1000
   #steps = 0
   #failure: Error | null = null
 
-  /** `special`: how this world differs from what the seed says. */
+  /** `special` overrides the climate that the seed chooses. */
   constructor(seed: number, special: Partial<Climate> = {}) {
     this.#seed = seed
     this.random = new Random(seed)
@@ -107,7 +107,7 @@ export class World implements Surroundings, NetworkHost, ApplicationHost, Reader
       return await this.#play()
     } catch (error) {
       if (error instanceof Violation) throw error
-      // The product itself has found that something is broken.
+      // An assertion of the product has failed.
       throw new Violation(`${this.#now}: ${(error as Error).message}`, { cause: error })
     }
   }
@@ -119,13 +119,13 @@ export class World implements Surroundings, NetworkHost, ApplicationHost, Reader
     for (const reader of this.#readers) reader.poll()
     this.network.isCalm = false
     for (const application of this.#processes.keys()) this.#startProcess(application)
-    this.#look()
+    this.#watch()
     this.#disturbLater()
     for (let i = 0; i < this.climate.powerCuts; i++)
       this.after(this.chance() * this.climate.chaosMs, () => this.#cutPower())
     await this.#playUntil(this.climate.chaosMs)
     this.#heal()
-    await this.#rest()
+    await this.#settle()
     return this.outcome
   }
 
@@ -169,47 +169,47 @@ export class World implements Surroundings, NetworkHost, ApplicationHost, Reader
     codec: Codec<Request, Response>,
     version: number,
     request: Request,
-    onAnswer: (response: Response | null) => void,
+    onResponse: (response: Response | null) => void,
   ): void {
     const partitions = this.partitions.filter((each) => each.topic === topic)
     const { leader, isLed } = partitions[coordinatorPartition(id, partitions.length)]!
-    // One that does not know yet that others have led meanwhile answers with old positions, as Kafka's.
+    // As in Kafka, a coordinator that does not know yet that others have led meanwhile would return stale offsets.
     if (codec === (offsetFetchCodec as unknown) && !isLed) {
-      this.after(LOOK_MS, () => onAnswer(null))
+      this.after(CHECK_INTERVAL_MS, () => onResponse(null))
       return
     }
-    const asked = {
+    const encoded = {
       apiKey: codec.key,
       apiVersion: version,
       write: (writer: Parameters<typeof codec.writeRequest>[0]) => codec.writeRequest(writer, version, request),
     }
-    const read = (answer: Message | null) =>
-      onAnswer(answer === null ? null : codec.readResponse(this.network.readerOf(answer), version))
-    this.network.ask(CLIENT, leader, asked, read)
+    const read = (response: Message | null) =>
+      onResponse(response === null ? null : codec.readResponse(this.network.readerOf(response), version))
+    this.network.send(CLIENT, leader, encoded, read)
   }
 
   onLate(request: unknown): void {
     this.truth.mayMix(request as LateRequest)
   }
 
-  produce({ leader }: Partition, produced: Produced, onAnswer: (error: number | null) => void): void {
-    const serve: Serve<number> = (answer, isLate) => {
+  produce({ leader }: Partition, produced: Produced, onResponse: (error: number | null) => void): void {
+    const serve: Serve<number> = (respond, isLate) => {
       const broker = this.brokers[leader - 1]
       broker?.enter(() => {
         if (isLate()) this.onLate(produced)
-        broker.node!.produce(produced, answer)
+        broker.node!.produce(produced, respond)
       })
     }
-    this.network.carry(CLIENT, leader, serve, onAnswer)
+    this.network.carry(CLIENT, leader, serve, onResponse)
   }
 
-  fetch(partition: Partition, offset: number, onAnswer: (fetched: Fetched | null) => void): void {
+  fetch(partition: Partition, offset: number, onResponse: (fetched: Fetched | null) => void): void {
     const { leader } = partition
-    const serve = (answer: (fetched: Fetched) => void): void => {
+    const serve = (respond: (fetched: Fetched) => void): void => {
       const broker = this.brokers[leader - 1]
-      broker?.enter(() => answer(broker.node!.fetch(partition, offset)))
+      broker?.enter(() => respond(broker.node!.fetch(partition, offset)))
     }
-    this.network.carry(CLIENT, leader, serve, onAnswer)
+    this.network.carry(CLIENT, leader, serve, onResponse)
   }
 
   // --- applications -------------------------------------------------------------------------------------------------
@@ -221,7 +221,7 @@ export class World implements Surroundings, NetworkHost, ApplicationHost, Reader
     const next = (): void => {
       if (this.#processes[application]!.at(-1) !== process) return
       const isInOrder = this.climate.disturbances.length === 0 && !this.isOver
-      if (isInOrder) this.#failure ??= this.#violation('a producer goes on while all is in order')
+      if (isInOrder) this.#failure ??= this.#violation('a producer keeps running while there are no faults')
       this.#startLater(application)
     }
     process.run().then(next, (error) => {
@@ -236,7 +236,7 @@ export class World implements Surroundings, NetworkHost, ApplicationHost, Reader
     })
   }
 
-  /** Their coordinators find them when they start. */
+  /** Writes the producers' records, which their coordinators load at the start. */
   #writeProducers(): void {
     const { epochBefore: epoch, timeoutMs } = this.climate
     const partitions = this.partitions.filter(({ topic }) => topic === TRANSACTIONS_TOPIC)
@@ -356,7 +356,7 @@ export class World implements Surroundings, NetworkHost, ApplicationHost, Reader
     this.after(this.chance() * SESSION_MS, () => this.#replaceLeader(broker))
   }
 
-  /** Of all partitions that it leads. */
+  /** Elects new leaders for all partitions that the broker leads. */
   #replaceLeader({ id }: Broker): void {
     for (const partition of this.partitions) if (partition.leader === id) this.#elect(partition, this.#candidate())
   }
@@ -372,17 +372,14 @@ export class World implements Surroundings, NetworkHost, ApplicationHost, Reader
 
   // --- the end ------------------------------------------------------------------------------------------------------
 
-  /**
-   * Every transaction ends within its timeout, what a coordinator takes to see that, and the time in which something was out of order. That
-   * is counted by looks.
-   */
+  /** Every transaction must end within its timeout plus the time that a coordinator needs to notice. Time with a fault does not count. */
   #checkOpen(): void {
     const { timeoutMs } = this.climate
     const isCalm = this.partitions.every(({ isLed, isStalled }) => isLed && !isStalled) && !this.#isDisturbed()
     for (const partition of this.#written) {
       const open = this.brokers[partition.leader - 1]?.node?.openTransactions(partition) ?? []
       const known = this.#openMs.get(partition)
-      const openMs = new Map(open.map((name) => [name, (known?.get(name) ?? 0) + (isCalm ? LOOK_MS : 0)]))
+      const openMs = new Map(open.map((name) => [name, (known?.get(name) ?? 0) + (isCalm ? CHECK_INTERVAL_MS : 0)]))
       this.#openMs.set(partition, openMs)
       for (const [name, ms] of openMs) {
         this.check(ms <= timeoutMs + OVERTIME_MS, () => `a transaction ends in time: ${partition.name}, ${name}`)
@@ -394,11 +391,11 @@ export class World implements Surroundings, NetworkHost, ApplicationHost, Reader
     return this.network.isSevered || this.brokers.some(({ node, isPaused }) => node === null || isPaused)
   }
 
-  #look(): void {
+  #watch(): void {
     this.#checkOpen()
     for (const partition of this.partitions)
       if (partition.leader === NO_BROKER) this.#elect(partition, this.#candidate())
-    this.after(LOOK_MS, () => this.#look())
+    this.after(CHECK_INTERVAL_MS, () => this.#watch())
   }
 
   #heal(): void {
@@ -414,13 +411,13 @@ export class World implements Surroundings, NetworkHost, ApplicationHost, Reader
     for (const processes of this.#processes) for (const process of processes) process.resume()
   }
 
-  /** Without faults every application goes on, and every transaction ends. */
-  async #rest(): Promise<void> {
+  /** Without faults every application must make progress, and every transaction must end. */
+  async #settle(): Promise<void> {
     const applications = [...this.#processes.keys()]
     const before = applications.map((each) => this.#committedOf(each))
     // The first one may have been decided before.
-    const haveGoneOn = () => applications.every((each) => this.#committedOf(each) > before[each]! + 1)
-    await this.#until(haveGoneOn, () => 'every application goes on')
+    const haveProgressed = () => applications.every((each) => this.#committedOf(each) > before[each]! + 1)
+    await this.#until(haveProgressed, () => 'every application makes progress')
     this.isOver = true
     const areOver = () => this.#processes.flat().every(({ isDead }) => isDead)
     await this.#until(areOver, () => 'every application ends')
@@ -456,7 +453,7 @@ export class World implements Surroundings, NetworkHost, ApplicationHost, Reader
     }
   }
 
-  /** Of each application's group. */
+  /** Resolves to the committed offset of each application's group. */
   async #offsets(): Promise<readonly number[]> {
     const offsets = this.#processes.map(() => -1)
     for (const application of this.#processes.keys()) {
@@ -466,7 +463,7 @@ export class World implements Surroundings, NetworkHost, ApplicationHost, Reader
     }
     await this.#until(
       () => !offsets.includes(-1),
-      () => 'groups answer',
+      () => 'the group coordinators respond',
     )
     return offsets
   }
@@ -479,7 +476,7 @@ export class World implements Surroundings, NetworkHost, ApplicationHost, Reader
     const deadlineMs = this.nowMs + HEALS_WITHIN_MS
     while (!isTrue()) {
       this.check(this.nowMs < deadlineMs, what)
-      await this.#playUntil(this.nowMs + LOOK_MS)
+      await this.#playUntil(this.nowMs + CHECK_INTERVAL_MS)
     }
   }
 
@@ -488,7 +485,7 @@ export class World implements Surroundings, NetworkHost, ApplicationHost, Reader
       this.outcome.hash = Math.imul(this.outcome.hash ^ (this.nowMs * 1000), 0x01000193) >>> 0
       await nextTurn()
       if (this.#failure !== null) throw this.#failure
-      this.check(this.#steps++ < STEPS_MAX, () => 'the cluster comes to rest')
+      this.check(this.#steps++ < STEPS_MAX, () => 'the cluster settles')
     }
   }
 }

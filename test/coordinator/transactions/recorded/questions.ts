@@ -1,5 +1,5 @@
-// What a coordinator of transactions is asked, here and at Apache Kafka, so that the answers can be held against each other: every request
-// in every state of an id, with every kind of epoch, and some longer stories.
+// The cases that are run against our transaction coordinator and Apache Kafka's, so that the responses can be compared: every request in
+// every state of an id, with every kind of epoch. A case's name is its key in answers.jsonl.
 import type { CoordinatorRecord } from '../../../../src/coordinator/contract.ts'
 import { stateRecord } from '../../../../src/coordinator/transactions/transaction-records.ts'
 import {
@@ -17,17 +17,17 @@ export interface Producer {
 }
 
 export interface Coordinator {
-  /** The answer as a client reads it. */
+  /** Resolves to the response as a client decodes it. */
   ask(message: string, version: number, request: object): Promise<Answer>
   /** Waits until the transaction of the id is in such a state, however long that takes, and describes it. */
   until(id: string, isThere: (state: string) => boolean): Promise<Answer>
-  /** From now on the partitions refuse markers of that producer: its transaction will be ending for ever. */
+  /** Makes the partitions reject that producer's markers, so that its transaction stays in a Prepare state. */
   refuseMarkers(producer: Producer): Promise<void>
-  /** The new id's producer, which has the last epoch that one can have (`atLastEpoch`). */
+  /** Creates the id with a producer at the highest epoch (see `atLastEpoch`). */
   startAtLastEpoch(id: string): Promise<Producer>
 }
 
-/** The record by which a coordinator finds that producer when it loads its log. */
+/** Returns the record from which a coordinator loads that producer. */
 export function atLastEpoch(id: string, producerId: number): CoordinatorRecord {
   const producer = { producerId, epoch: CLIENT_EPOCH_MAX, lastEpoch: -1, timeoutMs: 60_000 }
   return stateRecord(id, withProducer(unusedState(producerId), producer, Date.now()), 2)
@@ -38,7 +38,7 @@ export const PARTITIONS = 3
 const NEW = { producerId: -1, producerEpoch: -1 }
 const STRANGER = { producerId: 987_654, producerEpoch: 0 }
 
-/** `client`: the version of transactions that it speaks. */
+/** The transaction version that a client uses. */
 type Client = 1 | 2
 
 export function init(coordinator: Coordinator, id: string, version = 5, fields: object = {}): Promise<Answer> {
@@ -128,18 +128,18 @@ const PRODUCERS: Record<string, (current: Producer) => Producer> = {
 
 export interface Question {
   readonly name: string
-  /** Of the feature transaction.version. */
+  /** The level of the feature transaction.version. */
   readonly level: number
-  /** Resolves to all answers that are to be the same. */
+  /** Resolves to all responses that must match. */
   readonly ask: (coordinator: Coordinator, id: string) => Promise<Answer[]>
-  /** The same of the next coordinator, which has read the log. It gets the answers from before. */
+  /** Continues with the next coordinator, which has loaded the log. `before` holds the earlier responses. */
   readonly askAfterMove?: (coordinator: Coordinator, id: string, before: Answer[]) => Promise<Answer[]>
 }
 
 /** Every request in every state, and the state that it leaves. */
 export function table(level: number): Question[] {
   const questions: Question[] = []
-  // Clients look at the level before they speak version 2.
+  // Clients use version 2 only at level 2.
   for (const [state, clients] of Object.entries(STATES) as [keyof typeof STATES, readonly Client[]][])
     for (const client of clients.filter((each) => each <= Math.max(1, level))) {
       const place = client === 1 && clients.length === 1 ? state : `${state} of version ${client}`
@@ -166,10 +166,7 @@ export function table(level: number): Question[] {
   return questions
 }
 
-/**
- * The name of a question is the id that it is about. What differs from one cluster to the next is left out: ids of producers, times, and
- * the order of topics.
- */
+/** Removes what differs between clusters: transactional ids (which are the cases' names), producer ids, times and the order of topics. */
 export function comparable(answers: Answer[]): Answer[] {
   const producerIds = new Map<unknown, string>()
   const labelOf = (producerId: unknown): unknown => {

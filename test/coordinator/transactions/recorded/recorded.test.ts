@@ -1,5 +1,4 @@
-// Our coordinator of transactions answers as Apache Kafka's does. answers.jsonl is recorded from Apache Kafka 4.3.1 by
-// scripts/record-transactions.mjs.
+// Our transaction coordinator responds as Apache Kafka's does. scripts/record-transactions.mjs records answers.jsonl from Kafka 4.3.1.
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { readStateRecord, stateRecord } from '../../../../src/coordinator/transactions/transaction-records.ts'
@@ -23,8 +22,8 @@ const lines = readFileSync(new URL('answers.jsonl', import.meta.url), 'utf8')
 const recorded = new Map(lines.map((line) => JSON.parse(line) as Recorded).map((each) => [each.question, each]))
 const codecs = new Map((await loadCodecs()).map((codec) => [codec.message.name, codec]))
 
-/** Each request and each answer goes through its bytes, as between a client and a broker. */
-class OwnCoordinator implements Coordinator {
+/** Each request and response is encoded and decoded, as between a client and a broker. */
+class OurCoordinator implements Coordinator {
   readonly bench: Bench
 
   constructor(bench: Bench) {
@@ -32,11 +31,11 @@ class OwnCoordinator implements Coordinator {
   }
 
   async ask(message: string, version: number, request: object): Promise<Answer> {
-    const asked = codecs.get(`${message}Request`)!
-    const answered = codecs.get(`${message}Response`)!
-    const read = asked.decode(version, asked.encode(version, request as Record<string, unknown>))
-    const answer = this.bench.ask(asked.message.key!, version, read)
-    return answered.decode(version, answered.encode(version, answer))
+    const requestCodec = codecs.get(`${message}Request`)!
+    const responseCodec = codecs.get(`${message}Response`)!
+    const read = requestCodec.decode(version, requestCodec.encode(version, request as Record<string, unknown>))
+    const response = this.bench.request(requestCodec.message.key!, version, read)
+    return responseCodec.decode(version, responseCodec.encode(version, response))
   }
 
   async until(id: string, isThere: (state: string) => boolean): Promise<Answer> {
@@ -59,10 +58,10 @@ class OwnCoordinator implements Coordinator {
   }
 }
 
-async function answersOf({ name, level, ask, askAfterMove }: Question, settings = {}) {
+async function responsesOf({ name, level, ask, askAfterMove }: Question, settings = {}) {
   const bench = new Bench(settings)
   bench.level = level
-  const coordinator = new OwnCoordinator(bench)
+  const coordinator = new OurCoordinator(bench)
   const answers = await ask(coordinator, name)
   if (askAfterMove !== undefined) {
     bench.restart()
@@ -77,37 +76,37 @@ const statesOf = ({ records = [] }: Recorded) =>
   records.map((value) => readStateRecord(Uint8Array.of(0, 0, 0, 0), Buffer.from(value, 'base64'))!.state)
 
 /**
- * Apache Kafka takes the producer for the one whose transaction has ended, that asks again, and tells it the epoch of now. But it is one
- * that was shut out, and writes into the transactions of the next one from then on.
+ * Apache Kafka mistakes this request for a retry by the producer whose transaction has ended, and returns the current epoch. But the
+ * producer is fenced, and from then on writes into its successor's transactions.
  */
 const LETS_IN_AGAIN = /Complete.* of version 1: EndTxn 5 .*, epoch before$/
 const FENCED = { errorCode: ErrorCode.ProducerFenced, producerId: -1, producerEpoch: -1 }
 
 async function compare(questions: readonly Question[], settings = {}): Promise<void> {
-  const own: Record<string, unknown> = {}
+  const ours: Record<string, unknown> = {}
   const kafkas: Record<string, unknown> = {}
   for (const question of questions) {
-    own[question.name] = (await answersOf(question, settings)).answers
+    ours[question.name] = (await responsesOf(question, settings)).answers
     const answers = recorded.get(question.name)?.answers
     kafkas[question.name] = LETS_IN_AGAIN.test(question.name) ? answers?.with(1, FENCED) : answers
   }
-  expect(own).toEqual(kafkas)
+  expect(ours).toEqual(kafkas)
 }
 
-test.each([0, 1, 2])('at level %i every request in every state is answered as by Apache Kafka', (level) =>
+test.each([0, 1, 2])('at level %i every request in every state gets Apache Kafka’s response', (level) =>
   compare(table(level)),
 )
 
-test('longer stories of an id go as at Apache Kafka', async () => {
+test('longer histories of an id get Apache Kafka’s responses', async () => {
   await compare([0, 1, 2].flatMap((level) => stories(level)))
   await compare([...storiesAtLastEpoch(), ...moves()])
   await compare(twoPhaseStories(), { isTwoPhaseCommitEnabled: true })
 })
 
-test('the log says the same as that of Apache Kafka', async () => {
+test('the log has the same records as Apache Kafka’s', async () => {
   for (const question of [...stories(1), ...stories(2), ...storiesAtLastEpoch(), ...moves()]) {
     const kafkas = statesOf(recorded.get(question.name)!)
-    const { states } = await answersOf(question)
+    const { states } = await responsesOf(question)
     expect(comparable(states), question.name).toEqual(comparable(kafkas))
   }
 })

@@ -1,11 +1,11 @@
-// Longer histories of one transactional id, as questions.ts has short ones. Here the records that they leave are compared, too.
+// Longer histories of one transactional id than those of questions.ts. The records that they leave are compared too.
 import { type Answer, add, type Coordinator, end, init, type Question } from './questions.ts'
 
 type Story = (coordinator: Coordinator, id: string) => Promise<Answer[]>
 
 const isQuiet = (state: string): boolean => !state.startsWith('Prepare')
 
-/** Asks one after the other, and waits in between until nothing ends any more. */
+/** Sends the requests one by one, and waits after each until no transaction is ending. */
 async function inTurn(coordinator: Coordinator, id: string, ...questions: (() => Promise<Answer>)[]) {
   const answers = []
   for (const question of questions) {
@@ -27,7 +27,7 @@ function atLastEpoch(
   }
 }
 
-/** Nobody ends the transaction in time. */
+/** The transaction times out before the request. */
 function afterTimeout(client: number, request: (c: Coordinator, id: string, p: Answer) => Promise<Answer>): Story {
   return async (coordinator, id) => {
     const producer = await init(coordinator, id, 5, { transactionTimeoutMs: 1 })
@@ -192,21 +192,21 @@ export function stories(level: number): Question[] {
     .map(([name, ask]) => ({ level, name: `level ${level}: ${name}`, ask }))
 }
 
-/** Of ids whose producers a coordinator has to find in its log. */
+/** Returns the cases whose producers a coordinator must load from its log. */
 export function storiesAtLastEpoch(): Question[] {
   return Object.entries(STORIES)
     .filter(([name]) => AT_LAST_EPOCH.test(name))
     .map(([name, ask]) => ({ level: 2, name, ask }))
 }
 
-/** At a coordinator that lets clients prepare transactions. */
+/** Returns the cases for a coordinator with two-phase commit enabled. */
 export function twoPhaseStories(): Question[] {
   return Object.entries(STORIES)
     .filter(([name]) => /two-phase|prepared|both/.test(name))
     .map(([name, ask]) => ({ level: 2, name: `two-phase commit is on: ${name}`, ask }))
 }
 
-/** What is asked before the coordinator moves, and what of the new one. */
+/** The requests before the coordinator moves, and those to the new one. */
 const MOVES: Record<
   string,
   { before: Story; after: (c: Coordinator, id: string, known: Answer[]) => Promise<Answer[]> }
