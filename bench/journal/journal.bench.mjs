@@ -8,7 +8,7 @@
 import { fromDist, question, row } from '../micro.mjs'
 
 const { Journal } = await fromDist('journal/journal')
-const { JOURNAL_ENTRY_BYTES, WRITE_HEADER_BYTES, encodeEntry, encodeWriteHeader } = await fromDist('journal/group')
+const { JOURNAL_ENTRY_BYTES, WRITE_HEADER_BYTES, encodeEntry, encodeWriteHeader } = await fromDist('journal/write-format')
 const { Arena, createArenaMemory } = await fromDist('memory/arena')
 const { Batch } = await fromDist('log/batch')
 const { loadNative } = await fromDist('native/load')
