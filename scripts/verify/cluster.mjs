@@ -16,7 +16,7 @@ import { killBrokers } from './lib/broker.mjs'
 import { Client, createTopic } from './lib/client.mjs'
 import { LoopDisk, loopDisksMissing } from './lib/loop-disk.mjs'
 import { STRESS_SETTINGS, TestCluster } from './lib/test-cluster.mjs'
-import { currentNetwork, inNetwork, networksMissing } from './lib/test-network.mjs'
+import { currentNetwork, inNetwork, networksMissing } from './lib/test-network.ts'
 import { TopicLedger } from './lib/topic-ledger.mjs'
 import { seededRandom, verify } from './lib/verify.mjs'
 

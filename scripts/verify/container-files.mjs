@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { npmPackages } from '../clients/lib/node-programs.mjs'
 import { run } from './lib/process.mjs'
-import { currentNetwork, inNetwork, networksMissing } from './lib/test-network.mjs'
+import { currentNetwork, inNetwork, networksMissing } from './lib/test-network.ts'
 import { verify } from './lib/verify.mjs'
 
 /** `node`, in its images. */

@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { freePorts } from '../../bench/compare/server.mjs'
+import { Page } from '../../test/docs/manual.ts'
 import { startBroker } from './lib/broker.mjs'
 import { kafkaCommand } from './lib/kafka.mjs'
 import { NodeProcess } from './lib/node-process.mjs'
@@ -22,8 +23,9 @@ const TOOLS = {
   'kafka-features.sh': 'org.apache.kafka.tools.FeatureCommand',
   'kafka-metadata-quorum.sh': 'org.apache.kafka.tools.MetadataQuorumCommand',
 }
-const page = readFileSync(new URL('../../docs/command.md', import.meta.url), 'utf8')
-const lines = [...page.matchAll(/^(kafka-[\w-]+\.sh) (.*)$/gm)]
+const page = new Page('docs/command.md')
+const commands = [...page.lines('Add and remove controllers'), ...page.lines('Add and remove controllers', 1)]
+const lines = commands.map((line) => /^(\S+) (.*)$/.exec(line))
 
 await verify('controller-changes', {}, async (_, { directory, check }) => {
   const [port, ...controllerPorts] = await freePorts(3)

@@ -20,7 +20,7 @@ import { Gaps } from './failover/gaps.mjs'
 import { NODES, World } from './failover/world.mjs'
 import { killBrokers } from './lib/broker.mjs'
 import { cutTogether, LoopDisk, loopDisksMissing, takeTheRest } from './lib/loop-disk.mjs'
-import { currentNetwork, inNetwork, networksMissing } from './lib/test-network.mjs'
+import { currentNetwork, inNetwork, networksMissing } from './lib/test-network.ts'
 import { seededRandom, verify } from './lib/verify.mjs'
 
 const PAUSE_MS = 30_000

@@ -1,4 +1,4 @@
-// Machines of their own for the nodes of a cluster: network namespaces on a bridge, whose links can fail one by one. Needs root.
+// A host for each node of a cluster: network namespaces on a bridge, whose links can fail one by one. It needs root.
 //
 // The bridge has a namespace, too, and the clients run there: `inNetwork` runs this program again inside.
 import { execFileSync, spawn } from 'node:child_process'
@@ -7,23 +7,23 @@ import { existsSync } from 'node:fs'
 
 const SUBNET = '10.77.0'
 const HUB_HOST = 254
-/** Set in the program that runs inside. */
+/** This variable has the name of the network in the program that runs inside. */
 const INSIDE = 'MILLRACE_TEST_NETWORK'
 
-/** Why there can be none here, or null. */
-export function networksMissing() {
-  if (process.getuid() !== 0) return 'only root can make network namespaces'
+/** Returns the reason why no network can be created here, or null. */
+export function networksMissing(): string | null {
+  if (process.getuid!() !== 0) return 'only root can make network namespaces'
   return existsSync('/usr/sbin/ip') || existsSync('/sbin/ip') ? null : 'iproute2 is not installed'
 }
 
-/** The network that this process runs in; null if it is the machine's own. */
-export function currentNetwork() {
+/** Returns the network that this process runs in, or null if that is the machine's. */
+export function currentNetwork(): TestNetwork | null {
   const name = process.env[INSIDE]
   return name === undefined ? null : new TestNetwork(name)
 }
 
-/** Makes a network for so many nodes, runs this program in it with these arguments, and resolves to its exit code. */
-export async function inNetwork(nodeCount, programArguments) {
+/** Creates a network of this many hosts, runs a program in it with the flags of this Node.js, and resolves to its exit code. */
+export async function inNetwork(nodeCount: number, programArguments: readonly string[]): Promise<number> {
   if (!existsSync('/usr/sbin/nft')) execFileSync('apt-get', ['install', '-y', '-q', 'nftables'], { stdio: 'ignore' })
   const name = `millrace-${process.pid}`
   const spaces = [name]
@@ -43,32 +43,32 @@ export async function inNetwork(nodeCount, programArguments) {
       inside(space, 'ip', 'address', 'add', `${SUBNET}.${id}/24`, 'dev', 'eth0')
       inside(space, 'ip', 'link', 'set', 'eth0', 'up')
     }
-    const command = ['netns', 'exec', name, process.execPath, ...programArguments]
+    const command = ['netns', 'exec', name, process.execPath, ...process.execArgv, ...programArguments]
     const child = spawn('ip', command, { stdio: 'inherit', env: { ...process.env, [INSIDE]: name } })
     const [code] = await once(child, 'exit')
-    return code
+    return code ?? 1
   } finally {
     for (const space of spaces) run('ip', 'netns', 'delete', space)
   }
 }
 
-class TestNetwork {
-  #name
+export class TestNetwork {
+  readonly #name: string
 
-  constructor(name) {
+  constructor(name: string) {
     this.#name = name
   }
 
-  hostOf = (id) => `${SUBNET}.${id}`
+  readonly hostOf = (id: number) => `${SUBNET}.${id}`
 
-  /** For `startBroker`: it runs on the node. */
-  launch = (id) => ({ tracer: this.#commandOn(id) })
+  /** With these options, `startBroker` runs on the host. */
+  readonly launch = (id: number) => ({ tracer: this.#commandOn(id) })
 
-  #commandOn = (id) => ['ip', 'netns', 'exec', `${this.#name}-${id}`]
+  readonly #commandOn = (id: number) => ['ip', 'netns', 'exec', `${this.#name}-${id}`]
 
-  /** Packets between the node and the others are lost: those that it gets, that it sends, or both. Clients still reach it. */
-  cut(id, others, direction) {
-    const rules = []
+  /** Drops the packets that the host receives from the others, sends to them, or both. The bridge's own namespace still reaches it. */
+  cut(id: number, others: readonly number[], direction: 'received' | 'sent' | 'both'): void {
+    const rules: string[] = []
     for (const other of others) {
       const host = this.hostOf(other)
       if (direction !== 'sent') rules.push(`add rule ip faults received ip saddr ${host} drop`)
@@ -82,20 +82,20 @@ class TestNetwork {
     this.#nft(id, [...chains, ...rules])
   }
 
-  heal(id) {
+  heal(id: number): void {
     this.#nft(id, ['add table ip faults', 'delete table ip faults'])
   }
 
-  #nft(id, lines) {
+  #nft(id: number, lines: readonly string[]): void {
     const [command, ...prefix] = this.#commandOn(id)
-    execFileSync(command, [...prefix, 'nft', '-f', '-'], { input: `${lines.join('\n')}\n` })
+    execFileSync(command!, [...prefix, 'nft', '-f', '-'], { input: `${lines.join('\n')}\n` })
   }
 }
 
-function inside(space, ...command) {
+function inside(space: string, ...command: string[]): void {
   run('ip', 'netns', 'exec', space, ...command)
 }
 
-function run(command, ...words) {
+function run(command: string, ...words: string[]): void {
   execFileSync(command, words)
 }
