@@ -22,16 +22,19 @@ async function start(): Promise<Client> {
   return Client.connect(broker.port)
 }
 
-test('are written, and read after a kill', async () => {
-  const writer = await start()
-  await createTopic(writer, 'many', PARTITIONS)
-  const batches = Array.from({ length: PARTITIONS }, (_, partition) => [partition, batchOf([`${partition}`])] as const)
-  const answers = await produceAll(writer, 'many', batches)
-  expect(answers.filter(({ errorCode }) => errorCode !== 0)).toEqual([])
-  await broker.kill()
-  const reader = await start()
-  for (const [partition] of batches) {
-    const { partitions } = await fetchAll(reader, 'many', [[partition, 0]])
-    expect(recordsIn(partitions[0]!.bytes).map(({ value }) => value)).toEqual([`${partition}`])
+test('partitions that outnumber the file descriptors keep their records through a kill and a clean stop', async () => {
+  const all = Array.from({ length: PARTITIONS }, (_, partition) => partition)
+  let client = await start()
+  await createTopic(client, 'many', PARTITIONS)
+  for (const [round, end] of (['kill', 'stop'] as const).entries()) {
+    const batches = all.map((partition) => [partition, batchOf([`${partition}`])] as const)
+    const responses = await produceAll(client, 'many', batches)
+    expect(responses.filter(({ errorCode }) => errorCode !== 0)).toEqual([])
+    await broker[end]()
+    client = await start()
+    for (const partition of all) {
+      const { partitions } = await fetchAll(client, 'many', [[partition, 0]])
+      expect(recordsIn(partitions[0]!.bytes).map(({ value }) => value)).toEqual(Array(round + 1).fill(`${partition}`))
+    }
   }
 })
