@@ -31,6 +31,14 @@ export interface Fault {
   readonly delayMicros?: number
 }
 
+/** A full disk fails every call that needs space, until the fault is disarmed. */
+export const FULL_DISK: Fault = {
+  action: 'ENOSPC',
+  calls: ['create', 'write', 'rename', 'directory'],
+  lasting: true,
+  half: true,
+}
+
 /** The byte offsets in `struct Plan`. */
 const COUNTDOWN = 4
 const HIT = 20

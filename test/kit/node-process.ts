@@ -32,6 +32,14 @@ export async function killNodes(): Promise<void> {
   await Promise.all([...running].map((node) => node.kill()))
 }
 
+/** Sends SIGSTOP, and resolves when it has taken effect: no thread runs or is in a system call. */
+export async function suspend(pid: number): Promise<void> {
+  process.kill(pid, 'SIGSTOP')
+  const threads = `/proc/${pid}/task`
+  const isStopped = (thread: string) => / T [^)]*$/.test(readFileSync(`${threads}/${thread}/stat`, 'latin1'))
+  while (!readdirSync(threads).every(isStopped)) await sleep(1)
+}
+
 export class NodeProcess {
   readonly exited: Promise<Exit>
   readonly #child: ChildProcess
@@ -101,12 +109,9 @@ export class NodeProcess {
     if (this.#child.pid !== undefined) this.#child.kill(name)
   }
 
-  /** Resolves when SIGSTOP has taken effect: no thread runs or is in a system call. `signal('SIGCONT')` resumes it. */
-  async suspend(): Promise<void> {
-    this.signal('SIGSTOP')
-    const threads = `/proc/${this.pid}/task`
-    const isStopped = (thread: string) => / T [^)]*$/.test(readFileSync(`${threads}/${thread}/stat`, 'latin1'))
-    while (!readdirSync(threads).every(isStopped)) await sleep(1)
+  /** `signal('SIGCONT')` resumes it. */
+  suspend(): Promise<void> {
+    return suspend(this.pid)
   }
 
   /** Sends SIGKILL. */
