@@ -267,7 +267,7 @@ await verify('failover', options, async (values, report) => {
       `${minutes} minutes beside ${BUSY_PROCESSES} busy processes bring no election`,
     )
     check(sameLeaders(before, after), 'no partition has another leader')
-    const changes = world.logLines(/other replicas are in sync now|process of a broker has ended/).length
+    const changes = world.logLines(/the ISR has changed|process of a broker has ended/).length
     check(changes === 0, `${changes} changes of replicas in sync`)
     await world.end()
   }

@@ -1,6 +1,6 @@
-// Which controller is active, and where it listens, as far as this node knows.
+// Tracks the address of the active controller, as far as this node knows it.
 //
-// Owner: the control thread. The quorum's driver tells it; channels ask it.
+// Owner: the control thread. The quorum driver updates it, and the controller channels read it.
 import type { Address } from '../client/connection.ts'
 import { NO_BROKER } from '../model/ids.ts'
 import type { QuorumLeader } from '../raft/quorum-driver.ts'
@@ -9,15 +9,15 @@ export class ActiveController {
   readonly #listenerName: string
   readonly #listeners: (() => void)[] = []
   #address: Address | null = null
-  /** The last that was known. */
+  /** The last known address. It is kept while there is no leader. */
   #lastAddress: Address | null = null
 
-  /** `listenerName`: of the controllers. */
+  /** `listenerName` is the name of the controller listener. */
   constructor(listenerName: string) {
     this.#listenerName = listenerName
   }
 
-  /** Null while it is not known. */
+  /** Null while no active controller is known. */
   get address(): Address | null {
     return this.#address
   }
@@ -32,7 +32,7 @@ export class ActiveController {
     if (!isSame) for (const listener of this.#listeners) listener()
   }
 
-  /** Has `listener` called when a controller at another address is active. */
+  /** Calls `listener` whenever a controller at a different address becomes active. */
   onChange(listener: () => void): void {
     this.#listeners.push(listener)
   }

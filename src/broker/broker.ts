@@ -1,8 +1,9 @@
-// The broker of this process: start and stop order, and the only place where everything is put together.
+// The broker of this process. This is the only place that assembles it, and it defines the order of its start and its shutdown.
 //
-// Thread: control. Start: directories, metadata log, membership in the cluster, shards (all recover; then all write a checkpoint;
-// then all open their journals), listeners, clients. Stop: others lead, listeners, shards (what was begun becomes durable), metadata
-// log.
+// Thread: control.
+// Start:    log directories, metadata log, registration, shards (all recover, then all write a checkpoint, then all open their
+//           journals), listeners, unfencing.
+// Shutdown: leadership moves to other brokers, listeners, shards (appends in flight become durable), metadata log.
 import { segmentFilesWithin } from '../config/limits.ts'
 import { brokerListeners, type Settings } from '../config/settings.ts'
 import { nextRunEpoch } from '../journal/run-epoch.ts'
@@ -39,63 +40,44 @@ import { LoneMembership } from './lifecycle/lone-membership.ts'
 import type { Membership } from './lifecycle/membership.ts'
 import { listenAddress } from './listen-address.ts'
 import { type BoundListener, Listeners } from './listeners.ts'
-import { needsJudging } from './metadata-guard.ts'
+import { needsValidation } from './metadata-guard.ts'
 import { NodeConnector } from './node-connector.ts'
 import { lastRunOf, registrationOf } from './registration.ts'
+import type { RunningNode } from './running-node.ts'
 import { storedSettingsWarner, warnOfMetadataElsewhere } from './stored-settings.ts'
 import { BrokerShards, type ShardsPlace } from './threads/broker-shards.ts'
 import { shardCount } from './threads/shard-handle.ts'
 
-/** Who uses the shards from the calling thread, as a peer of theirs and in place of clients: nobody listens then. */
+/** The engine, which uses the shards from the calling thread through rings, in place of clients. The broker has no listener then. */
 export interface CallingThread {
   readonly arenaBytes: number
-  /** What the shards are started with. */
+  /** Receives the metadata image that the shards start with. */
   onImage(copy: ImageCopy): void
-  /** Then each batch, as they get it. */
+  /** Receives each later batch of metadata, when the shards do. */
   onMetadata(batch: MetadataBatch): void
 }
 
-/** What such a peer needs of the broker. */
-export interface PeerBroker extends Broker {
+/** The parts of the broker that the engine needs. */
+export interface PeerBroker extends RunningNode {
   readonly shared: SharedMemory
-  /** Has the controller carry out a command; the metadata of every thread follows. */
+  /** Submits a command to the controller. The metadata of every thread follows. */
   readonly submit: ControlPlane['submit']
 }
 
-export interface Broker {
-  /** What clients can connect to, with the ports that were bound. */
-  readonly listeners: readonly BoundListener[]
-  /** Where /metrics and /healthz are; null for nowhere. */
-  readonly httpPort: number | null
-  /** Resolves with what ended the broker, if something other than `shutDown` does. */
-  readonly failed: Promise<Error>
-  /** What each thread has done: the shards in order, the control thread last. */
-  counters(): CounterSnapshot[]
-  /** Lets the process end while the broker runs. Without it a broker keeps its process alive until it is shut down. */
-  unref(): void
-  /**
-   * Controlled shutdown. Rejects if the disk fails meanwhile: then everything is let go of, as by `abandon`. So it is if the disk
-   * is full, but that is no failure: what was acknowledged stays in the journals, as after a kill.
-   */
-  shutDown(): Promise<void>
-  /** Lets go of everything and finishes nothing: after a failure, when the process lives on. The next start recovers. */
-  abandon(): Promise<void>
-}
-
-/** `here`: with one shard whatever the settings say. */
-export function startBroker(settings: Settings, log: Log, where: ShardsPlace = 'workers'): Promise<Broker> {
+/** With `where` = `here` the broker has one shard, whatever the settings say. */
+export function startBroker(settings: Settings, log: Log, where: ShardsPlace = 'workers'): Promise<RunningNode> {
   if (!settings['process.roles'].includes('broker')) return startController(settings, log)
   return start(new LocalBroker(settings, log, where, null))
 }
 
-/** The same without listeners, for the calling thread. */
+/** Starts a broker without listeners, for the engine on the calling thread. */
 export function startForPeer(
   settings: Settings,
   log: Log,
   where: 'workers' | 'here',
-  caller: CallingThread,
+  engine: CallingThread,
 ): Promise<PeerBroker> {
-  return start(new LocalBroker(settings, log, where, caller))
+  return start(new LocalBroker(settings, log, where, engine))
 }
 
 async function start(broker: LocalBroker): Promise<LocalBroker> {
@@ -111,8 +93,8 @@ async function start(broker: LocalBroker): Promise<LocalBroker> {
 class LocalBroker implements PeerBroker {
   readonly #settings: Settings
   readonly #log: Log
-  readonly #caller: CallingThread | null
-  /** What clients do. */
+  readonly #engine: CallingThread | null
+  /** The rate-limited log for events that clients cause. */
   readonly #clientLog: LimitedLog
   readonly #env: Env & { readonly disk: PatientDisk }
   readonly #native: Native = loadNative()
@@ -126,7 +108,7 @@ class LocalBroker implements PeerBroker {
   readonly #snapshots: SnapshotThread
   #directories: DataDirectories | null = null
   #run: BrokerRun | null = null
-  /** Null: this node has none, or is a quorum of its own. */
+  /** Null if this node is no controller, or is a single node. */
   #controllers: ControllerListeners | null = null
   #plane: ControlPlane | null = null
   #strays: Strays | null = null
@@ -137,19 +119,20 @@ class LocalBroker implements PeerBroker {
   readonly failed: Promise<Error>
   #fail: (error: Error) => void = () => undefined
 
-  constructor(settings: Settings, log: Log, where: ShardsPlace, caller: CallingThread | null) {
+  constructor(settings: Settings, log: Log, where: ShardsPlace, engine: CallingThread | null) {
     this.#settings = settings
     this.#log = log
-    this.#caller = caller
+    this.#engine = engine
     const linesMax = settings['millrace.log.client.lines.max']
     this.#clientLog = new LimitedLog(log, linesMax, () => this.#env.clock.nowMs())
     const directories = settings['log.dirs'].length
     // The stand-in keeps its sockets and its journal in one thread.
     const isAlone = this.#native.kind !== 'addon' || where === 'here'
-    if (isAlone && directories > 1) throw new Error('several log.dirs need a thread each, and here is one')
+    if (isAlone && directories > 1)
+      throw new Error('several log.dirs need a thread each, and this broker runs in one thread')
     const shards = isAlone ? 1 : shardCount(settings)
     const segmentFilesMax = segmentFilesWithin(descriptorLimit(), shards)
-    this.shared = createSharedMemory(shards, settings['millrace.arena.bytes'], caller?.arenaBytes, segmentFilesMax)
+    this.shared = createSharedMemory(shards, settings['millrace.arena.bytes'], engine?.arenaBytes, segmentFilesMax)
     const turns = new DirectoryTurns(this.shared.directoryTurns, settings['log.dirs'], shards, realClock)
     const env = realEnvInTurns(turns)
     this.#env = { ...env, disk: new PatientDisk(env) }
@@ -160,7 +143,7 @@ class LocalBroker implements PeerBroker {
         resolve(error)
       }
     })
-    const configured = caller === null ? brokerListeners(settings) : []
+    const configured = engine === null ? brokerListeners(settings) : []
     this.#listenerNames = configured.map(({ name }) => name)
     this.#listeners = new Listeners({
       configured,
@@ -178,7 +161,7 @@ class LocalBroker implements PeerBroker {
       listenerNames: this.#listenerNames,
       shared: this.shared,
       where,
-      hasCaller: this.#caller !== null,
+      hasEngine: this.#engine !== null,
       failed: this.failed,
       onFatal: this.#fail,
       onWorkerEnded: (shardIndex) => turns.onThreadEnded(shardIndex),
@@ -192,7 +175,7 @@ class LocalBroker implements PeerBroker {
       registrationOf(this.#settings, this.listeners, {
         clusterId: this.#directories!.metadata.clusterId,
         incarnationId: this.#run!.incarnationId,
-        logDirs: this.#directories!.servingIds,
+        logDirs: this.#directories!.onlineIds,
         ...lastRunOf(this.#run!.last),
       })
     this.#connector = new NodeConnector(this.#native.resolveName, this.#env.clock)
@@ -229,7 +212,7 @@ class LocalBroker implements PeerBroker {
     run.look(plane.image)
     await run.announce()
     if (this.#settings.cluster !== null) await this.#bindListeners()
-    // What is missing in metadata is judged only when this node has all of it.
+    // A partition counts as a stray only once this node has all committed metadata.
     await this.#unlessFailed(this.#membership.join(plane, directories))
     const { image, deletedTopics } = plane
     const strays = new Strays({ env: this.#env, directories, image, deletedTopics, log: this.#log })
@@ -246,17 +229,17 @@ class LocalBroker implements PeerBroker {
       runEpoch,
       recoveryPoints,
       lossMs: run.lossMs,
-      onImage: (image) => this.#caller?.onImage(image),
-      requireOwnMetadata: (what) => strays.requireOwnMetadata(what),
+      onImage: (image) => this.#engine?.onImage(image),
+      requireKnownBroker: (what) => strays.requireKnownBroker(what),
     })
     await run.recovered(image)
     await strays.keep()
     plane.forgetDeletions()
-    if (this.#caller === null) await this.#listeners.open(this.#shards.all[0]!)
+    if (this.#engine === null) await this.#listeners.open(this.#shards.all[0]!)
     await this.#unlessFailed(this.#membership.serve())
     this.#http = await this.#openHttp(plane, directories)
     this.#env.disk.isPatient = true
-    this.#shards.balance((shard) => this.#listeners.welcomeAt(shard))
+    this.#shards.balance((shard) => this.#listeners.directTo(shard))
   }
 
   unref(): void {
@@ -282,9 +265,9 @@ class LocalBroker implements PeerBroker {
   }
 
   async #shutDown(): Promise<void> {
-    // Clients are served until others lead.
+    // Clients are served until other brokers have taken over the leaderships.
     await Promise.race([this.#membership.leave(), this.failed])
-    this.#letGo()
+    this.#stopServing()
     let closed: readonly ClosedLogs[]
     try {
       closed = await this.#shards.close()
@@ -306,7 +289,7 @@ class LocalBroker implements PeerBroker {
   }
 
   async #abandon(): Promise<void> {
-    this.#letGo()
+    this.#stopServing()
     await this.#shards.terminate()
     await this.#plane?.halt()
     await this.#controllers?.close()
@@ -314,8 +297,8 @@ class LocalBroker implements PeerBroker {
     this.#directories?.unlock()
   }
 
-  /** Nobody is served any more. */
-  #letGo(): void {
+  /** Stops serving clients, and ends all background work. */
+  #stopServing(): void {
     this.#env.disk.isPatient = false
     this.#membership.close()
     this.#strays?.close()
@@ -344,7 +327,7 @@ class LocalBroker implements PeerBroker {
         if (isNew) this.#log.info({ clusterId }, `${path} was empty, and is formatted now`)
       return opened
     }
-    // A sole controller without metadata begins as a single node does: it makes up its identity, unless it finds partitions.
+    // A sole controller without metadata starts as a single node does: it formats its directories, unless it finds partitions.
     if (cluster?.isSoleController && !(await hasMetadataLog(disk, await locateMetadata(disk, paths, metadataLogDir))))
       (await open(true)).unlock()
     const directories = await open(cluster === null)
@@ -356,13 +339,13 @@ class LocalBroker implements PeerBroker {
     return directories
   }
 
-  /** Its partitions are offline; the others, and new ones, go on elsewhere. */
+  /** Takes the directory's partitions offline. The other directories go on, and take the new partitions. */
   #onDirectoryLost(directory: DataDirectory): void {
     const { path, failure, identity } = directory
     this.#log.error({ err: failure }, `${path} has failed: its partitions are offline`)
     const directories = this.#directories!
     this.#shards.loseDirectory((shardIndex) => directories.ofShard(shardIndex) === directory)
-    if (identity !== null) this.#membership.onDirectoryLost(identity.directoryId, directories.servingIds)
+    if (identity !== null) this.#membership.onDirectoryLost(identity.directoryId, directories.onlineIds)
   }
 
   async #startPlane(directories: DataDirectories): Promise<ControlPlane> {
@@ -399,10 +382,10 @@ class LocalBroker implements PeerBroker {
     // Shards take the broker epoch and leaderships from their images, so they must never see those of a successor (KIP-903).
     if (this.#membership.endIfReplaced()) return
     this.#run!.look(image, batch.records)
-    if (needsJudging(batch)) this.#warnOfStored?.()
+    if (needsValidation(batch)) this.#warnOfStored?.()
     this.#shards.applyMetadata(batch)
-    // Earlier batches are in the image that the caller begins with.
-    if (this.#shards.all.length > 0) this.#caller?.onMetadata(batch)
+    // Earlier batches are in the image that the engine starts with.
+    if (this.#shards.all.length > 0) this.#engine?.onMetadata(batch)
   }
 
   #controlRequests(plane: ControlPlane, directories: DataDirectories): ControlRequests {

@@ -1,6 +1,6 @@
-// A node that is a controller only: it keeps the cluster's metadata, and serves no client. It has no shards.
+// A node with process.roles=controller. It keeps the cluster's metadata, serves no clients, and has no shards.
 //
-// Thread: control. Start: directory, listeners, metadata log. Stop: the other way round.
+// Thread: control. It starts its directory, its listeners and the metadata log in this order, and stops them in reverse.
 import type { Settings } from '../config/settings.ts'
 import type { Env } from '../lib/env.ts'
 import { ProcessHold } from '../lib/process-hold.ts'
@@ -13,7 +13,6 @@ import type { HttpPort } from '../observe/http.ts'
 import { LimitedLog } from '../observe/limited-log.ts'
 import type { Log } from '../observe/log.ts'
 import { locateMetadata } from '../raft/store/metadata-location.ts'
-import type { Broker } from './broker.ts'
 import { controlContext } from './control/control-context.ts'
 import { ControlPlane } from './control/control-plane.ts'
 import { ControlRequests } from './control/control-requests.ts'
@@ -24,9 +23,10 @@ import { DataDirectories } from './directories/data-directories.ts'
 import { openMetricsPort } from './http/metrics-port.ts'
 import type { BoundListener } from './listeners.ts'
 import { NodeConnector } from './node-connector.ts'
+import type { RunningNode } from './running-node.ts'
 import { warnOfMetadataElsewhere } from './stored-settings.ts'
 
-export async function startController(settings: Settings, log: Log): Promise<Broker> {
+export async function startController(settings: Settings, log: Log): Promise<RunningNode> {
   const node = new ControllerNode(settings, log)
   try {
     await node.start()
@@ -37,7 +37,7 @@ export async function startController(settings: Settings, log: Log): Promise<Bro
   }
 }
 
-class ControllerNode implements Broker {
+class ControllerNode implements RunningNode {
   readonly failed: Promise<Error>
   readonly #settings: Settings
   readonly #log: Log

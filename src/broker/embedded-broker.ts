@@ -1,7 +1,7 @@
-// A broker inside somebody else's process: for tests, and for services that bring their own log.
+// A broker inside an application's process: for tests, and for services that bring their own log.
 //
-// Thread: the caller's, which is the control thread. It never ends its host: what would end a broker's own process
-// resolves `failed`, and `close` then only lets go.
+// Thread: the caller's, which becomes the control thread. The broker never ends its host process: a fatal error resolves
+// `failed`, and `close` then only releases resources.
 import { existsSync, readdirSync, readlinkSync, rmSync } from 'node:fs'
 import { KAFKA_KEYS } from '../config/kafka-keys.ts'
 import { diskReserveBytes, journalBytesFor } from '../config/limits.ts'
@@ -12,25 +12,26 @@ import { asyncDispose } from '../lib/async-dispose.ts'
 import { requireMemoryFiles } from '../lib/memory-files.ts'
 import { mkdtemp, rm } from '../lib/node-files.ts'
 import { createLog } from '../observe/log.ts'
-import { type Broker as RunningBroker, startBroker } from './broker.ts'
+import { startBroker } from './broker.ts'
+import type { RunningNode } from './running-node.ts'
 
-/** Files that are only memory: they have descriptors for sendfile like any other, and a sync costs nothing. */
+/** Files in this tmpfs have file descriptors that sendfile accepts, and an fsync of them costs nothing. */
 const MEMORY_DIRECTORY = '/dev/shm'
 
-/** What `Broker.start` takes. Whatever is not set is as in a broker of its own, but for what is said here. */
+/** The options of `Broker.start`. Anything that is not set has the default of a standalone broker, except as noted here. */
 export interface BrokerOptions {
-  /** Where clients connect; 0, the default, is a free one. `host` is 127.0.0.1 if not set. */
+  /** The port that clients connect to. The default, 0, picks a free port. */
   readonly port?: number
-  /** The address to listen on. */
+  /** The address to listen on. The default is 127.0.0.1. */
   readonly host?: string
   /**
-   * Nothing on disk, and nothing left after `close`. If not set, the data is in `log.dirs`. A broker in memory does not keep its
-   * process alive, and lets a group's first consumer begin at once (`group.initial.rebalance.delay.ms` is 0 if not set).
+   * Keeps all data in memory, and removes it on `close`. Otherwise the data is in `log.dirs`. A broker in memory does not keep
+   * its process alive, and starts a group's first rebalance at once (`group.initial.rebalance.delay.ms` defaults to 0).
    */
   readonly memory?: boolean
   /**
-   * How many threads serve. 0 is none but the caller's own: there at once, and as fast as the caller lets it be. The
-   * default is 0 in memory, and on disk one for each core but one.
+   * The number of worker threads. With 0 the broker runs on the caller's thread: it starts at once, and shares that thread's
+   * time. The default is 0 in memory, and one less than the number of cores on disk.
    */
   readonly shards?: number
   /** Settings by Kafka's names, as in server.properties. `millrace.log.level` is `error` if not set. */
@@ -59,16 +60,16 @@ const OPTIONS: Record<keyof BrokerOptions, readonly OptionKind[] | null> = {
 export class Broker {
   /** The port that was bound. */
   readonly port: number
-  /** What clients are given to connect to: `host:port`. */
+  /** The bootstrap server for clients: `host:port`. */
   readonly bootstrap: string
-  /** Resolves with what ended the broker, if something other than `close` does. Clients are no longer served then. */
+  /** Resolves with the fatal error that ended the broker; clients are no longer served then. It stays pending after `close`. */
   readonly failed: Promise<Error>
-  readonly #running: RunningBroker
+  readonly #running: RunningNode
   readonly #removeDirectory: () => Promise<void>
   #hasFailed = false
   #closed: Promise<void> | null = null
 
-  private constructor(running: RunningBroker, removeDirectory: () => Promise<void>) {
+  private constructor(running: RunningNode, removeDirectory: () => Promise<void>) {
     const [listener] = running.listeners
     this.#running = running
     this.#removeDirectory = removeDirectory
@@ -107,7 +108,10 @@ export class Broker {
     }
   }
 
-  /** Ends the broker in order: connections close and, on disk, all that was acknowledged is in segments. Safe to call twice. */
+  /**
+   * Shuts the broker down cleanly: closes connections and, on disk, moves all acknowledged records into segments. Safe to call
+   * twice.
+   */
   close(): Promise<void> {
     this.#closed ??= this.#close()
     return this.#closed
@@ -128,7 +132,7 @@ export class Broker {
   }
 }
 
-/** The caller's settings last: they win. */
+/** The caller's settings come last, so that they win. */
 function overrides(
   { host = '127.0.0.1', port = 0, settings = {} }: BrokerOptions,
   directory: string | null,
@@ -138,7 +142,7 @@ function overrides(
     listeners: `PLAINTEXT://${formatAddress({ host, port })}`,
     'millrace.log.level': 'error',
     ...(shards && { 'millrace.shards': shards }),
-    // The least that takes a batch of message.max.bytes: the sooner it is written anew, the less memory it takes.
+    // The smallest journal that takes a batch of message.max.bytes. The sooner it is reused, the less memory it takes.
     ...(directory !== null && {
       'log.dirs': directory,
       'group.initial.rebalance.delay.ms': 0,
@@ -152,10 +156,10 @@ function overrides(
 }
 
 const REMOVALS_MAX = 100
-/** This process removes them when it exits. One listener does for all: Node warns of more than ten. */
+/** The directories to remove when this process exits. One listener removes them all, because Node warns about more than ten. */
 const memoryDirectories = new Set<string>()
 
-/** Threads of brokers that were not closed may still write: a directory that is not empty again is removed again. */
+/** Threads of brokers that were not closed may still write, so the removal is retried while a directory exists. */
 function removeMemoryDirectories(): void {
   for (const directory of memoryDirectories) {
     for (let attempt = 0; attempt < REMOVALS_MAX && existsSync(directory); attempt++) {
@@ -169,15 +173,15 @@ function removeMemoryDirectories(): void {
 }
 
 /**
- * Named for this process: one that was killed leaves its directory behind, and the next start removes it. Process
- * numbers mean something only in their namespace, so that is in the name too.
+ * Creates a directory that is named after this process. A killed process leaves its directory behind, and the next start
+ * removes it. Process ids are unique only within a PID namespace, so the name contains the namespace too.
  */
 async function makeMemoryDirectory(): Promise<string> {
   const namespace = /\d+/.exec(readlinkSync('/proc/self/ns/pid'))![0]
   for (const name of readdirSync(MEMORY_DIRECTORY)) {
     const [, owner] = new RegExp(`^millrace-${namespace}-(\\d+)-`).exec(name) ?? []
     if (owner !== undefined && !isRunning(Number(owner))) {
-      // Another user's stays.
+      // Another user's directory cannot be removed, and stays.
       await rm(`${MEMORY_DIRECTORY}/${name}`, { recursive: true, force: true }).catch(() => undefined)
     }
   }

@@ -1,4 +1,5 @@
-// Says how the internal topics are created: `__consumer_offsets` and `__transaction_state`. Pure.
+// The partition counts, replication factors and configs of the internal topics `__consumer_offsets` and `__transaction_state`.
+// Pure.
 import type { InternalTopic, InternalTopics } from '../api/define-api.ts'
 import type { ReplicaCount } from '../config/resolve.ts'
 import type { Settings } from '../config/settings.ts'
@@ -20,7 +21,7 @@ export function internalTopics(settings: Settings, brokerCount: () => number): I
   }
 }
 
-/** As Kafka makes it; compaction keeps the last word on each group and offset. */
+/** The configs are Apache Kafka's. Compaction keeps the latest record of each group and each committed offset. */
 function offsetsTopic(settings: Settings, replicasOf: ReplicasOf): InternalTopic {
   return {
     partitionCount: settings['offsets.topic.num.partitions'],
@@ -29,12 +30,12 @@ function offsetsTopic(settings: Settings, replicasOf: ReplicasOf): InternalTopic
       { name: 'cleanup.policy', value: 'compact' },
       { name: 'compression.type', value: 'producer' },
       { name: 'segment.bytes', value: `${settings['offsets.topic.segment.bytes']}` },
-      ...ownConfigs(settings),
+      ...millraceConfigs(settings),
     ],
   }
 }
 
-/** As Kafka makes it: no replica leads that could lack a decision. */
+/** The configs are Apache Kafka's. Unclean elections are off, so that no replica leads that could lack a commit or abort decision. */
 function transactionsTopic(settings: Settings, replicasOf: ReplicasOf): InternalTopic {
   return {
     partitionCount: settings['transaction.state.log.num.partitions'],
@@ -45,13 +46,13 @@ function transactionsTopic(settings: Settings, replicasOf: ReplicasOf): Internal
       { name: 'cleanup.policy', value: 'compact' },
       { name: 'min.insync.replicas', value: `${replicasOf('transaction.state.log.min.isr')}` },
       { name: 'segment.bytes', value: `${settings['transaction.state.log.segment.bytes']}` },
-      ...ownConfigs(settings),
+      ...millraceConfigs(settings),
     ],
   }
 }
 
-/** Said only where the broker's default is another: else the topic's configs are Kafka's. */
-function ownConfigs(settings: Settings): InternalTopic['configs'] {
+/** These are set only where the broker's default differs, so that the topic's configs are otherwise exactly Apache Kafka's. */
+function millraceConfigs(settings: Settings): InternalTopic['configs'] {
   const holdGroups = 'millrace.retention.hold.groups'
   return [
     ...(settings['millrace.durability'] === 'durable' ? [] : [{ name: 'millrace.durability', value: 'durable' }]),

@@ -1,4 +1,4 @@
-// Finds the address that a listener of a cluster's node binds. Control thread, at start.
+// Resolves the address that a listener of a cluster node binds. Thread: control, during the start.
 //
 // A node's own name may resolve only some time after its process has started, as a pod's does.
 import { isIP } from 'node:net'
@@ -18,11 +18,11 @@ export interface ListenAddressOptions {
   readonly log: Log
 }
 
-/** A wildcard and an IP address stay as they are. Rejects if the name does not resolve in time. */
+/** Returns a wildcard or an IP address unchanged. Rejects if the name does not resolve in time. */
 export async function listenAddress(host: string, options: ListenAddressOptions): Promise<string> {
   if (isWildcard(host) || isIP(host) !== 0) return host
   const address = await resolveInTime(host, options)
-  // Debian writes a host's own name beside 127.0.1.1.
+  // Debian maps a host's name to 127.0.1.1 in /etc/hosts.
   if (isLoopback(address) && !isLoopback(host)) {
     options.log.warn(
       `${host} is ${address} on this host, so no other host can connect to its listener. Correct /etc/hosts, or listen on ` +

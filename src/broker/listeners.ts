@@ -1,5 +1,5 @@
-// Where clients connect: every configured listener, bound. The control thread accepts and hands the sockets to shards; only
-// the stand-in, whose sockets live in one thread, has its shard listen.
+// Binds the configured client listeners. The control thread accepts connections and hands the sockets to shards. Only with the
+// stand-in, whose sockets live in one thread, does the shard listen itself.
 //
 // Thread: control.
 import { lookup } from 'node:dns/promises'
@@ -26,11 +26,11 @@ export interface ListenersOptions {
   settings: Settings
   native: Native
   shared: SharedMemory
-  /** Of the shards, in order. */
+  /** The counters of each shard. */
   counters: readonly Counters[]
   clock: Clock
   log: Log
-  /** What clients do. */
+  /** The rate-limited log for events that clients cause. */
   clientLog: LimitedLog
 }
 
@@ -40,13 +40,13 @@ export interface BoundListener {
   readonly port: number
 }
 
-/** What others are told to connect to, for each listener that was bound. */
+/** The advertised address of each bound listener (advertised.listeners). */
 export function advertisedOf(settings: Settings, bound: readonly BoundListener[]): BoundListener[] {
   return bound.map(({ name, host, port }) => {
-    const told = settings['advertised.listeners'].find((listener) => listener.name === name)
-    // Controllers are reached where they listen, unless the operator says otherwise.
-    if (told === undefined) return { name, host: isWildcard(host) ? canonicalHostName() : host, port }
-    return { name, host: told.host, port: told.port || port }
+    const advertised = settings['advertised.listeners'].find((listener) => listener.name === name)
+    // A controller listener is advertised at its bound address, unless advertised.listeners names it.
+    if (advertised === undefined) return { name, host: isWildcard(host) ? canonicalHostName() : host, port }
+    return { name, host: advertised.host, port: advertised.port || port }
   })
 }
 
@@ -59,7 +59,7 @@ export class Listeners {
     this.#options = options
   }
 
-  /** Takes the addresses. Whoever connects waits until `open`. */
+  /** Binds the addresses. Connections wait in the backlog until `open`. */
   async bind(addressOf: (host: string) => Promise<string>): Promise<void> {
     const { configured, native } = this.#options
     if (native.kind !== 'addon') throw new Error('a node of a cluster needs the native add-on')
@@ -72,7 +72,7 @@ export class Listeners {
     }
   }
 
-  /** `shard`: the first. Rejects when an address can't be had. */
+  /** Starts accepting connections. `shard` is the first shard. Rejects if an address cannot be bound. */
   async open(shard: ShardHandle): Promise<void> {
     const { configured, native } = this.#options
     if (this.#acceptors !== null) return this.#acceptors.resume()
@@ -88,11 +88,11 @@ export class Listeners {
   }
 
   /** New connections go to this shard from now on: see `Acceptors.welcomeAt`. */
-  welcomeAt(shard: number | null): void {
-    this.#acceptors?.welcomeAt(shard)
+  directTo(shard: number | null): void {
+    this.#acceptors?.directTo(shard)
   }
 
-  /** Nobody new gets in. */
+  /** Stops accepting connections. */
   close(): void {
     this.#acceptors?.close()
   }
@@ -120,7 +120,10 @@ export class Listeners {
     const quota = await connectionQuota(settings, shared.shards, descriptors, resolveAddress)
     const { connectionsMax } = quota
     if (connectionsMax < settings['max.connections']) {
-      log.info({ descriptors, connectionsMax }, 'descriptors allow fewer connections than max.connections')
+      log.info(
+        { descriptors, connectionsMax },
+        'the limit of file descriptors allows fewer connections than max.connections',
+      )
     }
     return quota
   }
@@ -134,7 +137,7 @@ export class Listeners {
   }
 }
 
-/** In words, from `{ code }`. */
+/** Turns an error with a `code` into a message for the operator. */
 export function cannotListen({ host, port }: { host: string; port: number }, error: unknown): Error {
   const code = (error as { code?: string }).code ?? String(error)
   const reason = code === 'EADDRINUSE' ? 'the address is in use' : code

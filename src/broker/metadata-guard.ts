@@ -1,33 +1,34 @@
-// Ends a node whose metadata asks for a feature or a protection that millrace does not have, before the node acts on that metadata.
+// Stops a node whose metadata requires a feature or a protection that millrace lacks, before the node acts on that metadata.
 //
-// Owner: the control thread. A node of a cluster replays history while it catches up, and its own copy may be outdated. So it is judged
-// from the moment at which its metadata is current. The only voter of a quorum is judged by its disk, before it writes there.
+// Owner: the control thread. A cluster node replays history while it catches up, and its local copy may be outdated. So its
+// metadata is validated from the moment at which it is current. The only voter of a quorum validates the metadata on its disk,
+// before it writes there.
 import { featuresRefusal } from '../controller/features.ts'
 import { type MetadataBatch, MetadataImage } from '../metadata/image.ts'
 import { type JudgedSettings, mayProtect, protectionsRefusal } from '../metadata/protections.ts'
 import type { RecoveredMetadata } from '../raft/store/recovery.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 
-/** `settings`: null judges the features alone. */
-export function requireServed(image: MetadataImage, settings: JudgedSettings | null): void {
-  const refusal = featuresRefusal(image.features) ?? (settings && protectionsRefusal(image, settings))
-  if (refusal !== null) throw new Error(refusal)
+/** Throws if the metadata is unsupported. If `settings` is null, only the features are validated. */
+export function requireSupported(image: MetadataImage, settings: JudgedSettings | null): void {
+  const problem = featuresRefusal(image.features) ?? (settings && protectionsRefusal(image, settings))
+  if (problem !== null) throw new Error(problem)
 }
 
-export function needsJudging({ records }: MetadataBatch): boolean {
-  return records.some(isJudged)
+export function needsValidation({ records }: MetadataBatch): boolean {
+  return records.some(isValidated)
 }
 
-/** Builds an image with only what `requireServed` reads. It has no partitions, so it is cheap. */
+/** Builds an image with only what `requireSupported` reads. It has no partitions, so it is cheap. */
 export function outlineOf({ snapshot, batches }: Pick<RecoveredMetadata, 'snapshot' | 'batches'>): MetadataImage {
   const parts = [snapshot?.outline ?? [], ...batches.map(({ batch }) => batch.records)]
-  const records = parts.flatMap((part) => part.filter((record) => isJudged(record) || FRAMING.has(record.type)))
+  const records = parts.flatMap((part) => part.filter((record) => isValidated(record) || FRAMING.has(record.type)))
   const image = new MetadataImage()
   image.apply({ offset: 0, epoch: 0, records })
   return image
 }
 
-/** These records decide whether the judged ones count. */
+/** These records decide whether the validated records take effect. */
 const FRAMING: ReadonlySet<AnyMetadataRecord['type']> = new Set([
   'TopicRecord',
   'RemoveTopicRecord',
@@ -35,6 +36,6 @@ const FRAMING: ReadonlySet<AnyMetadataRecord['type']> = new Set([
   'AbortTransactionRecord',
 ])
 
-function isJudged(record: AnyMetadataRecord): boolean {
+function isValidated(record: AnyMetadataRecord): boolean {
   return record.type === 'FeatureLevelRecord' || mayProtect(record)
 }

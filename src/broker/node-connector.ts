@@ -12,7 +12,7 @@ import { clearTimeout, setTimeout } from '../lib/timers.ts'
 import type { ResolveName } from '../native/contract.ts'
 import { MoveWatch } from '../net/move-watch.ts'
 
-/** The oldest address is forgotten beyond so many. */
+/** Beyond this many addresses, the oldest is forgotten. */
 const REACHED_MAX = 16_384
 /** A host that accepts or refuses a connection does so at once. */
 const PROBE_MS_MAX = 1000
@@ -22,8 +22,8 @@ export class NodeConnector {
   readonly #clock: Clock
   /** Each entry is an IP address with its port. */
   readonly #reached = new Set<string>()
-  /** This node's own listeners, by their advertised addresses. */
-  readonly #own = new Map<string, Address>()
+  /** The bound addresses of this node's listeners, by their advertised addresses. */
+  readonly #local = new Map<string, Address>()
 
   constructor(resolveName: ResolveName, clock: Clock) {
     this.resolveName = resolveName
@@ -32,11 +32,11 @@ export class NodeConnector {
 
   /** This node reaches its own listener where it is bound, because its advertised name may work only on other hosts. */
   addOwn(advertised: Address, bound: Address): void {
-    this.#own.set(formatAddress(advertised), bound)
+    this.#local.set(formatAddress(advertised), bound)
   }
 
   isOwn(address: Address): boolean {
-    return this.#own.has(formatAddress(address))
+    return this.#local.has(formatAddress(address))
   }
 
   /** Rejects with a ConnectionError. */
@@ -55,7 +55,7 @@ export class NodeConnector {
       () => null,
     )
 
-  /** Silence and all other failures say nothing. */
+  /** Resolves to true only for a refused connection. A timeout or any other failure proves nothing. */
   isRefused = (address: Address): Promise<boolean> =>
     this.#open(address, '', PROBE_MS_MAX).then(
       ({ connection }) => {
@@ -66,7 +66,7 @@ export class NodeConnector {
     )
 
   async #open(address: Address, clientId: string, timeoutMs: number) {
-    const { host, port } = this.#own.get(formatAddress(address)) ?? address
+    const { host, port } = this.#local.get(formatAddress(address)) ?? address
     if (port < 1 || port > 65_535) throw new ConnectionError(`cannot connect to ${host}:${port}: that is no port`)
     const socket = new Socket()
     const tried = connectByName(socket, host, port, this.resolveName)

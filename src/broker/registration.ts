@@ -1,4 +1,4 @@
-// Builds what a broker or a controller says of itself in its registration.
+// Builds the contents of BrokerRegistration and ControllerRegistration requests.
 import type { Settings } from '../config/settings.ts'
 import { GROUP_FEATURES, registeredFeatures } from '../controller/features.ts'
 import { NO_EPOCH } from '../model/ids.ts'
@@ -6,10 +6,9 @@ import type { LastRun } from '../storage/recovery/last-run.ts'
 import type { BrokerRegistrationRequest } from '../wire/generated/62-broker-registration.ts'
 import { advertisedOf, type BoundListener } from './listeners.ts'
 
-/** What a broker says of itself. */
 export type Registration = Omit<BrokerRegistrationRequest, 'isMigratingZkBroker'>
 
-/** Security protocol number of PLAINTEXT in a registration. */
+/** The id of the security protocol PLAINTEXT in a registration. */
 const PLAINTEXT = 0
 
 export function registrationOf(
@@ -27,20 +26,21 @@ export function registrationOf(
 }
 
 /**
- * What a registration tells of the run before. Apache Kafka's controllers know one number for the whole broker: whether anything may be
- * lost. Ours are told where.
+ * The fields of a registration that describe the previous run. Apache Kafka's controllers know only the previous broker epoch
+ * (KIP-966), which says for the whole broker whether records may be lost. millrace's controllers are also told which topics may
+ * have lost any.
  */
 export function lastRunOf({ brokerEpoch, unprovenTopics, idleRuns }: LastRun) {
-  const isWhole = unprovenTopics.length === 0
+  const isComplete = unprovenTopics.length === 0
   return {
-    previousBrokerEpoch: isWhole ? brokerEpoch : NO_EPOCH,
-    incompleteBrokerEpoch: isWhole ? NO_EPOCH : brokerEpoch,
+    previousBrokerEpoch: isComplete ? brokerEpoch : NO_EPOCH,
+    incompleteBrokerEpoch: isComplete ? NO_EPOCH : brokerEpoch,
     unprovenTopics: [...unprovenTopics],
     idleRuns: [...idleRuns],
   }
 }
 
-/** Where a registration tells others to connect. */
+/** The advertised listeners, as a registration names them. */
 export function registeredListeners(
   settings: Settings,
   listeners: readonly BoundListener[],

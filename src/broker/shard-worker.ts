@@ -1,4 +1,4 @@
-// A shard's worker thread. Its first message says which shard it is.
+// The entry file of a shard's worker thread. The first message says which shard it is.
 import { parentPort } from 'node:worker_threads'
 import { assert } from '../lib/assert.ts'
 import { loadNative } from '../native/load.ts'

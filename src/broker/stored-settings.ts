@@ -1,5 +1,5 @@
-// Logs the metadata that has no effect here, and the stored settings that win over the broker's file. Kafka's tools have written both.
-// Whatever must not be ignored has ended the node before: see metadata/protections.ts.
+// Warns about metadata that has no effect here, and about dynamic broker configs that override the broker's file. Kafka's tools
+// wrote both. Metadata that must not be ignored has already stopped the node: see metadata/protections.ts.
 //
 // Owner: the control thread.
 import { changeableDefaults } from '../config/changeable-defaults.ts'
@@ -35,7 +35,7 @@ function* warningsOf({ given, 'node.id': nodeId }: JudgedSettings, image: Metada
     const value = storedTopicDefault(image.configs, nodeId, name)?.value
     if (value === undefined) ignored.push(changeableDefaults.has(name) ? `an invalid ${name}` : name)
     else if (given[name] !== undefined && given[name] !== value) {
-      yield `${name}=${given[name]} has no effect: the metadata has ${value}, which goes before it`
+      yield `${name}=${given[name]} has no effect: the metadata has ${value}, which overrides it`
     }
   }
   if (ignored.length > 0) yield `the metadata has ${ignored.join(', ')} of this broker: they have no effect`

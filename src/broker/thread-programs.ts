@@ -1,5 +1,5 @@
-// Says where the programs of a broker's threads are. This file lies one folder below `src`, as every bundle that it becomes a
-// part of lies one folder below `dist`, so the same relative paths hold for both.
+// The entry files of a broker's threads. This file lies one folder below `src`, and every bundle that includes it lies one
+// folder below `dist`, so the same relative paths work in both.
 
 const extension = import.meta.url.endsWith('.ts') ? 'ts' : 'js'
 

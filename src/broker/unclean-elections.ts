@@ -1,20 +1,20 @@
-// Notices partitions whose new leader may lack acknowledged records. Control thread.
+// Counts and logs unclean leader elections, after which a partition may lack acknowledged records. Thread: control.
 import type { MetadataBatch, MetadataImage } from '../metadata/image.ts'
 
 const RECOVERING = 1
 const NAMED_MAX = 10
 
 export class UncleanElections {
-  /** Since this node started. */
+  /** The number of unclean elections since this node started. */
   count = 0
-  readonly #tell: (what: string) => void
+  readonly #warn: (message: string) => void
 
-  constructor(tell: (what: string) => void = () => undefined) {
-    this.#tell = tell
+  constructor(warn: (message: string) => void = () => undefined) {
+    this.#warn = warn
   }
 
-  /** `image` has the batch already. Only one node of a cluster tells. */
-  take({ records }: MetadataBatch, image: MetadataImage, isTelling: boolean): void {
+  /** `image` has already applied the batch. Only the active controller logs, so that a cluster logs each election once. */
+  onBatch({ records }: MetadataBatch, image: MetadataImage, isActiveController: boolean): void {
     const names: string[] = []
     const before = this.count
     for (const record of records) {
@@ -23,8 +23,8 @@ export class UncleanElections {
       if (names.length < NAMED_MAX) names.push(`${image.topics.byId(record.topicId)?.name}-${record.partitionId}`)
     }
     const found = this.count - before
-    if (found === 0 || !isTelling) return
+    if (found === 0 || !isActiveController) return
     const rest = found > names.length ? ` and ${found - names.length} more` : ''
-    this.#tell(`a leader that may lack acknowledged records was elected for ${names.join(', ')}${rest}`)
+    this.#warn(`a leader that may lack acknowledged records was elected for ${names.join(', ')}${rest}`)
   }
 }

@@ -2,7 +2,7 @@
 //
 // This file owns the process's signals and exit code: 0 after a requested shutdown, 1 otherwise. Stdout gets one line, when clients can
 // connect. Everything else goes to stderr.
-import type { Broker } from '../broker/broker.ts'
+import type { RunningNode } from '../broker/running-node.ts'
 import { formatEndpoint } from '../config/listeners.ts'
 import { loadSettings, type Settings, SettingsError, type SettingsSources } from '../config/settings.ts'
 import type { Log, LogOptions } from '../observe/log.ts'
@@ -11,7 +11,7 @@ import type { Log, LogOptions } from '../observe/log.ts'
 export interface Host {
   readonly version: string
   createLog(options: LogOptions): Log
-  startBroker(settings: Settings, log: Log): Promise<Broker>
+  startBroker(settings: Settings, log: Log): Promise<RunningNode>
   nowMs(): number
   onSignal(listener: (name: string) => void): void
   writeOut(line: string): void

@@ -43,7 +43,7 @@ function* keptWhileOffline({ topicId, partitions }: TopicImage): Generator<Parti
  * With ELR, a cluster has one `min.insync.replicas` for all brokers, and none for a single broker.
  *
  * The default of 1 gets no record: no leader uses less, and the record would override the files of brokers that set
- * more. Such a broker stores its value itself: see broker/in-sync-min.ts.
+ * more. Such a broker stores its value itself: see broker/lifecycle/cluster-min-isr.ts.
  */
 export function* commonInSyncMin({ image: { configs }, settings }: ControllerState): Generator<ConfigRecord> {
   const cluster = settings.cluster ?? null

@@ -1,16 +1,19 @@
-// A shard's memory for bytes that come from sockets and wait for the disk: one SharedArrayBuffer in equal blocks.
+// A shard's memory for bytes that arrive from sockets and wait for the disk: one SharedArrayBuffer, divided into equal blocks.
 //
 // Thread:     every thread maps every arena, only the owner allocates. Holders are counted per block.
-// Holders:    the owner counts its own in plain words (`holders`, the reactor counts there too); any other thread that
-//             was lent a hold gives it back, or lends it on, in `lent` with Atomics.
-// Invariants: a block is free when holders + lent = 0. An allocation longer than a block is a run of neighbours, held
-//             through its first block; its other blocks have no holders of their own.
+// Holders:    the owner and its reactor count their holds in the plain words of `holders`. Any other thread that was lent
+//             a hold releases it, or lends it on, in `lent` with Atomics.
+// Invariants: a block is free when holders + lent = 0. An allocation longer than a block is a run of adjacent blocks,
+//             held through its first block; its other blocks have no holders of their own.
 import { assert } from '../lib/assert.ts'
 
 /** The shared part of an arena, as it is posted to every thread. */
 export interface ArenaMemory {
   bytes: SharedArrayBuffer
-  /** One word a block: holds given back (-) or lent on (+) by other threads, not yet folded into `holders`. */
+  /**
+   * One word for each block: the holds that other threads have released (-) or added (+), until the owner folds them into
+   * `holders`.
+   */
   lent: SharedArrayBuffer
   blockBytes: number
 }
@@ -44,12 +47,12 @@ export class ArenaView {
     return Math.floor(offset / this.blockBytes)
   }
 
-  /** One more holder of a block that this thread holds already (or borrows from one who does). */
+  /** Adds a hold on a block that this thread already holds, or borrows from a holder. */
   hold(block: number): void {
     Atomics.add(this.lent, block, 1)
   }
 
-  /** Publishes to the owner that one hold of this block is over; the bytes must not be read after. */
+  /** Publishes to the owner that one hold on this block has ended. The bytes must not be read afterwards. */
   release(block: number): void {
     Atomics.sub(this.lent, block, 1)
   }
@@ -58,10 +61,10 @@ export class ArenaView {
 /** An arena as its owner sees it. */
 export class Arena extends ArenaView {
   readonly holders: Int32Array
-  /** Blocks of the run that starts here; meaningful at the first block of a run only. */
+  /** The length in blocks of the run that starts at each block. It is meaningful only at the first block of a run. */
   readonly #runBlocks: Int32Array
   readonly #blockCount: number
-  /** The blocks from here on are kept: see `keep`. */
+  /** The first block of the reserve: see `keep`. */
   #keptFrom: number
 
   constructor(memory: ArenaMemory) {
@@ -81,25 +84,25 @@ export class Arena extends ArenaView {
   }
 
   /**
-   * The offset of a run of at least `bytes` bytes, held once, or -1 when no run is free. The lowest run is taken, so
-   * that a lightly loaded shard keeps to a few warm blocks.
+   * Returns the offset of a run of at least `bytes` bytes with one hold, or -1 if no such run is free. It takes the lowest run,
+   * so that a lightly loaded shard reuses a few warm blocks.
    */
   allocate(bytes: number): number {
     return this.#find(bytes, 0, this.#keptFrom)
   }
 
-  /** Keeps so many bytes at the end for `allocateKept`. Call it before anything lies there. */
+  /** Reserves `bytes` at the end of the arena for `allocateKept`. Must be called before anything is allocated there. */
   keep(bytes: number): void {
     this.#keptFrom = this.#blockCount - Math.ceil(bytes / this.blockBytes)
   }
 
-  /** As `allocate`, also from what is kept. */
+  /** Like `allocate`, but may also use the reserve. */
   allocateKept(bytes: number): number {
     const offset = this.allocate(bytes)
     return offset >= 0 ? offset : this.#find(bytes, this.#keptFrom, this.#blockCount)
   }
 
-  /** Finds a run within the blocks from `from` to before `end`. */
+  /** Finds a free run in the blocks [from, end). */
   #find(bytes: number, from: number, end: number): number {
     const wanted = Math.max(1, Math.ceil(bytes / this.blockBytes))
     let first = from
@@ -119,7 +122,7 @@ export class Arena extends ArenaView {
     return -1
   }
 
-  /** How many bytes are in blocks that someone holds: what is pinned, not what is used. */
+  /** The size of all held blocks. This is the pinned memory, which may be more than is used. */
   heldBytes(): number {
     let blocks = 0
     for (let block = 0; block < this.#blockCount; block += this.#runBlocks[block]!)

@@ -1,7 +1,7 @@
-// How many answers under way still read from each open file, over all shards. A file is closed only when nobody
-// holds its slot, so that a descriptor's number never serves another file by mistake.
+// Counts, over all shards, the responses in flight that still read from each open file. A file is closed only when its slot has
+// no hold, so that a reused file descriptor never serves the wrong file.
 //
-// Thread: any; one shared word a slot. A holder is shard * slotsPerShard + slot.
+// Thread: any. Each slot is one shared word, and `holder` is shard * slotsPerShard + slot.
 
 export function createDescriptorHoldsMemory(shards: number, slotsPerShard: number): SharedArrayBuffer {
   return new SharedArrayBuffer(shards * slotsPerShard * 4)

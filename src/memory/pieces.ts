@@ -1,10 +1,10 @@
-// Small pieces of the own arena, one behind the other in a block, each with a hold of its own.
+// Allocates small pieces of the local arena, back to back in a block. Each piece has its own hold on the block.
 //
-// Owner: the shard. Whoever takes a piece holds it through `arena.blockOf(offset)` and gives that hold back, on any
-// thread. Pieces of one `Pieces` should live about equally long: the last one keeps the block.
+// Owner: the shard. The receiver of a piece holds `arena.blockOf(offset)`, and releases that hold on any thread. The pieces of
+// one `Pieces` should have similar lifetimes, because the last one pins the whole block.
 import type { Arena } from './arena.ts'
 
-/** A copy to an odd address of shared memory goes byte by byte, ten times as slowly. */
+/** A copy to an unaligned address of shared memory goes byte by byte, and is ten times slower. */
 const ALIGNMENT_BYTES = 8
 
 export class Pieces {
@@ -17,17 +17,17 @@ export class Pieces {
     this.#arena = arena
   }
 
-  /** A copy of `bytes`: its offset, or -1 when the arena has no room now. */
+  /** Copies `bytes` into the arena. Returns the offset, or -1 if the arena has no room now. */
   put(bytes: Uint8Array): number {
     const arena = this.#arena
     const isLong = bytes.length > arena.blockBytes
-    // A long one has a run of blocks to itself, and with it the run's hold.
+    // A long piece gets its own run of blocks, and the hold on that run.
     const offset = isLong ? arena.allocate(bytes.length) : this.#take(bytes.length)
     if (offset >= 0) arena.bytes.set(bytes, offset)
     return offset
   }
 
-  /** Gives back the room that is left; what was put stays. */
+  /** Releases the rest of the current block. The pieces in it stay valid. */
   close(): void {
     if (this.#block >= 0) this.#arena.release(this.#block)
     this.#block = -1

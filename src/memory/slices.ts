@@ -1,16 +1,16 @@
-// Where the bytes of an answer lie, as a table in shared memory: rows that point at memory or at files, each with the
-// hold that keeps it there. A table is written by the shard that owns the partition and read by the shard whose
-// connection sends it, so an answer crosses threads without a copy and without an object.
+// A slice table says, in shared memory, where the bytes of a response lie. Each row points into an arena or a file, and has a
+// hold that keeps those bytes in place. The shard that owns the partition writes the table, and the shard that owns the
+// connection reads it. So a response crosses threads without a copy and without an object.
 //
-// Ownership: whoever has (table arena, table offset, row count) holds every row and the table itself, until
-//            `releaseSlices`; that may happen on any thread.
+// Ownership: the holder of (table arena, table offset, row count) holds every row and the table itself, until it calls
+// `releaseSlices` on any thread.
 import { fromWords, highWord, lowWord } from '../lib/int64.ts'
 import type { Arena, ArenaView } from './arena.ts'
 import type { DescriptorHolds } from './descriptor-holds.ts'
 
 /** `[MEMORY, arena, offset, length, block, 0]` or `[FILE, descriptor, positionLow, positionHigh, length, holder]`. */
 export const SLICE_ROW_WORDS = 6
-/** Behind the rows may stand a count and aborted transactions: `[producerLow, producerHigh, firstOffsetLow, firstOffsetHigh]`. */
+/** A count and the aborted transactions may follow the rows: `[producerLow, producerHigh, firstOffsetLow, firstOffsetHigh]`. */
 export const ABORTED_ROW_WORDS = 4
 export const SLICE_MEMORY = 1
 export const SLICE_FILE = 2
@@ -21,7 +21,7 @@ export function sliceLength(words: Int32Array, row: number): number {
   return words[row] === SLICE_MEMORY ? words[row + 3]! : words[row + 4]!
 }
 
-/** Reads the aborted transactions behind a table of `count` rows that has some. */
+/** Reads the aborted transactions that follow a table of `count` rows. The table must have some. */
 export function forEachAborted(
   { words }: ArenaView,
   tableOffset: number,
@@ -34,7 +34,7 @@ export function forEachAborted(
   }
 }
 
-/** Gives back every row's hold, then the table's. */
+/** Releases the hold of every row, and then that of the table. */
 export function releaseSlices(
   arenas: readonly ArenaView[],
   descriptors: DescriptorHolds,
@@ -51,9 +51,7 @@ export function releaseSlices(
   table.release(table.blockOf(tableOffset))
 }
 
-/**
- * Writes tables into blocks of the own arena, one after the other. One table is open at a time: `begin`, rows, `end`.
- */
+/** Writes tables back to back into blocks of the local arena. One table is open at a time: `begin`, its rows, `end`. */
 export class SliceTables {
   readonly #arenas: readonly ArenaView[]
   readonly #descriptors: DescriptorHolds
@@ -62,12 +60,12 @@ export class SliceTables {
   #position = 0
   #end = 0
   #start = 0
-  /** Of the open or last table. */
+  /** These members describe the open table, or else the last one. */
   offset = 0
   count = 0
   hasAborted = false
   byteLength = 0
-  /** Whoever fills it knows of more that could be read behind it. */
+  /** The log has more readable records after those of the table. */
   hasMore = false
 
   constructor(arena: Arena, arenas: readonly ArenaView[], descriptors: DescriptorHolds) {
@@ -76,7 +74,7 @@ export class SliceTables {
     this.#descriptors = descriptors
   }
 
-  /** Opens a table of up to `rowsMax` rows and `abortedMax` transactions; false when the arena has no block for it now. */
+  /** Opens a table of up to `rowsMax` rows and `abortedMax` transactions. Returns false if the arena has no block for it now. */
   begin(rowsMax: number, abortedMax = 0): boolean {
     const bytes = rowsMax * ROW_BYTES + (abortedMax > 0 ? 4 + abortedMax * ABORTED_ROW_BYTES : 0)
     if (this.#position + bytes > this.#end && !this.#takeBlock(bytes)) return false
@@ -89,7 +87,7 @@ export class SliceTables {
     return true
   }
 
-  /** Bytes that this thread holds or borrows; neighbours in one block become one row. */
+  /** Adds bytes that this thread holds or borrows. Adjacent ranges in one block are merged into one row. */
   addMemory(arena: number, offset: number, length: number, block: number): void {
     const words = this.#arena.words
     const last = (this.#position >> 2) - SLICE_ROW_WORDS
@@ -127,7 +125,7 @@ export class SliceTables {
     this.byteLength += length
   }
 
-  /** After the last row. */
+  /** Adds an aborted transaction. No row may be added afterwards. */
   addAborted(producerId: number, firstOffset: number): void {
     const words = this.#arena.words
     const start = (this.offset >> 2) + this.count * SLICE_ROW_WORDS

@@ -1,15 +1,15 @@
-// What each thread has done, in shared memory, so that any thread can read it without asking: one row of doubles a
-// thread, the control thread's last.
+// The counters of all threads, in shared memory, so that any thread can read them without a call. Each thread has one row of
+// doubles, and the control thread's row is last.
 //
-// One writer a row. Readers see each number whole (an aligned 8-byte store), but not all as of one moment.
+// Each row has one writer. Readers see each number whole (an aligned 8-byte store), but a row is not a consistent snapshot.
 
 export const COUNTER_NAMES = [
   'ticks',
-  /** Those that the acceptor gave to this shard and that are here no more, less those that came from other shards. */
+  /** The connections that have closed on this shard or left it, less those that came from other shards. */
   'connectionsEnded',
-  /** How many there are now. */
+  /** A gauge: the connections that are open now. */
   'openConnections',
-  /** To other shards: see net/moves.ts. */
+  /** The connections that this shard has passed to other shards. */
   'connectionsMoved',
   'frames',
   'receivedBytes',
@@ -19,29 +19,32 @@ export const COUNTER_NAMES = [
   'appendedBytes',
   'fetchedMemoryBytes',
   'fetchedFileBytes',
-  /** Of replicas that replication is held back for. */
+  /** The traffic of throttled replicas. */
   'throttledSentBytes',
   'throttledReceivedBytes',
   'sendfileBytes',
-  /** Answers that had to wait for a disk, and what was read for consumers that are behind. */
+  /** The responses that waited for a disk read, and the bytes read for lagging consumers. */
   'coldReads',
   'coldReadBytes',
-  /** Copied before they were a whole frame, to where its rest has room; and answers that the socket did not take at once. */
+  /**
+   * The bytes of partial frames copied to where the whole frame fits, and those of responses that the socket did not take at
+   * once.
+   */
   'movedInputBytes',
   'copiedOutputBytes',
   'peerProduces',
   'peerFetches',
-  /** Appended here for other shards' connections; and of these, what lies where that shard received it. */
+  /** The bytes appended here for connections of other shards, and the part of them that stayed in the receiving shard's arena. */
   'peerAppendedBytes',
   'peerBorrowedBytes',
   'journalGroups',
   'journalBytes',
-  /** How long the journal's files are now, together. */
+  /** A gauge: the total size of the journal's files. */
   'journalSizeBytes',
   'drainedBytes',
-  /** Written to segments past the page cache. */
+  /** The bytes written to segments bypassing the page cache. */
   'uncachedBytes',
-  /** Written straight to segments; and syncs of those whose topics are durable. */
+  /** The bytes written straight to segments, bypassing the journal, and the fsyncs of such segments for durable topics. */
   'directBytes',
   'streamSyncs',
   'carriedBatches',
@@ -49,27 +52,27 @@ export const COUNTER_NAMES = [
   'checkpoints',
   'checkpointBases',
   'checkpointBytes',
-  /** Segments that retention deleted, and their bytes. */
+  /** The segments that retention deleted, and their bytes. */
   'retentionSegments',
   'retentionBytes',
-  /** Deleted, or compacted away, before the groups had read it that it was kept for. */
+  /** The bytes deleted or compacted away before the groups of a retention hold had read them. */
   'unreadBytes',
-  /** Of sealed segments, read again to see whether they are as they were written; and segments that were not. */
+  /** The bytes of sealed segments that the scrubber verified, and the corrupt and the repaired segments. */
   'scrubbedBytes',
   'damagedSegments',
   'repairedSegments',
-  /** Passes of compaction, and what they read and wrote. */
+  /** The compaction passes, and the bytes that they read and wrote. */
   'cleanedLogs',
   'cleanerReadBytes',
   'cleanerWrittenBytes',
-  /** Requests that shards handed on to this thread: all that the control thread is given of what clients send. */
+  /** The bytes of the requests that shards passed to the control thread, which sees nothing else of what clients send. */
   'controlRequestBytes',
 ] as const
 
 export type CounterName = (typeof COUNTER_NAMES)[number]
 export type CounterSnapshot = Record<CounterName, number>
 
-/** A counter's place in its row: what hot code adds by, since a look-up by name costs more than the addition. */
+/** The index of each counter in a row. Hot code adds by index, because a lookup by name costs more than the addition. */
 export const COUNTER = Object.fromEntries(COUNTER_NAMES.map((name, i) => [name, i])) as Readonly<
   Record<CounterName, number>
 >
@@ -102,7 +105,7 @@ export class Counters {
   }
 }
 
-/** What all threads have counted together. */
+/** Sums a counter over all threads. */
 export class TotalCounters {
   readonly #cells: Float64Array
 

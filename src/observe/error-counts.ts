@@ -1,9 +1,10 @@
-// How often each API has answered with which error, in shared memory: a table for each thread, the control thread's last.
+// Counts the error codes in the responses of each API, in shared memory. Each thread has a table, and the control thread's is
+// last.
 //
-// One writer a table; readers see each number whole. Hot: an error is one addition, and an answer without one costs nothing.
-// An answer for many partitions counts the error of each.
+// Each table has one writer, and readers see each number whole. Hot: an error costs one addition, and a response without errors
+// costs nothing. A response for many partitions counts the error of each.
 
-/** API keys, and error codes from -1 on. What lies beyond is not counted: none of ours does. */
+/** The numbers of API keys and of error codes, from -1 on. Values beyond them are not counted, and millrace uses none. */
 const API_KEYS = 128
 const CODES = 192
 
@@ -26,11 +27,11 @@ export class ErrorCounts {
   }
 
   add(apiKey: number, code: number): void {
-    const place = code + 1
-    if (apiKey >= 0 && apiKey < API_KEYS && place >= 0 && place < CODES) this.#table[apiKey * CODES + place]! += 1
+    const column = code + 1
+    if (apiKey >= 0 && apiKey < API_KEYS && column >= 0 && column < CODES) this.#table[apiKey * CODES + column]! += 1
   }
 
-  /** Adds up the counts of all threads, and leaves out errors that never came. */
+  /** Sums the counts of all threads, and omits errors that never occurred. */
   static sum(tables: readonly ErrorCounts[]): ErrorCount[] {
     const found: ErrorCount[] = []
     for (let cell = 0; cell < API_KEYS * CODES; cell++) {

@@ -1,35 +1,35 @@
-// How long things took, in shared memory: one row of counts for each histogram, a table for each thread.
+// Latency histograms in shared memory. Each thread has a table, with one row of counts for each histogram.
 //
-// One writer a table; readers see each number whole, but not all as of one moment. Times are microseconds as 32-bit
-// integers that wrap, taken from one reading of the clock a tick (TickClock): so a duration is exact to a tick, and what is
-// begun and done within one tick took 0. Hot: a histogram is two additions to a typed array.
+// Each table has one writer. Readers see each number whole, but a table is not a consistent snapshot. Times are microseconds,
+// as 32-bit integers that wrap, from one reading of the clock for each tick (TickClock). So a duration is exact to a tick, and
+// work that begins and ends within one tick takes 0. Hot: an observation is two additions to a typed array.
 //
-// Buckets double, with one step between: below 64 µs, 96, 128, 192 … to 17 s, and all beyond.
+// Bucket bounds double, with one step in between: 64 µs, 96, 128, 192 … up to 17 s, and one bucket for everything above.
 
 const FIRST_EXPONENT = 6
 const LAST_EXPONENT = 24
 const BUCKETS = (LAST_EXPONENT - FIRST_EXPONENT) * 2 + 2
-/** The buckets, then the sum of all durations. */
+/** A row holds the buckets, followed by the sum of all durations. */
 const ROW_WORDS = BUCKETS + 1
 
-/** API keys; a request's histogram is its key. */
+/** The number of API keys. The index of a request's histogram is its API key. */
 const API_KEYS = 128
-/** Whose stages are told apart: Produce, Fetch, and all others together. */
+/** The APIs that have separate stage histograms: Produce, Fetch, and all others together. */
 const STAGED = ['Produce', 'Fetch', 'other'] as const
 
-/** The histograms, by place. Those of three are one for each of `STAGED`. */
+/** The index of each histogram. `queue` and `send` are the first of three, one for each of `STAGED`. */
 export const HISTOGRAM = {
-  /** From the tick that a request's frame came in to the tick that its answer left, or its last slice had left. */
+  /** From the tick in which a request's frame arrived to the tick in which the last slice of its response was sent. */
   request: 0,
-  /** From there until it was begun: behind others of its connection. */
+  /** From the arrival until the handler started: the wait behind earlier requests of the connection. */
   queue: API_KEYS,
-  /** From when it could be answered until its answer had left: behind earlier answers, and the socket. */
+  /** From when the response was ready until it was sent: the wait for earlier responses and for the socket. */
   send: API_KEYS + STAGED.length,
-  /** A batch, from when it was accepted until its journal group was handed to the disk. */
+  /** From when a batch was accepted until its journal write was submitted. */
   append: API_KEYS + 2 * STAGED.length,
-  /** A batch, from there until it was durable. */
+  /** From that submission until the batch was durable. */
   sync: API_KEYS + 2 * STAGED.length + 1,
-  /** A journal group's write and sync. */
+  /** A journal write and its fsync. */
   journalSync: API_KEYS + 2 * STAGED.length + 2,
 } as const
 const HISTOGRAMS = API_KEYS + 2 * STAGED.length + 3
@@ -56,7 +56,7 @@ export class Histograms {
     this.#table = new Float64Array(memory, thread * words * 8, words)
   }
 
-  /** Both are readings of a TickClock. */
+  /** `from` and `to` are readings of a TickClock. */
   observe(histogram: number, from: number, to: number): void {
     const micros = (to - from) | 0
     const row = histogram * ROW_WORDS
@@ -64,7 +64,7 @@ export class Histograms {
     this.#table[row + BUCKETS]! += micros
   }
 
-  /** A request that is over, by its call's readings. */
+  /** Records a completed request. All times are readings of a TickClock. */
   observeRequest(apiKey: number, arrivedAt: number, begunAt: number, readyAt: number, endedAt: number): void {
     const staged = apiKey === 0 ? 0 : apiKey === 1 ? 1 : 2
     this.observe(HISTOGRAM.request + apiKey, arrivedAt, endedAt)
@@ -84,19 +84,19 @@ export interface Distribution {
   readonly sumMicros: number
 }
 
-/** Of all threads together. */
+/** Sums a histogram over all threads. */
 export function sumOf(tables: readonly Histograms[], histogram: number): Distribution {
   const counts = new Float64Array(BUCKETS)
   let sumMicros = 0
   for (const table of tables) {
-    const own = table.read(histogram)
-    for (let i = 0; i < BUCKETS; i++) counts[i]! += own.counts[i]!
-    sumMicros += own.sumMicros
+    const distribution = table.read(histogram)
+    for (let i = 0; i < BUCKETS; i++) counts[i]! += distribution.counts[i]!
+    sumMicros += distribution.sumMicros
   }
   return { counts, sumMicros }
 }
 
-/** The stages that belong to requests, with the API that each histogram is of. */
+/** Lists the stage histograms of requests, each with its API. */
 export function stagesOf(): { stage: string; api: string; histogram: number }[] {
   return [
     ...STAGED.map((api, i) => ({ stage: 'queue', api, histogram: HISTOGRAM.queue + i })),
@@ -113,7 +113,7 @@ export function bucketOf(micros: number): number {
   return 1 + (exponent - FIRST_EXPONENT) * 2 + ((micros >> (exponent - 1)) & 1)
 }
 
-/** What the durations in the bucket are below; Infinity for the last. */
+/** The exclusive upper bound of a bucket, or Infinity for the last one. */
 export function bucketEndMicros(bucket: number): number {
   if (bucket === BUCKETS - 1) return Number.POSITIVE_INFINITY
   const step = bucket + 1

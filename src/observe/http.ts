@@ -1,6 +1,6 @@
-// The operator's HTTP port: `/metrics` for Prometheus, `/healthz` for whoever restarts brokers, `/console/` for people.
+// The operator's HTTP port: `/metrics` for Prometheus, `/healthz` for liveness probes, and `/console/` for browsers.
 //
-// Thread: control. It never looks at a client's bytes: what the console is asked goes to the console's own thread.
+// Thread: control. It never looks at records: requests for the console go to the console's thread.
 import {
   createServer,
   type IncomingHttpHeaders,
@@ -16,11 +16,11 @@ const REQUEST_TIMEOUT_MS = 10_000
 const CONSOLE = '/console/'
 const BODY_BYTES_MAX = 64 << 10
 
-/** What the console is asked, as it may be sent to another thread. */
+/** A request for the console, as plain data that can be posted to another thread. */
 export interface ConsoleRequest {
   readonly method: string
   readonly httpVersion: string
-  /** With its query. */
+  /** The path includes the query string. */
   readonly path: string
   readonly headers: IncomingHttpHeaders
   readonly body: string
@@ -41,10 +41,10 @@ export interface HttpOptions {
   readonly host: string
   readonly port: number
   metrics(): Promise<string>
-  /** What is wrong, in words; nothing when all is well. */
+  /** Resolves to one line for each problem, or to none if the node is healthy. */
   health(): Promise<readonly string[]>
-  /** Answers people in a browser. Null: this node has no console. */
-  readonly people: Console | null
+  /** Null if this node has no console. */
+  readonly consolePages: Console | null
   onError(error: Error): void
 }
 
@@ -56,9 +56,9 @@ export class HttpPort {
   /** Rejects when the address can't be bound. */
   static async open(options: HttpOptions): Promise<HttpPort> {
     const server = createServer({ requestTimeout: REQUEST_TIMEOUT_MS }, (request, response) => {
-      answer(options, request, response).catch((error) => {
+      serve(options, request, response).catch((error) => {
         options.onError(error)
-        send(response, 500, 'text/plain', 'the broker could not answer; its log says why\n')
+        send(response, 500, 'text/plain', 'the request failed; the log of the broker says why\n')
       })
     })
     server.maxConnections = CONNECTIONS_MAX
@@ -68,12 +68,12 @@ export class HttpPort {
       server.once('error', reject)
       server.listen(options.port, options.host, resolve)
     })
-    return new HttpPort(server, options.people)
+    return new HttpPort(server, options.consolePages)
   }
 
-  private constructor(server: Server, people: Console | null) {
+  private constructor(server: Server, consolePages: Console | null) {
     this.#server = server
-    this.#console = people
+    this.#console = consolePages
     this.port = (server.address() as AddressInfo).port
   }
 
@@ -84,14 +84,14 @@ export class HttpPort {
   }
 }
 
-async function answer(options: HttpOptions, request: IncomingMessage, response: ServerResponse): Promise<void> {
+async function serve(options: HttpOptions, request: IncomingMessage, response: ServerResponse): Promise<void> {
   const { method = '', url = '', headers } = request
   const [path = ''] = url.split('?', 1)
-  if (options.people !== null) {
-    if (path.startsWith(CONSOLE)) return answerPerson(options.people, request, response)
-    // Only a browser asks for a page: programs find here what they always have.
-    const isPerson = method === 'GET' && headers.accept?.includes('text/html')
-    if (isPerson && (path === '/' || `${path}/` === CONSOLE)) return redirect(response, CONSOLE)
+  if (options.consolePages !== null) {
+    if (path.startsWith(CONSOLE)) return serveConsole(options.consolePages, request, response)
+    // Only browsers, which accept HTML, are redirected. Other programs get the usual response.
+    const isBrowser = method === 'GET' && headers.accept?.includes('text/html')
+    if (isBrowser && (path === '/' || `${path}/` === CONSOLE)) return redirect(response, CONSOLE)
   }
   if (method !== 'GET' && method !== 'HEAD') return send(response, 405, 'text/plain', 'GET only\n')
   switch (path) {
@@ -103,25 +103,25 @@ async function answer(options: HttpOptions, request: IncomingMessage, response: 
       return send(response, problems.length === 0 ? 200 : 503, 'text/plain', `${words.join('\n')}\n`)
     }
     default: {
-      const others = options.people === null ? '/metrics and /healthz' : `/metrics, /healthz and ${CONSOLE}`
+      const others = options.consolePages === null ? '/metrics and /healthz' : `/metrics, /healthz and ${CONSOLE}`
       return send(response, 404, 'text/plain', `${others} are here\n`)
     }
   }
 }
 
-async function answerPerson(asked: Console, request: IncomingMessage, response: ServerResponse): Promise<void> {
+async function serveConsole(pages: Console, request: IncomingMessage, response: ServerResponse): Promise<void> {
   const { method = '', url: path = '', httpVersion, headers } = request
   const body = await bodyOf(request)
   if (body === null) {
     response.setHeader('connection', 'close')
     return send(response, 413, 'text/plain', `${BODY_BYTES_MAX} bytes at most\n`)
   }
-  const answer = await asked.answer({ method, httpVersion, path, headers, body })
-  response.writeHead(answer.status, answer.headers)
-  response.end(answer.body)
+  const result = await pages.answer({ method, httpVersion, path, headers, body })
+  response.writeHead(result.status, result.headers)
+  response.end(result.body)
 }
 
-/** Null: it is too long. What is left of it goes with the connection. */
+/** Resolves to null if the body is too long. The rest of it is dropped with the connection. */
 async function bodyOf(request: IncomingMessage): Promise<string | null> {
   const pieces: Buffer[] = []
   let bytes = 0

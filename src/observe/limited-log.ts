@@ -1,8 +1,8 @@
-// Log lines about what strangers do: so many a second, and how many were left out. A flood of bad requests must not become
-// a flood of lines.
+// A rate-limited log, for events that clients cause. It writes a limited number of lines a second, and reports how many it
+// dropped. A flood of bad requests must not become a flood of lines.
 //
-// One per thread. Each level has lines of its own, so that no flood of news hides a warning. What was left out is told, on its
-// level, with the next line or by `tellLeftOut`, once the second is over.
+// Each thread has one. Each level has its own limit, so that a flood of info lines hides no warning. The number of dropped
+// lines is logged at their level once the second is over, with the next line or by `logLeftOut`.
 import type { Log } from './log.ts'
 
 const SECOND_MS = 1000
@@ -18,7 +18,7 @@ interface Written {
   leftOut: number
 }
 
-/** When a line that is written seldom may come again, and how many would have come meanwhile. */
+/** The time at which `writeSeldom` may log a kind of line again, and the number of such lines dropped until then. */
 interface Repeated {
   nextMs: number
   leftOut: number
@@ -38,7 +38,7 @@ export class LimitedLog {
   #secondEndsMs = Number.NEGATIVE_INFINITY
   #hasLeftOut = false
 
-  /** `linesMax`: a second, of each level. */
+  /** `linesMax` is the limit for each second and level. */
   constructor(log: Log, linesMax: number, nowMs: () => number) {
     this.#log = log
     this.#linesMax = linesMax
@@ -66,8 +66,8 @@ export class LimitedLog {
   }
 
   /**
-   * For what clients go on trying: one line of a `kind` a minute, whoever it is about, with how many were left out since the
-   * last. Kinds are our own words, and few.
+   * For errors that clients keep retrying. Logs one line of a `kind` a minute, whichever client it concerns, with the number of
+   * lines dropped since the last. Kinds must be few, and never come from a client.
    */
   writeSeldom(kind: string, level: Level, fields: () => Fields, message: string): void {
     const nowMs = this.#nowMs()
@@ -83,7 +83,7 @@ export class LimitedLog {
     this.write(level, () => (leftOut === 0 ? fields() : { ...fields(), leftOut }), message)
   }
 
-  /** Tells what was left out in a second that is over. */
+  /** Logs the number of lines dropped in a second that is over. */
   tellLeftOut(nowMs: number): void {
     if (!this.#hasLeftOut || nowMs < this.#secondEndsMs) return
     this.#hasLeftOut = false

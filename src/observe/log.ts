@@ -1,7 +1,7 @@
-// Log lines: structured, on stderr (stdout carries only the line that says that the broker is ready).
+// The structured log, on stderr. stdout carries only the line that says that the broker is ready.
 //
-// Each thread makes its own and writes to descriptor 2 at once, so that the last words of a dying process are not lost.
-// Never a line per record or per request.
+// Each thread creates its own log, which writes synchronously to file descriptor 2, so that the last lines of a dying process
+// are not lost. Nothing may log a line for each record or each request.
 import { isatty } from 'node:tty'
 import { type DestinationStream, destination, type Logger, pino, stdTimeFunctions } from 'pino'
 import { prettyStream } from './pretty.ts'
@@ -16,9 +16,9 @@ export type Log = Pick<Logger, LogLevel | 'isLevelEnabled'> & {
 
 export interface LogOptions {
   readonly level: LogLevel
-  /** Which thread writes: `main`, `shard-0` … */
+  /** The name of the thread that writes: `main`, `shard-0` … */
   readonly thread: string
-  /** Where lines of JSON go instead of stderr. */
+  /** Receives the JSON lines instead of stderr. */
   readonly stream?: DestinationStream
 }
 
@@ -32,13 +32,13 @@ export function createLog({ level, thread, stream }: LogOptions): Log {
   return pino(options, stream ?? standardError())
 }
 
-/** Bytes that stderr has not taken yet; lines beyond them are dropped. */
+/** The limit on bytes that stderr has not accepted yet. Lines beyond it are dropped. */
 const UNWRITTEN_BYTES_MAX = 1024 * 1024
 
-/** Lines of JSON for a collector, lines to read for a person at a terminal. */
+/** Writes JSON lines for a collector, or readable lines if stderr is a terminal. */
 function standardError(): DestinationStream {
   const stderr = destination({ fd: 2, sync: true, maxLength: UNWRITTEN_BYTES_MAX })
-  // A terminal that has closed, or a file on a full disk, ends no thread. The next line tries again.
+  // A closed terminal, or a file on a full disk, must not end a thread. The next line retries.
   stderr.on('error', () => undefined)
   return isatty(2) ? prettyStream(stderr, process.env.NO_COLOR === undefined) : stderr
 }

@@ -1,4 +1,4 @@
-// A line of the log as a person reads it: time, level, where, message, then the fields.
+// Formats a log line for a terminal: time, level, thread, message, and then the fields.
 import type { DestinationStream } from 'pino'
 
 const COLORS: Readonly<Record<string, string>> = {
@@ -20,7 +20,7 @@ export function prettyStream(to: DestinationStream, isColored: boolean): Destina
   }
 }
 
-/** Empty for what only programs read. */
+/** Returns '' for a line that only programs read. */
 export function pretty(line: string, isColored: boolean): string {
   const { level, time, thread, component, msg, err, ...fields } = JSON.parse(line)
   if ('counters' in fields) return ''
@@ -28,7 +28,7 @@ export function pretty(line: string, isColored: boolean): string {
   const where = component === undefined ? thread : `${thread}/${component}`
   const rest = Object.entries(fields).map(([name, value]) => ` ${name}=${shown(value)}`)
   const tint = isColored ? `${COLORS[level]}${label}${RESET}` : label
-  const head = `${time} ${tint} ${harmless(`${where}: ${msg ?? ''}${rest.join('')}`)}\n`
+  const head = `${time} ${tint} ${escaped(`${where}: ${msg ?? ''}${rest.join('')}`)}\n`
   return err === undefined ? head : `${head}${indented(err.stack ?? shown(err))}\n`
 }
 
@@ -39,11 +39,11 @@ function shown(value: unknown): string {
 function indented(text: string): string {
   return text
     .split('\n')
-    .map((line) => `    ${harmless(line)}`)
+    .map((line) => `    ${escaped(line)}`)
     .join('\n')
 }
 
-/** Clients choose some of the words: none of them may steer the terminal. */
-function harmless(text: string): string {
+/** Escapes control characters, because clients choose some of the text and must not control the terminal. */
+function escaped(text: string): string {
   return text.replace(/\p{Cc}/gu, (control) => `\\x${control.charCodeAt(0).toString(16).padStart(2, '0')}`)
 }

@@ -1,12 +1,12 @@
-// Shows of this process what Prometheus' own client libraries show, under the same names, so that dashboards and alerts made for
-// any process fit this one; and which build it is.
+// The process metrics of Prometheus' client libraries, under the same names, so that generic dashboards and alerts work. Also
+// the build info.
 //
-// Read from /proc at each scrape. What is not there is left out.
+// They are read from /proc at each scrape. A value that is not available is omitted.
 import { readFileSync } from 'node:fs'
 import { readdir, readFile } from '../lib/node-files.ts'
 import { counter, type Family, gauge } from './prometheus.ts'
 
-/** The kernel counts times in such ticks for programs: a constant of its interface. */
+/** USER_HZ, the unit of the times in /proc. It is a constant of the kernel's interface. */
 const TICKS_PER_SECOND = 100
 
 export async function processMetrics(): Promise<Family[]> {
@@ -16,7 +16,7 @@ export async function processMetrics(): Promise<Family[]> {
     readdir('/proc/self/fd').catch(() => null),
     bootTime(),
   ])
-  // Behind the program's name, which may have blanks and brackets of its own.
+  // The fields follow the program's name, which may itself contain spaces and parentheses.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
   const startTicks = Number(fields[19])
   const openMax = /^Max open files +(\S+)/m.exec(limits)?.[1]
@@ -31,7 +31,7 @@ export async function processMetrics(): Promise<Family[]> {
       'Start time of the process, in seconds since the Unix epoch.',
       bootSeconds + startTicks / TICKS_PER_SECOND,
     ),
-    // Without the one that the directory was read by.
+    // The file descriptor that read the directory is not counted.
     standard(gauge, 'process_open_fds', 'Open file descriptors.', descriptors === null ? NaN : descriptors.length - 1),
     standard(
       gauge,
@@ -51,7 +51,7 @@ export function buildInfo(): Family {
   return gauge('build_info', 'Always 1. The labels give the versions of millrace and Node.js.', [{ labels, value: 1 }])
 }
 
-/** `NaN`: it is not known. */
+/** An unknown value is NaN, and yields no sample. */
 function standard(type: typeof gauge, name: string, help: string, value: number): Family {
   return { ...type(name, help, Number.isNaN(value) ? [] : [{ value }]), prefix: '' }
 }

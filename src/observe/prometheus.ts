@@ -1,13 +1,13 @@
-// Prometheus' text format: families of samples as plain data, and their text.
+// Metric families as plain data, and their rendering in the Prometheus text format.
 //
-// Pure. Label values may be clients' words: they are escaped.
+// Pure. Label values may come from clients, so they are escaped.
 import { bucketEndMicros, type Distribution } from './histograms.ts'
 
 export type Labels = Readonly<Record<string, string | number>>
 
 export interface Family {
   readonly name: string
-  /** It stands before the name; if it is not given, that of all our metrics does. */
+  /** The prefix of the name. The default is `millrace_`. */
   readonly prefix?: string
   readonly help: string
   readonly type: 'counter' | 'gauge' | 'histogram'
@@ -15,7 +15,7 @@ export interface Family {
 }
 
 export interface Sample {
-  /** What follows the family's name: `_bucket`, `_sum`, `_count`. */
+  /** The suffix of the family's name: `_bucket`, `_sum`, `_count`. */
   readonly suffix?: string
   readonly labels?: Labels
   readonly value: number
@@ -34,7 +34,7 @@ export function gauge(name: string, help: string, samples: readonly Sample[]): F
   return { name, help, type: 'gauge', samples }
 }
 
-/** In seconds. Those that saw nothing yet are left out. */
+/** The unit is seconds. Distributions without observations are omitted. */
 export function histogram(
   name: string,
   help: string,
@@ -57,8 +57,8 @@ function renderFamily({ name, prefix = PREFIX, help, type, samples }: Family): s
 
 function samplesOf({ counts, sumMicros, labels = {} }: Distribution & { readonly labels?: Labels }): Sample[] {
   let count = 0
-  const buckets = Array.from(counts, (own, bucket): Sample => {
-    count += own
+  const buckets = Array.from(counts, (inBucket, bucket): Sample => {
+    count += inBucket
     const le = renderNumber(bucketEndMicros(bucket) / MICROS_PER_SECOND)
     return { suffix: '_bucket', labels: { ...labels, le }, value: count }
   })

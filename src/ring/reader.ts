@@ -1,7 +1,7 @@
 // The reading end of a ring. Thread: the one receiver of this ring.
 import { HEAD_WORD, MESSAGE_WORDS, ringCapacity, SLOTS_WORD, TAIL_WORD } from './descriptor.ts'
 
-/** Takes one message: its 16 words begin at `words[slot]` and are the writer's again when this returns. */
+/** Receives one message. Its 16 words begin at `words[slot]`, and the writer may reuse them after this returns. */
 export type OnMessage = (words: Int32Array, slot: number) => void
 
 export class RingReader {
@@ -17,7 +17,7 @@ export class RingReader {
     this.#taken = Atomics.load(this.#words, HEAD_WORD)
   }
 
-  /** Handles what was published when it was called, so that one busy peer can't hold the tick; returns how many. */
+  /** Handles only the messages published before this call, so that a busy sender cannot stall the tick. Returns their number. */
   poll(): number {
     // Acquires the words of every slot before the writer's `tail`.
     const published = Atomics.load(this.#words, TAIL_WORD)

@@ -3,7 +3,7 @@ import { assert } from '../lib/assert.ts'
 import { HEAD_WORD, MESSAGE_WORDS, ringCapacity, SLOTS_WORD, TAIL_WORD } from './descriptor.ts'
 
 export class RingWriter {
-  /** The ring's words: fill the 16 from what `claim` returned, before the next `publish`. */
+  /** The ring's words. The caller fills 16 of them, from the index that `claim` returned, before the next `publish`. */
   readonly words: Int32Array
   readonly #mask: number
   #claimed: number
@@ -16,9 +16,9 @@ export class RingWriter {
     this.#claimed = this.#published
   }
 
-  /** The first word of the next message's slot. Throws when the ring is full: credits are there to make that impossible. */
+  /** Returns the first word of the next message's slot. Throws if the ring is full, which the credits must prevent. */
   claim(): number {
-    // Acquires the reader's `head`: it has done with the slots before it.
+    // Acquires the reader's `head`: the reader has finished with the slots before it.
     const taken = Atomics.load(this.words, HEAD_WORD)
     assert(((this.#claimed - taken) | 0) <= this.#mask, 'a ring never fills: its senders hold credits')
     const slot = SLOTS_WORD + (this.#claimed & this.#mask) * MESSAGE_WORDS
@@ -26,7 +26,7 @@ export class RingWriter {
     return slot
   }
 
-  /** For a sender without credits of its own (accepted sockets): true when `claim` must wait. */
+  /** True if `claim` would throw. For the sender of accepted sockets, which has no credits. */
   isFull(): boolean {
     return this.freeSlots() === 0
   }
@@ -40,7 +40,7 @@ export class RingWriter {
     return this.#claimed !== this.#published
   }
 
-  /** Publishes every claimed message at once; true when there was one. Once a tick, not once a message. */
+  /** Publishes all claimed messages at once, and returns true if there were any. Called for each tick, not for each message. */
   publish(): boolean {
     if (this.#claimed === this.#published) return false
     this.#published = this.#claimed

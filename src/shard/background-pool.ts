@@ -1,4 +1,4 @@
-// The background thread of a shard, of its own: short work never waits behind that of others.
+// A shard's background thread. Each shard has its own, so that short work never waits behind that of other shards.
 import { WorkerPool } from '../lib/worker-pool.ts'
 import type { RecordSearch, TimedOffset } from '../log/read/record-search.ts'
 import type { Log } from '../observe/log.ts'

@@ -1,4 +1,4 @@
-// A background thread: see background.ts.
+// The entry file of a background thread: see background.ts.
 import { findRecord } from '../log/read/record-search.ts'
 import { loadNative } from '../native/load.ts'
 import { type Recompressed, type RecompressionJob, recompressAll } from './produce/recompress.ts'

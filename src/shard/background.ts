@@ -1,4 +1,4 @@
-// Work that takes long, and that a shard has other threads do. It needs bytes only, and none of the shard's state.
+// Slow work that a shard leaves to another thread. It needs only bytes, and none of the shard's state.
 import type { RecordSearch, TimedOffset } from '../log/read/record-search.ts'
 import type { Recompressed, RecompressionJob } from './produce/recompress.ts'
 

@@ -1,6 +1,6 @@
-// The partitions of one shard with all that keeps them on its disk. Opens them at a start, and closes them at a stop.
+// The logs of one shard, with everything that keeps them on its disk. It opens them at a start, and closes them at a shutdown.
 //
-// Owner: the shard. The order of a start, which all shards go through together: `recover`, `recoverStrays`, `checkpoint`, `open`.
+// Owner: the shard. All shards go through the steps of a start together: `recover`, `recoverStrays`, `checkpoint`, `open`.
 import type { CoordinatorCalls } from '../api/coordinator-calls.ts'
 import type { Env } from '../lib/env.ts'
 import type { PatientDisk } from '../lib/patient-disk.ts'
@@ -44,9 +44,9 @@ export interface LocalLogsOptions {
   holds: DescriptorHolds
   groups: Pick<CoordinatorCalls, 'ask'>
   replicas: OtherReplicasRecords
-  /** It is known who else is in sync with a log that this node leads. */
+  /** Called when the ISR of a partition that this broker leads is known. */
   onLed: (log: PartitionLog) => void
-  /** The log directory has failed: whatever uses these logs ends. */
+  /** Called when the log directory has failed, so that the users of these logs stop. */
   onLost: () => void
   wake: () => void
 }
@@ -55,14 +55,14 @@ export class LocalLogs {
   readonly directory: ShardDirectory
   readonly storage: Storage
   readonly manager: LogManager
-  readonly trustedRuns: FollowerAppends
+  readonly followerAppends: FollowerAppends
   readonly truncations: Truncations
   readonly moves: LogMoves
   readonly starts: LogStarts
   readonly upkeep: Upkeep
   readonly rolls: RollSource
   readonly #options: LocalLogsOptions
-  /** That recovery read. */
+  /** The checkpoint that recovery read. */
   #lastCheckpoint: LastCheckpoint | null = null
 
   constructor(options: LocalLogsOptions) {
@@ -72,7 +72,7 @@ export class LocalLogs {
     const onFailure = (error: Error) => this.storage.onFailure(error)
     this.directory = new ShardDirectory({
       directories: all,
-      release: () => this.#letGoOfDirectory(),
+      release: () => this.#releaseDirectory(),
       onLost: (error) => shard.onDirectoryLost?.(error),
       onFatal: shard.onFatal,
     })
@@ -137,7 +137,7 @@ export class LocalLogs {
     })
     const wallMs = () => this.rolls.wallMs
     const journal = () => this.storage.journal
-    this.trustedRuns = new FollowerAppends({
+    this.followerAppends = new FollowerAppends({
       shardIndex,
       native,
       arena,
@@ -203,7 +203,7 @@ export class LocalLogs {
     })
   }
 
-  /** Opens the logs, complete up to the last durable record. The metadata is applied before. */
+  /** Opens the logs and recovers them up to the last durable record. The metadata must be applied first. */
   async recover(): Promise<RecoveryReport> {
     if (this.#options.shard.directories?.isLost) this.directory.lose()
     return (await this.directory.use(() => this.#recover())) ?? NOTHING_RECOVERED
@@ -212,16 +212,17 @@ export class LocalLogs {
   async #recover(): Promise<RecoveryReport> {
     const report = await recoverShard(this.#recoveryOptions)
     this.#lastCheckpoint = report
-    // Segments that were walked have their indexes in memory.
+    // The segments that recovery scanned have their indexes in memory.
     const { indexes } = this.storage
     for (const { segments } of this.manager.logs) for (const each of segments) if (each.isComplete) indexes.add(each)
     return report
   }
 
-  /** Keeps the journaled records of partitions that metadata lacks. After every shard of the log directory has recovered. */
+  /** Saves the journaled records of partitions that the metadata lacks. Every shard of the log directory must have recovered. */
   async recoverStrays(partitions: readonly UnknownPartition[]): Promise<void> {
     const { log } = this.#options.shard
-    const onIncomplete = (error: Error) => log.warn({ err: error }, 'something of a partition without metadata is lost')
+    const onIncomplete = (error: Error) =>
+      log.warn({ err: error }, 'some records of a stray partition could not be recovered')
     const { files } = this.storage
     await this.directory.use(() => recoverStrays({ ...this.#recoveryOptions, files, onIncomplete }, partitions))
   }
@@ -249,7 +250,7 @@ export class LocalLogs {
     }
   }
 
-  /** Writes the first checkpoint of this run. Not before every shard has recovered: they read those of the last run. */
+  /** Writes the first checkpoint of this run. Every shard must have recovered, because recovery reads the last run's checkpoints. */
   async checkpoint(): Promise<void> {
     await this.directory.use(async () => {
       await this.storage.checkpoint(this.#lastCheckpoint!)
@@ -267,7 +268,7 @@ export class LocalLogs {
     return this.storage.close(drainsMax)
   }
 
-  #letGoOfDirectory(): void {
+  #releaseDirectory(): void {
     this.#options.onLost()
     this.upkeep.close()
     this.manager.loseDirectory()

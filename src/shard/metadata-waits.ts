@@ -1,14 +1,15 @@
-// Lets requests wait for metadata that their clients know already. It comes within milliseconds, or the client is wrong.
+// Lets a request wait for metadata that its client already knows. Such metadata arrives within milliseconds, unless the client
+// is wrong.
 //
-// Owner: the shard. Fetches that wait for metadata are in fetches.ts.
+// Owner: the shard. Fetch requests wait for metadata in fetch/fetches.ts instead.
 import { Deadlines, type Timed } from '../lib/deadlines.ts'
 import type { Clock } from '../lib/env.ts'
 
 export interface MetadataWaitsOptions {
   clock: Clock
-  /** 0 where no metadata comes but our own. */
+  /** 0 on a single node, where no client can know newer metadata. */
   waitMsMax: number
-  /** Has a tick run soon. */
+  /** Schedules a tick. */
   wake: () => void
 }
 
@@ -26,7 +27,7 @@ export class MetadataWaits {
     this.#options = options
   }
 
-  /** Resolves when metadata has come of which `isKnown` is true, or when the time is up. */
+  /** Resolves when `isKnown` is true after new metadata, or when the wait times out. */
   until(isKnown: () => boolean): Promise<void> {
     const { clock, waitMsMax, wake } = this.#options
     if (waitMsMax === 0) return Promise.resolve()
@@ -42,12 +43,11 @@ export class MetadataWaits {
     for (const wait of this.#waits) if (wait.isKnown()) this.#end(wait)
   }
 
-  /** Ends the waits whose time is up. Once a tick. */
+  /** Ends the waits that have timed out. Called once a tick. */
   run(nowMs: number): void {
     for (let due = this.#deadlines.popDue(nowMs); due !== undefined; due = this.#deadlines.popDue(nowMs)) this.#end(due)
   }
 
-  /** When `run` must be called at the latest: Infinity for never. */
   nextDeadlineMs(): number {
     return this.#deadlines.nextMs()
   }

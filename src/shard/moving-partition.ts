@@ -1,24 +1,24 @@
-// The partition that is on its way from one shard to another, as every shard sees it. The control thread moves one at a time
-// (broker/threads/partition-mover.ts). How its log goes is in storage/log-moves.ts.
+// Each shard's view of the partition that is moving between two shards. The control thread moves one partition at a time
+// (broker/threads/partition-mover.ts), and storage/log-moves.ts moves its log.
 //
-// Owner: the shard. From `hold` on the shard sends no batch to the partition: new ones wait here, in order, until `arrive`. So the log
-// rests when every shard has held, and no producer's batches change their order. Readers go on; those that find the log gone read again
-// after `arrive`.
+// Owner: the shard. From `hold` on, the shard sends no batch to the partition: new batches wait here, in order, until `arrive`.
+// So the log is idle once every shard holds, and no producer's batches are reordered. Reads go on; a read that finds the log
+// gone is retried after `arrive`.
 //
 // Invariant: between `hold` and `arrive` no metadata is applied.
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { PartitionRoute } from '../storage/routes.ts'
 
-/** Batches that are under way may take so long to be answered. After that the partition stays where it is. */
+/** How long a move waits for the appends in flight. After that the partition stays where it is. */
 const QUIET_MS_MAX = 200
 
 interface Moving {
   readonly route: PartitionRoute
-  /** Sends what has waited, oldest first. */
+  /** The functions that send the waiting batches, oldest first. */
   readonly kept: (() => void)[]
   /** Resolves `PartitionRoute.moved`. */
-  readonly tellMoved: () => void
-  /** Null once it is told. */
+  readonly resolveMoved: () => void
+  /** Resolves `hold`. Null once it has been called. */
   onQuiet: ((isQuiet: boolean) => void) | null
   readonly quietByMs: number
 }
@@ -28,45 +28,45 @@ export class MovingPartition {
   readonly #wake: () => void
   #moving: Moving | null = null
 
-  /** `wake`: has a tick run soon. */
+  /** `wake` schedules a tick. */
   constructor(nowMs: () => number, wake: () => void) {
     this.#nowMs = nowMs
     this.#wake = wake
   }
 
-  /** Null while none moves. */
+  /** Null while no partition moves. */
   get route(): PartitionRoute | null {
     return this.#moving?.route ?? null
   }
 
-  /** Resolves to true when no batch is under way from here to the partition; to false if that takes long. `arrive` follows. */
+  /** Resolves to true when this shard has no append in flight to the partition, or to false on a timeout. `arrive` must follow. */
   hold(route: PartitionRoute): Promise<boolean> {
-    let tellMoved = (): void => undefined
+    let resolveMoved = (): void => undefined
     route.moved = new Promise((resolve) => {
-      tellMoved = resolve
+      resolveMoved = resolve
     })
     return new Promise((onQuiet) => {
-      this.#moving = { route, kept: [], tellMoved, onQuiet, quietByMs: this.#nowMs() + QUIET_MS_MAX }
+      this.#moving = { route, kept: [], resolveMoved, onQuiet, quietByMs: this.#nowMs() + QUIET_MS_MAX }
       this.#wake()
     })
   }
 
-  /** Has `send` called when the partition has arrived. */
+  /** Calls `send` when the partition has arrived. */
   keep(send: () => void): void {
     this.#moving!.kept.push(send)
   }
 
-  /** The partition is where its route says. */
+  /** Ends the move. The partition's route already names its owner. */
   arrive(): void {
-    const { route, kept, tellMoved } = this.#moving!
+    const { route, kept, resolveMoved } = this.#moving!
     this.#moving = null
     route.moved = null
     for (const send of kept) send()
-    tellMoved()
+    resolveMoved()
     this.#wake()
   }
 
-  /** Once a tick, after producers were answered. */
+  /** Called once a tick, after the produce responses. */
   run(nowMs: number): void {
     const moving = this.#moving
     if (moving === null || moving.onQuiet === null) return
@@ -77,14 +77,13 @@ export class MovingPartition {
     onQuiet(isQuiet)
   }
 
-  /** When `run` must be called at the latest: Infinity for never. */
   nextDeadlineMs(): number {
     const moving = this.#moving
     return moving === null || moving.onQuiet === null ? Number.POSITIVE_INFINITY : moving.quietByMs
   }
 }
 
-/** Every producer is answered, and the other replicas have what was answered without them. */
+/** Every producer has its response, and the high watermark covers even the records that were acknowledged with acks=1. */
 function isSettled({ waits, partition, highWatermark, endOffset }: PartitionLog): boolean {
   return waits.appends === 0 && (partition.isr === null || highWatermark === endOffset)
 }

@@ -20,7 +20,7 @@ interface Receivers {
   readonly metadataVersion: number
   readonly peers: ShardChannels
   readonly produces: Produces
-  readonly peerFetches: CrossShardFetches
+  readonly crossShardFetches: CrossShardFetches
   readonly queries: Queries
   readonly deletions: RecordDeletions
   readonly markers: MarkerWrites
@@ -41,18 +41,26 @@ export class ShardMessages {
   }
 
   onMessage(thread: number, words: Int32Array, at: number): void {
-    const { coordinatorRequests, deletions, markers, peerFetches, peers, produces, queries } = this.#shard
+    const {
+      coordinatorRequests,
+      deletions,
+      markers,
+      crossShardFetches,
+      peers,
+      produces,
+      queries,
+    } = this.#shard
     switch (words[at]) {
-      case kind.PRODUCE_ANSWER:
-      case kind.FETCH_ANSWER:
-      case kind.LIST_OFFSETS_ANSWER:
-      case kind.EPOCH_END_ANSWER:
+      case kind.PRODUCE_RESPONSE:
+      case kind.FETCH_RESPONSE:
+      case kind.LIST_OFFSETS_RESPONSE:
+      case kind.EPOCH_END_RESPONSE:
         peers.deliver(thread, words, at)
         return
       case kind.WATCH_ANSWER:
-      case kind.GROUP_ANSWER:
-      case kind.DELETE_RECORDS_ANSWER:
-      case kind.WRITE_MARKER_ANSWER:
+      case kind.COORDINATOR_RESPONSE:
+      case kind.DELETE_RECORDS_RESPONSE:
+      case kind.WRITE_MARKER_RESPONSE:
         peers.deliverTold(words, at)
         return
       case kind.RELIEVE:
@@ -71,13 +79,13 @@ export class ShardMessages {
         produces.onPeerProduce(thread, words, at)
         return
       case kind.FETCH:
-        peerFetches.onFetch(thread, words, at)
+        crossShardFetches.onFetch(thread, words, at)
         return
       case kind.WATCH:
-        peerFetches.onWatch(thread, words, at)
+        crossShardFetches.onWatch(thread, words, at)
         return
       case kind.CANCEL:
-        peerFetches.onCancel(thread, words, at)
+        crossShardFetches.onCancel(thread, words, at)
         return
       case kind.LIST_OFFSETS:
         queries.onPeerListOffsets(thread, words, at)
@@ -91,10 +99,10 @@ export class ShardMessages {
       case kind.WRITE_MARKER:
         markers.onPeerRequest(thread, words, at)
         return
-      case kind.GROUP_REQUEST:
+      case kind.COORDINATOR_REQUEST:
         coordinatorRequests.onPeerRequest(thread, words, at)
         return
-      case kind.GROUP_GONE:
+      case kind.COORDINATOR_CANCEL:
         coordinatorRequests.onPeerGone(thread, words, at)
     }
   }

@@ -1,4 +1,4 @@
-// The options that a shard is started with. Its thread puts them together: see broker/threads/shard-thread.ts.
+// The options that a shard is started with. broker/threads/shard-thread.ts assembles them.
 
 import type { Arena, ArenaView } from '../memory/arena.ts'
 import type { Native } from '../native/contract.ts'
@@ -14,55 +14,55 @@ export interface ShardOptions extends UpkeepSetup {
   shardIndex: number
   nodeId: number
   /**
-   * Other brokers fetch from this one, so the high watermark waits for those in sync. Not given: metadata that names others is of a
-   * cluster that is no more, and nobody is waited for.
+   * Other brokers replicate from this one, so the high watermark waits for the ISR. If omitted, any other replicas in the
+   * metadata belong to a cluster that no longer exists, and are not waited for.
    */
   hasFollowers?: boolean
   /** A light load is expected, so the first partitions begin on one shard: see `Routes.beginTogether`. */
   beginsTogether?: boolean
-  /** The shard has a thread to itself, and no sockets: only other threads come, by their rings. Not given: others may come. */
-  hasOnlyPeers?: boolean
-  /** Connections to the brokers that this one follows. Not given: it follows none. */
+  /** The shard has a thread to itself and no sockets, so work arrives only through the rings. False if omitted. */
+  hasOnlyRings?: boolean
+  /** The connections to other brokers. If omitted, the shard follows no partition. */
   links?: BrokerLinks
-  /** Counts the starts of this data directory. */
+  /** The number of starts of this data directory. */
   runEpoch: number
   directory: string
-  /** Its files take memory, and no disk. */
+  /** The directory is on a file system in memory. */
   isOnlyMemory: boolean
-  /** Not given: there is one log directory. */
+  /** If omitted, the node has one log directory. */
   directories?: ShardDirectories
   /** The log directory has failed, and the shard goes on without it. */
   onDirectoryLost?: (error: Error) => void
-  /** The log directory has no room for records, or has some again. */
+  /** The log directory has run out of space for records, or has space again. */
   onDisk?: (isFull: boolean) => void
   native: Native
   shared: SharedMemory
   arena: Arena
-  /** Where partitions begin since records were deleted, as of the start. */
+  /** The log start offsets that deletions have raised, as of the start. */
   logStarts: readonly PartitionOffset[]
-  /** The same for partitions of this shard, from now on; durable when it resolves. */
+  /** Stores new log start offsets of this shard's partitions, and resolves when they are durable. */
   storeLogStarts: (changes: readonly OffsetChange[]) => Promise<void>
-  /** How far another broker had synced the logs that it left. */
+  /** The recovery points of another broker, such as Apache Kafka, that ran on this directory before. Empty if there was none. */
   recoveryPoints: readonly PartitionOffset[]
   /** See `LastRun`. */
   lossMs: number
-  /** Up to where compaction has been, as of the start. */
+  /** The offsets up to which the logs are compacted, as of the start. */
   cleanOffsets: readonly PartitionOffset[]
-  /** Every shard's by number, the own one in its place. */
+  /** The arenas of all shards by number, including this shard's. */
   arenas: readonly ArenaView[]
-  /** The reactor's, which the disk queues ring. */
+  /** The reactor's doorbell, which the disk queues ring. */
   doorbell: number
   background: Background
-  /** Asks the controller for other replicas in sync; then `Shard.isrChanges.onAnswers`. Not given: they stay as they are. */
+  /** Requests ISR changes from the controller; the responses go to `Shard.isrChanges`. If omitted, the ISR never changes. */
   alterIsr?: (changes: readonly IsrChange[]) => void
-  /** Takes a producer id from the control thread's pool. Resolves to -1 if there is none now. Never rejects. Not given: there are none. */
+  /** Takes a producer id from the control thread's pool, or resolves to -1 if none is available now. Never rejects. */
   takeProducerId?: () => Promise<number>
-  /** Has a thread tick soon: another one, or this. */
+  /** Schedules a tick of a thread, which may be this one. */
   wake: (thread: number) => void
-  /** The broker can't go on. */
+  /** Called when the broker cannot go on. */
   onFatal: (error: Error) => void
-  /** Memory of another shard is short. */
+  /** Called when another shard is short of memory. */
   onRelieve: () => void
-  /** A connection that the control thread accepted for this shard; or, if it `isKnown`, that another one gives it. */
+  /** Receives a connection that the control thread has accepted for this shard or, if `isKnown`, that another shard passes on. */
   onAccepted: (descriptor: number, listener: number, addressSlot: number, isKnown: boolean) => void
 }

@@ -96,7 +96,7 @@ export abstract class ShardParts {
   // The next three talk to other shards.
   readonly sleep: SleepFlags
   readonly peers: ShardChannels
-  readonly peerFetches: CrossShardFetches
+  readonly crossShardFetches: CrossShardFetches
 
   // The rest talk to other brokers.
   readonly isrChanges: IsrChanges
@@ -162,7 +162,7 @@ export abstract class ShardParts {
       },
       wake,
     })
-    const { directory, storage, manager, starts, upkeep, trustedRuns, truncations } = this.logs
+    const { directory, storage, manager, starts, upkeep, followerAppends: trustedRuns, truncations } = this.logs
     const { files, indexes, drainer, directWrites, fileChanges } = storage
     this.trustedRuns = trustedRuns
     this.truncations = truncations
@@ -224,7 +224,7 @@ export abstract class ShardParts {
       allCounters: totals,
       wake,
     })
-    this.peerFetches = new CrossShardFetches({ ...common, reads, wake })
+    this.crossShardFetches = new CrossShardFetches({ ...common, reads, wake })
     const findRecord: SearchInBackground = (search) => background.findRecord(search)
     const lookup = new TimeLookup(disk, files, arenas, holds, indexes, findRecord)
     this.queries = new Queries({

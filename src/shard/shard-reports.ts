@@ -1,4 +1,4 @@
-// What a shard tells about itself: for metrics, for DescribeLogDirs, and at a clean stop.
+// A shard's reports about itself: for metrics, for DescribeLogDirs, and at a clean shutdown.
 //
 // Owner: the shard.
 import type { LogSize } from '../api/define-api.ts'
@@ -19,10 +19,10 @@ import { type AllPartitionOffsets, partitionOffsets } from './reports/partition-
 import type { HeldPartition } from './transactions/hanging-transactions.ts'
 import type { Transactions } from './transactions/transactions.ts'
 
-/** The load of partitions is measured for so long. */
+/** How long the load of the partitions is sampled. */
 const LOADS_MS = 500
-/** Of what is wrong with transactions so many are named. */
-const TROUBLES_MAX = 100
+/** The limit on the rejected markers, and on the blocked partitions, that a report names. */
+const PROBLEMS_MAX = 100
 
 export interface ShardReportsOptions {
   image: MetadataImage
@@ -32,9 +32,9 @@ export interface ShardReportsOptions {
   coordinators: GroupCoordinators
   transactions: Transactions
   brokerRequests: BrokerRequests
-  /** Of this tick. */
+  /** The time of this tick. */
   nowMs: () => number
-  /** Has a tick run soon, if none is under way. */
+  /** Schedules a tick, unless one is running. */
   wake: () => void
 }
 
@@ -49,18 +49,18 @@ export class ShardReports {
     return this.#options.coordinators.heldBytes
   }
 
-  /** The clock has jumped: retention by time goes by what has passed. */
+  /** The wall clock has jumped, so time-based retention follows the elapsed time. */
   get isRetentionHeld(): boolean {
     return this.#options.logs.upkeep.isRetentionHeld
   }
 
-  /** The records that are kept for slow groups. */
+  /** The records that retention holds keep for slow groups. */
   get heldForGroups(): HeldState {
     const { logs, nowMs } = this.#options
     return logs.upkeep.heldForGroups(nowMs())
   }
 
-  /** Clients can't append: no room is left but what is kept for acknowledged records. */
+  /** Produce requests are rejected, because the only space left is reserved for acknowledged records. */
   get isDiskFull(): boolean {
     return this.#options.logs.storage.isFull
   }
@@ -69,14 +69,14 @@ export class ShardReports {
     return this.#options.logs.upkeep.cleaning
   }
 
-  /** Of the transactions that are coordinated here. */
+  /** The rejected markers of the transactions that this shard coordinates. */
   get refusedMarkers(): RefusedMarker[] {
-    return this.#options.transactions.coordinators.rejectedMarkers(TROUBLES_MAX)
+    return this.#options.transactions.coordinators.rejectedMarkers(PROBLEMS_MAX)
   }
 
   get heldPartitions(): HeldPartition[] {
     const { transactions, nowMs } = this.#options
-    return transactions.hanging.partitions(nowMs(), TROUBLES_MAX)
+    return transactions.hanging.partitions(nowMs(), PROBLEMS_MAX)
   }
 
   partitionLoads(countMax: number): Promise<PartitionLoad[]> {
@@ -88,22 +88,22 @@ export class ShardReports {
     return logSizes(this.#options.logs.manager.summaries())
   }
 
-  /** Not more than `countMax`. */
+  /** Reports at most `countMax` partitions. */
   partitionOffsets(countMax: number): AllPartitionOffsets {
     const { clock, logs } = this.#options
     return partitionOffsets(logs.manager.summaries(), countMax, clock.nowMs())
   }
 
-  /** The ends of the logs that have ever had a record. */
+  /** The end offsets of the logs that ever had a record. */
   logEnds(): PartitionOffset[] {
     const { offsets } = this.partitionOffsets(Number.POSITIVE_INFINITY)
     return offsets.map(({ topic, partition, logEndOffset }) => ({ topic, partition, offset: logEndOffset }))
   }
 
-  /** The lags of the groups that are coordinated here; not more than `countMax`. */
+  /** Reports at most `countMax` lags of the groups that this shard coordinates. */
   groupLags(countMax: number): Promise<GroupLags> {
     const lags = groupLags(this.#options, countMax)
-    // Between ticks: what was asked of others waits for one.
+    // This runs between ticks, and its requests to other shards and brokers are sent by a tick.
     this.#options.wake()
     return lags
   }

@@ -110,7 +110,7 @@ export class Shard extends ShardParts {
     peers.poll()
     this.produces.run()
     logs.storage.work(nowMs)
-    if (this.options.hasOnlyPeers && !peers.hasMessages()) logs.storage.spareTime.giveBack()
+    if (this.options.hasOnlyRings && !peers.hasMessages()) logs.storage.spareTime.giveBack()
     // Other threads can act on the completed writes while this one runs its other parts.
     peers.publish()
     const runs = this.#runs

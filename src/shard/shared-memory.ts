@@ -1,6 +1,6 @@
-// Everything that threads share, made once by the control thread and posted to every shard. The control thread is the
-// last thread: number `shards`. If it is a peer of the shards (engine/calling-peer.ts), it has an arena too, and rings
-// from them.
+// All memory that threads share. The control thread creates it once, and posts it to every shard. The control thread is the
+// last thread, number `shards`. If it runs the engine (engine/calling-peer.ts), it also has an arena, and rings from the
+// shards.
 import { LIMITS, ringSlotsWithin } from '../config/limits.ts'
 import { createDirectoryTurnsMemory } from '../lib/directory-turns.ts'
 import { type ArenaMemory, createArenaMemory } from '../memory/arena.ts'
@@ -14,36 +14,39 @@ import { createSleepMemory } from '../ring/sleep.ts'
 export interface SharedMemory {
   shards: number
   arenas: ArenaMemory[]
-  /** `rings[from][to]`; null to itself, and towards a control thread that is no peer: it is spoken to by message ports. */
+  /**
+   * `rings[from][to]`. Null from a thread to itself, and towards a control thread without the engine, which gets calls on its
+   * ports.
+   */
   rings: (SharedArrayBuffer | null)[][]
-  /** Requests under way from one thread to another. */
+  /** The limit on the requests in flight from one thread to another. */
   ringCredits: number
   sleep: SharedArrayBuffer
   descriptorHolds: SharedArrayBuffer
-  /** Each log directory has a turn here. The turn names the thread that syncs, or the error of a failed sync. */
+  /** Each log directory has a turn here. The turn names the thread that fsyncs, or the error of a failed fsync. */
   directoryTurns: SharedArrayBuffer
-  /** Segment files that each shard keeps open at most. */
+  /** The limit on the segment files that each shard keeps open. */
   segmentFilesMax: number
   counters: SharedArrayBuffer
-  /** Counts of the errors in each thread's answers. */
+  /** The counts of the errors in each thread's responses. */
   errors: SharedArrayBuffer
   histograms: SharedArrayBuffer
-  /** Ended connections by the slot of their address (net/address-counts.ts). */
+  /** The counts of closed connections, by the slot of the client's address (net/address-counts.ts). */
   addresses: SharedArrayBuffer
-  /** Each thread's doorbell + 1, 0 before it has one. */
+  /** Each thread's doorbell + 1, or 0 before it has one. */
   doorbells: SharedArrayBuffer
 }
 
-/** `peerArenaBytes`: the control thread's arena, 0 if it is no peer. */
+/** `engineArenaBytes` is the size of the control thread's arena, or 0 if it does not run the engine. */
 export function createSharedMemory(
   shards: number,
   arenaBytes: number,
-  peerArenaBytes = 0,
+  engineArenaBytes = 0,
   segmentFilesMax: number = LIMITS.segmentFilesOpenMax,
 ): SharedMemory {
   const threads = shards + 1
-  const receivers = peerArenaBytes > 0 ? threads : shards
-  const arenaSizes = Array.from({ length: receivers }, (_, thread) => (thread < shards ? arenaBytes : peerArenaBytes))
+  const receivers = engineArenaBytes > 0 ? threads : shards
+  const arenaSizes = Array.from({ length: receivers }, (_, thread) => (thread < shards ? arenaBytes : engineArenaBytes))
   const ringSlots = ringSlotsWithin(threads)
   const rings = Array.from({ length: threads }, (_, from) =>
     Array.from({ length: threads }, (_, to) => (from === to || to >= receivers ? null : createRingMemory(ringSlots))),
@@ -55,7 +58,7 @@ export function createSharedMemory(
     ringCredits: ringSlots / LIMITS.ringCreditShare,
     sleep: createSleepMemory(threads),
     descriptorHolds: createDescriptorHoldsMemory(shards, segmentFilesMax),
-    // Each log directory has a shard at least.
+    // There are at most as many log directories as shards.
     directoryTurns: createDirectoryTurnsMemory(shards),
     segmentFilesMax,
     counters: createCountersMemory(threads),

@@ -1,7 +1,8 @@
-// Which brokers clients are told of: those that are not fenced, and for a while those that were killed.
+// Decides which brokers a Metadata response lists: the unfenced brokers and, for a while, those that were killed.
 //
-// A killed broker is fenced at once here, but by Apache Kafka's controllers only when its session has timed out. Some clients need that
-// time. librdkafka forgets a broker that the metadata does not name, and then may wait for it for ever as the coordinator of a group.
+// millrace fences a killed broker at once, whereas Apache Kafka's controllers wait for its session to time out. Some clients
+// need that time: librdkafka forgets a broker that the metadata does not list, and may then wait for it forever as a group's
+// coordinator.
 //
 // Owner: the shard.
 import type { Clock } from '../lib/env.ts'
@@ -12,10 +13,10 @@ export class ShownBrokers implements ImageListener {
   readonly #brokers: BrokersImage
   readonly #clock: Clock
   readonly #sessionMs: number
-  /** Until when each is shown: Infinity while it is not fenced. */
+  /** The time until which each broker is listed. Infinity while it is unfenced. */
   readonly #untilMs = new Map<number, number>()
 
-  /** `sessionMs`: broker.session.timeout.ms. */
+  /** `sessionMs` is broker.session.timeout.ms. */
   constructor(brokers: BrokersImage, clock: Clock, sessionMs: number) {
     this.#brokers = brokers
     this.#clock = clock

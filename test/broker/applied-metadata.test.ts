@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { AppliedMetadata } from '../../src/broker/threads/applied-metadata.ts'
 
-test('waits for the slowest shard, and for nobody when all are there', async () => {
+test('waits for the slowest shard, and not at all when every shard has the offset', async () => {
   const applied = new AppliedMetadata(3)
   const reached: number[] = []
   const wait = (offset: number) => applied.reached(offset).then(() => reached.push(offset))

@@ -1,4 +1,4 @@
-// The series and the health of a broker that only seems to be there.
+// The metrics and the health check of a mock broker.
 import { expect, test } from 'vitest'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { COUNTER } from '../../src/observe/counters.ts'
@@ -39,7 +39,7 @@ test('counters, gauges and histograms, each with its type', async () => {
   expect(text).not.toContain('api="Fetch"')
 })
 
-test('every line is one that Prometheus can read, and no series comes twice', async () => {
+test('every line is valid for Prometheus, and no series appears twice', async () => {
   const { metrics, histograms } = stage({ listenerNames: ['a"b\\c\nd'] })
   for (let key = 0; key < 61; key++) histograms.observeRequest(key, 0, 0, 0, 1)
   const text = await metrics.text()
@@ -54,7 +54,7 @@ test('every line is one that Prometheus can read, and no series comes twice', as
   expect(words).toContain('millrace_words_total{word="\\""} 1\n')
 })
 
-test('errors are counted by API and by the name that Kafka has for them, on whatever thread', async () => {
+test("errors are counted by API and by Kafka's error name, on every thread", async () => {
   const { metrics, errors, controlErrors } = stage()
   for (const thread of [errors, controlErrors]) thread.add(0, 6)
   errors.add(32, -1)
@@ -65,7 +65,7 @@ test('errors are counted by API and by the name that Kafka has for them, on what
   ])
 })
 
-test('the process is shown as Prometheus shows any, and which build it is', async () => {
+test('the standard process metrics and the build info are exported', async () => {
   const text = await stage().metrics.text()
   const value = (name: string) => Number(linesOf(text, `${name} `)[0]?.split(' ')[1])
   expect(linesOf(text, '# TYPE process_')).toEqual([
@@ -85,9 +85,9 @@ test('the process is shown as Prometheus shows any, and which build it is', asyn
   ])
 })
 
-test('a broker is well while its shards answer and its directory is there', async () => {
+test('a broker is healthy while its shards respond and its log directory exists', async () => {
   expect(await stage().metrics.problems()).toEqual([])
-  expect(await stage({ shards: [late] }).metrics.problems()).toEqual(['shard 0 did not answer in 10 ms'])
+  expect(await stage({ shards: [late] }).metrics.problems()).toEqual(['shard 0 did not respond in 10 ms'])
   const logDirectories = [
     { path: '/nowhere/at/all', failure: null },
     { path: '/failed', failure: new Error('EIO') },
@@ -105,14 +105,14 @@ test('a broker is well while its shards answer and its directory is there', asyn
   ])
 })
 
-test('a shard that does not answer is shown as down, and the rest without it', async () => {
+test('a shard that does not respond is shown as down, and the scrape goes on without it', async () => {
   const text = await stage({ shards: [late] }).metrics.text()
   expect(text).toContain('millrace_shard_up{shard="0"} 0\n')
   expect(text).not.toContain('millrace_connections')
   expect(text).toContain('millrace_received_bytes_total')
 })
 
-test('the lag of groups is shown of so many partitions, and how many more there are', async () => {
+test('consumer lag is shown for a limited number of partitions, with a count of the rest', async () => {
   const lag = (group: string, partition: number, committedOffset: number, endOffset: number) => {
     return { group, topic: 'orders', partition, committedOffset, endOffset }
   }
@@ -135,7 +135,7 @@ test('the lag of groups is shown of so many partitions, and how many more there 
   ])
 })
 
-test('how far partitions are durable, readable and written is shown of so many', async () => {
+test('durable offset, high watermark and log end offset are shown for a limited number of partitions', async () => {
   const offsets = (partition: number, durableOffset: number, highWatermark: number, logEndOffset: number) => {
     return { topic: 'orders', partition, durableOffset, highWatermark, logEndOffset }
   }
@@ -154,7 +154,7 @@ test('how far partitions are durable, readable and written is shown of so many',
   ])
 })
 
-test('replicas that lack records are shown, with the time since they last had everything', async () => {
+test('lagging followers are shown, with the time since they were last caught up', async () => {
   const lag = (replica: number, records: number, ms: number | null) => ({
     topic: 't',
     partition: 0,
@@ -171,16 +171,16 @@ test('replicas that lack records are shown, with the time since they last had ev
   ])
 })
 
-test('partitions without a leader, with too few replicas for acks=all, and with fewer than they should have', async () => {
+test('offline, under-min-ISR and under-replicated partitions are counted', async () => {
   const image = new MetadataImage()
   const partitions = [
     { isr: [1, 2, 3] },
     { isr: [1, 2] },
     { isr: [1] },
     { isr: [3], leader: -1 },
-    // It has as many as it can.
+    // This partition has all of its replicas in the ISR.
     { isr: [1], replicas: [1] },
-    // It gets more.
+    // A reassignment adds replicas to this partition.
     { isr: [1], addingReplicas: [2, 3] },
   ]
   const records = partitions.map((each, i) => partitionRecord(1, i, { replicas: [1, 2, 3], directories: [], ...each }))

@@ -1,4 +1,4 @@
-// One run after the other on the same directories: what each tells the controllers of the one before.
+// Consecutive runs on the same directories: what each reports to the controllers about the previous one.
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -20,10 +20,10 @@ const durability = (topic: string, value: string) => configRecord(topic, 'millra
 let base: string
 let paths: string[]
 let image: MetadataImage
-/** As the latest run was told. */
+/** The value that the latest run found. */
 let lastRun: LastRun
 let latest: BrokerRun
-/** How far the wall clock is off. */
+/** The error of the wall clock. */
 let aheadMs = 0
 
 beforeEach(async () => {
@@ -31,13 +31,13 @@ beforeEach(async () => {
   paths = [join(base, 'first'), join(base, 'second')]
   image = new MetadataImage()
   aheadMs = 0
-  // A cluster's nodes are formatted.
+  // The nodes of a cluster need formatted directories.
   const directories = await DataDirectories.open(realEnv(), paths, 1, loadNative().lockFile)
   directories.unlock()
 })
 afterEach(() => rm(base, { recursive: true }))
 
-/** Returns what the run says of the last one. `logsLeft`: null if it is killed. */
+/** Returns what the run reports about the previous one. `logsLeft` is null for a run that is killed. */
 async function run(brokerEpoch: number, logsLeft: number | null, ...meanwhile: MetadataRecord[]) {
   const directories = await DataDirectories.open(realEnv(), paths, 1, loadNative().lockFile, false)
   const clock = { ...realEnv().clock, wallMs: () => Date.now() + aheadMs }
@@ -52,7 +52,7 @@ async function run(brokerEpoch: number, logsLeft: number | null, ...meanwhile: M
   await one.begin(image)
   await one.recovered(image)
   if (meanwhile.length > 0) apply(...meanwhile)
-  // Nothing is written behind any more.
+  // No background write is in flight after this.
   await one.begin(image)
   if (logsLeft !== null) await one.end([{ ends: [], logsLeft }], brokerEpoch)
   directories.unlock()
@@ -61,7 +61,7 @@ async function run(brokerEpoch: number, logsLeft: number | null, ...meanwhile: M
   return unprovenTopics.length > 0 ? [incompleteBrokerEpoch, ...unprovenTopics] : previousBrokerEpoch
 }
 
-/** As if the machine had stopped since. */
+/** Simulates a reboot since the last run. */
 async function startMachineAgain(): Promise<void> {
   for (const path of paths) {
     const file = join(path, 'millrace.last-run')
@@ -69,7 +69,7 @@ async function startMachineAgain(): Promise<void> {
   }
 }
 
-test('a stop lost nothing, also when journals have records that no segment has', async () => {
+test('a clean shutdown lost nothing, even if journals have records that no segment has', async () => {
   expect(await run(10, 0)).toBe(-1)
   expect(await run(20, 3)).toBe(10)
   expect(await run(30, 0)).toBe(20)
@@ -81,7 +81,7 @@ test('a run that was killed lost nothing', async () => {
   expect(await run(30, null)).toBe(20)
 })
 
-test('a power cut may have taken records of topics that are not durable, and of no others', async () => {
+test('a power cut may have lost records of topics that are not durable, and of no others', async () => {
   await run(10, null, topicRecord('safe', 1), topicRecord('__consumer_offsets', 2))
   await startMachineAgain()
   expect(await run(20, null, topicRecord('fast', 3), durability('fast', 'os'))).toBe(10)
@@ -89,7 +89,7 @@ test('a power cut may have taken records of topics that are not durable, and of 
   expect(await run(30, null)).toEqual([20, uuid(3)])
 })
 
-test('a run that ended before it opened a log is none that lost something', async () => {
+test('a run that ended before it opened a log lost nothing', async () => {
   await run(10, null)
   const directories = await DataDirectories.open(realEnv(), paths, 1, loadNative().lockFile, false)
   const idle = new BrokerRun(realEnv(), { 'node.id': 1, given: {} }, directories, log)
@@ -101,7 +101,7 @@ test('a run that ended before it opened a log is none that lost something', asyn
   expect(lastRun.idleRuns).toEqual([])
 })
 
-test('runs know since when nothing was lost, however many follow the power cut', async () => {
+test('the time of the last loss is kept, however many runs follow the power cut', async () => {
   await run(10, null, topicRecord('fast', 1), durability('fast', 'os'))
   expect(lastRun.lossMs).toBe(-1)
   await startMachineAgain()
@@ -126,7 +126,7 @@ test.each([8, -8])('a clock that is %i hours off at the boot after a power cut i
   expect(lastRun.lossMs).toBeLessThanOrEqual(Date.now())
 })
 
-test('a topic that becomes durable is not synced before the next start', async () => {
+test('a topic that becomes durable counts as unsynced until the next start', async () => {
   await run(10, null, topicRecord('moving', 1), durability('moving', 'os'))
   await run(20, null, durability('moving', 'durable'))
   await startMachineAgain()
@@ -135,7 +135,7 @@ test('a topic that becomes durable is not synced before the next start', async (
   expect(await run(40, null)).toBe(30)
 })
 
-test('nobody knows what a run lost that one of the directories has missed', async () => {
+test('the loss of a run is unknown if one of the directories has missed that run', async () => {
   await run(10, null)
   await rm(join(paths[1]!, 'millrace.last-run'))
   expect(await run(20, 0)).toBe(-1)

@@ -5,7 +5,7 @@ import { brokerRecord } from '../metadata/records.ts'
 
 const at = (host: string) => [{ name: 'PLAINTEXT', host, port: 9092, securityProtocol: 0 }]
 
-test('a loopback address beside a broker on another host is refused, and what to set is said', () => {
+test('a loopback address beside a broker on another host is rejected, and the error names the setting', () => {
   const image = (host: string, fenced = false) => imageOf(brokerRecord(1, { endPoints: at(host), fenced }))
   const join = (host: string, others: ReturnType<typeof image>) => () =>
     requireReachable({ brokerId: 2, listeners: at(host) }, 'PLAINTEXT', others)
@@ -14,6 +14,6 @@ test('a loopback address beside a broker on another host is refused, and what to
   )
   expect(join('10.0.0.2', image('10.0.0.1'))).not.toThrow()
   expect(join('127.0.0.1', image('localhost'))).not.toThrow()
-  // It may never come back.
+  // A fenced broker does not count, because it may never come back.
   expect(join('127.0.0.1', image('10.0.0.1', true))).not.toThrow()
 })

@@ -64,7 +64,7 @@ const topic = (name: string, id: number, partitionCount = 1): NewTopic => ({
 const create = (plane: ControlPlane, ...topics: NewTopic[]) =>
   plane.submit('create-topics', { topics, validateOnly: false })
 
-test('whoever has an answer finds its effect in the image; another thread has the same', async () => {
+test('a caller finds the effect of its command in the image, and another thread gets the same image', async () => {
   const other = new MetadataImage()
   const plane = await start(new FakeDisk(), '/data', (batch) => other.apply(structuredClone(batch)))
   other.apply({ offset: plane.image.offset, epoch: plane.image.epoch, records: [...imageRecords(plane.image)] })
@@ -75,18 +75,18 @@ test('whoever has an answer finds its effect in the image; another thread has th
   expect(other.offset).toBe(plane.image.offset)
 })
 
-test('a refusal waits for what it rests on', async () => {
+test('an error waits for the commit of the records that it depends on', async () => {
   const disk = new FakeDisk()
   const plane = await start(disk)
   await joinCluster(plane)
   const order: string[] = []
   const first = create(plane, topic('a', 1)).then(() => order.push('created'))
-  const second = create(plane, topic('a', 2)).then(([answer]) => {
-    order.push('refused')
-    expect(answer!.refusal?.error).toBe(ErrorCode.TopicAlreadyExists)
+  const second = create(plane, topic('a', 2)).then(([result]) => {
+    order.push('rejected')
+    expect(result!.refusal?.error).toBe(ErrorCode.TopicAlreadyExists)
   })
   await Promise.all([second, first])
-  expect(order).toEqual(['created', 'refused'])
+  expect(order).toEqual(['created', 'rejected'])
 })
 
 test('a restart brings back topics, configs and producer ids; the broker leads in a new epoch', async () => {
@@ -106,7 +106,7 @@ test('a restart brings back topics, configs and producer ids; the broker leads i
   expect(second.image.topics.byName('a')?.partitions.map(({ leaderEpoch }) => leaderEpoch)).toEqual([1, 1])
 })
 
-test('a cluster of a version that this node does not know is refused', async () => {
+test('a cluster with a metadata version that this node does not know is rejected', async () => {
   const disk = new FakeDisk()
   const plane = await start(disk)
   await plane.close()
@@ -130,7 +130,7 @@ function lastBatch(bytes: Uint8Array): number {
   return at
 }
 
-test('a controller that stood still fences nobody for that: heartbeats of that time may still wait', async () => {
+test('a controller that has stalled fences no broker for it, because heartbeats of that time may still be queued', async () => {
   let nowMs = 0
   const env = fakeEnv(new FakeDisk(), 1)
   const cluster = {
@@ -163,13 +163,13 @@ test('a controller that stood still fences nobody for that: heartbeats of that t
   }
   const isAlive = () => [1, 2].map((id) => plane.image.brokers.isAlive(id))
   nowMs = 60_000
-  // The second finds what has come of the first.
+  // The second command sees the effect of the first.
   await beat(1)
   await beat(1)
   expect(isAlive()).toEqual([true, true])
   for (; nowMs <= 70_000; nowMs += 1000) await beat(1)
   expect(isAlive()).toEqual([true, false])
-  // A controller that is late each time finds out all the same.
+  // A controller that is late every time still detects the timeout.
   await beat(2)
   await beat(2)
   expect(isAlive()).toEqual([true, true])
@@ -181,7 +181,7 @@ test('a controller that stood still fences nobody for that: heartbeats of that t
   await plane.close()
 })
 
-test('power is cut within a large command: all of it is there, or nothing', async () => {
+test('after a power cut within a large command, all of it is there or nothing', async () => {
   const disk = new FakeDisk()
   const plane = await start(disk)
   await joinCluster(plane)
@@ -232,7 +232,7 @@ test('100,000 partitions start in about a second', async () => {
   }
 })
 
-test('the topics of one command become batches that every thread applies in a moment', async () => {
+test('the topics of one command become batches that every thread applies quickly', async () => {
   const sizes: number[] = []
   const plane = await start(new FakeDisk(), '/data', ({ records }) => sizes.push(records.length))
   await joinCluster(plane)
@@ -243,7 +243,7 @@ test('the topics of one command become batches that every thread applies in a mo
   await plane.close()
 })
 
-test('a log directory names its cluster once, and keeps its node', async () => {
+test('a log directory gets its cluster id once, and keeps its node id', async () => {
   const disk = new FakeDisk()
   const created = await openLogDirectory(fakeEnv(disk, 3), '/data', 1)
   expect(await openLogDirectory(fakeEnv(disk, 4), '/data', 1)).toEqual(created)
@@ -256,7 +256,7 @@ test('a log directory names its cluster once, and keeps its node', async () => {
   await expect(openLogDirectory(fakeEnv(disk, 6), '/data', 1)).rejects.toThrow('is not empty: it holds topic-0')
 })
 
-test("Kafka's own formatting of a log directory is read", async () => {
+test('a log directory that Apache Kafka has formatted is read', async () => {
   const disk = new FakeDisk()
   const file = await disk.open('/data/meta.properties', 'new')
   const text = `#\n#Sun Nov 22 19:32:09 UTC 2026\nnode.id=7\ndirectory.id=${uuid(9)}\nversion=1\ncluster.id=c1\n`

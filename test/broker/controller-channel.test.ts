@@ -1,4 +1,4 @@
-// Requests find the active controller, also while it changes. Real sockets on loopback.
+// Requests reach the active controller, also during a failover. The sockets are real, on loopback.
 import { afterEach, expect, test } from 'vitest'
 import { wrapAnswer } from '../../src/api/envelope.ts'
 import { ActiveController } from '../../src/broker/active-controller.ts'
@@ -12,15 +12,15 @@ import {
   allocateProducerIdsApi,
   writeAllocateProducerIdsResponse,
 } from '../../src/wire/generated/67-allocate-producer-ids.ts'
-import { type Answer, FakeController } from './fake-controller.ts'
+import { FakeController, type Respond } from './fake-controller.ts'
 
 const closing: { close(): void }[] = []
 afterEach(() => {
   for (const each of closing.splice(0)) each.close()
 })
 
-async function start(answer: Answer): Promise<FakeController> {
-  const controller = await FakeController.start(answer)
+async function start(respond: Respond): Promise<FakeController> {
+  const controller = await FakeController.start(respond)
   closing.push(controller)
   return controller
 }
@@ -32,28 +32,28 @@ function channelTo(controller: ActiveController, triesMs = 20_000): ControllerCh
   return channel
 }
 
-const ids = (errorCode: number): Answer => {
+const ids = (errorCode: number): Respond => {
   return (_key, _reader, writer, apiVersion) => {
-    const answer = { throttleTimeMs: 0, errorCode, producerIdStart: 4000, producerIdLen: 1000 }
-    writeAllocateProducerIdsResponse(writer, apiVersion, answer)
+    const response = { throttleTimeMs: 0, errorCode, producerIdStart: 4000, producerIdLen: 1000 }
+    writeAllocateProducerIdsResponse(writer, apiVersion, response)
     return undefined
   }
 }
 const REQUEST = { brokerId: 7, brokerEpoch: 38 }
 
-test('a controller that is active no more names nobody: the request goes to the next one', async () => {
+test('after NOT_CONTROLLER the request is retried at the next active controller', async () => {
   const known = new ActiveController('CONTROLLER')
   const next = await start(ids(ErrorCode.None))
-  const last = await start((...asked) => {
-    // The quorum's driver hears of it meanwhile.
+  const last = await start((...request) => {
+    // The quorum driver learns of the new leader meanwhile.
     setImmediate(() => known.set(next.leader(2)))
-    return ids(ErrorCode.NotController)(...asked)
+    return ids(ErrorCode.NotController)(...request)
   })
   known.set(last.leader(1))
   expect(await channelTo(known).request(allocateProducerIdsApi, REQUEST)).toMatchObject({ producerIdStart: 4000 })
 })
 
-test('a controller that stops without a word does not keep the request when another is active', async () => {
+test('a request to a controller that died silently is retried as soon as another is active', async () => {
   const known = new ActiveController('CONTROLLER')
   const next = await start(ids(ErrorCode.None))
   const silent = await start(() => {
@@ -61,11 +61,11 @@ test('a controller that stops without a word does not keep the request when anot
     return false
   })
   known.set(silent.leader(1))
-  // Long before the minute that it would wait for an answer.
+  // This resolves long before the request timeout of one minute.
   expect(await channelTo(known).request(allocateProducerIdsApi, REQUEST)).toMatchObject({ producerIdStart: 4000 })
 })
 
-test('a request waits for a controller, and for no longer than it may', async () => {
+test('a request waits for a controller, but no longer than its timeout', async () => {
   const known = new ActiveController('CONTROLLER')
   const waiting = channelTo(known).request(allocateProducerIdsApi, REQUEST)
   known.set((await start(ids(ErrorCode.None))).leader(1))
@@ -74,7 +74,7 @@ test('a request waits for a controller, and for no longer than it may', async ()
   await expect(channelTo(none, 0).request(allocateProducerIdsApi, REQUEST)).rejects.toThrow(NoControllerError)
 })
 
-test("a client's request is answered with the bytes that the controller gives", async () => {
+test("a forwarded request gets the bytes of the controller's response", async () => {
   const known = new ActiveController('CONTROLLER')
   const request = {
     apiKey: 19,

@@ -8,35 +8,35 @@ import { loadNative } from '../../src/native/load.ts'
 import { imageOf } from '../api/harness.ts'
 import { partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
 
-test('what another broker left is taken over with all directories, or not at all', async () => {
+test('the data of another broker is taken over with all directories, or not at all', async () => {
   const base = await mkdtemp(join(tmpdir(), 'millrace-directories-'))
-  const [another, own] = ['AAAAAAAAAAAAAAAAAAAAEQ', 'AAAAAAAAAAAAAAAAAAAAEg']
+  const [another, current] = ['AAAAAAAAAAAAAAAAAAAAEQ', 'AAAAAAAAAAAAAAAAAAAAEg']
   const [first, second] = [join(base, 'first'), join(base, 'second')]
   try {
-    // A file where a directory should be: it can't be opened, as on a disk that is gone.
+    // A file in place of the directory cannot be opened, like a directory on a missing disk.
     await writeFile(second, '')
     const without = await DataDirectories.open(realEnv(), [first, second], 1, loadNative().lockFile)
     expect(without.all.map(({ failure }) => failure === null)).toEqual([true, false])
-    await expect(without.beginRun(another, own)).rejects.toThrow(`needs ${second} too`)
+    await expect(without.beginRun(another, current)).rejects.toThrow(`needs ${second} too`)
     without.unlock()
     await rm(second)
     await mkdir(second)
     const whole = await DataDirectories.open(realEnv(), [first, second], 1, loadNative().lockFile)
-    expect(await whole.beginRun(another, own)).toEqual([])
+    expect(await whole.beginRun(another, current)).toEqual([])
     whole.unlock()
   } finally {
     await rm(base, { recursive: true })
   }
 })
 
-test('a partition is in the directory where metadata has it, with or without a log', () => {
+test('a partition is listed in the directory that the metadata names, with or without a log', () => {
   const [first, second, gone] = [uuid(1), uuid(2), uuid(3)]
   const { topics } = imageOf(
     topicRecord('spread', 9),
     ...[first, second, gone].map((directory, partitionId) =>
       partitionRecord(9, partitionId, { directories: [directory] }),
     ),
-    // This node has the second replica, and none.
+    // This node has the second replica of one partition, and no replica of another.
     partitionRecord(9, 3, { replicas: [2, 1], directories: [second, first] }),
     partitionRecord(9, 4, { replicas: [2], directories: [second] }),
   )

@@ -1,4 +1,4 @@
-// A controller with its brokers, whose connections open and close. `refusing`: the ports on which no process listens.
+// A controller and its brokers, whose connections open and close. `refusing` has the ports on which no process listens.
 import { expect, test } from 'vitest'
 import { DeadBrokers } from '../../src/broker/control/dead-brokers.ts'
 import { NO_BROKER } from '../../src/model/ids.ts'
@@ -14,7 +14,7 @@ class Watched {
   /** No connection to these ports has ever been accepted. */
   readonly firewalled = new Set<number>()
   isActive = true
-  /** Lets those who sleep go on. */
+  /** Ends the pending sleeps. */
   wake = (): void => undefined
   readonly deadBrokers: DeadBrokers
 
@@ -84,7 +84,7 @@ test('a broker whose listeners close after its connections is fenced a moment la
   expect(watched.leaders).toEqual([2, 2])
 })
 
-test('a listener that this controller has never reached has no say', async () => {
+test('a listener that this controller has never reached is ignored', async () => {
   const watched = new Watched()
   watched.firewalled.add(11)
   watched.refusing.add(10)
@@ -138,13 +138,13 @@ test.each<[string, (watched: Watched) => Promise<void>]>([
   expect(watched.leaders).toEqual([1, 2])
 })
 
-test('a new controller looks for the brokers that have not come to it', async () => {
+test('a new controller probes the brokers that have not connected to it', async () => {
   const watched = new Watched()
   watched.isActive = false
   await watched.disconnect(1)
   await watched.disconnect(2)
   watched.isActive = true
-  // Both refuse, as behind one proxy that is down. But the second is there.
+  // Both refuse connections, as they would behind a proxy that is down. But the second is connected.
   watched.refusing.add(10).add(11).add(20).add(21)
   watched.deadBrokers.takeOffice(NO_BROKER)
   watched.connect(2)
@@ -155,12 +155,12 @@ test('a new controller looks for the brokers that have not come to it', async ()
   expect(watched.leaders).toEqual([2, 2])
 })
 
-test('a new controller looks for its predecessor at once', async () => {
+test('a new controller probes its predecessor at once', async () => {
   const watched = new Watched()
   watched.isActive = false
   await watched.disconnect(1)
   watched.refusing.add(10).add(11)
-  // It decides a moment after it has heard that it is elected.
+  // The controller becomes active a moment after its election.
   watched.deadBrokers.takeOffice(1)
   watched.isActive = true
   await settled()

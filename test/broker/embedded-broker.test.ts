@@ -1,4 +1,4 @@
-// Broker.start, from dist: what a package that depends on this one gets.
+// Tests `Broker.start` from dist/, as a dependent package gets it.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
@@ -43,13 +43,13 @@ async function roundTrip(port: number, topic: string, values: string[]): Promise
   }
 }
 
-/** Another process that has `Broker`; its standard input stays open. */
+/** Starts another process with `Broker` in scope. Its standard input stays open. */
 function program(text: string) {
   const script = `import { Broker } from '${root}'; ${text}`
   return spawn(process.execPath, ['--input-type=module', '-e', script], { stdio: ['pipe', 'pipe', 'inherit'] })
 }
 
-test.each([0, 2])('in memory, with %d threads of its own: serves, and leaves nothing behind', async (shards) => {
+test.each([0, 2])('in memory, with %d worker threads: serves, and leaves nothing behind', async (shards) => {
   const broker = await Broker.start({ memory: true, shards })
   expect(broker.bootstrap).toBe(`127.0.0.1:${broker.port}`)
   expect(memoryDirectories()).toHaveLength(1)
@@ -76,7 +76,7 @@ test('an option that is misspelt starts nothing', async () => {
   await expect(Broker.start({ memory: 'false' } as never)).rejects.toThrow(TypeError)
 })
 
-test('two at a time know nothing of each other', async () => {
+test('two brokers in one process are independent', async () => {
   const [one, other] = await Promise.all([Broker.start({ memory: true }), Broker.start({ memory: true })])
   expect(await roundTrip(one.port, 'letters', ['a'])).toEqual(['a'])
   expect(await roundTrip(other.port, 'letters', ['b'])).toEqual(['b'])
@@ -97,7 +97,7 @@ test('on disk the records are there after close and start', async () => {
   }
 })
 
-test('wrong settings reject with all that is wrong, and leave nothing behind', async () => {
+test('invalid settings reject with every problem, and leave nothing behind', async () => {
   const settings = { 'num.partitions': 'x', 'millrace.shard': 1 }
   const failure = await Broker.start({ memory: true, settings }).catch((error) => error)
   expect(failure).toBeInstanceOf(SettingsError)
@@ -113,7 +113,7 @@ test('a port that is taken rejects, and leaves nothing behind', async () => {
   expect(memoryDirectories()).toEqual([])
 })
 
-test('what a killed process left in memory is removed by the next start', async () => {
+test('the next start removes the files that a killed process left in memory', async () => {
   const host = program(`await Broker.start({ memory: true }); console.log('ready'); process.stdin.resume()`)
   await once(host.stdout, 'data')
   expect(memoryDirectories(host.pid)).toHaveLength(1)
@@ -133,7 +133,7 @@ test.each([0, 1])('a broker in memory, with %d threads, ends with the program th
   expect(memoryDirectories(host.pid)).toEqual([])
 })
 
-test('a broker in memory is closed to its end, also when its program has nothing else to do', async () => {
+test('closing a broker in memory completes, even if its program has nothing else to do', async () => {
   const host = program(`await (await Broker.start({ memory: true, shards: 1 })).close(); console.log('closed')`)
   const said = once(host.stdout, 'data')
   expect(await once(host, 'exit')).toEqual([0, null])

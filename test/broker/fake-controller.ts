@@ -1,4 +1,4 @@
-// A controller that says what it is told to: a socket on loopback and the protocol's own codecs.
+// A controller whose responses the test supplies: a socket on loopback, and the protocol's real codecs.
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
 import { Frames } from '../../src/client/frames.ts'
@@ -8,30 +8,30 @@ import { Reader } from '../../src/wire/reader.ts'
 import { RequestHeader, ResponseHeader, readRequestHeader, writeResponseHeader } from '../../src/wire/request-header.ts'
 import { Writer } from '../../src/wire/writer.ts'
 
-/** Writes the answer's body; returns false to leave the request unanswered. */
-export type Answer = (apiKey: number, reader: Reader, writer: Writer, apiVersion: number) => boolean | undefined
+/** Writes the body of the response, or returns false to send no response. */
+export type Respond = (apiKey: number, reader: Reader, writer: Writer, apiVersion: number) => boolean | undefined
 
 export class FakeController {
   readonly #server: Server
   readonly #sockets = new Set<Socket>()
 
-  static async start(answer: Answer): Promise<FakeController> {
-    const controller = new FakeController(answer)
+  static async start(respond: Respond): Promise<FakeController> {
+    const controller = new FakeController(respond)
     controller.#server.listen(0, '127.0.0.1')
     await once(controller.#server, 'listening')
     return controller
   }
 
-  private constructor(answer: Answer) {
+  private constructor(respond: Respond) {
     this.#server = createServer((socket) => {
       this.#sockets.add(socket)
       const frames = new Frames(1 << 20)
       socket.on('error', () => undefined)
-      socket.on('data', (bytes) => frames.take(bytes, (frame) => respond(socket, frame, answer)))
+      socket.on('data', (bytes) => frames.take(bytes, (frame) => serve(socket, frame, respond)))
     })
   }
 
-  /** As a quorum's driver names it. */
+  /** This controller as the quorum driver would report it. */
   leader(epoch: number) {
     const { port } = this.#server.address() as AddressInfo
     return { epoch, leaderId: 1, endpoints: [{ name: 'CONTROLLER', host: '127.0.0.1', port }] }
@@ -43,7 +43,7 @@ export class FakeController {
   }
 }
 
-function respond(socket: Socket, frame: Buffer, answer: Answer): void {
+function serve(socket: Socket, frame: Buffer, respond: Respond): void {
   const reader = new Reader()
   reader.reset(frame, new DataView(frame.buffer, frame.byteOffset, frame.length), 0, frame.length, 1 << 20)
   const request = new RequestHeader()
@@ -65,7 +65,7 @@ function respond(socket: Socket, frame: Buffer, answer: Answer): void {
       finalizedFeatures: [],
       zkMigrationReady: false,
     })
-  } else if (answer(apiKey, reader, writer, apiVersion) === false) return
+  } else if (respond(apiKey, reader, writer, apiVersion) === false) return
   writer.patchInt32(0, writer.mark - 4)
   socket.write(writer.written())
 }

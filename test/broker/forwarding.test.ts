@@ -1,11 +1,11 @@
-// What a broker asks of the active controller for its clients, which may be out of reach.
+// The requests that a broker sends for its clients to the active controller, which may be unreachable.
 import { expect, test } from 'vitest'
 import type { ControllerChannel } from '../../src/broker/control/controller-channel.ts'
 import { Forwarding } from '../../src/broker/control/forwarding.ts'
 import { loadSettings } from '../../src/config/settings.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 
-test('a broker that hears nothing of the controller tells producers soon, and they ask another', async () => {
+test('a broker that cannot reach the controller fails InitProducerId fast, so that producers try another', async () => {
   const slept: number[] = []
   const clock = {
     nowMs: () => 0,

@@ -1,4 +1,4 @@
-// Brokers in a cluster that has switched on kinds of groups which millrace does not serve.
+// Brokers in a cluster that has enabled kinds of groups that millrace does not serve.
 import { expect, test } from 'vitest'
 import { groupFeaturesAdvice, inheritedFeatures } from '../../src/broker/group-features.ts'
 import { featureRanges, lastRunOf, registrationOf } from '../../src/broker/registration.ts'
@@ -51,7 +51,7 @@ test('an upgraded broker keeps the levels of its earlier release until they are 
   expect(namesOf(1)).toEqual([])
 })
 
-test('a broker that takes the place of one of Kafka inherits nothing, and is told how to go on', () => {
+test('a broker that replaces an Apache Kafka broker inherits nothing, and the error says how to go on', () => {
   const play = new ClusterPlay().join(1)
   expect(inheritedFeatures(play.committed, 1)).toEqual([])
   expect(groupFeaturesAdvice(play.committed, millrace.features)).toMatch(

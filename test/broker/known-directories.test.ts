@@ -1,4 +1,4 @@
-// A log directory is empty at a start. It is formatted only if it cannot be one whose disk is not mounted.
+// A log directory that is empty at a start is formatted only if it cannot be an unmounted disk.
 import { mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -49,7 +49,7 @@ test.each([true, false])(
   },
 )
 
-test('a disk that was replaced serves after the command that the error names', async () => {
+test('a replaced disk is online after the command that the error names', async () => {
   await unmount('b')
   expect((await start(['a', 'b']))[1]).toContain(`--ignore-formatted --cluster-id ${clusterId}`)
   await formatNode({ overrides: [`log.dirs=${at('a')},${at('b')}`] }, { clusterId, ignoreFormatted: true })
@@ -64,7 +64,7 @@ test('a directory is added only while all others are there, or were taken out of
   expect(await start(['a', 'b', 'd'])).toEqual(['kept', 'kept', 'new'])
 })
 
-test('data of an earlier release does not say which directories it had, so none is taken for new', async () => {
+test('data of an earlier release does not record its directories, so none counts as new', async () => {
   await rm(at('a/millrace.log-dirs'))
   await unmount('b')
   expect(await start(['a', 'b'])).toEqual(['kept', OFFLINE])

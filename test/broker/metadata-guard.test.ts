@@ -1,4 +1,4 @@
-// Metadata that Apache Kafka has written is acted on, harmless, or ends the node.
+// Metadata that Apache Kafka has written either takes effect, is harmless, or stops the node.
 import { createHash } from 'node:crypto'
 import { readdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -38,22 +38,22 @@ const stored = (resourceName: string, name: string, value: string): AnyMetadataR
   value,
 })
 
-function refusalOf(records: readonly AnyMetadataRecord[], ...overrides: string[]): string | null {
+function errorOf(records: readonly AnyMetadataRecord[], ...overrides: string[]): string | null {
   const image = outlineOf({ snapshot: null, batches: [{ baseOffset: 0, batch: { offset: 0, epoch: 1, records } }] })
   return protectionsRefusal(image, settingsOf(...overrides))
 }
 
-test('every record type of Kafka 4.3.1 is applied or kept, and of the kept ones only an ACL is refused', () => {
+test('every record type of Kafka 4.3.1 is applied or kept, and of the kept ones only an ACL is rejected', () => {
   const keys = [0, 1, 2, 3, 4, 5, 7, 8, 9, 10, 11, 12, 14, 15, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28]
   const applied = Object.values(METADATA_RECORD_VERSIONS).map(({ key }): number => key)
   const others = keys.filter((key) => !applied.includes(key))
   expect(
-    others.map((key) => `${kindOfKept(kept(key))}: ${refusalOf([kept(key)]) === null ? 'kept' : 'refused'}`),
+    others.map((key) => `${kindOfKept(kept(key))}: ${errorOf([kept(key)]) === null ? 'kept' : 'rejected'}`),
   ).toEqual([
     'delegation tokens: kept',
     'SCRAM credentials: kept',
     'client quotas: kept',
-    'access control entries: refused',
+    'access control entries: rejected',
     'access control entries: kept',
     'the state of a migration: kept',
     'SCRAM credentials: kept',
@@ -62,16 +62,16 @@ test('every record type of Kafka 4.3.1 is applied or kept, and of the kept ones 
 })
 
 test('ACLs and tiered topics count while they exist, unless the operator gives them up', () => {
-  expect(refusalOf([acl(1), acl(2), aclRemoval(1)])).toMatch(/^the metadata has ACLs \(1\)/)
-  expect(refusalOf([acl(1), acl(2), aclRemoval(1), aclRemoval(2)])).toBeNull()
-  expect(refusalOf(tiered)).toMatch('remote.storage.enable=true (archive)')
-  expect(refusalOf([...tiered, configRecord('archive', 'remote.storage.enable', 'false')])).toBeNull()
-  expect(refusalOf([...tiered, { type: 'RemoveTopicRecord', topicId: uuid(7) }])).toBeNull()
+  expect(errorOf([acl(1), acl(2), aclRemoval(1)])).toMatch(/^the metadata has ACLs \(1\)/)
+  expect(errorOf([acl(1), acl(2), aclRemoval(1), aclRemoval(2)])).toBeNull()
+  expect(errorOf(tiered)).toMatch('remote.storage.enable=true (archive)')
+  expect(errorOf([...tiered, configRecord('archive', 'remote.storage.enable', 'false')])).toBeNull()
+  expect(errorOf([...tiered, { type: 'RemoveTopicRecord', topicId: uuid(7) }])).toBeNull()
   const begin = { type: 'BeginTransactionRecord', name: null } as const
-  expect(refusalOf([begin, ...tiered, { type: 'AbortTransactionRecord', reason: null }])).toBeNull()
-  expect(refusalOf([begin, ...tiered, { type: 'EndTransactionRecord' }])).not.toBeNull()
-  expect(refusalOf([acl(1), ...tiered], 'millrace.metadata.ignore=acls')).toMatch(/^the metadata has topics/)
-  expect(refusalOf([acl(1), ...tiered], 'millrace.metadata.ignore=acls,tiering')).toBeNull()
+  expect(errorOf([begin, ...tiered, { type: 'AbortTransactionRecord', reason: null }])).toBeNull()
+  expect(errorOf([begin, ...tiered, { type: 'EndTransactionRecord' }])).not.toBeNull()
+  expect(errorOf([acl(1), ...tiered], 'millrace.metadata.ignore=acls')).toMatch(/^the metadata has topics/)
+  expect(errorOf([acl(1), ...tiered], 'millrace.metadata.ignore=acls,tiering')).toBeNull()
 })
 
 test.each([
@@ -79,18 +79,18 @@ test.each([
   ['listener.security.protocol.map', 'PLAINTEXT:PLAINTEXT,OUTER:SSL'],
   ['max.connections.per.ip', '0'],
   ['max.connections.per.ip.overrides', '127.0.0.2:0,127.0.0.3:5'],
-])('a stored %s=%s is refused, unless it is for another broker or the file says the same', (name, value) => {
-  expect(refusalOf([stored('1', name, value)])).toMatch(`${name}=${value} (stored in the metadata) decides who may`)
-  expect(refusalOf([stored('2', name, value)])).toBeNull()
-  expect(refusalOf([stored('1', name, value)], `${name}=${value}`)).toBeNull()
+])('a stored %s=%s is rejected, unless it is for another broker or the file has the same value', (name, value) => {
+  expect(errorOf([stored('1', name, value)])).toMatch(`${name}=${value} (stored in the metadata) decides who may`)
+  expect(errorOf([stored('2', name, value)])).toBeNull()
+  expect(errorOf([stored('1', name, value)], `${name}=${value}`)).toBeNull()
 })
 
-test('other stored settings are refused only if Kafka would protect something by them', () => {
-  expect(refusalOf([stored('1', 'cordoned.log.dirs', '*')])).toMatch('keeps new partitions out')
-  expect(refusalOf([stored('', 'log.retention.ms', ['$', '{env:KEEP}'].join(''))])).toMatch('names a variable')
-  expect(refusalOf([stored('', 'max.connections.per.ip', '0'), stored('1', 'max.connections.per.ip', '10')])).toBeNull()
+test('other stored settings are rejected only if Kafka would protect something with them', () => {
+  expect(errorOf([stored('1', 'cordoned.log.dirs', '*')])).toMatch('keeps new partitions out')
+  expect(errorOf([stored('', 'log.retention.ms', ['$', '{env:KEEP}'].join(''))])).toMatch('names a variable')
+  expect(errorOf([stored('', 'max.connections.per.ip', '0'), stored('1', 'max.connections.per.ip', '10')])).toBeNull()
   // Kafka does not read this one from the metadata.
-  expect(refusalOf([stored('', 'authorizer.class.name', 'x'), stored('', 'num.io.threads', '9')])).toBeNull()
+  expect(errorOf([stored('', 'authorizer.class.name', 'x'), stored('', 'num.io.threads', '9')])).toBeNull()
 })
 
 async function contentsOf(directory: string): Promise<string[]> {
@@ -109,7 +109,7 @@ async function contentsOf(directory: string): Promise<string[]> {
 test.each([
   ['acls', [acl(1)], 'the metadata has ACLs'],
   ['tiering', tiered, 'the metadata has topics with remote.storage.enable'],
-])('%s: no other thread gets the batch, and the next start changes no file', async (ignored, records, words) => {
+])('%s: no other thread gets the batch, and the next start changes no file', async (ignored, records, message) => {
   const broker = await TestBroker.start({}, 'here')
   onTestFinished(() => broker.destroy())
   await broker.stop()
@@ -121,21 +121,21 @@ test.each([
     crc32c,
     onBatch: (batch) => batches.push(batch),
   })
-  await expect(plane.quorum.append(plane.epoch, records)).rejects.toThrow(words)
-  expect((await plane.failed).message).toMatch(words)
+  await expect(plane.quorum.append(plane.epoch, records)).rejects.toThrow(message)
+  expect((await plane.failed).message).toMatch(message)
   expect(batches).toEqual([])
   await plane.halt()
 
   // Apache Kafka leaves no such file.
   await rm(join(broker.directory, 'millrace.log-dirs'))
   const before = await contentsOf(broker.directory)
-  await expect(broker.start()).rejects.toThrow(words)
-  await expect(broker.start(await soleController())).rejects.toThrow(words)
+  await expect(broker.start()).rejects.toThrow(message)
+  await expect(broker.start(await soleController())).rejects.toThrow(message)
   expect(await contentsOf(broker.directory)).toEqual(before)
   await broker.start({ 'millrace.metadata.ignore': ignored })
 })
 
-test('a broker forwards no setting that would end it', () => {
+test('a broker forwards no setting that would stop it', () => {
   const context = { nodeId: 1, brokerConfigs: describeSettings(settingsOf('max.connections.per.ip=0')) }
   const errorOf = (resourceName: string, name: string, configOperation = 0) => {
     const resources = [

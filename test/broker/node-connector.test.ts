@@ -18,7 +18,7 @@ async function listen(host: string, port = 0) {
   return { server, port: (server.address() as AddressInfo).port }
 }
 
-test('a refusal counts only at an address that was reached before', async () => {
+test('a refused connection counts only at an address that was reached before', async () => {
   const { known, connector } = connectorWith({ addresses: ['127.0.0.2'], error: null })
   const { server, port } = await listen('127.0.0.1')
   const node = { host: 'node-1', port }
@@ -47,7 +47,7 @@ test('a name that has never resolved is named in the error', async () => {
   )
 })
 
-test('a connection ends when its name has another address, though somebody still listens at the old one', async () => {
+test('a connection closes when its name gets another address, even if the old one still accepts', async () => {
   const { known, connector } = connectorWith({ addresses: ['127.0.0.1'], error: null })
   const { server, port } = await listen('127.0.0.1')
   const connecting = connector.connect({ host: 'node-1', port }, 'test', 60_000)

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { areOthersInSync } from '../../src/broker/others-in-sync.ts'
+import { areOthersInSync } from '../../src/broker/lifecycle/others-in-sync.ts'
 import { ClusterPlay } from '../controller/cluster-play.ts'
 
-test('a broker can go only while each of its partitions has another replica in sync whose broker serves', () => {
+test('a broker can be fenced only while each of its partitions has another live ISR member', () => {
   const play = new ClusterPlay().join(1, 2, 3).topic(1, [1, 2])
   expect([1, 2, 3].map((id) => areOthersInSync(play.committed, id))).toEqual([true, true, true])
   play.topic(2, [1])

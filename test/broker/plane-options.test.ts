@@ -3,7 +3,7 @@ import { planeOptions } from '../../src/broker/control/plane-options.ts'
 import { loadSettings } from '../../src/config/settings.ts'
 import { uuid } from '../metadata/records.ts'
 
-test('leaderships go back to the first replicas as often as the settings say, or never', () => {
+test('preferred leaders are elected at the configured interval, or never', () => {
   const intervalOf = (...overrides: string[]) => {
     const roles = ['process.roles=controller', 'listeners=CONTROLLER://127.0.0.1:9093']
     const quorum = ['controller.listener.names=CONTROLLER', 'controller.quorum.voters=1@127.0.0.1:9093']

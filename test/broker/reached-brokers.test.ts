@@ -6,7 +6,7 @@ import { uuid } from '../metadata/records.ts'
 const settled = () => new Promise(setImmediate)
 const endPoints = [{ name: 'PLAINTEXT', host: 'broker', port: 9092, securityProtocol: 0 }]
 
-test('a listener counts as reached for one incarnation, and is tried again when its broker is unfenced', async () => {
+test('a listener counts as reached for one incarnation, and is probed again when its broker is unfenced', async () => {
   const play = new ClusterPlay()
   let isOpen = false
   const reached = new ReachedBrokers({

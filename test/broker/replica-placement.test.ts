@@ -11,13 +11,13 @@ import { FakeDisk } from '../raft/fake-disk.ts'
 
 const [OWN, OTHER, REPLACED] = [uuid(101), uuid(102), uuid(103)]
 
-/** Which partitions of topic `t` broker 1 places, with one directory of its own that serves. */
+/** Resolves to the partitions of topic `t` that broker 1, with one online directory, assigns to it. */
 async function placed(failure: Error | null = null, configs: MetadataRecord[] = []): Promise<number[]> {
   const image = new MetadataImage()
   const partitions = [
     { directories: [OWN, OTHER], isr: [1, 2] },
     { directories: [REPLACED, OTHER], isr: [2] },
-    // Nobody else has its records.
+    // No other replica has the records of this partition.
     { directories: [REPLACED, OTHER], isr: [1] },
     { directories: [], isr: [1, 2] },
     // The controller would elect these, too.
@@ -27,13 +27,13 @@ async function placed(failure: Error | null = null, configs: MetadataRecord[] = 
     { replicas: [1], directories: [REPLACED], isr: [1] },
     { replicas: [1], directories: [REPLACED], leader: -1, isr: [], lastKnownElr: [1] },
     { replicas: [1, 3], directories: [REPLACED, uuid(104)], leader: -1, isr: [], lastKnownElr: [1] },
-    // Its leader commits nothing until it has copied the log.
+    // The leader of this partition commits nothing until the replica has copied the log.
     { directories: [REPLACED, OTHER], leader: 2, isr: [2], eligibleLeaderReplicas: [1] },
   ]
   const records = partitions.map((each, i) => partitionRecord(1, i, { replicas: [1, 2], ...each }))
   const brokers = [brokerRecord(1), { ...brokerRecord(2), fenced: false, logDirs: [OTHER] }]
   image.apply({ offset: 10, epoch: 1, records: [...brokers, topicRecord('t', 1), ...records, ...configs] })
-  const asked: AssignReplicasToDirsRequest[] = []
+  const requests: AssignReplicasToDirsRequest[] = []
   const directories = {
     metadata: { nodeId: 1 },
     ids: [OWN],
@@ -49,7 +49,7 @@ async function placed(failure: Error | null = null, configs: MetadataRecord[] = 
     directories: directories as unknown as DataDirectories,
     channel: {
       request: async (_: unknown, request: AssignReplicasToDirsRequest) => {
-        asked.push(request)
+        requests.push(request)
         return { errorCode: 0 }
       },
     } as unknown as ControllerChannel,
@@ -57,12 +57,12 @@ async function placed(failure: Error | null = null, configs: MetadataRecord[] = 
     brokerEpoch: () => 1,
     log: createLog({ level: 'fatal', thread: 'control' }),
   })
-  while (asked.length === 0) await new Promise(setImmediate)
+  while (requests.length === 0) await new Promise(setImmediate)
   placement.close()
-  return asked[0]!.directories[0]!.topics[0]!.partitions.map(({ partitionIndex }) => partitionIndex)
+  return requests[0]!.directories[0]!.topics[0]!.partitions.map(({ partitionIndex }) => partitionIndex)
 }
 
-test('replicas of a disk that was replaced begin anew, unless nobody else has their records', async () => {
+test('replicas of a replaced disk start empty, unless no other replica has their records', async () => {
   expect(await placed()).toEqual([1, 3, 9])
 })
 
@@ -72,6 +72,6 @@ test('an unclean election gets a replica on a new disk only if no other replica 
   expect(await placed(null, UNCLEAN)).toEqual([1, 3, 6, 7, 8, 9])
 })
 
-test('while a directory has failed its replicas wait for it', async () => {
+test('while a directory is offline, its replicas wait for it', async () => {
   expect(await placed(new Error('EIO'), UNCLEAN)).toEqual([3])
 })

@@ -1,4 +1,4 @@
-// Node 2 is the only voter of its quorum, and asks a bootstrap server whose responses the test gives.
+// Node 2 is the only voter of its quorum, and queries a bootstrap server whose responses the test supplies.
 import { expect, test } from 'vitest'
 import { RivalQuorums } from '../../src/broker/control/rival-quorums.ts'
 import { describeCluster } from '../../src/client/apis.ts'

@@ -5,7 +5,7 @@ import type { RunRecord } from '../../src/storage/recovery/last-run.ts'
 import type { MetadataRecord } from '../../src/wire/generated/metadata-records.ts'
 import { brokerRecord, configRecord, topicRecord, uuid } from '../metadata/records.ts'
 
-test('a topic is stored as one that is not synced, however soon it comes after other metadata', async () => {
+test('a topic is recorded as unsynced, however soon it follows other metadata', async () => {
   const image = new MetadataImage()
   const stored: RunRecord[] = []
   const keeper = new RunRecordKeeper({
@@ -24,11 +24,11 @@ test('a topic is stored as one that is not synced, however soon it comes after o
   })
   const apply = (...records: MetadataRecord[]) => {
     image.apply({ offset: image.offset + records.length, epoch: 1, records })
-    keeper.look(image, records)
+    keeper.onMetadata(image, records)
   }
   apply(brokerRecord(1, { incarnationId: uuid(7), brokerEpoch: 5 }))
   await keeper.settled()
-  // All of it within one turn of the loop.
+  // All of this happens within one turn of the event loop.
   apply(configRecord('fast', 'millrace.durability', 'os'))
   apply(topicRecord('fast', 1))
   await keeper.settled()

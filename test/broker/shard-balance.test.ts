@@ -4,12 +4,12 @@ import { partitionsToMove, ShardBalance, type ShardTime } from '../../src/broker
 
 const LIGHT_MS = 10_000
 
-/** Nobody else wants the cores. */
+/** The shards run without waiting for a core. */
 const alone = (...ran: number[]) => ran.map((share) => ({ ran: share, waited: 0 }))
 const loadsOf = (...records: number[]) =>
   records.map((count, partition) => ({ topicId: 't', partition, records: count }))
 
-/** Measures once a second; tells when the first shifts come, and which. */
+/** Measures once a second, and returns the first shifts with their time. */
 function firstShifts(balance: ShardBalance, fromMs: number, times: readonly ShardTime[], seconds = 60) {
   for (let nowMs = fromMs; nowMs <= fromMs + seconds * 1000; nowMs += 1000) {
     const shifts = balance.measured(nowMs, times)
@@ -30,12 +30,12 @@ test('a load that is light only now and then stays where it is', () => {
   }
 })
 
-test('a shard that is full twice gives to the others', () => {
+test('a shard that is full in two measurements spreads its load', () => {
   const shifts = [{ kind: 'spread', from: 0, wanted: [0.95, 0.2, 0.1] }]
   expect(firstShifts(new ShardBalance(LIGHT_MS), 0, alone(0.95, 0.2, 0.1))).toEqual({ afterMs: 1000, shifts })
 })
 
-test('a shard is full that waits for a core, but not if it has little to do', () => {
+test('a shard that waits for a core counts as full, unless its load is light', () => {
   const shifts = [{ kind: 'spread', from: 1, wanted: [0, 0.75] }]
   const [idle] = alone(0)
   expect(firstShifts(new ShardBalance(LIGHT_MS), 0, [idle!, { ran: 0.5, waited: 0.25 }])).toEqual({
@@ -45,7 +45,7 @@ test('a shard is full that waits for a core, but not if it has little to do', ()
   expect(firstShifts(new ShardBalance(LIGHT_MS), 0, [idle!, { ran: 0.2, waited: 0.8 }])).toBeNull()
 })
 
-test('what can not go is left alone for a while', () => {
+test('a shard from which nothing can move gets a backoff', () => {
   const balance = new ShardBalance(LIGHT_MS)
   const times = alone(0.1, 0.2)
   const { afterMs, shifts } = firstShifts(balance, 0, times)!
@@ -54,7 +54,7 @@ test('what can not go is left alone for a while', () => {
   expect(firstShifts(balance, afterMs + 59_000, times)).toEqual({ afterMs: 1000, shifts })
 })
 
-test('a load that comes and goes is moved a few times, and rests on one shard', () => {
+test('an intermittent load moves a few times, and ends on one shard', () => {
   const balance = new ShardBalance(LIGHT_MS)
   // Each partition's share of a core, and its shard.
   const shards = [0, 1, 2, 3, 0, 1, 2, 3]
@@ -76,7 +76,7 @@ test('a load that comes and goes is moved a few times, and rests on one shard', 
   expect(moves).toBeLessThan(20)
 })
 
-test('a spread shares the load between all shards, and counts what they have to do already', () => {
+test('a spread divides the load between all shards, and counts the load that they already have', () => {
   const moved = (wanted: number[], ...records: number[]) =>
     partitionsToMove({ kind: 'spread', from: 0, wanted }, loadsOf(...records)).map(({ load, to }) => [load.records, to])
   expect(moved([0.9, 0, 0], 5, 4, 3, 2, 1)).toEqual([

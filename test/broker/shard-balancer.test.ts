@@ -1,11 +1,11 @@
-// What the balancer does around the moves: connections, and the note for the next start.
+// The balancer's work around the moves: the connections, and the note for the next start.
 import { afterEach, expect, test, vi } from 'vitest'
 import { ShardBalancer } from '../../src/broker/threads/shard-balancer.ts'
 import { createLog } from '../../src/observe/log.ts'
 
 afterEach(() => vi.useRealTimers())
 
-test('a node that began together shares its connections out when it spreads, and notes each change', async () => {
+test('a node that started on one shard distributes its connections when it spreads, and stores each change', async () => {
   vi.useFakeTimers()
   const done: string[] = []
   const shares = [0.9, 0]
@@ -29,7 +29,7 @@ test('a node that began together shares its connections out when it spreads, and
     move: async ({ partition }, from, to, checkpointMsMax) =>
       done.push(`${partition}: ${from} to ${to}, ${checkpointMsMax} ms`) > 0,
     storeSpread: async (isSpread) => void done.push(`spread ${isSpread}`),
-    welcomeAt: (shard) => done.push(`welcome at ${shard}`),
+    directTo: (shard) => done.push(`welcome at ${shard}`),
     log: createLog({ level: 'fatal', thread: 'main' }),
   })
   await vi.advanceTimersByTimeAsync(2000)

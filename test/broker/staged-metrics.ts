@@ -1,4 +1,4 @@
-// The metrics of a broker that only seems to be there.
+// The metrics of a mock broker.
 import { tmpdir } from 'node:os'
 import { BrokerMetrics, type BrokerMetricsOptions } from '../../src/broker/http/broker-metrics.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
@@ -32,12 +32,12 @@ export const STATE = {
 
 type Shard = BrokerMetricsOptions['shards'][number]
 
-export function shardWith(answers: Partial<Shard>): Shard {
+export function shardWith(reports: Partial<Shard>): Shard {
   return {
     state: () => Promise.resolve(STATE),
     groupLags: () => Promise.resolve(NO_LAGS),
     partitionOffsets: () => Promise.resolve(NO_OFFSETS),
-    ...answers,
+    ...reports,
   }
 }
 

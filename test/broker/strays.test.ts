@@ -1,4 +1,4 @@
-// Partitions that metadata does not have: set aside, told, and removed when their day is over.
+// Stray partitions, which the metadata does not have, are set aside, logged, and removed after a day.
 import { expect, test } from 'vitest'
 import type { DataDirectories } from '../../src/broker/directories/data-directories.ts'
 import { Strays } from '../../src/broker/directories/strays.ts'
@@ -44,7 +44,7 @@ function straysOn(disk: FakeDisk, image: MetadataImage, sleep = async (_ms: numb
 
 let wallMs = Date.UTC(2026, 0, 1)
 
-test("one is kept for a day after the start that found it, and told; Apache Kafka's own stay", async () => {
+test("a stray is logged, and kept for a day after the start that found it; Apache Kafka's own strays stay", async () => {
   const disk = await diskWith({ 't-0': UNKNOWN, 'gone-0': DELETED, [KAFKAS]: THEIRS })
   let hours = 0
   const { strays, lines } = straysOn(disk, imageOf(brokerRecord(1)), async (ms) => {
@@ -82,7 +82,7 @@ test('metadata that does not know this broker sets nothing aside', async () => {
   const disk = await diskWith({ 't-0': UNKNOWN })
   const { strays } = straysOn(disk, new MetadataImage())
   await expect(strays.settle()).rejects.toThrow(
-    'data/t-0 is of a topic that metadata does not have, nor has it this broker',
+    'data/t-0 is of a topic that is not in the metadata, and neither is this broker',
   )
   expect(await disk.list('data')).toEqual(['t-0'])
 })

@@ -2,12 +2,12 @@ import { expect, test } from 'vitest'
 import { UncleanElections } from '../../src/broker/unclean-elections.ts'
 import { ClusterPlay } from '../controller/cluster-play.ts'
 
-test('an unclean election is counted by every node, and told by the one that decided it; a clean one is not', () => {
-  const told: string[] = []
-  const elections = new UncleanElections((what) => told.push(what))
+test('an unclean election is counted by every node and logged by the active controller; a clean one is neither', () => {
+  const logged: string[] = []
+  const elections = new UncleanElections((message) => logged.push(message))
   const play = new ClusterPlay().join(1, 2).topic(1, [1, 2])
   const take = (records: ReturnType<typeof play.do>['records'], isTelling: boolean) =>
-    elections.take({ offset: 0, epoch: 1, records }, play.committed, isTelling)
+    elections.onBatch({ offset: 0, epoch: 1, records }, play.committed, isTelling)
 
   take(play.do('heartbeat', { ...play.heartbeatOf(1), wantFence: true }).records, true)
   expect(elections.count).toBe(0)
@@ -16,7 +16,7 @@ test('an unclean election is counted by every node, and told by the one that dec
   play.beat(1)
   const { records } = play.do('elect-leaders', { election: 'unclean', partitions: [{ topic: 't1', partitions: [0] }] })
   take(records, false)
-  expect([elections.count, told]).toEqual([1, []])
+  expect([elections.count, logged]).toEqual([1, []])
   take(records, true)
-  expect(told).toEqual(['a leader that may lack acknowledged records was elected for t1-0'])
+  expect(logged).toEqual(['a leader that may lack acknowledged records was elected for t1-0'])
 })

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
-import type { Broker } from '../../src/broker/broker.ts'
+import type { RunningNode } from '../../src/broker/running-node.ts'
 import { type Host, start } from '../../src/cli/start.ts'
 import type { Settings, SettingsSources } from '../../src/config/settings.ts'
 import { createLog } from '../../src/observe/log.ts'
 
 /** A fake process and a fake broker, which record the calls that they get. */
-function stage(options: { startFails?: Error; shutDownFails?: Error; endpoints?: Broker['listeners'] } = {}) {
+function stage(options: { startFails?: Error; shutDownFails?: Error; endpoints?: RunningNode['listeners'] } = {}) {
   const history: string[] = []
   let nowMs = 0
   let listener: (name: string) => void = () => {}
@@ -21,7 +21,7 @@ function stage(options: { startFails?: Error; shutDownFails?: Error; endpoints?:
   const failed = new Promise<Error>((resolve) => {
     fail = resolve
   })
-  const broker: Broker = {
+  const broker: RunningNode = {
     listeners: options.endpoints ?? [{ name: 'PLAINTEXT', host: '127.0.0.1', port: 9092 }],
     httpPort: null,
     failed,

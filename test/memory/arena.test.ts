@@ -9,7 +9,7 @@ function arenaOf(blocks: number) {
   return { arena: new Arena(memory), view: new ArenaView(memory) }
 }
 
-test('the lowest free run is taken, and is free again once every holder has let go', () => {
+test('the lowest free run is taken, and is free again once every hold is released', () => {
   const { arena } = arenaOf(6)
   expect(arena.allocate(BLOCK)).toBe(0)
   expect(arena.allocate(2 * BLOCK + 1)).toBe(BLOCK)
@@ -24,12 +24,12 @@ test('the lowest free run is taken, and is free again once every holder has let 
   expect(arena.allocate(2 * BLOCK)).toBe(2 * BLOCK)
 })
 
-test('nothing at all takes a block', () => {
+test('an allocation of 0 bytes takes a block', () => {
   const { arena } = arenaOf(2)
   expect([arena.allocate(0), arena.allocate(BLOCK), arena.allocate(0)]).toEqual([0, BLOCK, -1])
 })
 
-test('neighbours that became free one by one make a run', () => {
+test('adjacent blocks that became free one by one make a run', () => {
   const { arena } = arenaOf(4)
   for (let i = 0; i < 4; i++) arena.allocate(BLOCK)
   arena.release(1)
@@ -38,11 +38,11 @@ test('neighbours that became free one by one make a run', () => {
   expect(arena.allocate(2 * BLOCK)).toBe(BLOCK)
 })
 
-test('a hold that was lent comes back from afar, also where it was lent on', () => {
+test('a lent hold is released from another thread, even if it was lent on', () => {
   const { arena, view } = arenaOf(1)
   const block = arena.blockOf(arena.allocate(10))
   arena.hold(block)
-  // The other thread lends its hold on, and the third gives back before it does.
+  // The other thread lends its hold on, and the third thread releases first.
   view.hold(block)
   view.release(block)
   arena.release(block)
@@ -51,14 +51,14 @@ test('a hold that was lent comes back from afar, also where it was lent on', () 
   expect(arena.allocate(10)).toBe(0)
 })
 
-test('one release too many is found out', () => {
+test('one release too many is detected', () => {
   const { arena, view } = arenaOf(1)
   view.release(arena.blockOf(arena.allocate(10)))
   view.release(0)
   expect(() => arena.allocate(10)).toThrow('not released more often')
 })
 
-test('runs never overlap, whatever comes and goes', () => {
+test('runs never overlap, in any order of allocations and releases', () => {
   for (let seed = 1; seed <= 30; seed++) {
     const random = seededRandom(seed)
     const { arena, view } = arenaOf(24)
@@ -90,7 +90,7 @@ test('runs never overlap, whatever comes and goes', () => {
   }
 })
 
-test('what is kept is given only to who may have it, and when all else is taken', () => {
+test('only `allocateKept` uses the reserve, and only when everything else is taken', () => {
   const { arena } = arenaOf(5)
   arena.keep(2 * BLOCK)
   expect([arena.allocate(3 * BLOCK), arena.allocate(BLOCK)]).toEqual([0, -1])
@@ -98,6 +98,6 @@ test('what is kept is given only to who may have it, and when all else is taken'
   arena.release(0)
   expect(arena.allocateKept(BLOCK)).toBe(0)
   arena.release(3)
-  // No run reaches from one part into the other.
+  // No run crosses the border of the reserve.
   expect([arena.allocate(3 * BLOCK), arena.allocateKept(3 * BLOCK)]).toEqual([-1, -1])
 })

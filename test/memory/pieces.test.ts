@@ -4,7 +4,7 @@ import { Pieces } from '../../src/memory/pieces.ts'
 
 const BLOCK = 4096
 
-test('pieces lie densely, and their blocks are free when all of them are given back, on whichever thread', () => {
+test('pieces are packed densely, and their blocks are free when all are released, on any thread', () => {
   const memory = createArenaMemory(4 * BLOCK, BLOCK)
   const arena = new Arena(memory)
   const elsewhere = new ArenaView(memory)
@@ -12,7 +12,7 @@ test('pieces lie densely, and their blocks are free when all of them are given b
   const put = (length: number, fill: number) => pieces.put(new Uint8Array(length).fill(fill))
   const first = [put(1000, 1), put(2000, 2), put(1096, 3)]
   expect(first).toEqual([0, 1000, 3000])
-  // A block each from here on; the last is longer than one.
+  // From here on each piece takes a block, and the last takes more than one.
   const second = put(4000, 4)
   const long = put(5000, 5)
   expect([second, long]).toEqual([BLOCK, 2 * BLOCK])

@@ -29,7 +29,7 @@ test('a duration is right across the wrap of the clock', () => {
   expect(histograms.read(HISTOGRAM.sync).sumMicros).toBe(2000)
 })
 
-test('threads write tables of their own, and are read together', () => {
+test('each thread writes its own table, and the tables are summed', () => {
   const memory = createHistogramsMemory(2)
   const tables = [new Histograms(memory, 0), new Histograms(memory, 1)]
   tables[0]!.observeRequest(0, 0, 10, 100, 300)

@@ -9,7 +9,7 @@ function limited(linesMax: number) {
   return { lines, clock, log: new LimitedLog(log, linesMax, () => clock.nowMs) }
 }
 
-test('so many lines a second, then a count of what was left out', () => {
+test('a limited number of lines a second, then a count of those dropped', () => {
   const { lines, clock, log } = limited(3)
   for (let i = 0; i < 10; i++) log.write('warn', () => ({}), `bad frame ${i}`)
   expect(lines.map(({ msg }) => msg)).toEqual(['bad frame 0', 'bad frame 1', 'bad frame 2'])
@@ -19,7 +19,7 @@ test('so many lines a second, then a count of what was left out', () => {
   expect(log.hasLeftOut).toBe(false)
 })
 
-test('what was left out is told once the second is over, though no line follows', () => {
+test('the count of dropped lines is logged once the second is over, even if no line follows', () => {
   const { lines, log } = limited(1)
   log.write('warn', () => ({}), 'first')
   log.write('warn', () => ({}), 'second')
@@ -30,23 +30,23 @@ test('what was left out is told once the second is over, though no line follows'
   expect(lines).toMatchObject([{ msg: 'first' }, { leftOut: 1 }])
 })
 
-test('a line that is not written costs no fields, and takes no place', () => {
+test('a line below the level builds no fields, and does not count towards the limit', () => {
   const { lines, log } = limited(1)
-  const fields = () => expect.fail('asked for')
+  const fields = () => expect.fail('the fields were built')
   log.write('debug', fields, 'unseen')
   log.write('warn', () => ({ peer: 'a' }), 'seen')
   log.write('warn', fields, 'left out')
   expect(lines).toMatchObject([{ msg: 'seen', peer: 'a' }])
 })
 
-test('many new clients are news and no warning, and hide none', () => {
+test('a flood of info lines about new clients hides no warning', () => {
   const { lines, clock, log } = limited(2)
   for (let i = 0; i < 5; i++) log.write('info', () => ({}), 'a client begins')
   log.write('warn', () => ({}), 'a bad frame')
   clock.nowMs = 1000
   log.tellLeftOut(1000)
-  const told = lines.map(({ level, msg, leftOut }) => [level, leftOut ?? msg])
-  expect(told).toEqual([
+  const logged = lines.map(({ level, msg, leftOut }) => [level, leftOut ?? msg])
+  expect(logged).toEqual([
     ['info', 'a client begins'],
     ['info', 'a client begins'],
     ['warn', 'a bad frame'],
@@ -54,7 +54,7 @@ test('many new clients are news and no warning, and hide none', () => {
   ])
 })
 
-test('what a client goes on trying is told once a minute, with how often', () => {
+test('an error that a client keeps retrying is logged once a minute, with its count', () => {
   const { lines, clock, log } = limited(10)
   for (let second = 0; second < 61; second++) {
     clock.nowMs = second * 1000

@@ -17,7 +17,7 @@ test('a line is one object: level by name, ISO time, thread, component, fields',
   expect(new Date(time).toISOString()).toBe(time)
 })
 
-test('what is below the level is not written', () => {
+test('lines below the level are not written', () => {
   const { lines, log } = record('info')
   log.debug('unseen')
   expect(log.isLevelEnabled('debug')).toBe(false)
@@ -37,12 +37,12 @@ test('a hostile text stays on its line', () => {
   expect(pretty(lines[1]!, false).replace(/\n$/, '')).not.toMatch(/(?!\n)\p{Cc}/u)
 })
 
-test('for a person: time, level, where, message, fields, then the stack', () => {
+test('for a terminal: time, level, thread, message, fields, then the stack', () => {
   const head = '{"level":"warn","time":"2026-01-02T03:04:05.678Z","thread":"shard-0"'
   expect(pretty(`${head},"component":"net","peer":"::1","note":"two words","msg":"closed"}`, false)).toBe(
     '2026-01-02T03:04:05.678Z WARN  shard-0/net: closed peer=::1 note="two words"\n',
   )
-  // What only programs read.
+  // A line that only programs read is omitted.
   expect(pretty(`${head},"counters":[{"ticks":1}],"msg":"counters"}`, false)).toBe('')
   expect(pretty(`${head},"err":{"stack":"Error: x\\n  at y"},"msg":"failed"}`, true)).toBe(
     '2026-01-02T03:04:05.678Z \x1b[33mWARN \x1b[0m shard-0: failed\n    Error: x\n      at y\n',

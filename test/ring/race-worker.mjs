@@ -35,7 +35,7 @@ const roles = {
       }
     }
   },
-  /** Sleeps by the protocol until it has taken them all; reports how often, or that it overslept. */
+  /** Sleeps by the protocol until it has taken all messages. Reports how often it slept, or that it missed a wake-up. */
   sleep() {
     const flags = new SleepFlags(sleep)
     const bell = new Int32Array(gate)
@@ -54,7 +54,7 @@ const roles = {
     }
     return { taken, naps, overslept: false }
   },
-  /** Each time it is handed a hold: lends it on and back while the owner looks, then gives it up. */
+  /** For each hold that it is handed: lends it on and back while the owner checks the block, then releases it. */
   lend() {
     const view = new ArenaView(arena)
     const turn = new Int32Array(gate)

@@ -1,4 +1,4 @@
-// Races of two real threads, as jcstress tells them: what may be seen is counted, what must not be seen fails.
+// Races of two real threads, in the style of jcstress: allowed outcomes are counted, and forbidden ones fail.
 import { Worker } from 'node:worker_threads'
 import { expect, test } from 'vitest'
 import { Arena, createArenaMemory } from '../../src/memory/arena.ts'
@@ -47,11 +47,11 @@ test('no wake-up is lost', async () => {
   }
   const [slept] = await Promise.all([run({ role: 'sleep', ...shared }), run({ role: 'wake', ...shared })])
   expect([slept.taken, slept.overslept]).toEqual([iterations, false])
-  // It did sleep, or nothing was tried.
+  // If the reader never slept, the test has proved nothing.
   expect(slept.naps).toBeGreaterThan(0)
 })
 
-test('a block is free exactly when the other thread has given its hold back', async () => {
+test('a block is free exactly when the other thread has released its hold', async () => {
   const iterations = 2000
   const memory = createArenaMemory(4096, 4096)
   const arena = new Arena(memory)
@@ -61,7 +61,7 @@ test('a block is free exactly when the other thread has given its hold back', as
   const outcomes = { 'held while it has it': 0, 'free too early': 0, 'free after': 0, 'never free': 0 }
   for (let i = 1; i <= iterations; i++) {
     arena.allocate(1)
-    // Handed over: the hold that allocation made is the other thread's now.
+    // The hold from the allocation now belongs to the other thread.
     Atomics.store(turn, 0, i)
     let isEarly = false
     while (Atomics.load(turn, 1) !== i) if (arena.heldBytes() === 0) isEarly = true

@@ -50,7 +50,7 @@ test.each([0, 2 ** 31 - 3])('a full ring says so and takes no more, counts begin
   expect(writer.freeSlots()).toBe(8)
 })
 
-test('what is published while a poll runs is for the next one', () => {
+test('a message that is published during a poll is left for the next poll', () => {
   const memory = createRingMemory(4)
   const writer = new RingWriter(memory)
   let count = 0
@@ -65,7 +65,7 @@ test('what is published while a poll runs is for the next one', () => {
   expect([reader.poll(), count]).toEqual([1, 2])
 })
 
-test('one waker wakes a sleeper, and nobody wakes one that is awake', () => {
+test('exactly one sender wakes a sleeping thread, and none wakes a thread that is awake', () => {
   const sleep = new SleepFlags(createSleepMemory(2))
   expect(sleep.announce(1)).toBe(false)
   sleep.fallAsleep(1)

@@ -1,4 +1,4 @@
-// The lag of a shard's groups, from coordinators and partitions that only seem to be there.
+// The consumer lag of a shard's groups, with mock coordinators and partitions.
 import { expect, test } from 'vitest'
 import type { MetadataImage } from '../../src/metadata/image.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
@@ -9,11 +9,11 @@ type Committed = readonly [group: string, topic: string, partition: number, offs
 
 const [SELF, OTHER, SILENT, FENCED] = [1, 2, 3, 4]
 
-/** `ends` and `leaders` are those of `orders`, by partition. A leader refuses to tell an end that is null. */
+/** `ends` and `leaders` describe `orders`, by partition. For an end that is null, the leader responds with an error. */
 function stage(committed: readonly Committed[], ends: readonly (number | null)[], leaders: readonly number[] = []) {
-  const asked: number[] = []
+  const requested: number[] = []
   const endOf = ({ partitionIndex }: { partitionIndex: number }) => {
-    asked.push(partitionIndex)
+    requested.push(partitionIndex)
     const errorCode = ends[partitionIndex] === null ? ErrorCode.NotLeaderOrFollower : ErrorCode.None
     return { partitionIndex, errorCode, offset: ends[partitionIndex] ?? -1 }
   }
@@ -36,32 +36,32 @@ function stage(committed: readonly Committed[], ends: readonly (number | null)[]
       },
     },
   }
-  return { asked, lags: (countMax: number) => groupLags(options, countMax) }
+  return { requested, lags: (countMax: number) => groupLags(options, countMax) }
 }
 
 const shown = ({ group, partition, committedOffset, endOffset }: GroupLag) =>
   `${group} ${partition}: ${committedOffset} of ${typeof endOffset === 'number' ? endOffset : endOffset.unknown}`
 
-test('every committed offset has the end of its partition, which is asked once', async () => {
+test('every committed offset gets the end offset of its partition, which is requested once', async () => {
   const committed: Committed[] = [
     ['a', 'orders', 0, 5],
     ['a', 'orders', 1, 7],
     ['b', 'orders', 0, 9],
   ]
-  const { asked, lags } = stage(committed, [10, 7])
+  const { requested, lags } = stage(committed, [10, 7])
   const found = await lags(10)
   expect(found.lags.map(shown)).toEqual(['a 0: 5 of 10', 'a 1: 7 of 7', 'b 0: 9 of 10'])
   expect(found.leftOut).toBe(0)
-  expect(asked).toEqual([0, 1])
+  expect(requested).toEqual([0, 1])
 })
 
-test('no more than asked for, nothing is asked for the rest, and they are counted', async () => {
+test('lags beyond the limit are counted, and their end offsets are not requested', async () => {
   const committed = Array.from({ length: 6 }, (_, partition): Committed => ['a', 'orders', partition, 1])
-  const { asked, lags } = stage(committed, [1, 2, 3, 4, 5, 6])
+  const { requested, lags } = stage(committed, [1, 2, 3, 4, 5, 6])
   const found = await lags(2)
   expect(found.lags.map(shown)).toEqual(['a 0: 1 of 1', 'a 1: 1 of 2'])
   expect(found.leftOut).toBe(4)
-  expect(asked).toEqual([0, 1])
+  expect(requested).toEqual([0, 1])
 })
 
 test('an id that is too long for a label is left out', async () => {
@@ -77,7 +77,7 @@ test('an id that is too long for a label is left out', async () => {
   expect(found.leftOut).toBe(1)
 })
 
-test('a partition that is gone has no lag', async () => {
+test('a deleted partition has no lag', async () => {
   const committed: Committed[] = [
     ['a', 'lost', 0, 1],
     ['a', 'orders', 7, 1],
@@ -87,7 +87,7 @@ test('a partition that is gone has no lag', async () => {
   expect((await lags(10)).lags.map(shown)).toEqual(['a 1: 1 of 4'])
 })
 
-test('other brokers are asked for the partitions that they lead, and an end that nobody tells has its cause', async () => {
+test('end offsets are requested from the leaders on other brokers, and an unknown one has its cause', async () => {
   const leaders = [SELF, OTHER, SILENT, FENCED, -1, SELF]
   const committed = leaders.map((_, partition): Committed => ['a', 'orders', partition, 1])
   const { lags } = stage(committed, [5, 6, 7, 8, 9, null], leaders)

@@ -1,8 +1,11 @@
-// Messages between shards: what one writes another reads, within its slot.
+// Ring messages between shards: each reads back what it wrote, and stays within its slot.
 import { readdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { MESSAGE_WORDS } from '../../src/ring/descriptor.ts'
+import { FetchAnswer } from '../../src/shard/cross-shard/messages/fetch.ts'
+import { GroupAnswer, GroupMessage } from '../../src/shard/cross-shard/messages/group.ts'
 import { metadataVersionOf } from '../../src/shard/cross-shard/messages/message.ts'
+import { ProduceMessage } from '../../src/shard/cross-shard/messages/produce.ts'
 import { Random } from '../kit/random.ts'
 
 interface AnyMessage {
@@ -14,19 +17,20 @@ const folder = new URL('../../src/shard/cross-shard/messages/', import.meta.url)
 const modules = await Promise.all(
   readdirSync(folder).map(async (file) => Object.entries(await import(new URL(file, folder).href))),
 )
-const classes = modules.flat().filter(([name]) => /(?:Message|Answer|Cancel|Gone|Connection)$/.test(name))
+const classes = modules.flat().filter(([, value]) => typeof value === 'function' && value.prototype?.read)
+/** Their offsets are positions in an arena. */
+const IN_ARENA: unknown[] = [ProduceMessage, GroupMessage, GroupAnswer]
 
-test.each(classes)('%s reads what it wrote, and leaves its neighbours alone', (name, Message) => {
+test.each(classes)('%s reads what it wrote, and leaves its neighbours alone', (_, Message) => {
   const random = new Random(20261220)
   for (let round = 0; round < 200; round++) {
     const sent = new (Message as new () => AnyMessage)()
     for (const [field, value] of Object.entries(sent)) {
       // Offsets and times may have 53 bits, and all may be -1.
       const isLong =
-        /offset|timestamp|timeMs|highWatermark/i.test(field) && !/table/.test(field) && !/^Group/.test(name)
-      const number =
-        random.below(4) === 0 ? -1 : random.below(2 ** 31) * (isLong && name !== 'ProduceMessage' ? 2 ** 21 : 1)
-      if (name === 'FetchAnswer' && field === 'changeCount') Object.assign(sent, { [field]: random.below(2 ** 24) })
+        /offset|timestamp|timeMs|highWatermark/i.test(field) && !/table/.test(field) && !IN_ARENA.includes(Message)
+      const number = random.below(4) === 0 ? -1 : random.below(2 ** 31) * (isLong ? 2 ** 21 : 1)
+      if (Message === FetchAnswer && field === 'changeCount') Object.assign(sent, { [field]: random.below(2 ** 24) })
       else Object.assign(sent, { [field]: typeof value === 'boolean' ? random.below(2) === 0 : number })
     }
     const words = new Int32Array(3 * MESSAGE_WORDS).fill(77)
@@ -38,7 +42,7 @@ test.each(classes)('%s reads what it wrote, and leaves its neighbours alone', (n
   }
 })
 
-test('each kind has a number of its own', () => {
+test('each kind has a distinct number', () => {
   const words = new Int32Array(MESSAGE_WORDS)
   const kinds = classes.map(([, Message]) => {
     ;new (Message as new () => AnyMessage)().write(words, 0)

@@ -1,4 +1,4 @@
-// A partition comes to this node and leaves it again while it runs.
+// A partition is reassigned to this node and away again while the node runs.
 import { afterEach, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { batchOf } from '../kit/batches.ts'
@@ -12,7 +12,7 @@ const BATCH = batchOf(['x'])
 let node: SmallNode
 afterEach(() => node.discard())
 
-test('it costs nothing while it is elsewhere, and what is left of it goes before it is here again', async () => {
+test('a partition costs nothing while it is elsewhere, and its leftovers are removed before it returns', async () => {
   const disk = new FakeDisk()
   const records = [topicRecord('t', 1), partitionRecord(1, 0, { replicas: [2], isr: [2], leader: 2 })]
   node = new SmallNode(disk, 2, 1, JOURNAL_BYTES, { offset: 10, epoch: 1, records })

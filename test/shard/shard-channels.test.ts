@@ -1,4 +1,4 @@
-// Two threads' ends of the rings between them, in one: credits, what holds none, and that nothing overfills.
+// Both ends of the rings between two threads, in one thread: credits, messages without a credit, and that no ring overflows.
 import { describe, expect, test } from 'vitest'
 import { createRingMemory } from '../../src/ring/descriptor.ts'
 import { createSleepMemory, SleepFlags } from '../../src/ring/sleep.ts'
@@ -7,164 +7,174 @@ import { seededRandom } from '../kit/random.ts'
 
 const CREDITS = 4
 const CAPACITY = 16
-const ASK = 1
-const ANSWER = 2
-const TELL = 3
+const REQUEST = 1
+const RESPONSE = 2
+const UNCREDITED = 3
 
 function pair() {
   const rings = [createRingMemory(CAPACITY), createRingMemory(CAPACITY)]
   const sleep = new SleepFlags(createSleepMemory(2))
   const woken: number[] = []
   const inbox: number[][][] = [[], []]
-  const peers = [0, 1].map((own) => {
-    const other = 1 - own
-    const writers = own === 0 ? [null, rings[0]!] : [rings[1]!, null]
-    const readers = own === 0 ? [null, rings[1]!] : [rings[0]!, null]
+  const channels = [0, 1].map((thread) => {
+    const other = 1 - thread
+    const writers = thread === 0 ? [null, rings[0]!] : [rings[1]!, null]
+    const readers = thread === 0 ? [null, rings[1]!] : [rings[0]!, null]
     const made: ShardChannels = new ShardChannels({
-      own,
+      own: thread,
       writers,
       readers,
       credits: CREDITS,
       sleep,
-      wake: (thread) => woken.push(thread),
-      onMessage: (thread, words, at) => {
-        expect(thread).toBe(other)
-        if (words[at] === ANSWER) made.deliver(thread, words, at)
-        else inbox[own]!.push([words[at]!, words[at + 1]!, words[at + 2]!])
+      wake: (sleeper) => woken.push(sleeper),
+      onMessage: (sender, words, at) => {
+        expect(sender).toBe(other)
+        if (words[at] === RESPONSE) made.deliver(sender, words, at)
+        else inbox[thread]!.push([words[at]!, words[at + 1]!, words[at + 2]!])
       },
     })
     return made
   })
-  return { peers: peers as [ShardChannels, ShardChannels], sleep, woken, inbox: inbox as [number[][], number[][]] }
+  return {
+    channels: channels as [ShardChannels, ShardChannels],
+    sleep,
+    woken,
+    inbox: inbox as [number[][], number[][]],
+  }
 }
 
 const message = (kind: number, ticket: number, value: number) => ({
   write: (words: Int32Array, at: number) => words.set([kind, ticket, value], at),
 })
 
-function ask(peers: ShardChannels, to: number, value: number, onAnswer: Asker['onAnswer'] = () => undefined): void {
-  peers.ask(to, message(ASK, peers.issueTicket({ onAnswer }), value))
+function request(
+  channels: ShardChannels,
+  to: number,
+  value: number,
+  onAnswer: Asker['onAnswer'] = () => undefined,
+): void {
+  channels.ask(to, message(REQUEST, channels.issueTicket({ onAnswer }), value))
 }
 
-function tell(peers: ShardChannels, to: number, value: number): void {
-  peers.tell(to, message(TELL, 0, value))
+function send(channels: ShardChannels, to: number, value: number): void {
+  channels.tell(to, message(UNCREDITED, 0, value))
 }
 
-function answer(peers: ShardChannels, to: number, ticket: number, value: number): void {
-  peers.answer(to, message(ANSWER, ticket, value))
+function respond(channels: ShardChannels, to: number, ticket: number, value: number): void {
+  channels.answer(to, message(RESPONSE, ticket, value))
 }
 
 describe('requests', () => {
-  test('go while there are credits, the rest in order as answers come', () => {
-    const { peers, inbox } = pair()
-    const answers: number[] = []
-    for (let i = 0; i < 10; i++) ask(peers[0], 1, i, (words, at) => answers.push(words[at + 2]!))
-    peers[0].publish()
-    peers[1].poll()
+  test('are sent while there are credits, and the rest in order as responses arrive', () => {
+    const { channels, inbox } = pair()
+    const responses: number[] = []
+    for (let i = 0; i < 10; i++) request(channels[0], 1, i, (words, at) => responses.push(words[at + 2]!))
+    channels[0].publish()
+    channels[1].poll()
     expect(inbox[1].map(([, , value]) => value)).toEqual([0, 1, 2, 3])
     for (let done = 0; done < 10; done++) {
       const [, ticket, value] = inbox[1][done]!
-      answer(peers[1], 0, ticket!, value! * 100)
-      peers[1].publish()
-      peers[0].poll()
-      peers[0].publish()
-      peers[1].poll()
+      respond(channels[1], 0, ticket!, value! * 100)
+      channels[1].publish()
+      channels[0].poll()
+      channels[0].publish()
+      channels[1].poll()
     }
-    expect(answers).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9].map((value) => value * 100))
-    expect([peers[0].hasUnsent(), peers[1].hasUnsent(), peers[0].hasMessages()]).toEqual([false, false, false])
+    expect(responses).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9].map((value) => value * 100))
+    expect([channels[0].hasUnsent(), channels[1].hasUnsent(), channels[0].hasMessages()]).toEqual([false, false, false])
   })
 
-  test('a sleeper is woken once, by what is published', () => {
-    const { peers, sleep, woken } = pair()
-    ask(peers[0], 1, 1)
+  test('a sleeping thread is woken once, when a message is published', () => {
+    const { channels, sleep, woken } = pair()
+    request(channels[0], 1, 1)
     sleep.fallAsleep(1)
     expect(woken).toEqual([])
-    peers[0].publish()
-    ask(peers[0], 1, 2)
-    peers[0].publish()
+    channels[0].publish()
+    request(channels[0], 1, 2)
+    channels[0].publish()
     expect(woken).toEqual([1])
   })
 
   test('a thread has news from when a message is published until it reads, also one that comes while it reads', () => {
-    const { peers, inbox } = pair()
-    ask(peers[0], 1, 1, () => {
-      tell(peers[1], 0, 7)
-      peers[1].publish()
+    const { channels, inbox } = pair()
+    request(channels[0], 1, 1, () => {
+      send(channels[1], 0, 7)
+      channels[1].publish()
     })
-    expect([peers[0].hasUnsent(), peers[1].hasMessages()]).toEqual([true, false])
-    peers[0].publish()
-    expect([peers[0].hasUnsent(), peers[1].hasMessages()]).toEqual([false, true])
-    peers[1].poll()
-    expect(peers[1].hasMessages()).toBe(false)
-    answer(peers[1], 0, inbox[1][0]![1]!, 0)
-    peers[1].publish()
-    peers[0].poll()
-    expect([inbox[0], peers[0].hasMessages()]).toEqual([[], true])
-    peers[0].poll()
-    expect([inbox[0], peers[0].hasMessages()]).toEqual([[[TELL, 0, 7]], false])
+    expect([channels[0].hasUnsent(), channels[1].hasMessages()]).toEqual([true, false])
+    channels[0].publish()
+    expect([channels[0].hasUnsent(), channels[1].hasMessages()]).toEqual([false, true])
+    channels[1].poll()
+    expect(channels[1].hasMessages()).toBe(false)
+    respond(channels[1], 0, inbox[1][0]![1]!, 0)
+    channels[1].publish()
+    channels[0].poll()
+    expect([inbox[0], channels[0].hasMessages()]).toEqual([[], true])
+    channels[0].poll()
+    expect([inbox[0], channels[0].hasMessages()]).toEqual([[[UNCREDITED, 0, 7]], false])
   })
 })
 
-describe('what holds no credit', () => {
-  test('stops no request and no answer, however much it is, and stays in order', () => {
-    const { peers, inbox } = pair()
-    for (let i = 0; i < 100; i++) tell(peers[0], 1, i)
-    expect(peers[0].hasUnsent()).toBe(true)
-    let answered = 0
+describe('messages without a credit', () => {
+  test('block no request and no response, however many they are, and stay in order', () => {
+    const { channels, inbox } = pair()
+    for (let i = 0; i < 100; i++) send(channels[0], 1, i)
+    expect(channels[0].hasUnsent()).toBe(true)
+    let responded = 0
     for (let i = 0; i < CREDITS; i++) {
-      ask(peers[0], 1, 1000 + i, () => answered++)
-      ask(peers[1], 0, 2000 + i, () => answered++)
+      request(channels[0], 1, 1000 + i, () => responded++)
+      request(channels[1], 0, 2000 + i, () => responded++)
     }
     for (let round = 0; round < 40; round++) {
-      for (const own of [0, 1] as const) {
-        peers[own].publish()
-        const other = peers[1 - own]!
+      for (const thread of [0, 1] as const) {
+        channels[thread].publish()
+        const other = channels[1 - thread]!
         other.poll()
-        const box = inbox[(1 - own) as 0 | 1]
-        for (const message of box) if (message[0] === ASK) answer(other, own, message[1]!, 0)
-        inbox[(1 - own) as 0 | 1] = box.map((message) => (message[0] === ASK ? [0, 0, 0] : message))
+        const box = inbox[(1 - thread) as 0 | 1]
+        for (const message of box) if (message[0] === REQUEST) respond(other, thread, message[1]!, 0)
+        inbox[(1 - thread) as 0 | 1] = box.map((message) => (message[0] === REQUEST ? [0, 0, 0] : message))
       }
     }
-    expect(answered).toBe(2 * CREDITS)
-    expect(inbox[1].filter(([kind]) => kind === TELL).map(([, , value]) => value)).toEqual(
+    expect(responded).toBe(2 * CREDITS)
+    expect(inbox[1].filter(([kind]) => kind === UNCREDITED).map(([, , value]) => value)).toEqual(
       Array.from({ length: 100 }, (_, i) => i),
     )
-    expect(peers[0].hasUnsent()).toBe(false)
+    expect(channels[0].hasUnsent()).toBe(false)
   })
 
-  test('no ring overfills and nothing is lost, whoever is slow', () => {
+  test('no ring overflows and nothing is lost, whichever thread is slow', () => {
     for (let seed = 1; seed <= 30; seed++) {
       const random = seededRandom(seed)
-      const { peers, inbox } = pair()
-      const counts = { asked: 0, answered: 0, told: 0 }
-      const unanswered: [number[], number[]] = [[], []]
+      const { channels, inbox } = pair()
+      const counts = { requested: 0, responded: 0, sent: 0 }
+      const pending: [number[], number[]] = [[], []]
       const collect = () => {
-        for (const own of [0, 1] as const) {
-          for (const [kind, ticket] of inbox[own].splice(0)) {
-            if (kind === ASK) unanswered[own].push(ticket!)
-            else counts.told--
+        for (const thread of [0, 1] as const) {
+          for (const [kind, ticket] of inbox[thread].splice(0)) {
+            if (kind === REQUEST) pending[thread].push(ticket!)
+            else counts.sent--
           }
         }
       }
-      const step = (own: 0 | 1, isLast: boolean) => {
-        const other = 1 - own
+      const step = (thread: 0 | 1, isLast: boolean) => {
+        const other = 1 - thread
         const roll = isLast ? 3 + (random() % 3) : random() % 6
         if (roll === 0) {
-          counts.asked++
-          ask(peers[own], other, 0, () => counts.answered++)
+          counts.requested++
+          request(channels[thread], other, 0, () => counts.responded++)
         } else if (roll <= 2) {
-          counts.told++
-          tell(peers[own], other, 0)
-        } else if (roll === 3) peers[own].poll()
-        else if (roll === 4) peers[own].publish()
-        else if (unanswered[own].length > 0) answer(peers[own], other, unanswered[own].shift()!, 0)
+          counts.sent++
+          send(channels[thread], other, 0)
+        } else if (roll === 3) channels[thread].poll()
+        else if (roll === 4) channels[thread].publish()
+        else if (pending[thread].length > 0) respond(channels[thread], other, pending[thread].shift()!, 0)
         collect()
       }
       for (let i = 0; i < 2000; i++) step((random() % 2) as 0 | 1, false)
-      for (let i = 0; i < 20_000 && (counts.answered < counts.asked || counts.told > 0); i++) {
+      for (let i = 0; i < 20_000 && (counts.responded < counts.requested || counts.sent > 0); i++) {
         step((random() % 2) as 0 | 1, true)
       }
-      expect(counts, `seed ${seed}`).toEqual({ asked: counts.asked, answered: counts.asked, told: 0 })
+      expect(counts, `seed ${seed}`).toEqual({ requested: counts.requested, responded: counts.requested, sent: 0 })
     }
   })
 })

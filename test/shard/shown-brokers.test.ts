@@ -6,7 +6,7 @@ import { brokerRecord } from '../metadata/records.ts'
 
 const SESSION_MS = 9000
 
-/** Two brokers; what is told of the second one, by time. */
+/** Sets up two brokers, to show for how long the second one is listed. */
 function play() {
   const image = new MetadataImage()
   let nowMs = 0
@@ -39,7 +39,7 @@ function changeOfTwo(change: { fenced?: number; inControlledShutdown?: number })
   }
 }
 
-test('a killed broker is shown for as long as a session lasts', () => {
+test('a killed broker is listed for the session timeout', () => {
   const { after, apply, change } = play()
   expect(after(60_000)).toEqual([1, 2])
   change({ fenced: 1 })
@@ -51,7 +51,7 @@ test('a killed broker is shown for as long as a session lasts', () => {
   expect(after(60_000)).toEqual([1, 2, 3])
 })
 
-test('a broker that leaves in good order is not shown any more, nor when it registers again and does not serve yet', () => {
+test('a broker is not listed after a controlled shutdown, nor while it has registered again and is still fenced', () => {
   const { after, apply, change } = play()
   change({ inControlledShutdown: 1 })
   expect(after(0)).toEqual([1, 2])

@@ -1,4 +1,5 @@
-// One partition on one shard, whose disk does a step a tick, with what a client was answered and what the disk has.
+// One partition on one shard, whose disk does one step for each tick. Tests see the responses to a client, and the disk's
+// contents.
 import { expect } from 'vitest'
 import type { PartitionLog } from '../../src/log/partition-log.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
@@ -36,7 +37,7 @@ export class World {
     return this
   }
 
-  /** Starts again on what a killed process leaves; `damage` comes first. */
+  /** Restarts on the files that a killed process leaves, after `damage` has changed them. */
   restart(damage: (disk: FakeDisk) => void = () => undefined): Promise<this> {
     const disk = this.node.disk.afterProcessKill()
     damage(disk)
@@ -51,7 +52,7 @@ export class World {
     return this.node.shards[0]!.counters.get(COUNTER.journalGroups)
   }
 
-  /** Where the log is: durable, high watermark, end. */
+  /** The durable offset, the high watermark and the log end offset. */
   get offsets(): number[] {
     const { durableOffset, highWatermark, endOffset } = this.log
     return [durableOffset, highWatermark, endOffset]
@@ -76,14 +77,14 @@ export class World {
     this.apply(configRecord(this.#topic, name, value))
   }
 
-  async until(isSo: () => boolean): Promise<void> {
-    for (let ticks = 0; !isSo(); ticks++) {
-      expect(ticks, 'it comes to pass').toBeLessThan(1000)
+  async until(condition: () => boolean): Promise<void> {
+    for (let ticks = 0; !condition(); ticks++) {
+      expect(ticks, 'the condition becomes true').toBeLessThan(1000)
       await this.node.tick()
     }
   }
 
-  /** Of the segment files, in order. */
+  /** The values in the segment files, in order. */
   values(): string[] {
     const { disk } = this.node
     const paths = [...disk.names.keys()].filter((path) => /\/t-0\/\d{20}\.log$/.test(path)).sort()

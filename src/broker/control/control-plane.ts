@@ -1,15 +1,16 @@
-// The control plane of one node: its copy of the cluster's metadata, and the controller while this node leads the quorum. Owned by
-// the control thread.
+// The control plane of one node: its copy of the cluster's metadata and, while this node leads the quorum, the active
+// controller. Owner: the control thread.
 //
-// The quorum hands over what is committed: it is applied to `image`, then handed to `onBatch` for the other threads.
+// The quorum delivers committed batches. Each is applied to `image`, and then passed to `onBatch` for the other threads.
 //
-// A command is decided at once, against everything decided before it; its records go to the log; when they are committed and
-// applied, the command is answered. So whoever has an answer finds its effect in this thread's image. A command that changes many
-// partitions is decided a part a turn of the loop, and others wait for it: heartbeats and votes go on meanwhile.
+// A command is decided at once, against the state that all earlier commands left. Its records go to the metadata log, and the
+// command resolves when they are committed and applied. So a caller finds the effect of its command in this thread's image. A
+// command that changes many partitions is decided in parts, one part for each turn of the event loop. Other commands wait for
+// it, while heartbeats and votes go on.
 //
-// Invariants: answers come in the order of the commands, but producer ids wait for their mark. A controller lives for one term: when
-//             another node leads, what it had decided beyond what is committed goes with it. After `failed` no command is answered,
-//             only rejected.
+// Invariants: commands resolve in order, except that an allocation of producer ids also waits for its mark. A controller lives
+//             for one term: its uncommitted decisions are dropped when another node leads. After `failed` every command
+//             rejects.
 
 import type { CommandOf, CommandType, ResultOf } from '../../controller/commands.ts'
 import { Controller } from '../../controller/controller.ts'
@@ -33,13 +34,13 @@ import type { RecoveredMetadata } from '../../raft/store/recovery.ts'
 import type { AnyMetadataRecord } from '../../wire/metadata-record.ts'
 import { ProducerIdMark } from '../directories/producer-id-mark.ts'
 import { hasRescueNote, removeRescueNote } from '../directories/rescue-note.ts'
-import { needsJudging, outlineOf, requireServed } from '../metadata-guard.ts'
+import { needsValidation, outlineOf, requireSupported } from '../metadata-guard.ts'
 import { UncleanElections } from '../unclean-elections.ts'
 import { firstRecords } from './first-records.ts'
 
-/** An active controller of a cluster looks so often at least whether this thread has stood still, and for how long. */
-const PULSE_MS = 1000
-const STANDSTILL_MS = 500
+/** The active controller of a cluster checks at least this often whether this thread has stalled, and for how long. */
+const STALL_CHECK_MS = 1000
+const STALL_MS = 500
 
 export interface ControlPlaneOptions {
   readonly env: Env
@@ -48,55 +49,55 @@ export interface ControlPlaneOptions {
   readonly directoryId: Uuid
   readonly clusterId: string
   readonly crc32c: Crc32c
-  /** The quorum knows kraft.version. */
+  /** kraft.version comes from the quorum. */
   readonly settings: Omit<ControllerSettings, 'kraftVersion'>
-  /** The node's settings, for metadata-guard.ts. Not given: only features are judged. */
-  readonly judged?: JudgedSettings
-  /** Null: the node is a quorum of its own. */
+  /** The node's settings, for metadata-guard.ts. If omitted, only features are validated. */
+  readonly guardedSettings?: JudgedSettings
+  /** Null for a single node, which is its own quorum. */
   readonly cluster?: ClusterPlace | null
-  /** Not given: over sockets. */
+  /** If omitted, the quorum connects over sockets. */
   readonly connect?: ConnectToPeer
   readonly times?: QuorumTimes
   readonly segmentBytesMax?: number
   readonly snapshotLogBytes?: number
-  /** Makes snapshots on another thread. Not given: on this one, in small steps. */
+  /** Writes a snapshot on another thread. If omitted, snapshots are written on this thread, in small steps. */
   readonly makeSnapshot?: (task: SnapshotTask) => Promise<boolean>
-  /** Something for the node's log. It may come often. */
-  readonly onProblem?: (what: string) => void
-  /** Told by the active controller: some records may be lost. */
-  readonly onUncleanElection?: (what: string) => void
-  /** Every batch committed after `start` resolved, in order; the image has it already. */
+  /** Receives a warning for the node's log. It may be called often. */
+  readonly onProblem?: (message: string) => void
+  /** Called on the active controller after an unclean election, which may have lost records. */
+  readonly onUncleanElection?: (message: string) => void
+  /** Receives, in order, every batch that is committed after `start` has resolved. The image has already applied it. */
   readonly onBatch?: (batch: MetadataBatch, image: MetadataImage) => void
-  /** Who leads the quorum, as far as this node knows. */
+  /** Receives the quorum's leader, as far as this node knows it. */
   readonly onLeader?: (leader: QuorumLeader) => void
 }
 
 interface Term {
   readonly epoch: number
   readonly controller: Controller
-  /** Settles when the command that is decided in parts is decided. Null while there is none. */
+  /** Settles when the last part of a long command is decided. Null while there is no such command. */
   deciding: Promise<void> | null
 }
 
 export class ControlPlane {
-  /** As of the last committed record. */
+  /** The metadata as of the last committed record. */
   readonly image = new MetadataImage()
   readonly #options: ControlPlaneOptions
-  /** Topics whose deletion came by until `forgetDeletions`. */
+  /** The topics whose deletion was applied before `forgetDeletions`. */
   readonly deletedTopics: ReadonlySet<Uuid>
   #deleted: Set<Uuid> | null
   #quorum: QuorumDriver | null = null
   #leader: QuorumLeader = { epoch: -1, leaderId: NO_BROKER, endpoints: [] }
-  /** Of a leader, as far as this node has heard of them. */
+  /** The number of quorum leader elections that this node has seen. */
   electionCount = 0
   readonly uncleanElections: UncleanElections
-  /** Null while another node leads, or nobody does. */
+  /** Null unless this node is the active controller. */
   #term: Term | null = null
-  /** Rings when the controller has something to do by itself. */
+  /** Fires at the controller's next deadline. */
   readonly #alarm: Alarm
-  /** It should ring by then. */
+  /** The time at which the alarm is due. */
   #dueMs = Number.POSITIVE_INFINITY
-  /** For a cluster that has none. */
+  /** The bootstrap records, for a cluster whose metadata log is still empty. */
   #firstRecords: readonly AnyMetadataRecord[] = []
   /** Null on a node that is no controller. */
   #producerIds: ProducerIdMark | null = null
@@ -104,7 +105,7 @@ export class ControlPlane {
   #hasStarted = false
   /** Resolves when the image first has all that the quorum has committed, and this node may run on it. Never rejects. */
   readonly current: Promise<void>
-  /** Null when it has resolved. */
+  /** Null once `current` has resolved. */
   #resolveCurrent: (() => void) | null = null
 
   private constructor(options: ControlPlaneOptions) {
@@ -118,7 +119,10 @@ export class ControlPlane {
     })
   }
 
-  /** A quorum of one has all its metadata then, and leads. Any other node has what was committed when it stopped, and follows. */
+  /**
+   * When this resolves, a quorum of one has all its metadata and leads. Any other node has the records that were committed when
+   * it stopped, and follows.
+   */
   static async start(options: ControlPlaneOptions): Promise<ControlPlane> {
     const { nodeId, directoryId, cluster = null } = options
     const plane = new ControlPlane(options)
@@ -130,7 +134,7 @@ export class ControlPlane {
       onCurrent: () => plane.#onCurrent(),
       onCommitted: (batch) => {
         plane.image.apply(batch)
-        if (needsJudging(batch)) plane.#judge()
+        if (needsValidation(batch)) plane.#validate()
         plane.#onApplied(batch)
       },
       onSnapshot: (snapshot) => plane.#takeSnapshot(snapshot),
@@ -138,7 +142,7 @@ export class ControlPlane {
     })
     try {
       plane.#quorum = quorum
-      await plane.#takeOffice()
+      await plane.#activate()
     } catch (error) {
       await quorum.close()
       throw error
@@ -148,7 +152,7 @@ export class ControlPlane {
     return plane
   }
 
-  /** Of the quorum's leader. */
+  /** The leader epoch of the quorum. */
   get epoch(): number {
     return this.#leader.epoch
   }
@@ -168,23 +172,23 @@ export class ControlPlane {
     return this.quorum.failed
   }
 
-  /** Rejects if the log failed, or with a NotLeaderError; a refusal is an answer. */
+  /** Rejects if the metadata log has failed, or with a NotLeaderError. An error of the command itself is part of the result. */
   async submit<Type extends CommandType>(type: Type, command: CommandOf<Type>): Promise<ResultOf<Type>> {
     let term = this.#term
     for (; term !== null && term.deciding !== null; term = this.#term) await term.deciding.catch(() => undefined)
     if (term === null) throw new NotLeaderError('this node is not the active controller')
     if (type !== 'allocate-producer-ids') return this.#execute(term, type, command)
-    const answer = await this.#execute(term, type, command)
+    const result = await this.#execute(term, type, command)
     await this.#markProducerIds()
-    return answer
+    return result
   }
 
-  /** Nothing is judged by `deletedTopics` any more: it grows no longer. */
+  /** Stops adding to `deletedTopics`, which only the start needs. */
   forgetDeletions(): void {
     this.#deleted = null
   }
 
-  /** Waits for what was submitted. Who leads hands over. */
+  /** Waits for the submitted commands. A leader resigns, and hands over to another voter. */
   async close(): Promise<void> {
     this.#alarm.clear()
     await this.#quorum?.close()
@@ -201,12 +205,12 @@ export class ControlPlane {
   }
 
   async #onRecovered(recovered: RecoveredMetadata): Promise<void> {
-    const { env, logDirectory, nodeId, crc32c, cluster = null, judged = null } = this.#options
+    const { env, logDirectory, nodeId, crc32c, cluster = null, guardedSettings = null } = this.#options
     const outline = outlineOf(recovered)
     // The only voter has all the metadata that there is.
     const { voterIds } = recovered
     const isOnlyVoter = voterIds === null ? cluster?.isSoleController : voterIds.length === 1 && voterIds[0] === nodeId
-    if (cluster === null || isOnlyVoter) requireServed(outline, judged)
+    if (cluster === null || isOnlyVoter) requireSupported(outline, guardedSettings)
     // In a cluster the log may yet be truncated, so only a snapshot proves that the metadata has begun.
     const hasBegun = cluster === null ? outline.features.size > 0 : recovered.snapshot !== null
     if (!hasBegun) this.#firstRecords = await firstRecords(env.disk, logDirectory, crc32c)
@@ -215,23 +219,25 @@ export class ControlPlane {
     this.#isRescued = await hasRescueNote(env.disk, logDirectory)
   }
 
-  /** Never rejects: producers get their ids although the mark could not be stored. */
+  /** Never rejects: producers get their ids even if the mark cannot be stored. */
   async #markProducerIds(): Promise<void> {
     await this.#producerIds?.raise(this.image.nextProducerId).catch((error: Error) => {
-      this.#options.onProblem?.(`the allocated producer ids could not be noted beside the metadata: ${error.message}`)
+      this.#options.onProblem?.(
+        `the allocated producer ids could not be stored beside the metadata log: ${error.message}`,
+      )
     })
   }
 
   #onCurrent(): void {
     const resolve = this.#resolveCurrent
     this.#resolveCurrent = null
-    this.#judge()
+    this.#validate()
     resolve?.()
   }
 
   /** Throws before the other threads get metadata that this node must not run on. */
-  #judge(): void {
-    if (this.#resolveCurrent === null) requireServed(this.image, this.#options.judged ?? null)
+  #validate(): void {
+    if (this.#resolveCurrent === null) requireSupported(this.image, this.#options.guardedSettings ?? null)
   }
 
   #onApplied(batch: MetadataBatch): void {
@@ -240,17 +246,20 @@ export class ControlPlane {
     }
     if (!this.#hasStarted) return
     if (this.image.nextProducerId > (this.#producerIds?.value ?? Number.POSITIVE_INFINITY)) this.#markProducerIds()
-    this.uncleanElections.take(batch, this.image, this.isActive)
+    this.uncleanElections.onBatch(batch, this.image, this.isActive)
     this.#options.onBatch?.(batch, this.image)
   }
 
-  /** The other threads get what is different. While clients are served, it is a part a turn. */
+  /**
+   * Passes the difference between image and snapshot to the other threads. While clients are served, it passes one part for
+   * each turn.
+   */
   #takeSnapshot(snapshot: MetadataSnapshot): Promise<void> | undefined {
     const batches = takeSnapshot(this.image, snapshot)
     const applyInTurns = async () => {
       for (const batch of batches) {
         // The last part brings the kept records, which are in no batch.
-        if (!batch.isPart || needsJudging(batch)) this.#judge()
+        if (!batch.isPart || needsValidation(batch)) this.#validate()
         this.#onApplied(batch)
         await nextTurn()
       }
@@ -266,11 +275,11 @@ export class ControlPlane {
     this.#term = null
     this.#alarm.clear()
     this.#options.onLeader?.(leader)
-    if (this.#quorum !== null) this.#takeOffice().catch(() => undefined)
+    if (this.#quorum !== null) this.#activate().catch(() => undefined)
   }
 
-  /** If this node leads: it decides from now on, and gives a new cluster its first records. */
-  async #takeOffice(): Promise<void> {
+  /** If this node leads, makes it the active controller, and writes the bootstrap records of a new cluster. */
+  async #activate(): Promise<void> {
     const { nodeId, env, logDirectory } = this.#options
     const { epoch, leaderId } = this.#leader
     if (leaderId !== nodeId) return
@@ -291,7 +300,7 @@ export class ControlPlane {
     const { quorum } = this
     return {
       ...this.#options.settings,
-      // It may rise within a term.
+      // kraft.version may rise within a term.
       get kraftVersion() {
         return quorum.kraftVersion
       },
@@ -301,10 +310,10 @@ export class ControlPlane {
   async #execute<Type extends CommandType>(term: Term, type: Type, command: CommandOf<Type>): Promise<ResultOf<Type>> {
     const { controller, epoch } = term
     const { records, answer } = controller.execute(type, command, this.#options.env.clock.nowMs())
-    // Without records too: what the answer rests on may be on its way to the disk.
+    // This also waits if there are no records, because the result may depend on records that are not committed yet.
     const committed = this.quorum.append(epoch, records)
     if (controller.isUnfinished) {
-      await Promise.all([committed, this.#decideRest(term)])
+      await Promise.all([committed, this.#decideRemaining(term)])
       await this.quorum.append(epoch, [])
     } else {
       this.#expire()
@@ -314,13 +323,13 @@ export class ControlPlane {
   }
 
   /** Resolves when the last command is decided, or the term has ended. */
-  #decideRest(term: Term): Promise<void> {
+  #decideRemaining(term: Term): Promise<void> {
     const { controller, epoch } = term
     const decide = async () => {
       try {
         while (controller.isUnfinished && this.#term === term) {
           await nextTurn()
-          // Whoever waits for all of it learns that the term has ended.
+          // If the term has ended, the caller learns that from its final append.
           this.quorum.append(epoch, controller.goOn()).catch(() => undefined)
         }
       } finally {
@@ -332,29 +341,29 @@ export class ControlPlane {
     return term.deciding
   }
 
-  /** Has the controller do what is due by itself, one thing a turn: it fences a broker that was not heard of. */
+  /** Runs the controller's timeouts, such as fencing a broker whose session has expired. It handles one for each turn. */
   #expire(): void {
     const term = this.#term
     if (term === null || term.deciding !== null) return
     const { controller, epoch } = term
     const nowMs = this.#options.env.clock.nowMs()
-    // A controller that was slow, or stopped for a while, must not fence those that are well.
+    // A controller that has stalled must not fence healthy brokers for it.
     const lateMs = nowMs - this.#dueMs
-    if (lateMs > STANDSTILL_MS) controller.sessions.prolong(lateMs, nowMs)
+    if (lateMs > STALL_MS) controller.sessions.prolong(lateMs, nowMs)
     this.#dueMs = Number.POSITIVE_INFINITY
     const records = controller.expire(nowMs)
-    // If this term ends first, the next has deadlines of its own.
+    // If this term ends first, the next controller sets its own deadlines.
     if (records.length > 0) this.quorum.append(epoch, records).catch(() => undefined)
     if (controller.isUnfinished) {
       this.#dueMs = nowMs
-      this.#decideRest(term).catch(() => undefined)
+      this.#decideRemaining(term).catch(() => undefined)
       return
     }
     const waitMs = records.length > 0 ? 0 : Math.ceil(controller.nextDeadlineMs() - nowMs)
-    // A node that is alone has no deadline.
+    // A single node has no deadline.
     if (waitMs === Number.POSITIVE_INFINITY) return
-    const pauseMs = Math.min(Math.max(1, waitMs), PULSE_MS)
-    this.#dueMs = nowMs + pauseMs
+    const delayMs = Math.min(Math.max(1, waitMs), STALL_CHECK_MS)
+    this.#dueMs = nowMs + delayMs
     this.#alarm.set(this.#dueMs)
   }
 }

@@ -1,6 +1,6 @@
-// Requests from this broker to the active controller, wherever that is now.
+// Sends requests from this node to the active controller, wherever that is at the moment.
 //
-// Owner: the control thread. A request is sent again after NOT_CONTROLLER, and when its connection ends. So it may be carried out
+// Owner: the control thread. A request is retried after NOT_CONTROLLER, and when its connection closes. So it may be executed
 // twice, as with Apache Kafka's brokers.
 import { type BareRequest, unwrapAnswer, wrapRequest } from '../../api/envelope.ts'
 import type { ClientApi } from '../../client/apis.ts'
@@ -12,9 +12,9 @@ import { envelopeApi } from '../../wire/generated/58-envelope.ts'
 import type { ActiveController } from '../active-controller.ts'
 import type { NodeConnector } from '../node-connector.ts'
 
-const RETRY_MS = 50
+const RETRY_BACKOFF_MS = 50
 
-/** No active controller has answered in time. */
+/** No active controller has responded in time. */
 export class NoControllerError extends Error {
   override name = 'NoControllerError'
 }
@@ -24,9 +24,9 @@ export interface ControllerChannelOptions {
   readonly controller: ActiveController
   readonly connect: NodeConnector['connect']
   readonly nodeId: number
-  /** How long one try waits for its answer. */
+  /** How long one attempt waits for its response. */
   readonly answerMs: number
-  /** How long new tries are made; 0: there is one. */
+  /** How long a request is retried. With 0 there is one attempt. */
   readonly triesMs: number
 }
 
@@ -37,7 +37,7 @@ export class ControllerChannel {
 
   constructor(options: ControllerChannelOptions) {
     this.#options = options
-    // The last one may have stopped without a word: what waits for its answer asks the next.
+    // The previous controller may have died silently, so requests in flight are retried at the new one.
     options.controller.onChange(() => this.#drop())
   }
 
@@ -46,44 +46,47 @@ export class ControllerChannel {
     api: ClientApi<Request, Response>,
     request: Request,
   ): Promise<Response> {
-    return this.#ask((client) => client.request(api, request))
+    return this.#send((client) => client.request(api, request))
   }
 
-  /** A client's request, as it came. Resolves to the answer's body. Rejects as `request`, or if the controller does not take it. */
+  /**
+   * Forwards a client's request in an Envelope (KIP-590), and resolves to the body of the response. Rejects as `request` does,
+   * or if the controller rejects the envelope.
+   */
   async forward(request: BareRequest): Promise<Uint8Array> {
     const wrapped = wrapRequest(request)
-    const { errorCode, responseData } = await this.#ask((client) => client.request(envelopeApi, wrapped))
-    if (responseData === null) throw new Error(`the controller does not take the request: ${errorName(errorCode)}`)
+    const { errorCode, responseData } = await this.#send((client) => client.request(envelopeApi, wrapped))
+    if (responseData === null) throw new Error(`the controller rejects the forwarded request: ${errorName(errorCode)}`)
     return unwrapAnswer(responseData, request.apiKey, request.apiVersion)
   }
 
-  /** What is under way rejects. */
+  /** Rejects the requests in flight. */
   close(): void {
     this.#isClosed = true
     this.#drop()
   }
 
-  async #ask<Response extends { errorCode: number }>(ask: (client: Client) => Promise<Response>): Promise<Response> {
+  async #send<Response extends { errorCode: number }>(send: (client: Client) => Promise<Response>): Promise<Response> {
     const { clock, triesMs } = this.#options
     const deadlineMs = clock.nowMs() + triesMs
     for (;;) {
       const connecting = this.#connect()
-      let why = 'none is known'
+      let reason = 'none is known'
       try {
-        const answer = connecting === null ? null : await ask(await connecting)
-        if (answer !== null && answer.errorCode !== ErrorCode.NotController) return answer
-        if (answer !== null) why = 'the last one is active no more'
+        const response = connecting === null ? null : await send(await connecting)
+        if (response !== null && response.errorCode !== ErrorCode.NotController) return response
+        if (response !== null) reason = 'the last one is no longer active'
       } catch (error) {
         if (!(error instanceof ConnectionError)) throw error
-        why = error.message
+        reason = error.message
         if (this.#client === connecting) this.#drop()
       }
-      if (this.#isClosed || clock.nowMs() >= deadlineMs) throw new NoControllerError(`no active controller: ${why}`)
-      await clock.sleep(RETRY_MS)
+      if (this.#isClosed || clock.nowMs() >= deadlineMs) throw new NoControllerError(`no active controller: ${reason}`)
+      await clock.sleep(RETRY_BACKOFF_MS)
     }
   }
 
-  /** To the controller that is active now; null if none is known. */
+  /** Returns the connection to the active controller, or null if none is known. */
   #connect(): Promise<Client> | null {
     const { controller, connect, nodeId, answerMs } = this.#options
     const { address } = controller

@@ -1,4 +1,5 @@
-// Has the metadata name this controller: where it listens, and which features it supports. Tools find the active controller by it.
+// Registers this controller's listeners and supported features in the metadata (KIP-919). Tools find the active controller that
+// way.
 //
 // Owner: the control thread.
 import type { Clock } from '../../lib/env.ts'
@@ -10,45 +11,45 @@ import {
 } from '../../wire/generated/70-controller-registration.ts'
 import type { ControllerChannel } from './controller-channel.ts'
 
-const RETRY_MS = 1000
+const RETRY_BACKOFF_MS = 1000
 
 export interface ControllerRegistrarOptions {
   readonly clock: Clock
   readonly image: MetadataImage
   readonly channel: ControllerChannel
   readonly registration: ControllerRegistrationRequest
-  /** Something for the node's log. It may come often. */
-  readonly onProblem: (what: string) => void
+  /** Receives a warning for the node's log. It may be called often. */
+  readonly onProblem: (message: string) => void
 }
 
 export class ControllerRegistrar {
   readonly #options: ControllerRegistrarOptions
-  #isAsking = false
+  #isInFlight = false
   #isClosed = false
 
   constructor(options: ControllerRegistrarOptions) {
     this.#options = options
-    options.image.listen({ batchApplied: () => this.#look() })
-    this.#look()
+    options.image.listen({ batchApplied: () => this.#registerIfNeeded() })
+    this.#registerIfNeeded()
   }
 
   close(): void {
     this.#isClosed = true
   }
 
-  #look(): void {
+  #registerIfNeeded(): void {
     const { image, registration, clock, onProblem } = this.#options
     const { controllerId, incarnationId } = registration
     const isRegistered = image.controllers.get(controllerId)?.incarnationId === incarnationId
-    if (this.#isAsking || this.#isClosed || isRegistered) return
-    this.#isAsking = true
+    if (this.#isInFlight || this.#isClosed || isRegistered) return
+    this.#isInFlight = true
     this.#register()
       .catch((error: Error) => onProblem(`this controller is not registered: ${error.message}`))
-      // The record comes meanwhile.
-      .then(() => clock.sleep(RETRY_MS))
+      // After a success, the registration record arrives during this backoff.
+      .then(() => clock.sleep(RETRY_BACKOFF_MS))
       .then(() => {
-        this.#isAsking = false
-        this.#look()
+        this.#isInFlight = false
+        this.#registerIfNeeded()
       })
   }
 

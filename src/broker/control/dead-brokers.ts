@@ -1,14 +1,16 @@
-// Finds brokers whose process has ended without a word, so that others lead in their place at once and not when the session is over. A
-// new incarnation of the broker can then register at once, too.
+// Detects brokers whose process has died, so that they are fenced at once instead of after broker.session.timeout.ms. A new
+// incarnation of the broker can then register at once, too.
 //
-// A node that lives always has a connection to the active controller, where it waits for metadata. When the last one of a broker has
-// closed, this node connects to the addresses at which it has reached that process before (reached-brokers.ts). The broker is dead if
-// every one of them refuses: then its machine says that no process is there. Anything else leaves the broker to its session: a connection,
-// which another process on that port may accept; a reset; silence; a broker that was never reached.
+// A live node always has a connection to the active controller, on which it fetches metadata. When a broker's last connection
+// has closed, this node connects to the addresses at which it has reached that process before (reached-brokers.ts). The broker
+// is dead if every one of them refuses the connection, because its host then says that no process listens there. In every other
+// case the session timeout decides: an accepted connection, which may belong to another process on that port; a reset; a
+// timeout; a broker that was never reached.
 //
-// A busy machine closes a dead process's connections some time before its listeners. So this node tries a few times.
+// A busy host closes a dead process's connections some time before its listeners, so the probe is retried a few times.
 //
-// A broker that still starts may not listen yet, and the proxy before a broker may be down. Both keep their connections.
+// A starting broker may not listen yet, and a proxy in front of a broker may be down. In both cases the broker keeps its
+// connections to the controller, and is not probed.
 //
 // Owner: the control thread of a controller.
 import type { Address } from '../../client/connection.ts'
@@ -19,34 +21,34 @@ import type { Log } from '../../observe/log.ts'
 import { NotLeaderError } from '../../raft/proposals.ts'
 import type { ControlPlane } from './control-plane.ts'
 
-/** Brokers find a new controller within so long. */
-const RETURN_MS = 300
-const TRIES_MAX = 5
-const TRIED_AGAIN_MS = 100
+/** The time within which brokers connect to a new active controller. */
+const RECONNECT_MS = 300
+const ATTEMPTS_MAX = 5
+const RETRY_BACKOFF_MS = 100
 
 export interface DeadBrokersOptions {
   readonly clock: Clock
-  /** This node's: it lives. */
+  /** The id of this node, which is never probed. */
   readonly nodeId: number
   /** Null while the node starts. */
   readonly plane: () => Pick<ControlPlane, 'image' | 'isActive' | 'submit'> | null
-  /** This node has connected to the broker's current process at these. */
+  /** The addresses at which this node has connected to the broker's current process. */
   readonly reachedAt: (broker: BrokerImage) => readonly Address[]
-  /** Whether the machine at the address says that no process listens there. */
+  /** Whether the host refuses connections to the address, so that no process listens there. */
   readonly isRefused: (address: Address) => Promise<boolean>
   readonly log: Log
 }
 
 export class DeadBrokers {
   readonly #options: DeadBrokersOptions
-  /** Open connections of each node. */
+  /** The number of open connections of each node. */
   readonly #connections = new Map<number, number>()
 
   constructor(options: DeadBrokersOptions) {
     this.#options = options
   }
 
-  /** A client has connected, and said its id. Anybody can take a broker's: then that one is left to its session. */
+  /** A connection has sent its client id. Any client can use a broker's id; the session timeout then decides about that broker. */
   opened(clientId: string): void {
     const nodeId = nodeOf(clientId)
     if (nodeId !== null) this.#connections.set(nodeId, (this.#connections.get(nodeId) ?? 0) + 1)
@@ -59,26 +61,26 @@ export class DeadBrokers {
     if (left > 0) this.#connections.set(nodeId, left)
     else {
       this.#connections.delete(nodeId)
-      this.#look(nodeId)
+      this.#probe(nodeId)
     }
   }
 
   /**
-   * This node is the active controller from now on. Its predecessor may have lost the office because its process has ended, so that is
-   * looked at first. Other brokers may have died meanwhile.
+   * Called when this node becomes the active controller. Its predecessor may have lost the leadership by dying, so it is probed
+   * first. Other brokers may have died in the meantime.
    */
   async takeOffice(predecessor: number): Promise<void> {
     const { clock, plane } = this.#options
-    // The plane decides from this turn on.
+    // The control plane accepts commands from the next turn on.
     await nextTurn()
-    this.#look(predecessor)
-    await clock.sleep(RETURN_MS)
-    for (const { id, fenced } of plane()?.image.brokers.all() ?? []) if (!fenced) this.#look(id)
+    this.#probe(predecessor)
+    await clock.sleep(RECONNECT_MS)
+    for (const { id, fenced } of plane()?.image.brokers.all() ?? []) if (!fenced) this.#probe(id)
   }
 
-  #look(brokerId: number): void {
+  #probe(brokerId: number): void {
     this.#fenceIfDead(brokerId).catch((error) => {
-      // The next controller looks for itself.
+      // The next active controller probes the broker itself.
       if (!(error instanceof NotLeaderError))
         this.#options.log.warn({ err: error }, 'a dead broker could not be fenced')
     })
@@ -93,18 +95,19 @@ export class DeadBrokers {
     const addresses = reachedAt(broker)
     if (addresses.length === 0) return
     const isDead = async () => !(await Promise.all(addresses.map(isRefused))).includes(false)
-    for (let tries = 1; !(await isDead()); tries++) {
-      if (tries === TRIES_MAX || !isGone()) return
-      await clock.sleep(TRIED_AGAIN_MS)
+    for (let attempts = 1; !(await isDead()); attempts++) {
+      if (attempts === ATTEMPTS_MAX || !isGone()) return
+      await clock.sleep(RETRY_BACKOFF_MS)
     }
-    // It may be back meanwhile.
+    // The broker may have reconnected during the probe.
     if (!isGone()) return
-    if (!broker.fenced) log.warn({ brokerId }, 'the process of a broker has ended: others lead in its place')
+    if (!broker.fenced)
+      log.warn({ brokerId }, 'the process of a broker has ended: it is fenced, and its partitions get new leaders')
     await plane.submit('broker-died', { brokerId, brokerEpoch: broker.epoch })
   }
 }
 
-/** Brokers and controllers take their node's id for a client id, also with the words that connections of the quorum have before it. */
+/** Brokers and controllers use their node id as the client id. Connections of the quorum prefix it with `raft-client-`. */
 function nodeOf(clientId: string): number | null {
   const [, id] = /^(?:raft-client-)?(\d{1,10})$/.exec(clientId) ?? []
   return id === undefined ? null : Number(id)

@@ -1,11 +1,11 @@
-// The first records of a cluster whose directories were formatted: `millrace format`, or Apache Kafka's `kafka-storage`.
+// Reads the bootstrap records that `millrace format`, or Apache Kafka's `kafka-storage`, left in a directory.
 import { featuresRefusal } from '../../controller/features.ts'
 import type { Crc32c } from '../../lib/crc32c.ts'
 import type { Disk } from '../../lib/env.ts'
 import { readBootstrapCheckpoint } from '../../raft/store/bootstrap-checkpoint.ts'
 import type { AnyMetadataRecord } from '../../wire/metadata-record.ts'
 
-/** None if nobody has formatted the directory. Throws if this node cannot honour them. */
+/** Resolves to no records if the directory was not formatted by either. Rejects if this node does not support their features. */
 export async function firstRecords(
   disk: Disk,
   logDirectory: string,
@@ -15,8 +15,8 @@ export async function firstRecords(
   const levels = records.flatMap((record) =>
     record.type === 'FeatureLevelRecord' ? [[record.name, record.featureLevel] as const] : [],
   )
-  // Before they are in the log, where they would stay.
-  const refusal = featuresRefusal(new Map(levels))
-  if (refusal !== null) throw new Error(refusal)
+  // The features are validated before they enter the log, where they would stay.
+  const problem = featuresRefusal(new Map(levels))
+  if (problem !== null) throw new Error(problem)
   return records
 }

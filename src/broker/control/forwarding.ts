@@ -1,4 +1,5 @@
-// What clients ask of this broker, and only the active controller can do: it goes there and comes back as it is.
+// Sends the active controller the work that only it can do: forwarded admin requests (KIP-590), auto-created topics and
+// producer ids.
 //
 // Owner: the control thread.
 
@@ -18,8 +19,8 @@ import { type ControllerChannel, NoControllerError } from './controller-channel.
 
 const CREATION_MS_MAX = 10_000
 const PRODUCER_IDS_MS_MAX = 2000
-/** What a controller's answer about topics may decode to. */
-const ANSWER_BYTES_MAX = 32 << 20
+/** The limit on the decoded size of a CreateTopics response. */
+const RESPONSE_BYTES_MAX = 32 << 20
 
 export interface ForwardingOptions {
   readonly clock: Clock
@@ -36,21 +37,21 @@ export class Forwarding {
     this.#options = options
   }
 
-  /** Resolves to the answer's body. Rejects if no controller takes the request. */
+  /** Resolves to the body of the response. Rejects if no controller accepts the request. */
   answer(request: BareRequest): Promise<Uint8Array> {
     return this.#options.channel.forward(request)
   }
 
-  /** Resolves to where the committed metadata ends now, or to 0 if no controller tells. Never rejects. */
+  /** Resolves to the high watermark of the metadata log, or to 0 if no controller responds. Never rejects. */
   committedEnd(): Promise<number> {
-    const asked = [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: METADATA_PARTITION }] }]
-    return this.#options.channel.request(describeQuorum, { topics: asked }).then(
+    const metadataLog = [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: METADATA_PARTITION }] }]
+    return this.#options.channel.request(describeQuorum, { topics: metadataLog }).then(
       ({ topics }) => topics[0]?.partitions[0]?.highWatermark ?? 0,
       () => 0,
     )
   }
 
-  /** Has topics made that a client asked for, with this broker's defaults. Returns the errors of those that are not there then. */
+  /** Auto-creates topics for a client, with this broker's defaults. Resolves to the errors of the topics that still do not exist. */
   async createTopics(names: readonly string[], caller: Caller): Promise<Map<string, ErrorCode>> {
     const apiVersion = createTopics.maxVersion
     const writer = new Writer()
@@ -58,23 +59,23 @@ export class Forwarding {
     createTopics.write(writer, apiVersion, { topics, timeoutMs: CREATION_MS_MAX, validateOnly: false })
     const errors = new Map<string, ErrorCode>()
     try {
-      const answer = await this.answer({ apiKey: createTopics.key, apiVersion, caller, body: writer.written() })
+      const body = await this.answer({ apiKey: createTopics.key, apiVersion, caller, body: writer.written() })
       const reader = new Reader()
-      const view = new DataView(answer.buffer, answer.byteOffset, answer.length)
-      reader.reset(answer, view, 0, answer.length, ANSWER_BYTES_MAX)
+      const view = new DataView(body.buffer, body.byteOffset, body.length)
+      reader.reset(body, view, 0, body.length, RESPONSE_BYTES_MAX)
       for (const { name, errorCode } of createTopics.read(reader, apiVersion).topics) {
-        const isThere = errorCode === ErrorCode.None || errorCode === ErrorCode.TopicAlreadyExists
-        if (name !== null && !isThere) errors.set(name, errorCode as ErrorCode)
+        const exists = errorCode === ErrorCode.None || errorCode === ErrorCode.TopicAlreadyExists
+        if (name !== null && !exists) errors.set(name, errorCode as ErrorCode)
       }
     } catch (error) {
       if (!(error instanceof NoControllerError)) throw error
-      // Clients try again after this one.
+      // Clients retry after this error.
       for (const name of names) errors.set(name, ErrorCode.LeaderNotAvailable)
     }
     return errors
   }
 
-  /** A producer may ask any broker. So one that cannot reach the controller says so soon. */
+  /** A producer can use any broker, so a broker that cannot reach the controller fails fast. */
   allocateProducerIds: Allocate = async () => {
     const { clock, channel, settings, brokerEpoch } = this.#options
     const request = { brokerId: settings['node.id'], brokerEpoch: brokerEpoch() }
@@ -82,10 +83,10 @@ export class Forwarding {
       if (error instanceof NoControllerError) return null
       throw error
     })
-    const answer = await Promise.race([allocated, clock.sleep(PRODUCER_IDS_MS_MAX).then(() => null)])
-    const error = (answer === null ? ErrorCode.CoordinatorNotAvailable : answer.errorCode) as ErrorCode
-    if (answer === null || error !== ErrorCode.None) return { refusal: { error, message: errorName(error) } }
-    return { refusal: null, first: answer.producerIdStart, count: answer.producerIdLen }
+    const response = await Promise.race([allocated, clock.sleep(PRODUCER_IDS_MS_MAX).then(() => null)])
+    const error = (response === null ? ErrorCode.CoordinatorNotAvailable : response.errorCode) as ErrorCode
+    if (response === null || error !== ErrorCode.None) return { refusal: { error, message: errorName(error) } }
+    return { refusal: null, first: response.producerIdStart, count: response.producerIdLen }
   }
 
   #newTopic(name: string) {
@@ -96,7 +97,7 @@ export class Forwarding {
       numPartitions: internal?.partitionCount ?? settings['num.partitions'],
       replicationFactor: internal?.replicationFactor ?? settings['default.replication.factor'],
       assignments: [],
-      // Apache Kafka's controllers refuse what they do not know.
+      // Apache Kafka's controllers reject configs that they do not know.
       configs: (internal?.configs ?? []).filter((config) => !config.name.startsWith('millrace.')),
     }
   }

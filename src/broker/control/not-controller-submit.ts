@@ -1,5 +1,5 @@
-// How a controller answers another node's own request while it is not the active one: with NOT_CONTROLLER, so that the node asks again
-// elsewhere.
+// Makes a standby controller respond to requests of other nodes with NOT_CONTROLLER, so that they retry at the active
+// controller.
 import type { CommandType, ResultOf } from '../../controller/commands.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { NotLeaderError } from '../../raft/proposals.ts'
@@ -7,8 +7,8 @@ import type { ControlPlane } from './control-plane.ts'
 
 type Submit = ControlPlane['submit']
 
-/** The commands of nodes: they are refused as a whole. Those of clients have a refusal for each thing asked. */
-const OF_NODES: ReadonlySet<CommandType> = new Set<CommandType>([
+/** The commands that nodes send. They have one top-level error, whereas those of clients have an error for each resource. */
+const NODE_COMMANDS: ReadonlySet<CommandType> = new Set<CommandType>([
   'register-broker',
   'heartbeat',
   'register-controller',
@@ -22,7 +22,7 @@ export function notControllerSubmit(submit: Submit): Submit {
     try {
       return await submit(type, command)
     } catch (error) {
-      if (!(error instanceof NotLeaderError) || !OF_NODES.has(type)) throw error
+      if (!(error instanceof NotLeaderError) || !NODE_COMMANDS.has(type)) throw error
       return { refusal: { error: ErrorCode.NotController, message: error.message } } as ResultOf<typeof type>
     }
   }

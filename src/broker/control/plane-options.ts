@@ -1,4 +1,4 @@
-// What the settings say of the metadata quorum, and of what its leader decides by.
+// Translates the node's settings into the options of the metadata quorum and of the controller.
 import type { Settings } from '../../config/settings.ts'
 import { type Uuid, ZERO_UUID } from '../../model/uuid.ts'
 import type { Endpoint } from '../../raft/machine/replicas.ts'
@@ -7,7 +7,7 @@ import type { LogDirectory } from '../../raft/store/log-directory.ts'
 import { advertisedOf, type BoundListener } from '../listeners.ts'
 import type { ControlPlaneOptions } from './control-plane.ts'
 
-/** `controllers`: the listeners that this node has for them. `incarnationId`: of the broker in this process, if there is one. */
+/** `controllers` are this node's controller listeners. `incarnationId` belongs to the broker in this process, if there is one. */
 export function planeOptions(
   settings: Settings,
   { path, nodeId, directoryId, clusterId }: LogDirectory,
@@ -16,7 +16,7 @@ export function planeOptions(
 ): Omit<ControlPlaneOptions, 'env' | 'crc32c'> {
   return {
     ...quorumOptions(settings, controllers),
-    judged: settings,
+    guardedSettings: settings,
     logDirectory: path,
     nodeId,
     directoryId,

@@ -1,7 +1,10 @@
-// Finds another quorum with this cluster's id among the bootstrap servers, while this node is the only voter of its own. That happens if
-// several nodes were formatted with --standalone, or were rescued. Each would acknowledge records that the other never has.
+// Detects a split brain: another quorum with this cluster's id among the bootstrap servers, while this node is the only voter
+// of its own quorum. That happens if several nodes were formatted with --standalone, or were rescued. Each would acknowledge
+// records that the other never gets.
 //
-// A node that starts beside a rival is refused. Of two that run, one ends: the one with fewer voters, or else with the higher node id.
+// A node that starts beside a rival fails to start. If both already run, the one with fewer voters stops, or else the one with
+// the higher node id.
+//
 // Owner: the control thread of a controller.
 import { describeCluster, describeQuorum } from '../../client/apis.ts'
 import type { Address } from '../../client/connection.ts'
@@ -22,12 +25,12 @@ export interface RivalQuorumsOptions {
   readonly clock: Clock
   readonly self: ReplicaKey
   readonly clusterId: string
-  /** These are the bootstrap servers that are not known to be this node. */
+  /** The bootstrap servers, without those that are known to be this node. */
   readonly servers: readonly Address[]
   readonly voters: () => readonly ReplicaKey[]
   readonly connect: ConnectToPeer
-  /** Something for the node's log. It may come often. */
-  readonly onProblem: (what: string) => void
+  /** Receives a warning for the node's log. It may be called often. */
+  readonly onProblem: (message: string) => void
   readonly onFatal: (error: Error) => void
 }
 
@@ -48,7 +51,7 @@ export class RivalQuorums {
   /** Rejects if there is a rival now. Otherwise it keeps looking until this node's quorum has another voter. */
   async start(): Promise<void> {
     const [rival] = await this.#find()
-    if (rival !== undefined) throw this.#refusal(rival)
+    if (rival !== undefined) throw this.#errorOf(rival)
     this.#watch()
   }
 
@@ -69,7 +72,7 @@ export class RivalQuorums {
       await clock.sleep(INTERVAL_MS)
       const rivals = await this.#find()
       const stronger = rivals.find((rival) => this.#yieldsTo(rival))
-      if (stronger !== undefined) return onFatal(this.#refusal(stronger))
+      if (stronger !== undefined) return onFatal(this.#errorOf(stronger))
       for (const rival of rivals) onProblem(`${this.#describe(rival)}: stop it. ${HOW_TO_REJOIN}`)
     }
   }
@@ -86,7 +89,7 @@ export class RivalQuorums {
     return this.#isNeeded ? found.filter((rival) => rival !== null) : []
   }
 
-  /** Only a leader's own response counts, because any other node may remember a leader of long ago. */
+  /** Only a response from the leader itself counts, because any other node may remember a stale leader. */
   async #rivalAt(address: Address): Promise<Rival | null> {
     const { connect, clusterId, self } = this.#options
     const client = await connect(address, 'millrace', TIMEOUT_MS)
@@ -105,7 +108,7 @@ export class RivalQuorums {
     return `node ${leaderId} at ${formatAddress(address)} leads another quorum with the id of this cluster, ${this.#options.clusterId}`
   }
 
-  #refusal(rival: Rival): Error {
+  #errorOf(rival: Rival): Error {
     return new Error(
       `${this.#describe(rival)}, and this node is the only voter of its own. The two cannot be merged, and this node keeps its ` +
         `topics. ${HOW_TO_REJOIN}`,

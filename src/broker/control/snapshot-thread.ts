@@ -1,5 +1,5 @@
-// Makes snapshots of the metadata on a thread of its own, which is there only while it has work: the control thread has heartbeats to
-// send and to answer.
+// Writes metadata snapshots on a separate thread, which exists only while it has work. The control thread must stay free to
+// send and handle heartbeats.
 import { WorkerPool } from '../../lib/worker-pool.ts'
 import type { Log } from '../../observe/log.ts'
 import type { SnapshotTask } from '../../raft/store/make-snapshot.ts'
@@ -11,11 +11,11 @@ export class SnapshotThread {
     this.#threads = new WorkerPool({
       program: '../raft/snapshot-thread-driver.js',
       threadsMax: 1,
-      onDeath: (error) => log.error({ err: error }, 'an idle thread for snapshots has died'),
+      onDeath: (error) => log.error({ err: error }, 'an idle snapshot thread has died'),
     })
   }
 
-  /** For a start: later the control thread has heartbeats to send. */
+  /** Loads the worker pool during the start, because a later load would delay heartbeats. */
   load(): Promise<void> {
     return this.#threads.load()
   }

@@ -1,7 +1,8 @@
-// One run of a broker on its log directories: what it finds of the runs before, and what it leaves for the next.
+// One run of a broker on its log directories: what it learns about earlier runs, and what it leaves for the next.
 //
-// Owner: the control thread. In order: `announce` before others are told of this run; `begin` before a log is opened; `recovered` when all
-// logs are synced; `end` after a clean stop.
+// Owner: the control thread.
+// Order: `announce` before the broker registers, `begin` before a log is opened, `recovered` when all logs are fsynced, `end`
+//        after a clean shutdown.
 import type { Settings } from '../../config/settings.ts'
 import { bootId } from '../../lib/boot-id.ts'
 import type { Clock, Env } from '../../lib/env.ts'
@@ -17,17 +18,17 @@ import { RunRecordKeeper } from './run-record.ts'
 
 export class BrokerRun {
   readonly incarnationId: Uuid
-  /** What it was, and may have lost. Known after `announce`. */
+  /** The previous run, and what it may have lost. Known after `announce`. */
   last: LastRun = UNKNOWN_RUN
   readonly #settings: Pick<Settings, 'node.id' | 'given'>
   readonly #directories: DataDirectories
   readonly #log: Log
   readonly #clock: Clock
-  /** Who was registered before this run; null if nobody was. */
+  /** The incarnation that was registered before this run, or null if there was none. */
   #predecessor: Uuid | null = null
   /** Null before `announce`, and after `end`. */
   #record: RunRecordKeeper | null = null
-  /** How far the wall clock was from the monotonic one at `announce`. */
+  /** The difference between the wall clock and the monotonic clock at `announce`. */
   #clockDistanceMs = 0
 
   constructor(env: Env, settings: Pick<Settings, 'node.id' | 'given'>, directories: DataDirectories, log: Log) {
@@ -57,20 +58,23 @@ export class BrokerRun {
     })
   }
 
-  /** `last.lossMs` by the wall clock as it is now: that is often set soon after a boot, while the node waits for its cluster. */
+  /**
+   * `last.lossMs`, adjusted for steps of the wall clock. That clock is often set soon after a boot, while the node waits for
+   * its cluster.
+   */
   get lossMs(): number {
     const stepMs = this.#clock.wallMs() - this.#clock.nowMs() - this.#clockDistanceMs
     return this.last.lossMs < 0 ? this.last.lossMs : Math.max(0, this.last.lossMs + stepMs)
   }
 
-  /** After each batch, which the image has: until `begin` this run may register. */
+  /** Called after the image has applied each batch. This run's registration may arrive at any time until `begin`. */
   look(image: MetadataImage, records: readonly AnyMetadataRecord[] = []): void {
     const registered = image.brokers.get(this.#directories.metadata.nodeId)?.incarnationId
     if (registered !== undefined && registered !== this.incarnationId) this.#predecessor = registered
-    this.#record?.look(image, records)
+    this.#record?.onMetadata(image, records)
   }
 
-  /** Resolves to how far another broker that was here before us had synced its logs. */
+  /** Resolves to the recovery points of another broker that ran on these directories before, if there was one. */
   async begin(image: MetadataImage): Promise<readonly PartitionOffset[]> {
     const recoveryPoints = await this.#directories.beginRun(this.#predecessor, this.incarnationId)
     await this.#record?.begin(image)
@@ -82,7 +86,7 @@ export class BrokerRun {
     await this.#record?.recovered(image)
   }
 
-  /** If everything acknowledged is in segments, Apache Kafka may be the next one here. */
+  /** Records the clean shutdown. If all acknowledged records are in segments, Apache Kafka can take over the directories. */
   async end(closed: readonly ClosedLogs[], brokerEpoch: number): Promise<void> {
     const record = this.#record
     this.#record = null
@@ -91,8 +95,8 @@ export class BrokerRun {
     if (partitions > 0) {
       this.#log.warn(
         { partitions },
-        'records of so many partitions stay in the journals, for a quick stop: the next start of millrace finds them, but ' +
-          'Apache Kafka would not. With millrace.stop.drains.max=-1 a stop leaves none',
+        'the records of some partitions stay in the journals, for a quick shutdown: the next start of millrace finds them, but ' +
+          'Apache Kafka would not. With millrace.stop.drains.max=-1 a shutdown leaves none',
       )
       await this.#directories.endRunWithJournals(brokerEpoch)
       return

@@ -1,6 +1,7 @@
-// The log directories of this node, as the control thread has them: opened and locked at a start, each with Kafka's
-// checkpoint of log starts. The first holds the broker's own files, and the metadata log unless metadata.log.dir names another
-// directory. Without these there is no broker. Any other may fail, at a start or later, and takes only its own partitions with it.
+// The log directories (log.dirs) of this node, as the control thread sees them. A start opens and locks each, with its log
+// start offset checkpoint. The first holds the broker's own files, and the metadata log unless metadata.log.dir names another
+// directory. The broker cannot run without those. Any other directory may fail, at a start or later, and takes only its
+// partitions offline.
 
 import type { LogDirDescription, LogSize } from '../../api/define-api.ts'
 import { removeOldJournals, syncLastRun } from '../../journal/files.ts'
@@ -46,21 +47,21 @@ import { KnownDirectories, MissingDiskError } from './known-directories.ts'
 
 export interface DataDirectory {
   readonly path: string
-  /** Null: it could not be opened, so nobody knows which partitions are there. */
+  /** Null if the directory could not be opened, so that its partitions are unknown. */
   readonly identity: LogDirectory | null
-  /** This start has formatted it. */
+  /** This start has formatted the directory. */
   readonly isNew: boolean
-  /** Null while it serves. */
+  /** Null while the directory is online. */
   failure: Error | null
   logStarts: LogStartCheckpoint | null
   cleanOffsets: OffsetCheckpoint | null
 }
 
-/** A node that made up an identity of its own, on an empty disk, would be a stranger to the cluster that counts on it. */
+/** A node that formatted an empty disk by itself would get a new identity, unknown to the cluster that relies on it. */
 async function requireFormatted(disk: Disk, path: string): Promise<void> {
   if ((await readLogDirectory(disk, path)) !== null) return
   throw new LogDirectoryError(
-    `${path} has no meta.properties, so it is of no cluster. Is its disk missing? A new node of a cluster needs a formatted ` +
+    `${path} has no meta.properties, so it belongs to no cluster. Is its disk missing? A new node of a cluster needs a formatted ` +
       'directory: `millrace format`',
   )
 }
@@ -71,9 +72,9 @@ export class DataDirectories {
   readonly metadata: LogDirectory
   /** See `directoryOfPartition`. */
   readonly isAlone: boolean
-  /** One that is not the first has failed, and was not known to. */
+  /** Called once for each failed directory other than the first. */
   onLost: (directory: DataDirectory) => void = () => undefined
-  /** The first has failed. */
+  /** Called when the first directory has failed. */
   onFatal: (error: Error) => void = () => undefined
   readonly #disk: Disk
   readonly #known: KnownDirectories
@@ -81,8 +82,8 @@ export class DataDirectories {
   #incarnations: Incarnations | null = null
 
   /**
-   * Rejects if the first or that of the metadata can't be opened, or if any is somebody else's. `isAlone`: a new node may make up its
-   * identity. `metadataLogDir` is the setting.
+   * Rejects if the first directory or the metadata directory cannot be opened, or if any belongs to another node or process.
+   * With `isAlone`, a new node may format its directories itself. `metadataLogDir` is the setting metadata.log.dir.
    */
   static async open(
     env: Env,
@@ -149,18 +150,18 @@ export class DataDirectories {
     this.#unlock = unlock
   }
 
-  /** The path of the first log directory, where the files are that speak for all of them. */
+  /** The path of the first log directory, which holds the files that apply to all of them. */
   get firstPath(): string {
     return this.all[0]!.path
   }
 
-  /** In the order of the shards, '' for one that could not be opened. */
+  /** The directory ids in the order of log.dirs, with '' for a directory that could not be opened. */
   get ids(): Uuid[] {
     return this.all.map(({ identity }) => identity?.directoryId ?? '')
   }
 
-  /** Of those that serve. */
-  get servingIds(): Uuid[] {
+  /** The ids of the online directories. */
+  get onlineIds(): Uuid[] {
     return this.all.flatMap(({ identity, failure }) => (failure === null ? [identity!.directoryId] : []))
   }
 
@@ -168,8 +169,8 @@ export class DataDirectories {
     return this.all[directoryOfShard(shard, this.all.length)]!
   }
 
-  /** What a shard is told of the directories, its own and the others. */
-  ofOne(shard: number, shards: number): ShardDirectories {
+  /** Describes a shard's directory, and the others, for that shard. */
+  describeFor(shard: number, shards: number): ShardDirectories {
     const number = directoryOfShard(shard, this.all.length)
     return {
       ids: this.ids,
@@ -179,12 +180,12 @@ export class DataDirectories {
     }
   }
 
-  /** Records which directories the node has. It is not a part of `open`, so that a start which refuses its metadata writes nothing. */
+  /** Records which directories the node has. It is not part of `open`, so that a start that rejects its metadata writes nothing. */
   storeKnown(): Promise<void> {
     return this.#known.store(this.ids)
   }
 
-  /** Kafka's checkpoints of where partitions begin, and how far they are compacted. */
+  /** Opens Kafka's checkpoint files of log start offsets and of cleaner offsets. */
   async openOffsets(topicIdOf: (topic: string) => string | undefined): Promise<void> {
     await this.each(async (directory) => {
       const { path } = directory
@@ -193,13 +194,13 @@ export class DataDirectories {
     })
   }
 
-  /** Before this run registers as `next`: so a start that comes no further is known as one of ours. */
+  /** Stores `next` before this run registers with it, so that a start that gets no further is still known to be millrace's. */
   async announceRun(next: Uuid): Promise<void> {
     await Incarnations.remember(this.#disk, this.firstPath, next)
     await this.each(({ path }) => announceToLastRun(this.#disk, path, next))
   }
 
-  /** What the last run may have lost. Controllers keep this broker among those that may lead (KIP-966) where that is nothing. */
+  /** Resolves to what the last run may have lost. Where it lost nothing, controllers keep this broker eligible to lead (KIP-966). */
   async lastRun(bootId: string, wallMs: number): Promise<LastRun> {
     const runs: LastRun[] = []
     await this.each(async ({ path }) => {
@@ -208,42 +209,43 @@ export class DataDirectories {
     return lastRunOfAll(runs)
   }
 
-  /** For the next start, if this run does not come to a clean stop. */
+  /** Stores what the next start needs to know after an unclean shutdown. */
   recordRun(record: RunRecord): Promise<void> {
     return this.each(({ path }) => writeRunRecord(this.#disk, path, record))
   }
 
   /**
-   * From now on a stop is unclean, till `endRun` or `endRunWithJournals`. `registered` is the incarnation that the metadata has of
-   * this node, `next` is the incarnation of this run. If another broker was here, our own journals and checkpoints are void: the
-   * promise then resolves to how far that broker had synced its logs. Otherwise it resolves to null.
+   * From now on a shutdown is unclean, until `endRun` or `endRunWithJournals`. `registered` is this node's incarnation in the
+   * metadata, and `next` is the incarnation of this run. If another broker ran here since, millrace's journals and checkpoints
+   * are stale: the promise then resolves to that broker's recovery points. Otherwise it resolves to null.
    */
   async beginRun(registered: Uuid | null, next: Uuid): Promise<readonly PartitionOffset[] | null> {
-    // The first directory speaks for all: another may have missed a run of ours.
+    // The first directory decides for all, because another may have been offline for one of our runs.
     this.#incarnations = await Incarnations.open(this.#disk, this.firstPath, registered)
-    const recoveryPoints = this.#incarnations.isForeign ? await this.#forgetOwnRuns() : null
+    const recoveryPoints = this.#incarnations.isForeign ? await this.#discardJournals() : null
     await this.#incarnations.begin(next)
     await this.each(({ path }) => removeCleanShutdown(this.#disk, path))
     return recoveryPoints
   }
 
-  /** Everything acknowledged is in segments, synced. `ends` are of the shards' logs, in order. */
+  /** Marks a clean shutdown with all acknowledged records fsynced in segments. `ends` has the log end offsets of each shard. */
   async endRun(brokerEpoch: number, ends: readonly (readonly PartitionOffset[])[]): Promise<void> {
     await this.#incarnations?.end()
     await this.each((directory) => {
-      const own = ends.filter((_, shard) => this.ofShard(shard) === directory).flat()
-      return writeCleanShutdown(this.#disk, directory.path, brokerEpoch, own)
+      const endsHere = ends.filter((_, shard) => this.ofShard(shard) === directory).flat()
+      return writeCleanShutdown(this.#disk, directory.path, brokerEpoch, endsHere)
     })
   }
 
-  /** Everything acknowledged is synced, and some of it in journals. */
+  /** Marks a clean shutdown with all acknowledged records fsynced, some of them only in journals. */
   endRunWithJournals(brokerEpoch: number): Promise<void> {
     return this.each(({ path }) => writeCleanStop(this.#disk, path, brokerEpoch))
   }
 
   /**
-   * Every log is recovered, and every shard has its first checkpoint: makes their names durable. What shards have left that
-   * are no more, or have another directory now, has served. Checkpoints go last: a journal without one can't be read.
+   * Called when every log is recovered and every shard has its first checkpoint. Fsyncs the directories, and removes the files
+   * of shards that no longer exist or now have another directory. Checkpoints go last, because a journal cannot be read without
+   * one.
    */
   async onRecovered(shards: number): Promise<void> {
     await this.each(async (directory) => {
@@ -254,22 +256,22 @@ export class DataDirectories {
     await this.#incarnations?.takenOver()
   }
 
-  /** For DescribeLogDirs; `sizes` are of the logs that there are. */
+  /** For DescribeLogDirs. `sizes` covers the logs that exist. */
   describe(topics: TopicsImage, sizes: readonly LogSize[]): Promise<LogDirDescription[]> {
     const contents = partitionsByDirectory(topics, this, sizes)
     return Promise.all(
       this.all.map(async (directory, number) => {
         const { path, failure } = directory
-        const room = failure === null ? await statfs(path).catch(() => null) : null
-        if (room === null) return { path, hasFailed: true, totalBytes: -1, usableBytes: -1, logs: [] }
-        const { blocks, bavail, bsize } = room
+        const space = failure === null ? await statfs(path).catch(() => null) : null
+        if (space === null) return { path, hasFailed: true, totalBytes: -1, usableBytes: -1, logs: [] }
+        const { blocks, bavail, bsize } = space
         const logs = contents[number]!
         return { path, hasFailed: false, totalBytes: blocks * bsize, usableBytes: bavail * bsize, logs }
       }),
     )
   }
 
-  /** Those that serve; any but the first may fail here. */
+  /** Runs `action` on each online directory. A disk error takes any directory but the first offline, and does not reject. */
   async each(action: (directory: DataDirectory, number: number) => Promise<void>): Promise<void> {
     for (const [number, directory] of this.all.entries()) {
       if (directory.failure !== null) continue
@@ -282,7 +284,7 @@ export class DataDirectories {
     }
   }
 
-  /** It has failed: nothing of it is used any more. */
+  /** Takes a failed directory offline. */
   lose(directory: DataDirectory, error: Error): void {
     if (directory === this.all[0]) this.onFatal(error)
     else if (directory.failure === null) {
@@ -295,8 +297,8 @@ export class DataDirectories {
     for (const each of this.#unlock) each()
   }
 
-  /** Rejects if a directory is missing: at its return nobody would know that what we left there is void. */
-  async #forgetOwnRuns(): Promise<PartitionOffset[]> {
+  /** Rejects if a directory is offline: when it came back, nothing would show that its journals are stale. */
+  async #discardJournals(): Promise<PartitionOffset[]> {
     const recoveryPoints: PartitionOffset[] = []
     await this.each(async ({ path }) => {
       await removeOldJournals(this.#disk, path, () => true)
@@ -304,15 +306,15 @@ export class DataDirectories {
     })
     const missing = this.all.find(({ failure }) => failure !== null)
     if (missing !== undefined) {
-      throw new LogDirectoryError(`another broker has run here: its first successor needs ${missing.path} too`)
+      throw new LogDirectoryError(`another broker has run here: the first start after it needs ${missing.path} too`)
     }
     return recoveryPoints
   }
 }
 
 /**
- * What lies in each of the directories, by metadata: a partition has no log before somebody asks for it, and takes nothing
- * then.
+ * Lists the partitions of each directory according to the metadata. A partition has no log until its first request, and its
+ * size is 0 until then.
  */
 export function partitionsByDirectory(
   topics: TopicsImage,

@@ -1,7 +1,7 @@
-// Tells a log directory that is new from one whose disk is missing. Both are empty, and a start may format only the new one.
+// Distinguishes a new log directory from one whose disk is missing. Both are empty, and a start may format only the new one.
 //
-// The first log directory has a file with the ids of all that the node has had. While each of them is there, an empty directory is an
-// added one. Otherwise only `millrace format` formats it.
+// The first log directory has a file with the ids of all directories that the node has had. If all of them are present, an
+// empty directory is a newly added one. Otherwise only `millrace format` formats it.
 //
 // Owner: the control thread, at a start.
 import { type Disk, DiskError } from '../../lib/env.ts'
@@ -21,11 +21,11 @@ export class MissingDiskError extends LogDirectoryError {
 export class KnownDirectories {
   readonly #disk: Disk
   readonly #firstPath: string
-  /** Null if the node has run without the file, so that nobody knows which directories it had. */
+  /** Null if the node has run without the file, so that its earlier directories are unknown. */
   readonly #known: readonly Uuid[] | null
   readonly #formatted: readonly LogDirectory[]
 
-  /** It only reads. `isNewNode`: the node formats its own directories, and has no metadata yet. */
+  /** Writes nothing. `isNewNode` is true if the node formats its directories itself, and has no metadata yet. */
   static async read(disk: Disk, paths: readonly string[], isNewNode: boolean): Promise<KnownDirectories> {
     const formatted: LogDirectory[] = []
     for (const path of paths) {
@@ -76,7 +76,7 @@ export class KnownDirectories {
       await replaceSmallFile(this.#disk, join(this.#firstPath, FILE), `${kept.join('\n')}\n`)
   }
 
-  /** Says why the empty directory may not be new; null if it is. */
+  /** Returns the reason why the empty directory may not be new, or null if it is new. */
   #doubtOf(path: string): string | null {
     const mountPoint = missingMountOf(path)
     if (mountPoint !== null) return `${mountPoint} is in /etc/fstab and not mounted`

@@ -1,10 +1,12 @@
-// Remembers beside the metadata log how far producer ids were allocated, so that an older copy of that log allocates none again. A partition
-// would take the first batch of the id's new producer for a duplicate, acknowledge it and not store it.
+// Stores beside the metadata log how far producer ids were allocated, so that a restored, older copy of that log does not
+// allocate them again. A partition would take the first batch of the id's new producer for a duplicate, and acknowledge it
+// without storing it.
 //
 // Owner: the control thread of a controller. The mark covers ids wherever they are known: in partitions, in the transaction log, or only to
 // a producer that has not written yet.
 //
-// Invariant: the mark is above the metadata's next id only if metadata was lost. See controller/producer-ids.ts for what follows.
+// Invariant: the mark exceeds the metadata's next producer id only if metadata was lost. controller/producer-ids.ts handles
+//            that case.
 import { PRODUCER_ID_GAP } from '../../controller/producer-ids.ts'
 import type { Disk } from '../../lib/env.ts'
 import { readSmallFile, replaceSmallFile } from '../../lib/files.ts'
@@ -14,20 +16,21 @@ import { readCleanShutdown } from '../../storage/checkpoint/clean-shutdown.ts'
 const FILE = 'millrace.producer-ids'
 
 export class ProducerIdMark {
-  /** No id from here on was allocated, as far as this node has heard. */
+  /** The lowest id from which none was allocated, as far as this node knows. */
   value: number
   readonly #disk: Disk
   readonly #path: string
   #stored: number
   #storing: Promise<void> = Promise.resolve()
 
-  /** The metadata log ended at `endOffset` when it was found. */
+  /** `endOffset` is the end of the metadata log as the start found it. */
   static async open(disk: Disk, logDirectory: string, endOffset: number): Promise<ProducerIdMark> {
     const path = join(logDirectory, FILE)
     const text = await readSmallFile(disk, path)
     if (text !== null && /^\d{1,15}\n$/.test(text)) return new ProducerIdMark(disk, path, Number(text))
     const mark = new ProducerIdMark(disk, path, 0)
-    // Apache Kafka and earlier versions leave no mark. The broker epoch of their clean stop is an offset that the log must have.
+    // Apache Kafka and earlier releases leave no mark. The broker epoch of their clean shutdown is an offset that the log must
+    // contain.
     if (text !== null || ((await readCleanShutdown(disk, logDirectory)) ?? -1) >= endOffset)
       mark.value = PRODUCER_ID_GAP
     return mark
@@ -40,7 +43,7 @@ export class ProducerIdMark {
     this.#stored = value
   }
 
-  /** Resolves when the mark is `value` at least, also on disk. After a failure the next call tries again. */
+  /** Resolves when the mark is at least `value`, on disk too. After a failure the next call retries. */
   raise(value: number): Promise<void> {
     this.value = Math.max(this.value, value)
     if (this.value === this.#stored) return Promise.resolve()

@@ -1,5 +1,5 @@
-// A file by which `millrace cluster rescue` tells the controller's next term that the other controllers are lost for good. For what
-// follows from it, see controller/bootstrap.ts.
+// The file with which `millrace cluster rescue` tells the controller's next term that the other controllers are permanently
+// lost. controller/bootstrap.ts acts on it.
 import type { Disk } from '../../lib/env.ts'
 import { replaceSmallFile } from '../../lib/files.ts'
 import { join } from '../../lib/paths.ts'
@@ -14,7 +14,7 @@ export function hasRescueNote(disk: Disk, logDirectory: string): Promise<boolean
   return disk.exists(join(logDirectory, FILE))
 }
 
-/** The first records of the next term are committed. */
+/** Called when the first records of the next term are committed. */
 export async function removeRescueNote(disk: Disk, logDirectory: string): Promise<void> {
   await disk.remove(join(logDirectory, FILE))
   await disk.syncDirectory(logDirectory)

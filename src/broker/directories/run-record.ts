@@ -1,7 +1,8 @@
-// Keeps up to date what the next start must know if this run is killed or loses its power: see storage/recovery/last-run.ts.
+// Maintains the record that the next start needs after a kill or a power cut: see storage/recovery/last-run.ts.
 //
-// Owner: the control thread. In order: `begin` before any log is opened; `recovered` when all that was found is synced. Between them the
-// topics of the last run count as not synced, too.
+// Owner: the control thread.
+// Order: `begin` before any log is opened, `recovered` when all recovered logs are fsynced. In between, the unsynced topics of
+//        the last run still count as unsynced.
 import type { Settings } from '../../config/settings.ts'
 import { effectiveTopicConfig, topicConfigs } from '../../config/topic-configs.ts'
 import { isInternalTopic } from '../../controller/topic-names.ts'
@@ -20,11 +21,11 @@ export interface RunRecordOptions {
   readonly settings: Pick<Settings, 'node.id' | 'given'>
   readonly incarnationId: Uuid
   readonly bootId: string
-  /** Topics of the last run that may not be synced yet. */
+  /** The topics of the last run that may not be fsynced yet. */
   readonly unsyncedTopics: readonly Uuid[]
   /** See `LastRun`. */
   readonly lossMs: number
-  /** Nobody else has replicas, or asks what a run lost: without such topics no record is needed. */
+  /** On a single node no controller asks what a run has lost, so a record is needed only if there are unsynced topics. */
   readonly isAlone: boolean
   readonly store: (record: RunRecord) => Promise<void>
   readonly onFailure: (error: Error) => void
@@ -33,7 +34,7 @@ export interface RunRecordOptions {
 export class RunRecordKeeper {
   readonly #options: RunRecordOptions
   #topics: Set<Uuid>
-  /** Of this run's registration, once the metadata has it. */
+  /** The broker epoch of this run's registration, once the metadata has it. */
   #brokerEpoch = NO_EPOCH
   #isStored = true
   #storing: Promise<void> | null = null
@@ -43,8 +44,8 @@ export class RunRecordKeeper {
     this.#topics = new Set(options.unsyncedTopics)
   }
 
-  /** `image` has the records. What they change is stored behind. */
-  look(image: MetadataImage, records: readonly AnyMetadataRecord[]): void {
+  /** `image` has already applied the records. Changes are stored in the background. */
+  onMetadata(image: MetadataImage, records: readonly AnyMetadataRecord[]): void {
     const { settings, incarnationId, onFailure } = this.#options
     const registered = image.brokers.get(settings['node.id'])
     if (registered?.incarnationId === incarnationId && registered.epoch !== this.#brokerEpoch) {
@@ -56,7 +57,7 @@ export class RunRecordKeeper {
     if (this.#brokerEpoch !== NO_EPOCH) this.#store().catch(onFailure)
   }
 
-  /** From now on this run acknowledges records: nothing may say that it does not. */
+  /** This run acknowledges records from now on, so the stored record must describe this run. */
   begin(image: MetadataImage): Promise<void> {
     for (const topic of image.topics.all()) this.#add(topic, image)
     if (this.#brokerEpoch === NO_EPOCH) this.#isStored = false
@@ -71,7 +72,7 @@ export class RunRecordKeeper {
     return this.#store()
   }
 
-  /** Resolves when nothing is written any more. */
+  /** Resolves when no write is in flight. */
   async settled(): Promise<void> {
     await this.#storing
   }
@@ -89,14 +90,14 @@ export class RunRecordKeeper {
     return effectiveTopicConfig(topicConfigs.get(DURABILITY)!, configs.ofTopic(topic), server).value === 'durable'
   }
 
-  /** One write at a time; the next has all that changed meanwhile. */
+  /** One write is in flight at a time. The next one includes everything that changed meanwhile. */
   #store(): Promise<void> {
     const isNeeded = !this.#options.isAlone || this.#topics.size > 0
     if (this.#storing === null && !this.#isStored && isNeeded) this.#storing = this.#storeAll()
     return this.#storing ?? Promise.resolve()
   }
 
-  /** Lets go of `#storing` in the moment in which it finds nothing more to store: a change after that begins anew. */
+  /** Clears `#storing` in the same turn in which it finds nothing more to store, so that a later change starts a new write. */
   async #storeAll(): Promise<void> {
     const { bootId, lossMs, store } = this.#options
     try {

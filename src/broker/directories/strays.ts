@@ -1,8 +1,9 @@
-// Partitions that metadata does not have, in all log directories, from the start that finds them to the end of their day: see
-// storage/disk/stray-directories.ts.
+// Handles stray partitions, which are on disk but not in the metadata, in all log directories: from the start that finds them
+// until they are removed a day later. See storage/disk/stray-directories.ts.
 //
-// Thread: control. In order: `settle` before any log is opened; `requireOwnMetadata` if journals have more of them; `keep` when
-// every shard has its first checkpoint, so that no journal has.
+// Thread: control.
+// Order: `settle` before any log is opened, `requireOwnMetadata` if the journals hold more strays, `keep` when every shard has
+//        its first checkpoint, so that no journal holds any.
 
 import type { Env } from '../../lib/env.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
@@ -20,20 +21,20 @@ import {
 import { directoryOfPartition } from '../../storage/routes.ts'
 import type { DataDirectories } from './data-directories.ts'
 
-/** None goes sooner after a start: whoever reads of them then can still act. */
-const LOOKED_AT_EVERY_MS = 3_600_000
+/** No stray is removed sooner than this after a start, so that an operator who reads the warning can still act. */
+const CHECK_INTERVAL_MS = 3_600_000
 const NAMED_MAX = 20
 
 const ADVICE =
-  'metadata does not have these partitions, and nothing says that they were deleted: is the metadata log an older copy? They are ' +
-  'kept until then. To have them back, stop the broker and put the later copy of __cluster_metadata-0 in its place; or move ' +
+  'the metadata does not have these partitions, and records no deletion of them: is the metadata log an older copy? They are ' +
+  'kept until the time in `until`. To restore them, stop the broker and put the newer copy of __cluster_metadata-0 in place; or move ' +
   'them elsewhere to keep them longer'
 
 export interface StraysOptions {
   readonly env: Env
   readonly directories: DataDirectories
   readonly image: MetadataImage
-  /** Topics whose deletion metadata has. */
+  /** The topics whose deletion the metadata records. */
   readonly deletedTopics: ReadonlySet<Uuid>
   readonly log: Log
 }
@@ -41,8 +42,8 @@ export interface StraysOptions {
 export class Strays {
   readonly #options: StraysOptions
   #isClosed = false
-  /** Paths of those whose day began in this run. The clock may have been wrong then, as it often is after a boot. */
-  readonly #begun = new Set<string>()
+  /** The paths of the strays that this run found. The clock may have been wrong then, as it often is after a boot. */
+  readonly #foundInThisRun = new Set<string>()
 
   constructor(options: StraysOptions) {
     this.#options = options
@@ -65,23 +66,25 @@ export class Strays {
           return isHere ? `${path}/${topic!.name}-${partition}` : null
         },
         isDeleted: (topicId) => deletedTopics.has(topicId),
-        onUnknown: (directory) => this.requireOwnMetadata(`${directory} is`),
+        onUnknown: (directory) => this.requireKnownBroker(`${directory} is`),
       })
     })
-    if (removed > 0) log.info({ directories: removed }, 'what was left of deleted topics is removed')
+    if (removed > 0) log.info({ directories: removed }, 'the leftovers of deleted topics are removed')
   }
 
-  /** Metadata that has never heard of this broker is not what its partitions are judged by. */
-  requireOwnMetadata(what: string): void {
+  /** Throws if the metadata does not know this broker: such metadata cannot prove that a partition is a stray. */
+  requireKnownBroker(what: string): void {
     const { image, directories } = this.#options
     if (image.brokers.get(directories.metadata.nodeId) !== undefined) return
-    throw new Error(`${what} of a topic that metadata does not have, nor has it this broker: is its log lost?`)
+    throw new Error(
+      `${what} of a topic that is not in the metadata, and neither is this broker: is the metadata log lost?`,
+    )
   }
 
-  /** Says what is kept, and has it go when its day is over. */
+  /** Logs the strays that are kept, and schedules their removal after a day. */
   async keep(): Promise<void> {
     const { env, directories, deletedTopics, log } = this.#options
-    let areThere = false
+    let hasStrays = false
     await directories.each(async ({ path: directory }) => {
       const kept: StrayDirectory[] = []
       for (const stray of await listStrays(env.disk, directory)) {
@@ -89,19 +92,19 @@ export class Strays {
         else if (deletedTopics.has(stray.topicId)) await removeDirectory(env.disk, stray.path, stray.topicId)
         else {
           kept.push(await beginDay(env.disk, stray, env.clock.wallMs(), (count) => env.random.bytes(count)))
-          this.#begun.add(kept.at(-1)!.path)
+          this.#foundInThisRun.add(kept.at(-1)!.path)
         }
       }
       if (kept.length === 0) return
-      areThere = true
+      hasStrays = true
       let bytes = 0
       for (const stray of kept) bytes += await bytesIn(env.disk, stray)
       const lastMs = Math.max(...kept.slice(-NAMED_MAX).map(({ sinceMs }) => sinceMs! + STRAYS_KEPT_MS))
-      const until = new Date(Math.max(lastMs, env.clock.wallMs() + LOOKED_AT_EVERY_MS)).toISOString()
+      const until = new Date(Math.max(lastMs, env.clock.wallMs() + CHECK_INTERVAL_MS)).toISOString()
       const names = kept.slice(0, NAMED_MAX).map(({ path }) => path.slice(directory.length + 1))
       log.warn({ directory, partitions: kept.length, bytes, until, names }, ADVICE)
     })
-    if (areThere) this.#removeInTime().catch((error) => log.warn({ err: error }, 'strays could not be removed'))
+    if (hasStrays) this.#removeInTime().catch((error) => log.warn({ err: error }, 'strays could not be removed'))
   }
 
   close(): void {
@@ -111,17 +114,17 @@ export class Strays {
   async #removeInTime(): Promise<void> {
     const { env, directories, log } = this.#options
     for (let left = 1, sleptMs = 0; left > 0; ) {
-      await env.clock.sleep(LOOKED_AT_EVERY_MS)
+      await env.clock.sleep(CHECK_INTERVAL_MS)
       if (this.#isClosed) return
       left = 0
-      sleptMs += LOOKED_AT_EVERY_MS
+      sleptMs += CHECK_INTERVAL_MS
       await directories.each(async ({ path: directory }) => {
         for (const { path, topicId, sinceMs } of await listStrays(env.disk, directory)) {
-          const isYoung = this.#begun.has(path) && sleptMs < STRAYS_KEPT_MS
+          const isYoung = this.#foundInThisRun.has(path) && sleptMs < STRAYS_KEPT_MS
           if (isYoung || sinceMs === null || sinceMs + STRAYS_KEPT_MS > env.clock.wallMs()) left++
           else {
             await removeDirectory(env.disk, path, topicId)
-            log.info({ path }, 'a partition that metadata does not have was kept for a day, and is removed')
+            log.info({ path }, 'a stray partition, which the metadata does not have, was kept for a day and is removed')
           }
         }
       })

@@ -1,7 +1,7 @@
-// What a node shows of itself: its series, and whether it is well. A controller has no shards, and so nothing of theirs.
+// The metrics and the health check of a node. A controller has no shards, and so none of their metrics.
 //
-// Thread: control. Counters and histograms are read from shared memory; what changes up and down is asked of each shard,
-// which proves that its loop turns, too. A shard that does not answer in time is shown as down and the rest without it.
+// Thread: control. Counters and histograms are read from shared memory. Gauges are requested from each shard, which also proves
+// that its event loop runs. A shard that does not respond in time is shown as down, and the scrape goes on without it.
 
 import { statfs } from '../../lib/node-files.ts'
 import type { Calls } from '../../lib/thread-calls.ts'
@@ -21,14 +21,14 @@ import type { ShardApi } from '../threads/thread-apis.ts'
 import { partitionMetrics } from './partition-metrics.ts'
 import type { QuorumMetrics } from './quorum-metrics.ts'
 
-/** `failure`: null while it serves. */
+/** `failure` is null while the directory is online. */
 type LogDirectory = { readonly path: string; readonly failure: Error | null }
 type Shard = Pick<Calls<ShardApi>, 'state' | 'groupLags' | 'partitionOffsets'>
 
 export interface BrokerMetricsOptions {
   readonly image: MetadataImage
   readonly shards: readonly Shard[]
-  /** Of the shards, in order. */
+  /** The counters and histograms of each shard. */
   readonly counters: readonly Counters[]
   readonly histograms: readonly Histograms[]
   /** The counts of each shard, then those of the control thread. */
@@ -36,21 +36,21 @@ export interface BrokerMetricsOptions {
   readonly arenaBytes: number
   readonly listenerNames: readonly string[]
   readonly logDirectories: readonly LogDirectory[]
-  /** How many replicas of the topic's partitions must be in sync for acks=all. */
+  /** Returns the topic's min.insync.replicas. */
   readonly inSyncMinOf: (topic: string) => number
-  /** Of how many partitions of groups the lag is shown. */
+  /** The limit on the committed offsets whose lag is shown. */
   readonly groupLagsMax: number
-  /** Of how many partitions the offsets are shown. */
+  /** The limit on the partitions whose offsets are shown. */
   readonly partitionOffsetsMax: number
-  /** How long a shard may take to answer. */
+  /** How long a scrape waits for a shard. */
   readonly stateTimeoutMs: number
-  /** What ended the broker; null while it is well. */
+  /** Returns the error that ended the broker, or null while it is healthy. */
   readonly failure: () => Error | null
-  /** Those of a cluster's node. */
+  /** The metrics of the metadata quorum. A single node has none. */
   readonly quorum?: () => QuorumMetrics
 }
 
-/** Each is a family of one sample a shard. */
+/** The counters that are exported, each with one sample for each shard. */
 const COUNTED: readonly (readonly [CounterName, name: string, help: string])[] = [
   ['receivedBytes', 'received_bytes_total', 'Bytes received from clients.'],
   ['sentBytes', 'sent_bytes_total', 'Bytes sent to clients.'],
@@ -134,18 +134,18 @@ export class BrokerMetrics {
     this.#options = options
   }
 
-  /** In Prometheus' text format. */
+  /** Renders all metrics in the Prometheus text format. */
   async text(): Promise<string> {
     return render(await this.families())
   }
 
   /** Returns every family, including those that have no samples now. */
   async families(): Promise<Family[]> {
-    const [ofAnyProcess, states, lags, offsets] = await Promise.all([
+    const [standardProcessMetrics, states, lags, offsets] = await Promise.all([
       processMetrics(),
-      this.#asked((shard) => shard.state()),
-      this.#asked((shard) => shard.groupLags()),
-      this.#asked((shard) => shard.partitionOffsets()),
+      this.#collect((shard) => shard.state()),
+      this.#collect((shard) => shard.groupLags()),
+      this.#collect((shard) => shard.partitionOffsets()),
     ])
     const { image, inSyncMinOf } = this.#options
     const quorum = this.#options.quorum?.()
@@ -153,44 +153,44 @@ export class BrokerMetrics {
       ...this.#counted(),
       ...this.#times(),
       this.#errors(),
-      ...this.#ofNow(states),
+      ...this.#gauges(states),
       this.#directories(),
       ...partitionMetrics(image, inSyncMinOf, quorum?.isLeaderHeard ?? true),
       ...(quorum?.families ?? []),
       ...this.#partitionOffsets(offsets.filter((each) => each !== null)),
       ...this.#groups(lags.filter((each) => each !== null)),
       buildInfo(),
-      ...ofAnyProcess,
-      ...ofProcess(),
+      ...standardProcessMetrics,
+      ...legacyProcessMetrics(),
     ]
   }
 
-  /** What is wrong, in words; nothing when all is well. */
+  /** Resolves to one line for each problem, or to none if the node is healthy. */
   async problems(): Promise<string[]> {
     const failure = this.#options.failure()
     if (failure !== null) return [`the broker has failed: ${failure.message}`]
     const [states, ...directories] = await Promise.all([
-      this.#asked((shard) => shard.state()),
+      this.#collect((shard) => shard.state()),
       ...this.#options.logDirectories.map(directoryProblem),
     ])
     const stuck = states.flatMap((state, shard) => (state === null ? [shard] : []))
     const full = states.flatMap((state, shard) => (state?.isDiskFull ? [shard] : []))
     return [
-      ...stuck.map((shard) => `shard ${shard} did not answer in ${this.#options.stateTimeoutMs} ms`),
+      ...stuck.map((shard) => `shard ${shard} did not respond in ${this.#options.stateTimeoutMs} ms`),
       ...directories.filter((problem) => problem !== null),
-      ...full.map((shard) => `shard ${shard} takes no records: its log directory has too little room left`),
+      ...full.map((shard) => `shard ${shard} rejects records: its log directory has too little free space`),
     ]
   }
 
-  /** Null: no answer in time. */
-  async #asked<Answer>(ask: (shard: Shard) => Promise<Answer>): Promise<(Answer | null)[]> {
+  /** Resolves to the result of each shard, with null for a shard that timed out. */
+  async #collect<Result>(request: (shard: Shard) => Promise<Result>): Promise<(Result | null)[]> {
     const { shards, stateTimeoutMs } = this.#options
     let timer: NodeJS.Timeout | undefined
-    const late = new Promise<null>((resolve) => {
+    const timeout = new Promise<null>((resolve) => {
       timer = setTimeout(resolve, stateTimeoutMs, null)
     })
     try {
-      return await Promise.all(shards.map((shard) => Promise.race([ask(shard), late])))
+      return await Promise.all(shards.map((shard) => Promise.race([request(shard), timeout])))
     } finally {
       clearTimeout(timer)
     }
@@ -240,7 +240,7 @@ export class BrokerMetrics {
     )
   }
 
-  #ofNow(states: readonly (ShardState | null)[]): Family[] {
+  #gauges(states: readonly (ShardState | null)[]): Family[] {
     const { arenaBytes, listenerNames, stateTimeoutMs } = this.#options
     const up = states.flatMap((state, shard) => (state === null ? [] : [{ shard, state }]))
     return [
@@ -356,7 +356,7 @@ export class BrokerMetrics {
     )
   }
 
-  /** By the leader. */
+  /** Only the leader of a partition reports these. */
   #replicaLags(lags: readonly ReplicaLag[]): Family[] {
     const labelled = ({ topic, partition, replica }: ReplicaLag) => ({ topic, partition, replica })
     return [
@@ -373,10 +373,10 @@ export class BrokerMetrics {
     ]
   }
 
-  #partitionOffsets(answers: readonly AllPartitionOffsets[]): Family[] {
-    const all = answers.flatMap(({ offsets }) => offsets)
+  #partitionOffsets(results: readonly AllPartitionOffsets[]): Family[] {
+    const all = results.flatMap(({ offsets }) => offsets)
     const shown = all.slice(0, this.#options.partitionOffsetsMax)
-    const leftOut = answers.reduce((sum, answer) => sum + answer.leftOut, all.length - shown.length)
+    const leftOut = results.reduce((sum, result) => sum + result.leftOut, all.length - shown.length)
     const each = (shownOf: (offsets: PartitionOffsets) => number) =>
       shown.map((offsets) => {
         const { topic, partition } = offsets
@@ -398,7 +398,7 @@ export class BrokerMetrics {
         'Log end offset of the partition: the offset of the next record.',
         each(({ logEndOffset }) => logEndOffset),
       ),
-      ...this.#replicaLags(answers.flatMap(({ lags }) => lags).slice(0, this.#options.partitionOffsetsMax)),
+      ...this.#replicaLags(results.flatMap(({ lags }) => lags).slice(0, this.#options.partitionOffsetsMax)),
       gauge(
         'partition_offsets_left_out',
         'Partitions whose offset metrics are omitted, to limit the number of series.',
@@ -407,10 +407,10 @@ export class BrokerMetrics {
     ]
   }
 
-  #groups(answers: readonly GroupLags[]): Family[] {
-    const all = answers.flatMap(({ lags }) => lags)
+  #groups(results: readonly GroupLags[]): Family[] {
+    const all = results.flatMap(({ lags }) => lags)
     const shown = all.slice(0, this.#options.groupLagsMax)
-    const leftOut = answers.reduce((sum, answer) => sum + answer.leftOut, all.length - shown.length)
+    const leftOut = results.reduce((sum, result) => sum + result.leftOut, all.length - shown.length)
     const labelled = ({ group, topic, partition }: GroupLag) => ({ group, topic, partition })
     const known: Sample[] = []
     const unknown: Sample[] = []
@@ -444,8 +444,8 @@ export class BrokerMetrics {
   }
 }
 
-/** By the names that they had before there were the standard ones. */
-function ofProcess(): Family[] {
+/** The process metrics under their older names, with the prefix of millrace. process-metrics.ts has the standard names. */
+function legacyProcessMetrics(): Family[] {
   const { user, system } = process.cpuUsage()
   return [
     gauge('process_resident_memory_bytes', 'Resident memory of the process, including the shard arenas.', [

@@ -1,7 +1,8 @@
-// The console's thread, as the control thread sees it: there from the first question on, none once nobody has asked for a while.
+// The console's thread, as the control thread sees it. The first request starts it, and it ends when it has been idle for a
+// while.
 //
-// Thread: control, which passes questions and answers on and looks at neither. A console that dies takes its questions with it,
-// and the next one starts it again.
+// Thread: control, which passes requests and responses on without reading them. If the console's thread dies, its requests in
+// flight fail, and the next request starts a new thread.
 
 import { Worker } from 'node:worker_threads'
 import type { Endpoint } from '../../config/listeners.ts'
@@ -14,18 +15,18 @@ import { consoleWorker } from '../thread-programs.ts'
 const IDLE_MS = 60_000
 const HEAP_MEGABYTES_MAX = 256
 
-/** The console knows this of its node. */
+/** The facts about its node that the console needs. */
 export interface ConsoleNode {
   readonly nodeId: number
-  /** Where the node's broker takes clients. The console is one. */
+  /** The broker's listener, to which the console connects as a client. */
   readonly broker: Pick<Endpoint, 'host' | 'port'>
   readonly token: string | null
-  /** Whether everything can be seen without the token, by requests that no proxy has passed on. */
+  /** Whether requests that no proxy has forwarded may read everything without the token. */
   readonly isOpen: boolean
-  /** A browser may call the node by these names. A foreign page that had its own name lead here is refused by that name. Null: any name. */
+  /** The host names that a browser may use for this node, or null for any. Other names are rejected, which stops DNS rebinding. */
   readonly hosts: readonly string[] | null
   readonly shards: number
-  /** The shards count in these two: see observe/. */
+  /** The shards' shared counters and histograms: see observe/. */
   readonly counters: SharedArrayBuffer
   readonly histograms: SharedArrayBuffer
 }

@@ -1,4 +1,4 @@
-// Where a node shows /metrics, /healthz and, if it is a broker, the console.
+// Opens the HTTP port with /metrics, /healthz and, on a broker, the console.
 //
 // Thread: control.
 import { LIMITS } from '../../config/limits.ts'
@@ -27,18 +27,18 @@ export interface MetricsPortOptions {
   readonly plane: ControlPlane
   readonly shards: readonly ShardHandle[]
   readonly shared: Pick<SharedMemory, 'histograms' | 'errors'>
-  /** Where clients connect, and what the shards count. Null: nobody does. */
+  /** The client listener and the shards' counters, for the console. Null on a node that serves no clients. */
   readonly served: { readonly listener: BoundListener; readonly counters: SharedArrayBuffer } | null
-  /** Of the shards, in order. */
+  /** The counters of each shard. */
   readonly counters: readonly Counters[]
   readonly listenerNames: readonly string[]
   readonly directories: DataDirectories
-  /** What ended the broker; null while it is well. */
+  /** Returns the error that ended the broker, or null while it is healthy. */
   readonly failure: () => Error | null
   readonly log: Log
 }
 
-/** Resolves to null if the settings name no address for it. */
+/** Resolves to null if millrace.http.listener is not set. */
 export async function openMetricsPort(options: MetricsPortOptions): Promise<HttpPort | null> {
   const { settings, plane, shards, shared, served, counters, listenerNames, directories, failure, log } = options
   const listener = settings['millrace.http.listener']
@@ -69,8 +69,8 @@ export async function openMetricsPort(options: MetricsPortOptions): Promise<Http
       ...listener,
       metrics: () => metrics.text(),
       health: () => metrics.problems(),
-      people: served === null ? null : new ConsoleThread(consoleNode(settings, served, shared, shards.length)),
-      onError: (error) => log.error({ err: error }, 'a question over HTTP could not be answered'),
+      consolePages: served === null ? null : new ConsoleThread(consoleNode(settings, served, shared, shards.length)),
+      onError: (error) => log.error({ err: error }, 'an HTTP request failed'),
     })
     log.info({ port: port.port }, 'metrics are served')
     return port
@@ -87,14 +87,14 @@ function consoleNode(
 ): ConsoleNode {
   const { host } = settings['millrace.http.listener']!
   const isLocal = isLoopback(host)
-  // Where clients have to say who they are, nobody gets around that by HTTP.
-  const isForAll =
+  // Where clients must authenticate, HTTP must not offer a way around that.
+  const isUnauthenticated =
     settings.listeners.every(({ protocol }) => protocol === 'PLAINTEXT') && !settings.given['authorizer.class.name']
   return {
     nodeId: settings['node.id'],
     broker: { host: isWildcard(listener.host) ? '127.0.0.1' : listener.host, port: listener.port },
     token: settings['millrace.http.token'],
-    isOpen: isLocal && isForAll,
+    isOpen: isLocal && isUnauthenticated,
     hosts: isLocal ? ['localhost', '127.0.0.1', '[::1]', host.toLowerCase()] : null,
     shards,
     counters,

@@ -1,29 +1,29 @@
-// The state of the cluster's partitions, counted in this node's metadata. Control thread.
+// The metrics of the cluster's partitions, counted in this node's metadata. Thread: control.
 import type { MetadataImage } from '../../metadata/image.ts'
 import { type Family, gauge } from '../../observe/prometheus.ts'
 
-/** `isLeaderHeard`: an active controller keeps the image up to date. */
+/** `isLeaderHeard` is true while an active controller keeps the image up to date. */
 export function partitionMetrics(
   { topics, brokers }: MetadataImage,
-  inSyncMinOf: (topic: string) => number,
+  minIsrOf: (topic: string) => number,
   isLeaderHeard: boolean,
 ): Family[] {
   let partitions = 0
   let underReplicated = 0
   let underMinIsr = 0
   let offline = 0
-  let moving = 0
+  let reassigning = 0
   for (const topic of topics.all()) {
     for (const { leader, isr, replicas, directories, addingReplicas, removingReplicas } of topic.partitions) {
       partitions++
-      if (addingReplicas.length + removingReplicas.length > 0) moving++
-      // Those that are on their way here are not missing.
+      if (addingReplicas.length + removingReplicas.length > 0) reassigning++
+      // Replicas that a reassignment is adding do not count as missing.
       const count = replicas.length - addingReplicas.length
       if (!brokers.serves(leader, directories[replicas.indexOf(leader)])) offline++
       if (isr.length >= count) continue
       underReplicated++
       // A partition with fewer replicas needs all of them.
-      if (isr.length < Math.min(inSyncMinOf(topic.name), count)) underMinIsr++
+      if (isr.length < Math.min(minIsrOf(topic.name), count)) underMinIsr++
     }
   }
 
@@ -32,7 +32,7 @@ export function partitionMetrics(
   return [
     one('topics', 'Topics in the cluster.', topics.count),
     one('partitions', 'Partitions in the cluster.', partitions),
-    one('moving_partitions', 'Partitions with a reassignment in progress.', moving),
+    one('moving_partitions', 'Partitions with a reassignment in progress.', reassigning),
     faults(
       'under_replicated_partitions',
       'Partitions whose ISR is smaller than their replication factor.',

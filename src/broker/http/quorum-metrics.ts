@@ -1,10 +1,10 @@
-// What a node of a cluster shows of the metadata quorum and of the brokers. Control thread.
+// The metrics of the metadata quorum and of the registered brokers. Thread: control.
 import { counter, type Family, gauge, type Sample } from '../../observe/prometheus.ts'
 import type { QuorumDescription } from '../../raft/machine/quorum-description.ts'
 import type { ControlPlane } from '../control/control-plane.ts'
 import { faultGauge } from './partition-metrics.ts'
 
-/** A live node fetches metadata every half second at least. */
+/** A live node fetches metadata at least every half second. */
 const SILENT_MS_MAX = 2000
 
 export interface QuorumMetrics {
@@ -13,14 +13,14 @@ export interface QuorumMetrics {
   readonly families: readonly Family[]
 }
 
-/** `isController`: this node has that role. */
+/** `isController` is true if this node has the controller role. */
 export function quorumMetrics(plane: ControlPlane, isController: boolean): QuorumMetrics {
   const { quorum, image, isActive, electionCount, uncleanElections } = plane
   const description = quorum.describe()
   const { leaderId, isLeaderHeard, isVoter, epoch, highWatermark, voters, observers } = description
   const brokers = [...image.brokers.all()]
   const one = (name: string, help: string, value: number) => gauge(name, help, [{ value }])
-  // Only the leader knows how far the others are.
+  // Only the leader knows the end offsets of the other replicas.
   const replicas = isActive ? [...voters, ...observers] : []
   const families = [
     one(
@@ -76,7 +76,8 @@ export function quorumMetrics(plane: ControlPlane, isController: boolean): Quoru
 }
 
 function nodesUp({ voters, observers }: QuorumDescription, brokers: readonly { readonly id: number }[]): Sample[] {
-  // The leader's own last fetch is now. A voter's entry counts before that of an observer with its id and another disk.
+  // The leader reports the current time as its own last fetch. A voter's entry wins over an observer with the same id and
+  // another disk.
   const nowMs = Math.max(...voters.map(({ fetchedAtMs }) => fetchedAtMs))
   const fetchedAtMs = new Map([...observers, ...voters].map(({ id, fetchedAtMs }) => [id, fetchedAtMs]))
   return Array.from(new Set([...voters, ...brokers].map(({ id }) => id)), (node) => ({

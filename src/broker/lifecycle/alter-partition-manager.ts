@@ -1,7 +1,8 @@
-// Has the active controller change who is in sync with the partitions that this broker leads.
+// Sends the ISR changes of the partitions that this broker leads to the active controller, as AlterPartition requests
+// (KIP-497).
 //
-// Owner: the control thread. One request is under way for the broker, with the changes of all its shards. A change is sent again until a
-// controller has judged it, or until newer metadata comes: the shard learns the same from that.
+// Owner: the control thread. One request is in flight for the broker, with the changes of all its shards. A change is retried
+// until a controller has accepted or rejected it, or until newer metadata arrives, which tells the shard the same.
 import type { Clock } from '../../lib/env.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
@@ -10,22 +11,22 @@ import { type IsrAnswer, type IsrChange, verdictOf } from '../../replication/isr
 import { type AnsweredTopic, type AskedTopic, alterPartitionApi } from '../../wire/generated/56-alter-partition.ts'
 import { type ControllerChannel, NoControllerError } from '../control/controller-channel.ts'
 
-/** How long it waits before it sends a change again that was not judged, and after a request that was refused. */
-const RETRY_MS = 50
-const REFUSED_MS = 500
+/** The backoff after a change that the controller has not decided, and after a request that failed as a whole. */
+const RETRY_BACKOFF_MS = 50
+const ERROR_BACKOFF_MS = 500
 /** Many partitions change at once when a broker is slow. */
-const CHANGES_A_REQUEST = 5000
-/** Partitions that a log line names. */
+const CHANGES_PER_REQUEST_MAX = 5000
+/** The number of partitions that a log line names. */
 const NAMED_MAX = 10
 
-/** The shard that has asked. */
+/** The shard that has requested a change. */
 export interface IsrAsker {
-  onIsrAltered(answers: readonly IsrAnswer[]): void
+  onIsrAltered(results: readonly IsrAnswer[]): void
 }
 
-interface Asked {
+interface Pending {
   readonly change: IsrChange
-  readonly asker: IsrAsker
+  readonly requester: IsrAsker
 }
 
 export interface AlterPartitionManagerOptions {
@@ -39,18 +40,18 @@ export interface AlterPartitionManagerOptions {
 
 export class AlterPartitionManager {
   readonly #options: AlterPartitionManagerOptions
-  /** The latest change of each partition that is not judged yet, by topic id and partition. */
-  readonly #asked = new Map<string, Asked>()
-  #isAsking = false
+  /** The latest undecided change of each partition, by topic id and partition. */
+  readonly #pending = new Map<string, Pending>()
+  #isInFlight = false
   #isClosed = false
 
   constructor(options: AlterPartitionManagerOptions) {
     this.#options = options
   }
 
-  ask(changes: readonly IsrChange[], asker: IsrAsker): void {
-    for (const change of changes) this.#asked.set(keyOf(change.topicId, change.partition), { change, asker })
-    if (!this.#isAsking) this.#run()
+  ask(changes: readonly IsrChange[], requester: IsrAsker): void {
+    for (const change of changes) this.#pending.set(keyOf(change.topicId, change.partition), { change, requester })
+    if (!this.#isInFlight) this.#run()
   }
 
   close(): void {
@@ -58,79 +59,79 @@ export class AlterPartitionManager {
   }
 
   async #run(): Promise<void> {
-    this.#isAsking = true
-    for (let asked = this.#next(); asked.length > 0; asked = this.#next()) {
-      const pauseMs = await this.#send(asked)
-      if (pauseMs > 0) await this.#options.clock.sleep(pauseMs)
+    this.#isInFlight = true
+    for (let pending = this.#next(); pending.length > 0; pending = this.#next()) {
+      const backoffMs = await this.#send(pending)
+      if (backoffMs > 0) await this.#options.clock.sleep(backoffMs)
     }
-    this.#isAsking = false
+    this.#isInFlight = false
   }
 
-  /** Forgets what newer metadata has decided. */
-  #next(): readonly Asked[] {
+  /** Returns the changes of the next request, and drops those that newer metadata has decided. */
+  #next(): readonly Pending[] {
     const { topics } = this.#options.image
-    const next: Asked[] = []
+    const next: Pending[] = []
     if (this.#isClosed) return next
-    for (const [key, asked] of this.#asked) {
-      const { topicId, partition, partitionEpoch } = asked.change
+    for (const [key, pending] of this.#pending) {
+      const { topicId, partition, partitionEpoch } = pending.change
       const known = topics.byId(topicId)?.partitions[partition]
-      if (known === undefined || known.partitionEpoch > partitionEpoch) this.#asked.delete(key)
-      else if (next.push(asked) === CHANGES_A_REQUEST) break
+      if (known === undefined || known.partitionEpoch > partitionEpoch) this.#pending.delete(key)
+      else if (next.push(pending) === CHANGES_PER_REQUEST_MAX) break
     }
     return next
   }
 
-  /** Resolves to how long to wait before the next request. */
-  async #send(asked: readonly Asked[]): Promise<number> {
+  /** Resolves to the backoff before the next request. */
+  async #send(pending: readonly Pending[]): Promise<number> {
     const { channel, nodeId, brokerEpoch, log } = this.#options
     try {
-      const request = { brokerId: nodeId, brokerEpoch: brokerEpoch(), topics: topicsOf(asked) }
+      const request = { brokerId: nodeId, brokerEpoch: brokerEpoch(), topics: topicsOf(pending) }
       const { errorCode, topics } = await channel.request(alterPartitionApi, request)
-      if (errorCode === ErrorCode.None) return this.#answer(asked, topics) ? 0 : RETRY_MS
-      log.warn({ error: errorName(errorCode) }, 'the controller changes no replicas in sync: it is asked again')
+      if (errorCode === ErrorCode.None) return this.#onResponse(pending, topics) ? 0 : RETRY_BACKOFF_MS
+      log.warn({ error: errorName(errorCode) }, 'the controller rejects the AlterPartition request, which is retried')
     } catch (error) {
       if (!(error instanceof NoControllerError))
-        log.warn({ err: error }, 'the controller could not be asked for replicas in sync')
+        log.warn({ err: error }, 'an AlterPartition request could not be sent to the controller')
     }
-    return REFUSED_MS
+    return ERROR_BACKOFF_MS
   }
 
-  /** False if some of it was not judged. */
-  #answer(asked: readonly Asked[], topics: readonly AnsweredTopic[]): boolean {
-    const answered = new Map(
+  /** Delivers the results to the shards. Returns false if a change is still undecided. */
+  #onResponse(pending: readonly Pending[], topics: readonly AnsweredTopic[]): boolean {
+    const byPartition = new Map(
       topics.flatMap(({ topicId, partitions }) =>
         partitions.map((partition) => [keyOf(topicId, partition.partitionIndex), partition]),
       ),
     )
-    const answers = new Map<IsrAsker, IsrAnswer[]>()
-    let areAllJudged = true
-    for (const each of asked) {
-      const { change, asker } = each
+    const results = new Map<IsrAsker, IsrAnswer[]>()
+    let areAllDecided = true
+    for (const each of pending) {
+      const { change, requester } = each
       const key = keyOf(change.topicId, change.partition)
-      const answer = answered.get(key)
-      if (answer === undefined || verdictOf(answer.errorCode) === 'unjudged') {
-        areAllJudged = false
+      const result = byPartition.get(key)
+      if (result === undefined || verdictOf(result.errorCode) === 'unjudged') {
+        areAllDecided = false
         continue
       }
-      // The shard may have asked for something else meanwhile.
-      if (this.#asked.get(key) === each) this.#asked.delete(key)
-      const { errorCode: error, leaderEpoch, partitionEpoch, isr } = answer
-      const ofShard = answers.get(asker) ?? []
-      answers.set(asker, ofShard)
+      // The shard may have requested a newer change meanwhile.
+      if (this.#pending.get(key) === each) this.#pending.delete(key)
+      const { errorCode: error, leaderEpoch, partitionEpoch, isr } = result
+      const ofShard = results.get(requester) ?? []
+      results.set(requester, ofShard)
       ofShard.push({ change, error, leaderEpoch, partitionEpoch, isr })
     }
-    for (const [asker, ofShard] of answers) asker.onIsrAltered(ofShard)
-    this.#tell([...answers.values()].flat().filter(({ error }) => error === ErrorCode.None))
-    return areAllJudged
+    for (const [requester, ofShard] of results) requester.onIsrAltered(ofShard)
+    this.#logChanges([...results.values()].flat().filter(({ error }) => error === ErrorCode.None))
+    return areAllDecided
   }
 
-  #tell(altered: readonly IsrAnswer[]): void {
+  #logChanges(altered: readonly IsrAnswer[]): void {
     if (altered.length === 0) return
     const { image, log } = this.#options
     const inSync = altered.slice(0, NAMED_MAX).map(({ change: { topicId, partition }, isr }) => {
       return `${image.topics.byId(topicId)?.name}-${partition}: ${isr.join(',')}`
     })
-    log.info({ partitions: altered.length, inSync }, 'other replicas are in sync now')
+    log.info({ partitions: altered.length, inSync }, 'the ISR has changed')
   }
 }
 
@@ -138,9 +139,9 @@ function keyOf(topicId: string, partition: number): string {
   return `${topicId}:${partition}`
 }
 
-function topicsOf(asked: readonly Asked[]): AskedTopic[] {
+function topicsOf(pending: readonly Pending[]): AskedTopic[] {
   const topics = new Map<string, AskedTopic>()
-  for (const { change } of asked) {
+  for (const { change } of pending) {
     const { topicId, partition, leaderEpoch, partitionEpoch, members } = change
     const topic = topics.get(topicId) ?? { topicId, partitions: [] }
     topics.set(topicId, topic)
@@ -148,7 +149,7 @@ function topicsOf(asked: readonly Asked[]): AskedTopic[] {
       partitionIndex: partition,
       leaderEpoch,
       partitionEpoch,
-      // Which of the two is sent depends on the version.
+      // The version of the request decides which of these two is sent (KIP-903).
       newIsr: members.map(({ brokerId }) => brokerId),
       newIsrWithEpochs: [...members],
       // A leader serves at once, also after an unclean election.

@@ -1,12 +1,12 @@
-// A broker's standing with the controllers: it registers, says at intervals that it lives, and takes its leave. Pure.
+// The lifecycle of a broker towards the controllers (KIP-631): registration, heartbeats and controlled shutdown. Pure.
 //
-//   register → catch up with the metadata → recover the logs → ask to be unfenced → serve → ask to be let go → stop
+//   register → catch up with the metadata → recover the logs → request unfencing → serve → request shutdown → stop
 //
-// A broker whose disk is full asks to be fenced, if others can lead all that it leads: their producers go on at once. It serves again when
-// there is room.
+// A broker whose disk is full asks to be fenced, if other brokers can lead all of its partitions, so that their producers go on
+// at once. It asks to be unfenced when there is space again.
 //
-// Invariants: one request is under way at a time, and its driver sees to it that it ends. Each heartbeat names the epoch of this
-//             process's latest registration. The broker asks to be unfenced only after `ready`.
+// Invariants: one request is in flight at a time, and the driver makes sure that it completes. Each heartbeat carries the
+//             broker epoch of this process's latest registration. The broker asks to be unfenced only after `ready`.
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import { NO_EPOCH } from '../../model/ids.ts'
 import type { Uuid } from '../../model/uuid.ts'
@@ -26,23 +26,23 @@ export type LifecycleEvent =
   | { readonly type: 'time' }
   /** All threads of the broker have the metadata up to and including `offset`. */
   | { readonly type: 'applied'; readonly offset: number }
-  /** The answer to `register`. */
+  /** The response to `register`. */
   | { readonly type: 'registered'; readonly error: ErrorCode; readonly brokerEpoch: number }
-  /** The answer to `heartbeat`. */
+  /** The response to `heartbeat`. */
   | {
-      readonly type: 'heard'
+      readonly type: 'heartbeat-response'
       readonly error: ErrorCode
       readonly isFenced: boolean
       readonly shouldShutDown: boolean
     }
-  /** The request under way has no answer: there is no active controller, or it did not answer in time. */
-  | { readonly type: 'unanswered' }
+  /** The request in flight has failed: there is no active controller, or it did not respond in time. */
+  | { readonly type: 'no-response' }
   /** Every log is recovered, and clients can connect. */
   | { readonly type: 'ready' }
   | { readonly type: 'directory-lost'; readonly directoryId: Uuid }
-  /** Records are refused for want of room, or taken again. */
+  /** The disk has run out of space for records, or has space again. */
   | { readonly type: 'disk'; readonly isFull: boolean }
-  /** The broker shall stop, and others shall lead what it leads. */
+  /** A controlled shutdown begins: other brokers are to take over the leaderships. */
   | { readonly type: 'stop' }
 
 export interface Heartbeat {
@@ -50,55 +50,55 @@ export interface Heartbeat {
   readonly currentMetadataOffset: number
   readonly wantFence: boolean
   readonly wantShutDown: boolean
-  /** All that have failed so far. */
+  /** Every directory that has failed so far (KIP-858). */
   readonly offlineLogDirs: readonly Uuid[]
-  /** Null until the logs are recovered: only then the broker knows its directories. */
+  /** Null until the logs are recovered, because the broker knows its directories only then. */
   readonly cordonedLogDirs: readonly Uuid[] | null
 }
 
 export type LifecycleEffect =
   | { readonly type: 'register' }
   | { readonly type: 'heartbeat'; readonly heartbeat: Heartbeat }
-  /** The broker has all metadata that was committed before it registered. Once. */
+  /** The broker has all metadata that was committed before it registered. Emitted once. */
   | { readonly type: 'caught-up' }
-  /** Clients are sent to this broker from now on. Once. */
+  /** Clients are directed to this broker from now on. Emitted once. */
   | { readonly type: 'unfenced' }
-  /** The broker is ready, and stays fenced because its disk is full. At most once, before `unfenced`. */
-  | { readonly type: 'stood-back' }
-  /** Nothing depends on this broker any more, or nobody answers who could say so. Once. */
+  /** The broker is ready, but stays fenced because its disk is full. Emitted at most once, before `unfenced`. */
+  | { readonly type: 'stayed-fenced' }
+  /** Nothing depends on this broker any more, or no controller responds that could say so. Emitted once. */
   | { readonly type: 'may-stop' }
-  /** A request was refused, and is tried again. Not repeated for the same reason. */
-  | { readonly type: 'refused'; readonly request: 'registration' | 'heartbeat'; readonly error: ErrorCode }
-  /** The broker can't be part of this cluster. */
+  /** A request was rejected, and will be retried. It is not emitted again for the same error. */
+  | { readonly type: 'rejected'; readonly request: 'registration' | 'heartbeat'; readonly error: ErrorCode }
+  /** The broker cannot be part of this cluster. */
   | { readonly type: 'fail'; readonly reason: string }
 
-/** Pauses grow from the one to the other until an answer is as it should be. */
-const RETRY_MS_MIN = 50
-const RETRY_MS_MAX = 500
-/** A broker that stops asks for so long at least: the controllers may just be back from a long absence. */
-const STOP_TRIES_MS = 2000
+/** The backoff doubles between these bounds until a response is the expected one. */
+const BACKOFF_MS_MIN = 50
+const BACKOFF_MS_MAX = 500
+/** A controlled shutdown retries for at least this long, because the controllers may just have returned from a long outage. */
+const STOP_RETRY_MS = 2000
 
-/** A response to a registration has an error code, and no message. */
-const REFUSALS: Partial<Record<ErrorCode, string>> = {
+/** A BrokerRegistration response has an error code and no message, so the explanations are here. */
+const EXPLANATIONS: Partial<Record<ErrorCode, string>> = {
   [ErrorCode.DuplicateBrokerRegistration]: 'another running broker has this node.id',
-  [ErrorCode.InconsistentClusterId]: 'the log directories are of another cluster than the controllers',
+  [ErrorCode.InconsistentClusterId]: 'the log directories belong to another cluster than the controllers',
   [ErrorCode.UnsupportedVersion]: 'the cluster has a feature level that this version of millrace does not support',
   [ErrorCode.InvalidRegistration]:
-    'the controller does not take its log directories: one may be a copy, with the directory.id of another broker',
+    'the controller rejects its log directories: one may be a copy, with the directory.id of another broker',
 }
 
-export function refusalWords(error: ErrorCode): string {
-  return error in REFUSALS ? `${REFUSALS[error]} (${errorName(error)})` : errorName(error)
+export function explainError(error: ErrorCode): string {
+  return error in EXPLANATIONS ? `${EXPLANATIONS[error]} (${errorName(error)})` : errorName(error)
 }
 
 export class BrokerLifecycle {
   readonly #times: LifecycleTimes
-  /** When a start that is not registered yet fails. */
+  /** The time at which the start fails if the broker is not registered. */
   readonly #registrationDeadlineMs: number
   readonly #offlineLogDirs = new Set<Uuid>()
-  /** How many of them the last heartbeat named, and when the controller must know of all. */
-  #namedLogDirs = 0
-  #tellLogDirsByMs = Number.POSITIVE_INFINITY
+  /** The number of offline directories in the last heartbeat, and the deadline by which the controller must know of all of them. */
+  #reportedLogDirs = 0
+  #reportLogDirsByMs = Number.POSITIVE_INFINITY
   #brokerEpoch = NO_EPOCH
   #appliedOffset = -1
   #hasRegistered = false
@@ -109,46 +109,46 @@ export class BrokerLifecycle {
   #isDiskFull = false
   #hasStartedFenced = false
   readonly #areOthersInSync: () => boolean
-  /** The last heartbeat asked others to lead in this broker's place. */
-  #hasStoodBack = false
+  /** The last heartbeat asked for fencing because the disk is full. */
+  #wantsFenceForDisk = false
   #hasEnded = false
-  #isAsking = false
-  /** What has happened since the last request was sent must be told at once. */
-  #hasNews = false
-  #askAtMs: number
+  #isInFlight = false
+  /** Something has changed since the last request, so the next one is due at once. */
+  #hasChanged = false
+  #sendAtMs: number
   #isFailing = false
-  /** Requests in a row whose answer was not as it should be. */
-  #tries = 0
+  /** The number of consecutive requests without the expected response. */
+  #attempts = 0
   #lastError: ErrorCode = ErrorCode.None
-  /** When a controller answered last. */
-  #answeredAtMs: number
-  #stopAskedAtMs = Number.NEGATIVE_INFINITY
+  /** The time of the last response from a controller. */
+  #respondedAtMs: number
+  #stopRequestedAtMs = Number.NEGATIVE_INFINITY
 
-  /** `areOthersInSync`: whether every partition would still have a leader without this broker. */
+  /** `areOthersInSync` says whether every partition would still have a leader without this broker. */
   constructor(times: LifecycleTimes, nowMs: number, areOthersInSync: () => boolean = () => false) {
     this.#times = times
     this.#areOthersInSync = areOthersInSync
     this.#registrationDeadlineMs = nowMs + times.registrationMs
-    this.#askAtMs = nowMs
-    this.#answeredAtMs = nowMs
+    this.#sendAtMs = nowMs
+    this.#respondedAtMs = nowMs
   }
 
-  /** NO_EPOCH while it is not registered. */
+  /** NO_EPOCH while the broker is not registered. */
   get brokerEpoch(): number {
     return this.#brokerEpoch
   }
 
-  /** When a broker that stops no longer waits for the controllers. */
+  /** The time at which a controlled shutdown stops waiting for the controllers. */
   get #stopDeadlineMs(): number {
-    return Math.max(this.#answeredAtMs + this.#times.sessionMs, this.#stopAskedAtMs + STOP_TRIES_MS)
+    return Math.max(this.#respondedAtMs + this.#times.sessionMs, this.#stopRequestedAtMs + STOP_RETRY_MS)
   }
 
-  /** When to step with `time` next. */
+  /** The time of the next `time` event. */
   nextDeadlineMs(): number {
     if (this.#hasEnded) return Number.POSITIVE_INFINITY
-    const askAtMs = this.#isAsking ? Number.POSITIVE_INFINITY : this.#askAtMs
-    if (!this.#hasRegistered) return Math.min(askAtMs, this.#registrationDeadlineMs)
-    const nextMs = Math.min(askAtMs, this.#tellLogDirsByMs)
+    const sendAtMs = this.#isInFlight ? Number.POSITIVE_INFINITY : this.#sendAtMs
+    if (!this.#hasRegistered) return Math.min(sendAtMs, this.#registrationDeadlineMs)
+    const nextMs = Math.min(sendAtMs, this.#reportLogDirsByMs)
     return this.#isStopping ? Math.min(nextMs, this.#stopDeadlineMs) : nextMs
   }
 
@@ -164,47 +164,47 @@ export class BrokerLifecycle {
       case 'registered':
         this.#onRegistered(event.error, event.brokerEpoch, nowMs, effects)
         break
-      case 'heard':
-        this.#onHeard(event, nowMs, effects)
+      case 'heartbeat-response':
+        this.#onHeartbeatResponse(event, nowMs, effects)
         break
-      case 'unanswered':
-        this.#isAsking = false
+      case 'no-response':
+        this.#isInFlight = false
         this.#isFailing = true
-        this.#askAgain(nowMs)
+        this.#backOff(nowMs)
         break
       case 'ready':
         this.#isReady = true
-        this.#hasNews = true
+        this.#hasChanged = true
         break
       case 'directory-lost':
         this.#offlineLogDirs.add(event.directoryId)
-        this.#tellLogDirsByMs = Math.min(this.#tellLogDirsByMs, nowMs + this.#times.directoryFailureMs)
-        this.#hasNews = true
+        this.#reportLogDirsByMs = Math.min(this.#reportLogDirsByMs, nowMs + this.#times.directoryFailureMs)
+        this.#hasChanged = true
         break
       case 'disk':
         this.#isDiskFull = event.isFull
-        this.#hasNews = true
+        this.#hasChanged = true
         break
       case 'stop':
         this.#isStopping = true
-        this.#hasNews = true
-        this.#tries = 0
-        this.#stopAskedAtMs = nowMs
-        // Nobody counts on a broker that never asked to be unfenced, or is not registered any more.
+        this.#hasChanged = true
+        this.#attempts = 0
+        this.#stopRequestedAtMs = nowMs
+        // Nothing depends on a broker that never asked to be unfenced, or is no longer registered.
         if (!this.#isReady || this.#brokerEpoch === NO_EPOCH) this.#end(effects)
         break
     }
-    this.#giveUp(nowMs, effects)
-    this.#ask(nowMs, effects)
+    this.#checkDeadlines(nowMs, effects)
+    this.#sendIfDue(nowMs, effects)
   }
 
   #onRegistered(error: ErrorCode, brokerEpoch: number, nowMs: number, effects: LifecycleEffect[]): void {
-    this.#isAsking = false
-    this.#answeredAtMs = nowMs
+    this.#isInFlight = false
+    this.#respondedAtMs = nowMs
     if (error === ErrorCode.InconsistentClusterId && !this.#hasRegistered) {
-      this.#fail(REFUSALS[error]!, effects)
+      this.#fail(EXPLANATIONS[error]!, effects)
     } else if (error !== ErrorCode.None) {
-      this.#refused('registration', error, nowMs, effects)
+      this.#onError('registration', error, nowMs, effects)
     } else {
       this.#brokerEpoch = brokerEpoch
       this.#hasRegistered = true
@@ -213,43 +213,47 @@ export class BrokerLifecycle {
     }
   }
 
-  #onHeard(answer: Extract<LifecycleEvent, { type: 'heard' }>, nowMs: number, effects: LifecycleEffect[]): void {
-    this.#isAsking = false
-    this.#answeredAtMs = nowMs
-    const { error, isFenced, shouldShutDown } = answer
-    if (error === ErrorCode.None && this.#namedLogDirs === this.#offlineLogDirs.size) {
-      this.#tellLogDirsByMs = Number.POSITIVE_INFINITY
+  #onHeartbeatResponse(
+    response: Extract<LifecycleEvent, { type: 'heartbeat-response' }>,
+    nowMs: number,
+    effects: LifecycleEffect[],
+  ): void {
+    this.#isInFlight = false
+    this.#respondedAtMs = nowMs
+    const { error, isFenced, shouldShutDown } = response
+    if (error === ErrorCode.None && this.#reportedLogDirs === this.#offlineLogDirs.size) {
+      this.#reportLogDirsByMs = Number.POSITIVE_INFINITY
     }
     if (error === ErrorCode.StaleBrokerEpoch || error === ErrorCode.BrokerIdNotRegistered) {
       this.#brokerEpoch = NO_EPOCH
-      this.#refused('heartbeat', error, nowMs, effects)
-      // Whoever is not registered leads nothing.
+      this.#onError('heartbeat', error, nowMs, effects)
+      // An unregistered broker leads nothing.
       if (this.#isStopping) this.#end(effects)
     } else if (error !== ErrorCode.None) {
-      this.#refused('heartbeat', error, nowMs, effects)
-    } else if (this.#isStopping || (this.#isReady && isFenced && !this.#hasStoodBack)) {
-      // The controller waits for this broker to have newer metadata, or for others to lead in its place.
+      this.#onError('heartbeat', error, nowMs, effects)
+    } else if (this.#isStopping || (this.#isReady && isFenced && !this.#wantsFenceForDisk)) {
+      // The controller waits for this broker to catch up with the metadata, or for other brokers to take over its leaderships.
       this.#isFailing = false
       if (this.#isStopping && shouldShutDown) this.#end(effects)
-      else this.#askAgain(nowMs)
+      else this.#backOff(nowMs)
     } else {
       this.#succeeded(nowMs + this.#times.intervalMs)
       if (!this.#isUnfenced) this.#endStart(isFenced, effects)
     }
   }
 
-  /** A start on a full disk does not wait for room: the node has to serve its metrics, and to wait for room in its writes. */
+  /** A start on a full disk does not wait for space: the node has to serve its metrics, and its writes do the waiting. */
   #endStart(isFenced: boolean, effects: LifecycleEffect[]): void {
     if (!isFenced) {
       this.#isUnfenced = true
       effects.push({ type: 'unfenced' })
     } else if (this.#isReady && !this.#hasStartedFenced) {
       this.#hasStartedFenced = true
-      effects.push({ type: 'stood-back' })
+      effects.push({ type: 'stayed-fenced' })
     }
   }
 
-  /** The registration's record is the last that was committed before this broker counts: its offset is the epoch. */
+  /** The broker epoch is the offset of the registration record, so a broker that has applied that offset has caught up. */
   #catchUp(effects: LifecycleEffect[]): void {
     if (this.#brokerEpoch === NO_EPOCH || this.#appliedOffset < this.#brokerEpoch) return
     if (this.#isCaughtUp) return
@@ -257,63 +261,63 @@ export class BrokerLifecycle {
     effects.push({ type: 'caught-up' })
   }
 
-  #giveUp(nowMs: number, effects: LifecycleEffect[]): void {
+  #checkDeadlines(nowMs: number, effects: LifecycleEffect[]): void {
     if (this.#hasEnded) return
     if (!this.#hasRegistered && nowMs >= this.#registrationDeadlineMs) {
-      const why = this.#lastError === ErrorCode.None ? 'no controller answered' : refusalWords(this.#lastError)
+      const reason = this.#lastError === ErrorCode.None ? 'no controller responded' : explainError(this.#lastError)
       this.#fail(
-        `not registered after initial.broker.registration.timeout.ms=${this.#times.registrationMs}: ${why}`,
+        `not registered after initial.broker.registration.timeout.ms=${this.#times.registrationMs}: ${reason}`,
         effects,
       )
     } else if (this.#isStopping && nowMs >= this.#stopDeadlineMs) {
-      // The controllers have fenced this broker by now, or are not there.
+      // The controllers have fenced this broker by now, or are unreachable.
       this.#end(effects)
-    } else if (nowMs >= this.#tellLogDirsByMs) {
-      // They take it for the leader of partitions that it does not have any more.
+    } else if (nowMs >= this.#reportLogDirsByMs) {
+      // The controllers still consider this broker the leader of partitions that it has lost.
       const setting = `log.dir.failure.timeout.ms=${this.#times.directoryFailureMs}`
-      this.#fail(`a log directory has failed, and no controller could be told of it: ${setting} is over`, effects)
+      this.#fail(`a log directory has failed, and no controller could be notified within ${setting}`, effects)
     }
   }
 
-  #ask(nowMs: number, effects: LifecycleEffect[]): void {
-    if (this.#hasEnded || this.#isAsking) return
-    if (nowMs < this.#askAtMs && !(this.#hasNews && !this.#isFailing)) return
-    this.#isAsking = true
-    this.#hasNews = false
+  #sendIfDue(nowMs: number, effects: LifecycleEffect[]): void {
+    if (this.#hasEnded || this.#isInFlight) return
+    if (nowMs < this.#sendAtMs && !(this.#hasChanged && !this.#isFailing)) return
+    this.#isInFlight = true
+    this.#hasChanged = false
     if (this.#brokerEpoch === NO_EPOCH) effects.push({ type: 'register' })
     else effects.push({ type: 'heartbeat', heartbeat: this.#heartbeat() })
   }
 
   #heartbeat(): Heartbeat {
-    this.#namedLogDirs = this.#offlineLogDirs.size
-    this.#hasStoodBack = this.#isDiskFull && this.#areOthersInSync()
+    this.#reportedLogDirs = this.#offlineLogDirs.size
+    this.#wantsFenceForDisk = this.#isDiskFull && this.#areOthersInSync()
     return {
       brokerEpoch: this.#brokerEpoch,
       currentMetadataOffset: this.#appliedOffset,
-      wantFence: !this.#isReady || this.#hasStoodBack,
+      wantFence: !this.#isReady || this.#wantsFenceForDisk,
       wantShutDown: this.#isStopping,
       offlineLogDirs: [...this.#offlineLogDirs],
       cordonedLogDirs: this.#isReady ? [] : null,
     }
   }
 
-  #refused(request: 'registration' | 'heartbeat', error: ErrorCode, nowMs: number, effects: LifecycleEffect[]): void {
-    if (error !== this.#lastError) effects.push({ type: 'refused', request, error })
+  #onError(request: 'registration' | 'heartbeat', error: ErrorCode, nowMs: number, effects: LifecycleEffect[]): void {
+    if (error !== this.#lastError) effects.push({ type: 'rejected', request, error })
     this.#lastError = error
     this.#isFailing = true
-    this.#askAgain(nowMs)
+    this.#backOff(nowMs)
   }
 
-  #succeeded(askAtMs: number): void {
+  #succeeded(sendAtMs: number): void {
     this.#isFailing = false
-    this.#tries = 0
+    this.#attempts = 0
     this.#lastError = ErrorCode.None
-    this.#askAtMs = askAtMs
+    this.#sendAtMs = sendAtMs
   }
 
-  #askAgain(nowMs: number): void {
-    this.#askAtMs = nowMs + Math.min(RETRY_MS_MIN * 2 ** this.#tries, RETRY_MS_MAX)
-    this.#tries++
+  #backOff(nowMs: number): void {
+    this.#sendAtMs = nowMs + Math.min(BACKOFF_MS_MIN * 2 ** this.#attempts, BACKOFF_MS_MAX)
+    this.#attempts++
   }
 
   #fail(reason: string, effects: LifecycleEffect[]): void {

@@ -1,4 +1,4 @@
-// A broker among others, and all that it says to the active controller.
+// The membership of a broker in a cluster. It owns everything that sends requests to the active controller.
 //
 // Owner: the control thread.
 import { formatEndpoint, isLoopback } from '../../config/listeners.ts'
@@ -18,27 +18,27 @@ import { ControllerChannel } from '../control/controller-channel.ts'
 import { Forwarding } from '../control/forwarding.ts'
 import type { DataDirectories } from '../directories/data-directories.ts'
 import { groupFeaturesAdvice, inheritedFeatures } from '../group-features.ts'
-import { shareInSyncMin } from '../in-sync-min.ts'
 import { internalTopics } from '../internal-topics.ts'
 import type { NodeConnector } from '../node-connector.ts'
-import { areOthersInSync } from '../others-in-sync.ts'
 import type { Registration } from '../registration.ts'
 import { AlterPartitionManager, type IsrAsker } from './alter-partition-manager.ts'
+import { setClusterMinIsr } from './cluster-min-isr.ts'
 import { LifecycleDriver } from './lifecycle-driver.ts'
 import type { Membership } from './membership.ts'
+import { areOthersInSync } from './others-in-sync.ts'
 import { ReplicaPlacement } from './replica-placement.ts'
 
-/** How long a client's request for the active controller waits. Clients wait as long by default. */
+/** How long a forwarded request waits for the active controller. It equals the clients' default request.timeout.ms. */
 const FORWARD_MS_MAX = 30_000
 
 export interface ClusterMembershipOptions {
   readonly env: Env
   readonly settings: Settings
   readonly connect: NodeConnector['connect']
-  /** As it is when the listeners are bound. */
+  /** The registration, which is complete once the listeners are bound. */
   readonly registration: () => Registration
   readonly log: Log
-  /** The cluster does not take this broker. */
+  /** Called if the cluster does not accept this broker. */
   readonly onFatal: (error: Error) => void
 }
 
@@ -47,9 +47,9 @@ export class ClusterMembership implements Membership {
   readonly #options: ClusterMembershipOptions
   readonly #controller: ActiveController
   readonly #channel: ControllerChannel
-  #session: LifecycleDriver | null = null
+  #lifecycle: LifecycleDriver | null = null
   #placement: ReplicaPlacement | null = null
-  #changes: AlterPartitionManager | null = null
+  #alterPartitions: AlterPartitionManager | null = null
   #image: MetadataImage | null = null
   /** This process's first registration, once the image has it. */
   #first: { readonly epoch: number; readonly incarnationId: Uuid } | null = null
@@ -82,47 +82,47 @@ export class ClusterMembership implements Membership {
     const { env, settings, connect, log, onFatal } = this.#options
     this.#image = image
     const registration = this.#options.registration()
-    // A node that refuses the metadata leaves no registration in it.
+    // A node that rejects the metadata leaves no registration in it.
     const ready = plane.current.then(() => this.#readyRegistration(registration, image, directories))
     const controller = this.#controller
-    const session = new LifecycleDriver({
+    const lifecycle = new LifecycleDriver({
       clock: env.clock,
       controller,
       connect,
       settings,
       registration: ready,
-      featuresRefusal: ({ features }) => groupFeaturesAdvice(image, features),
+      featuresError: ({ features }) => groupFeaturesAdvice(image, features),
       areOthersInSync: () => areOthersInSync(image, registration.brokerId),
       log,
       onFatal: ({ message }) => onFatal(new Error(plane.quorum.explain(message))),
     })
-    this.#session = session
-    session.onApplied(Math.max(this.#appliedOffset, image.offset))
-    await Promise.all([ready, session.register()])
-    this.#first = { epoch: session.brokerEpoch, incarnationId: registration.incarnationId }
+    this.#lifecycle = lifecycle
+    lifecycle.onApplied(Math.max(this.#appliedOffset, image.offset))
+    await Promise.all([ready, lifecycle.register()])
+    this.#first = { epoch: lifecycle.brokerEpoch, incarnationId: registration.incarnationId }
     if (this.endIfReplaced()) return
     requireReachable(registration, settings['inter.broker.listener.name'], image)
-    const asked = { clock: env.clock, image, channel: this.#channel, brokerEpoch: () => this.#brokerEpoch(), log }
-    this.#placement = new ReplicaPlacement({ ...asked, disk: env.disk, directories, given: settings.given })
-    this.#changes = new AlterPartitionManager({ ...asked, nodeId: settings['node.id'] })
-    shareInSyncMin(settings['min.insync.replicas'], asked)
+    const common = { clock: env.clock, image, channel: this.#channel, brokerEpoch: () => this.#brokerEpoch(), log }
+    this.#placement = new ReplicaPlacement({ ...common, disk: env.disk, directories, given: settings.given })
+    this.#alterPartitions = new AlterPartitionManager({ ...common, nodeId: settings['node.id'] })
+    setClusterMinIsr(settings['min.insync.replicas'], common)
   }
 
-  /** Leaderships come only when the broker serves. */
+  /** There is nothing to prepare: the broker gets leaderships only once it is unfenced. */
   async prepare(): Promise<void> {}
 
   async serve(): Promise<void> {
-    await this.#session?.unfence()
+    await this.#lifecycle?.unfence()
   }
 
   async leave(): Promise<void> {
-    await this.#session?.stop()
+    await this.#lifecycle?.stop()
   }
 
   close(): void {
     this.#placement?.close()
-    this.#changes?.close()
-    this.#session?.close()
+    this.#alterPartitions?.close()
+    this.#lifecycle?.close()
     this.#channel.close()
   }
 
@@ -145,22 +145,22 @@ export class ClusterMembership implements Membership {
 
   onApplied(offset: number): void {
     this.#appliedOffset = offset
-    this.#session?.onApplied(offset)
+    this.#lifecycle?.onApplied(offset)
   }
 
   alterIsr(changes: readonly IsrChange[], shard: IsrAsker): void {
-    this.#changes?.ask(changes, shard)
+    this.#alterPartitions?.ask(changes, shard)
   }
 
   onDirectoryLost(lost: Uuid): void {
-    this.#session?.onDirectoryLost(lost)
+    this.#lifecycle?.onDirectoryLost(lost)
   }
 
   onDisk(isFull: boolean): void {
-    this.#session?.onDisk(isFull)
+    this.#lifecycle?.onDisk(isFull)
   }
 
-  /** The metadata is current. Rejects if it is not the metadata of this broker's partitions. */
+  /** Called when the metadata is current. Rejects if that metadata does not belong to this broker's partitions. */
   async #readyRegistration(
     registration: Registration,
     image: MetadataImage,
@@ -177,24 +177,24 @@ export class ClusterMembership implements Membership {
   }
 
   #brokerEpoch(): number {
-    return this.#session?.brokerEpoch ?? NO_EPOCH
+    return this.#lifecycle?.brokerEpoch ?? NO_EPOCH
   }
 }
 
-/** Throws if the others would take this broker's address for their own. */
+/** Throws if this broker advertises a loopback address, and another broker runs on a different host. */
 export function requireReachable(
   { brokerId, listeners }: Pick<Registration, 'brokerId' | 'listeners'>,
   listenerName: string,
   { brokers }: MetadataImage,
 ): void {
-  const own = listeners.find(({ name }) => name === listenerName)
-  if (own === undefined || !isLoopback(own.host)) return
+  const local = listeners.find(({ name }) => name === listenerName)
+  if (local === undefined || !isLoopback(local.host)) return
   for (const { id } of brokers.all()) {
     const other = brokers.isAlive(id) ? brokers.endPoint(id, listenerName) : undefined
     if (id === brokerId || other === undefined || isLoopback(other.host) || isNameOf(other.host, canonicalHostName()))
       continue
     throw new Error(
-      `broker ${id} is on ${other.host}, and could not reach this one at ${own.host}: set advertised.listeners to an address ` +
+      `broker ${id} is on ${other.host}, and could not reach this one at ${local.host}: set advertised.listeners to an address ` +
         'that the other nodes can reach',
     )
   }

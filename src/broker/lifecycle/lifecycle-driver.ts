@@ -1,6 +1,6 @@
-// Carries out what a broker's session (broker-lifecycle.ts) asks for.
+// Carries out the effects of `BrokerLifecycle`: it sends the requests and runs the timer.
 //
-// Owner: the control thread. Heartbeats have a connection of their own, since a long admin request would hold them up.
+// Owner: the control thread. Heartbeats have their own connection, because a long admin request would delay them.
 
 import type { Settings } from '../../config/settings.ts'
 import type { Clock } from '../../lib/env.ts'
@@ -16,13 +16,13 @@ import type { NodeConnector } from '../node-connector.ts'
 import type { Registration } from '../registration.ts'
 import {
   BrokerLifecycle,
+  explainError,
   type Heartbeat,
   type LifecycleEffect,
   type LifecycleEvent,
-  refusalWords,
 } from './broker-lifecycle.ts'
 
-/** The longest time that a timer takes. */
+/** The longest delay that `setTimeout` accepts. */
 const TIMER_MS_MAX = 2 ** 31 - 1
 
 export interface LifecycleDriverOptions {
@@ -30,21 +30,21 @@ export interface LifecycleDriverOptions {
   readonly controller: ActiveController
   readonly connect: NodeConnector['connect']
   readonly settings: Settings
-  /** Resolves when the broker may register. The time for the registration runs meanwhile. */
+  /** Resolves when the broker may register. The registration timeout already runs before that. */
   readonly registration: Promise<Registration>
-  /** Says why the controller has refused the features of the registration for good. Null if that is not known. */
-  readonly featuresRefusal: (registration: Registration) => string | null
+  /** Explains why the controller permanently rejects the features of the registration, or returns null if the reason is unknown. */
+  readonly featuresError: (registration: Registration) => string | null
   /** Whether every partition would still have a leader without this broker. */
   readonly areOthersInSync: () => boolean
   readonly log: Log
-  /** The cluster does not take this broker. */
+  /** Called if the cluster does not accept this broker. */
   readonly onFatal: (error: Error) => void
 }
 
 export class LifecycleDriver {
   readonly #options: LifecycleDriverOptions
   readonly #channel: ControllerChannel
-  readonly #session: BrokerLifecycle
+  readonly #lifecycle: BrokerLifecycle
   readonly #caughtUp = signal()
   readonly #unfenced = signal()
   readonly #mayStop = signal()
@@ -60,7 +60,7 @@ export class LifecycleDriver {
       controller,
       connect,
       nodeId: settings['node.id'],
-      // A controller that died without a word must not cost the session.
+      // A controller that died silently must not make the session time out.
       answerMs: Math.floor(sessionMs / 2),
       triesMs: 0,
     })
@@ -70,21 +70,21 @@ export class LifecycleDriver {
       registrationMs: settings['initial.broker.registration.timeout.ms'],
       directoryFailureMs: settings['log.dir.failure.timeout.ms'],
     }
-    this.#session = new BrokerLifecycle(times, clock.nowMs(), options.areOthersInSync)
+    this.#lifecycle = new BrokerLifecycle(times, clock.nowMs(), options.areOthersInSync)
   }
 
-  /** Of the latest registration; -1 while there is none. */
+  /** The broker epoch of the latest registration, or -1. */
   get brokerEpoch(): number {
-    return this.#session.brokerEpoch
+    return this.#lifecycle.brokerEpoch
   }
 
-  /** Resolves when the controllers know this broker, and its metadata has all that was committed before. */
+  /** Resolves when the broker is registered, and its metadata has everything that was committed before the registration. */
   register(): Promise<void> {
     this.#step({ type: 'time' })
     return this.#caughtUp.given
   }
 
-  /** Resolves when clients are sent to this broker, or would be if its disk had room. */
+  /** Resolves when the broker is unfenced, or would be if its disk had space. */
   unfence(): Promise<void> {
     this.#step({ type: 'ready' })
     return this.#unfenced.given
@@ -118,10 +118,10 @@ export class LifecycleDriver {
   #step(event: LifecycleEvent): void {
     if (this.#isClosed) return
     const effects: LifecycleEffect[] = []
-    this.#session.step(event, this.#options.clock.nowMs(), effects)
+    this.#lifecycle.step(event, this.#options.clock.nowMs(), effects)
     for (const effect of effects) this.#carryOut(effect)
     clearTimeout(this.#timer)
-    const waitMs = this.#session.nextDeadlineMs() - this.#options.clock.nowMs()
+    const waitMs = this.#lifecycle.nextDeadlineMs() - this.#options.clock.nowMs()
     if (waitMs > TIMER_MS_MAX) return
     this.#timer = setTimeout(() => this.#step({ type: 'time' }), Math.max(0, Math.ceil(waitMs))).unref()
   }
@@ -130,24 +130,24 @@ export class LifecycleDriver {
     const { log, onFatal } = this.#options
     switch (effect.type) {
       case 'register':
-        this.#ask(this.#register())
+        this.#await(this.#register())
         break
       case 'heartbeat':
-        this.#ask(this.#say(effect.heartbeat))
+        this.#await(this.#heartbeat(effect.heartbeat))
         break
       case 'caught-up':
         this.#caughtUp.give()
         break
       case 'unfenced':
-      case 'stood-back':
+      case 'stayed-fenced':
         this.#unfenced.give()
         break
       case 'may-stop':
         this.#mayStop.give()
         break
-      case 'refused':
+      case 'rejected':
         log.warn(
-          `the controller refuses this broker's ${effect.request}, which is tried again: ${refusalWords(effect.error)}`,
+          `the controller rejects this broker's ${effect.request}, which is retried: ${explainError(effect.error)}`,
         )
         break
       case 'fail':
@@ -155,11 +155,11 @@ export class LifecycleDriver {
     }
   }
 
-  #ask(answer: Promise<LifecycleEvent>): void {
-    answer
+  #await(response: Promise<LifecycleEvent>): void {
+    response
       .catch((error): LifecycleEvent => {
-        this.#options.log.debug({ err: error }, 'the active controller did not answer')
-        return { type: 'unanswered' }
+        this.#options.log.debug({ err: error }, 'the active controller did not respond')
+        return { type: 'no-response' }
       })
       .then((event) => this.#step(event))
   }
@@ -167,12 +167,12 @@ export class LifecycleDriver {
   async #register(): Promise<LifecycleEvent> {
     const request = { ...(await this.#options.registration), isMigratingZkBroker: false }
     const { errorCode, brokerEpoch } = await this.#channel.request(brokerRegistrationApi, request)
-    const refusal = errorCode === ErrorCode.UnsupportedVersion ? this.#options.featuresRefusal(request) : null
-    if (refusal !== null) this.#options.onFatal(new Error(refusal))
+    const problem = errorCode === ErrorCode.UnsupportedVersion ? this.#options.featuresError(request) : null
+    if (problem !== null) this.#options.onFatal(new Error(problem))
     return { type: 'registered', error: errorCode as ErrorCode, brokerEpoch }
   }
 
-  async #say(heartbeat: Heartbeat): Promise<LifecycleEvent> {
+  async #heartbeat(heartbeat: Heartbeat): Promise<LifecycleEvent> {
     const brokerId = this.#options.settings['node.id']
     const { offlineLogDirs, cordonedLogDirs } = heartbeat
     const { errorCode, isFenced, shouldShutDown } = await this.#channel.request(brokerHeartbeatApi, {
@@ -181,7 +181,7 @@ export class LifecycleDriver {
       offlineLogDirs: [...offlineLogDirs],
       cordonedLogDirs: cordonedLogDirs === null ? null : [...cordonedLogDirs],
     })
-    return { type: 'heard', error: errorCode as ErrorCode, isFenced, shouldShutDown }
+    return { type: 'heartbeat-response', error: errorCode as ErrorCode, isFenced, shouldShutDown }
   }
 }
 

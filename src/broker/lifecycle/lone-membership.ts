@@ -1,4 +1,5 @@
-// The broker of a single node, which no other can join: it registers by a command, and no timer runs.
+// The membership of a single node, which no other node can join. It registers by a command to its own controller, and needs no
+// timer.
 import { NO_EPOCH } from '../../model/ids.ts'
 import type { Uuid } from '../../model/uuid.ts'
 import type { ControlPlane } from '../control/control-plane.ts'
@@ -9,10 +10,10 @@ export class LoneMembership implements Membership {
   readonly forwarding = null
   readonly #submit: ControlPlane['submit']
   readonly #registration: () => Registration
-  /** Before this run has registered, that will say which directories there are. */
+  /** NO_EPOCH until this run registers. The registration names the online directories, so no update is needed before it. */
   #brokerEpoch = NO_EPOCH
 
-  /** `registration`: as it is when clients can connect. */
+  /** `registration` is complete once clients can connect. */
   constructor(submit: ControlPlane['submit'], registration: () => Registration) {
     this.#submit = submit
     this.#registration = registration
@@ -38,7 +39,7 @@ export class LoneMembership implements Membership {
     await this.#submit('renew-leaderships', { brokerId: this.#registration().brokerId })
   }
 
-  /** From here on metadata names this broker. */
+  /** Registers and unfences the broker. */
   async serve(): Promise<void> {
     const { brokerId, incarnationId, listeners, features, rack, logDirs } = this.#registration()
     const command = { brokerId, incarnationId, endPoints: listeners, features, rack, logDirs }
@@ -62,7 +63,7 @@ export class LoneMembership implements Membership {
 
   onApplied(): void {}
 
-  /** Nobody else has a replica. */
+  /** A single node's ISR never changes. */
   alterIsr(): void {}
 
   onDisk(): void {}

@@ -1,5 +1,5 @@
-// How this node becomes a broker of its cluster, and leaves it. A node that is a cluster of its own has its own controller decide
-// (lone-membership.ts); any other asks the active one (cluster-membership.ts).
+// How this node joins its cluster as a broker, and leaves it. A single node uses its own controller (lone-membership.ts). Any
+// other node sends requests to the active controller (cluster-membership.ts).
 import type { Uuid } from '../../model/uuid.ts'
 import type { QuorumLeader } from '../../raft/quorum-driver.ts'
 import type { IsrChange } from '../../replication/isr-tracker.ts'
@@ -8,29 +8,29 @@ import type { Forwarding } from '../control/forwarding.ts'
 import type { DataDirectories } from '../directories/data-directories.ts'
 import type { IsrAsker } from './alter-partition-manager.ts'
 
-/** `join`, `prepare`, `serve` and `leave` in this order. */
+/** `join`, `prepare`, `serve` and `leave` are called in this order. */
 export interface Membership {
-  /** Null: this node answers for itself what only the active controller can do. */
+  /** Null on a single node, which handles the controller's requests itself. */
   readonly forwarding: Forwarding | null
-  /** Resolves when the controllers know this broker, and the image has all that was committed before. */
+  /** Resolves when the broker is registered, and the image has everything that was committed before the registration. */
   join(plane: Pick<ControlPlane, 'image' | 'current' | 'quorum'>, directories: DataDirectories): Promise<void>
-  /** The shards are about to start. Resolves when metadata has the changes that they need not hear of one by one. */
+  /** Called before the shards start. Resolves when the image has the changes that they need not receive one by one. */
   prepare(): Promise<void>
-  /** Clients can connect. Resolves when they are sent to this broker. */
+  /** Called when clients can connect. Resolves when the broker is unfenced. */
   serve(): Promise<void>
-  /** Resolves when nothing depends on this broker any more. */
+  /** Controlled shutdown. Resolves when nothing depends on this broker any more. */
   leave(): Promise<void>
-  /** Tells nobody. */
+  /** Stops without notifying the controller. */
   close(): void
   /** Fails the node, and returns true from then on, once the image has a later process's registration under this broker's id. */
   endIfReplaced(): boolean
   onLeader(leader: QuorumLeader): void
   /** Every thread has the metadata up to and including `offset`. */
   onApplied(offset: number): void
-  /** Other replicas are to be in sync, of partitions that `shard` leads. It is told of the answer, unless newer metadata comes first. */
+  /** Requests ISR changes for partitions that `shard` leads. The shard gets the response, unless newer metadata arrives first. */
   alterIsr(changes: readonly IsrChange[], shard: IsrAsker): void
-  /** A log directory has failed, and those are left. */
+  /** The log directory `lost` has failed. `left` are the directories that are still online. */
   onDirectoryLost(lost: Uuid, left: readonly Uuid[]): void
-  /** Records are refused for want of room, or taken again. */
+  /** The disk has run out of space for records, or has space again. */
   onDisk(isFull: boolean): void
 }

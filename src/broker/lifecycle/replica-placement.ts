@@ -1,8 +1,9 @@
-// Chooses a log directory for each replica that the controller leaves to this broker, and tells it. The controller then writes down
-// the choice, and only by that record the shards know where the replica lies: so they agree, also after a restart.
+// Chooses a log directory for each replica that the controller has not assigned to one, and sends AssignReplicasToDirs
+// (KIP-858). The controller records the choice, and the shards learn a replica's directory only from that record. So they
+// agree, also after a restart.
 //
-// Owner: the control thread. A node with one log directory is asked only by old metadata, which names no directories, and when its disk was
-// replaced.
+// Owner: the control thread. A node with one log directory needs this only for old metadata, which names no directories, and
+// after its disk was replaced.
 import type { Settings } from '../../config/settings.ts'
 import { effectiveTopicConfig, topicConfigs } from '../../config/topic-configs.ts'
 import { DirectoryChoice } from '../../controller/directory-choice.ts'
@@ -19,16 +20,16 @@ import { type AskedDirectory, assignReplicasToDirsApi } from '../../wire/generat
 import type { ControllerChannel } from '../control/controller-channel.ts'
 import type { DataDirectories } from '../directories/data-directories.ts'
 
-/** Kafka's controllers take no more in one request. */
+/** Apache Kafka's controllers accept no more in one request. */
 const REPLICAS_PER_REQUEST_MAX = 2250
-const RETRY_MS = 500
+const RETRY_BACKOFF_MS = 500
 const UNCLEAN_ELECTION = 'unclean.leader.election.enable'
 
 interface Replica {
   readonly topic: TopicImage
   readonly partition: number
-  /** Its record should have come by then. */
-  askAtMs: number
+  /** The time of the next attempt. The record of the previous attempt should have arrived by then. */
+  retryAtMs: number
 }
 
 export interface ReplicaPlacementOptions {
@@ -45,57 +46,57 @@ export interface ReplicaPlacementOptions {
 
 export class ReplicaPlacement {
   readonly #options: ReplicaPlacementOptions
-  /** Of this node's directories. */
-  readonly #ownIds: readonly Uuid[]
-  /** By topic id and partition. */
+  /** The ids of this node's log directories. */
+  readonly #localIds: readonly Uuid[]
+  /** The replicas without a known directory, by topic id and partition. */
   readonly #unplaced = new Map<string, Replica>()
-  #isAsking = false
+  #isInFlight = false
   #isClosed = false
 
-  /** `image` has caught up. */
+  /** `image` must have caught up. */
   constructor(options: ReplicaPlacementOptions) {
     const { image } = options
     this.#options = options
-    this.#ownIds = options.directories.ids
+    this.#localIds = options.directories.ids
     for (const topic of image.topics.all())
-      for (const partition of topic.partitions.keys()) this.#look(topic, partition)
+      for (const partition of topic.partitions.keys()) this.#track(topic, partition)
     image.listen({
-      partitionAdded: (topic, partition) => this.#look(topic, partition),
-      partitionChanged: (topic, partition) => this.#look(topic, partition),
+      partitionAdded: (topic, partition) => this.#track(topic, partition),
+      partitionChanged: (topic, partition) => this.#track(topic, partition),
       topicDeleted: (topic) => {
         for (const partition of topic.partitions.keys()) this.#unplaced.delete(keyOf(topic, partition))
       },
-      batchApplied: () => this.#ask(),
+      batchApplied: () => this.#sendDue(),
     })
-    this.#ask()
+    this.#sendDue()
   }
 
   close(): void {
     this.#isClosed = true
   }
 
-  #look(topic: TopicImage, partition: number): void {
+  #track(topic: TopicImage, partition: number): void {
     const { replicas, directories } = topic.partitions[partition]!
     const replica = replicas.indexOf(this.#options.directories.metadata.nodeId)
-    const isUnknown = replica >= 0 && !this.#ownIds.includes(directories[replica]!)
-    // It hears of every partition, and most often there is nothing to do.
+    const isUnknown = replica >= 0 && !this.#localIds.includes(directories[replica]!)
+    // This runs for every partition, and usually has nothing to do.
     if (!isUnknown && this.#unplaced.size === 0) return
     const key = keyOf(topic, partition)
-    if (isUnknown) this.#unplaced.set(key, { topic, partition, askAtMs: 0 })
+    if (isUnknown) this.#unplaced.set(key, { topic, partition, retryAtMs: 0 })
     else this.#unplaced.delete(key)
   }
 
   /**
-   * A replica whose disk was replaced begins anew, but not while a directory has failed, which may be the one and come back. Nor does it
-   * while the controller would elect it: it would lead without its records, and have the others truncate theirs. Only the last resort of
-   * an unclean election may do that.
+   * A replica whose disk was replaced starts empty. It must wait while a directory is offline, since that may be its directory
+   * and come back. It must also wait while the controller could elect it: it would lead without its records, and the other
+   * replicas would truncate theirs. Only an unclean election, as the last resort, may do that.
    */
   #mayPlace({ topic, partition }: Replica): boolean {
-    const { image, directories: own } = this.#options
-    const { nodeId } = own.metadata
+    const { image, directories: local } = this.#options
+    const { nodeId } = local.metadata
     const { leader, replicas, directories, isr, eligibleLeaderReplicas, lastKnownElr } = topic.partitions[partition]!
     if (isUnplaced(directories[replicas.indexOf(nodeId)])) return true
-    if (own.all.some(({ failure }) => failure !== null)) return false
+    if (local.all.some(({ failure }) => failure !== null)) return false
     const electable = leader === NO_BROKER ? [...isr, ...eligibleLeaderReplicas, ...lastKnownElr] : isr
     if (!electable.includes(nodeId)) return true
     const canOthersLead = replicas.some((id, i) => id !== nodeId && image.brokers.serves(id, directories[i]))
@@ -109,37 +110,37 @@ export class ReplicaPlacement {
     return value?.trim().toLowerCase() === 'true'
   }
 
-  /** One request at a time. */
-  #ask(): void {
-    if (this.#isAsking || this.#isClosed) return
+  /** Sends the due replicas. One request is in flight at a time. */
+  #sendDue(): void {
+    if (this.#isInFlight || this.#isClosed) return
     const { clock, log } = this.#options
     const nowMs = clock.nowMs()
-    const due = [...this.#unplaced.values()].filter((replica) => replica.askAtMs <= nowMs && this.#mayPlace(replica))
+    const due = [...this.#unplaced.values()].filter((replica) => replica.retryAtMs <= nowMs && this.#mayPlace(replica))
     if (due.length === 0) return
     const replicas = due.slice(0, REPLICAS_PER_REQUEST_MAX)
-    for (const replica of replicas) replica.askAtMs = nowMs + RETRY_MS
-    this.#isAsking = true
-    this.#tell(replicas)
-      .catch((error) => log.warn({ err: error }, 'replicas have no log directory yet: it is tried again'))
+    for (const replica of replicas) replica.retryAtMs = nowMs + RETRY_BACKOFF_MS
+    this.#isInFlight = true
+    this.#assign(replicas)
+      .catch((error) => log.warn({ err: error }, 'replicas have no log directory yet, and their assignment is retried'))
       .then(() => {
-        this.#isAsking = false
-        this.#ask()
-        return clock.sleep(RETRY_MS)
+        this.#isInFlight = false
+        this.#sendDue()
+        return clock.sleep(RETRY_BACKOFF_MS)
       })
-      .then(() => this.#ask())
+      .then(() => this.#sendDue())
   }
 
-  async #tell(replicas: readonly Replica[]): Promise<void> {
+  async #assign(replicas: readonly Replica[]): Promise<void> {
     const { channel, directories, brokerEpoch } = this.#options
     const { errorCode } = await channel.request(assignReplicasToDirsApi, {
       brokerId: directories.metadata.nodeId,
       brokerEpoch: brokerEpoch(),
       directories: await this.#choose(replicas),
     })
-    if (errorCode !== ErrorCode.None) throw new Error(`the controller refuses it: ${errorName(errorCode)}`)
+    if (errorCode !== ErrorCode.None) throw new Error(`the controller rejects the assignment: ${errorName(errorCode)}`)
   }
 
-  /** Where the replica's files are already, or else where the fewest replicas are. */
+  /** Chooses the directory that already has the replica's files, or else the one with the fewest replicas. */
   async #choose(replicas: readonly Replica[]): Promise<AskedDirectory[]> {
     const { disk, image, directories } = this.#options
     const choice = new DirectoryChoice({ image })

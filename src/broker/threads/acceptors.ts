@@ -1,8 +1,8 @@
-// Accepted sockets, from the control thread to the shards: each goes to the shard with the fewest connections, if there
-// may be one more at all.
+// Accepts connections on the control thread, applies the connection quotas, and hands each socket to the shard with the fewest
+// connections.
 //
-// Thread: control. Only the descriptor crosses, in a ring message; the shard's reactor owns it from then on, and may give it to
-// another (moves.ts).
+// Thread: control. Only the file descriptor crosses, in a ring message. The shard's reactor owns it from then on, and may pass
+// it to another shard.
 import { closeSync } from 'node:fs'
 import type { Clock } from '../../lib/env.ts'
 import type { Acceptor, Native } from '../../native/contract.ts'
@@ -14,19 +14,19 @@ import type { SleepFlags } from '../../ring/sleep.ts'
 import { RingWriter } from '../../ring/writer.ts'
 import { AcceptedConnection } from '../../shard/cross-shard/messages/accepted.ts'
 
-/** Longer than any start takes. */
+/** A pause that outlasts any start. */
 const PAUSE_MS = 2 ** 31 - 1
 
 export interface AcceptorsOptions {
   native: Native
   clock: Clock
-  /** Rings from this thread to each shard. */
+  /** The rings from this thread to each shard. */
   rings: readonly SharedArrayBuffer[]
   sleep: SleepFlags
   wake: (shard: number) => void
-  /** How many of them the shard has no more, ever, less those that came from others. */
+  /** The total of connections that have closed on the shard or left it, less those that came from other shards. */
   endedCount: (shard: number) => number
-  /** Where shards count ends by address. */
+  /** The memory in which shards count closed connections by client address. */
   addresses: SharedArrayBuffer
   quota: ConnectionQuota
   /** max.connection.creation.rate. */
@@ -39,11 +39,11 @@ export class Acceptors {
   readonly #acceptor: Acceptor
   readonly #accepted = new AcceptedConnection()
   readonly #writers: RingWriter[]
-  /** How many each shard was given, ever. */
+  /** The total of connections handed to each shard. */
   readonly #givenCounts: number[]
   readonly #addresses: AddressCounts
   readonly #rate: AcceptRate
-  #welcoming: number | null = null
+  #targetShard: number | null = null
 
   constructor(options: AcceptorsOptions) {
     this.#options = options
@@ -52,8 +52,8 @@ export class Acceptors {
     this.#addresses = new AddressCounts(options.addresses)
     this.#rate = new AcceptRate(options.perSecond, options.clock.nowMs())
     this.#acceptor = options.native.createAcceptor((descriptor, listener, address) => {
-      const restMs = this.#rate.take(options.clock.nowMs())
-      if (restMs > 0) this.#acceptor.rest(restMs)
+      const throttleMs = this.#rate.take(options.clock.nowMs())
+      if (throttleMs > 0) this.#acceptor.rest(throttleMs)
       this.#handOver(descriptor, listener, address)
     })
   }
@@ -63,7 +63,7 @@ export class Acceptors {
     return this.#acceptor.listen(listener, address, port, backlog)
   }
 
-  /** Until `resume` those who connect wait in the backlog. `listen` ends it. */
+  /** Leaves new connections in the backlog until `resume`, or until the next `listen`. */
   pause(): void {
     this.#acceptor.rest(PAUSE_MS)
   }
@@ -72,9 +72,9 @@ export class Acceptors {
     this.#acceptor.rest(1)
   }
 
-  /** New connections go to this shard from now on. Null: each goes to the shard with the fewest connections. */
-  welcomeAt(shard: number | null): void {
-    this.#welcoming = shard
+  /** Sends new connections to this shard from now on. With null, each goes to the shard with the fewest connections. */
+  directTo(shard: number | null): void {
+    this.#targetShard = shard
   }
 
   close(): void {
@@ -82,14 +82,14 @@ export class Acceptors {
   }
 
   #handOver(descriptor: number, listener: number, address: string): void {
-    const shard = this.#welcoming ?? this.#leastLoaded()
+    const shard = this.#targetShard ?? this.#leastLoaded()
     const writer = this.#writers[shard]!
-    const refusal = this.#refusal(address, writer)
-    const slot = refusal === null ? this.#addresses.add(address) : -1
+    const rejection = this.#rejection(address, writer)
+    const slot = rejection === null ? this.#addresses.add(address) : -1
     if (slot < 0) {
       closeSync(descriptor)
-      const why = refusal ?? 'too many addresses have connections'
-      this.#options.log.write('warn', () => ({ peer: address }), `${why}: one more was closed`)
+      const reason = rejection ?? 'too many addresses have connections'
+      this.#options.log.write('warn', () => ({ peer: address }), `${reason}: a new connection was closed`)
       return
     }
     Object.assign(this.#accepted, { descriptor, listener, addressSlot: slot }).write(writer.words, writer.claim())
@@ -98,13 +98,13 @@ export class Acceptors {
     if (this.#options.sleep.announce(shard)) this.#options.wake(shard)
   }
 
-  /** Why there may not be one more; null if there may. */
-  #refusal(address: string, writer: RingWriter): string | null {
+  /** Returns the reason to reject one more connection, or null. */
+  #rejection(address: string, writer: RingWriter): string | null {
     const { connectionsMax, perAddressMax, overrides } = this.#options.quota
     if (this.#openCount() >= connectionsMax) return `max.connections (${connectionsMax}) are open`
     const addressMax = overrides.get(address) ?? perAddressMax
     if (this.#addresses.openOf(address) >= addressMax) return `max.connections.per.ip (${addressMax}) are open`
-    // The shard has thousands of sockets that it has not looked at: one more would not be served either.
+    // A full ring means that the shard has thousands of sockets that it has not looked at. It would not serve one more either.
     return writer.isFull() ? 'too many new connections wait for their shard' : null
   }
 

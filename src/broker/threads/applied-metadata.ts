@@ -1,16 +1,16 @@
-// How far the shards have applied the metadata log, so that an answer can wait for all of them: once a client is told
+// Tracks how far each shard has applied the metadata log, so that a response can wait for all of them. Once a client is told
 // that a topic exists, it exists on every connection.
 //
 // Owner: the control thread.
 import { OffsetPromises } from '../../lib/offset-promises.ts'
 
 export class AppliedMetadata {
-  /** By shard. */
+  /** The applied offset of each shard. */
   readonly #offsets: number[]
   readonly #waiters = new OffsetPromises()
   readonly #onEverywhere: (offset: number) => void
 
-  /** `onEverywhere`: told up to where all shards have come, which may be as far as before. */
+  /** `onEverywhere` receives the offset that all shards have applied, which may be unchanged. */
   constructor(shards: number, onEverywhere: (offset: number) => void = () => undefined) {
     this.#offsets = new Array(shards).fill(-1)
     this.#onEverywhere = onEverywhere

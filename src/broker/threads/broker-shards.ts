@@ -1,8 +1,8 @@
-// The shards of a broker as the control thread has them, all as one: their threads, what they are started with, and what they
-// ask for.
+// All shards of a broker, as the control thread sees them: it starts and stops their threads, and serves their calls
+// (`ControlApi`).
 //
-// Thread: control. All take a step of the start before any takes the next: they recover, from what each shard of the last run
-// has left; they write a checkpoint; they open their journals.
+// Thread: control. All shards finish a step of the start before any begins the next: they recover from the files of every shard
+// of the last run, write a checkpoint, and open their journals.
 import type { ActiveProducer, LogSize, PartitionName } from '../../api/define-api.ts'
 import { brokerApis } from '../../api/table.ts'
 import { CleanerPool } from '../../cleaner/cleaner-pool.ts'
@@ -29,7 +29,7 @@ import { callingThread, ShardHandle, type ShardThread, workerThread } from './sh
 import { hasSpreadNote, storeSpreadNote } from './spread-note.ts'
 import type { ShardApi } from './thread-apis.ts'
 
-/** In workers, those that were started for them if there are any, or all in the calling thread. */
+/** Where the shards run: in workers that are already started, in new workers, or as one shard on the calling thread. */
 export type ShardsPlace = readonly ShardThread[] | 'workers' | 'here'
 
 export interface BrokerShardsOptions {
@@ -37,55 +37,54 @@ export interface BrokerShardsOptions {
   settings: Settings
   listenerNames: readonly string[]
   shared: SharedMemory
-  /** `here`: there is one. */
   where: ShardsPlace
-  /** A program that embeds the engine has no connection that could follow a partition to its new shard. */
-  hasCaller: boolean
-  /** Resolves with what ended the broker: nothing is waited for then. */
+  /** The engine uses the shards. It has no connection that could follow a partition to its new shard, so no partition moves. */
+  hasEngine: boolean
+  /** Resolves with the error that ended the broker, which ends every wait. */
   failed: Promise<Error>
   onFatal: (error: Error) => void
-  /** A shard's own thread has ended, for whatever reason. */
+  /** A shard's worker has ended, for whatever reason. */
   onWorkerEnded: (shardIndex: number) => void
   /** Every thread has the metadata up to and including `offset`. */
   onApplied: (offset: number) => void
   alterIsr: (changes: readonly IsrChange[], shard: Pick<ShardApi, 'onIsrAltered'>) => void
-  /** A log directory has no room for records, or all of them have. */
+  /** Called with true while any log directory has no space for records, and with false when all have space again. */
   onDisk: (isFull: boolean) => void
   log: Log
 }
 
-/** What a run begins with. */
+/** The state that a run starts with. */
 export interface RunStart {
   readonly plane: ControlPlane
   readonly directories: DataDirectories
   readonly requests: ControlRequests
   readonly runEpoch: number
-  /** How far another broker, which was here before, had synced its logs. */
+  /** The recovery points of another broker, such as Apache Kafka, that ran on these directories before. */
   readonly recoveryPoints: readonly PartitionOffset[]
   /** See `LastRun`. */
   readonly lossMs: number
-  /** Told what metadata the shards begin with. */
+  /** Receives the metadata image that the shards start with. */
   readonly onImage: (image: ImageCopy) => void
-  /** Throws if metadata can't be what is missing a topic is judged by. */
-  readonly requireOwnMetadata: (what: string) => void
+  /** Throws if the metadata does not know this broker, and so cannot prove that a topic is gone. */
+  readonly requireKnownBroker: (what: string) => void
 }
 
 export class BrokerShards {
-  /** These shards refuse records for want of room. */
+  /** The shards that reject records for lack of disk space. */
   readonly fullShards = new Set<number>()
   readonly #options: BrokerShardsOptions
   readonly #cleaners: CleanerPool
-  /** That wait for their shards; none if the shard is here. */
+  /** The workers that wait for `start`. Empty if the shard runs on this thread. */
   #workers: ShardThread[] = []
   #trustedTime: TrustedTime | null = null
-  /** Metadata that came while the shards were recovering, or while a partition moves: logs stay as they are until then. */
+  /** The metadata that is held back while the shards recover or a partition moves, because the set of logs must not change then. */
   #held: MetadataBatch[] | null = []
   #balancer: ShardBalancer | null = null
   #beginsTogether = false
   #isClosing = false
-  /** The last move of a partition. */
+  /** The latest move of a partition between shards. */
   #moving: Promise<unknown> = Promise.resolve()
-  /** None before `start`. */
+  /** Empty before `start`. */
   all: readonly ShardHandle[] = []
 
   constructor(options: BrokerShardsOptions) {
@@ -93,7 +92,7 @@ export class BrokerShards {
     this.#cleaners = new CleanerPool(options.settings, options.where === 'here', options.log)
   }
 
-  /** Has the threads load their program, while there is nothing to start yet. */
+  /** Starts the workers early, so that they load their program while the control thread prepares the start. */
   load(): void {
     const { where, shared } = this.#options
     if (where === 'here') return
@@ -114,7 +113,7 @@ export class BrokerShards {
       log.info({ shard, ...report }, 'recovered')
     }
     for (const path of new Set(reports.flatMap(({ damagedPaths }) => damagedPaths))) {
-      log.warn({ path }, 'the disk has changed a checkpoint: its copy was whole, and nothing is lost')
+      log.warn({ path }, 'a checkpoint was corrupt on disk: its copy was intact, and nothing is lost')
     }
     await this.#recoverStrays(run, reports)
     await this.#each((shard) => shard.call.checkpoint())
@@ -123,8 +122,8 @@ export class BrokerShards {
     this.#applyHeld()
   }
 
-  /** From now on partitions move to where they cost least. `welcomeAt`: see `ShardBalancer`. */
-  balance(welcomeAt: (shard: number | null) => void): void {
+  /** Starts moving partitions to the shards where they cost least. `ShardBalancerOptions` explains `welcomeAt`. */
+  balance(directTo: (shard: number | null) => void): void {
     const { env, settings, log } = this.#options
     if (!this.#mayMove) return
     this.#balancer = new ShardBalancer({
@@ -134,20 +133,20 @@ export class BrokerShards {
       beginsTogether: this.#beginsTogether,
       move: (...move) => this.#move(...move),
       storeSpread: (isSpread) => storeSpreadNote(env.disk, settings['log.dirs'][0]!, isSpread),
-      welcomeAt,
+      directTo,
       log,
     })
   }
 
   /** A partition keeps its log directory, so it moves only where all shards have the same one. */
   get #mayMove(): boolean {
-    const { settings, shared, hasCaller } = this.#options
+    const { settings, shared, hasEngine } = this.#options
     return (
-      settings['millrace.shards.gather.ms'] >= 0 && settings['log.dirs'].length === 1 && shared.shards > 1 && !hasCaller
+      settings['millrace.shards.gather.ms'] >= 0 && settings['log.dirs'].length === 1 && shared.shards > 1 && !hasEngine
     )
   }
 
-  /** Moves a partition to another shard. Resolves to false if it has stayed. One at a time. */
+  /** Moves a partition to another shard, and resolves to false if it has stayed. Only one move may be in flight. */
   async #move(
     { topicId, partition }: PartitionLoad,
     from: number,
@@ -170,7 +169,7 @@ export class BrokerShards {
     for (const batch of held) this.applyMetadata(batch)
   }
 
-  /** The control thread has it already. */
+  /** Passes on a batch that the control thread has already applied. */
   applyMetadata(batch: MetadataBatch): void {
     if (this.all.length === 0) {
       if (!batch.isPart) this.#options.onApplied(batch.offset)
@@ -181,27 +180,27 @@ export class BrokerShards {
     }
   }
 
-  /** The directory of some of them has failed: they go on without it. */
+  /** Tells the shards of a failed log directory to go on without it. */
   loseDirectory(isOfShard: (shardIndex: number) => boolean): void {
     for (const [shardIndex, shard] of this.all.entries()) if (isOfShard(shardIndex)) shard.notify.loseDirectory()
   }
 
-  /** In the order of the shards. */
+  /** Resolves to one list for each shard. */
   logSizes(): Promise<(readonly LogSize[])[]> {
     return Promise.all(this.all.map((shard) => shard.shared.logSizes()))
   }
 
-  /** The producers of each partition, in order. */
+  /** Resolves to one list for each of `partitions`. */
   async activeProducers(partitions: readonly PartitionName[]): Promise<ActiveProducer[][]> {
     const found = await Promise.all(this.all.map((shard) => shard.call.activeProducers(partitions)))
     return partitions.map((_, i) => found.flatMap((ofShard) => ofShard[i]!))
   }
 
-  /** Resolves when what was acknowledged is where it stays; what is left to do then is `end`. */
+  /** Resolves when all acknowledged records are durable. Only `end` remains to be called. */
   async close(): Promise<ClosedLogs[]> {
     this.#balancer?.close()
     this.#isClosing = true
-    // A move ends first, unless the broker has failed.
+    // A move in flight completes first, unless the broker has failed.
     await this.#each(() => this.#moving)
     await this.#each((shard) => shard.settle())
     return this.#each((shard) => shard.close())
@@ -212,7 +211,7 @@ export class BrokerShards {
     await this.#settle()
   }
 
-  /** Nothing is finished. */
+  /** Ends the threads at once, and finishes nothing. */
   async terminate(): Promise<void> {
     this.#balancer?.close()
     await Promise.all(this.all.map((shard) => shard.terminate()))
@@ -225,22 +224,25 @@ export class BrokerShards {
     await this.#trustedTime?.settle()
   }
 
-  /** Keeps the journaled records of partitions that metadata lacks, unless it has their deletion. */
-  async #recoverStrays({ plane, directories, requireOwnMetadata }: RunStart, reports: RecoveryReport[]): Promise<void> {
+  /** Saves the journaled records of partitions that the metadata lacks, unless it records their deletion. */
+  async #recoverStrays(
+    { plane, directories, requireKnownBroker: requireOwnMetadata }: RunStart,
+    reports: RecoveryReport[],
+  ): Promise<void> {
     const strays = new Map<string, UnknownPartition>()
     for (const each of reports.flatMap(({ unknownPartitions }) => unknownPartitions)) {
       if (!plane.deletedTopics.has(each.topicId)) strays.set(`${each.topicId}:${each.partition}`, each)
     }
     if (strays.size === 0) return
     requireOwnMetadata('the journals have records')
-    // One shard of each log directory.
+    // The first shards have one log directory each.
     const shards = this.all.slice(0, directories.all.length)
     await this.#each((shard) =>
       shards.includes(shard) ? shard.call.recoverStrays([...strays.values()]) : Promise.resolve(),
     )
   }
 
-  /** Rejects as soon as the broker has failed. */
+  /** Runs a step on all shards. Rejects as soon as the broker has failed. */
   #each<Result>(step: (shard: ShardHandle) => Promise<Result>): Promise<Result[]> {
     const broken = this.#options.failed.then((error) => Promise.reject(error))
     return Promise.race([Promise.all(this.all.map(step)), broken])
@@ -252,7 +254,7 @@ export class BrokerShards {
     const { nodeId, clusterId } = directories.metadata
     const trustedTime = await TrustedTime.open(env.disk, directories.firstPath)
     this.#trustedTime = trustedTime
-    // Workers load it for themselves.
+    // The import is dynamic because workers load that module themselves.
     const threads = where === 'here' ? [callingThread((await import('./shard-thread.ts')).runShard)] : this.#workers
     const image = plane.image.copy()
     onImage(image)
@@ -294,7 +296,7 @@ export class BrokerShards {
       thread.start({
         shardIndex,
         nodeId,
-        // Where the controller is ours alone no other broker can register.
+        // No other broker can register with a single node.
         hasFollowers: settings.cluster !== null,
         beginsTogether: this.#beginsTogether,
         clusterId,
@@ -307,7 +309,7 @@ export class BrokerShards {
         lossMs,
         trustedTimeMs: trustedTime.lastMs,
         directory: directory.path,
-        directories: directories.ofOne(shardIndex, shared.shards),
+        directories: directories.describeFor(shardIndex, shared.shards),
         logStarts: directory.logStarts?.starts ?? [],
         cleanOffsets: directory.cleanOffsets?.offsets ?? [],
       })

@@ -1,19 +1,19 @@
-// Moves a partition from one shard of its log directory to another, while both serve clients: the steps that the shards go through
-// together. What each of them does is in shard/moving-partition.ts and storage/log-moves.ts.
+// Moves a partition between two shards of its log directory while both serve clients. This file has the steps that the shards
+// take together. Each shard's own part is in shard/moving-partition.ts and storage/log-moves.ts.
 //
 // Thread: control. One partition moves at a time, and no metadata is applied meanwhile.
 
 import type { Uuid } from '../../model/uuid.ts'
 import type { MovedLog } from '../../storage/log-moves.ts'
 
-/** A shard as the moves see it: `Shard` itself, or its handle. */
+/** The steps of a move on one shard. `Shard` and `ShardHandle` both implement them. */
 export interface MovingShard {
   /** Resolves to false if the partition has to stay where it is. */
   holdPartition(topicId: Uuid, partition: number): Promise<boolean>
-  /** The same; `take` has another shard take the log. */
+  /** Resolves to false if the partition has to stay. `take` passes the log to the new owner. */
   givePartition(to: number, take: (log: MovedLog) => Promise<void>): Promise<boolean>
   takePartition(log: MovedLog): Promise<void>
-  /** The partition is with that shard, whether or not it has moved. */
+  /** `shard` owns the partition from now on, whether or not it has moved. */
   partitionMoved(shard: number): void
 }
 

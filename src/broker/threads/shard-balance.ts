@@ -1,53 +1,55 @@
-// Decides when partitions move between shards. Each shard compiles, warms and caches a program of its own, so a light load costs least on
-// one shard. It is gathered there while all shards together have little to do, and spread when one of them is nearly full.
+// Decides when partitions move between shards. Each shard compiles, warms and caches its own copy of the program, so a light
+// load costs least on one shard. Partitions gather there while the total load is light, and spread when one shard is nearly
+// saturated.
 //
-// Pure: measurements in, shifts out. The driver (shard-balancer.ts) tells what became of it before the next measurement.
+// Pure: measurements in, shifts out. The driver (shard-balancer.ts) reports the outcome of a shift before the next measurement.
 //
-// Invariant: partitions gather only while the load is light, and spread only while it is not. So no partition goes to and fro.
+// Invariant: partitions gather only while the load is light, and spread only while it is not. So no partition moves back and
+//            forth.
 import type { PartitionLoad } from '../../shard/reports/partition-loads.ts'
 
 /**
- * Shares of a core. While all shards together run for less than the first, the load is light: one shard does it in about half of that.
- * A shard that has run, or waited for a core, for the second is full.
+ * Both are shares of a core. The load is light while all shards together run for less than LIGHT_MAX; one shard serves it in
+ * about half of that time. A shard is full if it runs, or waits for a core, for at least FULL_MIN.
  */
 const LIGHT_MAX = 0.5
 const FULL_MIN = 0.6
-/** Partitions spread if another shard has less to do than this part of what the full one has. */
+/** Partitions spread only if another shard has less than this share of the full shard's load. */
 const SPREAD_SHARE_MAX = 0.6
-/** A shard that does less sleeps nearly always. */
+/** A shard with less load than this sleeps nearly all the time. */
 const IDLE_MAX = 0.005
-/** A shard from which nothing could go is left alone for so long. */
-const REST_MS = 60_000
+/** The backoff for a shard from which no partition could move. */
+const BACKOFF_MS = 60_000
 
-/** A shard's thread spent these shares of the time since the last measurement. */
+/** How a shard's thread spent the time since the last measurement, as shares of that time. */
 export interface ShardTime {
-  /** It ran on a core. */
+  /** The share in which it ran on a core. */
   readonly ran: number
-  /** It was ready to run, and others had the cores. */
+  /** The share in which it was runnable while other threads had the cores. */
   readonly waited: number
 }
 
-/** The partitions of one shard go to another; or, when they spread, to all that have less to do. */
+/** A gather moves the partitions of one shard to another. A spread moves them to all shards with less load. */
 export type Shift =
   | { readonly kind: 'gather'; readonly from: number; readonly to: number }
-  /** `wanted`: what each shard has to do, as a share of a core. */
+  /** `wanted` is the load of each shard, as a share of a core. */
   | { readonly kind: 'spread'; readonly from: number; readonly wanted: readonly number[] }
 
 export class ShardBalance {
   readonly #lightMsMin: number
-  /** Since when the load has been light; Infinity while it is not. */
+  /** The time since which the load has been light, or Infinity while it is not. */
   #lightSinceMs = Number.POSITIVE_INFINITY
-  /** At the last measurement a shard was full. */
+  /** A shard was full at the last measurement. */
   #wasFull = false
-  /** By shard. */
-  readonly #restsUntilMs: number[] = []
+  /** The end of each shard's backoff. */
+  readonly #backoffUntilMs: number[] = []
 
-  /** `lightMsMin`: how long the load must have been light. */
+  /** `lightMsMin` is how long the load must be light before partitions gather (millrace.shards.gather.ms). */
   constructor(lightMsMin: number) {
     this.#lightMsMin = lightMsMin
   }
 
-  /** `times`: by shard. */
+  /** `times` has one entry for each shard. */
   measured(nowMs: number, times: readonly ShardTime[]): Shift[] {
     const isLight = times.reduce((sum, { ran }) => sum + ran, 0) < LIGHT_MAX
     this.#lightSinceMs = isLight ? Math.min(this.#lightSinceMs, nowMs) : Number.POSITIVE_INFINITY
@@ -55,28 +57,28 @@ export class ShardBalance {
     const fullest = indexOfMost(wanted)
     const isFull = !isLight && wanted[fullest]! >= FULL_MIN
     const isWorthIt = Math.min(...wanted) < wanted[fullest]! * SPREAD_SHARE_MAX
-    const spreads = isFull && this.#wasFull && isWorthIt && !this.#rests(fullest, nowMs)
-    // Partitions that have moved are measured anew before more of them move.
+    const spreads = isFull && this.#wasFull && isWorthIt && !this.#isBackingOff(fullest, nowMs)
+    // After a spread, the load is measured again before more partitions move.
     this.#wasFull = isFull && !spreads
     if (spreads) return [{ kind: 'spread', from: fullest, wanted }]
     return nowMs - this.#lightSinceMs < this.#lightMsMin ? [] : this.#gather(nowMs, times)
   }
 
-  /** Nothing could go from there. */
+  /** Reports that no partition of the shift could move. */
   stayed(nowMs: number, { from }: Shift): void {
-    this.#restsUntilMs[from] = nowMs + REST_MS
+    this.#backoffUntilMs[from] = nowMs + BACKOFF_MS
   }
 
-  /** All who have something to do give it to the shard with most. */
+  /** Every shard that is not idle gives its partitions to the busiest one. */
   #gather(nowMs: number, times: readonly ShardTime[]): Shift[] {
     const to = indexOfMost(times.map(({ ran }) => ran))
     return [...times.keys()]
-      .filter((shard) => shard !== to && times[shard]!.ran >= IDLE_MAX && !this.#rests(shard, nowMs))
+      .filter((shard) => shard !== to && times[shard]!.ran >= IDLE_MAX && !this.#isBackingOff(shard, nowMs))
       .map((from) => ({ kind: 'gather', from, to }))
   }
 
-  #rests(shard: number, nowMs: number): boolean {
-    return nowMs < (this.#restsUntilMs[shard] ?? 0)
+  #isBackingOff(shard: number, nowMs: number): boolean {
+    return nowMs < (this.#backoffUntilMs[shard] ?? 0)
   }
 }
 
@@ -86,15 +88,15 @@ export interface PartitionMove {
 }
 
 /**
- * Says which partitions leave the shard, and where they go. All of them gather on one shard. When the load spreads, the busiest partition
- * comes first, and each goes to the shard that has least to do by then.
+ * Returns the partitions that leave the shard, and their destinations. A gather sends all of them to one shard. A spread takes
+ * the busiest partition first, and sends each to the shard with the least load at that point.
  */
 export function partitionsToMove(shift: Shift, loads: readonly PartitionLoad[]): PartitionMove[] {
   if (shift.kind === 'gather') return loads.map((load) => ({ load, to: shift.to }))
   const { from } = shift
   const records = loads.reduce((sum, load) => sum + load.records, 0)
   const share = shift.wanted[from]! / records
-  // The full shard is first among equals, so a single busy partition stays.
+  // The full shard wins a tie, so a single busy partition stays.
   const places = [from, ...shift.wanted.keys()]
   const wanted = shift.wanted.with(from, 0)
   return [...loads]

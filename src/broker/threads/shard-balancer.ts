@@ -1,4 +1,4 @@
-// Measures how much the shards work, and has partitions moved as `ShardBalance` says.
+// Measures the load of the shards, and moves partitions as `ShardBalance` decides.
 //
 // Thread: control. A node begins with its first partitions and all connections on one shard, unless its last run had spread them.
 import { LIMITS } from '../../config/limits.ts'
@@ -8,33 +8,36 @@ import type { Log } from '../../observe/log.ts'
 import type { PartitionLoad } from '../../shard/reports/partition-loads.ts'
 import { partitionsToMove, ShardBalance, type Shift } from './shard-balance.ts'
 
-/** The shards are measured so often, and less often while they have nothing to do: an idle broker shall sleep. */
+/** The interval between measurements. It is longer while the shards are idle, so that an idle broker sleeps. */
 const MEASURE_MS = 1000
 const IDLE_MEASURE_MS = 2000
 const IDLE_SHARE = 0.01
-/** Partitions move only while a checkpoint takes no longer. Clients shall not notice a gathering; a full shard has them wait anyway. */
+/**
+ * Partitions move only while a checkpoint takes no longer than this. Clients must not notice a gather; on a full shard they
+ * wait anyway.
+ */
 const CHECKPOINT_MS_MAX = { gather: 30, spread: 500 }
 
 export interface BalancedShard {
   threadTime(): ThreadTime
-  /** Has its connections served by all shards, though their partitions stay. */
+  /** Distributes the shard's connections over all shards, although their partitions stay. */
   shareConnections(): void
-  /** Measures for a moment how much the shard appends to each partition. Tells the partitions with most. */
+  /** Samples how many records the shard appends to each partition, and resolves to the busiest partitions. */
   partitionLoads(): Promise<readonly PartitionLoad[]>
 }
 
 export interface ShardBalancerOptions {
   readonly clock: Clock
   readonly shards: readonly BalancedShard[]
-  /** How long the load must have been light. */
+  /** How long the load must be light before partitions gather. */
   readonly lightMsMin: number
   readonly beginsTogether: boolean
   /** Resolves to false if the partition has stayed. */
   readonly move: (load: PartitionLoad, from: number, to: number, checkpointMsMax: number) => Promise<boolean>
-  /** Tells the next start whether the load is spread. */
+  /** Stores for the next start whether the load is spread. */
   readonly storeSpread: (isSpread: boolean) => Promise<void>
-  /** New connections go to this shard from now on. Null: each goes to the shard with the fewest connections. */
-  readonly welcomeAt: (shard: number | null) => void
+  /** Sends new connections to this shard from now on. With null, each goes to the shard with the fewest connections. */
+  readonly directTo: (shard: number | null) => void
   readonly log: Log
 }
 
@@ -52,13 +55,13 @@ export class ShardBalancer {
     this.#options = options
     this.#balance = new ShardBalance(options.lightMsMin)
     this.#isTogether = options.beginsTogether
-    if (this.#isTogether) options.welcomeAt(0)
+    if (this.#isTogether) options.directTo(0)
     this.#measuredMs = options.clock.nowMs()
     this.#times = options.shards.map((shard) => shard.threadTime())
     this.#measureIn(Math.min(MEASURE_MS, options.lightMsMin))
   }
 
-  /** No partition is begun to be moved any more. */
+  /** Starts no further move. */
   close(): void {
     this.#isClosed = true
     if (this.#timer !== null) clearTimeout(this.#timer)
@@ -84,17 +87,20 @@ export class ShardBalancer {
         if ((await this.#carryOut(shift)) === 0) this.#balance.stayed(clock.nowMs(), shift)
       }
     } catch (error) {
-      // The broker is about to end, and says why.
-      log.debug({ err: error }, 'no partition moves any more')
+      // The broker is about to end, and logs the cause itself.
+      log.debug({ err: error }, 'shard balancing has stopped')
       return
     }
     const isIdle = shares.every(({ ran }) => ran < IDLE_SHARE)
     this.#measureIn(Math.min(isIdle ? IDLE_MEASURE_MS : MEASURE_MS, Math.max(1, lightMsMin)))
   }
 
-  /** Resolves to how many partitions have moved. If a full shard can give none, other shards help it with its connections. */
+  /**
+   * Resolves to the number of partitions that moved. If a full shard can give none away, other shards take some of its
+   * connections.
+   */
   async #carryOut(shift: Shift): Promise<number> {
-    const { clock, shards, move, welcomeAt, storeSpread, log } = this.#options
+    const { clock, shards, move, directTo: welcomeAt, storeSpread, log } = this.#options
     const { kind, from } = shift
     welcomeAt(kind === 'gather' ? shift.to : null)
     if (this.#isTogether !== (kind === 'gather')) {

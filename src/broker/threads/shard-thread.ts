@@ -98,7 +98,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false)
     nodeId: data.nodeId,
     hasFollowers: data.hasFollowers,
     beginsTogether: data.beginsTogether,
-    hasOnlyPeers: ownsThread && data.listenerNames.length === 0,
+    hasOnlyRings: ownsThread && data.listenerNames.length === 0,
     links: loop.links,
     runEpoch: data.runEpoch,
     directory: data.directory,

@@ -1,6 +1,6 @@
-// Remembers over a restart that the load needed more than one shard, so that its partitions do not begin together again.
+// Remembers across a restart that the load needed more than one shard, so that the partitions do not start on one shard again.
 //
-// Thread: control. The note is an empty file in the log directory. It is only a hint, so it is not synced.
+// Thread: control. The note is an empty file in the log directory. It is only a hint, so it is not fsynced.
 import type { Disk } from '../../lib/env.ts'
 
 const FILE = 'millrace.spread'

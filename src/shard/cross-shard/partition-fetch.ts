@@ -1,4 +1,4 @@
-// The request and the response for one partition of a fetch. They have the same shape on this shard and in a ring's message.
+// The request and the response for one partition of a fetch. They have the same shape on this shard and in a ring message.
 import type { FetchIsolation } from '../../log/read/commit-limit.ts'
 
 /** A fetch of one partition. */
@@ -8,18 +8,18 @@ export interface PartitionFetch {
   readonly lastFetchedEpoch: number
   readonly takesZstd: boolean
   readonly readerKind: FetchIsolation
-  /** False: a consumer that a follower may serve. */
+  /** False for a consumer that may fetch from a follower (KIP-392). */
   readonly mustLead: boolean
-  /** False: the fetch has waited, and looks again. */
+  /** False if the fetch has waited, and reads again. */
   readonly isFirstRead: boolean
-  /** The broker that fetches; -1 for a consumer. */
+  /** The id of the fetching broker, or -1 for a consumer. */
   readonly replicaId: number
-  /** The broker's epoch; -1 if it does not say. */
+  /** The broker epoch of the follower (KIP-903), or -1 if its request has none. */
   readonly replicaEpoch: number
   readonly replicaLogStartOffset: number
 }
 
-/** The answer to it. */
+/** The response to a `PartitionFetch`. */
 export interface PartitionData {
   error: number
   highWatermark: number
@@ -29,15 +29,15 @@ export interface PartitionData {
   changeCount: number
   divergingEpoch: number
   divergingEndOffset: number
-  /** A slice table in this shard's arena, which the answer holds while `rows` > 0. */
+  /** The offset of a slice table in the responding shard's arena. The response holds the table if `rows` > 0. */
   tableOffset: number
   rows: number
   hasAborted: boolean
   byteLength: number
   hasMore: boolean
   hasUncommitted: boolean
-  /** The reader has all that there is, and is woken if there is more: until then it need not ask. */
+  /** The reader is caught up, and is woken when there is more. Until then it need not read this partition. */
   mayRest: boolean
-  /** There is more for the follower, which it does not get now: see replication-throttles.ts. */
+  /** The follower has more to fetch, but is throttled: see replica/replication-throttles.ts. */
   isHeldBack: boolean
 }

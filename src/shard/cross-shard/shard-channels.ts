@@ -1,8 +1,8 @@
 // This thread's rings to and from every other shard, and the credits that keep them from filling.
 //
-// Owner: the shard. A request spends a credit until its answer comes, so that the answer's slot is free when it is sent.
-// Without a credit the request waits here, in order, and nobody blocks. What may take long to be answered, or never is,
-// holds no credit: it is told when the ring has room beyond what all credits may need, and waits here till then.
+// Owner: the shard. A request spends a credit until its response arrives, so that the response always finds a free slot.
+// Without a credit the request waits here, in order, and no thread blocks. A message whose response may take long, or that has
+// none, spends no credit: it is sent when the ring has room beyond what all credits may need, and waits here until then.
 import { Queue } from '../../lib/queue.ts'
 import { MESSAGE_WORDS } from '../../ring/descriptor.ts'
 import { type OnMessage, RingReader } from '../../ring/reader.ts'
@@ -10,23 +10,23 @@ import type { SleepFlags } from '../../ring/sleep.ts'
 import { RingWriter } from '../../ring/writer.ts'
 import { type Message, ticketOf } from './messages/message.ts'
 
-/** Waits for an answer under a ticket. */
+/** The receiver of the response to a ticket. */
 export interface Asker {
-  /** The answer's words begin at `words[at]`; they are gone when this returns. */
+  /** The words of the response begin at `words[at]`, and are valid only during this call. */
   onAnswer(words: Int32Array, at: number): void
 }
 
 export interface ShardChannelsOptions {
   /** This thread's number. */
   own: number
-  /** Rings from this thread to thread i, and from thread i to this; null for its own number. */
+  /** The rings from this thread to thread i, and from thread i to this one. Null at this thread's own number. */
   writers: readonly (SharedArrayBuffer | null)[]
   readers: readonly (SharedArrayBuffer | null)[]
-  /** Requests under way to one peer at most: a quarter of a ring, so that answers and cancels fit beside them. */
+  /** The limit on requests in flight to one thread. It is a quarter of a ring, so that responses and cancels fit beside them. */
   credits: number
   sleep: SleepFlags
   wake: (thread: number) => void
-  /** A request from `thread`, or an answer. */
+  /** Receives each request and response from `thread`. */
   onMessage: (thread: number, words: Int32Array, at: number) => void
 }
 
@@ -35,16 +35,16 @@ export class ShardChannels {
   readonly #writers: (RingWriter | null)[]
   readonly #readers: (RingReader | null)[]
   readonly #credits: number[]
-  /** Requests without a credit, oldest first, per peer. */
+  /** The requests that wait for a credit, for each thread, oldest first. */
   readonly #stalled: Queue<Int32Array>[]
-  /** Messages that found no room yet, for each peer, oldest first. */
-  readonly #untold: Int32Array[][]
-  /** The peers for which something is claimed or untold: the first `#addressedCount` words. Each is there once. */
+  /** The messages without a credit that wait for room, for each thread, oldest first. */
+  readonly #unsent: Int32Array[][]
+  /** The first `#addressedCount` words are the threads with claimed or unsent messages. Each is listed once. */
   readonly #addressed: Int32Array
   #addressedCount = 0
   readonly #roomMin: number
-  /** By ticket. Tickets are used again. */
-  readonly #askers: (Asker | null)[] = []
+  /** The requesters by ticket. Tickets are reused. */
+  readonly #requesters: (Asker | null)[] = []
   readonly #freeTickets: number[] = []
 
   constructor(options: ShardChannelsOptions) {
@@ -57,62 +57,62 @@ export class ShardChannels {
     })
     this.#credits = options.writers.map(() => options.credits)
     this.#stalled = options.writers.map(() => new Queue())
-    this.#untold = options.writers.map(() => [])
+    this.#unsent = options.writers.map(() => [])
     this.#addressed = new Int32Array(options.writers.length)
-    // Requests, and answers to the peer's.
+    // The room for this thread's requests, and for its responses to the other thread's.
     this.#roomMin = 2 * options.credits
   }
 
-  /** A ticket whose answer goes to `asker`. */
-  issueTicket(asker: Asker): number {
-    const ticket = this.#freeTickets.pop() ?? this.#askers.length
-    this.#askers[ticket] = asker
+  /** Returns a ticket whose response goes to `requester`. */
+  issueTicket(requester: Asker): number {
+    const ticket = this.#freeTickets.pop() ?? this.#requesters.length
+    this.#requesters[ticket] = requester
     return ticket
   }
 
-  /** Sends a request to the peer, now or when there is a credit. */
-  ask(peer: number, request: Message): void {
-    if (this.#credits[peer]! > 0 && this.#stalled[peer]!.length === 0) {
-      this.#credits[peer]!--
-      this.#write(peer, request)
-    } else this.#stalled[peer]!.push(wordsOf(request))
+  /** Sends a request to a thread, now or when there is a credit. */
+  ask(thread: number, request: Message): void {
+    if (this.#credits[thread]! > 0 && this.#stalled[thread]!.length === 0) {
+      this.#credits[thread]!--
+      this.#write(thread, request)
+    } else this.#stalled[thread]!.push(wordsOf(request))
   }
 
-  /** Sends a message without a credit, in order with what else is told, now or when there is room. */
-  tell(peer: number, message: Message): void {
-    if (this.#untold[peer]!.length === 0 && this.#hasRoom(peer)) this.#write(peer, message)
+  /** Sends a message without a credit, now or when there is room. Such messages keep their order. */
+  tell(thread: number, message: Message): void {
+    if (this.#unsent[thread]!.length === 0 && this.#hasRoom(thread)) this.#write(thread, message)
     else {
-      this.#address(peer)
-      this.#untold[peer]!.push(wordsOf(message))
+      this.#address(thread)
+      this.#unsent[thread]!.push(wordsOf(message))
     }
   }
 
-  /** Sends the answer to what was asked: its slot is free. */
-  answer(peer: number, answer: Message): void {
-    this.#write(peer, answer)
+  /** Sends the response to a request that spent a credit, so its slot is free. */
+  answer(thread: number, response: Message): void {
+    this.#write(thread, response)
   }
 
-  /** Hands an answer to who asked, and lets the next stalled request go. */
-  deliver(peer: number, words: Int32Array, at: number): void {
-    const stalled = this.#stalled[peer]!.shift()
-    if (stalled === undefined) this.#credits[peer]!++
-    else this.#put(peer, stalled)
+  /** Delivers a response to its requester, and passes its credit to the next waiting request. */
+  deliver(thread: number, words: Int32Array, at: number): void {
+    const stalled = this.#stalled[thread]!.shift()
+    if (stalled === undefined) this.#credits[thread]!++
+    else this.#put(thread, stalled)
     this.deliverTold(words, at)
   }
 
-  /** The same for what was told. */
+  /** Delivers the response to a message that spent no credit. */
   deliverTold(words: Int32Array, at: number): void {
     const ticket = ticketOf(words, at)
-    const asker = this.#askers[ticket]!
-    this.#askers[ticket] = null
+    const requester = this.#requesters[ticket]!
+    this.#requesters[ticket] = null
     this.#freeTickets.push(ticket)
-    asker.onAnswer(words, at)
+    requester.onAnswer(words, at)
   }
 
-  /** Handles what has come. */
+  /** Handles the messages that have arrived. */
   poll(): void {
     if (!this.#options.sleep.takeNews(this.#options.own)) return
-    for (let peer = 0; peer < this.#readers.length; peer++) this.#readers[peer]?.poll()
+    for (let thread = 0; thread < this.#readers.length; thread++) this.#readers[thread]?.poll()
   }
 
   /** Whether `poll` may have something to do. */
@@ -125,50 +125,50 @@ export class ShardChannels {
     return this.#addressedCount > 0
   }
 
-  /** Publishes what was claimed, and wakes the receivers that sleep. Once a tick. */
+  /** Publishes the claimed messages, and wakes the receivers that sleep. Called each tick. */
   publish(): void {
     const { sleep, wake } = this.#options
     let leftCount = 0
     for (let i = 0; i < this.#addressedCount; i++) {
-      const peer = this.#addressed[i]!
-      if (this.#untold[peer]!.length > 0) this.#tellRest(peer)
-      if (this.#writers[peer]!.publish() && sleep.announce(peer)) wake(peer)
-      if (this.#untold[peer]!.length > 0) this.#addressed[leftCount++] = peer
+      const thread = this.#addressed[i]!
+      if (this.#unsent[thread]!.length > 0) this.#sendUnsent(thread)
+      if (this.#writers[thread]!.publish() && sleep.announce(thread)) wake(thread)
+      if (this.#unsent[thread]!.length > 0) this.#addressed[leftCount++] = thread
     }
     this.#addressedCount = leftCount
   }
 
-  /** Has `publish` visit the peer. Comes before a message for it is claimed or kept. */
-  #address(peer: number): void {
-    const isAddressed = this.#writers[peer]!.hasClaimed() || this.#untold[peer]!.length > 0
-    if (!isAddressed) this.#addressed[this.#addressedCount++] = peer
+  /** Makes `publish` visit the thread. Must be called before a message to it is claimed or queued. */
+  #address(thread: number): void {
+    const isAddressed = this.#writers[thread]!.hasClaimed() || this.#unsent[thread]!.length > 0
+    if (!isAddressed) this.#addressed[this.#addressedCount++] = thread
   }
 
-  #tellRest(peer: number): void {
-    const untold = this.#untold[peer]!
-    let told = 0
-    for (; told < untold.length && this.#hasRoom(peer); told++) this.#put(peer, untold[told]!)
-    untold.splice(0, told)
+  #sendUnsent(thread: number): void {
+    const unsent = this.#unsent[thread]!
+    let sent = 0
+    for (; sent < unsent.length && this.#hasRoom(thread); sent++) this.#put(thread, unsent[sent]!)
+    unsent.splice(0, sent)
   }
 
-  #hasRoom(peer: number): boolean {
-    return this.#writers[peer]!.freeSlots() > this.#roomMin
+  #hasRoom(thread: number): boolean {
+    return this.#writers[thread]!.freeSlots() > this.#roomMin
   }
 
-  #write(peer: number, message: Message): void {
-    const writer = this.#writers[peer]!
-    this.#address(peer)
+  #write(thread: number, message: Message): void {
+    const writer = this.#writers[thread]!
+    this.#address(thread)
     message.write(writer.words, writer.claim())
   }
 
-  #put(peer: number, message: Int32Array): void {
-    const writer = this.#writers[peer]!
-    this.#address(peer)
+  #put(thread: number, message: Int32Array): void {
+    const writer = this.#writers[thread]!
+    this.#address(thread)
     writer.words.set(message, writer.claim())
   }
 }
 
-/** For what has to wait. */
+/** Copies a message that has to wait. */
 function wordsOf(message: Message): Int32Array {
   const words = new Int32Array(MESSAGE_WORDS)
   message.write(words, 0)

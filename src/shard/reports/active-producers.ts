@@ -6,7 +6,7 @@ import type { PartitionLog } from '../../log/partition-log.ts'
 import { snapshotOf } from '../../log/segment/producer-snapshot.ts'
 import type { Routes } from '../../storage/routes.ts'
 
-/** The producers of each partition, in order; none for partitions that live elsewhere. */
+/** Returns one list for each partition, empty if another shard owns the partition. */
 export function activeProducers(routes: Routes, partitions: readonly PartitionName[]): ActiveProducer[][] {
   return partitions.map(({ topic, partition }) => {
     const log = routes.logOf(routes.topicByName(topic)?.partitions[partition])

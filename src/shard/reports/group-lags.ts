@@ -1,7 +1,7 @@
-// How far the groups of a shard's coordinators are behind the ends of the partitions they read, for metrics.
+// Reports the consumer lag of the groups that a shard coordinates, for metrics.
 //
-// Owner: the shard. Nothing is kept: committed offsets are read where they are, and the end of each partition is asked once of its
-// leader: another shard, or another broker.
+// Owner: the shard. Nothing is cached: committed offsets are read from the coordinators, and the end offset of each partition
+// is requested once from its leader, on another shard or another broker.
 
 import type { MetadataImage } from '../../metadata/image.ts'
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
@@ -12,9 +12,9 @@ import type { BrokerRequests } from '../inter-broker/broker-requests.ts'
 
 const ANY_EPOCH = -1
 const CONSUMER = -1
-/** A longer id is no label: clients make them up. */
+/** A longer group id does not become a label, because clients choose the ids. */
 const GROUP_ID_LENGTH_MAX = 255
-/** A scrape waits two seconds for a shard, and must get the other lags when one leader is silent. */
+/** A scrape waits two seconds for a shard, and must get the other lags even if one leader does not respond. */
 const LEADER_MS_MAX = 1500
 
 export interface GroupLag {
@@ -25,12 +25,12 @@ export interface GroupLag {
   readonly endOffset: End
 }
 
-/** The end of a partition, or why it is unknown. */
+/** The end offset of a partition, or the reason why it is unknown. */
 type End = number | { readonly unknown: string }
 
 export interface GroupLags {
   readonly lags: readonly GroupLag[]
-  /** How many there are beside these. */
+  /** The number of lags that are omitted. */
   readonly leftOut: number
 }
 
@@ -44,7 +44,7 @@ export interface GroupLagsOptions {
 type Partitions = Map<string, Set<number>>
 type SetEnd = (topic: string, partition: number, end: End) => void
 
-/** Not more than `countMax`. A partition that does not exist any more has none. */
+/** Reports at most `countMax` lags. A deleted partition has none. */
 export async function groupLags(options: GroupLagsOptions, countMax: number): Promise<GroupLags> {
   const { image, coordinators } = options
   const committed: Omit<GroupLag, 'endOffset'>[] = []

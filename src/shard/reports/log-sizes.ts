@@ -1,8 +1,8 @@
-// Says how many bytes each log of a shard has, for DescribeLogDirs. Owner: the shard.
+// Reports the size of each log of a shard, for DescribeLogDirs. Owner: the shard.
 import type { LogSize } from '../../api/define-api.ts'
 import type { LogSummary } from '../../log/log-summary.ts'
 
-/** The logs that can be read. */
+/** Closed logs are left out. */
 export function logSizes(logs: Iterable<LogSummary>): LogSize[] {
   const sizes: LogSize[] = []
   for (const { identity, segments, isClosed } of logs) {

@@ -1,4 +1,4 @@
-// Says which partitions of a shard are written at present, and how much. Owner: the shard.
+// Reports which partitions of a shard are being written, and how much. Owner: the shard.
 import type { PartitionLog } from '../../log/partition-log.ts'
 
 export interface PartitionLoad {
@@ -7,14 +7,14 @@ export interface PartitionLoad {
   readonly records: number
 }
 
-/** Looks at all logs twice, which costs little as long as it is done seldom. At most `countMax`, those with most records. */
+/** Resolves to the `countMax` partitions that grow most during `wait`. It visits all logs twice, which is cheap if it is rare. */
 export async function partitionLoads(
   logs: ReadonlySet<PartitionLog>,
   countMax: number,
-  pause: () => Promise<void>,
+  wait: () => Promise<void>,
 ): Promise<PartitionLoad[]> {
   const before = new Map(Array.from(logs, (log) => [log, log.endOffset]))
-  await pause()
+  await wait()
   const loads: PartitionLoad[] = []
   for (const [{ identity, endOffset, isClosed }, offset] of before) {
     const { topicId, partition } = identity

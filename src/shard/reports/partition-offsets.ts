@@ -1,4 +1,5 @@
-// How far the partitions of a shard are durable, readable and written, for metrics. Owner: the shard.
+// Reports the durable offset, high watermark, log end offset and follower lags of a shard's partitions, for metrics. Owner: the
+// shard.
 import type { LogSummary } from '../../log/log-summary.ts'
 
 export interface PartitionOffsets {
@@ -9,27 +10,27 @@ export interface PartitionOffsets {
   readonly logEndOffset: number
 }
 
-/** A follower of a busy partition always lacks what was just written: that is no lag. */
+/** A follower of a busy partition always lacks the newest records. Less than this does not count as lag. */
 const LAG_MS_MIN = 1000
 
-/** A replica that lacks records of a partition that is led here. */
+/** A follower that lags behind a partition that this broker leads. */
 export interface ReplicaLag {
   readonly topic: string
   readonly partition: number
   readonly replica: number
   readonly records: number
-  /** Since it last had everything; null if this leader has never seen that. */
+  /** The time since it was last caught up, or null if this leader has never seen it caught up. */
   readonly ms: number | null
 }
 
 export interface AllPartitionOffsets {
   readonly offsets: readonly PartitionOffsets[]
   readonly lags: readonly ReplicaLag[]
-  /** How many partitions there are beside these. */
+  /** The number of partitions that are omitted. */
   readonly leftOut: number
 }
 
-/** Not more than `countMax`: of the partitions that have ever had a record. */
+/** Reports at most `countMax` partitions, and only those that ever had a record. */
 export function partitionOffsets(logs: Iterable<LogSummary>, countMax: number, nowMs: number): AllPartitionOffsets {
   const offsets: PartitionOffsets[] = []
   const lags: ReplicaLag[] = []

@@ -1,6 +1,6 @@
-// A broker of the simulated cluster: a machine with a disk, on which one process follows the other. What a process does is what
-// `src/broker/broker.ts` does with threads and sockets: it takes part in the quorum, registers, catches up with the metadata, recovers its
-// logs, and serves.
+// A broker of the simulated cluster: a machine with a disk, on which one process runs after another. A process does what
+// `src/broker/broker.ts` does with threads and sockets: it takes part in the quorum, registers, catches up with the metadata,
+// recovers its logs, and serves.
 
 import type { ControlPlane } from '../../../src/broker/control/control-plane.ts'
 import { RunRecordKeeper } from '../../../src/broker/directories/run-record.ts'
@@ -35,7 +35,7 @@ import { CLUSTER, DIRECTORY, directoryIdOf, envOf, formatDisk, startPlane } from
 import { firstRecords } from './controllers.ts'
 import { FORGET_MS, type World } from './world.ts'
 
-const ANSWER_MS_MAX = 1000
+const REQUEST_TIMEOUT_MS = 1000
 const ARENA_BYTES = 16 << 20
 const log = createLog({ level: 'fatal', thread: 'control' })
 const addressOf = (id: number) => `10.0.0.${id}`
@@ -43,12 +43,12 @@ const addressOf = (id: number) => `10.0.0.${id}`
 export class SimulatedBroker implements QuorumPlace {
   readonly id: number
   disk = new FakeDisk()
-  /** Starts of the machine, and of processes on it. */
+  /** The numbers of boots of the machine, and of processes started on it. */
   boots = 1
   run = 0
   hasPower = true
   #isDiskStuck = false
-  /** Null while there is none. */
+  /** Null while the broker is down. */
   process: BrokerProcess | null = null
   readonly #world: World
 
@@ -57,13 +57,13 @@ export class SimulatedBroker implements QuorumPlace {
     this.id = id
   }
 
-  /** Clients are sent here, and it is not about to stop. */
+  /** The broker is unfenced, and not shutting down. */
   get serves(): boolean {
     const { process } = this
     return process?.isUnfenced === true && !process.isStopping
   }
 
-  /** Null while it recovers, or there is no process. */
+  /** Null while the broker recovers, or is down. */
   get node(): SmallNode | null {
     const { process } = this
     return process?.isOpen ? process.node : null
@@ -86,19 +86,19 @@ export class SimulatedBroker implements QuorumPlace {
     await formatDisk(this.#world, this.disk, this.id, [...firstRecords(isElrEnabled), ...this.#world.firstConfigs])
   }
 
-  /** The disk does nothing, until it does again or the process has ended. */
+  /** Stalls the disk until the next call, or until the process has ended. */
   holdDisk(isStuck: boolean): void {
     this.#isDiskStuck = isStuck
     const node = this.process?.node
     if (node) node.isDiskStuck = isStuck
   }
 
-  /** Undefined while it is not open here, or not known yet. */
+  /** Undefined while the log is not open here, or the partition is not known yet. */
   logOf(topic: string, partition: number): PartitionLog | undefined {
     const { node } = this
     if (node === null) return undefined
     const route = node.shards[0]!.routes.topicByName(topic)?.partitions[partition]
-    // Where it is no replica any more there is none.
+    // A broker that is no longer a replica has no log.
     return route?.placement === 'here' ? (node.logOf(topic, partition) ?? undefined) : undefined
   }
 
@@ -113,7 +113,7 @@ export class SimulatedBroker implements QuorumPlace {
     this.process.start()
   }
 
-  /** Others lead first, and nothing is left to recover. Resolves when the process has ended. */
+  /** A controlled shutdown, which leaves nothing to recover. Resolves when the process has ended. */
   async stop(): Promise<void> {
     const { process } = this
     if (!this.serves || process === null) return
@@ -121,7 +121,7 @@ export class SimulatedBroker implements QuorumPlace {
     if (this.process === process) this.end('kill')
   }
 
-  /** `kill`: the process is gone, and the machine goes on. */
+  /** With `kill` only the process dies, and the machine stays up. */
   end(kind: 'kill' | 'power-cut'): void {
     const { process } = this
     if (process === null) return
@@ -137,10 +137,10 @@ export class SimulatedBroker implements QuorumPlace {
     this.hasPower = false
   }
 
-  /** Syncs take their time: those of the metadata log, for one. */
+  /** Makes fsyncs take time, for example those of the metadata log. */
   async #sync(): Promise<void> {
     const { run } = this
-    // Its time stands still.
+    // Simulated time stands still once the history is over.
     if (this.#world.isOver) return
     await this.#world.sleep(this.#world.syncMs())
     while (this.#isDiskStuck && run === this.run) await this.#world.sleep(10)
@@ -148,7 +148,7 @@ export class SimulatedBroker implements QuorumPlace {
 }
 
 class BrokerProcess {
-  /** Null while it reads its metadata. */
+  /** Null while the process reads its metadata. */
   plane: ControlPlane | null = null
   node: SmallNode | null = null
   /** Its journals are open. */
@@ -159,19 +159,19 @@ class BrokerProcess {
   readonly #broker: SimulatedBroker
   readonly #run: number
   readonly #incarnationId: string
-  readonly #session: BrokerLifecycle
+  readonly #lifecycle: BrokerLifecycle
   #changes: AlterPartitionManager | null = null
-  /** The control thread's. */
+  /** The disk of the control thread. */
   readonly #patient: PatientDisk
   #keeper: RunRecordKeeper | null = null
   #registration: Registration | null = null
   #onCaughtUp: () => void = () => undefined
   #onMayStop: () => void = () => undefined
-  /** The active controller, as far as it knows. */
+  /** The active controller, as far as this process knows. */
   #activeId = NO_BROKER
-  /** Metadata that the control thread has, and the shards have not. */
+  /** The metadata that the control thread has applied, and the shards have not. */
   #arrived: MetadataBatch[] = []
-  /** Resolves when the partition is at rest that goes to another shard; null while none does. */
+  /** Resolves when the move of a partition to another shard is over. Null while none moves. */
   #moving: Promise<void> | null = null
   #hasEnded = false
 
@@ -182,7 +182,7 @@ class BrokerProcess {
     this.#patient = new PatientDisk(envOf(world, broker.disk))
     this.#incarnationId = uuid(broker.id * 100_000 + run)
     const times = { intervalMs: 200, sessionMs: world.sessionMs, registrationMs: 600_000, directoryFailureMs: 600_000 }
-    this.#session = new BrokerLifecycle(times, world.agenda.nowMs)
+    this.#lifecycle = new BrokerLifecycle(times, world.agenda.nowMs)
   }
 
   start(): void {
@@ -196,7 +196,7 @@ class BrokerProcess {
     this.#changes?.close()
     this.plane?.halt().catch(() => undefined)
     const { node } = this
-    // What it is at comes to a halt first: its memory is another's then.
+    // The node's work in flight must end first, because its memory is reused afterwards.
     if (node !== null && wasOpen) this.#world.agenda.after(FORGET_MS / 2, () => node.discard())
   }
 
@@ -209,25 +209,25 @@ class BrokerProcess {
     await mayStop
     await this.#moving
     const { node } = this
-    // After a power cut the broker has another.
+    // A power cut replaces the broker's disk object, so this keeps the current one.
     const { disk } = this.#broker
     if (this.#hasEnded || node === null) return
-    // From here on it has ticks of its own.
+    // From here on the node drives its own ticks.
     this.isOpen = false
     try {
       await node.close()
       const ends = node.shards.flatMap((shard) => shard.reports.logEnds())
-      await writeCleanShutdown(disk, DIRECTORY, this.#session.brokerEpoch, ends)
+      await writeCleanShutdown(disk, DIRECTORY, this.#lifecycle.brokerEpoch, ends)
     } catch (error) {
-      // Without room it leaves everything in the journals, as a kill does.
+      // On a full disk the node leaves everything in the journals, as a kill does.
       if (!isWithoutRoom(error)) this.#fail(error as Error)
     }
     node.discard()
-    // Whoever leads the quorum says that it goes.
+    // If this node leads the quorum, it resigns.
     await this.plane?.close()
   }
 
-  /** Has the partition go to the next shard, as the balancer would. */
+  /** Moves the partition to the next shard, as the balancer would. */
   moveToNextShard(topic: string, partition: number): void {
     const { node } = this
     if (node === null || !this.isOpen || this.isStopping || this.#moving !== null) return
@@ -243,7 +243,7 @@ class BrokerProcess {
     )
   }
 
-  /** A tick of all its threads. A node that starts has its own. */
+  /** Runs one tick of all threads. A starting node drives its own ticks. */
   step(): void {
     this.#takeMetadata()
     this.#step({ type: 'time' })
@@ -251,8 +251,8 @@ class BrokerProcess {
     this.node!.step()
   }
 
-  /** After whatever the tick has set going. */
-  look(): void {
+  /** Checks for a failure, after the promises of the tick have run. */
+  checkFailure(): void {
     const failure = this.isOpen ? this.node!.failure : null
     if (failure !== null) this.#fail(failure)
   }
@@ -296,7 +296,7 @@ class BrokerProcess {
       image,
       channel: { request: (_api, request) => this.#alterPartition(request as never) as never },
       nodeId: id,
-      brokerEpoch: () => this.#session.brokerEpoch,
+      brokerEpoch: () => this.#lifecycle.brokerEpoch,
       log,
     })
     this.#step({ type: 'applied', offset: image.offset })
@@ -323,7 +323,7 @@ class BrokerProcess {
       onBatch: (batch, image) => {
         if (this.#hasEnded) return
         controllers.onCommitted(id, batch, image)
-        this.#keeper?.look(image, batch.records)
+        this.#keeper?.onMetadata(image, batch.records)
         this.#arrived.push(batch)
       },
       onLeader: ({ leaderId, epoch }) => {
@@ -342,7 +342,7 @@ class BrokerProcess {
     const { id } = this.#broker
     const world = this.#world
     const starts = await LogStartCheckpoint.open(this.#patient, DIRECTORY, (name) => image.topics.byName(name)?.topicId)
-    // The shards begin with it.
+    // The shards start from the current image, which includes the batches that have arrived.
     this.#arrived = []
     const { journalBytes, settings, shardCount } = world.setup
     const node = new SmallNode(
@@ -375,7 +375,7 @@ class BrokerProcess {
     this.isOpen = true
   }
 
-  /** A start on a full disk ends, and somebody tries again. */
+  /** A start on a full disk fails, and the process is restarted. */
   #fail(error: Error): void {
     if (this.#hasEnded) return
     if (!isWithoutRoom(error) || this.isOpen) this.#world.onFailed(this.#broker, error)
@@ -387,7 +387,7 @@ class BrokerProcess {
 
   // ---- Metadata
 
-  /** The logs stay as they are while they recover. */
+  /** Metadata is held back while the logs recover or a partition moves. */
   #takeMetadata(): void {
     const isRecovering = this.node !== null && !this.isOpen
     if (isRecovering || this.#moving !== null || this.#world.random() % 4 === 0) return
@@ -397,12 +397,12 @@ class BrokerProcess {
     }
   }
 
-  // ---- What it says to the controller
+  // ---- Requests to the controller
 
   #step(event: LifecycleEvent): void {
     if (this.#hasEnded || this.#registration === null) return
     const effects: LifecycleEffect[] = []
-    this.#session.step(event, this.#world.agenda.nowMs, effects)
+    this.#lifecycle.step(event, this.#world.agenda.nowMs, effects)
     for (const effect of effects) this.#carryOut(effect)
   }
 
@@ -410,10 +410,10 @@ class BrokerProcess {
     const brokerId = this.#broker.id
     switch (effect.type) {
       case 'register':
-        this.#ask('register-broker', this.#registration!).then((answer) => {
-          if (answer === null) return this.#step({ type: 'unanswered' })
-          const error = answer.refusal?.error ?? ErrorCode.None
-          const brokerEpoch = answer.refusal === null ? answer.brokerEpoch : -1
+        this.#request('register-broker', this.#registration!).then((response) => {
+          if (response === null) return this.#step({ type: 'no-response' })
+          const error = response.refusal?.error ?? ErrorCode.None
+          const brokerEpoch = response.refusal === null ? response.brokerEpoch : -1
           this.#step({ type: 'registered', error, brokerEpoch })
         })
         break
@@ -425,11 +425,16 @@ class BrokerProcess {
           offlineLogDirs: [...offlineLogDirs],
           cordonedLogDirs: cordonedLogDirs === null ? null : [...cordonedLogDirs],
         }
-        this.#ask('heartbeat', request).then((answer) => {
-          if (answer === null) return this.#step({ type: 'unanswered' })
+        this.#request('heartbeat', request).then((response) => {
+          if (response === null) return this.#step({ type: 'no-response' })
           const { isFenced, shouldShutDown } =
-            answer.refusal === null ? answer : { isFenced: true, shouldShutDown: false }
-          this.#step({ type: 'heard', error: answer.refusal?.error ?? ErrorCode.None, isFenced, shouldShutDown })
+            response.refusal === null ? response : { isFenced: true, shouldShutDown: false }
+          this.#step({
+            type: 'heartbeat-response',
+            error: response.refusal?.error ?? ErrorCode.None,
+            isFenced,
+            shouldShutDown,
+          })
         })
         break
       }
@@ -449,36 +454,36 @@ class BrokerProcess {
 
   #alterIsr(changes: readonly IsrChange[], shard: Shard): void {
     this.#changes?.ask(changes, {
-      onIsrAltered: (answers) => {
-        if (!this.#hasEnded) shard.isrChanges.onAnswers(answers)
+      onIsrAltered: (responses) => {
+        if (!this.#hasEnded) shard.isrChanges.onAnswers(responses)
       },
     })
   }
 
   async #alterPartition(request: never): Promise<unknown> {
-    const answer = await this.#ask('alter-partition', request)
-    if (answer === null) throw new Error('the controller does not answer')
-    return answer.refusal === null
-      ? { errorCode: ErrorCode.None, topics: answer.topics }
-      : { errorCode: answer.refusal.error, topics: [] }
+    const response = await this.#request('alter-partition', request)
+    if (response === null) throw new Error('the controller does not respond')
+    return response.refusal === null
+      ? { errorCode: ErrorCode.None, topics: response.topics }
+      : { errorCode: response.refusal.error, topics: [] }
   }
 
-  /** Null: there is no answer in time. The request may have been carried out all the same. */
-  #ask<Type extends CommandType>(type: Type, command: CommandOf<Type>): Promise<ResultOf<Type> | null> {
+  /** Resolves to null on a timeout. The request may have been executed all the same. */
+  #request<Type extends CommandType>(type: Type, command: CommandOf<Type>): Promise<ResultOf<Type> | null> {
     const { network, agenda, brokers } = this.#world
     const { id } = this.#broker
     const controller = brokers.find((broker) => broker.id === this.#activeId)
     if (controller === undefined) return Promise.resolve(null)
     return new Promise((resolve) => {
-      agenda.after(ANSWER_MS_MAX, () => resolve(null))
-      const answer = (answered: ResultOf<Type> | null) =>
+      agenda.after(REQUEST_TIMEOUT_MS, () => resolve(null))
+      const respond = (result: ResultOf<Type> | null) =>
         network.after(() => {
-          if (!network.areDivided(id, controller.id)) resolve(answered)
+          if (!network.areDivided(id, controller.id)) resolve(result)
         })
       network.after(() => {
         const plane = controller.process?.plane ?? null
         if (plane === null || network.areDivided(id, controller.id)) return
-        plane.submit(type, command).then(answer, () => answer(null))
+        plane.submit(type, command).then(respond, () => respond(null))
       })
     })
   }

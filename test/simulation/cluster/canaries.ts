@@ -1,5 +1,5 @@
-// Bugs that are put in on purpose, where only whole nodes show them: between what a replica has told the others and what its disk still
-// has after a crash.
+// Deliberate bugs that only whole nodes reveal: they lie between what a replica has told the others and what its disk still has
+// after a crash.
 
 import { RunRecordKeeper } from '../../../src/broker/directories/run-record.ts'
 import { GroupMachine } from '../../../src/coordinator/groups/group-machine.ts'
@@ -12,14 +12,14 @@ import { FakeFile } from '../../raft/fake-disk.ts'
 import { replaceMethod } from '../replace-method.ts'
 
 export interface Canary {
-  /** The tests begin with this seed, which finds it soon. */
+  /** The tests begin with this seed, which finds the bug quickly. */
   readonly firstSeed: number
-  /** Returns how to undo it. */
+  /** Returns a function that removes the bug. */
   install(): () => void
 }
 
 export const CANARIES: Readonly<Record<string, Canary>> = {
-  'recovery leaves out what a follower has acknowledged': {
+  'recovery drops records that a follower has acknowledged': {
     firstSeed: 1,
     install: () =>
       replaceMethod(
@@ -32,7 +32,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
           },
       ),
   },
-  'what is acknowledged is not synced': {
+  'acknowledged records are not fsynced': {
     firstSeed: 1,
     install: () =>
       replaceMethod(
@@ -44,7 +44,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
           },
       ),
   },
-  'records that were cut come back after a crash': {
+  'truncated records come back after a crash': {
     firstSeed: 5,
     install: () =>
       replaceMethod(
@@ -77,12 +77,12 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     firstSeed: 1,
     install: () => replaceMethod(PartitionLog.prototype, 'beginEpoch', () => () => false),
   },
-  'a coordinator begins without what was committed before': {
+  'a coordinator starts without the committed offsets': {
     firstSeed: 1,
     install: () => replaceMethod(GroupMachine.prototype, 'replay', () => () => undefined),
   },
-  'a power cut takes a broker out of the replicas that may lead': {
+  'a power cut takes a broker out of the eligible leader replicas': {
     firstSeed: 1,
-    install: () => replaceMethod(RunRecordKeeper.prototype, 'look', () => () => undefined),
+    install: () => replaceMethod(RunRecordKeeper.prototype, 'onMetadata', () => () => undefined),
   },
 }

@@ -1,5 +1,5 @@
-// What holds once the cluster has come to rest: nothing acknowledged is lost, replicas are equal, and what each node knows of its logs is
-// what a scan of their files finds.
+// The invariants of a cluster that has healed: no acknowledged record is lost, the replicas are equal, and each node's state of
+// its logs matches a scan of their files.
 import type { PartitionLog } from '../../../src/log/partition-log.ts'
 import type { FakeDisk } from '../../raft/fake-disk.ts'
 import { checkProducers, checkState, checkTransactions } from '../storage/check.ts'
@@ -13,7 +13,7 @@ interface Replica {
   readonly batches: readonly ScannedBatch[]
 }
 
-/** Every node is stopped first: then all of each log is in its files. */
+/** Stops every node first, so that each log is complete in its files. */
 export async function checkLogs(world: World): Promise<void> {
   const nodes = world.brokers.map(({ node }) => node!)
   for (const node of nodes) await node.close()
@@ -69,7 +69,7 @@ function requireSameBytes(replicas: readonly Replica[]): void {
   }
 }
 
-/** And for each key no older value than the last that was acknowledged. */
+/** Also requires that no key has an older value than the last acknowledged one. */
 function requireSameKeys(replicas: readonly Replica[], topic: SimulatedTopic | undefined, partition: number): void {
   if (topic === undefined) return
   const lasts = replicas.map(({ batches }) => {

@@ -1,5 +1,5 @@
-// Clients of the simulated cluster: they speak Kafka's protocol over the simulated network, try again as Apache Kafka's clients do, and
-// remember what they were told.
+// The clients of the simulated cluster. They speak the Kafka protocol over the simulated network, retry as Apache Kafka's
+// clients do, and record the responses that they get.
 import type { ClientApi } from '../../../src/client/apis.ts'
 import { fetch, offsetCommit, offsetFetch, produce } from '../../../src/client/apis.ts'
 import { answerReader, Frames, requestFrame } from '../../../src/client/frames.ts'
@@ -13,7 +13,7 @@ import type { End, Wire } from './network.ts'
 import type { SimulatedTopic } from './topics.ts'
 import type { World } from './world.ts'
 
-const ANSWER_MS_MAX = 1500
+const REQUEST_TIMEOUT_MS = 1500
 const IN_FLIGHT_MAX = 3
 const builder = new RecordBatchBuilder(crc32c)
 const text = new TextEncoder()
@@ -22,7 +22,7 @@ interface Waiting {
   readonly apiKey: number
   readonly apiVersion: number
   readonly correlationId: number
-  readonly answer: (reader: Reader | null) => void
+  readonly onResponse: (reader: Reader | null) => void
 }
 
 class ClientConnection implements End {
@@ -37,15 +37,15 @@ class ClientConnection implements End {
 
   onBytes(bytes: Buffer): void {
     this.#frames.take(bytes, (frame) => {
-      const { apiKey, apiVersion, correlationId, answer } = this.waiting.shift()!
-      answer(answerReader(frame, apiKey, apiVersion, correlationId))
+      const { apiKey, apiVersion, correlationId, onResponse } = this.waiting.shift()!
+      onResponse(answerReader(frame, apiKey, apiVersion, correlationId))
     })
   }
 
   onEnded(): void {
     this.wire = null
     this.#onLost()
-    for (const { answer } of this.waiting.splice(0)) answer(null)
+    for (const { onResponse } of this.waiting.splice(0)) onResponse(null)
   }
 }
 
@@ -61,18 +61,18 @@ export class Caller {
     this.#place = place
   }
 
-  /** Null: there was no answer. */
-  async ask<Request, Response>(
+  /** Resolves to null if there was no response. */
+  async request<Request, Response>(
     broker: number,
     api: ClientApi<Request, Response>,
     request: Request,
   ): Promise<Response | null> {
     const { maxVersion } = api
-    const reader = await this.#ask(broker, api.key, maxVersion, (writer) => api.write(writer, maxVersion, request))
+    const reader = await this.#send(broker, api.key, maxVersion, (writer) => api.write(writer, maxVersion, request))
     return reader === null ? null : api.read(reader, maxVersion)
   }
 
-  #ask(
+  #send(
     broker: number,
     apiKey: number,
     apiVersion: number,
@@ -81,10 +81,10 @@ export class Caller {
     const connection = this.#connectionTo(broker)
     const correlationId = ++this.#correlationId
     return new Promise((resolve) => {
-      const waiting = { apiKey, apiVersion, correlationId, answer: resolve }
+      const waiting = { apiKey, apiVersion, correlationId, onResponse: resolve }
       connection.waiting.push(waiting)
       connection.wire!.send(requestFrame(apiKey, apiVersion, correlationId, `client-${this.#place}`, write))
-      this.#world.agenda.after(ANSWER_MS_MAX, () => {
+      this.#world.agenda.after(REQUEST_TIMEOUT_MS, () => {
         if (!connection.waiting.includes(waiting)) return
         connection.wire?.abort()
         connection.onEnded()
@@ -108,7 +108,7 @@ interface SentBatch {
   readonly bytes: Uint8Array
 }
 
-/** Sends to one partition, up to three batches at a time, and again what was not acknowledged. */
+/** Produces to one partition, with up to three batches in flight, and retries those that were not acknowledged. */
 export class Producer {
   readonly #world: World
   readonly #topic: SimulatedTopic
@@ -118,14 +118,14 @@ export class Producer {
   readonly #isIdempotent: boolean
   #producerId: number
   #nextSequence = 0
-  /** In order. */
-  #unanswered: SentBatch[] = []
-  /** Answers to earlier tries count for nothing. */
-  #try = 0
-  /** Of this try. */
+  /** The batches without an acknowledgement, in order. */
+  #unacknowledged: SentBatch[] = []
+  /** The number of the current attempt. Responses to earlier attempts are ignored. */
+  #attempt = 0
+  /** The leader that this attempt sends to. */
   #leader = -1
-  #isResting = false
-  /** A leader has taken something of this producer id. Until then it would take any sequence for the first, as Apache Kafka does. */
+  #isBackingOff = false
+  /** A leader has appended a batch of this producer id. Until then it would accept any first sequence, as Apache Kafka does. */
   #isKnown = false
 
   constructor(world: World, topic: SimulatedTopic, partition: number, place: number) {
@@ -138,22 +138,22 @@ export class Producer {
     this.#producerId = place * 1000
   }
 
-  /** Every acknowledged record is there for good, and this producer has sent each once. */
+  /** No acknowledged record may be lost, and none may be duplicated. */
   get #isStrict(): boolean {
     return this.#isIdempotent && this.#acks === -1 && !this.#topic.mayLose
   }
 
   run(): void {
     const { agenda } = this.#world
-    const isDone = this.#world.isHealed && this.#unanswered.length === 0
+    const isDone = this.#world.isHealed && this.#unacknowledged.length === 0
     if (isDone) return
     const inFlightMax = this.#isKnown ? IN_FLIGHT_MAX : 1
-    if (!this.#isResting && !this.#world.isHealed && this.#unanswered.length < inFlightMax) this.#add()
+    if (!this.#isBackingOff && !this.#world.isHealed && this.#unacknowledged.length < inFlightMax) this.#add()
     agenda.after(this.#world.chance() * this.#world.setup.pauseMs, () => this.run())
   }
 
   get isIdle(): boolean {
-    return this.#unanswered.length === 0
+    return this.#unacknowledged.length === 0
   }
 
   #add(): void {
@@ -177,34 +177,34 @@ export class Producer {
     }
     const batch = { values, baseSequence: this.#nextSequence, bytes: builder.finish().slice() }
     this.#nextSequence += count
-    this.#unanswered.push(batch)
+    this.#unacknowledged.push(batch)
     this.#send(batch)
   }
 
   #send(batch: SentBatch): void {
-    const attempt = this.#try
+    const attempt = this.#attempt
     const leader = this.#world.leaderOf(this.#topic.name, this.#partition)
-    if (batch === this.#unanswered[0]) this.#leader = leader
-    // A leader that knows nothing of this producer would take a later batch first.
+    if (batch === this.#unacknowledged[0]) this.#leader = leader
+    // A leader that does not know this producer would accept a later batch first.
     if (leader < 0 || leader !== this.#leader) {
-      this.#rest()
+      this.#backOff()
       return
     }
     const request = produceRequest(this.#topic.name, [[this.#partition, batch.bytes]], this.#acks)
     request.timeoutMs = 1000
-    this.#caller.ask(leader, produce, request).then((answer) => {
-      if (attempt !== this.#try) return
-      if (answer === null) return this.#rest()
-      const { errorCode, baseOffset } = answer.responses.at(0).partitionResponses.at(0)
-      this.#onAnswer(batch, errorCode, baseOffset)
+    this.#caller.request(leader, produce, request).then((response) => {
+      if (attempt !== this.#attempt) return
+      if (response === null) return this.#backOff()
+      const { errorCode, baseOffset } = response.responses.at(0).partitionResponses.at(0)
+      this.#onResponse(batch, errorCode, baseOffset)
     })
   }
 
-  #onAnswer(batch: SentBatch, error: number, baseOffset: number): void {
+  #onResponse(batch: SentBatch, error: number, baseOffset: number): void {
     this.#world.note(error === ErrorCode.None ? baseOffset : -error)
     const isKnown = error === ErrorCode.DuplicateSequenceNumber
     if (error === ErrorCode.None || isKnown) {
-      this.#unanswered = this.#unanswered.filter((each) => each !== batch)
+      this.#unacknowledged = this.#unacknowledged.filter((each) => each !== batch)
       this.#isKnown = true
       if (this.#acks === 1) return
       const { history } = this.#world
@@ -216,38 +216,38 @@ export class Producer {
       return
     }
     const isForgotten = error === ErrorCode.OutOfOrderSequenceNumber || error === ErrorCode.UnknownProducerId
-    if (isForgotten && batch === this.#unanswered[0]) {
+    if (isForgotten && batch === this.#unacknowledged[0]) {
       if (this.#isStrict) {
         const where = `${this.#topic.nameOf(this.#partition)}, sequence ${batch.baseSequence}`
-        this.#world.fail(new Error(`a producer that lost nothing is told ${errorName(error)}: ${where}`))
+        this.#world.fail(new Error(`a producer that lost nothing gets ${errorName(error)}: ${where}`))
       }
-      this.#beginAnew()
+      this.#startOver()
     }
-    this.#rest()
+    this.#backOff()
   }
 
-  /** With what was not acknowledged it is done: it may be there or not. */
-  #beginAnew(): void {
-    this.#unanswered = []
+  /** Starts over with a new producer id. The unacknowledged batches may or may not be in the log. */
+  #startOver(): void {
+    this.#unacknowledged = []
     this.#producerId++
     this.#isKnown = false
     this.#nextSequence = 0
   }
 
-  /** And sends again all that has no answer. */
-  #rest(): void {
-    this.#try++
-    if (this.#isResting) return
-    this.#isResting = true
+  /** Backs off, and then retries every unacknowledged batch. */
+  #backOff(): void {
+    this.#attempt++
+    if (this.#isBackingOff) return
+    this.#isBackingOff = true
     this.#world.agenda.after(20 + this.#world.chance() * 80, () => {
-      this.#isResting = false
-      for (const batch of this.#unanswered) if (!this.#isResting) this.#send(batch)
+      this.#isBackingOff = false
+      for (const batch of this.#unacknowledged) if (!this.#isBackingOff) this.#send(batch)
     })
   }
 }
 
-/** Reads a partition from its start on, wherever it is led. */
-export class Reading {
+/** Consumes a partition from its start, following its leader. */
+export class Consumer {
   readonly #world: World
   readonly #topic: SimulatedTopic
   readonly #partition: number
@@ -274,14 +274,14 @@ export class Reading {
     const { name } = this.#topic
     const leader = this.#world.leaderOf(name, this.#partition)
     if (leader < 0) return
-    const asked = this.position
-    const request = fetchRequest(name, [[this.#partition, asked]], { maxWaitMs: 100 })
-    const answer = await this.#caller.ask(leader, fetch, request)
-    if (answer === null) return
-    const { errorCode, recordsOffset, recordsLength } = answer.response.responses.at(0).partitions.at(0)
+    const fetchOffset = this.position
+    const request = fetchRequest(name, [[this.#partition, fetchOffset]], { maxWaitMs: 100 })
+    const fetched = await this.#caller.request(leader, fetch, request)
+    if (fetched === null) return
+    const { errorCode, recordsOffset, recordsLength } = fetched.response.responses.at(0).partitions.at(0)
     if (errorCode === ErrorCode.OffsetOutOfRange) this.#onOutOfRange(leader)
     if (errorCode !== ErrorCode.None || recordsLength <= 0) return
-    this.#take(answer.bytes.slice(recordsOffset, recordsOffset + recordsLength))
+    this.#take(fetched.bytes.slice(recordsOffset, recordsOffset + recordsLength))
   }
 
   #take(bytes: Uint8Array): void {
@@ -307,7 +307,7 @@ export class Reading {
   }
 }
 
-/** Commits rising offsets for a group of its own, and asks now and then for what is committed: that never goes back. */
+/** Commits rising offsets for its own group, and now and then fetches the committed offset, which must never go back. */
 export class Committer {
   readonly #world: World
   readonly #caller: Caller
@@ -328,22 +328,22 @@ export class Committer {
     })
   }
 
-  /** False if nobody could say. */
+  /** Resolves to false if no coordinator responded. */
   async check(): Promise<boolean> {
     const { topics } = this.#world
     const coordinator = this.#world.leaderOf('__consumer_offsets', 0)
     if (coordinator < 0) return false
     const least = this.#acknowledged
-    const asked = [{ name: topics[0]!.name, topicId: topics[0]!.id, partitionIndexes: [0] }]
-    const group = { groupId: this.#groupId, memberId: null, memberEpoch: -1, topics: asked }
+    const requested = [{ name: topics[0]!.name, topicId: topics[0]!.id, partitionIndexes: [0] }]
+    const group = { groupId: this.#groupId, memberId: null, memberEpoch: -1, topics: requested }
     const request = { groupId: '', topics: [], groups: [group], requireStable: false }
-    const answer = await this.#caller.ask(coordinator, offsetFetch, request)
-    const told = answer?.groups[0]
-    if (told === undefined || told.errorCode !== ErrorCode.None) return false
-    const { committedOffset, errorCode } = told.topics[0]!.partitions[0]!
+    const response = await this.#caller.request(coordinator, offsetFetch, request)
+    const result = response?.groups[0]
+    if (result === undefined || result.errorCode !== ErrorCode.None) return false
+    const { committedOffset, errorCode } = result.topics[0]!.partitions[0]!
     if (errorCode !== ErrorCode.None) return false
     if (committedOffset < least && (least > 0 || committedOffset !== -1)) {
-      this.#world.fail(new Error(`${this.#groupId} committed ${least}, and is told ${committedOffset}`))
+      this.#world.fail(new Error(`${this.#groupId} committed ${least}, and gets ${committedOffset}`))
     }
     return true
   }
@@ -354,7 +354,7 @@ export class Committer {
     const { name, id } = this.#world.topics[0]!
     const committedOffset = this.#next
     const partition = { partitionIndex: 0, committedOffset, committedLeaderEpoch: -1, committedMetadata: '' }
-    const answer = await this.#caller.ask(coordinator, offsetCommit, {
+    const response = await this.#caller.request(coordinator, offsetCommit, {
       groupId: this.#groupId,
       generationIdOrMemberEpoch: -1,
       memberId: '',
@@ -362,7 +362,7 @@ export class Committer {
       retentionTimeMs: -1,
       topics: [{ name, topicId: id, partitions: [partition] }],
     })
-    if (answer === null || answer.topics[0]!.partitions[0]!.errorCode !== ErrorCode.None) return
+    if (response === null || response.topics[0]!.partitions[0]!.errorCode !== ErrorCode.None) return
     this.#acknowledged = committedOffset
     this.#next++
   }

@@ -4,10 +4,13 @@ import { CANARIES } from './canaries.ts'
 import { World } from './world.ts'
 
 const SEEDS = 12
-/** Every change of the broker changes the histories. More seeds are played while some kind of fault has not come. */
+/**
+ * Every change of the broker changes the histories. More seeds are played, up to this many, until every kind of fault has
+ * occurred.
+ */
 const SEEDS_MAX = 40
 const FIRST_SEED = 10
-/** A bug is found by then, most often by the first. */
+/** A canary's bug is found within this many seeds, usually with the first. */
 const CANARY_SEEDS = 60
 
 test(`a cluster loses nothing that was acknowledged, and its replicas are equal: ${SEEDS} seeds`, async () => {

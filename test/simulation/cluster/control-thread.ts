@@ -1,5 +1,5 @@
-// The control plane of a simulated node: that of production, with its log on the node's disk, and the other nodes behind the simulated
-// network.
+// The control plane of a simulated node. It is the production code, with its log on the node's fake disk, and the other nodes
+// behind the simulated network.
 import { ControlPlane, type ControlPlaneOptions } from '../../../src/broker/control/control-plane.ts'
 import { ConnectionError } from '../../../src/client/connection.ts'
 import type { Env } from '../../../src/lib/env.ts'
@@ -18,7 +18,7 @@ export const BROKERS = [1, 2, 3]
 export const DIRECTORY = 'data'
 export const CLUSTER = { clusterId: 'the-cluster', listenerName: 'CONTROLLER' }
 const { crc32c } = loadNative()
-/** Histories are short: a leader that is lost must be missed soon. */
+/** Histories are short, so a lost leader must be detected quickly. */
 const TIMES = {
   electionTimeoutMs: 300,
   fetchTimeoutMs: 600,
@@ -115,5 +115,5 @@ async function cross(world: World, from: SimulatedBroker, to: SimulatedBroker, t
   await new Promise<void>((resolve) => network.after(resolve))
   if (to.hasPower && !network.areDivided(from.id, to.id)) return
   await world.sleep(timeoutMs)
-  throw new ConnectionError('no answer in time')
+  throw new ConnectionError('no response in time')
 }

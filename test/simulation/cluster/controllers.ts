@@ -1,5 +1,5 @@
-// The controllers of the simulated cluster: every broker's node has one. Here is what they have committed together, and the way to the one
-// that is active. Nothing of it is decided here.
+// Observes the controllers of the simulated cluster, one on each broker's node: what they have committed, and which of them is
+// active. It decides nothing.
 import type { ControlPlane } from '../../../src/broker/control/control-plane.ts'
 import type { CommandOf, CommandType, NewTopic, ResultOf } from '../../../src/controller/commands.ts'
 import { type MetadataBatch, MetadataImage } from '../../../src/metadata/image.ts'
@@ -16,7 +16,7 @@ const FEATURES = {
 }
 
 export class Controllers {
-  /** Committed batches by offset, as far as a node was told of them one by one. */
+  /** The committed batches by offset, except those that nodes got only as part of a snapshot. */
   readonly #batches = new Map<number, MetadataBatch>()
   readonly #leaders = new Map<number, number>()
   readonly #brokers: readonly SimulatedBroker[]
@@ -28,46 +28,46 @@ export class Controllers {
     this.#fail = fail
   }
 
-  /** Everything that is committed, as the node has it that is ahead of the others. It may be another's a moment later. */
+  /** The committed metadata: the image of the node that is furthest ahead. A moment later it may be another node's image. */
   get image(): MetadataImage {
     return this.#image
   }
 
-  /** In order. */
+  /** The committed batches, in order. */
   get batches(): readonly MetadataBatch[] {
     return [...this.#batches.values()].sort((a, b) => a.offset - b.offset)
   }
 
-  /** Of a leader of the quorum. */
+  /** The number of quorum leader elections. */
   get elections(): number {
     return this.#leaders.size
   }
 
-  /** Null while there is none. One that was cut off may think so, too: the latest counts. */
+  /** The active controller, or null. An isolated controller may still believe that it is active, so the highest epoch wins. */
   get active(): ControlPlane | null {
     const planes = this.#brokers.flatMap(({ process }) => (process?.plane?.isActive ? process.plane : []))
     return planes.toSorted((a, b) => b.epoch - a.epoch)[0] ?? null
   }
 
-  /** By way of the active controller. Null: there is none, or it has lost its office meanwhile. */
-  async ask<Type extends CommandType>(type: Type, command: CommandOf<Type>): Promise<ResultOf<Type> | null> {
+  /** Submits a command to the active controller. Resolves to null if there is none, or if it lost the leadership meanwhile. */
+  async submit<Type extends CommandType>(type: Type, command: CommandOf<Type>): Promise<ResultOf<Type> | null> {
     return (await this.active?.submit(type, command).catch(() => null)) ?? null
   }
 
   async makeTopics(topics: readonly NewTopic[]): Promise<boolean> {
-    const made = await this.ask('create-topics', { topics, validateOnly: false })
+    const made = await this.submit('create-topics', { topics, validateOnly: false })
     for (const { name, refusal } of made ?? []) {
       if (refusal !== null) this.#fail(new Error(`${name}: ${refusal.message}`))
     }
     return made !== null
   }
 
-  /** A node has begun with what its disk had. */
+  /** A node has started with the metadata on its disk. */
   onStarted(image: MetadataImage): void {
     if (image.offset > this.#image.offset) this.#image = image
   }
 
-  /** `image` has the batch. */
+  /** `image` has already applied the batch. */
   onCommitted(broker: number, batch: MetadataBatch, image: MetadataImage): void {
     this.onStarted(image)
     const { offset, epoch } = batch
@@ -98,7 +98,7 @@ export class Controllers {
   }
 }
 
-/** What the directories of a new cluster are formatted with. */
+/** The bootstrap records of a new cluster. */
 export function firstRecords(isElrEnabled: boolean): MetadataRecord[] {
   const features = { ...FEATURES, 'eligible.leader.replicas.version': isElrEnabled ? 1 : 0 }
   return Object.entries(features).map(([name, featureLevel]) => ({ type: 'FeatureLevelRecord', name, featureLevel }))

@@ -1,24 +1,24 @@
-// What happens to a simulated cluster: nodes lose their power, disks are full or stand still, the network divides, partitions move. What
-// comes next, and when, is the world's chance.
+// The faults of a simulated cluster: nodes lose power, disks fill up or stall, the network is partitioned, replicas are
+// reassigned. The world's seeded random numbers choose each fault and its time.
 import type { DiskOperation, FakeDisk } from '../../raft/fake-disk.ts'
 import type { SimulatedBroker } from './broker.ts'
 import { BROKERS } from './control-thread.ts'
 import type { SimulatedTopic } from './topics.ts'
 import type { World } from './world.ts'
 
-/** The longest time that a slow disk takes for one. */
+/** The longest fsync of a slow disk. */
 export const SYNC_MS_MAX = 300
 const NEEDS_ROOM: readonly DiskOperation[] = ['open', 'write', 'rename']
 
 export class Faults {
   readonly #world: World
-  /** The longest time that a sync takes: of the metadata log, for one. */
+  /** The current upper bound of an fsync, for example of the metadata log. */
   syncMs = 5
   /**
-   * More has lost its power than topics that are not durable promise to survive: that is less than `min.insync.replicas` nodes at a time,
-   * and only where eligible leader replicas are kept.
+   * More nodes have lost power than topics that are not durable promise to survive. They survive fewer than
+   * `min.insync.replicas` nodes at a time, and only with eligible leader replicas (KIP-966).
    */
-  haveTakenMuch = false
+  exceedsDurability = false
 
   constructor(world: World) {
     this.#world = world
@@ -47,7 +47,7 @@ export class Faults {
     agenda.after(this.#world.chance() * 500, disturb)
   }
 
-  /** All that lasts ends now. Brokers that are down stay down. */
+  /** Ends all lasting faults. Brokers that are down stay down. */
   end(): void {
     const { brokers, network } = this.#world
     this.syncMs = 1
@@ -64,16 +64,16 @@ export class Faults {
     switch (this.#world.random() % 22) {
       case 0:
       case 1:
-        this.#cut([broker], forMs)
+        this.#cutPower([broker], forMs)
         break
       case 2:
-        this.#cut(
+        this.#cutPower(
           this.#world.brokers.filter((each) => each !== broker),
           forMs,
         )
         break
       case 3:
-        this.#cut(this.#world.brokers, forMs)
+        this.#cutPower(this.#world.brokers, forMs)
         break
       case 4:
       case 5:
@@ -107,8 +107,8 @@ export class Faults {
         this.#world.network.breakOne()
         break
       case 14:
-        // Back to the replicas that come first, wherever they are in sync.
-        this.#world.controllers.ask('elect-leaders', { election: 'preferred', partitions: null })
+        // Elects the preferred leaders, wherever they are in the ISR.
+        this.#world.controllers.submit('elect-leaders', { election: 'preferred', partitions: null })
         break
       case 15:
         this.#takeMemory(broker, forMs)
@@ -119,7 +119,7 @@ export class Faults {
         break
       case 17:
       case 18:
-        this.#move(this.#world.oneOf(this.#world.topics))
+        this.#reassign(this.#world.oneOf(this.#world.topics))
         break
       case 19:
       case 20:
@@ -128,37 +128,40 @@ export class Faults {
     }
   }
 
-  /** The others must elect another active controller. This one may still think that it is, or be gone. */
+  /**
+   * Forces the election of another active controller. The old one is either isolated, and may still believe that it is active,
+   * or loses power.
+   */
   #removeController(forMs: number): void {
     const { brokers } = this.#world
     const broker = brokers.find(({ process }) => process?.plane?.isActive)
     if (broker === undefined) return
     if (this.#world.chance() < 0.5) this.#isolate(broker, BROKERS, forMs)
-    else this.#cut([broker], forMs)
+    else this.#cutPower([broker], forMs)
   }
 
-  /** A leader takes records that no other replica gets. They are cut when another one has led. */
+  /** Isolates a leader, so that it appends records that no other replica gets. They are truncated once another replica has led. */
   #orphan({ name, partitionCount }: SimulatedTopic): void {
     const broker = this.#world.brokers[this.#world.leaderOf(name, this.#world.random() % partitionCount) - 1]
     if (broker !== undefined) this.#isolate(broker, BROKERS, this.#world.sessionMs * 1.3)
   }
 
-  /** A replica has cut its log. It may crash before it has anything else to write. */
+  /** A replica has truncated its log. It may crash before it has anything else to write. */
   onTruncated(broker: SimulatedBroker): void {
     if (this.#world.isHealed || this.#world.chance() < 0.5) return
     this.#world.agenda.after(this.#world.chance() * 60, () => {
-      if (!this.#world.isHealed) this.#cut([broker], 200)
+      if (!this.#world.isHealed) this.#cutPower([broker], 200)
     })
   }
 
-  /** One partition gets other replicas, two or three. */
-  #move({ name, partitionCount }: SimulatedTopic): void {
+  /** Reassigns one partition to two or three replicas. */
+  #reassign({ name, partitionCount }: SimulatedTopic): void {
     this.#world.outcome.moves++
     const partition = this.#world.random() % partitionCount
     const first = this.#world.random() % BROKERS.length
     const replicas = [...BROKERS.slice(first), ...BROKERS.slice(0, first)].slice(0, this.#world.oneOf([2, 3]))
     const topics = [{ name, partitions: [{ partition, replicas }] }]
-    this.#world.controllers.ask('alter-reassignments', { topics, allowReplicationFactorChange: true })
+    this.#world.controllers.submit('alter-reassignments', { topics, allowReplicationFactorChange: true })
   }
 
   #deleteRecords({ name, partitionCount }: SimulatedTopic): void {
@@ -172,7 +175,7 @@ export class Faults {
     node.deleteBefore(0, name, partition, offset).catch(() => undefined)
   }
 
-  #cut(brokers: readonly SimulatedBroker[], forMs: number): void {
+  #cutPower(brokers: readonly SimulatedBroker[], forMs: number): void {
     this.#world.outcome.powerCuts += brokers.length
     if (brokers.length === this.#world.brokers.length) this.#world.outcome.blackouts++
     const others = this.#world.brokers.filter((each) => !brokers.includes(each))
@@ -182,14 +185,14 @@ export class Faults {
     )
     const isOne = brokers.length === 1 && isWhole && others.every(({ process }) => process?.isUnfenced)
     const isCovered = this.#world.setup.isElrEnabled && this.#world.inSyncMin > 1
-    if (!isOne || !isCovered) this.haveTakenMuch = true
+    if (!isOne || !isCovered) this.exceedsDurability = true
     for (const broker of brokers) {
       broker.end('power-cut')
       this.#world.agenda.after(forMs * this.#world.chance(), () => broker.start())
     }
   }
 
-  /** Only what the journals have is left to write to. */
+  /** Fills the disk, so that only the space that the journals already have can be written. */
   #fill(disk: FakeDisk, forMs: number): void {
     disk.fault = (operation, path) => {
       if (!NEEDS_ROOM.includes(operation) || /\.journal-\d+$/.test(path)) return null
@@ -199,7 +202,7 @@ export class Faults {
     this.#world.agenda.after(forMs, () => empty(disk))
   }
 
-  /** As clients do that read slowly, or send much: nothing is left but what is kept for replicas. */
+  /** Takes all arena memory except the reserve for replication, as slow consumers or heavy producers do. */
   #takeMemory({ node }: SimulatedBroker, forMs: number): void {
     if (node === null) return
     this.#world.outcome.shortages++

@@ -1,25 +1,25 @@
-// The way between nodes and clients: connections that carry bytes in order, take their time, and end. Bytes between places that are
-// divided wait until the division ends, as TCP has it; whoever has no patience closes the connection.
+// The network between nodes and clients: connections that carry bytes in order, with delays, until they end. As in TCP, bytes
+// across a network partition wait until it heals, and an end that times out closes the connection.
 import type { Agenda } from '../agenda.ts'
 
-/** Why a connection has ended, for the other end. */
+/** The reason why a connection has ended, as the other end sees it. */
 export type Ending = 'closed' | 'reset' | 'refused'
 
-/** One end of a connection, as its owner has it. */
+/** The receiving side of one end of a connection. */
 export interface End {
   onBytes(bytes: Buffer): void
-  onEnded(why: Ending): void
+  onEnded(reason: Ending): void
 }
 
-/** A way to the other end. */
+/** The sending side of one end of a connection. */
 export interface Wire {
   send(bytes: Buffer): void
   close(): void
-  /** What has not arrived yet never does. */
+  /** Resets the connection, and drops the bytes in flight. */
   abort(): void
 }
 
-/** Takes connections. Null: it does not take this one. */
+/** Accepts a connection, or returns null to refuse it. */
 export type Accept = (wire: Wire) => End | null
 
 export class Network {
@@ -59,19 +59,22 @@ export class Network {
     return link.wires[0]
   }
 
-  /** The process there is gone. `isTold`: its machine says so to whoever is connected; else they find out later. */
-  vanish(place: number, isTold: boolean): void {
+  /**
+   * The process at `place` has died. With `isReset` its host resets the connections at once; otherwise the other ends find out
+   * later.
+   */
+  vanish(place: number, isReset: boolean): void {
     this.#listening.delete(place)
     for (const link of this.#links) {
       const side = link.places.indexOf(place)
       if (side < 0) continue
       link.ends[side] = null
-      if (isTold) link.end(side, 'reset')
+      if (isReset) link.end(side, 'reset')
       else this.#agenda.after(this.#chance() * 3000, () => link.end(side, 'reset'))
     }
   }
 
-  /** Nothing passes between the two. */
+  /** Partitions the network between the two places. */
   divide(one: number, other: number): void {
     this.#divided.add(`${one} ${other}`).add(`${other} ${one}`)
   }
@@ -85,7 +88,7 @@ export class Network {
     return this.#divided.has(`${one} ${other}`)
   }
 
-  /** A connection breaks, whichever it is. */
+  /** Resets a random connection. */
   breakOne(): void {
     const links = [...this.#links]
     if (links.length === 0) return
@@ -105,11 +108,11 @@ export class Network {
 
 class Link {
   readonly places: readonly [number, number]
-  /** Null: nobody is there yet, or any more. */
+  /** An end is null before it is accepted, and after it is closed. */
   readonly ends: (End | null)[] = [null, null]
   readonly wires: readonly [Wire, Wire]
   readonly #network: Network
-  /** What is on its way from each end, in order; an ending is the last. */
+  /** The data in flight from each end, in order. An `Ending` comes last. */
   readonly #sent: [(Buffer | Ending)[], (Buffer | Ending)[]] = [[], []]
   readonly #isClosed = [false, false]
 
@@ -135,21 +138,21 @@ class Link {
     return this.#isClosed[0]! && this.#isClosed[1]!
   }
 
-  /** Nothing more comes from that end. */
-  end(side: number, why: Ending): void {
+  /** Ends the sending of one side. */
+  end(side: number, reason: Ending): void {
     if (this.#isClosed[side]) return
-    this.#send(side, why)
+    this.#send(side, reason)
     this.#isClosed[side] = true
     if (this.isOver) this.#network.forget(this)
   }
 
-  #send(side: number, what: Buffer | Ending): void {
+  #send(side: number, data: Buffer | Ending): void {
     if (this.#isClosed[side]) return
-    this.#sent[side]!.push(what)
+    this.#sent[side]!.push(data)
     this.#network.after(() => this.#arrive(side))
   }
 
-  /** One of what was sent arrives, the oldest: so they keep their order. */
+  /** Delivers the oldest data in flight, which keeps the order. */
   #arrive(side: number): void {
     const [from, to] = this.places
     const isEarly = side === 0 && this.ends[1] === null && !this.#isClosed[1]

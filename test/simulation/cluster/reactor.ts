@@ -1,5 +1,5 @@
-// A shard's reactor on the simulated network. Frames lie in the arena where the add-on would have received them; what is sent is copied
-// at the flush. Its owner polls it: each poll is a tick.
+// A shard's reactor on the simulated network. Frames lie in the arena where the add-on would have received them, and sent bytes
+// are copied at the flush. Its owner polls it, and each poll is a tick.
 
 import {
   CLOSED_BAD_FRAME_LENGTH,
@@ -34,7 +34,7 @@ import type { End, Ending, Wire } from './network.ts'
 const ECONNRESET = 104
 const ECONNREFUSED = 111
 
-/** What has come by a connection, as a stream. */
+/** The received bytes of a connection, as a stream. */
 class Inbox {
   #bytes: Buffer = Buffer.alloc(0)
 
@@ -59,12 +59,12 @@ class Connection implements End {
   readonly input: FrameInput
   readonly inbox = new Inbox()
   wire: Wire | null = null
-  /** The other end has said nothing more will come. */
+  /** Set once the other end has stopped sending. */
   ending: Ending | null = null
-  /** EVENT_CLOSED is out. */
+  /** EVENT_CLOSED has been reported. */
   isReported = false
   isPaused = false
-  /** Of this tick's rows. */
+  /** The bytes of this tick's send rows. */
   readonly output: Buffer[] = []
 
   constructor(number: number, intake: Intake) {
@@ -77,8 +77,8 @@ class Connection implements End {
     this.inbox.push(bytes)
   }
 
-  onEnded(why: Ending): void {
-    this.ending = why
+  onEnded(reason: Ending): void {
+    this.ending = reason
   }
 }
 
@@ -96,7 +96,7 @@ export class SimulatedReactor implements Reactor {
   readonly #accepted: Intake
   readonly #opened: Intake
   readonly #connections: (Connection | undefined)[] = []
-  /** Wires that nobody has taken in yet, by their descriptor. */
+  /** The connections that the shard has not added yet, by file descriptor. */
   readonly #arrived = new Map<number, { wire: Wire; end: Arrival }>()
   #descriptors = 0
   #isClosed = false
@@ -115,7 +115,7 @@ export class SimulatedReactor implements Reactor {
     this.#adoptWindows()
   }
 
-  /** A connection has come. Returns its descriptor for `add`, and the end that its bytes come to. */
+  /** Registers a new connection. Returns its file descriptor for `add`, and the end that receives its bytes. */
   arrive(wire: Wire): { readonly descriptor: number; readonly end: End } {
     const descriptor = ++this.#descriptors
     const end = new Arrival()
@@ -257,7 +257,7 @@ export class SimulatedReactor implements Reactor {
     if (output.length > 0) wire?.send(Buffer.concat(output.splice(0)))
   }
 
-  /** For a frame that found none. */
+  /** Retries a frame that found no room in the arena. */
   #findRoom({ input, window }: Connection): void {
     if (input.needsAssignment) return
     const place = window.reserve(input.length)
@@ -282,7 +282,7 @@ export class SimulatedReactor implements Reactor {
   }
 }
 
-/** Keeps what comes before the shard has taken the connection in. */
+/** Buffers the events that arrive before the shard has added the connection. */
 class Arrival implements End {
   #to: End | null = null
   readonly #kept: ((end: End) => void)[] = []
@@ -291,8 +291,8 @@ class Arrival implements End {
     this.#pass((end) => end.onBytes(bytes))
   }
 
-  onEnded(why: Ending): void {
-    this.#pass((end) => end.onEnded(why))
+  onEnded(reason: Ending): void {
+    this.#pass((end) => end.onEnded(reason))
   }
 
   hand(end: End): void {
@@ -300,8 +300,8 @@ class Arrival implements End {
     for (const pass of this.#kept.splice(0)) pass(end)
   }
 
-  #pass(what: (end: End) => void): void {
-    if (this.#to === null) this.#kept.push(what)
-    else what(this.#to)
+  #pass(event: (end: End) => void): void {
+    if (this.#to === null) this.#kept.push(event)
+    else event(this.#to)
   }
 }

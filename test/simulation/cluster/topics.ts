@@ -1,14 +1,14 @@
-// The topics of a simulated cluster, and what their producers were told.
+// The topics of a simulated cluster, and the values that were acknowledged to their producers.
 import type { NewTopic } from '../../../src/controller/commands.ts'
 import type { MetadataRecord } from '../../../src/wire/generated/metadata-records.ts'
 import { configRecord, uuid } from '../../metadata/records.ts'
 
 const KEYS = 7
 
-/** What topics are like; the configs are what is special about them. */
+/** The kinds of topics, each with the configs that set it apart. */
 export const KINDS = {
   durable: {},
-  /** As Apache Kafka promises it: several nodes that lose power may lose records. */
+  /** Apache Kafka's durability: a power cut on several nodes may lose records. */
   os: { 'millrace.durability': 'os' },
   compacted: { 'cleanup.policy': 'compact', 'min.cleanable.dirty.ratio': '0' },
   /** Its first records are deleted now and then. */
@@ -26,7 +26,7 @@ export class SimulatedTopic {
   readonly #configs: Readonly<Record<string, string>>
   readonly #mayLose: () => boolean
   #sent = 0
-  /** By partition and key: the last value that was acknowledged. */
+  /** The last acknowledged value, by partition and key. */
   readonly #last = new Map<string, number>()
 
   constructor(
@@ -50,7 +50,7 @@ export class SimulatedTopic {
     return this.kind === 'os'
   }
 
-  /** More has happened than the topic's promise covers. */
+  /** The faults have exceeded what the topic's durability covers. */
   get mayLose(): boolean {
     return this.isLossy && this.#mayLose()
   }

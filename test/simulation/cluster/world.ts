@@ -1,5 +1,6 @@
-// Three whole brokers under faults, each with a controller: their shards, journals, segments, recovery and coordinators are those of
-// production, and so are their quorum with its metadata log, and every byte between them and their clients. Threads, sockets, disks and time are the simulation's own. The same seed gives the same history.
+// Three whole brokers under faults, each with a controller. Their shards, journals, segments, recovery and coordinators are the
+// production code, and so are their quorum, its metadata log, and every byte between them and their clients. Threads, sockets,
+// disks and time are simulated. The same seed gives the same history.
 //
 // `../replication` and `../quorum` play the pure machines alone, and far more histories of them.
 
@@ -13,7 +14,7 @@ import { uuid } from '../../metadata/records.ts'
 import { Agenda } from '../agenda.ts'
 import { SimulatedBroker } from './broker.ts'
 import { checkLogs } from './check.ts'
-import { Committer, Producer, Reading } from './clients.ts'
+import { Committer, Consumer, Producer } from './clients.ts'
 import { BROKERS } from './control-thread.ts'
 import { Controllers } from './controllers.ts'
 import { Faults, SYNC_MS_MAX } from './faults.ts'
@@ -23,12 +24,12 @@ import { KIND_NAMES, SimulatedTopic } from './topics.ts'
 const FIRST_CLIENT = 200
 const START_MS = 10_000
 const HEALING_MS = 20_000
-/** Once all is well again, every partition is led by then. */
+/** After the faults have ended, every partition has a leader within this time. */
 const LED_MS = 8000
-/** One history of so many has disks that are slow to open files. */
+/** One history in this many has disks that are slow to open files. */
 const SLOW_OPENS_EVERY = 3
 const WALL_MS = 1_700_000_000_000
-/** What has ended does nothing any more by then. */
+/** A process that has ended has no work in flight after this time. */
 export const FORGET_MS = 100
 
 export class Violation extends Error {
@@ -37,21 +38,21 @@ export class Violation extends Error {
 
 export interface Outcome {
   powerCuts: number
-  /** Of all brokers at once. */
+  /** Power cuts of all brokers at once. */
   blackouts: number
   kills: number
   stops: number
-  /** Of partitions to other replicas. */
+  /** Reassignments of partitions. */
   moves: number
   /** Replicas that went to another shard of their node. */
   leadersMoved: number
   followersMoved: number
   fullDisks: number
   stuckDisks: number
-  /** Of memory. */
+  /** Shortages of arena memory. */
   shortages: number
   divisions: number
-  /** Leaders of the quorum. */
+  /** Elections of a quorum leader. */
   elections: number
   acknowledged: number
   /** Changes of the leader, and of the ISR. */
@@ -60,7 +61,7 @@ export interface Outcome {
   truncations: number
   deletions: number
   simulatedMs: number
-  /** Of all that producers were told, and when. */
+  /** A hash of all responses to producers, and of their times. */
   hash: number
 }
 
@@ -68,9 +69,9 @@ type SeenLog = Pick<PartitionLog['partition'], 'leaderEpoch' | 'highWatermark' |
 
 export interface Setup {
   readonly isElrEnabled: boolean
-  /** Records name the voters of the quorum, and not the settings. */
+  /** The metadata log names the voters (KIP-853), instead of the settings. */
   readonly isQuorumDynamic: boolean
-  /** A snapshot of the metadata is made after so much log. */
+  /** The bytes of metadata log between two snapshots. */
   readonly snapshotLogBytes: number
   readonly shardCount: number
   readonly journalBytes: number
@@ -92,7 +93,7 @@ export class World {
   readonly brokers: readonly SimulatedBroker[]
   readonly topics: readonly SimulatedTopic[]
   readonly producers: Producer[] = []
-  readonly readings: Reading[] = []
+  readonly consumers: Consumer[] = []
   readonly committers: Committer[] = []
   readonly history = new ClientHistory()
   readonly sessionMs = 1000
@@ -124,7 +125,7 @@ export class World {
   readonly #seed: number
   #violation: Error | null = null
   readonly #faults = new Faults(this)
-  /** By broker, run and partition. */
+  /** The last observed state of each log, by broker, run and partition. */
   readonly #seen = new Map<string, SeenLog>()
 
   constructor(seed: number) {
@@ -172,12 +173,12 @@ export class World {
           this.oneOf([1, 2, 3]),
           this.oneOf([2, 3, 3]),
           configs,
-          () => this.#faults.haveTakenMuch,
+          () => this.#faults.exceedsDurability,
         ),
     )
   }
 
-  /** As they are stored, whether or not a client may ask for them: small segments, for one. */
+  /** The initial config records. They bypass validation, so they may hold what no client could set, such as small segments. */
   get firstConfigs(): readonly MetadataRecord[] {
     const inSyncMin = { name: 'min.insync.replicas', value: `${this.inSyncMin}` }
     return [
@@ -202,12 +203,15 @@ export class World {
     return new Promise((resolve) => this.agenda.after(ms, resolve))
   }
 
-  /** Resolves when a file is open. On a slow disk some take as long as a sync, so that the tasks of a shard overtake each other. */
+  /**
+   * Resolves when a file is open. On a slow disk some opens take as long as an fsync, so that the tasks of a shard overtake
+   * each other.
+   */
   async opened(): Promise<void> {
     if (this.#seed % SLOW_OPENS_EVERY === 0 && !this.isOver && this.chance() < 0.3) await this.sleep(this.syncMs())
   }
 
-  /** How long a disk takes for the sync that is due. */
+  /** The duration of the next fsync. */
   syncMs(): number {
     return this.chance() * this.#faults.syncMs
   }
@@ -216,18 +220,18 @@ export class World {
     return this.controllers.image.topics.byName(topic)?.partitions[partition]?.leader ?? -1
   }
 
-  /** Ends the history: something happened that must not. */
+  /** Ends the history with the violation of an invariant. */
   fail(error: Error): void {
     const where = `seed ${this.#seed}, ${this.agenda.nowMs.toFixed(0)} ms`
     this.#violation ??= new Violation(`${where}: ${error.message}`, { cause: error })
   }
 
-  /** A producer was told so. */
+  /** Adds the response to a producer to the hash. */
   note(offset: number): void {
     this.outcome.hash = (Math.imul(this.outcome.hash ^ offset, 0x01000193) + this.agenda.nowMs) >>> 0
   }
 
-  /** A broker has ended by itself. */
+  /** A broker has failed without an injected fault that explains it. */
   onFailed(broker: SimulatedBroker, error: Error): void {
     this.fail(new Error(`broker ${broker.id} has failed: ${error.message}`, { cause: error }))
   }
@@ -241,7 +245,7 @@ export class World {
       this.#begin()
       await this.#play(this.agenda.nowMs + this.setup.chaosMs)
       this.#heal()
-      await this.#rest()
+      await this.#settle()
       await checkLogs(this)
       this.#sum()
       if (this.#violation !== null) throw this.#violation
@@ -252,7 +256,7 @@ export class World {
       this.isOver = true
       for (const broker of this.brokers) broker.end('kill')
       await new Promise(setImmediate)
-      // Their memory is the next history's.
+      // The next history reuses the memory of these nodes.
       const untilMs = this.agenda.nowMs + FORGET_MS
       while (this.agenda.playNext(untilMs));
     }
@@ -266,15 +270,15 @@ export class World {
     const untilMs = agenda.nowMs + this.stepMs
     while (agenda.playNext(untilMs));
     for (const { process } of this.brokers) process?.step()
-    // All promises that can go on do so.
+    // This lets all pending promises run.
     await new Promise(setImmediate)
-    for (const { process } of this.brokers) process?.look()
+    for (const { process } of this.brokers) process?.checkFailure()
     for (const { disk } of this.brokers) if (disk.conflict !== null) this.fail(disk.conflict)
     this.#observe()
     if (this.#violation !== null) throw this.#violation
   }
 
-  /** One replica leads in an epoch, and what it has committed stays so. */
+  /** Checks that each leader epoch has one leader, and that committed records stay committed. */
   #observe(): void {
     for (const { name, partitions } of this.controllers.image.topics.all()) {
       for (const partition of partitions.keys()) {
@@ -312,18 +316,18 @@ export class World {
     while (this.agenda.nowMs < untilMs) await this.#step()
   }
 
-  async #until(what: string, ms: number, isSo: () => boolean | undefined): Promise<void> {
+  async #until(description: string, ms: number, condition: () => boolean | undefined): Promise<void> {
     const deadlineMs = this.agenda.nowMs + ms
-    while (isSo() !== true) {
+    while (condition() !== true) {
       if (this.agenda.nowMs >= deadlineMs) {
-        this.fail(new Error(`not in ${ms} ms: ${what}. ${this.#state()}`))
+        this.fail(new Error(`not in ${ms} ms: ${description}. ${this.#state()}`))
         throw this.#violation
       }
       await this.#step()
     }
   }
 
-  /** Every replica that the controller has in sync with the leader of now has what that leader has committed. */
+  /** Checks that every ISR member of the current leader has the records below that leader's high watermark. */
   #requireCommitted(leader: number, name: string, partition: number, log: PartitionLog): void {
     const { leaderEpoch, highWatermark } = log.partition
     const known = this.controllers.image.topics.byName(name)!.partitions[partition]!
@@ -337,7 +341,7 @@ export class World {
     }
   }
 
-  // ---- What happens
+  // ---- Topics, clients and faults
 
   async #makeTopics(): Promise<void> {
     const offsets = {
@@ -349,7 +353,7 @@ export class World {
       configs: [{ name: 'cleanup.policy', value: 'compact' }],
     }
     this.controllers.makeTopics([offsets, ...this.topics.map(({ asNew }) => asNew)])
-    await this.#until('the topics are made', START_MS, () => this.leaderOf(this.topics.at(-1)!.name, 0) > 0)
+    await this.#until('the topics are created', START_MS, () => this.leaderOf(this.topics.at(-1)!.name, 0) > 0)
   }
 
   #begin(): void {
@@ -358,11 +362,11 @@ export class World {
       for (let partition = 0; partition < topic.partitionCount; partition++) {
         this.producers.push(new Producer(this, topic, partition, place++))
         if (topic.isCompacted || topic.kind === 'shrinking') continue
-        this.readings.push(new Reading(this, topic, partition, place++))
+        this.consumers.push(new Consumer(this, topic, partition, place++))
       }
     }
     this.committers.push(new Committer(this, place++))
-    for (const each of [...this.producers, ...this.readings, ...this.committers]) each.run()
+    for (const each of [...this.producers, ...this.consumers, ...this.committers]) each.run()
     this.#faults.begin()
   }
 
@@ -373,32 +377,34 @@ export class World {
     for (const broker of this.brokers) broker.start()
   }
 
-  // ---- All is well again
+  // ---- After the faults
 
-  async #rest(): Promise<void> {
+  async #settle(): Promise<void> {
     const partitions = () => [...this.controllers.image.topics.all()].flatMap((topic) => topic.partitions)
     await this.#until('every broker serves', HEALING_MS, () => this.brokers.every(({ serves }) => serves))
-    await this.#until('every partition is led', LED_MS, () => partitions().every(({ leader }) => leader > 0))
+    await this.#until('every partition has a leader', LED_MS, () => partitions().every(({ leader }) => leader > 0))
     await this.#until('all replicas are in sync', HEALING_MS, () => {
       return partitions().every(({ leader, isr, replicas, addingReplicas, removingReplicas }) => {
-        const isMoving = addingReplicas.length + removingReplicas.length > 0
-        return leader > 0 && isr.length === replicas.length && !isMoving
+        const isReassigning = addingReplicas.length + removingReplicas.length > 0
+        return leader > 0 && isr.length === replicas.length && !isReassigning
       })
     })
-    await this.#until('every producer has its answers', HEALING_MS, () => this.producers.every(({ isIdle }) => isIdle))
-    let areTold = false
+    await this.#until('every producer has its responses', HEALING_MS, () =>
+      this.producers.every(({ isIdle }) => isIdle),
+    )
+    let areFetched = false
     Promise.all(
       this.committers.map(async (each) => {
         while (!(await each.check())) await this.sleep(50)
       }),
     ).then(() => {
-      areTold = true
+      areFetched = true
     })
-    await this.#until('committed offsets are told', HEALING_MS, () => areTold)
+    await this.#until('committed offsets are fetched', HEALING_MS, () => areFetched)
     await this.#until('all nodes have the same metadata', HEALING_MS, () => this.controllers.areEqual)
     await this.#until('all replicas are equally long, and committed', HEALING_MS, () => this.#areEqual())
     this.isOver = true
-    // Syncs that are under way come to their end: no time passes later.
+    // The fsyncs in flight complete now, because no simulated time passes later.
     await this.#play(this.agenda.nowMs + SYNC_MS_MAX)
   }
 
@@ -423,7 +429,8 @@ export class World {
       if (record.leader >= 0) outcome.leaders++
       if (record.isr !== null) outcome.isrChanges++
       const topic = controllers.image.topics.byId(record.topicId)!.name
-      // Only where records may be lost: each broker has all that it acknowledged of the others.
+      // An unclean election is allowed only for topics that may lose records. For the others, each broker has everything that
+      // it acknowledged.
       if (
         record.leaderRecoveryState !== RECOVERING ||
         this.topics.some(({ name, isLossy }) => name === topic && isLossy)
@@ -433,7 +440,7 @@ export class World {
     }
   }
 
-  /** For whoever looks into a seed. */
+  /** The leadership history of a partition, for debugging a seed. */
   story(topic: string, partition: number): string {
     const { topicId } = this.controllers.image.topics.byName(topic)!
     const changes = this.controllers.batches.flatMap(({ records, offset }) =>

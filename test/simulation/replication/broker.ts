@@ -343,7 +343,7 @@ export class Broker implements ShardHost {
               answer({ type: 'registered', error: result.refusal?.error ?? ErrorCode.None, brokerEpoch })
             }),
           (event) => this.#step(event),
-          () => this.#step({ type: 'unanswered' }),
+          () => this.#step({ type: 'no-response' }),
         )
         break
       }
@@ -358,11 +358,17 @@ export class Broker implements ShardHost {
         this.#ask<LifecycleEvent>(
           (answer) =>
             controllers.submit('heartbeat', heartbeat, (result) => {
-              if (result.refusal === null) answer({ type: 'heard', error: ErrorCode.None, ...result })
-              else answer({ type: 'heard', error: result.refusal.error, isFenced: true, shouldShutDown: false })
+              if (result.refusal === null) answer({ type: 'heartbeat-response', error: ErrorCode.None, ...result })
+              else
+                answer({
+                  type: 'heartbeat-response',
+                  error: result.refusal.error,
+                  isFenced: true,
+                  shouldShutDown: false,
+                })
             }),
           (event) => this.#step(event),
-          () => this.#step({ type: 'unanswered' }),
+          () => this.#step({ type: 'no-response' }),
         )
         break
       }

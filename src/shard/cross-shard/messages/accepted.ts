@@ -1,4 +1,4 @@
-// A connection for another shard, from the control thread or from the shard that has served it.
+// Hands a connection to a shard, from the control thread or from the shard that has served it so far.
 
 import { ACCEPTED } from './kinds.ts'
 import type { Message } from './message.ts'

@@ -1,15 +1,15 @@
-// A partition of another shard begins later from now on. It waits for a disk, so nothing of it holds a credit.
+// DeleteRecords for a partition of another shard. The response waits for the disk, so the request spends no credit.
 import { fromWords, highWord, lowWord } from '../../../lib/int64.ts'
-import { DELETE_RECORDS, DELETE_RECORDS_ANSWER } from './kinds.ts'
+import { DELETE_RECORDS, DELETE_RECORDS_RESPONSE } from './kinds.ts'
 import type { Message, Request } from './message.ts'
 
-/** `offset`: -1 for the high watermark. */
+/** An `offset` of -1 means the high watermark. */
 export class DeleteRecordsMessage implements Request {
   ticket = 0
   handle = 0
   metadataVersion = 0
   offset = 0
-  /** How long other replicas are waited for. */
+  /** How long the owner waits for the followers. */
   timeoutMs = 0
 
   write(words: Int32Array, at: number): void {
@@ -32,14 +32,14 @@ export class DeleteRecordsMessage implements Request {
   }
 }
 
-/** Where the log begins now. */
+/** Carries the new log start offset. */
 export class DeleteRecordsAnswer implements Message {
   ticket = 0
   error = 0
   logStartOffset = 0
 
   write(words: Int32Array, at: number): void {
-    words[at] = DELETE_RECORDS_ANSWER
+    words[at] = DELETE_RECORDS_RESPONSE
     words[at + 1] = this.ticket
     words[at + 2] = this.error
     words[at + 3] = lowWord(this.logStartOffset)

@@ -1,9 +1,8 @@
-// Where a leader epoch ended in a partition of another shard.
+// OffsetForLeaderEpoch for a partition of another shard.
 import { fromWords, highWord, lowWord } from '../../../lib/int64.ts'
-import { EPOCH_END, EPOCH_END_ANSWER } from './kinds.ts'
+import { EPOCH_END, EPOCH_END_RESPONSE } from './kinds.ts'
 import type { Message, Request } from './message.ts'
 
-/** Asks about one partition. */
 export class EpochEndMessage implements Request {
   ticket = 0
   handle = 0
@@ -30,7 +29,7 @@ export class EpochEndMessage implements Request {
   }
 }
 
-/** -1 for what is not known. */
+/** An unknown epoch or offset is -1. */
 export class EpochEndAnswer implements Message {
   ticket = 0
   error = 0
@@ -38,7 +37,7 @@ export class EpochEndAnswer implements Message {
   endOffset = 0
 
   write(words: Int32Array, at: number): void {
-    words[at] = EPOCH_END_ANSWER
+    words[at] = EPOCH_END_RESPONSE
     words[at + 1] = this.ticket
     words[at + 2] = this.error
     words[at + 3] = this.leaderEpoch

@@ -1,16 +1,16 @@
-// A read of a partition of another shard.
+// A fetch from a partition of another shard.
 import { fromWords, highWord, lowWord } from '../../../lib/int64.ts'
 import { HIGH_WATERMARK } from '../../../log/read/commit-limit.ts'
 import type { PartitionData, PartitionFetch } from '../partition-fetch.ts'
-import { FETCH, FETCH_ANSWER } from './kinds.ts'
+import { FETCH, FETCH_RESPONSE } from './kinds.ts'
 import type { Message, Request } from './message.ts'
 
-/** Flags of a request. */
+/** The flags of a request. */
 const TAKES_ZSTD = 1
 const IS_FIRST_READ = 2
 const MUST_LEAD = 4
 
-/** No word of it is left. */
+/** This message uses all 16 words. */
 export class FetchMessage implements Request, PartitionFetch {
   ticket = 0
   handle = 0
@@ -67,16 +67,16 @@ export class FetchMessage implements Request, PartitionFetch {
   }
 }
 
-/** Flags of an answer. */
+/** The flags of a response. */
 const HAS_MORE = 1
 const HAS_UNCOMMITTED = 2
 const HAS_ABORTED = 4
 const MAY_REST = 8
 const IS_HELD_BACK = 16
-/** Above them in the same word there is `changeCount`, which has three bytes. */
+/** The three bytes above the flags hold `changeCount`. */
 const FLAG_BITS = 8
 
-/** The table of slices lies in the arena of whoever answers, and behind it the aborted transactions. */
+/** The slice table lies in the arena of the responding shard, followed by the aborted transactions. */
 export class FetchAnswer implements Message, PartitionData {
   ticket = 0
   error = 0
@@ -95,7 +95,7 @@ export class FetchAnswer implements Message, PartitionData {
   isHeldBack = false
   changeCount = 0
 
-  /** Nothing is known, and nothing read. */
+  /** Resets the response to no records and unknown offsets. */
   clear(): void {
     this.error = 0
     this.highWatermark = -1
@@ -115,7 +115,7 @@ export class FetchAnswer implements Message, PartitionData {
   }
 
   write(words: Int32Array, at: number): void {
-    words[at] = FETCH_ANSWER
+    words[at] = FETCH_RESPONSE
     words[at + 1] = this.ticket
     words[at + 2] = this.error
     words[at + 3] = lowWord(this.highWatermark)
@@ -129,8 +129,8 @@ export class FetchAnswer implements Message, PartitionData {
     words[at + 11] = lowWord(this.divergingEndOffset)
     words[at + 12] = highWord(this.divergingEndOffset)
     const flags = (this.hasMore ? HAS_MORE : 0) | (this.hasUncommitted ? HAS_UNCOMMITTED : 0)
-    const rest = (this.mayRest ? MAY_REST : 0) | (this.isHeldBack ? IS_HELD_BACK : 0)
-    words[at + 13] = flags | (this.hasAborted ? HAS_ABORTED : 0) | rest | (this.changeCount << FLAG_BITS)
+    const waitFlags = (this.mayRest ? MAY_REST : 0) | (this.isHeldBack ? IS_HELD_BACK : 0)
+    words[at + 13] = flags | (this.hasAborted ? HAS_ABORTED : 0) | waitFlags | (this.changeCount << FLAG_BITS)
     words[at + 14] = lowWord(this.lastStableOffset)
     words[at + 15] = highWord(this.lastStableOffset)
   }

@@ -1,9 +1,10 @@
-// A request for a coordinator on another shard, and its answer. Each lends its bytes from the sender's arena. Some wait for minutes, so nothing of it holds a credit.
+// A request for a group or transaction coordinator on another shard, and its response. Each lends its bytes from the sender's
+// arena. A JoinGroup may wait for minutes, so these requests spend no credit.
 
-import { GROUP_ANSWER, GROUP_GONE, GROUP_REQUEST } from './kinds.ts'
+import { COORDINATOR_CANCEL, COORDINATOR_REQUEST, COORDINATOR_RESPONSE } from './kinds.ts'
 import type { Message, Request } from './message.ts'
 
-/** The bytes are the caller, then the request in the version of the client. */
+/** The bytes hold the caller, followed by the request in the client's version. */
 export class GroupMessage implements Request {
   ticket = 0
   handle = 0
@@ -14,7 +15,7 @@ export class GroupMessage implements Request {
   apiVersion = 0
 
   write(words: Int32Array, at: number): void {
-    words[at] = GROUP_REQUEST
+    words[at] = COORDINATOR_REQUEST
     words[at + 1] = this.ticket
     words[at + 2] = this.handle
     words[at + 3] = this.metadataVersion
@@ -36,7 +37,7 @@ export class GroupMessage implements Request {
   }
 }
 
-/** `offset`: -1 if there is no response. */
+/** `offset` is -1 if there is no response body. */
 export class GroupAnswer implements Message {
   ticket = 0
   error = 0
@@ -44,7 +45,7 @@ export class GroupAnswer implements Message {
   length = 0
 
   write(words: Int32Array, at: number): void {
-    words[at] = GROUP_ANSWER
+    words[at] = COORDINATOR_RESPONSE
     words[at + 1] = this.ticket
     words[at + 2] = this.error
     words[at + 3] = this.offset
@@ -60,13 +61,13 @@ export class GroupAnswer implements Message {
   }
 }
 
-/** The client of a request has left. If it was answered already, this means nothing. */
+/** The client of a request has disconnected. It has no effect if the response is already sent. */
 export class GroupGone implements Message {
   ticket = 0
   metadataVersion = 0
 
   write(words: Int32Array, at: number): void {
-    words[at] = GROUP_GONE
+    words[at] = COORDINATOR_CANCEL
     words[at + 1] = this.ticket
     words[at + 2] = 0
     words[at + 3] = this.metadataVersion

@@ -1,21 +1,21 @@
-// The kinds of messages between shards: word 0.
+// The kinds of ring messages. The kind is word 0 of a message.
 export const PRODUCE = 1
-export const PRODUCE_ANSWER = 2
+export const PRODUCE_RESPONSE = 2
 export const FETCH = 3
-export const FETCH_ANSWER = 4
+export const FETCH_RESPONSE = 4
 export const WATCH = 5
 export const WATCH_ANSWER = 6
 export const CANCEL = 7
 export const LIST_OFFSETS = 8
-export const LIST_OFFSETS_ANSWER = 9
+export const LIST_OFFSETS_RESPONSE = 9
 export const EPOCH_END = 10
-export const EPOCH_END_ANSWER = 11
+export const EPOCH_END_RESPONSE = 11
 export const ACCEPTED = 12
 export const RELIEVE = 13
-export const GROUP_REQUEST = 14
-export const GROUP_ANSWER = 15
-export const GROUP_GONE = 16
+export const COORDINATOR_REQUEST = 14
+export const COORDINATOR_RESPONSE = 15
+export const COORDINATOR_CANCEL = 16
 export const DELETE_RECORDS = 17
-export const DELETE_RECORDS_ANSWER = 18
+export const DELETE_RECORDS_RESPONSE = 18
 export const WRITE_MARKER = 19
-export const WRITE_MARKER_ANSWER = 20
+export const WRITE_MARKER_RESPONSE = 20

@@ -1,17 +1,16 @@
-// The offset for a timestamp, or for one of the marks below zero (model/offset-marks.ts).
+// ListOffsets for a partition of another shard: by timestamp, or by one of the negative special values (model/offset-marks.ts).
 import { fromWords, highWord, lowWord } from '../../../lib/int64.ts'
 import { HIGH_WATERMARK } from '../../../log/read/commit-limit.ts'
-import { LIST_OFFSETS, LIST_OFFSETS_ANSWER } from './kinds.ts'
+import { LIST_OFFSETS, LIST_OFFSETS_RESPONSE } from './kinds.ts'
 import type { Message, Request } from './message.ts'
 
-/** Asks about one partition. */
 export class ListOffsetsMessage implements Request {
   ticket = 0
   handle = 0
   metadataVersion = 0
   timestamp = 0
   currentLeaderEpoch = 0
-  /** Nothing beyond the reader's limit is found: see log/read/commit-limit.ts. */
+  /** No offset beyond the limit of this isolation is returned: see log/read/commit-limit.ts. */
   readerKind = HIGH_WATERMARK
 
   write(words: Int32Array, at: number): void {
@@ -36,7 +35,7 @@ export class ListOffsetsMessage implements Request {
   }
 }
 
-/** -1 for what is not known. */
+/** An unknown offset, timestamp or epoch is -1. */
 export class ListOffsetsAnswer implements Message {
   ticket = 0
   error = 0
@@ -45,7 +44,7 @@ export class ListOffsetsAnswer implements Message {
   leaderEpoch = 0
 
   write(words: Int32Array, at: number): void {
-    words[at] = LIST_OFFSETS_ANSWER
+    words[at] = LIST_OFFSETS_RESPONSE
     words[at + 1] = this.ticket
     words[at + 2] = this.error
     words[at + 3] = lowWord(this.offset)

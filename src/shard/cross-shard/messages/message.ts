@@ -1,8 +1,8 @@
-// Shards speak to each other in messages of 16 words over rings. Each message is a class that writes and reads its words. One
-// object of it serves for all: it is filled in, written and forgotten.
+// Shards send each other messages of 16 words over rings. Each kind of message is a class that writes and reads its words. One
+// instance serves for all messages of its kind: it is filled in, written, and reused.
 //
-// Word 0 is the kind, word 1 the sender's ticket, which the answer brings back. A request is answered exactly once and holds a
-// credit until then (see `Peers`); what may wait for long is told, and holds none.
+// Word 0 is the kind. Word 1 is the sender's ticket, which the response carries back. A request gets exactly one response, and
+// spends a credit until then, unless it may wait for long: see `ShardChannels`.
 //
 // Word 3 of a request is the sender's metadata version: a receiver that has not applied that version yet parks the message, so
 // that a partition's handle means the same to both.
@@ -13,7 +13,7 @@ export interface Message {
 
 export interface Request extends Message {
   ticket: number
-  /** The partition's: see `Routes`. */
+  /** The handle of the partition: see `Routes`. */
   handle: number
   metadataVersion: number
 }

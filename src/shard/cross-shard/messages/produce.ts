@@ -1,23 +1,22 @@
-// A batch for a partition of another shard. Its block is held for the message: see `Appends.refuse`.
+// A batch to append to a partition of another shard. The message carries a hold on the batch's arena block.
 import { fromWords, highWord, lowWord } from '../../../lib/int64.ts'
-import { PRODUCE, PRODUCE_ANSWER } from './kinds.ts'
+import { PRODUCE, PRODUCE_RESPONSE } from './kinds.ts'
 import type { Message, Request } from './message.ts'
 
-/** Append what lies there. */
 export class ProduceMessage implements Request {
   ticket = 0
   handle = 0
   metadataVersion = 0
-  /** Where the bytes lie. */
+  /** These four locate the bytes of the batch. */
   arena = 0
   block = 0
   offset = 0
   length = 0
   acks = 0
   timeoutMs = 0
-  /** Of the Produce request. */
+  /** The version of the Produce request. */
   apiVersion = 0
-  /** Where the request's transactional id lies in the same block, as the request has it; -1 if it has none. */
+  /** The offset of the request's transactional id in the same block, in its wire encoding, or -1 if there is none. */
   transactionalIdOffset = -1
 
   write(words: Int32Array, at: number): void {
@@ -51,7 +50,7 @@ export class ProduceMessage implements Request {
   }
 }
 
-/** An error of records (api/record-errors.ts) brings the hold on the block back. */
+/** A response with a record error (api/record-errors.ts) returns the hold on the block to the requester. */
 export class ProduceAnswer implements Message {
   ticket = 0
   error = 0
@@ -60,7 +59,7 @@ export class ProduceAnswer implements Message {
   logStartOffset = 0
 
   write(words: Int32Array, at: number): void {
-    words[at] = PRODUCE_ANSWER
+    words[at] = PRODUCE_RESPONSE
     words[at + 1] = this.ticket
     words[at + 2] = this.error
     words[at + 3] = lowWord(this.baseOffset)

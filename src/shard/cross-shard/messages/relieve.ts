@@ -1,4 +1,4 @@
-// Memory runs short at the sender, and others may hold some of it: they drain what they have.
+// The sender is short of memory. The receiver may hold some of its blocks, and drains its tails to free them.
 import { RELIEVE } from './kinds.ts'
 import type { Message } from './message.ts'
 

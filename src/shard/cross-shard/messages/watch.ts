@@ -1,12 +1,12 @@
-// A reader that has all of a partition of another shard is told when there is more. That may take long, so it holds no credit.
+// A caught-up fetch waits for new records in a partition of another shard. That may take long, so the request spends no credit.
 import { fromWords, highWord, lowWord } from '../../../lib/int64.ts'
 import { HIGH_WATERMARK } from '../../../log/read/commit-limit.ts'
 import { CANCEL, WATCH, WATCH_ANSWER } from './kinds.ts'
 import type { Message, Request } from './message.ts'
 
 /**
- * Answered when the high watermark is another than this, or the log begins later than `fetchOffset`; to a follower, when the log ends
- * later than that.
+ * The response comes when the high watermark differs from this one, or the log start offset passes `fetchOffset`. For a
+ * follower it comes when the log end offset passes `fetchOffset`.
  */
 export class WatchMessage implements Request {
   ticket = 0
@@ -46,7 +46,7 @@ export class WatchMessage implements Request {
   }
 }
 
-/** Once for each request, also for one that was cancelled. */
+/** Every request gets one response, even a cancelled one. */
 export class WatchAnswer implements Message {
   ticket = 0
 
@@ -61,7 +61,7 @@ export class WatchAnswer implements Message {
   }
 }
 
-/** Cancels a request. If that was answered already, this means nothing. */
+/** Cancels a watch. It has no effect if the response is already sent. */
 export class WatchCancel implements Message {
   ticket = 0
   metadataVersion = 0

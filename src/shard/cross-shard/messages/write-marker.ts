@@ -1,6 +1,6 @@
-// A transaction ends in a partition of another shard. The answer waits for a disk, so nothing of it holds a credit.
+// A transaction marker for a partition of another shard. The response waits for the disk, so the request spends no credit.
 import { fromWords, highWord, lowWord } from '../../../lib/int64.ts'
-import { WRITE_MARKER, WRITE_MARKER_ANSWER } from './kinds.ts'
+import { WRITE_MARKER, WRITE_MARKER_RESPONSE } from './kinds.ts'
 import type { Message, Request } from './message.ts'
 
 export class WriteMarkerMessage implements Request {
@@ -45,7 +45,7 @@ export class WriteMarkerAnswer implements Message {
   isOpen = false
 
   write(words: Int32Array, at: number): void {
-    words[at] = WRITE_MARKER_ANSWER
+    words[at] = WRITE_MARKER_RESPONSE
     words[at + 1] = this.ticket
     words[at + 2] = this.error
     words[at + 3] = this.isOpen ? 1 : 0

@@ -1,4 +1,4 @@
-// What a broker says to the active controller, and when. Each test is a history in milliseconds.
+// The requests that a broker sends to the active controller, and their timing. Each test is a history in milliseconds.
 import { expect, test } from 'vitest'
 import {
   BrokerLifecycle,
@@ -8,7 +8,7 @@ import {
 import { ErrorCode } from '../../src/model/error-codes.ts'
 
 const TIMES = { intervalMs: 2000, sessionMs: 9000, registrationMs: 60_000, directoryFailureMs: 30_000 }
-const ALIVE = { type: 'heard', error: ErrorCode.None, isFenced: false, shouldShutDown: false } as const
+const ALIVE = { type: 'heartbeat-response', error: ErrorCode.None, isFenced: false, shouldShutDown: false } as const
 
 class History {
   areOthersInSync = true
@@ -21,17 +21,17 @@ class History {
     return effects
   }
 
-  /** Goes on to the session's next deadline. */
+  /** Advances to the next deadline of the lifecycle. */
   wait(): LifecycleEffect[] {
     this.nowMs = this.session.nextDeadlineMs()
     return this.step({ type: 'time' })
   }
 
-  /** Registered with epoch 38, recovered and unfenced; no request is under way. */
+  /** Leaves the broker registered with epoch 38, recovered and unfenced, with no request in flight. */
   serving(): this {
     this.step({ type: 'time' })
     this.step({ type: 'registered', error: ErrorCode.None, brokerEpoch: 38 })
-    this.step({ type: 'heard', error: ErrorCode.None, isFenced: true, shouldShutDown: false })
+    this.step({ type: 'heartbeat-response', error: ErrorCode.None, isFenced: true, shouldShutDown: false })
     this.step({ type: 'applied', offset: 38 })
     this.step({ type: 'ready' })
     expect(this.step(ALIVE)).toEqual([{ type: 'unfenced' }])
@@ -44,7 +44,7 @@ function heartbeatIn(effects: readonly LifecycleEffect[]) {
   return effect?.type === 'heartbeat' ? effect.heartbeat : undefined
 }
 
-test('a broker wants to be fenced until it has caught up and recovered, and tells no cordoned directories before', () => {
+test('a broker wants to be fenced until it has caught up and recovered, and reports no cordoned directories before', () => {
   const history = new History()
   expect(history.step({ type: 'time' })).toEqual([{ type: 'register' }])
   expect(history.step({ type: 'applied', offset: 37 })).toEqual([])
@@ -58,7 +58,9 @@ test('a broker wants to be fenced until it has caught up and recovered, and tell
     cordonedLogDirs: null,
   })
   expect(history.step({ type: 'applied', offset: 38 })).toEqual([{ type: 'caught-up' }])
-  expect(history.step({ type: 'heard', error: ErrorCode.None, isFenced: true, shouldShutDown: false })).toEqual([])
+  expect(
+    history.step({ type: 'heartbeat-response', error: ErrorCode.None, isFenced: true, shouldShutDown: false }),
+  ).toEqual([])
   expect(heartbeatIn(history.step({ type: 'ready' }))).toMatchObject({
     currentMetadataOffset: 38,
     wantFence: false,
@@ -67,7 +69,7 @@ test('a broker wants to be fenced until it has caught up and recovered, and tell
   expect(history.step(ALIVE)).toEqual([{ type: 'unfenced' }])
 })
 
-test('a heartbeat comes every interval, one at a time', () => {
+test('a heartbeat is sent every interval, one at a time', () => {
   const history = new History().serving()
   expect(heartbeatIn(history.wait())).toBeDefined()
   expect(history.nowMs).toBe(2000)
@@ -77,12 +79,12 @@ test('a heartbeat comes every interval, one at a time', () => {
   expect(history.session.nextDeadlineMs()).toBe(4100)
 })
 
-test('a broker that comes back before its old session has ended tries again until it has, and says why once', () => {
+test('a broker that restarts before its old session has expired retries until it has, and logs the error once', () => {
   const history = new History()
   history.step({ type: 'time' })
   const duplicate = { type: 'registered', error: ErrorCode.DuplicateBrokerRegistration, brokerEpoch: -1 } as const
-  const refused = { type: 'refused', request: 'registration', error: ErrorCode.DuplicateBrokerRegistration } as const
-  expect(history.step(duplicate)).toEqual([refused])
+  const rejected = { type: 'rejected', request: 'registration', error: ErrorCode.DuplicateBrokerRegistration } as const
+  expect(history.step(duplicate)).toEqual([rejected])
   while (history.nowMs < 9000) {
     const before = history.nowMs
     expect(history.wait()).toEqual([{ type: 'register' }])
@@ -101,7 +103,7 @@ test.each([
 ])('after %s the broker registers again, and asks to be unfenced at once', (_, error) => {
   const history = new History().serving()
   history.wait()
-  expect(history.step({ ...ALIVE, error, isFenced: true })).toEqual([{ type: 'refused', request: 'heartbeat', error }])
+  expect(history.step({ ...ALIVE, error, isFenced: true })).toEqual([{ type: 'rejected', request: 'heartbeat', error }])
   expect(history.session.brokerEpoch).toBe(-1)
   expect(history.wait()).toEqual([{ type: 'register' }])
   const next = heartbeatIn(history.step({ type: 'registered', error: ErrorCode.None, brokerEpoch: 70 }))
@@ -110,36 +112,36 @@ test.each([
   expect(history.step({ ...ALIVE, isFenced: true })).toEqual([])
   history.step({ type: 'applied', offset: 70 })
   expect(heartbeatIn(history.wait())).toMatchObject({ currentMetadataOffset: 70 })
-  // It has been unfenced before.
+  // The effect `unfenced` is not repeated.
   expect(history.step(ALIVE)).toEqual([])
 })
 
-test('a directory that fails is told at once, with those that failed before', () => {
+test('a failed directory is reported at once, with those that failed before', () => {
   const history = new History().serving()
   expect(heartbeatIn(history.step({ type: 'directory-lost', directoryId: 'a' }))?.offlineLogDirs).toEqual(['a'])
-  // A request is under way: it does not have the second.
+  // The request in flight does not name the second directory.
   expect(history.step({ type: 'directory-lost', directoryId: 'b' })).toEqual([])
   expect(heartbeatIn(history.step(ALIVE))?.offlineLogDirs).toEqual(['a', 'b'])
   history.step(ALIVE)
   expect(heartbeatIn(history.wait())?.offlineLogDirs).toEqual(['a', 'b'])
 })
 
-test('a broker that cannot tell any controller of a failed directory ends, since it is taken for the leader there', () => {
+test('a broker that cannot report a failed directory to any controller stops, since it is still considered the leader there', () => {
   const history = new History().serving()
   history.step({ type: 'directory-lost', directoryId: 'a' })
-  history.step({ type: 'unanswered' })
+  history.step({ type: 'no-response' })
   let effects = history.wait()
-  for (; effects[0]?.type === 'heartbeat'; effects = history.wait()) history.step({ type: 'unanswered' })
+  for (; effects[0]?.type === 'heartbeat'; effects = history.wait()) history.step({ type: 'no-response' })
   expect([history.nowMs, effects]).toEqual([30_000, [expect.objectContaining({ type: 'fail' })]])
 
-  const told = new History().serving()
-  told.step({ type: 'directory-lost', directoryId: 'a' })
-  told.step(ALIVE)
-  told.nowMs = 40_000
-  expect(heartbeatIn(told.step({ type: 'time' }))).toBeDefined()
+  const reported = new History().serving()
+  reported.step({ type: 'directory-lost', directoryId: 'a' })
+  reported.step(ALIVE)
+  reported.nowMs = 40_000
+  expect(heartbeatIn(reported.step({ type: 'time' }))).toBeDefined()
 })
 
-test('a broker whose disk is full lets others lead until there is room', () => {
+test('a broker whose disk is full asks to be fenced until there is space', () => {
   const history = new History().serving()
   expect(heartbeatIn(history.step({ type: 'disk', isFull: true }))).toMatchObject({ wantFence: true })
   expect(history.step({ ...ALIVE, isFenced: true })).toEqual([])
@@ -149,7 +151,7 @@ test('a broker whose disk is full lets others lead until there is room', () => {
   expect(heartbeatIn(history.step({ type: 'disk', isFull: false }))).toMatchObject({ wantFence: false })
 })
 
-test('a broker that starts on a full disk ends its start fenced, and is unfenced when there is room', () => {
+test('a broker that starts on a full disk completes its start fenced, and is unfenced when there is space', () => {
   const history = new History()
   const fenced = { ...ALIVE, isFenced: true }
   history.step({ type: 'time' })
@@ -159,12 +161,12 @@ test('a broker that starts on a full disk ends its start fenced, and is unfenced
   expect(history.step(fenced).map(({ type }) => type)).toEqual(['heartbeat'])
   history.step(fenced)
   expect(heartbeatIn(history.step({ type: 'ready' }))).toMatchObject({ wantFence: true })
-  expect(history.step(fenced)).toEqual([{ type: 'stood-back' }])
+  expect(history.step(fenced)).toEqual([{ type: 'stayed-fenced' }])
   history.step({ type: 'disk', isFull: false })
   expect(history.step(ALIVE)).toEqual([{ type: 'unfenced' }])
 })
 
-test('a broker whose disk is full goes on while only it has some partition', () => {
+test('a broker whose disk is full stays unfenced while it is the only ISR member of a partition', () => {
   const history = new History().serving()
   history.areOthersInSync = false
   expect(heartbeatIn(history.step({ type: 'disk', isFull: true }))).toMatchObject({ wantFence: false })
@@ -173,7 +175,7 @@ test('a broker whose disk is full goes on while only it has some partition', () 
   expect(heartbeatIn(history.wait())).toMatchObject({ wantFence: true })
 })
 
-test('a broker that shall stop says so at once, and stops when the controller says that it may', () => {
+test('a controlled shutdown is requested at once, and completes when the controller allows it', () => {
   const history = new History().serving()
   history.nowMs = 10
   expect(heartbeatIn(history.step({ type: 'stop' }))).toMatchObject({ wantShutDown: true, wantFence: false })
@@ -184,7 +186,7 @@ test('a broker that shall stop says so at once, and stops when the controller sa
   expect(history.session.nextDeadlineMs()).toBe(Number.POSITIVE_INFINITY)
 })
 
-test('a stop that comes while a heartbeat is under way is told with the next one, right after it', () => {
+test('a shutdown that begins while a heartbeat is in flight is requested with the next one, right after it', () => {
   const history = new History().serving()
   history.wait()
   expect(history.step({ type: 'stop' })).toEqual([])
@@ -197,21 +199,21 @@ test('a broker that never served stops at once', () => {
   expect(history.step({ type: 'stop' })).toEqual([{ type: 'may-stop' }])
 })
 
-test('without a controller a stop waits no longer than the session lasts', () => {
+test('without a controller a shutdown waits no longer than the session timeout', () => {
   const history = new History().serving()
   const effects = history.step({ type: 'stop' })
   while (!effects.some(({ type }) => type === 'may-stop')) {
-    history.step({ type: 'unanswered' })
+    history.step({ type: 'no-response' })
     effects.push(...history.wait())
   }
   expect(history.nowMs).toBe(9000)
 })
 
-test('a stop also asks when controllers come back after longer than the session', () => {
+test('a shutdown is also requested when the controllers return after more than the session timeout', () => {
   const history = new History().serving()
   while (history.nowMs < 20_000) {
     history.wait()
-    history.step({ type: 'unanswered' })
+    history.step({ type: 'no-response' })
   }
   const effects = [...history.step({ type: 'stop' }), ...history.wait()]
   expect(heartbeatIn(effects)).toMatchObject({ wantShutDown: true })
@@ -219,23 +221,23 @@ test('a stop also asks when controllers come back after longer than the session'
 })
 
 test.each([
-  ['no controller answered', { type: 'unanswered' }],
+  ['no controller responded', { type: 'no-response' }],
   ['UNSUPPORTED_VERSION', { type: 'registered', error: ErrorCode.UnsupportedVersion, brokerEpoch: -1 }],
-] as const)('a start that is not registered after too long fails: %s', (reason, answer) => {
+] as const)('a start fails after the registration timeout: %s', (reason, response) => {
   const history = new History()
   const effects = history.step({ type: 'time' })
   while (!effects.some(({ type }) => type === 'fail')) {
-    history.step(answer)
+    history.step(response)
     effects.push(...history.wait())
   }
   expect(history.nowMs).toBe(TIMES.registrationMs)
   expect(effects.at(-1)).toEqual({ type: 'fail', reason: expect.stringContaining(reason) })
 })
 
-test('a broker of another cluster does not try again', () => {
+test('a broker of another cluster does not retry', () => {
   const history = new History()
   history.step({ type: 'time' })
   expect(history.step({ type: 'registered', error: ErrorCode.InconsistentClusterId, brokerEpoch: -1 })).toEqual([
-    { type: 'fail', reason: 'the log directories are of another cluster than the controllers' },
+    { type: 'fail', reason: 'the log directories belong to another cluster than the controllers' },
   ])
 })

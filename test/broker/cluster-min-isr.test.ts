@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { ControllerChannel } from '../../src/broker/control/controller-channel.ts'
-import { shareInSyncMin } from '../../src/broker/in-sync-min.ts'
+import { setClusterMinIsr } from '../../src/broker/lifecycle/cluster-min-isr.ts'
 import { IN_SYNC_MIN } from '../../src/controller/eligible-replicas.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
@@ -20,7 +20,7 @@ function brokerWith(inSyncMin: number, errors: ErrorCode[] = []) {
     sent.push(resources[0]!.configs[0]!.value)
     return { errorCode: errors.shift() ?? ErrorCode.None }
   }
-  shareInSyncMin(inSyncMin, { image, channel: { request } as unknown as ControllerChannel, log: { warn: () => {} } })
+  setClusterMinIsr(inSyncMin, { image, channel: { request } as unknown as ControllerChannel, log: { warn: () => {} } })
   return async (...records: MetadataRecord[]) => {
     image.apply({ offset: image.offset + records.length, epoch: 1, records })
     await new Promise(setImmediate)
@@ -28,7 +28,7 @@ function brokerWith(inSyncMin: number, errors: ErrorCode[] = []) {
   }
 }
 
-test("a broker's file gives the cluster its min.insync.replicas when eligible leader replicas come on", async () => {
+test("a broker's min.insync.replicas becomes the cluster default when eligible leader replicas are enabled", async () => {
   const apply = brokerWith(2, [ErrorCode.RequestTimedOut])
   expect(await apply(topicRecord('a', 1))).toEqual([])
   expect(await apply(ELR)).toEqual(['2'])
@@ -36,7 +36,7 @@ test("a broker's file gives the cluster its min.insync.replicas when eligible le
   expect(await apply(topicRecord('c', 3))).toEqual(['2', '2'])
 })
 
-test('a value that the cluster has stays, and the default is not sent', async () => {
+test('an existing cluster default stays, and the value 1 is not sent', async () => {
   expect(await brokerWith(2)(COMMON, ELR)).toEqual([])
   expect(await brokerWith(1)(ELR)).toEqual([])
 })

@@ -1,4 +1,4 @@
-// Changes of the ISR on their way to the controller, which the test plays.
+// AlterPartition requests, with the test in the role of the controller.
 import { expect, test } from 'vitest'
 import type { ControllerChannel } from '../../src/broker/control/controller-channel.ts'
 import { NoControllerError } from '../../src/broker/control/controller-channel.ts'
@@ -11,11 +11,11 @@ import type { AlterPartitionRequest, AlterPartitionResponse } from '../../src/wi
 import { partitionChange, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
 
 interface Sent {
-  /** Partitions of topic 1. */
+  /** The partitions of topic 1. */
   readonly partitions: readonly number[]
   readonly request: AlterPartitionRequest
-  /** Every partition has this error, or the request has none and fails. */
-  answer(error: ErrorCode | Error): Promise<void>
+  /** Responds with this error code for every partition, or fails the whole request with this error. */
+  respond(error: ErrorCode | Error): Promise<void>
 }
 
 class Play {
@@ -55,7 +55,7 @@ function sentOf(
   return {
     request,
     partitions: partitions.map(({ partitionIndex }) => partitionIndex),
-    answer: async (error) => {
+    respond: async (error) => {
       if (typeof error === 'object') reject(error)
       else {
         const topics = request.topics.map(({ topicId, partitions }) => ({
@@ -73,10 +73,10 @@ function sentOf(
 }
 
 class Shard implements IsrAsker {
-  readonly answers: IsrAnswer[] = []
+  readonly responses: IsrAnswer[] = []
 
-  onIsrAltered(answers: readonly IsrAnswer[]): void {
-    this.answers.push(...answers)
+  onIsrAltered(responses: readonly IsrAnswer[]): void {
+    this.responses.push(...responses)
   }
 }
 
@@ -88,9 +88,9 @@ const change = (partition: number, partitionEpoch = 0): IsrChange => ({
   ],
 })
 
-const judged = ({ answers }: Shard) => answers.map(({ change, error, isr }) => [change.partition, error, isr])
+const decided = ({ responses }: Shard) => responses.map(({ change, error, isr }) => [change.partition, error, isr])
 
-test('one request is under way, and the next has what all shards have asked for meanwhile', async () => {
+test('one request is in flight, and the next has the changes that all shards have requested meanwhile', async () => {
   const { changes, sent } = new Play()
   const shards = [new Shard(), new Shard()] as const
   changes.ask([change(0)], shards[0])
@@ -100,15 +100,15 @@ test('one request is under way, and the next has what all shards have asked for 
   expect(sent[0]!.request).toMatchObject({
     brokerId: 1,
     brokerEpoch: 77,
-    // A leader that was elected uncleanly says with it that it has recovered.
+    // With this field a leader from an unclean election reports that it has recovered.
     topics: [
       { partitions: [{ leaderEpoch: 3, newIsr: [1, 2], newIsrWithEpochs: change(0).members, leaderRecoveryState: 0 }] },
     ],
   })
-  await sent[0]!.answer(ErrorCode.None)
+  await sent[0]!.respond(ErrorCode.None)
   expect(sent[1]!.partitions).toEqual([1, 2])
-  await sent[1]!.answer(ErrorCode.IneligibleReplica)
-  expect(shards.map(judged)).toEqual([
+  await sent[1]!.respond(ErrorCode.IneligibleReplica)
+  expect(shards.map(decided)).toEqual([
     [
       [0, ErrorCode.None, [1, 2]],
       [2, ErrorCode.IneligibleReplica, [1, 2]],
@@ -118,29 +118,29 @@ test('one request is under way, and the next has what all shards have asked for 
   expect(sent).toHaveLength(2)
 })
 
-test('what nobody has judged is sent again, after a pause', async () => {
+test('an undecided change is retried after a backoff', async () => {
   const { changes, sent, pausesMs } = new Play()
   const shard = new Shard()
   changes.ask([change(0)], shard)
   for (const [i, error] of [new NoControllerError('none'), ErrorCode.NotController, ErrorCode.None].entries()) {
-    expect(shard.answers).toEqual([])
-    await sent[i]!.answer(error)
+    expect(shard.responses).toEqual([])
+    await sent[i]!.respond(error)
   }
-  expect([judged(shard), pausesMs.length]).toEqual([[[0, ErrorCode.None, [1, 2]]], 2])
+  expect([decided(shard), pausesMs.length]).toEqual([[[0, ErrorCode.None, [1, 2]]], 2])
 })
 
-test('newer metadata ends the tries: the shard learns from that', async () => {
+test('newer metadata ends the retries, because the shard learns the outcome from it', async () => {
   const { changes, sent, image } = new Play()
   const shard = new Shard()
   changes.ask([change(0), change(1)], shard)
   image.apply({ offset: 11, epoch: 1, records: [partitionChange(1, 0, { isr: [1, 2] })] })
-  await sent[0]!.answer(new NoControllerError('none'))
+  await sent[0]!.respond(new NoControllerError('none'))
   expect(sent[1]!.partitions).toEqual([1])
-  // The shard knows that, and asks for something else.
+  // The shard has the new metadata, and requests another change.
   changes.ask([change(0, 1)], shard)
-  await sent[1]!.answer(ErrorCode.None)
+  await sent[1]!.respond(ErrorCode.None)
   expect(sent[2]!.request.topics[0]!.partitions).toMatchObject([{ partitionIndex: 0, partitionEpoch: 1 }])
   changes.close()
-  await sent[2]!.answer(new NoControllerError('none'))
+  await sent[2]!.respond(new NoControllerError('none'))
   expect(sent).toHaveLength(3)
 })
