@@ -330,7 +330,7 @@ test.runIf(hasPromtool)('a node that is alone is dead', async () => {
   expect(await consoleOf('status', LONE)).toMatchObject({ isWell: true, problems: [] })
   expect(await firingAlerts(well, well)).toEqual([])
   await kill(LONE)
-  expect(await command('status', LONE)).toMatch(/^exit 1\n! millrace: cannot connect to .* nobody listens there$/)
+  expect(await command('status', LONE)).toMatch(/^exit 1\n! millrace: cannot connect to .* connection refused$/)
   expect(await firingAlerts(well, await scrape(LONE))).toEqual(['MillraceNodeDown: node-9 cannot be scraped.'])
 })
 
