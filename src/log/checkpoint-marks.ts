@@ -7,7 +7,7 @@ export class CheckpointMarks {
   /** The number of the last snapshot that has the log's row. */
   #snapshot = 0
   /** The last snapshot whose row predates the latest truncation; -1 if the log was never truncated. */
-  #snapshotBeforeCut = -1
+  #snapshotBeforeTruncation = -1
   /** The last snapshot whose row does not say yet that offsets may be missing. */
   #snapshotBeforeSparse = -1
   #rowOffset = 0
@@ -33,12 +33,12 @@ export class CheckpointMarks {
 
   /** The last row predates the latest truncation. Recovery from it truncates again, and replays later batches from the journal. */
   get isBeforeCut(): boolean {
-    return this.#snapshot === this.#snapshotBeforeCut
+    return this.#snapshot === this.#snapshotBeforeTruncation
   }
 
   /** The log was truncated since it was opened. */
-  get wasCut(): boolean {
-    return this.#snapshotBeforeCut >= 0
+  get wasTruncated(): boolean {
+    return this.#snapshotBeforeTruncation >= 0
   }
 
   /** The log start offset in Kafka's `log-start-offset-checkpoint`, or the one about to be written there; 0 if there is none. */
@@ -68,8 +68,8 @@ export class CheckpointMarks {
   }
 
   /** The log was truncated, and its last segment now begins at `segmentBaseOffset`. */
-  onCut(segmentBaseOffset: number): void {
-    this.#snapshotBeforeCut = this.#snapshot
+  onTruncated(segmentBaseOffset: number): void {
+    this.#snapshotBeforeTruncation = this.#snapshot
     this.#rowOffset = Math.min(this.#rowOffset, segmentBaseOffset)
     this.#durableOffset = Math.min(this.#durableOffset, segmentBaseOffset)
   }

@@ -54,7 +54,7 @@ export class LogWaits {
   }
 
   onAppended(): void {
-    this.#tellFollowers()
+    this.#wakeFollowerFetches()
   }
 
   onWritten(offset: number): void {
@@ -80,10 +80,10 @@ export class LogWaits {
   /** Wakes the followers' fetches, so that they fetch again and report their offsets. */
   wakeFollowers(): void {
     this.changeCount = (this.changeCount + 1) & COUNT_MASK
-    this.#tellFollowers()
+    this.#wakeFollowerFetches()
   }
 
-  #tellFollowers(): void {
+  #wakeFollowerFetches(): void {
     if (this.#followers !== null) this.#followers.wake()
     if (this.#promptFollowers !== null) this.#promptFollowers.wake()
   }

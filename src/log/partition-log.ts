@@ -61,7 +61,7 @@ export class PartitionLog extends LogProgress {
   /** The records that are kept for slow groups. Null if the topic waits for none. */
   retentionHold: RetentionHold | null = null
   /** The callers that wait for a truncation or a move to end. */
-  #onWhole: (() => void)[] | null = null
+  #onStable: (() => void)[] | null = null
 
   constructor(
     identity: LogIdentity,
@@ -344,7 +344,7 @@ export class PartitionLog extends LogProgress {
     // The next checkpoint must write a new row: the last one may forbid the log to bypass the journal.
     this.beforeRowChange()
     this.isTruncating = false
-    this.#tellWhole()
+    this.#notifyStable()
   }
 
   beginMove(): void {
@@ -354,19 +354,19 @@ export class PartitionLog extends LogProgress {
   /** Ends a move: the log is closed by now, or stays on this shard. */
   endMove(): void {
     this.isMoving = false
-    this.#tellWhole()
+    this.#notifyStable()
   }
 
-  #tellWhole(): void {
-    for (const resolve of this.#onWhole ?? []) resolve()
-    this.#onWhole = null
+  #notifyStable(): void {
+    for (const resolve of this.#onStable ?? []) resolve()
+    this.#onStable = null
   }
 
   /** Resolves when the log is neither being truncated nor moving to another shard. */
   whole(): Promise<void> {
     if (!this.isTruncating && !this.isMoving) return Promise.resolve()
-    this.#onWhole ??= []
-    const waiting = this.#onWhole
+    this.#onStable ??= []
+    const waiting = this.#onStable
     return new Promise((resolve) => waiting.push(resolve))
   }
 
@@ -380,8 +380,8 @@ export class PartitionLog extends LogProgress {
     const isWithin = offset >= logStartOffset && offset <= endOffset
     assert(isWithin, 'the truncation offset is within the log', { offset, logStartOffset, endOffset })
     this.beforeRowChange()
-    this.checkpoint.onCut(segment.baseOffset)
-    const gone = this.#list.cutTo(segment)
+    this.checkpoint.onTruncated(segment.baseOffset)
+    const gone = this.#list.truncateTo(segment)
     this.endAt(offset)
     this.cleanOffset = Math.min(this.cleanOffset, offset)
     this.leaderEpochs.truncateFrom(offset)
@@ -397,9 +397,9 @@ export class PartitionLog extends LogProgress {
    */
   cutTail(offset: number, position: number, times: Segment): Batch[] {
     this.beforeRowChange()
-    this.checkpoint.onCut(this.active.baseOffset)
-    const gone = this.tail!.cutFrom(offset)
-    this.active.cutTo(position, offset, times)
+    this.checkpoint.onTruncated(this.active.baseOffset)
+    const gone = this.tail!.truncateFrom(offset)
+    this.active.truncateTo(position, offset, times)
     this.endAt(offset)
     this.cleanOffset = Math.min(this.cleanOffset, offset)
     this.leaderEpochs.truncateFrom(offset)
@@ -413,7 +413,7 @@ export class PartitionLog extends LogProgress {
     const { drainedOffset, endOffset } = this
     assert(drainedOffset === endOffset, 'only a drained log is truncated fully', { drainedOffset, endOffset })
     this.beforeRowChange()
-    this.checkpoint.onCut(0)
+    this.checkpoint.onTruncated(0)
     const gone = this.#list.takeAll()
     this.endAt(offset)
     // The records before `offset` were committed, and then deleted.

@@ -9,7 +9,7 @@ import type { AppendedBatch } from './appended-batch.ts'
 
 /** The limits of one write to a segment. */
 export const SLICES_A_WRITE = 1024
-const BYTES_A_WRITE = 4 << 20
+const BYTES_PER_WRITE = 4 << 20
 
 type Ring = (AppendedBatch<unknown> | undefined)[]
 
@@ -63,7 +63,7 @@ export class Tail<Batch extends AppendedBatch<unknown> = AppendedBatch<unknown>>
   }
 
   /** Removes and returns the batches from `offset` on, newest first. A batch must begin at `offset`. */
-  cutFrom(offset: number): Batch[] {
+  truncateFrom(offset: number): Batch[] {
     const gone: Batch[] = []
     while (this.#count > 0 && this.at(this.#count - 1).baseOffset >= offset) {
       const index = (this.#head + --this.#count) & (this.#ring.length - 1)
@@ -85,7 +85,7 @@ export class Tail<Batch extends AppendedBatch<unknown> = AppendedBatch<unknown>>
     let count = 0
     for (; count < this.#count && count < SLICES_A_WRITE; count++) {
       const batch = this.at(count)
-      const isNext = batch.segment === segment && batch.position - position < BYTES_A_WRITE
+      const isNext = batch.segment === segment && batch.position - position < BYTES_PER_WRITE
       if (!isNext || batch.baseOffset - batch.gap >= endOffset) break
       const slice = count * SLICE_WORDS
       slices[slice] = batch.arena

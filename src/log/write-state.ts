@@ -25,7 +25,7 @@ export class WriteState {
   /** Null until there is a direct write. */
   #recentWrites: RecentWrites | null = null
   #syncedEnd: SegmentEnd | null = null
-  #groupBytes = 0
+  #journalBytes = 0
   #averageSyncBytes = 0
   /** Bytes that went to segments since the last read of any kind, and since the last read from a file. */
   #bytesSinceRead = LONG_AGO_BYTES
@@ -53,7 +53,7 @@ export class WriteState {
 
   /** The log's bytes in the journal write whose fsync is being reported. */
   get groupBytes(): number {
-    return this.#groupBytes
+    return this.#journalBytes
   }
 
   get bytesSinceRead(): number {
@@ -117,11 +117,11 @@ export class WriteState {
   }
 
   addGroupBytes(bytes: number): void {
-    this.#groupBytes += bytes
+    this.#journalBytes += bytes
   }
 
   clearGroupBytes(): void {
-    this.#groupBytes = 0
+    this.#journalBytes = 0
   }
 
   /** Counts an fsync that carried `bytes` of the log, and returns the moving average. */

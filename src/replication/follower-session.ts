@@ -21,13 +21,13 @@ export class FollowerSession {
   }
 
   /** The next request is a full one. */
-  get isNew(): boolean {
+  get isFull(): boolean {
     return this.#epoch === 0
   }
 
   /** `id` is the session id in the leader's response; 0 if the leader has no room for a session. */
-  onAnswer(id: number): void {
-    const isSame = id !== NO_SESSION && (this.isNew || id === this.#id)
+  onResponse(id: number): void {
+    const isSame = id !== NO_SESSION && (this.isFull || id === this.#id)
     if (!isSame) this.#epoch = 0
     else this.#epoch = this.#epoch === EPOCH_MAX ? 1 : this.#epoch + 1
     this.#id = id
@@ -50,7 +50,7 @@ export class FollowerSession {
   }
 
   /** After a disconnect it is unknown whether the leader got the last request. */
-  onLost(): void {
+  onDisconnected(): void {
     this.#epoch = 0
   }
 }

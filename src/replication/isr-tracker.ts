@@ -63,13 +63,13 @@ export interface IsrAnswer {
 }
 
 /** The log that the other replicas copy. */
-export interface LedLog {
+export interface LeaderLog {
   readonly highWatermark: number
   readonly endOffset: number
   readonly leaderEpochs: Pick<LeaderEpochs, 'latestStartOffset'>
 }
 
-export interface Circumstances {
+export interface IsrContext {
   readonly nowMs: number
   /** A replica that lags for this long leaves the ISR (replica.lag.time.max.ms). */
   readonly lagMsMax: number
@@ -85,7 +85,7 @@ interface Follower {
   /** The last time at which it was caught up and fetched more. An in-sync replica that is caught up need not fetch. */
   caughtUpMs: number
   /** The time since which it is known to lag; Infinity if it did not at the last check. */
-  lacksSinceMs: number
+  laggingSinceMs: number
   /** The time of its last fetch, and the leader's log end offset then. */
   fetchedMs: number
   endWhenFetched: number
@@ -139,7 +139,7 @@ export class IsrTracker {
   }
 
   /** Whether the state has `partitionEpoch`, and no proposal is in flight. */
-  restsAt(partitionEpoch: number): boolean {
+  isSettledAt(partitionEpoch: number): boolean {
     return this.#proposed === null && this.#others.partitionEpoch === partitionEpoch
   }
 
@@ -165,7 +165,7 @@ export class IsrTracker {
     // A busy log has grown by the next fetch. So a follower that has reached the log end of its previous fetch was caught up then.
     if (offset >= endOffset) follower.caughtUpMs = nowMs
     else if (offset >= follower.endWhenFetched) follower.caughtUpMs = Math.max(follower.caughtUpMs, follower.fetchedMs)
-    if (offset >= Math.min(endOffset, follower.endWhenFetched)) follower.lacksSinceMs = Number.POSITIVE_INFINITY
+    if (offset >= Math.min(endOffset, follower.endWhenFetched)) follower.laggingSinceMs = Number.POSITIVE_INFINITY
     follower.brokerEpoch = brokerEpoch
     follower.end = offset
     follower.fetchedMs = nowMs
@@ -174,7 +174,7 @@ export class IsrTracker {
   }
 
   /** Whether a later incarnation of the replica's broker has fetched already, so that this fetch is a delayed one. */
-  isOfPast(replica: number, brokerEpoch: number): boolean {
+  isStaleBrokerEpoch(replica: number, brokerEpoch: number): boolean {
     return brokerEpoch >= 0 && (this.#find(replica)?.brokerEpoch ?? -1) > brokerEpoch
   }
 
@@ -194,16 +194,16 @@ export class IsrTracker {
   /** Records that every replica in the ISR was caught up until now. */
   hadAllUntil(nowMs: number): void {
     for (const follower of this.#followers) {
-      if (this.#others.inSync.includes(follower.id)) follower.lacksSinceMs = nowMs
+      if (this.#others.inSync.includes(follower.id)) follower.laggingSinceMs = nowMs
     }
   }
 
   /** Returns the followers of a new ISR, which the caller proposes to the controller; null if there is nothing to propose. */
-  propose(log: LedLog, circumstances: Circumstances): readonly ProposedMember[] | null {
+  propose(log: LeaderLog, context: IsrContext): readonly ProposedMember[] | null {
     if (this.#proposed !== null) return null
     const { inSync } = this.#others
     const members = this.#followers.filter((each) =>
-      inSync.includes(each.id) ? !isLate(each, log, circumstances) : canJoin(each, log, circumstances),
+      inSync.includes(each.id) ? !isOutOfSync(each, log, context) : canJoin(each, log, context),
     )
     if (members.length === inSync.length && members.every(({ id }) => inSync.includes(id))) return null
     this.#proposed = members
@@ -219,12 +219,12 @@ export class IsrTracker {
    * Returns the replicas outside the ISR that the high watermark waits for. Some are proposed, and may be in the ISR already. Others have
    * caught up: if the high watermark ran ahead of them, they could never join the ISR of a busy partition.
    */
-  joining(log: LedLog, circumstances: Circumstances): readonly ReplicaEnd[] {
+  joining(log: LeaderLog, context: IsrContext): readonly ReplicaEnd[] {
     const { inSync } = this.#others
     return this.#followers.filter((each) => {
       if (inSync.includes(each.id)) return false
       if (this.#proposed?.includes(each)) return true
-      return hasCaughtUp(each, log, circumstances) && circumstances.mayJoin(each.id, each.brokerEpoch)
+      return hasCaughtUp(each, log, context) && context.mayJoin(each.id, each.brokerEpoch)
     })
   }
 
@@ -241,28 +241,29 @@ function newFollower(id: number): Follower {
     brokerEpoch: -1,
     end: -1,
     caughtUpMs: NEVER,
-    lacksSinceMs: never,
+    laggingSinceMs: never,
     fetchedMs: NEVER,
     endWhenFetched: never,
   }
 }
 
 /** A replica that lacks committed records could lose them as the next leader. So could one that has not reached the current epoch. */
-function canJoin({ id, brokerEpoch, end }: Follower, log: LedLog, circumstances: Circumstances): boolean {
+function canJoin({ id, brokerEpoch, end }: Follower, log: LeaderLog, context: IsrContext): boolean {
   const { highWatermark, leaderEpochs } = log
-  return end >= Math.max(highWatermark, leaderEpochs.latestStartOffset) && circumstances.mayJoin(id, brokerEpoch)
+  return end >= Math.max(highWatermark, leaderEpochs.latestStartOffset) && context.mayJoin(id, brokerEpoch)
 }
 
-function isLate(follower: Follower, { endOffset }: LedLog, { nowMs, lagMsMax }: Circumstances): boolean {
+function isOutOfSync(follower: Follower, { endOffset }: LeaderLog, { nowMs, lagMsMax }: IsrContext): boolean {
   // The lag counts from the first check that sees it, unless an earlier time is known.
-  follower.lacksSinceMs = follower.end >= endOffset ? Number.POSITIVE_INFINITY : Math.min(follower.lacksSinceMs, nowMs)
-  return nowMs - follower.lacksSinceMs >= lagMsMax
+  follower.laggingSinceMs =
+    follower.end >= endOffset ? Number.POSITIVE_INFINITY : Math.min(follower.laggingSinceMs, nowMs)
+  return nowMs - follower.laggingSinceMs >= lagMsMax
 }
 
 function hasCaughtUp(
   { end, caughtUpMs }: Follower,
-  { endOffset }: LedLog,
-  { nowMs, lagMsMax }: Circumstances,
+  { endOffset }: LeaderLog,
+  { nowMs, lagMsMax }: IsrContext,
 ): boolean {
   return end >= endOffset || nowMs - caughtUpMs < lagMsMax
 }

@@ -76,7 +76,7 @@ export abstract class ShardParts {
   readonly topicIds = uuidTable(LIMITS.internedNamesMax)
   readonly routes: Routes
   protected readonly logs: LocalLogs
-  readonly trustedRuns: FollowerAppends
+  readonly followerAppends: FollowerAppends
   readonly truncations: Truncations
 
   protected readonly moving: MovingPartition
@@ -162,9 +162,9 @@ export abstract class ShardParts {
       },
       wake,
     })
-    const { directory, storage, manager, starts, upkeep, followerAppends: trustedRuns, truncations } = this.logs
+    const { directory, storage, manager, starts, upkeep, followerAppends, truncations } = this.logs
     const { files, indexes, drainer, directWrites, fileChanges } = storage
-    this.trustedRuns = trustedRuns
+    this.followerAppends = followerAppends
     this.truncations = truncations
     const commits = new CommitWaits({ ...common, syncSoon: (log) => directWrites.syncSoon(log) })
     this.moving = new MovingPartition(() => clock.nowMs(), wake)
@@ -193,7 +193,7 @@ export abstract class ShardParts {
         : new ReplicaFetcherManager({
             ...common,
             links,
-            trustedRuns,
+            followerAppends,
             directWrites,
             truncations,
             starts,

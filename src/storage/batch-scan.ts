@@ -37,10 +37,10 @@ export class BatchScan {
       for (const segment of [...log.segments]) {
         let position = 0
         while (position < segment.drainedBytes && !segment.isGone) {
-          const run = await this.#read(segment, position, bytesMax)
-          if (run === null) break
-          position += run.length
-          yield run
+          const bytes = await this.#read(segment, position, bytesMax)
+          if (bytes === null) break
+          position += bytes.length
+          yield bytes
         }
       }
     } finally {

@@ -90,7 +90,7 @@ export class LogManager implements ImageListener {
     this.#removals = new LogRemovals({
       ...options,
       hasTopic: (topicId) => routes.topicById(topicId) !== undefined,
-      isHere: ({ topicId, partition }) => this.#isOwn(routes.topicById(topicId)?.partitions[partition]),
+      isHere: ({ topicId, partition }) => this.#isLocal(routes.topicById(topicId)?.partitions[partition]),
     })
   }
 
@@ -160,7 +160,7 @@ export class LogManager implements ImageListener {
   sleeperOf(topicId: Uuid, partition: number): PartitionRoute | null {
     const { routes, hasFollowers } = this.#options
     const route = routes.topicById(topicId)?.partitions[partition]
-    if (hasFollowers || !this.#isOwn(route) || route.log !== null || !this.leads(route)) return null
+    if (hasFollowers || !this.#isLocal(route) || route.log !== null || !this.leads(route)) return null
     const config = this.configOf(route.topic.image.name)
     return maySleep(route, config) && !this.#takesLongBatches(config) ? route : null
   }
@@ -176,8 +176,8 @@ export class LogManager implements ImageListener {
     const wasElsewhere = routes.topicById(topic.topicId)?.partitions[partition]?.placement === 'elsewhere'
     const route = routes.changePartition(topic, partition)
     // A new partition, for which this node has now chosen a directory, may be led here at once.
-    if (wasElsewhere && this.#isOwn(route) && image.leader !== nodeId) this.#removals.prepare(this.identityOf(route))
-    if (route !== undefined && !(this.#isOwn(route) && image.leader === nodeId)) this.#wake([route])
+    if (wasElsewhere && this.#isLocal(route) && image.leader !== nodeId) this.#removals.prepare(this.identityOf(route))
+    if (route !== undefined && !(this.#isLocal(route) && image.leader === nodeId)) this.#wake([route])
     if (!route?.log) return
     const { log } = route
     if (route.placement === 'elsewhere') {
@@ -219,7 +219,7 @@ export class LogManager implements ImageListener {
   openForReplay(topicId: Uuid, partition: number, highWatermark: number): PartitionLog | null {
     const route = this.#options.routes.topicById(topicId)?.partitions[partition]
     if (route === undefined) this.#noteUnknown(topicId, partition)
-    if (!this.#isOwn(route)) return null
+    if (!this.#isLocal(route)) return null
     return route.log ?? this.open(route, emptyLogAt(this.identityOf(route), 0), highWatermark)
   }
 
@@ -234,7 +234,7 @@ export class LogManager implements ImageListener {
   ownRoutes(): PartitionRoute[] {
     const found: PartitionRoute[] = []
     for (const topic of this.#options.routes.topics()) {
-      for (const route of topic.partitions) if (this.#isOwn(route)) found.push(route)
+      for (const route of topic.partitions) if (this.#isLocal(route)) found.push(route)
     }
     return found
   }
@@ -243,7 +243,7 @@ export class LogManager implements ImageListener {
   isOwn(topicId: string, partition: number): boolean {
     const route = this.#options.routes.topicById(topicId)?.partitions[partition]
     if (route === undefined) this.#noteUnknown(topicId, partition)
-    return this.#isOwn(route)
+    return this.#isLocal(route)
   }
 
   /** Returns and forgets the partitions that recovery has found and metadata does not have. */
@@ -263,14 +263,14 @@ export class LogManager implements ImageListener {
     this.#roles.onOpened(log, image.partitions[route.partition]!, highWatermark)
     route.log = log
     this.#logs.add(log)
-    this.#sort(log)
+    this.#classify(log)
     sleeping.wake(route, log)
     if (this.#isLost || route.placement === 'offline') log.close(ErrorCode.KafkaStorageError)
     return log
   }
 
   /** Closes a log that another shard has taken over. Its files stay where they are. */
-  letGo(route: PartitionRoute, shard: number): void {
+  handOver(route: PartitionRoute, shard: number): void {
     const log = route.log!
     const { routes, directories } = this.#options
     route.log = null
@@ -303,9 +303,9 @@ export class LogManager implements ImageListener {
   configOf(topic: string): TopicSettings {
     let config = this.#configs.get(topic)
     if (config === undefined) {
-      const own = this.#options.image.configs.ofTopic(topic)
+      const overrides = this.#options.image.configs.ofTopic(topic)
       this.#defaults ??= topicSettings(undefined, this.server)
-      config = own === undefined ? this.#defaults : topicSettings(own, this.server)
+      config = overrides === undefined ? this.#defaults : topicSettings(overrides, this.server)
       if (isInternalTopic(topic)) {
         config = { ...config, durable: true, retentionHold: { ...config.retentionHold, groups: [] } }
       }
@@ -344,12 +344,12 @@ export class LogManager implements ImageListener {
     for (const { log, partition } of topic?.partitions ?? []) {
       if (log === null) continue
       // The log's checkpoint row says how it is recovered.
-      const isOtherwise =
+      const changesRow =
         log.config.durable !== config.durable || log.writes.takesLongBatches !== this.#takesLongBatches(config)
-      if (isOtherwise) log.beforeRowChange()
+      if (changesRow) log.beforeRowChange()
       if (!config.durable) log.writes.stream(false)
       log.configure(config)
-      this.#sort(log)
+      this.#classify(log)
       // min.insync.replicas may have changed.
       if (log.partition.isLeader) this.#roles.updateIsr(log, topic!.image.partitions[partition]!)
       if (log.isDirect !== log.wantsDirect) isChanged = true
@@ -381,7 +381,7 @@ export class LogManager implements ImageListener {
     return topic.image.partitions[partition]!.leader === this.#options.nodeId
   }
 
-  #isOwn(route: PartitionRoute | undefined): route is PartitionRoute {
+  #isLocal(route: PartitionRoute | undefined): route is PartitionRoute {
     return route !== undefined && route.shard === this.#options.shardIndex && route.placement === 'here'
   }
 
@@ -396,7 +396,7 @@ export class LogManager implements ImageListener {
   }
 
   /** Puts the log into the sets of logs that its topic's settings ask for. */
-  #sort(log: PartitionLog): void {
+  #classify(log: PartitionLog): void {
     log.writes.takeLongBatches(this.#takesLongBatches(log.config))
     if (log.config.cleanupPolicy.compact) this.#compacted.add(log)
     else this.#compacted.delete(log)

@@ -93,11 +93,11 @@ export class LogMoves {
     const end = await fileChanges.begin(log)
     try {
       // This journal entry follows those of earlier deletions, so the log start offset is final once it is durable.
-      const startRests = records.write(log, ENTRY_LOG_START, log.logStartOffset, () => undefined)
-      await Promise.all([this.#rest(log), startRests])
-      if (hasFollowers || log.checkpoint.wasCut) await passJournal()
+      const startIsFinal = records.write(log, ENTRY_LOG_START, log.logStartOffset, () => undefined)
+      await Promise.all([this.#quiesce(log), startIsFinal])
+      if (hasFollowers || log.checkpoint.wasTruncated) await passJournal()
       await take({ checkpointRow: rowOf(log, arenas), cleanOffset: log.cleanOffset })
-      manager.letGo(route, shard)
+      manager.handOver(route, shard)
       await drainer.discard(log)
       await checkpoint()
     } finally {
@@ -125,11 +125,11 @@ export class LogMoves {
     )
       return false
     if (isLeader !== this.#options.manager.leads(route) || (!isLeader && replicas.length < 2)) return false
-    return isr === null || (isr.restsAt(partitionEpoch) && highWatermark === endOffset)
+    return isr === null || (isr.isSettledAt(partitionEpoch) && highWatermark === endOffset)
   }
 
   /** Drains the whole log into fsynced segments. Nothing is appended meanwhile, and every producer has its response. */
-  async #rest(log: PartitionLog): Promise<void> {
+  async #quiesce(log: PartitionLog): Promise<void> {
     const { drainer, directWrites } = this.#options
     const { endOffset } = log
     await directWrites.whenIdle(log)

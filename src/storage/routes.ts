@@ -63,15 +63,15 @@ const ELSEWHERE = -2
 export function directoryOfPartition(
   { replicas, directories }: PartitionImage,
   nodeId: number,
-  own: readonly Uuid[],
+  localDirectories: readonly Uuid[],
   isAlone: boolean,
 ): number {
   const replica = replicas.indexOf(nodeId)
   if (replica < 0) return ELSEWHERE
   const id = directories[replica]
-  if (isUnplaced(id)) return isAlone || own.length < 2 ? 0 : ELSEWHERE
+  if (isUnplaced(id)) return isAlone || localDirectories.length < 2 ? 0 : ELSEWHERE
   if (id === LOST) return OFFLINE
-  return own.length === 0 ? 0 : own.indexOf(id!)
+  return localDirectories.length === 0 ? 0 : localDirectories.indexOf(id!)
 }
 
 export class Routes {

@@ -50,7 +50,7 @@ import { StreamSyncs } from './write/stream-syncs.ts'
 
 const SNAPSHOTS_AT_ONCE = 16
 /** The poll interval for a journal write whose completion may not ring the doorbell. */
-const LOOK_MS = 50
+const POLL_MS = 50
 
 /** The checkpoint that recovery read; 0 and -1 if there was none. */
 export interface LastCheckpoint {
@@ -190,9 +190,9 @@ export class Storage {
       progress,
       reserveBytes,
       onChange: (isShort, freeBytes) => {
-        const mending = options.isOnlyMemory ? `. It is memory: ${MORE_MEMORY_FILES}` : ''
+        const advice = options.isOnlyMemory ? `. It is memory: ${MORE_MEMORY_FILES}` : ''
         if (isShort)
-          log.error({ directory, freeBytes, reserveBytes }, `the disk is full: no more records are accepted${mending}`)
+          log.error({ directory, freeBytes, reserveBytes }, `the disk is full: no more records are accepted${advice}`)
         else log.info({ directory, freeBytes }, 'the disk has room: records are accepted again')
         options.onFull?.(isShort)
       },
@@ -237,9 +237,9 @@ export class Storage {
   /** The latest time at which `work` must run; Infinity for never. */
   nextDeadlineMs(): number {
     if (this.#isLost) return Number.POSITIVE_INFINITY
-    const lookAtMs = this.#journal?.mustPoll ? this.#nowMs + LOOK_MS : Number.POSITIVE_INFINITY
+    const pollAtMs = this.#journal?.mustPoll ? this.#nowMs + POLL_MS : Number.POSITIVE_INFINITY
     const shrinkAtMs = this.#growth?.nextDeadlineMs() ?? Number.POSITIVE_INFINITY
-    return Math.min(lookAtMs, shrinkAtMs, this.directWrites.nextDeadlineMs(), this.#space.nextDeadlineMs())
+    return Math.min(pollAtMs, shrinkAtMs, this.directWrites.nextDeadlineMs(), this.#space.nextDeadlineMs())
   }
 
   /** Writes the first checkpoint of this run. Every shard must have recovered by now, because each reads the last run's checkpoints. */
@@ -293,14 +293,14 @@ export class Storage {
     const { shardIndex, env, native, directory, journalBytes, runEpoch, arena, logs } = this.#options
     const { counters, histograms, tick, onWriteDurable, wake } = this.#options
     const fileBytes = journalFileBytes(journalBytes)
-    const groupBytesMax = journalGroupBytesMax(journalBytes)
+    const writeBytesMax = journalGroupBytesMax(journalBytes)
     this.#journal = new Journal({
       shard: shardIndex,
       runEpoch,
       fileBytes,
-      writeBytesMax: groupBytesMax,
+      writeBytesMax: writeBytesMax,
       arena,
-      queue: this.#queues.openJournalQueue(groupBytesMax),
+      queue: this.#queues.openJournalQueue(writeBytesMax),
       progress: this.#queues.progress[0]!,
       ring: this.#queues.openRing(),
       checksum: native.crc32c,
@@ -390,9 +390,9 @@ export class Storage {
   beginEpoch(log: PartitionLog): void {
     const { endOffset } = log
     const { leaderEpoch } = log.partition
-    const isNews = log.beginEpoch()
+    const isNew = log.beginEpoch()
     // Before there is a journal, the first checkpoint has the epoch.
-    if (!isNews || endOffset === 0 || this.#journal === null || this.#isLost) return
+    if (!isNew || endOffset === 0 || this.#journal === null || this.#isLost) return
     this.records
       .write(log, ENTRY_LEADER_EPOCH, endOffset, () => undefined, leaderEpoch)
       .catch((error) => this.onFailure(error))

@@ -29,7 +29,7 @@ export async function recoverTransactions(options: TransactionRecoveryOptions): 
   const { disk, names, segments, endOffset, checkpointRow, wasTruncated } = options
   const stored = new Set(names.filter((name) => name.endsWith('.txnindex')).map((name) => Number(name.slice(0, 20))))
   const known = checkpointRow.transactions
-  if (known === undefined && stored.size === 0 && !(await mayBeUntold(options))) return null
+  if (known === undefined && stored.size === 0 && !(await mayHaveUnrecorded(options))) return null
   const isMissing = known?.abortedSegments.some((base) => !stored.has(base) && segments.some(isAt(base))) ?? true
   if (isMissing || wasTruncated) return rebuildTransactions(disk, segments, endOffset)
   const listed = new Set(known!.abortedSegments)
@@ -55,7 +55,7 @@ const kafkaTransactions = new WeakMap<Disk, Map<string, Promise<boolean>>>()
  * Whether the log may have transactions that nothing records: a release without transactions took it over from Apache Kafka, and none was
  * aborted. Kafka creates `__transaction_state` with the first transaction, and spreads it over all log directories.
  */
-async function mayBeUntold({ disk, segments, checkpointRow }: TransactionRecoveryOptions): Promise<boolean> {
+async function mayHaveUnrecorded({ disk, segments, checkpointRow }: TransactionRecoveryOptions): Promise<boolean> {
   const directory = segments[0]?.identity.directory
   if (checkpointRow.followsTransactions || directory === undefined) return false
   const known = kafkaTransactions.get(disk) ?? new Map<string, Promise<boolean>>()

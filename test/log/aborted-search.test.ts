@@ -1,15 +1,15 @@
-// Which aborted transactions a reader of committed records is told of.
+// The aborted transactions that a read_committed fetch lists.
 import { expect, test } from 'vitest'
 import type { PartitionLog } from '../../src/log/partition-log.ts'
 import type { AbortedTransaction } from '../../src/log/producers/aborted-transactions.ts'
-import { ABORTED_IN_ANSWER_MAX, AbortedSearch } from '../../src/log/read/aborted-search.ts'
+import { ABORTED_PER_RESPONSE_MAX, AbortedSearch } from '../../src/log/read/aborted-search.ts'
 import { LoadedIndexes } from '../../src/log/segment/loaded-indexes.ts'
 import type { Segment } from '../../src/log/segment/segment.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
 
 type Entry = readonly [firstOffset: number, marker: number, lastStableOffset: number]
 
-/** Segments of a hundred offsets with these entries; the producer of each is its place. */
+/** Builds segments of a hundred offsets with these entries. Each entry's producer id is its position. */
 function logOf(lastStableOffset: number, ...entries: Entry[][]) {
   let producerId = 0
   const segments = entries.map((each, i) => ({
@@ -31,7 +31,7 @@ function search(log: PartitionLog, offset: number) {
   return { found: found.found.map(({ producerId }) => producerId), limit: found.limit }
 }
 
-test('those whose markers are at the offset or behind it, in any segment', () => {
+test('lists the transactions whose markers are at or after the fetch offset, in any segment', () => {
   const log = logOf(
     250,
     [
@@ -48,8 +48,8 @@ test('those whose markers are at the offset or behind it, in any segment', () =>
   expect(search(log, 211).found).toEqual([])
 })
 
-test('none that begins where nothing is read any more, and no look behind an entry that says so', () => {
-  // With the first marker everything before 50 was decided: what comes later can only begin there.
+test('lists none that begins beyond the limit, and stops at the entry that proves there are no more', () => {
+  // The first marker ended every transaction before offset 50, so later ones can only begin there.
   const log = logOf(50, [
     [10, 60, 50],
     [20, 70, 71],
@@ -66,9 +66,12 @@ test('none that begins where nothing is read any more, and no look behind an ent
   ).toEqual([0])
 })
 
-test('no more than an answer may have: then the reader gets records up to the next one', () => {
-  const entries = Array.from({ length: ABORTED_IN_ANSWER_MAX + 2 }, (_, i): Entry => [2 * i, 2 * i + 1, 2 * i + 2])
+test('lists no more than fit one response, and ends the read at the first one that is left out', () => {
+  const entries = Array.from({ length: ABORTED_PER_RESPONSE_MAX + 2 }, (_, i): Entry => [2 * i, 2 * i + 1, 2 * i + 2])
   const log = logOf(1e6, entries)
-  expect(search(log, 0)).toMatchObject({ limit: 2 * ABORTED_IN_ANSWER_MAX, found: { length: ABORTED_IN_ANSWER_MAX } })
-  expect(search(log, 5)).toMatchObject({ limit: 1e6, found: { length: ABORTED_IN_ANSWER_MAX } })
+  expect(search(log, 0)).toMatchObject({
+    limit: 2 * ABORTED_PER_RESPONSE_MAX,
+    found: { length: ABORTED_PER_RESPONSE_MAX },
+  })
+  expect(search(log, 5)).toMatchObject({ limit: 1e6, found: { length: ABORTED_PER_RESPONSE_MAX } })
 })

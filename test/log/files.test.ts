@@ -1,4 +1,4 @@
-// Open files and directories: few slots, holds, deletions, and a topic that comes again under its name.
+// Segment files and partition directories: few slots, holds, deletions, and a topic that is recreated under its name.
 import { describe, expect, test } from 'vitest'
 import { Segment } from '../../src/log/segment/segment.ts'
 import { SegmentFiles } from '../../src/log/segment/segment-files.ts'
@@ -8,10 +8,10 @@ import { removeDoomed } from '../../src/storage/disk/renamed-directories.ts'
 import { settleStrays } from '../../src/storage/disk/stray-directories.ts'
 import { FakeDisk, type FakeFile } from '../raft/fake-disk.ts'
 
-const idOf = (life: number) => `AAAAAAAAAAAAAAAAAAAAA${'ABCDEFGH'[life]}`
-const identityOf = (life: number, topic = 't') => ({
+const idOf = (incarnation: number) => `AAAAAAAAAAAAAAAAAAAAA${'ABCDEFGH'[incarnation]}`
+const identityOf = (incarnation: number, topic = 't') => ({
   topic,
-  topicId: idOf(life),
+  topicId: idOf(incarnation),
   partition: 0,
   directory: `data/${topic}-0`,
 })
@@ -34,7 +34,7 @@ function filesWith(slots: number) {
 }
 
 describe('open files', () => {
-  test('the one used longest ago goes, held ones stay', async () => {
+  test('the least recently used file is closed, and held ones stay open', async () => {
     const { holds, files, segments } = filesWith(3)
     const [a, b, c, d, e] = segments
     const opened = (await Promise.all([a!, b!, c!].map((segment) => files.open(segment)))) as FakeFile[]
@@ -47,7 +47,7 @@ describe('open files', () => {
     expect([a!, b!, c!, d!, e!].map(({ slot }) => slot >= 0)).toEqual([false, true, false, true, true])
   })
 
-  test('whoever finds no descriptor has the one closed that was used longest ago, synced, but none that is held', async () => {
+  test('a caller without a file descriptor has the least recently used file fsynced and closed, but no held one', async () => {
     const { disk, holds, files, segments } = filesWith(3)
     const [a, b] = segments
     const opened = [await files.open(a!), await files.open(b!)] as FakeFile[]
@@ -62,14 +62,14 @@ describe('open files', () => {
     expect(await files.open(a!)).not.toBeNull()
   })
 
-  test('two that ask at once share one file', async () => {
+  test('two concurrent opens share one file', async () => {
     const { files, segments, disk } = filesWith(3)
     const [one, other] = await Promise.all([files.open(segments[0]!), files.open(segments[0]!)])
     expect(one).toBe(other)
     expect(disk.files).toHaveLength(1)
   })
 
-  test('what is not synced is synced before it goes', async () => {
+  test('a file is fsynced before it is evicted', async () => {
     const { disk, files, segments } = filesWith(1)
     const file = (await files.open(segments[0]!))!
     await file.write(new Uint8Array([1, 2, 3]), 0)
@@ -80,7 +80,7 @@ describe('open files', () => {
     expect(disk.syncs).toBe(1)
   })
 
-  test('a sync that fails then is told, whoever the room was for', async () => {
+  test('a failed fsync on eviction is reported, whichever caller needed the slot', async () => {
     const { disk, files, segments, failures } = filesWith(1)
     const file = (await files.open(segments[0]!))!
     await file.write(new Uint8Array([1, 2, 3]), 0)
@@ -92,14 +92,14 @@ describe('open files', () => {
     expect(failures).toMatchObject([{ code: 'EIO', path: segments[0]!.path }])
   })
 
-  test('answers hold half of the slots at most; while all are held the next one waits', async () => {
+  test('responses hold at most half of the slots; while all are held, the next open waits', async () => {
     const { holds, files, segments } = filesWith(4)
     for (const segment of segments.slice(0, 2)) {
       expect(await files.openToRead(segment)).not.toBeNull()
       holds.hold(files.holderOf(segment))
     }
     expect(await files.openToRead(segments[2]!)).toBeNull()
-    // Nor of a file that the drain has opened.
+    // A response may not hold a file that the drain has opened either.
     await files.open(segments[2]!)
     expect([0, 1, 2].map((i) => files.mayHold(segments[i]!))).toEqual([true, true, false])
     expect(await files.openToRead(segments[0]!)).not.toBeNull()
@@ -118,7 +118,7 @@ describe('open files', () => {
     expect([2, 3, 5].map((i) => segments[i]!.slot >= 0)).toEqual([true, false, true])
   })
 
-  test('nor do answers that all ask before the first file is open hold more', async () => {
+  test('the limit also holds for responses that all start before the first file is open', async () => {
     const { holds, files, segments } = filesWith(4)
     const opened = await Promise.all(
       segments.map(async (segment) => {
@@ -131,13 +131,13 @@ describe('open files', () => {
     expect(await files.open(segments.at(-1)!)).not.toBeNull()
   })
 
-  test("a slot is its opener's while the file before it is synced and closed", async () => {
+  test('a slot stays with its opener while the evicted file is fsynced and closed', async () => {
     const { disk, holds, files, segments } = filesWith(2)
     for (const segment of segments.slice(0, 2)) {
       await (await files.open(segment))!.write(new Uint8Array([1]), 0)
       segment.drainedBytes = 1
     }
-    // Each as a write would be: the file is held as soon as it is there, and for a while.
+    // Each opener acts as a write does: it holds the file as soon as it is open, and for a while.
     const write = async (segment: Segment) => {
       const file = (await files.open(segment)) as FakeFile
       expect(files.fileOf(segment)).toBe(file)
@@ -151,7 +151,7 @@ describe('open files', () => {
     expect(disk.syncs).toBe(2)
   })
 
-  test('a deleted segment closes when its last answer has left, and is not opened again', async () => {
+  test('a deleted segment closes after its last response, and is not opened again', async () => {
     const { holds, files, segments } = filesWith(2)
     const segment = segments[0]!
     const file = (await files.open(segment)) as FakeFile
@@ -179,7 +179,7 @@ describe('open files', () => {
 describe('directories', () => {
   const metadataOf = (disk: FakeDisk) => new TextDecoder().decode(disk.bytesOf('data/t-0/partition.metadata'))
 
-  test('are made once, durable, with their topic', async () => {
+  test('are created once, durably, with their topic id', async () => {
     const disk = new FakeDisk()
     const directories = new LogDirectories(disk, 'data')
     await Promise.all([directories.ensure(identityOf(0)), directories.ensure(identityOf(0))])
@@ -188,7 +188,7 @@ describe('directories', () => {
     expect(disk.files).toHaveLength(1)
   })
 
-  test('the next topic of the name waits until the one before it has left, however many there are', async () => {
+  test('a recreated topic waits until its predecessors are removed, however many there are', async () => {
     const disk = new FakeDisk()
     const directories = new LogDirectories(disk, 'data')
     await directories.ensure(identityOf(0))
@@ -211,7 +211,7 @@ describe('directories', () => {
     expect([...disk.names.keys()]).toEqual(['data/t-0/partition.metadata'])
   })
 
-  test('a name as long as a directory may have is deleted too', async () => {
+  test('a directory with a name of the maximum length is deleted too', async () => {
     const disk = new FakeDisk()
     const directories = new LogDirectories(disk, 'data')
     const identity = identityOf(0, 'n'.repeat(249))
@@ -229,7 +229,7 @@ describe('directories', () => {
     expect(disk.names.size).toBe(0)
   })
 
-  test('at start what is of an earlier topic goes, and what was renamed', async () => {
+  test('startup removes the directories of an earlier topic, and those renamed for deletion', async () => {
     const disk = new FakeDisk()
     await new LogDirectories(disk, 'data').ensure(identityOf(0))
     await disk.open('data/t-0/00000000000000000000.log', 'write')
@@ -243,7 +243,7 @@ describe('directories', () => {
     expect(await disk.list('data')).toEqual([expect.stringMatching(/^t-0\.A+-stray$/)])
   })
 
-  test('at start what is of no topic goes, if it says that it was of one', async () => {
+  test('startup removes the directory of an unknown topic, if it has a topic id', async () => {
     const disk = new FakeDisk()
     const directories = new LogDirectories(disk, 'data')
     for (const topic of ['gone', 'kept']) await directories.ensure(identityOf(0, topic))
@@ -260,7 +260,7 @@ describe('directories', () => {
     expect(await disk.list('data')).toEqual(['__cluster_metadata-0', 'kept-0', 'meta.properties', 'notes-1'])
   })
 
-  test('what was set aside and does not name its topic goes, unless it has records', async () => {
+  test('a stray directory without a topic id is removed, unless it has records', async () => {
     const disk = new FakeDisk()
     for (const name of ['empty-0.abc-stray/partition.metadata', 'full-0.abc-stray/partition.metadata']) {
       const file = await disk.open(`data/${name}`, 'write')

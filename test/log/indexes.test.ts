@@ -79,7 +79,7 @@ describe('against a naive list', () => {
     const times = TimeIndex.decode(segment.timeIndex!.encode(0))
     expect([...offsets.encode(0)]).toEqual([...segment.offsetIndex!.encode(0)])
     expect([...times.encode(2)]).toEqual([...segment.timeIndex!.encode(2)])
-    // Half an entry at the end is none.
+    // A partial entry at the end is ignored.
     expect(OffsetIndex.decode(offsets.encode(0).subarray(0, 20)).count).toBe(2)
     expect(TimeIndex.decode(times.encode(0).subarray(0, 35)).count).toBe(2)
   })
@@ -91,28 +91,32 @@ describe('index files after a crash', () => {
     await storeIndexes(disk, segment)
     const stored = disk.bytesOf(segment.indexPath('index')).length
     // A crash took the last 30 batches, whose entries are in the files.
-    const cut = batches[30]!
-    await file.truncate(cut.position)
-    const after = new Segment(IDENTITY, segment.baseOffset, cut.position)
-    await loadIndexes(disk, after, file, INTERVAL, cut.baseOffset)
+    const firstLost = batches[30]!
+    await file.truncate(firstLost.position)
+    const after = new Segment(IDENTITY, segment.baseOffset, firstLost.position)
+    await loadIndexes(disk, after, file, INTERVAL, firstLost.baseOffset)
     const entries = after.offsetIndex!.count
     expect([entries * 8, after.timeIndex!.count * 12]).toEqual([
       disk.bytesOf(after.indexPath('index')).length,
       disk.bytesOf(after.indexPath('timeindex')).length,
     ])
     expect(entries * 8).toBeLessThan(stored)
-    expect(after.timeIndex!.lastOffset()).toBeLessThan(cut.baseOffset - after.baseOffset)
+    expect(after.timeIndex!.lastOffset()).toBeLessThan(firstLost.baseOffset - after.baseOffset)
     expect(after.largestTimestamp).toBe(Math.max(...batches.slice(0, 30).map(({ maxTimestamp }) => maxTimestamp)))
-    // One large batch, then a crash again: what stood behind must not come back.
-    const large = { baseOffset: cut.baseOffset, length: segment.drainedBytes - cut.position, maxTimestamp: 1 }
-    after.append(cut.baseOffset, large, INTERVAL)
+    // One large batch, then a crash again: the old entries after it must not come back.
+    const large = {
+      baseOffset: firstLost.baseOffset,
+      length: segment.drainedBytes - firstLost.position,
+      maxTimestamp: 1,
+    }
+    after.append(firstLost.baseOffset, large, INTERVAL)
     after.drainedBytes = after.appendedBytes
     await storeIndexes(disk, after)
     const bytes = OffsetIndex.decode(disk.bytesOf(after.indexPath('index')))
     expect(bytes.count).toBe(after.offsetIndex!.count)
   })
 
-  test.each(['missing', 'zeros', 'torn', 'garbage'])('what is %s is made again from the log', async (damage) => {
+  test.each(['missing', 'zeros', 'torn', 'garbage'])('an index that is %s is rebuilt from the log', async (damage) => {
     const { disk, segment, file, batches } = await segmentOf(4, 60)
     await storeIndexes(disk, segment)
     const path = segment.indexPath('index')
@@ -133,7 +137,7 @@ describe('index files after a crash', () => {
     expect(after.largestTimestamp).toBe(Math.max(...batches.map(({ maxTimestamp }) => maxTimestamp)))
   })
 
-  test('a last entry of garbage is not believed, though it fits', async () => {
+  test('a last entry of garbage is not trusted, although it is in range', async () => {
     const { disk, segment, file } = await segmentOf(5, 60)
     await storeIndexes(disk, segment)
     const path = segment.indexPath('index')
@@ -147,15 +151,15 @@ describe('index files after a crash', () => {
     expect([...after.offsetIndex!.encode(0)]).toEqual([...good])
   })
 
-  test('entries that were taken out do not come back after a power cut', async () => {
+  test('removed entries do not come back after a power cut', async () => {
     const { disk, segment, file, batches } = await segmentOf(3, 60)
     await storeIndexes(disk, segment)
     disk.syncNames()
     for (const path of disk.names.keys()) disk.setBytes(path, disk.bytesOf(path))
-    const cut = batches[30]!
-    await file.truncate(cut.position)
-    const after = new Segment(IDENTITY, segment.baseOffset, cut.position)
-    await loadIndexes(disk, after, file, INTERVAL, cut.baseOffset)
+    const firstLost = batches[30]!
+    await file.truncate(firstLost.position)
+    const after = new Segment(IDENTITY, segment.baseOffset, firstLost.position)
+    await loadIndexes(disk, after, file, INTERVAL, firstLost.baseOffset)
     for (const seed of [1, 2, 3, 4, 5]) {
       const left = disk.afterPowerCut(seededRandom(seed))
       for (const kind of ['index', 'timeindex'] as const) {
@@ -179,11 +183,11 @@ describe('index files after a crash', () => {
     await loadLargestTimestamp(disk, after, file, INTERVAL)
     expect(after.largestTimestamp).toBe(Math.max(...batches.map(({ maxTimestamp }) => maxTimestamp)))
     expect([...disk.bytesOf(path)]).toEqual([...good])
-    // It is looked at once, and nobody reads from it.
+    // The segment is checked once, and nothing reads from it.
     expect([after.offsetIndex, after.timeIndex]).toEqual([null, null])
   })
 
-  test('they are made again once, however many come for them at a time', async () => {
+  test('concurrent readers cause only one rebuild', async () => {
     const { disk, segment } = await segmentOf(6, 60)
     const directory = await mkdtemp(join(tmpdir(), 'millrace-indexes-'))
     try {
@@ -201,7 +205,7 @@ describe('index files after a crash', () => {
     }
   })
 
-  test('of a segment that is gone they are made in memory, and the files are left to another', async () => {
+  test('the indexes of a segment that is gone are rebuilt in memory, and its files are left alone', async () => {
     const { disk, segment, file } = await segmentOf(6, 60)
     await storeIndexes(disk, segment)
     const others = Buffer.from('of another segment')
@@ -215,7 +219,7 @@ describe('index files after a crash', () => {
     expect(Buffer.from(disk.bytesOf(segment.indexPath('index')))).toEqual(others)
   })
 
-  test('a sealed segment knows its largest timestamp, also one that no entry tells of', async () => {
+  test('a sealed segment knows its largest timestamp, also one that no index entry has', async () => {
     const { disk, segment, file, batches } = await segmentOf(6, 61)
     await storeIndexes(disk, segment)
     const after = new Segment(IDENTITY, segment.baseOffset, segment.drainedBytes)
@@ -230,7 +234,7 @@ describe('index files after a crash', () => {
 })
 
 describe('walking batch headers', () => {
-  test('every batch, whatever is read at a time, from any of them on', async () => {
+  test('yields every batch, for any read size and from any batch on', async () => {
     const { file, segment, batches } = await segmentOf(7, 50)
     for (const readBytes of [61, 100, 999, 1 << 16]) {
       for (const from of [0, 1, 25, 49]) {

@@ -1,4 +1,4 @@
-// Batches as the leader of a compacted topic has them: with offsets and epochs of their own, and with fewer records than offsets.
+// Batches as the leader of a compacted topic has them: with offsets and epochs assigned, and with fewer records than offsets.
 import {
   BATCH_CRC_FROM,
   BATCH_HEADER_BYTES,
@@ -13,7 +13,7 @@ import { crc32c } from '../raft/crc32c.ts'
 const builder = new RecordBatchBuilder(crc32c)
 const cursor = new RecordCursor()
 
-/** Compaction has left the records for which `stays` says yes: all, some or none. */
+/** Compaction has left the records for which `stays` returns true: all, some or none. */
 export function leaderBatch(
   options: BatchOptions,
   records: readonly RecordToAppend[],

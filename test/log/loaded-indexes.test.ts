@@ -4,7 +4,7 @@ import { Segment } from '../../src/log/segment/segment.ts'
 
 const IDENTITY = { topic: 't', topicId: 'AAAAAAAAAAAAAAAAAAAAEQ', partition: 0, directory: 'data/t-0' }
 
-/** With `entries` of both indexes. */
+/** Builds a segment with `entries` entries in both indexes. */
 function segmentOf(entries: number): Segment {
   const segment = new Segment(IDENTITY, 0, 0)
   for (let i = 0; i <= entries; i++) {
@@ -13,7 +13,7 @@ function segmentOf(entries: number): Segment {
   return segment
 }
 
-test('those that came first make room for what comes, which always has some', () => {
+test('the oldest indexes are evicted for a new one, which always fits', () => {
   const [a, b, c] = [segmentOf(16), segmentOf(16), segmentOf(16)]
   expect(a!.indexHeldBytes).toBe(16 * 24)
   const each = 1024 + a!.indexHeldBytes
@@ -21,7 +21,7 @@ test('those that came first make room for what comes, which always has some', ()
   const areThere = () => [a, b, c].map((segment) => segment!.offsetIndex !== null && segment!.timeIndex !== null)
   for (const segment of [a, b]) indexes.add(segment!)
   expect([areThere(), indexes.heldBytes]).toEqual([[true, true, true], 2 * each])
-  // Loaded once more by a second reader.
+  // A second reader loads it again.
   indexes.add(a!)
   indexes.add(c!)
   expect([areThere(), indexes.heldBytes]).toEqual([[true, false, true], 2 * each])
@@ -31,7 +31,7 @@ test('those that came first make room for what comes, which always has some', ()
   expect(large.offsetIndex!.count).toBe(1000)
 })
 
-test('a segment may be left to its files when it is sealed and they have all of it', () => {
+test('indexes may be unloaded once the segment is sealed and its files are complete', () => {
   const segment = segmentOf(10)
   const steps = [
     () => segment.seal(),

@@ -1,4 +1,4 @@
-// What a reader makes of a log: transactions, compression, damage; and how the log is read for it.
+// Replaying a log's records (transactions, compression, corruption), and scanning the log for that.
 import { describe, expect, test } from 'vitest'
 import { compress } from '../../src/compression/codecs.ts'
 import type { PartitionLog } from '../../src/log/partition-log.ts'
@@ -46,7 +46,7 @@ function marker(producerId: number, type: number): Uint8Array<ArrayBuffer> {
   return builder.addControl(type, 1000, new Uint8Array(6)).finish().slice() as Uint8Array<ArrayBuffer>
 }
 
-/** With its length and CRC set right again. */
+/** Returns the batch with its length and CRC corrected. */
 function sealed(bytes: Uint8Array<ArrayBuffer>): Uint8Array<ArrayBuffer> {
   const view = new DataView(bytes.buffer)
   view.setInt32(8, bytes.length - BATCH_OVERHEAD_BYTES)
@@ -74,7 +74,7 @@ function reader(firstOffset = 0) {
   return { seen, add: (...batches: Uint8Array[]) => records.add(new Uint8Array(Buffer.concat(batches))) }
 }
 
-test('records in order; without a key, or before the start of the log, none', () => {
+test('replays records in order, except those without a key or before the log start', () => {
   nextOffset = 0
   const { seen, add } = reader(1)
   add(
@@ -89,7 +89,7 @@ test('records in order; without a key, or before the start of the log, none', ()
   expect(seen).toEqual(['a=1', 'b=null', 'b=4'])
 })
 
-test('records of transactions are told from others, and their ends from other control records', () => {
+test('distinguishes transactional records from others, and markers from other control records', () => {
   nextOffset = 0
   const { seen, add } = reader()
   add(transactional(1, ['a', '0'], ['b', null]), batch([['a', '2']]), transactional(2, ['a', '3']))
@@ -97,7 +97,7 @@ test('records of transactions are told from others, and their ends from other co
   expect(seen).toEqual(['1: a=0', '1: b=null', 'a=2', '2: a=3', '2 aborts', '1 commits'])
 })
 
-test('compressed records are opened, damaged ones are refused by the name of their codec', () => {
+test('decompresses batches, and names the codec of a corrupt one', () => {
   nextOffset = 0
   const { seen, add } = reader()
   const plain = batch([
@@ -113,7 +113,7 @@ test('compressed records are opened, damaged ones are refused by the name of the
   expect(() => add(compressed(plain, 3, plain.subarray(BATCH_HEADER_BYTES)))).toThrow('lz4')
 })
 
-test('a damaged batch is an error', () => {
+test('a corrupt batch is an error', () => {
   nextOffset = 5
   const { add } = reader()
   const bytes = batch([['a', 'value']])
@@ -121,7 +121,7 @@ test('a damaged batch is an error', () => {
   expect(() => add(bytes)).toThrow('the batch at offset 5 is corrupt')
 })
 
-describe('a log is read', () => {
+describe('a scan of a log', () => {
   const IDENTITY = { topic: 't', topicId: 'AAAAAAAAAAAAAAAAAAAAEQ', partition: 0, directory: 'data/t-0' }
 
   /** A log whose segments have these batches. */
@@ -159,7 +159,7 @@ describe('a log is read', () => {
     return { log, files, scan, lengths }
   }
 
-  test('in runs of whole batches, over all segments, a long batch alone', async () => {
+  test('yields whole batches over all segments, and a long batch by itself', async () => {
     nextOffset = 0
     const small = batch([['a', 'b']])
     const long = batch([['a', 'c'.repeat(1000)]])
@@ -170,7 +170,7 @@ describe('a log is read', () => {
     expect(await lengths(1 << 20)).toEqual([4 * a + b, a])
   })
 
-  test('no further than batches go', async () => {
+  test('fails at the first invalid batch', async () => {
     nextOffset = 0
     const small = batch([['a', 'b']])
     for (const rest of [small.subarray(0, 30), small.subarray(0, small.length - 1), new Uint8Array(100)]) {
@@ -179,7 +179,7 @@ describe('a log is read', () => {
     }
   })
 
-  test('a segment that is deleted meanwhile is left out, those behind it are not', async () => {
+  test('skips a segment that is deleted meanwhile, but not the later ones', async () => {
     nextOffset = 0
     const small = batch([['a', 'b']])
     const { log, files, scan } = await logOf([small, small], [small, small, small])
@@ -187,7 +187,7 @@ describe('a log is read', () => {
     for await (const run of scan.runs(log as unknown as PartitionLog, 1)) {
       lengths.push(run.length)
       if (lengths.length > 1) continue
-      // As the next run is being looked for.
+      // The deletion happens during the next read.
       const open = files.open.bind(files)
       files.open = async (segment) => {
         log.segments[0]!.isGone = true
@@ -197,7 +197,7 @@ describe('a log is read', () => {
     expect(lengths).toHaveLength(4)
   })
 
-  test('and what is in memory is drained before', async () => {
+  test('drains the tail first', async () => {
     nextOffset = 0
     const small = batch([['a', 'b']])
     const { log, lengths, files } = await logOf([small])

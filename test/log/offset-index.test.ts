@@ -8,7 +8,7 @@ function indexOf(batches: number): OffsetIndex {
   return index
 }
 
-test('a batch that was counted in is found by its base offset, and by no other of its offsets', () => {
+test('an indexed batch is found by its base offset, and by no other of its offsets', () => {
   const index = indexOf(100)
   expect(index.positionOfBatch(0)).toBe(0)
   expect(index.positionOfBatch(420)).toBe(42 * 5000)
@@ -27,7 +27,7 @@ test('a batch between two entries is not taken for the one after it', () => {
   expect(index.positionOfBatch(20)).toBe(7000)
 })
 
-test('what was read from a file does not say where its batches start, what is appended then does', () => {
+test('entries from a file have no base offsets, but entries appended later do', () => {
   const index = OffsetIndex.decode(indexOf(3).encode(0))
   expect(index.positionOfBatch(10)).toBe(-1)
   index.append(30, 39, 15_000)
@@ -36,7 +36,7 @@ test('what was read from a file does not say where its batches start, what is ap
   expect(index.floorPosition(19)).toBe(5000)
 })
 
-test('an index that was cut forgets the batches beyond', () => {
+test('a truncated index forgets the later batches', () => {
   const index = indexOf(10)
   index.truncateTo(25_000)
   expect(index.positionOfBatch(50)).toBe(-1)

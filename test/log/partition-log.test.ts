@@ -68,18 +68,18 @@ describe('segments roll', () => {
     expect(bases(log)).toEqual([0, 4, 10])
   })
 
-  test('up to so much earlier, by chance, that not all roll at once', () => {
+  test('up to segment.jitter.ms early, so that not all roll at once', () => {
     const chances = [0.5, 0.999, 0, 0.25]
     const log = logWith({ segmentMs: 100, segmentJitterMs: 60 }, 0, { wallMs: 0, chance: () => chances.shift()! })
     for (const timestamp of [1000, 1070, 1071, 1111, 1112, 1212, 1213]) append(log, 10, timestamp)
     expect(bases(log)).toEqual([0, 4, 8, 12])
-    // Never by more than segment.ms itself, which would make a segment of each batch.
+    // The jitter never exceeds segment.ms, which would roll a segment for each batch.
     const jittery = logWith({ segmentMs: 100, segmentJitterMs: 1e9 }, 0, { wallMs: 0, chance: () => 0.5 })
     for (const timestamp of [1000, 1050, 1051]) append(jittery, 10, timestamp)
     expect(bases(jittery)).toEqual([0, 4])
   })
 
-  test('by the time of day, if their first batch has no time', () => {
+  test('by the wall clock, if their first batch has no timestamp', () => {
     const rolls = { wallMs: 5000, chance: () => 0 }
     const log = logWith({ segmentMs: 50 }, 0, rolls)
     append(log, 10, -1)
@@ -93,7 +93,7 @@ describe('segments roll', () => {
     expect(bases(log)).toEqual([0, 4, 8])
   })
 
-  test('not without a batch that comes', () => {
+  test('only when a batch is appended', () => {
     const log = logWith({ segmentMs: 50 })
     log.roll()
     expect(bases(log)).toEqual([0])
@@ -103,7 +103,7 @@ describe('segments roll', () => {
     expect(bases(log)).toEqual([0, 2])
   })
 
-  test('when an index is full: an entry of the index of times is kept for the end', () => {
+  test('when an index is full, with one time index entry reserved for sealing', () => {
     const log = logWith({ segmentBytes: 1 << 20 })
     for (let i = 0; i < 60; i++) append(log)
     expect(log.segments.map(({ offsetIndex }) => offsetIndex!.count)).toEqual([15, 14])
@@ -112,7 +112,7 @@ describe('segments roll', () => {
     expect(timed.segments.map(({ timeIndex }) => timeIndex!.count)).toEqual([9, 9, 9, 1])
   })
 
-  test('by what is configured now', () => {
+  test('by the current topic config', () => {
     const log = logWith({ segmentBytes: 1 << 20 })
     const alter = (config: Partial<TopicSettings>) => {
       log.configure({ ...log.config, ...config })
@@ -148,7 +148,7 @@ describe('segments roll', () => {
   })
 })
 
-test('offsets have no gap, and durability only grows, up to the end', () => {
+test('offsets have no gap, and the durable offset only grows, up to the log end', () => {
   const log = logWith({}, 70)
   const batches = [append(log, 10, 1, 3), append(log, 10, 1, 1), append(log, 10, 1, 5)]
   expect(batches.map(({ baseOffset, nextOffset, leaderEpoch }) => [baseOffset, nextOffset, leaderEpoch])).toEqual([
@@ -157,7 +157,7 @@ test('offsets have no gap, and durability only grows, up to the end', () => {
     [74, 79, 3],
   ])
   expect(log.drainedOffset).toBe(70)
-  expect(() => log.advanceDurable(80)).toThrow('up to the end')
+  expect(() => log.advanceDurable(80)).toThrow('up to the log end')
   log.advanceDurable(74)
   log.commit()
   expect(log.highWatermark).toBe(74)
@@ -176,7 +176,7 @@ test('offsets have no gap, and durability only grows, up to the end', () => {
   ])
 })
 
-describe('the log begins later', () => {
+describe('the log start offset advances', () => {
   /** Eleven batches of two records, four to a segment, durable and drained. */
   function drainedLog(): PartitionLog {
     const log = logWith({ segmentBytes: 400 })
@@ -187,7 +187,7 @@ describe('the log begins later', () => {
     return log
   }
 
-  test('and segments without a record that is left go, but not the active one', () => {
+  test('and the segments before it are removed, but not the active one', () => {
     const log = drainedLog()
     const segments = [...log.segments]
     expect(bases(log)).toEqual([0, 8, 16])
@@ -203,7 +203,7 @@ describe('the log begins later', () => {
     expect(bases(log)).toEqual([16])
   })
 
-  test('and where nothing is left, with a segment of its own', () => {
+  test('and rolls a new segment when no record is left', () => {
     const log = drainedLog()
     log.advanceLogStart(22)
     expect(log.takeObsolete()).toHaveLength(3)
@@ -212,7 +212,7 @@ describe('the log begins later', () => {
     expect(bases(log)).toEqual([22])
   })
 
-  test('but not beyond what is drained', () => {
+  test('but not beyond the drained offset', () => {
     const log = drainedLog()
     append(log)
     log.advanceDurable(24)
@@ -220,7 +220,7 @@ describe('the log begins later', () => {
     expect(() => log.advanceLogStart(23)).toThrow('only drained records')
   })
 
-  test('and its epochs with it', () => {
+  test('and the leader epoch cache follows it', () => {
     const epochs = LeaderEpochs.of([
       [1, 0],
       [3, 10],
@@ -234,7 +234,7 @@ describe('the log begins later', () => {
       [3, 15],
       [4, 20],
     ])
-    // To be stored anew.
+    // The file must be rewritten.
     expect(epochs.storedCount).toBe(0)
     expect([epochs.at(15), epochs.at(19), epochs.at(20), epochs.endOf(3, 30)]).toEqual([
       3,
@@ -247,7 +247,7 @@ describe('the log begins later', () => {
   })
 })
 
-describe('a log is cut', () => {
+describe('a log is truncated', () => {
   /** Eleven batches of two records in three segments, all but `left` of them drained. */
   function log(left = 0): PartitionLog {
     const log = logWith({ segmentBytes: 400 })
@@ -258,20 +258,22 @@ describe('a log is cut', () => {
     return log
   }
 
-  test('and ends in what is left of a segment', () => {
-    const cut = log()
-    const [first, second, third] = cut.segments
+  test('and ends in the remainder of a segment', () => {
+    const truncated = log()
+    const [first, second, third] = truncated.segments
     const rest = new Segment(IDENTITY, 8, 200)
-    expect(cut.truncateTo(12, rest, null)).toEqual([second, third])
+    expect(truncated.truncateTo(12, rest, null)).toEqual([second, third])
     expect([first!.isGone, second!.isGone, third!.isGone]).toEqual([false, true, true])
-    expect(cut.segments).toEqual([first, rest])
-    expect([cut.endOffset, cut.durableOffset, cut.drainedOffset, cut.highWatermark]).toEqual([12, 12, 12, 12])
+    expect(truncated.segments).toEqual([first, rest])
+    expect([truncated.endOffset, truncated.durableOffset, truncated.drainedOffset, truncated.highWatermark]).toEqual([
+      12, 12, 12, 12,
+    ])
     rest.offsetIndex = first!.offsetIndex
     rest.timeIndex = first!.timeIndex
-    expect(append(cut).baseOffset).toBe(12)
+    expect(append(truncated).baseOffset).toBe(12)
   })
 
-  test('not while something of it is in memory, before its start or behind its end', () => {
+  test('not while it has a tail, nor before its start or after its end', () => {
     const rest = new Segment(IDENTITY, 8, 200)
     expect(() => log(1).truncateTo(12, rest, null)).toThrow('drained')
     expect(() => log().truncateTo(23, rest, null)).toThrow('within')
@@ -280,10 +282,10 @@ describe('a log is cut', () => {
     expect(() => later.truncateTo(12, rest, null)).toThrow('within')
   })
 
-  test('and takes nothing meanwhile', () => {
-    const cut = log()
-    cut.beginTruncation()
-    expect(() => append(cut)).toThrow('being truncated')
+  test('and accepts no append meanwhile', () => {
+    const truncated = log()
+    truncated.beginTruncation()
+    expect(() => append(truncated)).toThrow('being truncated')
   })
 
   test('with its epochs', () => {
@@ -297,14 +299,14 @@ describe('a log is cut', () => {
     expect([epochs.pairs().length, epochs.storedCount]).toEqual([3, 3])
     epochs.truncateFrom(10)
     expect(epochs.pairs()).toEqual([[1, 0]])
-    // To be stored anew, also when none is left.
+    // The file must be rewritten, even if no entry is left.
     expect(epochs.storedCount).not.toBe(epochs.count)
     epochs.truncateFrom(0)
     expect([epochs.count, epochs.storedCount === epochs.count]).toEqual([0, false])
   })
 })
 
-test('who waits for durability alone is told when it is reached', async () => {
+test('a wait for durability alone ends when the offset is durable', async () => {
   const log = logWith()
   append(log)
   append(log)
@@ -323,7 +325,7 @@ test('who waits for durability alone is told when it is reached', async () => {
   await log.durable(4)
 })
 
-describe('those who await an offset', () => {
+describe('producers that wait for an offset', () => {
   const told: string[] = []
   const awaits = (requiredOffset: number): AwaitsOffset => ({
     requiredOffset,
@@ -342,7 +344,7 @@ describe('those who await an offset', () => {
     return log
   }
 
-  test('are told in order, the rest when the log closes', () => {
+  test('complete in order, and the rest fail when the log closes', () => {
     const log = awaitedLog([2, 4, 4, 6, 8])
     log.advanceDurable(8)
     log.commit()
@@ -354,7 +356,7 @@ describe('those who await an offset', () => {
     expect(() => append(log)).toThrow('closed')
   })
 
-  test('go when their time is up, wherever they stand in the line, but not before the own disk has their batch', () => {
+  test('time out at any place in the queue, but not before the local disk has their batch', () => {
     const log = awaitedLog([2, 4, 6, 8])
     log.expireProducers(1000)
     expect(told).toEqual([])
@@ -365,7 +367,7 @@ describe('those who await an offset', () => {
     log.expireProducers(40)
     expect(told.splice(0)).toEqual(['gone 2 7', 'gone 4 7'])
     log.advanceDurable(8)
-    // The last one goes before those in front of it, and the next comes behind them.
+    // The last one times out before those ahead of it, and the next one is queued behind them.
     log.expireProducers(40)
     log.waits.commits.add(awaits(8))
     expect(told.splice(0)).toEqual(['gone 8 7'])
@@ -375,7 +377,7 @@ describe('those who await an offset', () => {
     expect(log.waits.commits.isEmpty).toBe(true)
   })
 
-  test('are told, and not too late, when the topic comes to promise no more than a write', () => {
+  test('complete instead of timing out when the topic changes to millrace.durability=os', () => {
     told.length = 0
     const log = logWith({ durable: true })
     append(log)
@@ -405,13 +407,13 @@ describe('waiters', () => {
     }
   }
 
-  test('all are told, whoever leaves meanwhile', () => {
+  test('all wake, whichever of them leave meanwhile', () => {
     const log = logWith()
     const group: Told[] = []
     const leaveAll = () => {
       for (const waiter of group) waiter.leave()
     }
-    // Three of one call stand beside each other, in the midst of others.
+    // Three watchers of one fetch are adjacent, between others.
     const others = [new Told(), new Told(), new Told()]
     group.push(new Told(leaveAll), new Told(leaveAll), new Told(leaveAll))
     for (const waiter of [others[0]!, ...group, others[1]!, others[2]!]) log.waits.consumers.add(waiter)
@@ -442,7 +444,7 @@ describe('waiters', () => {
   })
 })
 
-test('a follower commits what its leaders say, as far as it is durable here', () => {
+test('a follower takes the high watermark from its leaders, up to its own durable offset', () => {
   const log = logWith()
   append(log)
   log.advanceDurable(2)
@@ -539,7 +541,7 @@ test('leader epochs: where each ended, and where a follower diverged', () => {
   expect([none.endOf(-1, 5), none.endOf(0, 5)]).toEqual([undefined, undefined])
 })
 
-test('a log knows the epoch with which it lost the leadership, and not one in which it only followed', () => {
+test('a partition knows the epoch in which it lost the leadership, but not one in which it only followed', () => {
   const log = logWith()
   log.partition.makeFollower()
   expect(log.partition.lostEpoch).toBe(-1)

@@ -1,4 +1,4 @@
-// Kafka's producer snapshots: written from a log at rest, read back, and refused when they are damaged.
+// Kafka's producer snapshots: written from an idle log, read back, and rejected when they are corrupt.
 import { expect, test } from 'vitest'
 import type { PartitionLog } from '../../src/log/partition-log.ts'
 import { ProducerState } from '../../src/log/producers/producer-state.ts'
@@ -17,7 +17,7 @@ function logAt(endOffset: number, producers: ProducerState | null, transactions:
   return { identity, endOffset, producers, transactions, segments: [] } as unknown as PartitionLog
 }
 
-test('each producer with its last batch, whose sequence may have wrapped', async () => {
+test('a snapshot has each producer with its last batch, whose sequence may have wrapped', async () => {
   const disk = new FakeDisk()
   const producers = new ProducerState()
   producers.record(7, 2, 0, 5, 10, 1000, 2000)
@@ -30,7 +30,7 @@ test('each producer with its last batch, whose sequence may have wrapped', async
     { producerId: 7, epoch: 2, lastSequence: 7, lastOffset: 22, offsetDelta: 2, timestamp: 1001, ...none },
     { producerId: 2 ** 40, epoch: 0, lastSequence: 1, lastOffset: 33, offsetDelta: 3, timestamp: 1002, ...none },
   ])
-  // The next stop leaves one, too, and no more than that.
+  // The next shutdown writes a new snapshot, and removes the old one.
   producers.record(7, 2, 8, 1, 34, 1003, 2003)
   await storeProducerSnapshot(disk, logAt(35, producers), crc32c)
   expect(await disk.list('data/t-0')).toEqual(['00000000000000000035.snapshot'])
@@ -38,7 +38,7 @@ test('each producer with its last batch, whose sequence may have wrapped', async
   expect(await disk.list('data/t-0')).toHaveLength(1)
 })
 
-test('an open transaction is in it, and a producer that has written nothing since its marker', async () => {
+test('a snapshot has an open transaction, and a producer that has written nothing since its marker', async () => {
   const disk = new FakeDisk()
   const transactions = new Transactions()
   for (const bytes of transactionalBatches('p1 p2 p2+')) transactions.add(bytes, new DataView(bytes.buffer), 0)
@@ -53,7 +53,7 @@ test('an open transaction is in it, and a producer that has written nothing sinc
   ])
 })
 
-test('a damaged one is refused, wherever it is', () => {
+test('a corrupt snapshot is rejected, whichever byte has changed', () => {
   const producer = {
     producerId: 1,
     epoch: 0,
@@ -70,5 +70,7 @@ test('a damaged one is refused, wherever it is', () => {
     damaged[position]! ^= 0x81
     expect(() => decodeProducerSnapshot(damaged, 'a.snapshot', crc32c), `${position}`).toThrow(/^a.snapshot: /)
   }
-  expect(() => decodeProducerSnapshot(bytes.subarray(0, 5), 'a.snapshot', crc32c)).toThrow('too few for a producer snapshot')
+  expect(() => decodeProducerSnapshot(bytes.subarray(0, 5), 'a.snapshot', crc32c)).toThrow(
+    'too few for a producer snapshot',
+  )
 })

@@ -23,7 +23,7 @@ function play(start = 0) {
   }
 }
 
-test.each([0, 2 ** 31 - 7])('a batch comes after the one before it, sequences beginning at %i', (start) => {
+test.each([0, 2 ** 31 - 7])('a batch must continue the previous one, with sequences beginning at %i', (start) => {
   const { check, append, state } = play(start)
   expect(check(50)).toBe(SEQUENCE_OK)
   for (let i = 0; i < 7; i++) {
@@ -68,7 +68,7 @@ test('after a marker with a new epoch sequences begin at 0, also of a producer t
   ])
 })
 
-test('producers do not know of each other, and those that rest are forgotten', () => {
+test('producers are independent, and idle ones expire', () => {
   const state = new ProducerState()
   state.record(1, 0, 0, 1, 0, 0, 1000)
   state.record(2, 0, 9, 1, 1, 0, 2000)
@@ -95,7 +95,7 @@ test('the state as of an offset leaves out what came later', () => {
   ])
 })
 
-test('what was taken as of an offset stays as it was, while the producer goes on', () => {
+test('a copy of the state at an offset is unchanged by later batches', () => {
   const { append, state } = play()
   for (let i = 0; i < 5; i++) append(i * 3)
   const [taken] = [...state.asOf(15)]
@@ -104,7 +104,7 @@ test('what was taken as of an offset stays as it was, while the producer goes on
   expect(taken).toEqual(before)
 })
 
-test('a state that knows the newest batches only recalls those before them, of the same epoch', () => {
+test('a state that has only the newest batches recalls the earlier ones of the same epoch', () => {
   const known = new ProducerState()
   for (let i = 0; i < 4; i++) known.record(1, 0, i, 1, 10 + i, -1, 0)
   known.record(2, 1, 0, 1, 15, -1, 0)
@@ -128,10 +128,10 @@ test('a marker fences older epochs, also of a producer that has written nothing'
   expect([...state.asOf(0)].map(({ producerId, epoch }) => [producerId, epoch])).toEqual([[7, 3]])
 })
 
-test('a marker of an epoch that is over leaves the producer as it is', () => {
+test('a marker of a fenced epoch leaves the producer as it is', () => {
   const state = new ProducerState()
   state.resume(7, 3, 1000)
   state.recordMarker(7, 2, 2000)
-  // Sequences do not begin anew.
+  // Sequences do not restart.
   expect([state.check(7, 2, 5, 1), state.check(7, 3, 5, 1)]).toEqual([ErrorCode.InvalidProducerEpoch, SEQUENCE_OK])
 })

@@ -1,4 +1,4 @@
-// What is kept for slow groups, as histories: segments of ten records and a hundred bytes each, all of which are old.
+// The retention hold for slow groups. Each segment has ten records and a hundred bytes, and all have expired.
 import { describe, expect, test } from 'vitest'
 import { expiredCount } from '../../src/log/retention.ts'
 import { RetentionHold, TombstoneHold } from '../../src/log/retention-hold.ts'
@@ -10,7 +10,7 @@ function stage({ bytes = NEVER, ms = NEVER, segments = 5 } = {}) {
   const retentionHold = { groups: ['slow'], bytes, ms }
   const log = logOf({ retentionMs: 50, retentionHold }, new Array(segments).fill([100, 1000]))
   const hold = new RetentionHold(log)
-  /** One look: how many segments go, and bytes of them unread. What goes is gone then. */
+  /** Runs one retention check, and deletes what it releases. Returns the number of those segments, and their unread bytes. */
   const look = (nowMs: number): [count: number, unreadBytes: number] => {
     const { count, unreadBytes } = hold.release(expiredCount(log, OLD), nowMs)
     if (count === log.segments.length) log.roll()
@@ -28,7 +28,7 @@ function stage({ bytes = NEVER, ms = NEVER, segments = 5 } = {}) {
 }
 
 describe('segments', () => {
-  test('go when the group has read all of them, and not before', () => {
+  test('are deleted when the group has read all of their records, and not before', () => {
     const { hold, look } = stage()
     expect(look(0)).toEqual([0, 0])
     expect(hold.bytes).toBe(500)
@@ -41,13 +41,13 @@ describe('segments', () => {
     expect([hold.bytes, hold.usedShare(4)]).toEqual([0, 0])
   })
 
-  test('go unread beyond the bytes that are held, the oldest first, and it was to be seen before', () => {
+  test('are deleted unread beyond the byte limit, the oldest first, and after a warning', () => {
     const { hold, look, grow } = stage({ bytes: 500, segments: 3 })
     expect([look(0), hold.usedShare(0), hold.isAlarming(0)]).toEqual([[0, 0], 0.6, false])
     grow(1)
     expect([look(1), hold.usedShare(1), hold.isAlarming(1)]).toEqual([[0, 0], 0.8, true])
     grow(1)
-    // It is said once.
+    // The warning comes once.
     expect([look(2), hold.usedShare(2), hold.isAlarming(2)]).toEqual([[0, 0], 1, false])
     grow(2)
     expect([look(3), hold.bytes]).toEqual([[2, 200], 500])
@@ -57,7 +57,7 @@ describe('segments', () => {
     expect([look(5), hold.bytes, hold.isAlarming(5)]).toEqual([[0, 0], 500, true])
   })
 
-  test('go unread when they were held for so long, each from when it was due', () => {
+  test('are deleted unread after the time limit, each counted from its expiry', () => {
     const { hold, look, grow } = stage({ ms: 1000, segments: 2 })
     expect(look(5000)).toEqual([0, 0])
     grow(1)
@@ -71,7 +71,7 @@ describe('segments', () => {
     expect([look(6400), hold.usedShare(6400)]).toEqual([[1, 100], 0])
   })
 
-  test('moments that are close count as the first of them, so that there are few', () => {
+  test('that expire close together share the first time, so that few times are tracked', () => {
     const { hold, look, grow } = stage({ ms: 6400, segments: 1 })
     look(0)
     grow(1)
@@ -83,7 +83,7 @@ describe('segments', () => {
     expect(hold.usedShare(6400)).toBeGreaterThan(0.9)
   })
 
-  test('that retention keeps again are not held, nor what was deleted by command', () => {
+  test('are not held if retention keeps them again, or if DeleteRecords has deleted them', () => {
     const { log, hold, look } = stage({ ms: 1000 })
     look(0)
     log.configure({ ...log.config, retentionMs: NEVER })
@@ -99,7 +99,7 @@ describe('segments', () => {
 })
 
 describe('tombstones', () => {
-  /** A pass that comes to tombstones of ten bytes at these offsets, whose time has come: those that stay. */
+  /** Runs a pass over expired tombstones of ten bytes at these offsets, and returns those that stay. */
   const pass = (hold: RetentionHold, nowMs: number, offsets: readonly number[]) => {
     const held = new TombstoneHold(hold.tombstoneLimits(nowMs))
     const kept = offsets.filter((offset) => held.keeps(offset, 10))
@@ -107,18 +107,18 @@ describe('tombstones', () => {
     return { kept, unreadBytes: held.unreadBytes }
   }
 
-  test('go when the group has read them', () => {
+  test('are removed when the group has read them', () => {
     const { hold } = stage()
     expect(pass(hold, 0, [3, 7, 8])).toEqual({ kept: [3, 7, 8], unreadBytes: 0 })
     expect(hold.bytes).toBe(30)
     hold.onCommitted(8)
     expect(pass(hold, 1, [3, 7, 8])).toEqual({ kept: [8], unreadBytes: 0 })
-    // What it has read is held no more, whether or not there is another pass.
+    // Tombstones that the group has read are released, whether or not there is another pass.
     hold.onCommitted(9)
     expect([hold.bytes, hold.usedShare(1)]).toEqual([0, 0])
   })
 
-  test('go unread beyond the limits', () => {
+  test('are removed unread beyond the limits', () => {
     const { hold } = stage({ bytes: 25, ms: 1000 })
     expect(pass(hold, 0, [3])).toEqual({ kept: [3], unreadBytes: 0 })
     expect(pass(hold, 500, [3, 7])).toEqual({ kept: [3, 7], unreadBytes: 0 })

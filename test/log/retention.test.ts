@@ -1,4 +1,4 @@
-// Which segments go, as histories of logs.
+// Which segments retention deletes.
 import { describe, expect, test } from 'vitest'
 import type { TopicSettings } from '../../src/config/topic-configs.ts'
 import { expiredCount, undatedSegment } from '../../src/log/retention.ts'
@@ -22,11 +22,11 @@ describe('by time', () => {
     [1250, 3],
     // The active one too.
     [1251, 4],
-  ])('at %i with 50 ms: %i go', (timeMs, count) => {
+  ])('at %i with 50 ms: %i expire', (timeMs, count) => {
     expect(expiredCount(logOf({ retentionMs: 50 }, FOUR), timeMs)).toBe(count)
   })
 
-  test('for ever is for ever', () => {
+  test('unlimited retention deletes nothing', () => {
     expect(expiredCount(logOf({}, FOUR), 1e15)).toBe(0)
   })
 
@@ -44,7 +44,7 @@ describe('by time', () => {
     expect([expiredCount(log, 1e15), undatedSegment(log, 0)]).toEqual([0, null])
   })
 
-  test('nothing goes that consumers may not read yet', () => {
+  test('nothing beyond the high watermark is deleted', () => {
     const log = logOf({ retentionMs: 0 }, [[10, 1000]])
     log.partition.updateIsr({ all: [2], inSync: [2], partitionEpoch: 1 })
     log.roll()
@@ -57,7 +57,7 @@ describe('by time', () => {
     expect(expiredCount(log, 1e15)).toBe(2)
   })
 
-  test('without timestamps by the time of the file, which has to be found out', () => {
+  test('without timestamps, by the modification time of the file, which must be looked up', () => {
     const log = logOf({ retentionMs: 50 }, [
       [10, -1],
       [10, 5000],
@@ -73,7 +73,7 @@ describe('by time', () => {
     // The file was written since.
     append(log, 10, -1)
     expect([expiredCount(log, 8051), undatedSegment(log, 2)]).toEqual([2, last])
-    // What nobody asks the age of is not looked up.
+    // A segment whose age does not matter is not looked up.
     log.configure({ ...log.config, retentionMs: NEVER })
     expect(undatedSegment(log, 0)).toBeNull()
     log.configure({ ...log.config, retentionMs: 50, cleanupPolicy: COMPACT })
@@ -100,11 +100,11 @@ describe('by size', () => {
     [400, 3],
     [1, 3],
     [0, 4],
-  ])('of 1000 bytes with %i: %i go', (retentionBytes, count) => {
+  ])('of 1000 bytes with %i: %i expire', (retentionBytes, count) => {
     expect(expiredCount(logOf({ retentionBytes }, FOUR), 0)).toBe(count)
   })
 
-  test('of what a power cut leaves, where not all is synced', () => {
+  test('counts only the bytes that survive a power cut', () => {
     const log = logOf({ retentionBytes: 20 }, [
       [10, 1],
       [10, 1],
@@ -119,7 +119,7 @@ describe('by size', () => {
     expect(expiredCount(log, 0)).toBe(1)
   })
 
-  test('whatever the time, and time goes on where size ends', () => {
+  test('applies whatever the age, and retention.ms continues where retention.bytes stops', () => {
     const log = logOf({ retentionBytes: 700, retentionMs: 50 }, [
       [100, 9000],
       [200, 9000],
@@ -131,7 +131,7 @@ describe('by size', () => {
   })
 })
 
-test('what is before the start goes under every policy, and nothing else of a compacted topic', () => {
+test('segments before the log start are deleted under every policy, and no others of a compacted topic', () => {
   const log = logOf({ cleanupPolicy: COMPACT, retentionBytes: 0, retentionMs: 0 }, [
     [10, 1],
     [10, 1],
@@ -144,7 +144,7 @@ test('what is before the start goes under every policy, and nothing else of a co
   expect(expiredCount(log, 1e15)).toBe(3)
 })
 
-test('what is altered counts from then on', () => {
+test('an altered config applies at once', () => {
   const log = logOf({}, [
     [10, 1000],
     [10, 1000],

@@ -1,4 +1,4 @@
-// A sealed segment whose disk changes something in it: every byte is found out, and nothing of the log is lost for it.
+// The block checksums of a sealed segment detect the corruption of any byte.
 import { expect, test } from 'vitest'
 import { BlockSums, decodeChecksums, differences, encodeChecksums } from '../../src/log/segment/segment-checksums.ts'
 import { loadNative } from '../../src/native/load.ts'
@@ -8,7 +8,7 @@ import { seededRandom } from '../kit/random.ts'
 const SEGMENT_BYTES = 64 << 10
 const { crc32c } = loadNative()
 
-/** Batches without an end: the last one is cut, which is all the same to checksums. */
+/** The last batch is partial, which does not matter to checksums. */
 function segment(): Uint8Array {
   const batch = batchOf(['a', 'b'.repeat(700), 'c'])
   const bytes = new Uint8Array(SEGMENT_BYTES)
@@ -45,7 +45,7 @@ test('every byte of a segment that changes is found, in its block', () => {
   expect(missed).toEqual([])
 })
 
-test('pieces of any length, some of them read twice, sum up to the same', () => {
+test('pieces of any length, some of them read twice, give the same checksums', () => {
   const bytes = segment().subarray(0, SEGMENT_BYTES - 1234)
   const random = seededRandom(2)
   for (let run = 0; run < 50; run++) {
@@ -59,7 +59,7 @@ test('pieces of any length, some of them read twice, sum up to the same', () => 
   }
 })
 
-test('the file: what was written is read, and whatever is changed in it makes it none', () => {
+test('the file is read back as written, and any change invalidates it', () => {
   const checksums = checksumsOf(segment())
   const bytes = encodeChecksums(checksums, crc32c)
   expect(decodeChecksums(bytes, crc32c)).toEqual(checksums)

@@ -1,4 +1,4 @@
-// Markers that end transactions: which are written, and which mean something when they are read.
+// Transaction markers: which are valid to write, and which end a transaction when they are read.
 import { expect, test } from 'vitest'
 import { ProducerState } from '../../src/log/producers/producer-state.ts'
 import { markerBatch, markerRefusal, readMarker } from '../../src/log/producers/transaction-marker.ts'
@@ -22,11 +22,11 @@ function knownAfter(script: string) {
 }
 
 test.each([
-  ['of transactions whose epochs stay, the epoch of the transaction or a later one', 'p1@5', 0, [4, 5, 6], [1, 0, 0]],
-  ['of transactions with epochs of their own, a later one', 'p1@5', 2, [4, 5, 6], [1, 1, 0]],
+  ['the epoch of the transaction or a later one, before transaction version 2', 'p1@5', 0, [4, 5, 6], [1, 0, 0]],
+  ['a later epoch only, from transaction version 2 on', 'p1@5', 2, [4, 5, 6], [1, 1, 0]],
   ['a repeat, when the transaction has ended', 'p1@5 p1@6+', 2, [5, 6, 7], [1, 0, 0]],
-  ['the last epoch that there is, though it was the transaction’s', `p1@${EPOCH_LAST}`, 2, [EPOCH_LAST], [0]],
-])('a marker is written with %s', (_, script, transactionVersion, epochs, refused) => {
+  ['the highest epoch, even if the transaction had it', `p1@${EPOCH_LAST}`, 2, [EPOCH_LAST], [0]],
+])('a marker is written with %s', (_, script, transactionVersion, epochs, rejected) => {
   const known = knownAfter(script)
   const found = epochs.map((producerEpoch) =>
     markerRefusal(known, {
@@ -37,12 +37,12 @@ test.each([
       transactionVersion,
     }),
   )
-  expect(found).toEqual(refused.map((isRefused) => (isRefused ? InvalidProducerEpoch : None)))
+  expect(found).toEqual(rejected.map((isRefused) => (isRefused ? InvalidProducerEpoch : None)))
 })
 
 test('a marker is written for a producer without a transaction, but not with an epoch before that of its records', () => {
   const known = knownAfter('r')
-  const refusalOf = (producerId: number, producerEpoch: number) =>
+  const errorOf = (producerId: number, producerEpoch: number) =>
     markerRefusal(known, {
       producerId,
       producerEpoch,
@@ -50,17 +50,18 @@ test('a marker is written for a producer without a transaction, but not with an 
       coordinatorEpochMax: 0,
       transactionVersion: 0,
     })
-  expect([refusalOf(1, 0), refusalOf(8, 4), refusalOf(8, 3)]).toEqual([None, None, InvalidProducerEpoch])
+  expect([errorOf(1, 0), errorOf(8, 4), errorOf(8, 3)]).toEqual([None, None, InvalidProducerEpoch])
 })
 
-test('a coordinator is refused behind a newer one, and an epoch that none can have had', () => {
+test('a coordinator is fenced by a newer one, and an impossible coordinator epoch is rejected', () => {
   const known = knownAfter('p1 p1+ p2')
-  const refusalOf = (producerId: number, coordinatorEpoch: number, coordinatorEpochMax: number) =>
+  const errorOf = (producerId: number, coordinatorEpoch: number, coordinatorEpochMax: number) =>
     markerRefusal(known, { producerId, producerEpoch: 0, coordinatorEpoch, coordinatorEpochMax, transactionVersion: 0 })
-  expect([2, 3, 4].map((epoch) => refusalOf(1, epoch, 3))).toEqual([TransactionCoordinatorFenced, None, InvalidRequest])
-  expect([2, 3, 4].map((epoch) => refusalOf(2, epoch, 3))).toEqual([None, None, InvalidRequest])
-  // Apache Kafka has let one in that the metadata does not know. Its tool ends transactions with that epoch, and real coordinators do.
-  expect([0, 2, 3, 4].map((epoch) => refusalOf(1, epoch, 2))).toEqual([None, None, None, InvalidRequest])
+  expect([2, 3, 4].map((epoch) => errorOf(1, epoch, 3))).toEqual([TransactionCoordinatorFenced, None, InvalidRequest])
+  expect([2, 3, 4].map((epoch) => errorOf(2, epoch, 3))).toEqual([None, None, InvalidRequest])
+  // Apache Kafka has accepted an epoch that the metadata does not know. Both its tool, with that epoch, and real coordinators can write
+  // markers.
+  expect([0, 2, 3, 4].map((epoch) => errorOf(1, epoch, 2))).toEqual([None, None, None, InvalidRequest])
 })
 
 test('markers of later versions are read, other control records end nothing', () => {

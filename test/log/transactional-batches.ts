@@ -1,5 +1,5 @@
 // Batches of transactions, from a script: `p1@5` is a record of producer 1 with epoch 5, `p1+` commits, `p1-` aborts, and `r`
-// is a record of nobody's transaction. Each takes one offset.
+// is a record outside any transaction. Each takes one offset.
 import { markerBatch } from '../../src/log/producers/transaction-marker.ts'
 import { setBatchBaseOffset, TRANSACTIONAL } from '../../src/wire/record-batch.ts'
 import { RecordBatchBuilder } from '../../src/wire/record-batch-builder.ts'

@@ -1,4 +1,4 @@
-// What a partition knows of its transactions, batch by batch.
+// The transaction state of a partition, batch by batch.
 import { expect, test } from 'vitest'
 import type { AbortedTransaction } from '../../src/log/producers/aborted-transactions.ts'
 import { Transactions } from '../../src/log/producers/transactions.ts'
@@ -25,18 +25,18 @@ const stateAt = (transactions: Transactions, end: number) =>
 
 const opened = (transactions: Transactions) => Array.from(transactions.open, ({ producerId }) => producerId)
 
-test('readers of committed records stop at the oldest open transaction', () => {
+test('the last stable offset is at the oldest open transaction', () => {
   const { transactions } = follow('r p1 p2 p1 p1+ r')
   expect([opened(transactions), transactions.firstUnstableOffset(6)]).toEqual([[2], 2])
 })
 
-test('a transaction has ended for them when its marker is below the high watermark', () => {
+test('a transaction is stable when its marker is below the high watermark', () => {
   const { transactions } = follow('r p1 p2 p1+ p2-')
   const unstable = [3, 4, 5].map((highWatermark) => transactions.firstUnstableOffset(highWatermark))
   expect(unstable).toEqual([1, 2, Number.POSITIVE_INFINITY])
 })
 
-test('aborted transactions are named in the order of their markers, with the oldest other one that is open', () => {
+test('aborted transactions are listed in the order of their markers, each with the last stable offset', () => {
   const { aborted } = follow('p1 p2 p3 p2- p1- p3+ p1-')
   expect(aborted).toEqual([
     { producerId: 2, firstOffset: 1, lastOffset: 3, lastStableOffset: 0 },
@@ -45,7 +45,7 @@ test('aborted transactions are named in the order of their markers, with the old
   ])
 })
 
-test('with every transaction ended, an abort leaves the log stable behind its marker', () => {
+test('with every transaction ended, an abort leaves the log stable after its marker', () => {
   expect(follow('r p1 r p1-').aborted).toEqual([{ producerId: 1, firstOffset: 1, lastOffset: 3, lastStableOffset: 4 }])
 })
 
@@ -56,13 +56,16 @@ test('as of any earlier end, the state is what it was then', () => {
   for (let end = 1; end <= words.length; end++) {
     const then = follow(words.slice(0, end).join(' ')).transactions
     expect(stateAt(transactions, end), `end ${end}`).toEqual(stateAt(then, end))
-    const cut = follow(script).transactions
-    cut.truncateFrom(end)
-    expect([opened(cut), cut.firstUnstableOffset(end)]).toEqual([opened(then), then.firstUnstableOffset(end)])
+    const truncated = follow(script).transactions
+    truncated.truncateFrom(end)
+    expect([opened(truncated), truncated.firstUnstableOffset(end)]).toEqual([
+      opened(then),
+      then.firstUnstableOffset(end),
+    ])
   }
 })
 
-test('a producer is forgotten by its last marker, and never with an open transaction', () => {
+test('a producer expires by the time of its last marker, and never with an open transaction', () => {
   const { transactions } = follow('p1 p2 p2+ p3 p3+')
   transactions.expire(1004)
   expect(Array.from(transactions.producers, ({ producerId }) => producerId)).toEqual([1, 3])
@@ -80,14 +83,14 @@ function logWithOpen() {
   return log
 }
 
-test('readers of committed records never stop before the start of the log', () => {
+test('the last stable offset is never before the log start', () => {
   const log = logWithOpen()
   expect(log.lastStableOffset).toBe(5)
   log.advanceLogStart(12)
   expect(log.lastStableOffset).toBe(12)
 })
 
-test('plain records of a producer are refused while its transaction is open, those of an older epoch for that', () => {
+test('non-transactional records are rejected during a transaction, and those of an older epoch are fenced', () => {
   const log = logWithOpen()
   const verdicts = [
     log.checkSequence(1, 5, 1, 1, false),

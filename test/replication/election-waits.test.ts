@@ -16,7 +16,7 @@ function handedOver(waits: ElectionWaits): Append[] {
   return appends
 }
 
-test('they wait until the node leads, in the order in which they came', () => {
+test('batches wait until the broker leads, and keep their order', () => {
   const waits = new ElectionWaits()
   const log = follower()
   const batches = [batchFor(log), batchFor(log)]
@@ -34,7 +34,7 @@ test('they wait until the node leads, in the order in which they came', () => {
   ])
 })
 
-test('they wait for a moment only', () => {
+test('batches wait only briefly', () => {
   const waits = new ElectionWaits()
   const batch = batchFor(follower())
   waits.keep(batch)
@@ -43,7 +43,7 @@ test('they wait for a moment only', () => {
   expect(handedOver(waits)).toEqual([batch])
 })
 
-test('they do not wait where the leader was until now, or a log is closed', () => {
+test('batches do not wait at the previous leader, or for a closed log', () => {
   const waits = new ElectionWaits()
   expect(waits.keep(batchFor(follower(3)))).toBe(false)
   expect(waits.keep(batchFor({ ...follower(), isClosed: true }))).toBe(false)

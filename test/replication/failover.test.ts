@@ -1,4 +1,4 @@
-// What clients and followers see of this broker when it comes to lead, and when it does not lead any more.
+// How clients and followers see this broker become the leader, and lose the leadership.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { OFFSETS_TOPIC } from '../../src/model/ids.ts'
@@ -23,7 +23,7 @@ async function follow({ topic, topicId, far }: TestPartition, offset: number, op
 }
 
 describe('a request that knows a newer leader epoch', () => {
-  test('waits until this broker knows that it leads; a fetch counts then', async () => {
+  test('waits until this broker knows that it leads, and a follower fetch counts then', async () => {
     const partition = await shards.partition()
     const { near, topic } = partition
     await produce(near, topic, 0, batchOf(['a']), { acks: 1 })
@@ -38,27 +38,27 @@ describe('a request that knows a newer leader epoch', () => {
       offsetAt(latest!, topic, 0, EARLIEST, { currentLeaderEpoch }),
       epochEnd(end!, topic, 0, 0, currentLeaderEpoch),
     ])
-    // They have come by the time that other connections have an answer.
+    // The requests have arrived by the time that other connections have a response.
     await Promise.all([near, far].map((client) => offsetAt(client, topic, 0, DURABLE)))
     await partition.change({ leader: 1 })
     expect((await waiting).map(({ errorCode }) => errorCode)).toEqual(Array(4).fill(ErrorCode.None))
     expect((await fetch(far, topic, 0, 0, { topicId })).highWatermark).toBe(1)
   })
 
-  test('is refused when the metadata does not come', async () => {
+  test('is rejected when the metadata does not come', async () => {
     const partition = await shards.partition()
     const { near, spare, topic } = partition
-    const refused = await Promise.all([
+    const rejected = await Promise.all([
       follow(partition, 0, { currentLeaderEpoch: 1 }).then(([error]) => error),
       offsetAt(near, topic, 0, EARLIEST, { currentLeaderEpoch: 1 }).then(({ errorCode }) => errorCode),
       epochEnd(spare, topic, 0, 0, 1).then(({ errorCode }) => errorCode),
     ])
-    expect(refused).toEqual(Array(3).fill(ErrorCode.UnknownLeaderEpoch))
+    expect(rejected).toEqual(Array(3).fill(ErrorCode.UnknownLeaderEpoch))
     expect(await follow(partition, 0, { currentLeaderEpoch: 0 })).toEqual([ErrorCode.None, 0, []])
   })
 })
 
-test('a replica that leads no more tells clients with old metadata that they have it', async () => {
+test('a former leader tells clients that their metadata is stale', async () => {
   const { near, far, topic, change } = await shards.partition()
   await change({ leader: 2 })
   for (const [currentLeaderEpoch, error] of [
@@ -73,7 +73,7 @@ test('a replica that leads no more tells clients with old metadata that they hav
   }
 })
 
-test('a fetch of a follower that waits ends when this broker leads another partition: the next one names it', async () => {
+test('a waiting follower fetch ends when this broker leads another partition, so that the next one lists it', async () => {
   const [one, other] = [await shards.partition(), await shards.partition({ leader: 2 })]
   const waiting = follow(one, 0, { maxWaitMs: LONG_MS })
   await offsetAt(one.near, one.topic, 0, DURABLE)
@@ -83,14 +83,14 @@ test('a fetch of a follower that waits ends when this broker leads another parti
   expect(performance.now() - startedAt).toBeLessThan(LONG_MS / 2)
 })
 
-test('a batch that comes to a replica in sync waits until this broker knows that it leads', async () => {
+test('a batch sent to an in-sync follower waits until this broker knows that it leads', async () => {
   const { near, spare, topic, change } = await shards.partition({ leader: 2 })
   // On a busy machine the wait may be over before the metadata is there.
   let errorCode: number = ErrorCode.NotLeaderOrFollower
   while (errorCode !== ErrorCode.None) {
     await change({ leader: 2 })
     const waiting = produce(near, topic, 0, batchOf(['a']), { acks: 1 })
-    // It has come by the time that another connection has an answer.
+    // The batch has arrived by the time that another connection has a response.
     await offsetAt(spare, topic, 0, DURABLE)
     await change({ leader: 1, isr: [1, 2] })
     errorCode = (await waiting).errorCode
@@ -98,7 +98,7 @@ test('a batch that comes to a replica in sync waits until this broker knows that
   }
 })
 
-test('groups are coordinated where their partition leads: a commit that waits fails, and its offset is found or not', async () => {
+test('the group coordinator moves with its partition: a waiting offset commit fails, and may or may not take effect', async () => {
   const { topic } = await shards.partition()
   const offsets = await shards.partition({ leader: 2 }, 'durable', OFFSETS_TOPIC)
   const { far, near } = offsets
@@ -114,13 +114,13 @@ test('groups are coordinated where their partition leads: a commit that waits fa
   await offsets.change({ leader: 2 })
   expect(await waiting).toEqual([ErrorCode.NotCoordinator])
   expect(await committed(far, 'shop', topic, [0])).toMatchObject({ errorCode: ErrorCode.NotCoordinator })
-  // It leads again, reads to the end of the log, and so finds what nobody was told of. Broker 2 lacks that: it could still be lost.
+  // This broker leads again, loads to the log end, and finds the unacknowledged commit. Broker 2 lacks it, so it could still be lost.
   await offsets.change({ leader: 1 })
   const { spare } = offsets
   while ((await describeGroups(near, ['shop']))[0]!.errorCode === ErrorCode.CoordinatorLoadInProgress);
   let found: object | null = null
-  const finding = committed(near, 'shop', topic, [0]).then((answer) => {
-    found = answer
+  const finding = committed(near, 'shop', topic, [0]).then((response) => {
+    found = response
   })
   for (let i = 0; i < 3; i++) await describeGroups(spare, ['shop'])
   expect(found).toBe(null)

@@ -1,4 +1,4 @@
-// This broker follows broker 2, which is the test: it sees each fetch, and gives each answer.
+// This broker follows broker 2, which the test plays: it sees each fetch, and gives each response.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { markerBatch } from '../../src/log/producers/transaction-marker.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
@@ -9,7 +9,7 @@ import { RecordBatchBuilder } from '../../src/wire/record-batch-builder.ts'
 import { batchOf, recordsIn } from '../kit/batches.ts'
 import { fetch, offsetAt, produce } from '../kit/client.ts'
 import { brokerRecord } from '../metadata/records.ts'
-import { type Asked, leadersBatch, MockLeader } from './mock-leader.ts'
+import { leadersBatch, MockLeader, type ReceivedFetch } from './mock-leader.ts'
 import { type TestPartition, TwoShards } from './two-shards.ts'
 
 const SESSION = 7
@@ -28,8 +28,8 @@ afterAll(async () => {
 })
 
 interface Followed extends TestPartition {
-  /** The first fetch of it. */
-  readonly first: Asked
+  /** The first fetch of the partition. */
+  readonly first: ReceivedFetch
 }
 
 /** A partition that broker 2 leads. Nothing else is followed. */
@@ -38,7 +38,7 @@ async function followed(durability = 'durable'): Promise<Followed> {
   return { ...partition, first: await nextOf(partition.topicId) }
 }
 
-/** What readers get once this broker leads: [high watermark, values]. */
+/** Returns what consumers get once this broker leads: [high watermark, values]. */
 async function lead({ change, near, topic, topicId }: TestPartition): Promise<[number, string[]]> {
   await change({ leader: 1, isr: [1] })
   const values: string[] = []
@@ -51,22 +51,22 @@ async function lead({ change, near, topic, topicId }: TestPartition): Promise<[n
   }
 }
 
-/** The next fetch that names a partition. Of an earlier connection there may be one left. */
-async function nextOf(topicId: string): Promise<Asked> {
+/** The next fetch that lists a partition. A fetch from an earlier connection may still be queued. */
+async function nextOf(topicId: string): Promise<ReceivedFetch> {
   for (;;) {
-    const asked = await leader.next()
-    if (asked.partitions.some((each) => each.topicId === topicId)) return asked
-    asked.answer(SESSION)
+    const received = await leader.next()
+    if (received.partitions.some((each) => each.topicId === topicId)) return received
+    received.respond(SESSION)
   }
 }
 
 test.each(['durable', 'os'])(
-  'a follower of a topic that is %s acknowledges what came with its next fetch',
+  'a follower of a topic that is %s acknowledges records with its next fetch',
   async (durability) => {
     const partition = await followed(durability)
     const { first, topicId } = partition
     expect(first.request.replicaState).toMatchObject({ replicaId: 1, replicaEpoch: 11 })
-    const asked = {
+    const received = {
       topicId,
       partition: 0,
       currentLeaderEpoch: 0,
@@ -74,19 +74,19 @@ test.each(['durable', 'os'])(
       lastFetchedEpoch: -1,
       logStartOffset: 0,
     }
-    expect(first.partitions).toEqual([asked])
+    expect(first.partitions).toEqual([received])
     const records = Buffer.concat([leadersBatch(['a', 'b'], 0), leadersBatch(['c'], 2)])
-    first.answer(SESSION, topicId, { records, highWatermark: 1 })
+    first.respond(SESSION, topicId, { records, highWatermark: 1 })
     const second = await leader.next()
-    expect(second.partitions).toEqual([{ ...asked, fetchOffset: 3, lastFetchedEpoch: 0 }])
+    expect(second.partitions).toEqual([{ ...received, fetchOffset: 3, lastFetchedEpoch: 0 }])
     expect(await offsetAt(partition.near, partition.topic, 0, -1)).toMatchObject({
       errorCode: ErrorCode.NotLeaderOrFollower,
     })
     // Nothing but the high watermark is new.
-    second.answer(SESSION, topicId, { highWatermark: 2 })
+    second.respond(SESSION, topicId, { highWatermark: 2 })
     const third = await leader.next()
     expect([third.partitions, third.session[1]]).toEqual([[], second.session[1] + 1])
-    third.answer(SESSION)
+    third.respond(SESSION)
     expect(await lead(partition)).toEqual([3, ['a', 'b', 'c']])
     const produced = await produce(partition.near, partition.topic, 0, batchOf(['d']))
     expect(produced).toMatchObject({ errorCode: 0, baseOffset: 3 })
@@ -107,20 +107,20 @@ describe('a follower of an os topic fsyncs a transaction', () => {
       setBatchBaseOffset(view, 0, offset)
       setBatchLeaderEpoch(view, 0, 0)
     }
-    ;(await nextOf(partition.topicId)).answer(SESSION, partition.topicId, { records: Buffer.concat(batches) })
+    ;(await nextOf(partition.topicId)).respond(SESSION, partition.topicId, { records: Buffer.concat(batches) })
     const next = await nextOf(partition.topicId)
     expect(next.partitions).toMatchObject([{ fetchOffset: batches.length }])
-    next.answer(SESSION)
+    next.respond(SESSION)
     return partition
   }
 
-  /** Only a leader tells it. */
+  /** Only a leader reports this offset. */
   async function durableOffset({ change, near, topic }: TestPartition): Promise<number> {
     await change({ leader: 1, isr: [1] })
     return (await offsetAt(near, topic, 0, DURABLE)).offset
   }
 
-  test('when a coordinator asks for it, and not before', async () => {
+  test('when a coordinator requests it, and not before', async () => {
     expect(await durableOffset(await copied([1, 2], records))).toBe(0)
     const partition = await copied([1, 2], records)
     const response = await offsetAt(partition.far, partition.topic, 0, REPLICA_SYNCED, { replicaId: 3 })
@@ -137,28 +137,28 @@ describe('a follower of an os topic fsyncs a transaction', () => {
   })
 })
 
-describe('the log is changed as the leader says', () => {
-  test('cut where the logs differ', async () => {
+describe('a follower adapts its log to the leader', () => {
+  test('truncates where the logs diverge', async () => {
     const partition = await followed()
     const { first, topicId } = partition
-    first.answer(SESSION, topicId, { records: Buffer.concat([leadersBatch(['a'], 0), leadersBatch(['b'], 1)]) })
+    first.respond(SESSION, topicId, { records: Buffer.concat([leadersBatch(['a'], 0), leadersBatch(['b'], 1)]) })
     const second = await nextOf(topicId)
-    second.answer(SESSION, topicId, { diverging: { epoch: 0, endOffset: 1 }, highWatermark: 2 })
+    second.respond(SESSION, topicId, { diverging: { epoch: 0, endOffset: 1 }, highWatermark: 2 })
     const third = await nextOf(topicId)
     expect(third.partitions).toMatchObject([{ fetchOffset: 1, lastFetchedEpoch: 0 }])
-    third.answer(SESSION, topicId, { records: leadersBatch(['c'], 1), highWatermark: 2 })
-    ;(await nextOf(topicId)).answer(SESSION)
+    third.respond(SESSION, topicId, { records: leadersBatch(['c'], 1), highWatermark: 2 })
+    ;(await nextOf(topicId)).respond(SESSION)
     expect(await lead(partition)).toEqual([2, ['a', 'c']])
   })
 
-  test('and led only when the cut is done, if this broker is elected meanwhile', async () => {
+  test('leads only after the truncation, if it is elected meanwhile', async () => {
     const partition = await followed()
     const { first, topicId, near, topic, change } = partition
-    first.answer(SESSION, topicId, { records: Buffer.concat([leadersBatch(['a'], 0), leadersBatch(['b'], 1)]) })
+    first.respond(SESSION, topicId, { records: Buffer.concat([leadersBatch(['a'], 0), leadersBatch(['b'], 1)]) })
     const second = await nextOf(topicId)
-    // With another partition in the session, a fetch leaves while the cut is under way.
+    // With another partition in the session, a fetch is sent while the truncation is in flight.
     const other = await shards.partition({ leader: 2 })
-    second.answer(SESSION, topicId, { diverging: { epoch: 0, endOffset: 1 }, highWatermark: 1 })
+    second.respond(SESSION, topicId, { diverging: { epoch: 0, endOffset: 1 }, highWatermark: 1 })
     const third = await leader.next()
     await change({ leader: 1, isr: [1] })
     let produced = await produce(near, topic, 0, batchOf(['c']))
@@ -167,126 +167,126 @@ describe('the log is changed as the leader says', () => {
     }
     expect(produced).toMatchObject({ errorCode: 0, baseOffset: 1 })
     expect(await lead(partition)).toEqual([2, ['a', 'c']])
-    third.answer(SESSION)
+    third.respond(SESSION)
     await other.change({ leader: 1, isr: [1] })
   })
 
-  test('begun anew where the leader begins, if that has deleted what is missing here', async () => {
+  test('truncates fully to the log start of a leader that has deleted the missing records', async () => {
     const partition = await followed()
     const { first, topicId } = partition
     leader.range = { startOffset: 40, endOffset: 50 }
-    first.answer(SESSION, topicId, { errorCode: ErrorCode.OffsetOutOfRange })
+    first.respond(SESSION, topicId, { errorCode: ErrorCode.OffsetOutOfRange })
     const second = await nextOf(topicId)
     expect(second.partitions).toMatchObject([{ fetchOffset: 40, logStartOffset: 40 }])
-    // The leader begins within a batch, which comes whole.
+    // The leader's log starts within a batch, which it sends whole.
     const records = leadersBatch(['a', 'b', 'c'], 38)
-    second.answer(SESSION, topicId, { records, highWatermark: 41, logStartOffset: 40 })
+    second.respond(SESSION, topicId, { records, highWatermark: 41, logStartOffset: 40 })
     const third = await nextOf(topicId)
     expect(third.partitions).toMatchObject([{ fetchOffset: 41 }])
-    third.answer(SESSION, topicId, { highWatermark: 41, logStartOffset: 40 })
+    third.respond(SESSION, topicId, { highWatermark: 41, logStartOffset: 40 })
     const fourth = await nextOf(topicId)
     expect(fourth.partitions).toMatchObject([{ fetchOffset: 41, logStartOffset: 40 }])
-    fourth.answer(SESSION)
+    fourth.respond(SESSION)
     await lead(partition)
   })
 
-  test('cut at the end of the leader, if that has less', async () => {
+  test('truncates to the log end of a leader that has fewer records', async () => {
     const partition = await followed()
     const { first, topicId } = partition
-    first.answer(SESSION, topicId, { records: Buffer.concat([leadersBatch(['a'], 0), leadersBatch(['b'], 1)]) })
+    first.respond(SESSION, topicId, { records: Buffer.concat([leadersBatch(['a'], 0), leadersBatch(['b'], 1)]) })
     leader.range = { startOffset: 0, endOffset: 1 }
-    ;(await nextOf(topicId)).answer(SESSION, topicId, { errorCode: ErrorCode.OffsetOutOfRange })
-    const asked = await nextOf(topicId)
-    expect(asked.partitions).toMatchObject([{ fetchOffset: 1 }])
-    asked.answer(SESSION)
+    ;(await nextOf(topicId)).respond(SESSION, topicId, { errorCode: ErrorCode.OffsetOutOfRange })
+    const received = await nextOf(topicId)
+    expect(received.partitions).toMatchObject([{ fetchOffset: 1 }])
+    received.respond(SESSION)
     expect(await lead(partition)).toEqual([1, ['a']])
   })
 
-  test('begins later when the leader has deleted records', async () => {
+  test('advances its log start when the leader has deleted records', async () => {
     const partition = await followed()
     const { first, topicId } = partition
     const records = Buffer.concat([leadersBatch(['a'], 0), leadersBatch(['b'], 1)])
-    first.answer(SESSION, topicId, { records, highWatermark: 2, logStartOffset: 1 })
-    let asked = await nextOf(topicId)
-    while (asked.partitions[0]!.logStartOffset === 0) {
-      asked.answer(SESSION)
-      asked = await nextOf(topicId)
+    first.respond(SESSION, topicId, { records, highWatermark: 2, logStartOffset: 1 })
+    let received = await nextOf(topicId)
+    while (received.partitions[0]!.logStartOffset === 0) {
+      received.respond(SESSION)
+      received = await nextOf(topicId)
     }
-    expect(asked.partitions).toMatchObject([{ fetchOffset: 2, logStartOffset: 1 }])
-    asked.answer(SESSION)
+    expect(received.partitions).toMatchObject([{ fetchOffset: 2, logStartOffset: 1 }])
+    received.respond(SESSION)
     await lead(partition)
   })
 })
 
-describe('a partition is tried again', () => {
+describe('a partition is retried', () => {
   test.each(['UnknownLeaderEpoch', 'NotLeaderOrFollower', 'UnknownTopicId', 'KafkaStorageError'] as const)(
     'after %s, and leaves the session meanwhile',
     async (error) => {
       const partition = await followed()
       const { first, topicId } = partition
-      first.answer(SESSION, topicId, { errorCode: ErrorCode[error] })
+      first.respond(SESSION, topicId, { errorCode: ErrorCode[error] })
       const again = await nextOf(topicId)
       expect(again.partitions).toMatchObject([{ fetchOffset: 0 }])
-      again.answer(SESSION)
+      again.respond(SESSION)
       await lead(partition)
     },
   )
 
-  test('with the new epoch as soon as there is one; an answer of before counts for nothing', async () => {
+  test('at once in a new leader epoch, and a response from the old one is ignored', async () => {
     const partition = await followed()
     const { first, topicId } = partition
     await partition.change({ leader: 2, isr: [2, 1] })
-    first.answer(SESSION, topicId, { records: leadersBatch(['old'], 0), highWatermark: 1 })
+    first.respond(SESSION, topicId, { records: leadersBatch(['old'], 0), highWatermark: 1 })
     const second = await nextOf(topicId)
     expect(second.partitions).toMatchObject([{ currentLeaderEpoch: 1, fetchOffset: 0 }])
-    second.answer(SESSION, topicId, { records: leadersBatch(['new'], 0, 1), highWatermark: 1 })
-    ;(await nextOf(topicId)).answer(SESSION)
+    second.respond(SESSION, topicId, { records: leadersBatch(['new'], 0, 1), highWatermark: 1 })
+    ;(await nextOf(topicId)).respond(SESSION)
     expect(await lead(partition)).toEqual([1, ['new']])
   })
 })
 
-test('a consumer reads here, and the leader is asked to tell soon what is committed', async () => {
+test('a follower that serves a consumer requests prompt updates of the high watermark', async () => {
   const partition = await followed()
   const { first, near, topic, topicId } = partition
-  const highWatermarkIn = ({ request }: Asked) => request.topics.at(0).partitions.at(0).highWatermark
+  const highWatermarkIn = ({ request }: ReceivedFetch) => request.topics.at(0).partitions.at(0).highWatermark
   expect(highWatermarkIn(first)).toBe(2 ** 63)
-  first.answer(SESSION, topicId, { records: leadersBatch(['a'], 0), highWatermark: 0 })
-  ;(await nextOf(topicId)).answer(SESSION, topicId, { highWatermark: 1 })
+  first.respond(SESSION, topicId, { records: leadersBatch(['a'], 0), highWatermark: 0 })
+  ;(await nextOf(topicId)).respond(SESSION, topicId, { highWatermark: 1 })
   const read = await fetch(near, topic, 0, 0, { topicId, maxWaitMs: 20_000 })
   expect(recordsIn(read.bytes)).toMatchObject([{ value: 'a' }])
-  const asked = await nextOf(topicId)
-  expect([highWatermarkIn(asked), asked.partitions[0]!.fetchOffset]).toEqual([1, 1])
-  asked.answer(SESSION)
+  const received = await nextOf(topicId)
+  expect([highWatermarkIn(received), received.partitions[0]!.fetchOffset]).toEqual([1, 1])
+  received.respond(SESSION)
   await lead(partition)
 })
 
 describe('a fetch session', () => {
-  test('that the leader has lost begins anew, with all partitions', async () => {
+  test('that the leader has lost is replaced by a full request', async () => {
     const partition = await followed()
     const { first, topicId } = partition
-    first.answer(SESSION)
+    first.respond(SESSION)
     const second = await leader.next()
     expect(second.partitions).toEqual([])
-    second.answer(0, undefined, {}, ErrorCode.FetchSessionIdNotFound)
+    second.respond(0, undefined, {}, ErrorCode.FetchSessionIdNotFound)
     const third = await leader.next()
     expect([third.session, third.partitions.length]).toEqual([[0, 0], 1])
-    third.answer(SESSION)
-    ;(await leader.next()).answer(SESSION)
+    third.respond(SESSION)
+    ;(await leader.next()).respond(SESSION)
     await lead(partition)
     expect(topicId).toBe(third.partitions[0]!.topicId)
   })
 
-  test('is ended by the next one when the connection has broken', async () => {
+  test('is closed by the next full request after a disconnect', async () => {
     const partition = await followed()
-    partition.first.answer(SESSION)
+    partition.first.respond(SESSION)
     await leader.next()
     const { connectionCount } = leader
     leader.disconnect()
     const again = await leader.next()
     expect([again.session, again.partitions.length]).toEqual([[SESSION, 0], 1])
     expect(leader.connectionCount).toBe(connectionCount + 1)
-    again.answer(SESSION)
-    ;(await leader.next()).answer(SESSION)
+    again.respond(SESSION)
+    ;(await leader.next()).respond(SESSION)
     await lead(partition)
   })
 })

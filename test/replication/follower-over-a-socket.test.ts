@@ -21,7 +21,7 @@ beforeAll(async () => {
 })
 afterAll(() => shards.close())
 
-/** What a reader gets: [error, high watermark, values]. */
+/** Returns what a fetch gets: [error, high watermark, values]. */
 async function read({ topic, topicId, far }: TestPartition, offset: number, options: FetchOptions = {}) {
   const fetched = await fetch(far, topic, 0, offset, { topicId, ...options })
   return [fetched.errorCode, fetched.highWatermark, recordsIn(fetched.bytes).map(({ value }) => value)]
@@ -30,7 +30,7 @@ async function read({ topic, topicId, far }: TestPartition, offset: number, opti
 const follow = (partition: TestPartition, offset: number, options: FetchOptions = {}) =>
   read(partition, offset, { ...FOLLOWER, ...options })
 
-/** Resolves when the broker has made them as durable as the topic asks for. */
+/** Resolves when the broker has made them as durable as the topic promises. */
 async function write({ near, topic }: TestPartition, ...values: string[]): Promise<void> {
   const batches = values.map((value) => produce(near, topic, 0, batchOf([value]), { acks: 1 }))
   expect((await Promise.all(batches)).map(({ errorCode }) => errorCode)).toEqual(values.map(() => ErrorCode.None))
@@ -44,19 +44,19 @@ describe('a follower reads to the end of the log', () => {
   test.each([
     ['memory', 'durable'],
     ['files', 'os'],
-  ])('from %s, and a consumer what the follower has', async (_where, durability) => {
+  ])('from %s, and a consumer only as far as the follower has fetched', async (_where, durability) => {
     const partition = await shards.partition({}, durability)
     await write(partition, 'a', 'b', 'c')
     expect(await read(partition, 0)).toEqual([0, 0, []])
     expect(await follow(partition, 0, { isolationLevel: 1 })).toEqual([0, 0, ['a', 'b', 'c']])
-    // The offset that it asks for says what it has.
+    // The fetch offset says what the follower has.
     expect(await follow(partition, 2)).toEqual([0, 2, ['c']])
     expect(await read(partition, 0)).toEqual([0, 2, ['a', 'b']])
     expect(await follow(partition, 3)).toEqual([0, 3, []])
     expect(await read(partition, 2)).toEqual([0, 3, ['c']])
   })
 
-  test('up to version 14 it names itself in another field', async () => {
+  test('up to version 14 its replica id is in another field', async () => {
     const partition = await shards.partition()
     await write(partition, 'a')
     expect(await follow(partition, 0, { version: 12, lastFetchedEpoch: -1 })).toEqual([0, 0, ['a']])
@@ -67,15 +67,17 @@ describe('a follower reads to the end of the log', () => {
     const partition = await shards.partition()
     await write(partition, 'a')
     const { far, topic, topicId } = partition
-    const ask = (offsets: [number, number][], session: FetchOptions) =>
+    const fetchInSession = (offsets: [number, number][], session: FetchOptions) =>
       fetchAll(far, topic, offsets, { ...FOLLOWER, topicId, ...session })
-    const { sessionId, partitions } = await ask([[0, 0]], { sessionEpoch: 0 })
+    const { sessionId, partitions } = await fetchInSession([[0, 0]], { sessionEpoch: 0 })
     expect(partitions).toMatchObject([{ highWatermark: 0, bytes: { length: batchOf(['a']).length } }])
-    expect((await ask([[0, 1]], { sessionId, sessionEpoch: 1 })).partitions).toMatchObject([{ highWatermark: 1 }])
-    expect((await ask([], { sessionId, sessionEpoch: 2 })).partitions).toEqual([])
+    expect((await fetchInSession([[0, 1]], { sessionId, sessionEpoch: 1 })).partitions).toMatchObject([
+      { highWatermark: 1 },
+    ])
+    expect((await fetchInSession([], { sessionId, sessionEpoch: 2 })).partitions).toEqual([])
   })
 
-  test('no other replica id than a broker does', async () => {
+  test('but only with the replica id of a broker', async () => {
     const partition = await shards.partition()
     await write(partition, 'a')
     for (const replicaId of [-1, -2, -3]) {
@@ -90,7 +92,7 @@ test('a follower that waits is not woken by a new high watermark, but by the nex
   const { spare, topic, topicId } = partition
   await write(partition, 'a')
   const waiting = fetch(spare, topic, 0, 1, { ...FOLLOWER, topicId, maxWaitMs: LONG_MS })
-  // Broker 3 was the last that lacked it; it goes on asking until broker 2 has asked too.
+  // Broker 3 was the last to lack the record. It keeps fetching until broker 2 has fetched too.
   for (let highWatermark: unknown = 0; highWatermark !== 1; ) {
     ;[, highWatermark] = await follow(partition, 1, { replicaId: 3, replicaEpoch: -1 })
   }
@@ -98,40 +100,40 @@ test('a follower that waits is not woken by a new high watermark, but by the nex
   expect(recordsIn((await waiting).bytes)).toMatchObject([{ value: 'b' }])
 })
 
-test('a follower that consumers read from is told of a new high watermark soon', async () => {
+test('a follower that serves consumers gets a new high watermark promptly', async () => {
   const partition = await shards.partition({ replicas: [1, 2, 3], isr: [1, 2, 3] })
   const { spare, topic, topicId } = partition
   await write(partition, 'a')
-  const asked = { ...FOLLOWER, topicId, version: 18 }
-  const { sessionId } = await fetchAll(spare, topic, [[0, 1]], { ...asked, sessionEpoch: 0, highWatermark: 0 })
-  const waiting = fetchAll(spare, topic, [], { ...asked, sessionId, sessionEpoch: 1, maxWaitMs: LONG_MS })
+  const options = { ...FOLLOWER, topicId, version: 18 }
+  const { sessionId } = await fetchAll(spare, topic, [[0, 1]], { ...options, sessionEpoch: 0, highWatermark: 0 })
+  const waiting = fetchAll(spare, topic, [], { ...options, sessionId, sessionEpoch: 1, maxWaitMs: LONG_MS })
   await follow(partition, 1, { replicaId: 3, replicaEpoch: -1 })
   expect((await waiting).partitions).toMatchObject([{ highWatermark: 1, bytes: { length: 0 } }])
 })
 
-describe('a fetch of a broker counts for nothing', () => {
-  test('if it has no replica here: it is told to try again', async () => {
+describe('a fetch from a broker does not advance the high watermark', () => {
+  test('if it is not a replica: it gets a retriable error', async () => {
     const partition = await shards.partition()
     await write(partition, 'a')
     expect(await follow(partition, 1, { replicaId: 3 })).toEqual([ErrorCode.NotLeaderOrFollower, -1, []])
     expect(await follow(partition, 1, { replicaId: 1 })).toEqual([ErrorCode.NotLeaderOrFollower, -1, []])
-    const asked = { replicaId: 3, currentLeaderEpoch: 0 }
-    expect(await follow(partition, 1, asked)).toEqual([ErrorCode.UnknownLeaderEpoch, -1, []])
+    const options = { replicaId: 3, currentLeaderEpoch: 0 }
+    expect(await follow(partition, 1, options)).toEqual([ErrorCode.UnknownLeaderEpoch, -1, []])
     expect(await read(partition, 0)).toEqual([0, 0, []])
   })
 
-  test('if it is of an earlier life of the broker', async () => {
+  test('if its broker epoch is stale', async () => {
     const partition = await shards.partition()
     await write(partition, 'a')
-    const refused = [ErrorCode.NotLeaderOrFollower, -1, []]
-    expect(await follow(partition, 1, { replicaEpoch: EPOCH - 1 })).toEqual(refused)
-    expect(await follow(partition, 1, { replicaEpoch: EPOCH - 1, version: 17 })).toEqual(refused)
+    const rejected = [ErrorCode.NotLeaderOrFollower, -1, []]
+    expect(await follow(partition, 1, { replicaEpoch: EPOCH - 1 })).toEqual(rejected)
+    expect(await follow(partition, 1, { replicaEpoch: EPOCH - 1, version: 17 })).toEqual(rejected)
     expect(await read(partition, 0)).toEqual([0, 0, []])
-    // Newer metadata than ours is no reason to refuse it.
+    // A broker epoch that is newer than the local metadata is accepted.
     expect(await follow(partition, 1, { replicaEpoch: 2 ** 40 })).toEqual([0, 1, []])
   })
 
-  test('if its log is another one, or ends elsewhere', async () => {
+  test('if its log has diverged, or is out of range', async () => {
     const partition = await shards.partition()
     await write(partition, 'a')
     const outOfRange = [ErrorCode.OffsetOutOfRange, -1, []]
@@ -151,7 +153,7 @@ describe('this broker leads', () => {
     expect(await follow(partition, 0)).toEqual([0, 0, ['a']])
   })
 
-  test('a partition that was elsewhere when it was made: both shards know at once', async () => {
+  test('a partition that was elsewhere when it was created: both shards know at once', async () => {
     const partition = await shards.partition({ replicas: [2], isr: [2], leader: 2, directories: [uuid(2002)] })
     expect((await read(partition, 0))[0]).toBe(ErrorCode.NotLeaderOrFollower)
     await partition.change({ replicas: [2, 1], isr: [2, 1], leader: 1, directories: [uuid(2002), UNASSIGNED] })
@@ -162,7 +164,7 @@ describe('this broker leads', () => {
 })
 
 describe('with acks=all', () => {
-  test('a waiting follower gets the record at once, and its next fetch answers the producer', async () => {
+  test('a waiting follower gets the record at once, and its next fetch acknowledges the producer', async () => {
     const partition = await shards.partition()
     const waiting = follow(partition, 0, { maxWaitMs: LONG_MS })
     const produced = writeToAll(partition, 'a')
@@ -172,7 +174,7 @@ describe('with acks=all', () => {
     expect(await read(partition, 0)).toEqual([0, 1, ['a']])
   })
 
-  test('a producer waits as long as it asked to; the record stays', async () => {
+  test('a producer times out as it requested, and the record stays', async () => {
     const partition = await shards.partition()
     expect(await writeToAll(partition, 'a', 1)).toBe(ErrorCode.RequestTimedOut)
     expect(await follow(partition, 1)).toEqual([0, 1, []])
@@ -180,7 +182,7 @@ describe('with acks=all', () => {
   })
 })
 
-test('with fewer replicas in sync than the topic asks for, acks=all is refused, and nothing more is committed', async () => {
+test('below min.insync.replicas, a produce request is rejected, and nothing more is committed', async () => {
   const partition = await shards.partition({ isr: [1] })
   expect(await writeToAll(partition, 'a')).toBe(ErrorCode.None)
   await shards.apply(configRecord(partition.topic, 'min.insync.replicas', '2'))
@@ -200,7 +202,7 @@ test('records are deleted when the follower has deleted them too', async () => {
   const { far, near, topic } = partition
   expect(await deleteRecords(near, topic, [[0, 1]], 1)).toEqual([[ErrorCode.RequestTimedOut, -1]])
   const deleting = deleteRecords(near, topic, [[0, 2]], LONG_MS)
-  // It hears of the new start before it can delete anything.
+  // The follower must learn the new log start before it can delete anything.
   let logStartOffset = 0
   while (logStartOffset < 2) {
     const { topicId } = partition
@@ -210,7 +212,7 @@ test('records are deleted when the follower has deleted them too', async () => {
   expect(await deleting).toEqual([[ErrorCode.None, 2]])
 })
 
-test('a group that commits is told to try again while the follower is slow', async () => {
+test('an offset commit gets a retriable error while the follower is slow', async () => {
   const { topic } = await shards.partition()
   const offsets = await shards.partition({}, 'durable', OFFSETS_TOPIC)
   expect(await commit(offsets.far, 'shop', topic, { 0: 1 })).toEqual([ErrorCode.CoordinatorNotAvailable])
@@ -226,7 +228,7 @@ test('a group that commits is told to try again while the follower is slow', asy
 })
 
 describe('another replica leads', () => {
-  test('whoever waits is sent there at once', async () => {
+  test('waiting requests get NOT_LEADER_OR_FOLLOWER at once', async () => {
     // Broker 3 has nothing, so nothing is committed.
     const partition = await shards.partition({ replicas: [1, 2, 3], isr: [1, 2, 3] })
     await write(partition, 'a')
@@ -255,22 +257,22 @@ describe('another replica leads', () => {
   })
 })
 
-test('a follower that has cut its log is told once more how far the partition is committed', async () => {
+test('a follower that has truncated its log is sent the high watermark again', async () => {
   const partition = await shards.partition()
   await write(partition, 'a', 'b', 'c')
   await follow(partition, 3)
   await partition.change({ leader: 2 })
   await partition.change({ leader: 1 })
   const { far, topic, topicId } = partition
-  const ask = (offset: number, session: FetchOptions) =>
+  const fetchInSession = (offset: number, session: FetchOptions) =>
     fetchAll(far, topic, [[0, offset]], { ...FOLLOWER, topicId, currentLeaderEpoch: 2, ...session })
-  const { sessionId, partitions } = await ask(5, { sessionEpoch: 0, lastFetchedEpoch: 1 })
+  const { sessionId, partitions } = await fetchInSession(5, { sessionEpoch: 0, lastFetchedEpoch: 1 })
   expect(partitions).toMatchObject([{ divergingEndOffset: 3, highWatermark: 3 }])
-  const next = await ask(3, { sessionId, sessionEpoch: 1, lastFetchedEpoch: 0 })
+  const next = await fetchInSession(3, { sessionId, sessionEpoch: 1, lastFetchedEpoch: 0 })
   expect(next.partitions).toMatchObject([{ divergingEndOffset: -1, highWatermark: 3 }])
 })
 
-describe('a new leader that does not know yet what is committed', () => {
+describe('a new leader with a stale high watermark', () => {
   /** All is committed, and this broker has not heard of the last record. */
   async function elected(): Promise<TestPartition> {
     const partition = await shards.partition()
@@ -281,7 +283,7 @@ describe('a new leader that does not know yet what is committed', () => {
     return partition
   }
 
-  test('names no end, which would be before what clients have read', async () => {
+  test('returns no latest offset, which would be before what clients have read', async () => {
     const partition = await elected()
     const { far, topic } = partition
     const end = (version: number) => offsetAt(far, topic, 0, LATEST, { version })
@@ -290,7 +292,7 @@ describe('a new leader that does not know yet what is committed', () => {
     const late = await offsetAt(far, topic, 0, 2_000_000_000_000)
     expect(late).toMatchObject({ errorCode: ErrorCode.OffsetNotAvailable, offset: -1 })
     expect(await offsetAt(far, topic, 0, 0)).toMatchObject({ errorCode: 0, offset: 0 })
-    // Followers ask how long the log is.
+    // Followers get the log end offset.
     expect(await offsetAt(far, topic, 0, LATEST, { replicaId: 2 })).toMatchObject({ errorCode: 0, offset: 3 })
     await follow(partition, 3)
     expect(await end(5)).toMatchObject({ errorCode: 0, offset: 3 })
@@ -305,7 +307,7 @@ describe('a new leader that does not know yet what is committed', () => {
     expect(recordsIn((await reading).bytes)).toMatchObject([{ value: 'c' }])
   })
 
-  test('has the current epoch end with the log, and a consumer that is further waits', async () => {
+  test('ends the current epoch at the log end, and lets a consumer beyond the high watermark wait', async () => {
     const partition = await elected()
     expect(await epochEnd(partition.far, partition.topic, 0, 2)).toMatchObject({ leaderEpoch: 2, endOffset: 3 })
     expect(await read(partition, 3)).toEqual([0, 2, []])

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { realDisk } from '../../src/lib/real-env.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { brokerRecord } from '../metadata/records.ts'
-import { leadersBatch, MockLeader, type PartitionAnswer } from './mock-leader.ts'
+import { leadersBatch, MockLeader, type PartitionResponse } from './mock-leader.ts'
 import { TwoShards } from './two-shards.ts'
 
 const SESSION = 7
@@ -31,17 +31,17 @@ async function startWith(bytes: number): Promise<void> {
   await shards.apply(brokerRecord(2, { endPoints }))
 }
 
-/** Gives the response to the next fetch that names the partition. Resolves to what that fetch asked for. */
-async function respond(topicId: string, response: (fetchOffset: number) => PartitionAnswer = () => ({})) {
+/** Responds to the next fetch that lists the partition. Resolves to that partition's part of the request. */
+async function respond(topicId: string, response: (fetchOffset: number) => PartitionResponse = () => ({})) {
   for (;;) {
-    const asked = await leader.next()
-    const [partition] = asked.partitions
+    const received = await leader.next()
+    const [partition] = received.partitions
     if (partition === undefined) {
-      asked.answer(SESSION)
+      received.respond(SESSION)
       continue
     }
-    asked.answer(SESSION, topicId, response(partition.fetchOffset))
-    return { ...partition, isForRecords: asked.request.topics.at(0).partitions.at(0).partitionMaxBytes > 1 }
+    received.respond(SESSION, topicId, response(partition.fetchOffset))
+    return { ...partition, isForRecords: received.request.topics.at(0).partitions.at(0).partitionMaxBytes > 1 }
   }
 }
 
@@ -50,19 +50,19 @@ const oneRecord = (offset: number) => ({
   highWatermark: offset + 1,
 })
 
-test('a follower stops copying when its disk is full, deletes what the leader has deleted, and goes on with room', async () => {
+test('a follower stops copying when its disk is full, deletes what the leader has deleted, and resumes when there is room', async () => {
   await startWith(PLENTY_BYTES)
   const { topicId } = await shards.partition({ leader: 2 })
   freeBytes = 0
-  let asked = await respond(topicId, oneRecord)
-  while (asked.isForRecords) {
-    expect(asked.fetchOffset, 'it notices before its reserve of 10 MB is gone').toBeLessThan(30)
-    asked = await respond(topicId, oneRecord)
+  let received = await respond(topicId, oneRecord)
+  while (received.isForRecords) {
+    expect(received.fetchOffset, 'it notices before its reserve of 10 MB is gone').toBeLessThan(30)
+    received = await respond(topicId, oneRecord)
   }
-  const end = asked.fetchOffset
-  while (asked.logStartOffset === 0)
-    asked = await respond(topicId, (offset) => ({ ...oneRecord(offset), logStartOffset: 1 }))
-  expect(asked).toMatchObject({ fetchOffset: end, isForRecords: false })
+  const end = received.fetchOffset
+  while (received.logStartOffset === 0)
+    received = await respond(topicId, (offset) => ({ ...oneRecord(offset), logStartOffset: 1 }))
+  expect(received).toMatchObject({ fetchOffset: end, isForRecords: false })
 
   leader.range = { startOffset: 100, endOffset: 101 }
   await respond(topicId, () => ({ errorCode: ErrorCode.OffsetOutOfRange }))

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { HighWatermarkTracker } from '../../src/replication/high-watermark.ts'
 
-test('alone: what is durable here is committed', () => {
+test('a single replica commits what is durable', () => {
   const leader = new HighWatermarkTracker(5)
   expect(leader.highWatermark).toBe(5)
   expect([leader.localEndMoved(8), leader.highWatermark]).toEqual([true, 8])
@@ -9,12 +9,12 @@ test('alone: what is durable here is committed', () => {
   expect([leader.fetched(2, 3), leader.highWatermark]).toEqual([false, 8])
 })
 
-test('a second replica fetches, falls behind, leaves and joins again: nothing is committed that one in sync lacks', () => {
+test('a follower fetches, lags, leaves and rejoins: nothing is committed that an in-sync replica lacks', () => {
   const leader = new HighWatermarkTracker(10)
-  // After a start: 7 was committed for sure, and both are in sync.
+  // After a restart, 7 is known to be committed, and both replicas are in sync.
   leader.begin(7, [2], 1)
   expect(leader.highWatermark).toBe(7)
-  // The own end alone moves nothing.
+  // The local end alone does not advance the high watermark.
   expect([leader.localEndMoved(12), leader.highWatermark]).toEqual([false, 7])
   expect([leader.fetched(2, 10), leader.highWatermark]).toEqual([true, 10])
   // It may be ahead of what is durable here.
@@ -25,7 +25,7 @@ test('a second replica fetches, falls behind, leaves and joins again: nothing is
   // It goes on counting until the controller has confirmed that it left.
   expect([leader.isrCommitted([], 1), leader.highWatermark]).toEqual([true, 20])
   expect([leader.localEndMoved(30), leader.highWatermark]).toEqual([true, 30])
-  // It has caught up and is asked to join: it counts at once, for the controller may have let it in already.
+  // It has caught up and is proposed. It counts at once, because the controller may have added it already.
   leader.joining([{ id: 2, end: 30 }])
   expect([leader.localEndMoved(40), leader.highWatermark]).toEqual([false, 30])
   expect([leader.fetched(2, 35), leader.highWatermark]).toEqual([true, 35])
@@ -35,7 +35,7 @@ test('a second replica fetches, falls behind, leaves and joins again: nothing is
   expect([leader.fetched(2, 40), leader.highWatermark]).toEqual([true, 40])
 })
 
-test('fewer in sync than there must be: nothing more is committed until the controller lets another in', () => {
+test('below min.insync.replicas nothing more is committed, until the controller expands the ISR', () => {
   const leader = new HighWatermarkTracker(10)
   leader.begin(10, [2], 2)
   leader.localEndMoved(14)
@@ -45,7 +45,7 @@ test('fewer in sync than there must be: nothing more is committed until the cont
   expect([leader.isrCommitted([3], 2), leader.highWatermark]).toEqual([true, 16])
 })
 
-test('a replica that is to join and cannot any more is waited for no longer', () => {
+test('a replica that can no longer join is not waited for', () => {
   const leader = new HighWatermarkTracker(10)
   leader.begin(10, [], 1)
   leader.joining([
@@ -57,7 +57,7 @@ test('a replica that is to join and cannot any more is waited for no longer', ()
   expect([leader.joining([]), leader.localEndMoved(20), leader.highWatermark]).toEqual([false, true, 20])
 })
 
-test('more replicas must be in sync than are: nothing more is committed, and those that count stay the same', () => {
+test('when min.insync.replicas rises above the ISR, nothing more is committed, and the same replicas count', () => {
   const leader = new HighWatermarkTracker(10)
   leader.begin(10, [2], 2)
   leader.localEndMoved(20)
@@ -65,7 +65,7 @@ test('more replicas must be in sync than are: nothing more is committed, and tho
   expect([leader.requireInSync(2), leader.highWatermark]).toEqual([true, 15])
 })
 
-test('a log that grows from its journal after a start is committed as far as it was before, and no further', () => {
+test('a log that is replayed from the journal is committed as far as it was before, and no further', () => {
   const leader = new HighWatermarkTracker(4)
   leader.begin(9, [2], 2)
   expect(leader.highWatermark).toBe(4)
@@ -75,13 +75,13 @@ test('a log that grows from its journal after a start is committed as far as it 
   expect([leader.learnCommitted(11), leader.highWatermark]).toEqual([true, 11])
   leader.truncateTo(6)
   expect(leader.highWatermark).toBe(6)
-  // Also with fewer in sync than there must be.
+  // The same holds below min.insync.replicas.
   const lonely = new HighWatermarkTracker(4)
   lonely.begin(9, [], 2)
   expect([lonely.localEndMoved(12), lonely.highWatermark]).toEqual([true, 9])
 })
 
-test('what was committed behind a cut counts for nothing that comes there later', () => {
+test('a truncation voids the high watermark for the records that take those offsets later', () => {
   const leader = new HighWatermarkTracker(9)
   leader.begin(9, [2], 2)
   leader.truncateTo(6)

@@ -1,4 +1,4 @@
-// A whole shard leads a partition, and brokers 2 and 3 pretend to follow. The test is the controller, and time is its own.
+// A whole shard leads a partition, and brokers 2 and 3 pretend to follow. The test is the controller and the clock.
 import { afterEach, expect, test } from 'vitest'
 import type { FetchCall } from '../../src/api/01-fetch.ts'
 import { FetchPart } from '../../src/api/fetch-part.ts'
@@ -14,7 +14,7 @@ import { SmallNode } from '../simulation/small-node.ts'
 
 const JOURNAL_BYTES = 4 * 32 * 1024
 const LAG_MS = 30_000
-/** In the records of a change. */
+/** The value of `inControlledShutdown` in a registration change that begins a controlled shutdown. */
 const SHUTS_DOWN = 1
 
 const epochOf = (brokerId: number) => 10 + brokerId
@@ -47,7 +47,7 @@ class Play {
     this.node.shards[0]!.applyMetadata({ offset: ++this.#offset, epoch: 1, records })
   }
 
-  /** Appends a record and has it synced. The answer comes with `acks`. */
+  /** Appends a record and has it fsynced. `acks` decides when the response comes. */
   async write(acks = 1): Promise<{ readonly error: () => number | null }> {
     let error: number | null = null
     const end = this.log.endOffset + 1
@@ -59,7 +59,7 @@ class Play {
     return { error: () => error }
   }
 
-  /** A follower asks for what begins at `offset`. Returns the changes of the ISR that the controller is asked for. */
+  /** Fetches at `offset` as a follower. Returns the ISR changes that are proposed to the controller. */
   async fetch(replicaId: number, offset: number, replicaEpoch = epochOf(replicaId)): Promise<IsrChange[]> {
     const { fetches, routes } = this.node.shards[0]!
     const call = { takesZstd: true, replicaId, request: { replicaState: { replicaEpoch } }, onRead: () => undefined }
@@ -69,15 +69,20 @@ class Play {
     part.readerKind = LOG_END
     fetches.read(part, 1 << 20)
     fetches.release(part)
-    return this.asked()
+    return this.proposals()
   }
 
-  async asked(): Promise<IsrChange[]> {
+  async proposals(): Promise<IsrChange[]> {
     await this.node.tick()
     return this.node.isrChanges.splice(0)
   }
 
-  answer(change: IsrChange, error: ErrorCode, isr: readonly number[] = [], partitionEpoch = change.partitionEpoch + 1) {
+  respond(
+    change: IsrChange,
+    error: ErrorCode,
+    isr: readonly number[] = [],
+    partitionEpoch = change.partitionEpoch + 1,
+  ) {
     const { leaderEpoch } = change
     this.node.shards[0]!.isrChanges.onAnswers([{ change, error, leaderEpoch, partitionEpoch, isr }])
   }
@@ -89,7 +94,7 @@ afterEach(() => play.node.discard())
 const membersOf = (changes: readonly IsrChange[]) =>
   changes.map(({ members }) => members.map(({ brokerId, brokerEpoch }) => [brokerId, brokerEpoch]))
 
-test('a replica that has everything is proposed, counts from then on, and is in sync once by answer and metadata', async () => {
+test('a caught-up replica is proposed, counts from then on, and joins once although response and metadata both say so', async () => {
   const { log } = await Play.start({ isr: [1] })
   await play.write()
   expect(log.highWatermark).toBe(1)
@@ -104,7 +109,7 @@ test('a replica that has everything is proposed, counts from then on, and is in 
   ])
   const produced = await play.write(-1)
   expect([produced.error(), log.highWatermark]).toEqual([null, 1])
-  play.answer(change!, ErrorCode.None, [1, 2])
+  play.respond(change!, ErrorCode.None, [1, 2])
   // The same state comes by metadata.
   play.apply(partitionChange(1, 0, { isr: [1, 2] }))
   expect(log.partition.isr!.others).toMatchObject({ inSync: [2], partitionEpoch: 1 })
@@ -113,51 +118,51 @@ test('a replica that has everything is proposed, counts from then on, and is in 
   expect([produced.error(), log.highWatermark]).toEqual([ErrorCode.None, 2])
 })
 
-test('metadata that is older than the answer does not make the ISR smaller again', async () => {
+test('metadata that is older than the response does not shrink the ISR again', async () => {
   const { log } = await Play.start({ isr: [1], partitionEpoch: 4 })
   const [change] = await play.fetch(2, 0)
-  play.answer(change!, ErrorCode.None, [1, 2])
+  play.respond(change!, ErrorCode.None, [1, 2])
   // Metadata has the old state still when a setting changes.
   play.apply(configRecord('t', 'retention.ms', '1000000'))
   await play.write()
   expect([log.partition.isr!.others.inSync, log.highWatermark]).toEqual([[2], 0])
 })
 
-test('only INELIGIBLE_REPLICA frees the high watermark of a replica that was not let in', async () => {
+test('only INELIGIBLE_REPLICA stops the high watermark from waiting for a rejected replica', async () => {
   const { log } = await Play.start({ isr: [1] })
-  const [refused] = await play.fetch(2, 0)
+  const [rejected] = await play.fetch(2, 0)
   await play.write()
   expect(log.highWatermark).toBe(0)
-  // Its broker stops, as the controller knew before.
-  play.answer(refused!, ErrorCode.IneligibleReplica)
+  // Its broker is shutting down, which the controller knew first.
+  play.respond(rejected!, ErrorCode.IneligibleReplica)
   play.apply(shutdownOf(2))
   expect(log.highWatermark).toBe(1)
 
   const [unknown] = await play.fetch(3, 1)
   await play.write()
   for (const error of [ErrorCode.InvalidUpdateVersion, ErrorCode.FencedLeaderEpoch, ErrorCode.UnknownTopicId]) {
-    play.answer(unknown!, error)
+    play.respond(unknown!, error)
     expect([await play.fetch(3, 1), log.highWatermark]).toEqual([[], 1])
   }
-  // It was not: another change came first.
+  // The proposal failed, because another change came first.
   play.apply(partitionChange(1, 0, { leaderRecoveryState: 0 }))
   expect(log.highWatermark).toBe(2)
 })
 
-test('an answer to the leader of an earlier epoch counts for nothing', async () => {
+test('a response from an earlier leader epoch is ignored', async () => {
   const { log } = await Play.start({ isr: [1] })
   const [change] = await play.fetch(2, 0)
   play.apply(partitionChange(1, 0, { leader: 2 }))
   expect(log.partition.isr).toBe(null)
-  play.answer(change!, ErrorCode.None, [1, 2])
+  play.respond(change!, ErrorCode.None, [1, 2])
   play.apply(partitionChange(1, 0, { leader: 1, isr: [1] }))
-  play.answer(change!, ErrorCode.None, [1, 2])
+  play.respond(change!, ErrorCode.None, [1, 2])
   expect(log.partition.isr!.others).toMatchObject({ inSync: [], partitionEpoch: 2 })
 })
 
 test('a broker that restarted, or stops, is not proposed, and no producer waits for it', async () => {
   const { log } = await Play.start({ isr: [1] })
-  // Metadata has its last life.
+  // Metadata still has its previous incarnation.
   expect(await play.fetch(2, 0, epochOf(2) + 5)).toEqual([])
   play.apply(shutdownOf(3))
   expect(await play.fetch(3, 0)).toEqual([])
@@ -183,12 +188,12 @@ test('a silent replica leaves after 30 to 45 seconds, and counts until the contr
       .map(([id]) => id),
   ).toEqual([1, 2])
   expect([produced.error(), log.highWatermark]).toEqual([null, 0])
-  play.answer(changes[0]!, ErrorCode.None, [1, 2])
+  play.respond(changes[0]!, ErrorCode.None, [1, 2])
   await node.tick()
   expect([produced.error(), log.highWatermark]).toEqual([ErrorCode.None, 1])
 })
 
-test('partitions whose replicas have everything are not looked at until they grow', async () => {
+test('partitions whose ISR is caught up are not checked until they grow', async () => {
   const { node } = await Play.start()
   await play.write()
   for (const replica of [2, 3]) await play.fetch(replica, 1)
@@ -197,20 +202,20 @@ test('partitions whose replicas have everything are not looked at until they gro
   await node.pass(LAG_MS / 2)
   expect(isrChanges.nextDeadlineMs()).toBe(Number.POSITIVE_INFINITY)
   await node.pass(100 * LAG_MS)
-  expect(await play.asked()).toEqual([])
+  expect(await play.proposals()).toEqual([])
   await play.write()
   expect(isrChanges.nextDeadlineMs()).toBeLessThanOrEqual(node.clock.nowMs() + LAG_MS / 2)
   await node.pass(LAG_MS / 2)
-  expect(await play.asked()).toEqual([])
+  expect(await play.proposals()).toEqual([])
 })
 
-test('producers whose records are on too few replicas are told so: before the append, and after it', async () => {
+test('producers get NOT_ENOUGH_REPLICAS before the append, and NOT_ENOUGH_REPLICAS_AFTER_APPEND after it', async () => {
   const { log, node } = await Play.start({ isr: [1, 2] }, 2)
   const append = (timeoutMs: number) => node.append(0, 't', 0, batchOf(['x']), -1, timeoutMs)
   const appended = append(200)
   while (log.durableOffset < 1) await node.tick()
   play.apply(partitionChange(1, 0, { isr: [1] }))
-  // Another replica may be in sync again before its time is up.
+  // Another replica may be in sync again before the request times out.
   expect([(await node.settle(appended)).error, log.endOffset]).toEqual([ErrorCode.NotEnoughReplicasAfterAppend, 1])
   expect([(await node.settle(append(200))).error, log.endOffset]).toEqual([ErrorCode.NotEnoughReplicas, 1])
   // Records of acks=1 are not committed either.
@@ -233,22 +238,22 @@ test('a retry of a batch that other replicas lack waits like the first', async (
   expect(errors).toEqual([ErrorCode.None, ErrorCode.None])
 })
 
-test('a partition with fewer replicas than must be in sync needs all that it has', async () => {
+test('a partition with fewer replicas than min.insync.replicas needs all that it has', async () => {
   const { log } = await Play.start({ replicas: [1], isr: [1] }, 2)
   expect((await play.write(-1)).error()).toBe(ErrorCode.None)
   play.apply(configRecord('t', 'min.insync.replicas', '3'))
   expect([(await play.write(-1)).error(), log.highWatermark]).toEqual([ErrorCode.None, 2])
 })
 
-test('replicas that are on their way to a partition count for min.insync.replicas once they have been in sync', async () => {
+test('replicas that a reassignment adds count for min.insync.replicas once they have been in the ISR', async () => {
   const { log } = await Play.start({ replicas: [1], isr: [1] }, 2)
   play.apply(partitionChange(1, 0, { replicas: [1, 2, 3], addingReplicas: [2, 3] }))
   expect((await play.write(-1)).error()).toBe(ErrorCode.None)
 
-  // Both have everything, and the controller ends the move with that. Its answer comes before the metadata.
+  // Both are caught up, so the controller completes the reassignment. Its response comes before the metadata.
   for (const id of [2, 3]) {
     const [change] = await play.fetch(id, 1)
-    play.answer(change!, ErrorCode.None, id === 2 ? [1, 2] : [1, 2, 3])
+    play.respond(change!, ErrorCode.None, id === 2 ? [1, 2] : [1, 2, 3])
   }
   play.apply(partitionChange(1, 0, { isr: [1, 2] }))
   play.apply(partitionChange(1, 0, { isr: [1, 2, 3], addingReplicas: [] }))
@@ -261,9 +266,9 @@ test('a new replica that leaves the ISR again may be eligible to lead, so nothin
   const { log } = await Play.start({ replicas: [1], isr: [1] }, 2)
   play.apply(partitionChange(1, 0, { replicas: [1, 2, 3], addingReplicas: [2, 3] }))
   const [joining] = await play.fetch(2, 0)
-  play.answer(joining!, ErrorCode.None, [1, 2])
+  play.respond(joining!, ErrorCode.None, [1, 2])
   // No metadata has come since the reassignment began.
-  play.answer({ ...joining!, partitionEpoch: 2 }, ErrorCode.None, [1])
+  play.respond({ ...joining!, partitionEpoch: 2 }, ErrorCode.None, [1])
   expect(log.partition.hasEnoughInSync).toBe(false)
   play.apply(partitionChange(1, 0, { isr: [1, 2] }))
   play.apply(partitionChange(1, 0, { isr: [1], eligibleLeaderReplicas: [2] }))

@@ -1,5 +1,5 @@
-// Random histories of a leader, two followers and a controller. Requests and answers are lost, late, and sent again; followers restart
-// with less than they had; metadata comes when it likes.
+// Random histories of a leader, two followers and a controller. Requests and responses are lost, late, and retried; followers restart
+// with less than they had; metadata is delayed.
 //
 // After each step every replica that the controller counts as in sync has everything that is committed.
 import { describe, expect, test } from 'vitest'
@@ -21,7 +21,7 @@ const FOLLOWERS = [2, 3]
 const LAG_MS = 1000
 const STEPS = 400
 
-/** The offsets of a log, without what it consists of. */
+/** A log's offsets and its partition, without segments or tail. */
 class Offsets extends LogProgress {
   readonly identity = { topicId: uuid(1), partition: 0 }
   readonly leaderEpochs = { latestStartOffset: 0 }
@@ -46,8 +46,8 @@ interface Follower {
   end: number
 }
 
-/** What goes wrong on purpose: the invariant must find it. */
-type Canary = 'none' | 'takes a lost answer for a refusal' | 'forgets the epochs of brokers'
+/** A bug that is injected on purpose, which the invariant must find. */
+type Canary = 'none' | 'takes a lost response for a rejection' | 'forgets the epochs of brokers'
 
 class History {
   readonly #random: (below: number) => number
@@ -58,14 +58,14 @@ class History {
   readonly #followers = new Map<number, Follower>()
   #nowMs = 0
   #epochs = 100
-  /** As the controller has it. */
+  /** The ISR as the controller has it. */
   #isrMembers = [LEADER]
   #partitionEpoch = 0
-  /** What is on its way to the leader: each comes in its order. */
+  /** The messages in flight to the leader. Each queue is delivered in order. */
   readonly #metadata: (() => void)[] = []
-  readonly #answers: IsrAnswer[] = []
+  readonly #responses: IsrAnswer[] = []
   readonly #fetches: { readonly replicaId: number; readonly replicaEpoch: number; readonly fetchOffset: number }[] = []
-  #asked: IsrChange | null = null
+  #proposal: IsrChange | null = null
   joins = 0
 
   constructor(seed: number, canary: Canary) {
@@ -79,7 +79,7 @@ class History {
       routes: { topicById: () => ({ partitions: [{ log }] }) } as unknown as Routes,
       lagMsMax: LAG_MS,
       alterIsr: (changes) => {
-        this.#asked = changes.at(-1)!
+        this.#proposal = changes.at(-1)!
       },
       wake: () => undefined,
     })
@@ -96,8 +96,8 @@ class History {
       () => this.#pass(this.#random(LAG_MS / 2)),
       () => this.#send(),
       () => this.#metadata.shift()?.(),
-      () => this.#answer(),
-      ...FOLLOWERS.flatMap((id) => [() => this.#ask(id), () => this.#ask(id), () => this.#receive(id)]),
+      () => this.#respond(),
+      ...FOLLOWERS.flatMap((id) => [() => this.#sendFetch(id), () => this.#sendFetch(id), () => this.#receive(id)]),
       () => this.#deliverFetch(),
       () => this.#deliverFetch(),
       () => {
@@ -126,13 +126,13 @@ class History {
 
   // --- followers ----------------------------------------------------------------------------------------------------
 
-  /** What it has is on its disk: it says so. */
-  #ask(replicaId: number): void {
+  /** Sends a follower's fetch at its durable log end. */
+  #sendFetch(replicaId: number): void {
     const { brokerEpoch, end } = this.#followers.get(replicaId)!
     this.#fetches.push({ replicaId, replicaEpoch: brokerEpoch, fetchOffset: end })
   }
 
-  /** What the leader had some time, as far as it got. */
+  /** Lets a follower copy a part of what the leader had at some time. */
   #receive(id: number): void {
     const follower = this.#followers.get(id)!
     follower.end += this.#random(this.#log.endOffset - follower.end + 1)
@@ -143,12 +143,12 @@ class History {
     const [fetch] = this.#fetches.splice(this.#random(this.#fetches.length), 1)
     if (fetch === undefined) return
     const replicaEpoch = this.#canary === 'forgets the epochs of brokers' ? -1 : fetch.replicaEpoch
-    const asked = { ...fetch, replicaEpoch, isFirstRead: true } as unknown as PartitionFetch
+    const request = { ...fetch, replicaEpoch, isFirstRead: true } as unknown as PartitionFetch
     const replicas = { isr: this.#isr, deletions: { onFetch: () => undefined } }
-    countReplica(this.#image, replicas as never, this.#log as unknown as PartitionLog, asked)
+    countReplica(this.#image, replicas as never, this.#log as unknown as PartitionLog, request)
   }
 
-  /** It comes back with what its disk has kept, and the controller takes it out of the ISR. */
+  /** Restarts a follower with what its disk has kept. The controller removes it from the ISR. */
   #restart(id: number): void {
     this.#register(id, this.#random(this.#followers.get(id)!.end + 1))
     if (this.#isrMembers.includes(id)) this.#commit(this.#isrMembers.filter((each) => each !== id))
@@ -177,15 +177,15 @@ class History {
     })
   }
 
-  /** The change is sent once more, unless the control thread knows that it is out of date. */
+  /** Retries the change, unless the control thread knows that it is out of date. */
   #send(): void {
-    const change = this.#asked
+    const change = this.#proposal
     if (change === null || this.#random(4) === 0) return
     const error = this.#judge(change)
     const isLost = this.#random(3) === 0
-    if (isLost && this.#canary !== 'takes a lost answer for a refusal') return
-    this.#asked = null
-    this.#answers.push({
+    if (isLost && this.#canary !== 'takes a lost response for a rejection') return
+    this.#proposal = null
+    this.#responses.push({
       change,
       error: isLost ? ErrorCode.IneligibleReplica : error,
       leaderEpoch: 0,
@@ -205,9 +205,9 @@ class History {
     return ErrorCode.None
   }
 
-  #answer(): void {
-    const answer = this.#answers.shift()
-    if (answer !== undefined) this.#isr.onAnswers([answer])
+  #respond(): void {
+    const response = this.#responses.shift()
+    if (response !== undefined) this.#isr.onAnswers([response])
   }
 }
 
@@ -223,7 +223,7 @@ function firstViolation(seeds: number, canary: Canary): string | null {
   return null
 }
 
-describe('whoever is in sync has everything that is committed', () => {
+describe('every replica in the ISR has everything that is committed', () => {
   test('in 500 histories, in which replicas join again and again', () => {
     expect(firstViolation(500, 'none')).toBe(null)
     const history = new History(1, 'none')
@@ -231,7 +231,7 @@ describe('whoever is in sync has everything that is committed', () => {
     expect(history.joins).toBeGreaterThan(0)
   })
 
-  test.each<Canary>(['takes a lost answer for a refusal', 'forgets the epochs of brokers'])(
+  test.each<Canary>(['takes a lost response for a rejection', 'forgets the epochs of brokers'])(
     'and not with a leader that %s',
     (canary) => expect(firstViolation(500, canary)).toMatch(/is in sync and ends at/),
   )

@@ -1,12 +1,12 @@
-// Who is in sync with a leader: histories of the machine, without a log or a clock.
+// A leader's decisions about its ISR: histories of the machine, without a log or a clock.
 import { describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import { type Circumstances, IsrTracker, type LedLog, verdictOf } from '../../src/replication/isr-tracker.ts'
+import { type IsrContext, IsrTracker, type LeaderLog, verdictOf } from '../../src/replication/isr-tracker.ts'
 
 const LAG_MS = 30_000
 
 /** This replica is 1, and leads. */
-class Play implements Circumstances, LedLog {
+class Play implements IsrContext, LeaderLog {
   nowMs = 1_000_000
   readonly lagMsMax = LAG_MS
   highWatermark = 0
@@ -28,7 +28,7 @@ class Play implements Circumstances, LedLog {
     return this.inSync.fetched(replica, brokerEpoch, offset, this.endOffset, this.nowMs)
   }
 
-  /** The replicas that are to be in sync; null if nothing is asked for. */
+  /** Returns the followers of the proposed ISR; null if nothing is proposed. */
   propose(): number[] | null {
     return this.inSync.propose(this, this)?.map(({ brokerId }) => brokerId) ?? null
   }
@@ -43,7 +43,7 @@ describe('a replica stays in sync', () => {
     const play = new Play([2], [2])
     for (let end = 0; play.nowMs < 1_000_000 + 5 * LAG_MS; end = play.endOffset) {
       play.endOffset += 10
-      // It asks for what came since its last fetch.
+      // It fetches the records that came since its last fetch.
       play.fetch(2, end)
       expect(play.propose()).toBe(null)
       play.nowMs += 500
@@ -66,7 +66,7 @@ describe('a replica stays in sync', () => {
 })
 
 describe('a replica leaves', () => {
-  test('if it gets less than comes for as long as it may lag', () => {
+  test('if it falls behind for replica.lag.time.max.ms', () => {
     const play = new Play([2, 3], [2, 3])
     let offset = 0
     const startMs = play.nowMs
@@ -82,7 +82,7 @@ describe('a replica leaves', () => {
     expect(play.nowMs - startMs).toBeGreaterThanOrEqual(LAG_MS)
   })
 
-  test('if it never fetches from a new leader; its time begins with the first look', () => {
+  test('if it never fetches from a new leader; its lag counts from the first check', () => {
     const play = new Play([2], [2])
     play.endOffset = 4
     expect(play.propose()).toBe(null)
@@ -107,7 +107,7 @@ describe('a replica joins', () => {
     ])
   })
 
-  test('not while its broker may join nothing', () => {
+  test('not while its broker is ineligible', () => {
     const play = new Play([2], [])
     play.barred.add(2)
     play.fetch(2, 0)
@@ -153,13 +153,13 @@ describe('a proposal', () => {
 
   test.each<[string, keyof typeof ErrorCode, string]>([
     ['holds', 'None', 'altered'],
-    ['was never carried out, by no try', 'IneligibleReplica', 'unaltered'],
-    ['may have been carried out by an earlier try', 'FencedLeaderEpoch', 'unknown'],
-    ['may have been carried out by an earlier try', 'InvalidUpdateVersion', 'unknown'],
-    ['may have been carried out by an earlier try', 'UnknownTopicId', 'unknown'],
-    ['was carried out, and another replica leads', 'NewLeaderElected', 'unknown'],
-    ['is unknown to a controller of the past', 'NotController', 'unjudged'],
-    ['was not looked at', 'StaleBrokerEpoch', 'unjudged'],
-    ['was not looked at', 'UnknownServerError', 'unjudged'],
+    ['was applied by no attempt', 'IneligibleReplica', 'unaltered'],
+    ['may have been applied by an earlier attempt', 'FencedLeaderEpoch', 'unknown'],
+    ['may have been applied by an earlier attempt', 'InvalidUpdateVersion', 'unknown'],
+    ['may have been applied by an earlier attempt', 'UnknownTopicId', 'unknown'],
+    ['was applied, and another replica leads', 'NewLeaderElected', 'unknown'],
+    ['is unknown to a deposed controller', 'NotController', 'unjudged'],
+    ['was not evaluated', 'StaleBrokerEpoch', 'unjudged'],
+    ['was not evaluated', 'UnknownServerError', 'unjudged'],
   ])('%s after %s', (_what, error, verdict) => expect(verdictOf(ErrorCode[error])).toBe(verdict))
 })

@@ -1,4 +1,4 @@
-// A broker on loopback whose every answer the test gives: `next` is what it was asked, `answer` is what it says.
+// A broker on loopback whose responses the test gives: `next` returns a fetch, and `respond` responds to it.
 import { once } from 'node:events'
 import { createServer, type Server, type Socket } from 'node:net'
 import { Frames } from '../../src/client/frames.ts'
@@ -25,7 +25,7 @@ import { rows } from '../kit/client.ts'
 
 const SIZE_BYTES = 4
 
-export interface PartitionAnswer {
+export interface PartitionResponse {
   readonly errorCode?: number
   readonly highWatermark?: number
   readonly logStartOffset?: number
@@ -33,8 +33,8 @@ export interface PartitionAnswer {
   readonly records?: Uint8Array
 }
 
-/** A fetch that waits for its answer. */
-export class Asked {
+/** A fetch that waits for its response. */
+export class ReceivedFetch {
   readonly request: FetchRequest
   readonly #send: (write: (writer: Writer) => void) => void
   readonly #version: number
@@ -49,7 +49,7 @@ export class Asked {
     return [this.request.sessionId, this.request.sessionEpoch]
   }
 
-  /** The partitions that it names. */
+  /** The partitions that it lists. */
   get partitions() {
     return rows(this.request.topics).flatMap(({ topicId, partitions }) =>
       rows(partitions).map(({ partition, currentLeaderEpoch, fetchOffset, lastFetchedEpoch, logStartOffset }) => {
@@ -62,15 +62,15 @@ export class Asked {
     return rows(this.request.forgottenTopicsData).map(({ topicId }) => topicId)
   }
 
-  /** `topicId`: of the one partition that there is something to say about. */
-  answer(sessionId: number, topicId?: string, answer: PartitionAnswer = {}, errorCode = 0): void {
+  /** `topicId` is the topic of the one partition in the response. */
+  respond(sessionId: number, topicId?: string, data: PartitionResponse = {}, errorCode = 0): void {
     const response = new FetchResponse()
     response.sessionId = sessionId
     response.errorCode = errorCode
     if (topicId !== undefined) {
       const topic = response.responses.add()
       topic.topicId = topicId
-      const { diverging, records = new Uint8Array(0), ...fields } = answer
+      const { diverging, records = new Uint8Array(0), ...fields } = data
       const partition = Object.assign(topic.partitions.add(), { highWatermark: 0, logStartOffset: 0, records }, fields)
       if (diverging !== undefined) Object.assign(partition.divergingEpoch, diverging)
     }
@@ -82,8 +82,8 @@ export class MockLeader {
   readonly port: number
   readonly #server: Server
   readonly #sockets = new Set<Socket>()
-  readonly #asked: Asked[] = []
-  readonly #waiting: ((asked: Asked) => void)[] = []
+  readonly #received: ReceivedFetch[] = []
+  readonly #waiting: ((received: ReceivedFetch) => void)[] = []
   /** Where its logs begin and end, for ListOffsets. */
   range = { startOffset: 0, endOffset: 0 }
   /** Connections that were opened. */
@@ -102,9 +102,9 @@ export class MockLeader {
   }
 
   /** The next fetch, which may have come already. */
-  next(): Promise<Asked> {
-    const asked = this.#asked.shift()
-    return asked !== undefined ? Promise.resolve(asked) : new Promise((resolve) => this.#waiting.push(resolve))
+  next(): Promise<ReceivedFetch> {
+    const received = this.#received.shift()
+    return received !== undefined ? Promise.resolve(received) : new Promise((resolve) => this.#waiting.push(resolve))
   }
 
   disconnect(): void {
@@ -154,19 +154,19 @@ export class MockLeader {
       send((writer) => writeApiVersionsResponse(writer, version, response))
     } else if (apiKey === listOffsetsApi.key) {
       const { topics } = readListOffsetsRequest(reader, version)
-      const answers = topics.map(({ name, partitions }) => ({
+      const results = topics.map(({ name, partitions }) => ({
         name,
         partitions: partitions.map(({ partitionIndex, timestamp }) => {
           const offset = timestamp === -1 ? this.range.endOffset : this.range.startOffset
           return { partitionIndex, errorCode: 0, timestamp: -1, offset, leaderEpoch: 0 }
         }),
       }))
-      send((writer) => writeListOffsetsResponse(writer, version, { throttleTimeMs: 0, topics: answers }))
+      send((writer) => writeListOffsetsResponse(writer, version, { throttleTimeMs: 0, topics: results }))
     } else {
-      const asked = new Asked(readFetchRequest(reader, version, new FetchRequest()), version, send)
+      const received = new ReceivedFetch(readFetchRequest(reader, version, new FetchRequest()), version, send)
       const waiting = this.#waiting.shift()
-      if (waiting === undefined) this.#asked.push(asked)
-      else waiting(asked)
+      if (waiting === undefined) this.#received.push(received)
+      else waiting(received)
     }
   }
 }

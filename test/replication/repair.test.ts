@@ -1,4 +1,4 @@
-// The disk changes stored records of one replica: the other one gives them back. The test is the controller of both brokers.
+// The disk corrupts one replica's records, and the other replica repairs them. The test is the controller of both brokers.
 import { existsSync, readFileSync, statSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -19,7 +19,7 @@ beforeAll(async () => {
 })
 afterAll(() => Promise.all([one.close(), two.close()]))
 
-/** Its first segment is whole and sealed on both brokers. */
+/** Its first segment is intact and sealed on both brokers. */
 async function written() {
   const { topic, near, change } = await one.partition({}, 'os')
   const configs: [string, string][] = [
@@ -37,7 +37,7 @@ async function written() {
   return { topic, near, change, values, ofLeader: `${ofLeader}.log`, ofFollower: `${ofFollower}.log` }
 }
 
-/** As a disk does it: the file's time stays. `isNoted`: it does not, so that the segment's checksums count no more. */
+/** Corrupts the file as a disk does, keeping its modification time. With `isNoted` the time changes, which invalidates the checksums. */
 function damage(path: string, from: number, to: number, isNoted: boolean): Buffer {
   const whole = readFileSync(path)
   const changed = Buffer.from(whole)
@@ -58,7 +58,7 @@ test.each([
   const path = paths[which]
   const whole = damage(path, from, to, isNoted)
   await until(() => readFileSync(path).equals(whole))
-  // The leader serves the segment again when the bytes are synced, too.
+  // The leader serves the segment again when the bytes are fsynced, too.
   await until(async () => (await fetch(near, topic, 0, 0)).errorCode === ErrorCode.None)
   const { bytes } = await fetch(near, topic, 0, 0)
   expect(recordsIn(bytes)[0]!.value).toBe(values[0])

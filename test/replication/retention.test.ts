@@ -40,7 +40,7 @@ async function write(client: Client, topic: string, count: number): Promise<void
 
 const startOf = async (client: Client, topic: string) => (await offsetAt(client, topic, 0, EARLIEST)).offset
 
-test('the leader keeps what a group has not read that another broker coordinates', async () => {
+test('the leader holds unread records for a group that another broker coordinates', async () => {
   const there = { leader: 2, replicas: [2], isr: [2], directories: [uuid(2002)] }
   await one.partition(there, 'durable', OFFSETS_TOPIC)
   const { near, topic } = await smallTopic([1, 2], ['millrace.retention.hold.groups', 'slow'])
@@ -52,7 +52,7 @@ test('the leader keeps what a group has not read that another broker coordinates
   await until(async () => (await startOf(near, topic)) === 4)
 })
 
-test('a follower begins where its leader does, also one that comes when the first records are gone', async () => {
+test('a follower takes the log start of its leader, even if it joins after records were deleted', async () => {
   const { near, topic, change } = await smallTopic([1])
   await write(near, topic, 6)
   await until(async () => (await startOf(near, topic)) === 5)
@@ -61,7 +61,7 @@ test('a follower begins where its leader does, also one that comes when the firs
   await change({ isr: [1, 2] })
   await write(near, topic, 3)
   await until(async () => (await startOf(near, topic)) === 8)
-  // That is answered when the follower has it, too. From here on nothing is deleted any more.
+  // The request completes when the follower has it too. From here on nothing more is deleted.
   await deleteRecords(near, topic, [[0, 8]])
   await one.apply(configRecord(topic, 'retention.bytes', '-1'))
   await change({ leader: 2 })

@@ -31,17 +31,17 @@ async function write(count: number): Promise<void> {
   }
 }
 
-/** The bytes that broker 2 gets from `offset` on, though it allows for so many only. */
+/** Returns the bytes that broker 2 gets from `offset` on, with a fetch limit that may be smaller. */
 async function fetch(offset: number, bytesMax: number): Promise<number> {
   const { fetches, routes } = node.shards[0]!
   const part = await node.settle(
     new Promise<FetchPart>((resolve) => {
       const call = { takesZstd: true, replicaId: 2, request: { replicaState: { replicaEpoch: 12 } }, onRead: resolve }
-      const asked = new FetchPart(call as unknown as FetchCall)
-      asked.route = routes.topicByName('t')!.partitions[0]!
-      asked.fetchOffset = offset
-      asked.readerKind = LOG_END
-      fetches.read(asked, bytesMax)
+      const request = new FetchPart(call as unknown as FetchCall)
+      request.route = routes.topicByName('t')!.partitions[0]!
+      request.fetchOffset = offset
+      request.readerKind = LOG_END
+      fetches.read(request, bytesMax)
     }),
   )
   const { byteLength, error } = part
@@ -50,7 +50,7 @@ async function fetch(offset: number, bytesMax: number): Promise<number> {
   return byteLength
 }
 
-test('a follower that stands still takes no memory, and is served from files when it comes back, a whole batch at least', async () => {
+test('a stalled follower takes no memory, and is served from files when it returns, at least a whole batch', async () => {
   const records = [
     ...[1, 2].map((id) => brokerRecord(id)),
     topicRecord('t', 1),

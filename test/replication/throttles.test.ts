@@ -1,4 +1,4 @@
-// Operators hold back the copying of partitions that move. The test is the controller of both brokers.
+// Replication throttles during a reassignment. The test is the controller of both brokers.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { RateLimit } from '../../src/replication/rate-limit.ts'
@@ -39,8 +39,8 @@ const hasCaughtUp = ({ topicId }: { topicId: string }) =>
   one.isrChanges.some((change) => change.topicId === topicId && change.members.length === 2)
 
 test.each([
-  ['the leader gives', 'leader', 1, '0:1'],
-  ['the follower takes', 'follower', 2, '*'],
+  ['the leader sends', 'leader', 1, '0:1'],
+  ['the follower fetches', 'follower', 2, '*'],
 ] as const)('%s little to a throttled replica, until it is in sync', async (_, side, broker, replicas) => {
   const [throttled, free] = [await written(), await written()]
   await one.apply(
@@ -61,7 +61,7 @@ test.each([
   await one.apply(rate(broker, side, null))
 })
 
-test('bytes that pass too early are waited for, and a pause gives nothing in advance', () => {
+test('bytes beyond the rate cause a wait, and idle time earns no credit', () => {
   const limit = new RateLimit()
   limit.begin(5000, 0)
   expect(limit.waitMs(5000, 1000, 0)).toBe(0)

@@ -1,4 +1,4 @@
-// Two brokers of ours follow each other over real sockets. The test is their controller.
+// Two millrace brokers follow each other over real sockets. The test is their controller.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { batchOf, recordsIn } from '../kit/batches.ts'
@@ -50,7 +50,7 @@ test('a batch that no block of memory can hold is followed, too', async () => {
   expect(produced.map(({ errorCode }) => errorCode)).toEqual(Array(8).fill(ErrorCode.None))
 })
 
-test('partitions of which nothing is new are not read while others are busy', async () => {
+test('idle partitions are not read while others are busy', async () => {
   const directories = [1, 2].map(directoryOf)
   const idle = Array.from({ length: 200 }, (_, partition) =>
     partitionRecord(IDLE_TOPIC, partition, { replicas: [1, 2], isr: [1, 2], directories }),

@@ -32,7 +32,7 @@ export interface TestPartition {
   readonly topicId: string
   /** A client whose connection is with the other shard. */
   readonly far: Client
-  /** Clients whose connections are with the partition's shard. Of one connection all answers come in order. */
+  /** Clients whose connections are with the partition's shard. A connection's responses come in order. */
   readonly near: Client
   readonly spare: Client
   change(change: Partial<PartitionChangeRecord>): Promise<void>
@@ -48,11 +48,11 @@ export class TwoShards {
   readonly #image = new MetadataImage()
   readonly #routes = new Routes(SHARDS)
   readonly #listening: number[] = []
-  /** What the shards have asked the controller for. */
+  /** The ISR changes that the shards have proposed. */
   readonly isrChanges: IsrChange[] = []
   #topicCount = 0
   #counters!: TotalCounters
-  /** What ended a shard. */
+  /** The error that stopped a shard. */
   failure: Error | null = null
 
   static start(...overrides: string[]): Promise<TwoShards> {
@@ -154,7 +154,7 @@ export class TwoShards {
     await Promise.all([isKnown, ...this.#others.map((other) => other.apply(...records))])
   }
 
-  /** The two are one cluster from now on, and find each other. What is applied here, the other one hears too. */
+  /** Joins two brokers into one cluster: they find each other, and metadata that is applied here reaches the other too. */
   async join(other: TwoShards): Promise<void> {
     this.#others.push(other)
     for (const each of [this, other]) {

@@ -1,4 +1,4 @@
-// Who asks for the end of a log, and how long it waits for the sync that is under way.
+// How long a request for the end of a log waits for the fsync in flight.
 import { expect, test } from 'vitest'
 import { LIMITS } from '../../src/config/limits.ts'
 import { GrowthWatchers } from '../../src/log/growth-watchers.ts'
@@ -30,7 +30,7 @@ function world(highWatermark: number) {
     log,
     commits,
     told,
-    ask: (offset?: number) => {
+    waitForEnd: (offset?: number) => {
       const wait = commits.committed(log as unknown as PartitionLog, offset)
       wait?.then(() => told.push(`over at ${log.highWatermark}`))
       return wait
@@ -48,22 +48,22 @@ function world(highWatermark: number) {
   }
 }
 
-test('with all committed nobody waits, and nothing is made', () => {
-  const { ask, told, log } = world(10)
-  expect([ask(), ask(4), told, log.waits.consumers.isEmpty]).toEqual([null, null, [], true])
+test('nothing waits, and no promise is created, when everything is committed', () => {
+  const { waitForEnd, told, log } = world(10)
+  expect([waitForEnd(), waitForEnd(4), told, log.waits.consumers.isEmpty]).toEqual([null, null, [], true])
 })
 
-test('nobody waits for other replicas, and who waits is let go when they come to decide', async () => {
-  const { ask, told, log, commit } = world(7)
-  ask()
+test('no request waits for other replicas, and a wait ends when they come to decide the high watermark', async () => {
+  const { waitForEnd, told, log, commit } = world(7)
+  waitForEnd()
   log.partition.isAlone = false
   await commit(7)
-  expect([told, ask()]).toEqual([['sync', 'tick', 'over at 7'], null])
+  expect([told, waitForEnd()]).toEqual([['sync', 'tick', 'over at 7'], null])
 })
 
-test('a wait has the sync begin, and ends with the end as it was, though more comes', async () => {
-  const { ask, told, log, commits, commit } = world(7)
-  ask()
+test('a wait starts the fsync, and ends at the original log end although more is appended', async () => {
+  const { waitForEnd, told, log, commits, commit } = world(7)
+  waitForEnd()
   expect(told.splice(0)).toEqual(['sync', 'tick'])
   log.endOffset = 20
   await commit(9)
@@ -73,9 +73,9 @@ test('a wait has the sync begin, and ends with the end as it was, though more co
   expect([log.waits.consumers.isEmpty, commits.nextDeadlineMs()]).toEqual([true, Number.POSITIVE_INFINITY])
 })
 
-test('a disk that syncs nothing is not waited for long', async () => {
-  const { ask, told, log, commits, pass } = world(7)
-  ask()
+test('a wait for a disk that fsyncs nothing times out', async () => {
+  const { waitForEnd, told, log, commits, pass } = world(7)
+  waitForEnd()
   told.length = 0
   expect(commits.nextDeadlineMs()).toBe(5000 + LIMITS.commitWaitMsMax)
   await pass(LIMITS.commitWaitMsMax - 1)
@@ -84,10 +84,10 @@ test('a disk that syncs nothing is not waited for long', async () => {
   expect([told, log.waits.consumers.isEmpty]).toEqual([['over at 7'], true])
 })
 
-test('a log that is closed, or cut, meanwhile is not waited for', async () => {
+test('a log that is closed or truncated meanwhile is not waited for', async () => {
   for (const end of [{ isClosed: true }, { endOffset: 7 }]) {
-    const { ask, told, log, commit } = world(7)
-    ask()
+    const { waitForEnd, told, log, commit } = world(7)
+    waitForEnd()
     told.length = 0
     Object.assign(log, end)
     await commit(7)
@@ -99,7 +99,7 @@ test.each([
   ['syncs', false, [2, 1, 1]],
   ['is stuck', true, [1, 0, -1]],
 ])(
-  'of a disk that %s, the end, the newest record and one by its time are what is committed',
+  'with a disk that %s, ListOffsets returns only committed offsets: latest, max timestamp and by time',
   async (_, isStuck, expected) => {
     const records = [topicRecord('t', 1), partitionRecord(1, 0)]
     const node = new SmallNode(new FakeDisk(), 1, 1, 16 << 20, { offset: 10, epoch: 1, records })
@@ -112,8 +112,8 @@ test.each([
     await node.tick()
     const { queries, routes } = node.shards[0]!
     const route = routes.topicByName('t')!.partitions[0]!
-    const answers = [LATEST, MAX_TIMESTAMP, 1500].map((timestamp) => queries.offsetFor(route, timestamp, -1))
-    const offsets = (await node.settle(Promise.all(answers))).map(({ offset }) => offset)
+    const results = [LATEST, MAX_TIMESTAMP, 1500].map((timestamp) => queries.offsetFor(route, timestamp, -1))
+    const offsets = (await node.settle(Promise.all(results))).map(({ offset }) => offset)
     expect(offsets).toEqual(expected)
     node.isDiskStuck = false
     expect((await node.settle(sent)).baseOffset).toBe(1)

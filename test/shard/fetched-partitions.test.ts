@@ -21,8 +21,8 @@ const route = { handle: 1, partition: 0, topic: { image: { name: 'orders', topic
 function partitionsOf() {
   const partitions = new FetchedPartitions({
     bytesMax: 1000,
-    pauseMsMax: 1000,
-    heldMs: () => 0,
+    backoffMsMax: 1000,
+    throttleMs: () => 0,
     hasRoom: () => true,
     nowMs: () => 0,
     wake: () => undefined,
@@ -32,30 +32,30 @@ function partitionsOf() {
     partitions.add(followed)
     return followed
   }
-  /** The next request: the partitions that it names, and those that it takes out of the session. */
-  const ask = (isNew = false) => {
+  /** The next request: the partitions that it lists, and those that it removes from the session. */
+  const nextRequest = (isNew = false) => {
     const request = new FetchRequest()
     partitions.fill(request, isNew)
     partitions.onSent(isNew)
     return [request.topics.count, request.forgottenTopicsData.count]
   }
-  return { partitions, follow, ask }
+  return { partitions, follow, nextRequest }
 }
 
-test('a partition that another broker leads is taken out of the session once', () => {
-  const { partitions, follow, ask } = partitionsOf()
+test('a partition that another broker leads is removed from the session once', () => {
+  const { partitions, follow, nextRequest } = partitionsOf()
   const followed = follow()
-  expect(ask(true)).toEqual([1, 0])
+  expect(nextRequest(true)).toEqual([1, 0])
   partitions.remove(followed)
-  expect(ask()).toEqual([0, 1])
-  expect(ask()).toEqual([0, 0])
+  expect(nextRequest()).toEqual([0, 1])
+  expect(nextRequest()).toEqual([0, 0])
 })
 
 test('a partition whose leadership went away and came back between two requests stays in the session', () => {
-  const { partitions, follow, ask } = partitionsOf()
+  const { partitions, follow, nextRequest } = partitionsOf()
   const followed = follow()
-  ask(true)
+  nextRequest(true)
   partitions.remove(followed)
   follow()
-  expect(ask()).toEqual([1, 0])
+  expect(nextRequest()).toEqual([1, 0])
 })

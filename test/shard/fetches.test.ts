@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import type { FetchCall } from '../../src/api/01-fetch.ts'
 import { Fetches, type FetchesOptions } from '../../src/shard/fetch/fetches.ts'
 
-test('a fetch that finds no memory for its answer tries once a tick: else no memory could become free', () => {
+test('a fetch without memory for its response retries once a tick, so that memory can become free', () => {
   const fetches = new Fetches({ shardIndex: 0 } as FetchesOptions)
   let tries = 0
   const call = {

@@ -409,7 +409,7 @@ export class SmallNode {
     if (offset < 0) return -1
     arena.bytes.set(batches, offset)
     const block = arena.blockOf(offset)
-    const error = this.shards[shard]!.trustedRuns.append(log, offset, batches.length, block)
+    const error = this.shards[shard]!.followerAppends.append(log, offset, batches.length, block)
     arena.release(block)
     return error
   }

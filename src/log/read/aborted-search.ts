@@ -11,7 +11,7 @@ import type { Segment } from '../segment/segment.ts'
 import type { StableRead } from './commit-limit.ts'
 
 /** The most aborted transactions that one response lists, unless more were open at once. */
-export const ABORTED_IN_ANSWER_MAX = 1024
+export const ABORTED_PER_RESPONSE_MAX = 1024
 
 type AbortedBySegment = ReadonlyMap<Segment, readonly AbortedTransaction[]>
 
@@ -75,7 +75,7 @@ export class AbortedSearch implements StableRead {
   }
 
   #take(transaction: AbortedTransaction, offset: number): void {
-    const isFull = this.found.length >= ABORTED_IN_ANSWER_MAX && transaction.firstOffset > offset
+    const isFull = this.found.length >= ABORTED_PER_RESPONSE_MAX && transaction.firstOffset > offset
     if (isFull) this.limit = transaction.firstOffset
     else if (this.found === NONE_ABORTED) this.found = [transaction]
     else (this.found as AbortedTransaction[]).push(transaction)

@@ -27,12 +27,12 @@ export interface StableRead {
   readonly found: readonly AbortedTransaction[]
 }
 
-export const isFollowers = (kind: FetchIsolation) => kind === LOG_END || kind === LOG_END_PROMPT
+export const isFollowerFetch = (kind: FetchIsolation) => kind === LOG_END || kind === LOG_END_PROMPT
 
 /** Returns the offset before which the reader may read everything. */
 export function limitOf(log: PartitionLog, kind: FetchIsolation | StableRead): number {
   if (typeof kind === 'object') return kind.limit
-  if (isFollowers(kind)) return log.endOffset
+  if (isFollowerFetch(kind)) return log.endOffset
   return kind === TXN_COMMITTED ? log.lastStableOffset : log.highWatermark
 }
 

@@ -42,22 +42,26 @@ export class LogRecords {
   }
 
   /** Replays whole batches. Throws if one is corrupt, or cannot be decompressed. */
-  add(run: Uint8Array<ArrayBuffer>): void {
-    const view = new DataView(run.buffer, run.byteOffset, run.byteLength)
-    for (let at = 0; at < run.length; at += batchBytes(view, at)) this.#addBatch(run, view, at)
+  add(bytes: Uint8Array<ArrayBuffer>): void {
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+    for (let at = 0; at < bytes.length; at += batchBytes(view, at)) this.#addBatch(bytes, view, at)
   }
 
-  #addBatch(run: Uint8Array<ArrayBuffer>, view: DataView, at: number): void {
+  #addBatch(bytes: Uint8Array<ArrayBuffer>, view: DataView, at: number): void {
     const length = batchBytes(view, at)
-    if (!isBatchIntactAt(run, view, at, length, this.#crc32c))
+    if (!isBatchIntactAt(bytes, view, at, length, this.#crc32c))
       throw new Error(`the batch at offset ${batchBaseOffset(view, at)} is corrupt`)
     if (batchIsControl(view, at)) {
-      const marker = readMarker(run, view, at)
+      const marker = readMarker(bytes, view, at)
       if (marker !== null) this.#reader.replayEnd(batchProducerId(view, at), marker.isCommit)
-    } else if (batchCompression(view, at) === 0) this.#addRecords(run, view, at)
+    } else if (batchCompression(view, at) === 0) this.#addRecords(bytes, view, at)
     else {
-      const opened = decompressedBatch(run.subarray(at, at + length), DECOMPRESSED_BYTES_MAX)
-      this.#addRecords(opened, new DataView(opened.buffer, opened.byteOffset, opened.byteLength), 0)
+      const decompressed = decompressedBatch(bytes.subarray(at, at + length), DECOMPRESSED_BYTES_MAX)
+      this.#addRecords(
+        decompressed,
+        new DataView(decompressed.buffer, decompressed.byteOffset, decompressed.byteLength),
+        0,
+      )
     }
   }
 

@@ -18,8 +18,8 @@ const ROWS_MAX = 1024
 const LOCATE_BYTES = 4096
 
 /** The requested bytes are corrupt on disk. */
-export class DamagedSegmentError extends Error {
-  override name = 'DamagedSegmentError'
+export class CorruptSegmentError extends Error {
+  override name = 'CorruptSegmentError'
 }
 
 export class LogReader {
@@ -78,12 +78,12 @@ export class LogReader {
     const limit = limitOf(log, kind)
     const readableBytes = fileLimitOf(log, segment, limit)
     if (file === null || position < 0 || position >= readableBytes || !this.#files.mayHold(segment)) return false
-    const end = endOfAnswer(offsets, readableBytes, position, 0, bytesMax)
+    const end = endOfResponse(offsets, readableBytes, position, 0, bytesMax)
     // The first batch is longer than `bytesMax`: its header says how long.
     if (end === position || !this.#tables.begin(1, abortedMax(kind))) return false
     this.#tables.addFile(file.descriptor, this.#files.holderOf(segment), position, end - position)
-    this.#tables.hasMore = end < readableBytes || hasMoreBehind(log, segment, limit)
-    if (abortedMax(kind) > 0) addAborted(this.#tables, kind, offsetBehind(log, segment, offsets, end))
+    this.#tables.hasMore = end < readableBytes || hasMoreAfter(log, segment, limit)
+    if (abortedMax(kind) > 0) addAborted(this.#tables, kind, offsetAfter(log, segment, offsets, end))
     this.#tables.end()
     return true
   }
@@ -91,7 +91,7 @@ export class LogReader {
   /**
    * As `readMemory`, from a segment file; the response ends on a batch boundary that the index knows. `onTable` is called while the table
    * is the open one. Also resolves to false if the log was closed meanwhile, or if slow readers hold too many files. Rejects with a
-   * DamagedSegmentError if the batch at `offset` is corrupt.
+   * CorruptSegmentError if the batch at `offset` is corrupt.
    */
   async readFile(
     log: PartitionLog,
@@ -122,12 +122,12 @@ export class LogReader {
         if (log.isClosed) return false
         if (first !== null) {
           if (first.position >= readableBytes) return false
-          const answerEnd = endOfAnswer(offsets, readableBytes, first.position, first.length, bytesMax)
-          const end = endBeforeDamage(segment, offsets, first, answerEnd)
+          const responseEnd = endOfResponse(offsets, readableBytes, first.position, first.length, bytesMax)
+          const end = endBeforeCorruption(segment, offsets, first, responseEnd)
           if (!this.#tables.begin(1, abortedMax(kind))) return false
           this.#tables.addFile(file.descriptor, holder, first.position, end - first.position)
-          this.#tables.hasMore = end < readableBytes || hasMoreBehind(log, segment, limit)
-          if (abortedMax(kind) > 0) addAborted(this.#tables, kind, offsetBehind(log, segment, offsets, end))
+          this.#tables.hasMore = end < readableBytes || hasMoreAfter(log, segment, limit)
+          if (abortedMax(kind) > 0) addAborted(this.#tables, kind, offsetAfter(log, segment, offsets, end))
           this.#tables.end()
           onTable(this.#tables)
           return true
@@ -164,7 +164,7 @@ export class LogReader {
     for await (const header of batchHeaders(file, start, segment.drainedBytes, LOCATE_BYTES)) {
       if (header.lastOffset >= offset) return header
     }
-    if (segment.damages !== null) throw new DamagedSegmentError(segment.path)
+    if (segment.damages !== null) throw new CorruptSegmentError(segment.path)
     return null
   }
 }
@@ -182,21 +182,21 @@ function addAborted(tables: SliceTables, kind: FetchIsolation | StableRead, endO
 }
 
 /** Returns an offset beyond all batches before `position` of the segment's file, as close as the index allows. */
-function offsetBehind({ segments }: PartitionLog, segment: Segment, offsets: OffsetIndex, position: number): number {
-  const indexed = segment.baseOffset + offsets.offsetBehind(position)
+function offsetAfter({ segments }: PartitionLog, segment: Segment, offsets: OffsetIndex, position: number): number {
+  const indexed = segment.baseOffset + offsets.offsetAfter(position)
   if (Number.isFinite(indexed)) return indexed
   return segments.find(({ baseOffset }) => baseOffset > segment.baseOffset)?.baseOffset ?? Number.POSITIVE_INFINITY
 }
 
 /** Whether some records before `limit` come after this segment's file. */
-function hasMoreBehind(log: PartitionLog, segment: Segment, limit: number): boolean {
+function hasMoreAfter(log: PartitionLog, segment: Segment, limit: number): boolean {
   const { active, tail } = log
   if (segment !== active) return log.segmentOf(limit - 1).baseOffset > segment.baseOffset
   return tail !== null && tail.count > 0 && tail.at(0).nextOffset <= limit
 }
 
 /** Returns where a response must end to leave out all bytes that are known to be corrupt. */
-function endBeforeDamage(
+function endBeforeCorruption(
   segment: Segment,
   offsets: OffsetIndex,
   first: { position: number; length: number },
@@ -205,13 +205,13 @@ function endBeforeDamage(
   const firstEnd = first.position + first.length
   for (const { from, to } of segment.damages ?? []) {
     if (to <= first.position || from >= end) continue
-    if (from < firstEnd) throw new DamagedSegmentError(segment.path)
+    if (from < firstEnd) throw new CorruptSegmentError(segment.path)
     return Math.max(firstEnd, offsets.floorBoundary(from))
   }
   return end
 }
 
-function endOfAnswer(
+function endOfResponse(
   offsets: OffsetIndex,
   readableBytes: number,
   position: number,

@@ -22,7 +22,7 @@ export interface RecordSearch {
   readonly timestamp: number
   readonly from: number
   /** The limit on the batch's size after decompression. */
-  readonly openedBytesMax: number
+  readonly decompressedBytesMax: number
 }
 
 /** Whether the search must decompress the batch. Under LogAppendTime every record has the batch's timestamp. */
@@ -32,13 +32,13 @@ export function isSearchLong({ batch }: RecordSearch): boolean {
 }
 
 /** Returns null if there is no such record. Throws if the batch cannot be decompressed. */
-export function findRecord({ batch, timestamp, from, openedBytesMax }: RecordSearch): TimedOffset | null {
+export function findRecord({ batch, timestamp, from, decompressedBytesMax }: RecordSearch): TimedOffset | null {
   const header = viewOf(batch)
   const baseOffset = batchBaseOffset(header, 0)
   if ((batchAttributes(header, 0) & LOG_APPEND_TIME) !== 0) {
     return { offset: Math.max(baseOffset, from), timestamp: batchMaxTimestamp(header, 0) }
   }
-  const bytes = batchCompression(header, 0) === Codec.None ? batch : decompressedBatch(batch, openedBytesMax)
+  const bytes = batchCompression(header, 0) === Codec.None ? batch : decompressedBatch(batch, decompressedBytesMax)
   const baseTimestamp = batchBaseTimestamp(header, 0)
   const cursor = new RecordCursor()
   cursor.reset(bytes, viewOf(bytes), 0, bytes.length)

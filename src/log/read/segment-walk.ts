@@ -69,18 +69,19 @@ export async function walkSegments(options: WalkOptions, walked: Walked, bases: 
   const { disk, identity } = options
   const { segments } = walked
   const first = segments.at(-1)?.baseOffset === bases[0] ? segments.length - 1 : segments.length
-  let isWhole = true
+  let isIntact = true
   for (const [i, base] of bases.entries()) {
-    const isUnderWay = segments.at(-1)?.baseOffset === base
-    if (isWhole && !isUnderWay && canBegin(options, walked, base)) await beginSegment(disk, identity, segments, base)
-    if (isWhole && segments.at(-1)?.baseOffset === base) {
-      isWhole = await walkSegment(options, walked, segments.at(-1)!, endOf(options, bases[i + 1]))
+    const isPartlyKnown = segments.at(-1)?.baseOffset === base
+    if (isIntact && !isPartlyKnown && canBegin(options, walked, base))
+      await beginSegment(disk, identity, segments, base)
+    if (isIntact && segments.at(-1)?.baseOffset === base) {
+      isIntact = await walkSegment(options, walked, segments.at(-1)!, endOf(options, bases[i + 1]))
       // The segment began after a gap, and has lost all its batches.
-      if (options.isSparse === true && base > walked.endOffset) isWhole = false
+      if (options.isSparse === true && base > walked.endOffset) isIntact = false
       continue
     }
     // Segments after the first bad batch or gap are removed.
-    isWhole = false
+    isIntact = false
     checkEnd(options, walked, segmentPath(identity.directory, base, 'log'))
     await removeSegmentFiles(disk, identity.directory, base)
   }

@@ -89,8 +89,8 @@ export class TimeLookup {
       if (indexes === null || segment.isGone) continue
       const { baseOffset, largestTimestamp, largestTimestampOffset } = segment
       const isKnown = baseOffset >= log.logStartOffset && baseOffset + largestTimestampOffset < end
-      const ofSegment = isKnown ? largestTimestamp : await this.#largestBefore(log, end, segment, indexes)
-      largest = Math.max(largest, ofSegment)
+      const segmentLargest = isKnown ? largestTimestamp : await this.#largestBefore(log, end, segment, indexes)
+      largest = Math.max(largest, segmentLargest)
     }
     return largest < 0 ? null : this.#find(log, largest)
   }
@@ -184,7 +184,7 @@ export class TimeLookup {
   }
 
   async #findInBatch(log: PartitionLog, batch: Uint8Array, timestamp: number): Promise<TimedOffset | null> {
-    const search = { batch, timestamp, from: log.logStartOffset, openedBytesMax: LIMITS.openedBatchBytesMax }
+    const search = { batch, timestamp, from: log.logStartOffset, decompressedBytesMax: LIMITS.openedBatchBytesMax }
     if (!isSearchLong(search)) return findRecord(search)
     try {
       return await this.#search(search)

@@ -76,7 +76,7 @@ export function reopenAborted(disk: Disk, segment: Segment, endOffset: number): 
     const aborted = stored.filter(({ lastOffset }) => lastOffset < endOffset)
     segment.aborted = aborted.length === 0 ? NONE_ABORTED : aborted
     segment.storedAbortedEntries = aborted.length
-    if (aborted.length < stored.length || aborted.length === 0) await cutAborted(disk, segment)
+    if (aborted.length < stored.length || aborted.length === 0) await truncateAborted(disk, segment)
     return true
   })
 }
@@ -86,11 +86,11 @@ export function dropAborted(disk: Disk, segment: Segment): Promise<void> {
   return inTurn(segment, () => {
     segment.aborted = NONE_ABORTED
     segment.storedAbortedEntries = 0
-    return cutAborted(disk, segment)
+    return truncateAborted(disk, segment)
   })
 }
 
-async function cutAborted(disk: Disk, segment: Segment): Promise<void> {
+async function truncateAborted(disk: Disk, segment: Segment): Promise<void> {
   const path = segment.indexPath('txnindex')
   const file = await disk.open(path, 'write')
   try {

@@ -81,7 +81,7 @@ export class OffsetIndex {
   }
 
   /** An offset beyond all batches before `position`; Infinity if no batch from there on is indexed. */
-  offsetBehind(position: number): number {
+  offsetAfter(position: number): number {
     const index = this.#lastAtMost(position - 1, 1) + 1
     return index < this.#count ? this.#entries[index * 2]! : Number.POSITIVE_INFINITY
   }

@@ -34,10 +34,10 @@ export function decodeProducerSnapshot(bytes: Uint8Array, path: string, crc32c: 
   if (bytes.length < HEADER_BYTES) throw new Error(`${path}: ${bytes.length} bytes are too few for a producer snapshot`)
   if (view.getInt16(0) !== VERSION) throw new Error(`${path}: version ${view.getInt16(0)} is not ${VERSION}`)
   const count = view.getInt32(CRC_FROM)
-  const isWhole =
+  const isIntact =
     bytes.length === HEADER_BYTES + count * PRODUCER_BYTES &&
     crc32c(bytes, CRC_FROM, bytes.length - CRC_FROM, 0) === view.getUint32(2)
-  if (!isWhole) throw new Error(`${path}: the producer snapshot is corrupt`)
+  if (!isIntact) throw new Error(`${path}: the producer snapshot is corrupt`)
   return Array.from({ length: count }, (_, i) => {
     const at = HEADER_BYTES + i * PRODUCER_BYTES
     return {

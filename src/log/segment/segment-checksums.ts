@@ -75,13 +75,13 @@ export function decodeChecksums(bytes: Uint8Array, crc32c: Crc32c): SegmentCheck
   if (bytes.length < HEADER_BYTES) return null
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   const segmentBytes = getInt64Little(view, 16)
-  const isWhole =
+  const isIntact =
     view.getUint32(0, true) === MAGIC &&
     view.getUint32(8, true) === VERSION &&
     view.getUint32(12, true) === BLOCK_BYTES &&
     bytes.length === checksumsBytes(segmentBytes) &&
     view.getUint32(4, true) === crc32c(bytes, CRC_FROM, bytes.length - CRC_FROM, 0)
-  if (!isWhole) return null
+  if (!isIntact) return null
   const blocks = new Uint32Array((bytes.length - HEADER_BYTES) / 4)
   for (let i = 0; i < blocks.length; i++) blocks[i] = view.getUint32(HEADER_BYTES + i * 4, true)
   return { segmentBytes, modifiedMs: getInt64Little(view, 24), checkedMs: getInt64Little(view, 32), blocks }
@@ -113,14 +113,14 @@ export class BlockSums {
 
 /** Returns the ranges of blocks whose checksums differ from the expected ones. */
 export function differences(expected: SegmentChecksums, blocks: Uint32Array): Damage[] {
-  const damages: Damage[] = []
+  const ranges: Damage[] = []
   for (const [i, block] of blocks.entries()) {
     if (block === expected.blocks[i]) continue
     const from = i * BLOCK_BYTES
     const to = Math.min(from + BLOCK_BYTES, expected.segmentBytes)
-    const last = damages.at(-1)
-    if (last?.to === from) damages[damages.length - 1] = { from: last.from, to }
-    else damages.push({ from, to })
+    const last = ranges.at(-1)
+    if (last?.to === from) ranges[ranges.length - 1] = { from: last.from, to }
+    else ranges.push({ from, to })
   }
-  return damages
+  return ranges
 }

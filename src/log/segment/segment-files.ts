@@ -33,7 +33,7 @@ interface Slot {
   /** The file has just been opened, and the caller may not hold it yet. */
   isNew: boolean
   /** The segment is gone, so the file is closed as soon as nothing holds it. */
-  isDoomed: boolean
+  isDeleted: boolean
 }
 
 export interface SegmentFilesOptions {
@@ -57,7 +57,7 @@ export class SegmentFiles {
   #openingToRead = 0
   #emptyCount: number
   #uses = 0
-  #doomed = 0
+  #deletedCount = 0
 
   constructor(options: SegmentFilesOptions) {
     this.#options = options
@@ -113,19 +113,19 @@ export class SegmentFiles {
   async forget(segment: Segment): Promise<void> {
     await this.#opening.get(segment)?.catch(() => undefined)
     if (segment.slot < 0) return
-    this.#slots[segment.slot]!.isDoomed = true
+    this.#slots[segment.slot]!.isDeleted = true
     segment.slot = -1
-    this.#doomed++
+    this.#deletedCount++
     await this.sweep()
   }
 
   /** Closes the files of deleted segments that nothing holds. It is cheap when there are none. */
   async sweep(): Promise<void> {
-    if (this.#doomed === 0) return
+    if (this.#deletedCount === 0) return
     for (let i = 0; i < this.#slots.length; i++) {
       const slot = this.#slots[i]!
-      if (slot?.isDoomed !== true || this.#options.holds.isHeld(this.#options.firstHolder + i)) continue
-      this.#doomed--
+      if (slot?.isDeleted !== true || this.#options.holds.isHeld(this.#options.firstHolder + i)) continue
+      this.#deletedCount--
       await this.#close(i, slot)
     }
   }
@@ -198,7 +198,7 @@ export class SegmentFiles {
 
   #take(index: number, segment: Segment, file: DiskFile): Slot {
     if (this.#slots[index] === null) this.#emptyCount--
-    const slot: Slot = { file, segment, usedAt: ++this.#uses, isNew: true, isDoomed: false }
+    const slot: Slot = { file, segment, usedAt: ++this.#uses, isNew: true, isDeleted: false }
     this.#slots[index] = slot
     segment.slot = index
     return slot
@@ -228,7 +228,7 @@ export class SegmentFiles {
   #isFree(index: number): boolean {
     const slot = this.#slots[index] ?? null
     return (
-      slot === null || !(slot.isNew || slot.isDoomed || this.#options.holds.isHeld(this.#options.firstHolder + index))
+      slot === null || !(slot.isNew || slot.isDeleted || this.#options.holds.isHeld(this.#options.firstHolder + index))
     )
   }
 

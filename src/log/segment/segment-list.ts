@@ -65,7 +65,7 @@ export class SegmentList {
   }
 
   /** Truncates the list. `segment` is the remainder of the one with its base offset, and becomes the active segment. */
-  cutTo(segment: Segment): Segment[] {
+  truncateTo(segment: Segment): Segment[] {
     const gone = this.#take(
       this.all.findIndex(({ baseOffset }) => baseOffset === segment.baseOffset),
       this.all.length,
@@ -83,8 +83,8 @@ export class SegmentList {
   /** Replaces adjacent sealed segments with `segment`. */
   replace(replaced: readonly Segment[], segment: Segment): void {
     const first = this.all.indexOf(replaced[0]!)
-    const isRun = first >= 0 && replaced.every((each, i) => this.all[first + i] === each)
-    assert(isRun && first + replaced.length < this.all.length, 'only adjacent sealed segments are replaced', {
+    const areAdjacent = first >= 0 && replaced.every((each, i) => this.all[first + i] === each)
+    assert(areAdjacent && first + replaced.length < this.all.length, 'only adjacent sealed segments are replaced', {
       first,
       replaced: replaced.length,
       segments: this.all.length,

@@ -138,7 +138,7 @@ export class Segment {
   }
 
   /** Removes the batch at `offset` and `position`, and all later ones. `times` has the timestamps of the earlier ones. */
-  cutTo(position: number, offset: number, times: Segment): void {
+  truncateTo(position: number, offset: number, times: Segment): void {
     this.appendedBytes = position
     const index = this.offsetIndex!
     index.truncateTo(position)

@@ -24,9 +24,9 @@ export interface CrossShardFetchesOptions {
 export class CrossShardFetches {
   readonly #options: CrossShardFetchesOptions
   readonly #fetch = new FetchMessage()
-  readonly #fetchAnswer = new FetchAnswer()
+  readonly #fetchResult = new FetchAnswer()
   readonly #watch = new WatchMessage()
-  readonly #watchAnswer = new WatchAnswer()
+  readonly #watchResult = new WatchAnswer()
   /** Watches by (thread, ticket). */
   readonly #guests = new Map<number, GuestWatch>()
   readonly #guestPool: Pool<GuestWatch> = new Pool(() => new GuestWatch(this))
@@ -38,12 +38,12 @@ export class CrossShardFetches {
   onFetch(thread: number, words: Int32Array, at: number): void {
     const { peers, reads, routes } = this.#options
     const request = this.#fetch.read(words, at)
-    const answer = this.#fetchAnswer
+    const result = this.#fetchResult
     const log = routes.logOf(routes.byHandle(request.handle))
-    answer.clear()
-    if (reads.read(log, request, request.bytesMax, answer)) {
-      answer.ticket = request.ticket
-      peers.answer(thread, answer)
+    result.clear()
+    if (reads.read(log, request, request.bytesMax, result)) {
+      result.ticket = request.ticket
+      peers.answer(thread, result)
     } else this.#readFile(thread, log!, { ...request })
   }
 
@@ -53,7 +53,7 @@ export class CrossShardFetches {
     const { ticket, handle, readerKind } = watch
     const log = routes.logOf(routes.byHandle(handle))
     if (log === null || hasMoved(log, watch)) {
-      this.#answerWatch(thread, ticket)
+      this.#completeWatch(thread, ticket)
       return
     }
     const guest = this.#guestPool.take()
@@ -71,7 +71,7 @@ export class CrossShardFetches {
   endWatch(guest: GuestWatch): void {
     guest.leave()
     this.#guests.delete(guestKey(guest.thread, guest.ticket))
-    this.#answerWatch(guest.thread, guest.ticket)
+    this.#completeWatch(guest.thread, guest.ticket)
     this.#guestPool.give(guest)
   }
 
@@ -82,35 +82,35 @@ export class CrossShardFetches {
     { ticket, fetchOffset, bytesMax, readerKind, replicaId }: Omit<FetchMessage, 'read' | 'write'>,
   ): void {
     const { peers, reads, wake } = this.#options
-    const answer = this.#fetchAnswer
-    const answerWith = (fill: () => void) => {
-      answer.clear()
+    const result = this.#fetchResult
+    const respondWith = (fill: () => void) => {
+      result.clear()
       fill()
-      answer.ticket = ticket
-      peers.answer(thread, answer)
+      result.ticket = ticket
+      peers.answer(thread, result)
     }
     const onTable = (tables: SliceTables) =>
-      answerWith(() => {
-        takeOffsets(answer, log)
-        takeTable(answer, tables)
+      respondWith(() => {
+        takeOffsets(result, log)
+        takeTable(result, tables)
       })
     reads
       .readFile(log, fetchOffset, bytesMax, readerKind, replicaId, onTable)
       .then(
         (isRead) => {
-          if (!isRead) answerWith(() => takeOffsets(answer, log))
+          if (!isRead) respondWith(() => takeOffsets(result, log))
         },
         (failure: Error) =>
-          answerWith(() => {
-            answer.error = reads.errorOf(failure)
+          respondWith(() => {
+            result.error = reads.errorOf(failure)
           }),
       )
       .then(wake)
   }
 
-  #answerWatch(thread: number, ticket: number): void {
-    this.#watchAnswer.ticket = ticket
-    this.#options.peers.tell(thread, this.#watchAnswer)
+  #completeWatch(thread: number, ticket: number): void {
+    this.#watchResult.ticket = ticket
+    this.#options.peers.tell(thread, this.#watchResult)
   }
 }
 

@@ -60,7 +60,7 @@ export class Fetches implements FetchContext, ImageListener {
   readonly selectsByRack: boolean
   readonly metadataWaitMsMax: number
   readonly #fetch = new FetchMessage()
-  readonly #fetchAnswer = new FetchAnswer()
+  readonly #fetchResult = new FetchAnswer()
   readonly #watch = new WatchMessage()
   readonly #cancel = new WatchCancel()
   readonly #deadlines = new Deadlines<FetchCall>()
@@ -70,10 +70,10 @@ export class Fetches implements FetchContext, ImageListener {
   /** The fetches whose clients have newer metadata than this shard. */
   readonly #awaitingMetadata = new Set<FetchCall>()
   /** The followers' fetches that are waiting. */
-  readonly #ofFollowers = new Set<FetchCall>()
+  readonly #followerFetches = new Set<FetchCall>()
   #followersComeUntilMs = Number.NEGATIVE_INFINITY
-  readonly #asked: Pool<AskedRead> = new Pool(() => new AskedRead(this))
-  readonly #watching: Pool<AskedWatch> = new Pool(() => new AskedWatch(this))
+  readonly #crossShardReads: Pool<CrossShardRead> = new Pool(() => new CrossShardRead(this))
+  readonly #watching: Pool<CrossShardWatch> = new Pool(() => new CrossShardWatch(this))
   nowMs = 0
 
   constructor(options: FetchesOptions) {
@@ -103,7 +103,7 @@ export class Fetches implements FetchContext, ImageListener {
   partitionChanged({ partitions }: TopicImage, partition: number): void {
     if (partitions[partition]!.leader !== this.nodeId) return
     this.#followersComeUntilMs = this.nowMs + FOLLOWERS_COME_MS
-    for (const call of this.#ofFollowers) call.onDeadline()
+    for (const call of this.#followerFetches) call.onDeadline()
   }
 
   /** Ends the waits that have timed out, and resumes the fetches whose partitions have grown. It runs once a tick. */
@@ -130,12 +130,12 @@ export class Fetches implements FetchContext, ImageListener {
       return
     }
     this.#options.counters.add(COUNTER.peerFetches, 1)
-    const asked = this.#asked.take()
-    asked.part = part
-    asked.bytesMax = bytesMax
-    asked.peer = route.shard
+    const remote = this.#crossShardReads.take()
+    remote.part = part
+    remote.bytesMax = bytesMax
+    remote.shard = route.shard
     const request = this.#fetch
-    request.ticket = peers.issueTicket(asked)
+    request.ticket = peers.issueTicket(remote)
     request.handle = route.handle
     request.metadataVersion = metadataVersion()
     request.fetchOffset = part.fetchOffset
@@ -165,7 +165,7 @@ export class Fetches implements FetchContext, ImageListener {
     const watching = this.#watching.take()
     watching.watcher = watcher
     watching.ticket = peers.issueTicket(watching)
-    watching.peer = route.shard
+    watching.shard = route.shard
     watcher.remoteWatch = watching
     const request = this.#watch
     request.ticket = watching.ticket
@@ -179,11 +179,11 @@ export class Fetches implements FetchContext, ImageListener {
     peers.tell(route.shard, request)
   }
 
-  cancelWatch({ ticket, peer }: AskedWatch): void {
+  cancelWatch({ ticket, shard }: CrossShardWatch): void {
     const { peers, metadataVersion } = this.#options
     this.#cancel.ticket = ticket
     this.#cancel.metadataVersion = metadataVersion()
-    peers.tell(peer, this.#cancel)
+    peers.tell(shard, this.#cancel)
   }
 
   appendedBatches(): number {
@@ -219,12 +219,12 @@ export class Fetches implements FetchContext, ImageListener {
 
   addDeadline(call: FetchCall): void {
     this.#deadlines.add(call)
-    if (call.replicaId >= 0) this.#ofFollowers.add(call)
+    if (call.replicaId >= 0) this.#followerFetches.add(call)
   }
 
   removeDeadline(call: FetchCall): void {
     this.#deadlines.remove(call)
-    if (call.replicaId >= 0) this.#ofFollowers.delete(call)
+    if (call.replicaId >= 0) this.#followerFetches.delete(call)
   }
 
   forEachAborted(
@@ -244,32 +244,32 @@ export class Fetches implements FetchContext, ImageListener {
     part.byteLength = 0
   }
 
-  onReadAnswer(asked: AskedRead, words: Int32Array, at: number): void {
-    const part = asked.part!
-    const answer = this.#fetchAnswer.read(words, at)
-    part.error = answer.error
-    part.highWatermark = answer.highWatermark
-    part.lastStableOffset = answer.lastStableOffset
-    part.logStartOffset = answer.logStartOffset
-    part.changeCount = answer.changeCount
-    part.tableArena = asked.peer
-    part.tableOffset = answer.tableOffset
-    part.rows = answer.rows
-    part.hasAborted = answer.hasAborted
-    part.byteLength = answer.byteLength
-    part.divergingEpoch = answer.divergingEpoch
-    part.divergingEndOffset = answer.divergingEndOffset
-    part.hasMore = answer.hasMore
-    part.hasUncommitted = answer.hasUncommitted
-    part.mayRest = answer.mayRest
-    part.isHeldBack = answer.isHeldBack
-    const { bytesMax, peer } = asked
-    asked.part = null
-    this.#asked.give(asked)
-    this.#onRead(part, bytesMax, peer)
+  onReadResult(remote: CrossShardRead, words: Int32Array, at: number): void {
+    const part = remote.part!
+    const result = this.#fetchResult.read(words, at)
+    part.error = result.error
+    part.highWatermark = result.highWatermark
+    part.lastStableOffset = result.lastStableOffset
+    part.logStartOffset = result.logStartOffset
+    part.changeCount = result.changeCount
+    part.tableArena = remote.shard
+    part.tableOffset = result.tableOffset
+    part.rows = result.rows
+    part.hasAborted = result.hasAborted
+    part.byteLength = result.byteLength
+    part.divergingEpoch = result.divergingEpoch
+    part.divergingEndOffset = result.divergingEndOffset
+    part.hasMore = result.hasMore
+    part.hasUncommitted = result.hasUncommitted
+    part.mayRest = result.mayRest
+    part.isHeldBack = result.isHeldBack
+    const { bytesMax, shard } = remote
+    remote.part = null
+    this.#crossShardReads.give(remote)
+    this.#onRead(part, bytesMax, shard)
   }
 
-  onWatchAnswer(watching: AskedWatch): void {
+  onWatchResult(watching: CrossShardWatch): void {
     const { watcher } = watching
     watching.watcher = null
     this.#watching.give(watching)
@@ -304,35 +304,35 @@ export class Fetches implements FetchContext, ImageListener {
 }
 
 /** A read in flight on another shard. */
-class AskedRead implements Asker {
+class CrossShardRead implements Asker {
   readonly #owner: Fetches
   part: FetchPart | null = null
   bytesMax = 0
-  peer = 0
+  shard = 0
 
   constructor(owner: Fetches) {
     this.#owner = owner
   }
 
   onAnswer(words: Int32Array, at: number): void {
-    this.#owner.onReadAnswer(this, words, at)
+    this.#owner.onReadResult(this, words, at)
   }
 }
 
 /** A watch on another shard. It gets exactly one result, even if it was cancelled. */
-class AskedWatch implements Asker, RemoteWatch {
+class CrossShardWatch implements Asker, RemoteWatch {
   readonly #owner: Fetches
   /** Null once cancelled. */
   watcher: PartitionWatcher | null = null
   ticket = 0
-  peer = 0
+  shard = 0
 
   constructor(owner: Fetches) {
     this.#owner = owner
   }
 
   onAnswer(): void {
-    this.#owner.onWatchAnswer(this)
+    this.#owner.onWatchResult(this)
   }
 
   cancel(): void {

@@ -9,14 +9,14 @@ import type { AbortedSearch } from '../../log/read/aborted-search.ts'
 import {
   awaitsSync,
   type FetchIsolation,
-  isFollowers,
+  isFollowerFetch,
   isHighWatermarkStale,
   LOG_END,
   limitOf,
   type StableRead,
   TXN_COMMITTED,
 } from '../../log/read/commit-limit.ts'
-import { DamagedSegmentError, type LogReader } from '../../log/read/reader.ts'
+import { CorruptSegmentError, type LogReader } from '../../log/read/reader.ts'
 import type { SliceTables } from '../../memory/slices.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { Codec } from '../../model/codec.ts'
@@ -24,7 +24,7 @@ import { ErrorCode } from '../../model/error-codes.ts'
 import { COUNTER, type Counters } from '../../observe/counters.ts'
 import type { EpochEnd } from '../../replication/leader-epochs.ts'
 import type { PartitionData, PartitionFetch } from '../cross-shard/partition-fetch.ts'
-import { countReplica, type ReplicaListeners, replicaRefusal } from '../replica/replica-fetches.ts'
+import { countReplica, type ReplicaListeners, validateReplica } from '../replica/replica-fetches.ts'
 import type { ReplicationThrottles } from '../replica/replication-throttles.ts'
 
 export interface PartitionReadsOptions {
@@ -48,31 +48,31 @@ export class PartitionReads {
   }
 
   /** Fills in `result`, which must be clear. Returns false if only the bytes are missing, which need `readFile`. */
-  read(log: PartitionLog | null, asked: PartitionFetch, bytesMax: number, answer: PartitionData): boolean {
+  read(log: PartitionLog | null, fetch: PartitionFetch, bytesMax: number, result: PartitionData): boolean {
     if (log === null) {
-      answer.error = ErrorCode.NotLeaderOrFollower
+      result.error = ErrorCode.NotLeaderOrFollower
       return true
     }
-    const { fetchOffset, readerKind } = asked
-    const diverging = divergence(log, asked.lastFetchedEpoch, fetchOffset)
-    answer.error = this.#refusalOf(log, asked, diverging)
-    if (answer.error !== ErrorCode.None) return true
+    const { fetchOffset, readerKind } = fetch
+    const diverging = divergence(log, fetch.lastFetchedEpoch, fetchOffset)
+    result.error = this.#validate(log, fetch, diverging)
+    if (result.error !== ErrorCode.None) return true
     if (!log.partition.isLeader) this.#options.onFollowerRead(log)
-    takeOffsets(answer, log)
+    takeOffsets(result, log)
     // After an election, a consumer that stops at the high watermark would see the partition as shorter than it is.
-    const awaitsIsr = log.partition.isLeader && !isFollowers(readerKind) && isHighWatermarkStale(log)
-    answer.hasUncommitted = fetchOffset < log.endOffset && (awaitsIsr || awaitsSync(log))
+    const awaitsIsr = log.partition.isLeader && !isFollowerFetch(readerKind) && isHighWatermarkStale(log)
+    result.hasUncommitted = fetchOffset < log.endOffset && (awaitsIsr || awaitsSync(log))
     if (diverging !== null) {
-      answer.divergingEpoch = diverging.epoch
-      answer.divergingEndOffset = diverging.endOffset
+      result.divergingEpoch = diverging.epoch
+      result.divergingEndOffset = diverging.endOffset
       return true
     }
-    answer.mayRest = !answer.hasUncommitted && hasAll(log, asked)
+    result.mayRest = !result.hasUncommitted && hasAll(log, fetch)
     if (fetchOffset >= limitOf(log, readerKind) || bytesMax === OFFSETS_ONLY) return true
-    answer.isHeldBack = asked.replicaId >= 0 && this.#options.throttles.isHeldBack(log.identity, asked.replicaId)
-    if (answer.isHeldBack) return true
-    if (!this.#readHere(log, asked, bytesMax, answer)) return false
-    if (asked.replicaId >= 0) this.#options.throttles.onSent(log.identity, asked.replicaId, answer.byteLength)
+    result.isHeldBack = fetch.replicaId >= 0 && this.#options.throttles.isLeaderThrottled(log.identity, fetch.replicaId)
+    if (result.isHeldBack) return true
+    if (!this.#readHere(log, fetch, bytesMax, result)) return false
+    if (fetch.replicaId >= 0) this.#options.throttles.onSent(log.identity, fetch.replicaId, result.byteLength)
     return true
   }
 
@@ -100,26 +100,26 @@ export class PartitionReads {
 
   /** A client that gets CORRUPT_MESSAGE can skip the record. With KAFKA_STORAGE_ERROR it would retry for ever. */
   errorOf(failure: Error): ErrorCode {
-    if (failure instanceof DamagedSegmentError) return ErrorCode.CorruptMessage
+    if (failure instanceof CorruptSegmentError) return ErrorCode.CorruptMessage
     this.#options.onReadFailure(failure)
     return ErrorCode.KafkaStorageError
   }
 
   /** Finds bytes that are in memory, or in a file at a known place. */
-  #readHere(log: PartitionLog, { fetchOffset, readerKind }: PartitionFetch, bytesMax: number, answer: PartitionData) {
+  #readHere(log: PartitionLog, { fetchOffset, readerKind }: PartitionFetch, bytesMax: number, result: PartitionData) {
     const { reader, tables, counters } = this.#options
     const read = this.#readOf(log, fetchOffset, readerKind)
     if (read === null) return false
     const isInMemory = reader.isInMemory(log, fetchOffset)
     log.writes.onRead(!isInMemory)
     if (isInMemory) {
-      if (reader.readMemory(log, fetchOffset, bytesMax, read)) takeTable(answer, tables)
-      counters.add(COUNTER.fetchedMemoryBytes, answer.byteLength)
+      if (reader.readMemory(log, fetchOffset, bytesMax, read)) takeTable(result, tables)
+      counters.add(COUNTER.fetchedMemoryBytes, result.byteLength)
       return true
     }
     if (!reader.readOpenFile(log, fetchOffset, bytesMax, read)) return false
-    takeTable(answer, tables)
-    counters.add(COUNTER.fetchedFileBytes, answer.byteLength)
+    takeTable(result, tables)
+    counters.add(COUNTER.fetchedFileBytes, result.byteLength)
     return true
   }
 
@@ -131,8 +131,8 @@ export class PartitionReads {
   }
 
   /** Validates in Apache Kafka's order. As there, the topic's compression.type counts, not the codec of a producer's batches. */
-  #refusalOf(log: PartitionLog, asked: PartitionFetch, diverging: EpochEnd | null): number {
-    const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, takesZstd, replicaId, mustLead } = asked
+  #validate(log: PartitionLog, fetch: PartitionFetch, diverging: EpochEnd | null): number {
+    const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, takesZstd, replicaId, mustLead } = fetch
     if (!takesZstd && log.config.codec === Codec.Zstd) return ErrorCode.UnsupportedCompressionType
     const epochError = log.partition.checkLeaderEpoch(currentLeaderEpoch, mustLead)
     if (epochError !== ErrorCode.None) return epochError
@@ -140,14 +140,14 @@ export class PartitionReads {
     if (!log.partition.isLeader && log.checkReadable(fetchOffset) !== ErrorCode.None)
       return ErrorCode.NotLeaderOrFollower
     const { replicas, image } = this.#options
-    const replicaError = replicaId < 0 ? ErrorCode.None : replicaRefusal(image, log, asked)
+    const replicaError = replicaId < 0 ? ErrorCode.None : validateReplica(image, log, fetch)
     if (replicaError !== ErrorCode.None) return replicaError
     // A record from an epoch that has not begun came from another log.
     if (lastFetchedEpoch > log.partition.leaderEpoch) return ErrorCode.OffsetOutOfRange
     // A fetch that has diverged gets the diverging epoch instead of an error, even if it is beyond the log end.
     if (diverging !== null && fetchOffset >= log.logStartOffset) return ErrorCode.None
     const rangeError = log.checkReadable(fetchOffset)
-    return replicaId < 0 || rangeError !== ErrorCode.None ? rangeError : countReplica(image, replicas, log, asked)
+    return replicaId < 0 || rangeError !== ErrorCode.None ? rangeError : countReplica(image, replicas, log, fetch)
   }
 }
 
@@ -165,7 +165,7 @@ export function hasMoved(log: PartitionLog, seen: Waiting): boolean {
   const { readerKind, mustLead, highWatermark, changeCount, fetchOffset } = seen
   if (changeCount >= 0 && changeCount !== log.waits.changeCount) return true
   if (log.isClosed || (mustLead && !log.partition.isLeader) || log.logStartOffset > fetchOffset) return true
-  if (isFollowers(readerKind) && log.endOffset > fetchOffset) return true
+  if (isFollowerFetch(readerKind) && log.endOffset > fetchOffset) return true
   return readerKind !== LOG_END && log.highWatermark !== highWatermark
 }
 
@@ -174,25 +174,25 @@ export function hasMoved(log: PartitionLog, seen: Waiting): boolean {
  * watermark does not wake, and one outside the ISR, which joins only by fetching.
  */
 function hasAll(log: PartitionLog, { readerKind, fetchOffset, isFirstRead, replicaId }: PartitionFetch): boolean {
-  if (!isFollowers(readerKind)) return fetchOffset >= limitOf(log, readerKind)
+  if (!isFollowerFetch(readerKind)) return fetchOffset >= limitOf(log, readerKind)
   const { highWatermark, endOffset, partition } = log
   const isCommitted = fetchOffset === endOffset && highWatermark === endOffset
   return isCommitted && isFirstRead && partition.isr?.others.inSync.includes(replicaId) === true
 }
 
-export function takeOffsets(answer: PartitionData, log: PartitionLog): void {
-  answer.highWatermark = log.highWatermark
-  answer.lastStableOffset = log.lastStableOffset
-  answer.logStartOffset = log.logStartOffset
-  answer.changeCount = log.waits.changeCount
+export function takeOffsets(result: PartitionData, log: PartitionLog): void {
+  result.highWatermark = log.highWatermark
+  result.lastStableOffset = log.lastStableOffset
+  result.logStartOffset = log.logStartOffset
+  result.changeCount = log.waits.changeCount
 }
 
-export function takeTable(answer: PartitionData, tables: SliceTables): void {
-  answer.tableOffset = tables.offset
-  answer.rows = tables.count
-  answer.hasAborted = tables.hasAborted
-  answer.byteLength = tables.byteLength
-  answer.hasMore = tables.hasMore
+export function takeTable(result: PartitionData, tables: SliceTables): void {
+  result.tableOffset = tables.offset
+  result.rows = tables.count
+  result.hasAborted = tables.hasAborted
+  result.byteLength = tables.byteLength
+  result.hasMore = tables.hasMore
 }
 
 /** Returns where the log diverges from one that ends at `offset` with a record of `epoch`; null if it does not. */

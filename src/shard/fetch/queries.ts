@@ -120,11 +120,11 @@ export class Queries implements PartitionQueries {
 
   onPeerListOffsets(thread: number, words: Int32Array, at: number): void {
     const { routes, peers, wake } = this.#options
-    const { ticket, handle, ...asked } = new ListOffsetsMessage().read(words, at)
-    const { timestamp, currentLeaderEpoch, readerKind } = asked
+    const { ticket, handle, ...request } = new ListOffsetsMessage().read(words, at)
+    const { timestamp, currentLeaderEpoch, readerKind } = request
     const log = routes.logOf(routes.byHandle(handle))
-    this.#offsetHere(log, timestamp, currentLeaderEpoch, readerKind).then((answer) => {
-      peers.answer(thread, Object.assign(new ListOffsetsAnswer(), answer, { ticket }))
+    this.#offsetHere(log, timestamp, currentLeaderEpoch, readerKind).then((result) => {
+      peers.answer(thread, Object.assign(new ListOffsetsAnswer(), result, { ticket }))
       wake()
     })
   }
@@ -132,8 +132,8 @@ export class Queries implements PartitionQueries {
   onPeerEpochEnd(thread: number, words: Int32Array, at: number): void {
     const { routes, peers } = this.#options
     const { ticket, handle, leaderEpoch, currentLeaderEpoch } = new EpochEndMessage().read(words, at)
-    const answer = epochEndOf(routes.logOf(routes.byHandle(handle)), leaderEpoch, currentLeaderEpoch)
-    peers.answer(thread, Object.assign(new EpochEndReply(), answer, { ticket }))
+    const result = epochEndOf(routes.logOf(routes.byHandle(handle)), leaderEpoch, currentLeaderEpoch)
+    peers.answer(thread, Object.assign(new EpochEndReply(), result, { ticket }))
   }
 
   async #offsetHere(
@@ -143,12 +143,12 @@ export class Queries implements PartitionQueries {
     readerKind: FetchIsolation,
   ): Promise<OffsetAnswer> {
     const error = checkEpoch(log, currentLeaderEpoch)
-    const isAnswered = error === ErrorCode.NotLeaderOrFollower && isAnyReplicas(timestamp, readerKind)
-    if (log === null || (error !== ErrorCode.None && !isAnswered)) {
+    const isServedAsFollower = error === ErrorCode.NotLeaderOrFollower && isAnyReplicas(timestamp, readerKind)
+    if (log === null || (error !== ErrorCode.None && !isServedAsFollower)) {
       return { error, offset: -1, timestamp: -1, leaderEpoch: -1 }
     }
     if (timestamp === REPLICA_SYNCED) return this.#syncReplica(log)
-    if (isAnswered)
+    if (isServedAsFollower)
       return { error: ErrorCode.None, offset: log.endOffset, timestamp, leaderEpoch: log.partition.leaderEpoch }
     try {
       const found = await this.#lookUp(log, timestamp, readerKind)

@@ -38,7 +38,7 @@ export class RecordDeletions {
   deleteBefore(route: PartitionRoute, offset: number, timeoutMs: number): Promise<DeletionAnswer> {
     const { shardIndex, routes, peers, metadataVersion, wake } = this.#options
     // No message between shards can carry a larger offset, and no log reaches one.
-    if (!Number.isSafeInteger(offset)) return Promise.resolve(refused(ErrorCode.OffsetOutOfRange))
+    if (!Number.isSafeInteger(offset)) return Promise.resolve(failed(ErrorCode.OffsetOutOfRange))
     if (route.moved !== null) return route.moved.then(() => this.deleteBefore(route, offset, timeoutMs))
     if (route.shard === shardIndex) return this.#deleteHere(routes.logOf(route), offset, timeoutMs)
     return new Promise((resolve) => {
@@ -61,20 +61,20 @@ export class RecordDeletions {
   onPeerRequest(thread: number, words: Int32Array, at: number): void {
     const { routes, peers, wake } = this.#options
     const { ticket, handle, offset, timeoutMs } = new DeleteRecordsMessage().read(words, at)
-    this.#deleteHere(routes.logOf(routes.byHandle(handle)), offset, timeoutMs).then((answer) => {
-      peers.tell(thread, Object.assign(new DeleteRecordsAnswer(), answer, { ticket }))
+    this.#deleteHere(routes.logOf(routes.byHandle(handle)), offset, timeoutMs).then((result) => {
+      peers.tell(thread, Object.assign(new DeleteRecordsAnswer(), result, { ticket }))
       wake()
     })
   }
 
   async #deleteHere(log: PartitionLog | null, offset: number, timeoutMs: number): Promise<DeletionAnswer> {
-    if (log === null) return refused(ErrorCode.UnknownTopicOrPartition)
-    if (log.isClosed) return refused(log.closedError)
-    if (!log.config.cleanupPolicy.delete) return refused(ErrorCode.PolicyViolation)
+    if (log === null) return failed(ErrorCode.UnknownTopicOrPartition)
+    if (log.isClosed) return failed(log.closedError)
+    if (!log.config.cleanupPolicy.delete) return failed(ErrorCode.PolicyViolation)
     if (offset === HIGH_WATERMARK || offset > log.highWatermark) await this.#options.commits.committed(log)
-    if (log.isClosed) return refused(log.closedError)
+    if (log.isClosed) return failed(log.closedError)
     const target = offset === HIGH_WATERMARK ? log.highWatermark : offset
-    if (target < 0 || target > log.highWatermark) return refused(ErrorCode.OffsetOutOfRange)
+    if (target < 0 || target > log.highWatermark) return failed(ErrorCode.OffsetOutOfRange)
     try {
       while (target > log.logStartOffset && !log.isClosed) {
         // The log may be moving to another shard.
@@ -83,13 +83,13 @@ export class RecordDeletions {
       }
     } catch (error) {
       this.#options.onFailure(error as Error)
-      return refused(ErrorCode.KafkaStorageError)
+      return failed(ErrorCode.KafkaStorageError)
     }
-    if (log.isClosed) return refused(log.closedError)
+    if (log.isClosed) return failed(log.closedError)
     return this.#options.replicas.deleted(log, target, timeoutMs)
   }
 }
 
-function refused(error: ErrorCode): DeletionAnswer {
+function failed(error: ErrorCode): DeletionAnswer {
   return { error, logStartOffset: -1 }
 }

@@ -5,7 +5,7 @@
 import { Deadlines } from '../../lib/deadlines.ts'
 import { List } from '../../lib/list.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
-import { pauseMs } from '../../replication/follower.ts'
+import { backoffMs } from '../../replication/follower.ts'
 import type { PartitionRoute } from '../../storage/routes.ts'
 import type { FetchRequest } from '../../wire/generated/01-fetch.ts'
 import type { FollowedPartition } from './followed-partition.ts'
@@ -15,16 +15,16 @@ const CHANGE_WAIT_MS = 20
 /** A partition counts as being consumed for this long after a read. An active consumer returns sooner, or is waiting. */
 const READ_MS = 1000
 /** The longest time before a throttled partition is checked again. */
-const HELD_MS_MAX = 500
+const THROTTLE_MS_MAX = 500
 /** The limit for a partition whose disk is full. The leader may send one batch all the same (KIP-74). */
 const WITHOUT_ROOM_BYTES = 1
 
 export interface FetchedPartitionsOptions {
   /** The most bytes of one partition in a response. */
   readonly bytesMax: number
-  readonly pauseMsMax: number
+  readonly backoffMsMax: number
   /** Returns how long the partition is throttled; 0 if it is not. */
-  readonly heldMs: (partition: FollowedPartition) => number
+  readonly throttleMs: (partition: FollowedPartition) => number
   /** Whether the disk has room for the partition's records. */
   readonly hasRoom: (partition: FollowedPartition) => boolean
   /** The time of this tick. */
@@ -36,11 +36,11 @@ export interface FetchedPartitionsOptions {
 export class FetchedPartitions {
   readonly #options: FetchedPartitionsOptions
   readonly #all = new Map<PartitionRoute, FollowedPartition>()
-  #awayCount = 0
-  readonly #noted = new List<FollowedPartition>()
+  #suspendedCount = 0
+  readonly #dirty = new List<FollowedPartition>()
   /** The partitions that may have records which are not durable yet. */
   readonly #unsafe = new List<FollowedPartition>()
-  readonly #pauses = new Deadlines<FollowedPartition>()
+  readonly #backoffs = new Deadlines<FollowedPartition>()
 
   constructor(options: FetchedPartitionsOptions) {
     this.#options = options
@@ -52,103 +52,103 @@ export class FetchedPartitions {
 
   /** Whether the next request may be sent. It acknowledges the records of the last response, so they must be durable. */
   get areReady(): boolean {
-    return this.#awayCount < this.#all.size && this.#areSafe()
+    return this.#suspendedCount < this.#all.size && this.#areSafe()
   }
 
   /** The time until the first suspended partition resumes. A fetch must not wait at the leader for longer. */
-  get awayMs(): number {
-    if (this.#awayCount > this.#pauses.size) return CHANGE_WAIT_MS
-    return Math.max(0, Math.ceil(this.#pauses.nextMs() - this.#options.nowMs()))
+  get resumeInMs(): number {
+    if (this.#suspendedCount > this.#backoffs.size) return CHANGE_WAIT_MS
+    return Math.max(0, Math.ceil(this.#backoffs.nextMs() - this.#options.nowMs()))
   }
 
   add(partition: FollowedPartition): void {
     this.#all.set(partition.route, partition)
-    this.note(partition)
+    this.markDirty(partition)
     this.#unsafe.push(partition)
   }
 
   remove(partition: FollowedPartition): void {
-    this.return(partition)
+    this.resume(partition)
     partition.isGone = true
     this.#all.delete(partition.route)
-    this.note(partition)
+    this.markDirty(partition)
   }
 
   /** Makes the next request list the partition, or remove it from the session. */
-  note(partition: FollowedPartition): void {
-    if (partition.isNoted) return
-    partition.isNoted = true
-    this.#noted.push(partition)
+  markDirty(partition: FollowedPartition): void {
+    if (partition.isDirty) return
+    partition.isDirty = true
+    this.#dirty.push(partition)
   }
 
   onAppended(partition: FollowedPartition): void {
     partition.failures = 0
-    this.note(partition)
+    this.markDirty(partition)
     this.#unsafe.push(partition)
   }
 
   // --- suspended ----------------------------------------------------------------------------------------------------
 
-  leave(partition: FollowedPartition): void {
-    if (partition.isAway) return
-    partition.isAway = true
-    this.#awayCount++
-    this.note(partition)
+  suspend(partition: FollowedPartition): void {
+    if (partition.isSuspended) return
+    partition.isSuspended = true
+    this.#suspendedCount++
+    this.markDirty(partition)
   }
 
-  return(partition: FollowedPartition): void {
-    this.#pauses.remove(partition)
-    if (!partition.isAway) return
-    partition.isAway = false
-    this.#awayCount--
-    this.note(partition)
+  resume(partition: FollowedPartition): void {
+    this.#backoffs.remove(partition)
+    if (!partition.isSuspended) return
+    partition.isSuspended = false
+    this.#suspendedCount--
+    this.markDirty(partition)
     this.#unsafe.push(partition)
   }
 
   /** Suspends the partition while its log changes. */
-  leaveFor(partition: FollowedPartition, change: Promise<void>): void {
-    this.leave(partition)
+  suspendDuring(partition: FollowedPartition, change: Promise<void>): void {
+    this.suspend(partition)
     change.then(() => {
-      if (!partition.isGone) this.return(partition)
+      if (!partition.isGone) this.resume(partition)
       this.#options.wake()
     })
   }
 
   /** Suspends the partition after an error, for a backoff that grows with each error. */
-  pause(partition: FollowedPartition, error: number): void {
-    const { nowMs, pauseMsMax } = this.#options
-    partition.deadlineMs = nowMs() + pauseMs(error, partition.failures++, pauseMsMax)
-    this.leave(partition)
-    this.#pauses.add(partition)
+  backOff(partition: FollowedPartition, error: number): void {
+    const { nowMs, backoffMsMax } = this.#options
+    partition.deadlineMs = nowMs() + backoffMs(error, partition.failures++, backoffMsMax)
+    this.suspend(partition)
+    this.#backoffs.add(partition)
   }
 
   /** Suspends a throttled partition. Operators may change the throttle at any time. */
-  #holdBack(partition: FollowedPartition, heldMs: number): void {
-    partition.deadlineMs = this.#options.nowMs() + Math.min(heldMs, HELD_MS_MAX)
-    this.leave(partition)
-    this.#pauses.add(partition)
+  #throttle(partition: FollowedPartition, throttleMs: number): void {
+    partition.deadlineMs = this.#options.nowMs() + Math.min(throttleMs, THROTTLE_MS_MAX)
+    this.suspend(partition)
+    this.#backoffs.add(partition)
   }
 
   /** Resumes the partitions whose backoff is over. It runs once a tick. */
   run(nowMs: number): void {
-    for (let due = this.#pauses.popDue(nowMs); due !== undefined; due = this.#pauses.popDue(nowMs)) this.return(due)
+    for (let due = this.#backoffs.popDue(nowMs); due !== undefined; due = this.#backoffs.popDue(nowMs)) this.resume(due)
   }
 
   nextDeadlineMs(): number {
-    return this.#pauses.nextMs()
+    return this.#backoffs.nextMs()
   }
 
   // --- the next request ---------------------------------------------------------------------------------------------
 
   /** Adds the partitions to the request. With `isNew` it is a full request, which lists all that may be fetched. */
-  fill(request: FetchRequest, isNew: boolean): void {
-    if (isNew) {
-      for (const partition of this.#all.values()) this.#name(partition, request)
+  fill(request: FetchRequest, isFull: boolean): void {
+    if (isFull) {
+      for (const partition of this.#all.values()) this.#addTo(partition, request)
       return
     }
-    for (let i = 0; i < this.#noted.count; i++) {
-      const partition = this.#noted.at(i)
-      this.#name(partition, request)
+    for (let i = 0; i < this.#dirty.count; i++) {
+      const partition = this.#dirty.at(i)
+      this.#addTo(partition, request)
       if (partition.isInSession && !partition.mayBeFetched && !this.#isBack(partition)) forget(partition, request)
     }
   }
@@ -159,25 +159,25 @@ export class FetchedPartitions {
   }
 
   /** Records that the request from `fill` was sent. */
-  onSent(isNew: boolean): void {
-    if (isNew) for (const partition of this.#all.values()) partition.isInSession = partition.mayBeFetched
-    for (let i = 0; i < this.#noted.count; i++) {
-      const partition = this.#noted.at(i)
-      partition.isNoted = false
+  onSent(isFull: boolean): void {
+    if (isFull) for (const partition of this.#all.values()) partition.isInSession = partition.mayBeFetched
+    for (let i = 0; i < this.#dirty.count; i++) {
+      const partition = this.#dirty.at(i)
+      partition.isDirty = false
       partition.isInSession = partition.mayBeFetched
     }
-    this.#noted.clear()
+    this.#dirty.clear()
   }
 
-  #name(partition: FollowedPartition, request: FetchRequest): void {
+  #addTo(partition: FollowedPartition, request: FetchRequest): void {
     if (!partition.mayBeFetched) {
       // The log is still being truncated to an earlier leader's end.
-      if (!partition.isGone && !partition.isAway) this.pause(partition, ErrorCode.NotLeaderOrFollower)
+      if (!partition.isGone && !partition.isSuspended) this.backOff(partition, ErrorCode.NotLeaderOrFollower)
       return
     }
-    const heldMs = this.#options.heldMs(partition)
-    if (heldMs > 0) {
-      this.#holdBack(partition, heldMs)
+    const throttleMs = this.#options.throttleMs(partition)
+    if (throttleMs > 0) {
+      this.#throttle(partition, throttleMs)
       return
     }
     const { route, log } = partition
@@ -189,25 +189,25 @@ export class FetchedPartitions {
       topic.topic = name
       topic.topicId = topicId
     }
-    const asked = topic.partitions.add()
-    asked.partition = route.partition
-    asked.currentLeaderEpoch = log.partition.leaderEpoch
-    asked.fetchOffset = log.endOffset
-    asked.lastFetchedEpoch = log.lastRecordEpoch
-    asked.logStartOffset = log.logStartOffset
-    partition.isAskedWithoutRoom = !this.#options.hasRoom(partition)
-    asked.partitionMaxBytes = partition.isAskedWithoutRoom ? WITHOUT_ROOM_BYTES : this.#options.bytesMax
+    const requested = topic.partitions.add()
+    requested.partition = route.partition
+    requested.currentLeaderEpoch = log.partition.leaderEpoch
+    requested.fetchOffset = log.endOffset
+    requested.lastFetchedEpoch = log.lastRecordEpoch
+    requested.logStartOffset = log.logStartOffset
+    partition.isRequestedWithoutRoom = !this.#options.hasRoom(partition)
+    requested.partitionMaxBytes = partition.isRequestedWithoutRoom ? WITHOUT_ROOM_BYTES : this.#options.bytesMax
     partition.isRead = !log.waits.consumers.isEmpty || this.#options.nowMs() - partition.readAtMs < READ_MS
-    if (partition.isRead) asked.highWatermark = log.highWatermark
-    partition.askedEpoch = log.partition.leaderEpoch
-    partition.askedOffset = log.endOffset
+    if (partition.isRead) requested.highWatermark = log.highWatermark
+    partition.requestedEpoch = log.partition.leaderEpoch
+    partition.requestedOffset = log.endOffset
   }
 
   #areSafe(): boolean {
     const unsafe = this.#unsafe
     for (; unsafe.count > 0; unsafe.count--) {
-      const { isGone, isAway, isSafe, log } = unsafe.at(unsafe.count - 1)
-      if (!isSafe && !isGone && !isAway && !log.isClosed && !log.isTruncating) return false
+      const { isGone, isSuspended, isSafe, log } = unsafe.at(unsafe.count - 1)
+      if (!isSafe && !isGone && !isSuspended && !log.isClosed && !log.isTruncating) return false
     }
     return true
   }

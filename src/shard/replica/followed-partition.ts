@@ -12,16 +12,16 @@ export class FollowedPartition implements Timed {
   /** The partition is no longer followed, or has another leader. */
   isGone = false
   /** The partition is not fetched, because it backs off or its log is being changed. */
-  isAway = false
+  isSuspended = false
   /** The partition is in the leader's fetch session. */
   isInSession = false
   /** Whether the leader was last told that consumers read the partition here (KIP-392), and when one last did. */
   isRead = false
   readAtMs = Number.NEGATIVE_INFINITY
   /** The next fetch must list the partition, or remove it from the session. */
-  isNoted = false
+  isDirty = false
   /** The leader's log start offset, capped by the high watermark and the local log end. */
-  leadersStart = 0
+  leaderStartOffset = 0
   /** A change of the log start offset is in flight. */
   isStartMoving = false
   /** Batches of transactions are being fsynced, although the topic does not require that. */
@@ -29,10 +29,10 @@ export class FollowedPartition implements Timed {
   /** The number of errors since the last records, or since the leader epoch changed. */
   failures = 0
   /** The leader epoch and offset of the last request, to which a response refers. */
-  askedEpoch = -1
-  askedOffset = -1
+  requestedEpoch = -1
+  requestedOffset = -1
   /** The disk was full, so the last request was only for the leader's offsets. */
-  isAskedWithoutRoom = false
+  isRequestedWithoutRoom = false
   /** The end of the backoff. */
   deadlineMs = 0
   heapIndex = -1
@@ -50,6 +50,6 @@ export class FollowedPartition implements Timed {
 
   get mayBeFetched(): boolean {
     const { isClosed, isTruncating } = this.log
-    return !this.isGone && !this.isAway && !isClosed && !isTruncating && this.isSafe
+    return !this.isGone && !this.isSuspended && !isClosed && !isTruncating && this.isSafe
   }
 }

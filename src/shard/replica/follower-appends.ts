@@ -37,7 +37,7 @@ import type { Drainer } from '../../storage/write/drainer.ts'
 import { BATCH_OVERHEAD_BYTES, batchBytes, batchIsTransactional, batchProducerId } from '../../wire/record-batch.ts'
 
 /** The number of batches that one native call validates. */
-const BATCHES_A_CALL = 256
+const BATCHES_PER_CALL = 256
 
 export interface FollowerAppendsOptions {
   shardIndex: number
@@ -57,7 +57,7 @@ export class FollowerAppends {
   readonly #validator: BatchValidator
   readonly #run = new Int32Array(RUN_WORDS)
   readonly #result = new Int32Array(RUN_RESULT_WORDS)
-  readonly #rows = new Int32Array(BATCHES_A_CALL * BATCH_WORDS)
+  readonly #rows = new Int32Array(BATCHES_PER_CALL * BATCH_WORDS)
 
   constructor(options: FollowerAppendsOptions) {
     this.#options = options
@@ -78,7 +78,7 @@ export class FollowerAppends {
       this.#run[0] = 0
       this.#run[1] = from
       this.#run[2] = end - from
-      this.#run[3] = BATCHES_A_CALL | RUN_TRUSTED
+      this.#run[3] = BATCHES_PER_CALL | RUN_TRUSTED
       this.#validator.validate(this.#run, 1, this.#result, this.#rows)
       const [status, count, , stoppedAt] = this.#result
       for (let i = 0; i < count!; i++) {
@@ -87,13 +87,13 @@ export class FollowerAppends {
       }
       from = stoppedAt!
       if (status === RUN_OK || status === RUN_TOO_MANY || status === RUN_TABLE_FULL) continue
-      if (log.endOffset > before && this.#isCutOff(from, end)) break
+      if (log.endOffset > before && this.#isPartialBatch(from, end)) break
       return status === RUN_BAD_MAGIC ? ErrorCode.UnsupportedForMessageFormat : ErrorCode.CorruptMessage
     }
     return ErrorCode.None
   }
 
-  #isCutOff(from: number, end: number): boolean {
+  #isPartialBatch(from: number, end: number): boolean {
     return end - from < BATCH_OVERHEAD_BYTES || batchBytes(this.#options.arena.view, from) > end - from
   }
 
@@ -105,7 +105,7 @@ export class FollowerAppends {
     const baseOffset = fromWords(rows[at + BATCH_BASE_OFFSET]!, rows[at + BATCH_BASE_OFFSET + 1]!)
     const offsets = rows[at + BATCH_LAST_OFFSET_DELTA]! + 1
     const leaderEpoch = rows[at + BATCH_LEADER_EPOCH]!
-    const error = refusalOf(log, baseOffset, offsets, leaderEpoch)
+    const error = validateAppend(log, baseOffset, offsets, leaderEpoch)
     if (error !== ErrorCode.None) return error
     const length = rows[at + BATCH_LENGTH]!
     const recordCount = rows[at + BATCH_RECORD_COUNT]!
@@ -145,7 +145,7 @@ export class FollowerAppends {
   }
 }
 
-function refusalOf(log: PartitionLog, baseOffset: number, offsets: number, leaderEpoch: number): ErrorCode {
+function validateAppend(log: PartitionLog, baseOffset: number, offsets: number, leaderEpoch: number): ErrorCode {
   if (log.isClosed) return log.closedError
   if (log.isTruncating) return ErrorCode.NotLeaderOrFollower
   if (baseOffset < log.endOffset || !Number.isSafeInteger(baseOffset + offsets)) return ErrorCode.OffsetOutOfRange

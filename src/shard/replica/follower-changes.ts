@@ -19,7 +19,7 @@ export interface FollowerChangesOptions {
   arena: Arena
   truncations: Pick<Truncations, 'truncate' | 'truncateFully'>
   starts: Pick<LogStarts, 'advance'>
-  trustedRuns: Pick<FollowerAppends, 'append'>
+  followerAppends: Pick<FollowerAppends, 'append'>
   directWrites: Pick<DirectWrites, 'whenWritten' | 'sync'>
   isDiskFull: () => boolean
   onFailure: (error: Error) => void
@@ -27,7 +27,7 @@ export interface FollowerChangesOptions {
 
 export class FollowerChanges {
   readonly #options: FollowerChangesOptions
-  readonly #underWay = new Set<Promise<void>>()
+  readonly #inFlight = new Set<Promise<void>>()
 
   constructor(options: FollowerChangesOptions) {
     this.#options = options
@@ -39,12 +39,12 @@ export class FollowerChanges {
   }
 
   /** Truncates the log fully, and starts it at `offset`, which is beyond its end. */
-  restart(log: PartitionLog, offset: number): Promise<void> {
+  truncateFully(log: PartitionLog, offset: number): Promise<void> {
     return this.#deleteBefore(log, offset, () => this.#options.truncations.truncateFully(log, offset))
   }
 
   /** Whether the batch at `offset` in the arena was rejected only because the log is empty, and starts within that batch. */
-  canRestartWith(log: PartitionLog, offset: number): boolean {
+  startsWithinBatch(log: PartitionLog, offset: number): boolean {
     const { view } = this.#options.arena
     const { logStartOffset, endOffset } = log
     const isWithin = batchBaseOffset(view, offset) < endOffset && batchLastOffset(view, offset) >= endOffset
@@ -55,15 +55,21 @@ export class FollowerChanges {
    * Truncates the log fully to the base offset of the batch in which its start lies, and appends from that batch on. The leader would not
    * send the batches again, so their bytes are held meanwhile. See `FollowerAppends.append` for the parameters.
    */
-  restartWith(log: PartitionLog, offset: number, length: number, block: number, highWatermark: number): Promise<void> {
-    const { arena, truncations, trustedRuns } = this.#options
+  truncateFullyAndAppend(
+    log: PartitionLog,
+    offset: number,
+    length: number,
+    block: number,
+    highWatermark: number,
+  ): Promise<void> {
+    const { arena, truncations, followerAppends } = this.#options
     const baseOffset = batchBaseOffset(arena.view, offset)
     const { leaderEpoch } = log.partition
     arena.hold(block)
     return this.#run(async () => {
       await truncations.truncateFully(log, baseOffset)
       if (!log.isClosed && !log.partition.isLeader && log.partition.leaderEpoch === leaderEpoch) {
-        trustedRuns.append(log, offset, length, block)
+        followerAppends.append(log, offset, length, block)
         // The full truncation has reset the high watermark, and the leader does not send the same one twice.
         log.partition.onLeaderHighWatermark(highWatermark)
       }
@@ -95,12 +101,12 @@ export class FollowerChanges {
   }
 
   get isIdle(): boolean {
-    return this.#underWay.size === 0
+    return this.#inFlight.size === 0
   }
 
   /** Resolves when no change is in flight. */
   async idle(): Promise<void> {
-    while (this.#underWay.size > 0) await Promise.all(this.#underWay)
+    while (this.#inFlight.size > 0) await Promise.all(this.#inFlight)
   }
 
   /**
@@ -113,10 +119,10 @@ export class FollowerChanges {
   }
 
   #run(change: () => Promise<unknown>): Promise<void> {
-    const underWay: Promise<void> = change()
+    const inFlight: Promise<void> = change()
       .then(() => undefined, this.#options.onFailure)
-      .finally(() => this.#underWay.delete(underWay))
-    this.#underWay.add(underWay)
-    return underWay
+      .finally(() => this.#inFlight.delete(inFlight))
+    this.#inFlight.add(inFlight)
+    return inFlight
   }
 }

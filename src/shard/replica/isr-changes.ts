@@ -7,9 +7,9 @@ import { GrowthWatcher } from '../../log/growth-watchers.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import {
-  type Circumstances,
   type IsrAnswer,
   type IsrChange,
+  type IsrContext,
   type IsrTracker,
   type ProposedMember,
   verdictOf,
@@ -19,9 +19,9 @@ import type { Routes } from '../../storage/routes.ts'
 import type { PartitionFetch } from '../cross-shard/partition-fetch.ts'
 
 /** The shortest interval between two lag checks, however small replica.lag.time.max.ms is. */
-const LOOK_MS_MIN = 100
+const CHECK_MS_MIN = 100
 /** Checks are spread over ticks, because a shard may become the leader of very many partitions at once. */
-const LOOKS_A_TICK = 1000
+const CHECKS_PER_TICK = 1000
 
 export interface IsrChangesOptions {
   nodeId: number
@@ -36,7 +36,7 @@ export interface IsrChangesOptions {
   wake: () => void
 }
 
-export class IsrChanges implements Circumstances {
+export class IsrChanges implements IsrContext {
   readonly #options: IsrChangesOptions
   readonly lagMsMax: number
   /** The logs in which a replica of the ISR lagged at the last check. */
@@ -44,25 +44,25 @@ export class IsrChanges implements Circumstances {
   /** Logs whose high watermark waits for a replica outside the ISR. */
   readonly #joining = new Set<PartitionLog>()
   /** The epoch of each broker that may join an ISR, as of the last metadata; -1 if it may not. Empty while no replica is joining. */
-  readonly #fitEpochs = new Map<number, number>()
+  readonly #eligibleEpochs = new Map<number, number>()
   /** The logs of the current round that are still to be checked. */
   #due: PartitionLog[] = []
-  #lookAtMs = Number.POSITIVE_INFINITY
-  #asked: IsrChange[] = []
-  readonly #lookMs: number
+  #checkAtMs = Number.POSITIVE_INFINITY
+  #proposals: IsrChange[] = []
+  readonly #checkMs: number
   /** The time of this tick. */
   nowMs: number
 
   constructor(options: IsrChangesOptions) {
     this.#options = options
     this.lagMsMax = options.lagMsMax
-    this.#lookMs = Math.max(LOOK_MS_MIN, options.lagMsMax / 2)
+    this.#checkMs = Math.max(CHECK_MS_MIN, options.lagMsMax / 2)
     this.nowMs = options.clock.nowMs()
   }
 
   /** Schedules a lag check for a partition that this broker has begun to lead, or whose ISR was updated. */
   onLed(log: PartitionLog): void {
-    if (log.partition.isr !== null) this.#lookLater(log)
+    if (log.partition.isr !== null) this.#checkLater(log)
   }
 
   /** A follower has everything before its fetch offset. */
@@ -74,33 +74,33 @@ export class IsrChanges implements Circumstances {
 
   /** A replica that the high watermark waits for may be on a broker that is down. */
   onMetadataApplied(): void {
-    if (this.#joining.size === 0) this.#fitEpochs.clear()
+    if (this.#joining.size === 0) this.#eligibleEpochs.clear()
     else if (this.#haveBrokersChanged()) this.#decideAll()
   }
 
-  onAnswers(answers: readonly IsrAnswer[]): void {
-    for (const answer of answers) {
-      const { topicId, partition, leaderEpoch, partitionEpoch } = answer.change
+  onAnswers(responses: readonly IsrAnswer[]): void {
+    for (const response of responses) {
+      const { topicId, partition, leaderEpoch, partitionEpoch } = response.change
       const log = this.#options.routes.topicById(topicId)?.partitions[partition]?.log ?? null
       // The leadership in which the proposal was made may have ended.
       if (log === null || log.partition.isr === null || log.partition.leaderEpoch !== leaderEpoch) continue
-      if (log.partition.isr.others.partitionEpoch === partitionEpoch) this.#onAnswer(log, log.partition.isr, answer)
+      if (log.partition.isr.others.partitionEpoch === partitionEpoch) this.#onResponse(log, log.partition.isr, response)
     }
     this.#options.wake()
   }
 
   /** Runs once a tick. */
   run(nowMs: number): void {
-    if (nowMs >= this.#lookAtMs) this.#look()
-    if (this.#asked.length === 0) return
-    const asked = this.#asked
-    this.#asked = []
-    this.#options.alterIsr(asked)
+    if (nowMs >= this.#checkAtMs) this.#check()
+    if (this.#proposals.length === 0) return
+    const proposals = this.#proposals
+    this.#proposals = []
+    this.#options.alterIsr(proposals)
   }
 
   /** The latest time at which `run` must be called; Infinity for never. */
   nextDeadlineMs(): number {
-    return this.#lookAtMs
+    return this.#checkAtMs
   }
 
   mayJoin(replica: number, brokerEpoch: number): boolean {
@@ -112,15 +112,15 @@ export class IsrChanges implements Circumstances {
   /** A log has grown with which the whole ISR was caught up. */
   onGrown(log: PartitionLog): void {
     log.partition.isr?.hadAllUntil(this.nowMs)
-    this.#lookLater(log)
+    this.#checkLater(log)
   }
 
   #haveBrokersChanged(): boolean {
     let isChanged = false
     for (const { id, epoch } of this.#options.image.brokers.all()) {
-      const fitEpoch = this.mayJoin(id, epoch) ? epoch : -1
-      if (this.#fitEpochs.get(id) === fitEpoch) continue
-      this.#fitEpochs.set(id, fitEpoch)
+      const eligibleEpoch = this.mayJoin(id, epoch) ? epoch : -1
+      if (this.#eligibleEpochs.get(id) === eligibleEpoch) continue
+      this.#eligibleEpochs.set(id, eligibleEpoch)
       isChanged = true
     }
     return isChanged
@@ -133,7 +133,7 @@ export class IsrChanges implements Circumstances {
     }
   }
 
-  #onAnswer(log: PartitionLog, tracker: IsrTracker, { error, leaderEpoch, partitionEpoch, isr }: IsrAnswer): void {
+  #onResponse(log: PartitionLog, tracker: IsrTracker, { error, leaderEpoch, partitionEpoch, isr }: IsrAnswer): void {
     const verdict = verdictOf(error)
     // Metadata will soon bring a new leader epoch, or the state that has overtaken the proposal.
     if (verdict === 'unknown' || (verdict === 'altered' && leaderEpoch !== log.partition.leaderEpoch)) return
@@ -151,7 +151,7 @@ export class IsrChanges implements Circumstances {
     if (log.isMoving || log.isClosed) return
     const members = tracker.propose(log, this)
     if (members !== null) {
-      this.#asked.push(this.#changeOf(log, tracker, members))
+      this.#proposals.push(this.#changeOf(log, tracker, members))
       this.#options.wake()
     }
     this.#countJoining(log, tracker)
@@ -172,31 +172,31 @@ export class IsrChanges implements Circumstances {
     return { topicId, partition, leaderEpoch, partitionEpoch: others.partitionEpoch, members: [self, ...members] }
   }
 
-  #lookLater(log: PartitionLog): void {
+  #checkLater(log: PartitionLog): void {
     this.#behind.add(log)
-    if (this.#lookAtMs === Number.POSITIVE_INFINITY) this.#lookAtMs = this.nowMs + this.#lookMs
+    if (this.#checkAtMs === Number.POSITIVE_INFINITY) this.#checkAtMs = this.nowMs + this.#checkMs
   }
 
   /** Checks the lagging logs. A log with which the whole ISR is caught up is not checked again until it grows. */
-  #look(): void {
+  #check(): void {
     if (this.#due.length === 0) this.#due = [...this.#behind]
-    for (const log of this.#due.splice(-LOOKS_A_TICK)) {
+    for (const log of this.#due.splice(-CHECKS_PER_TICK)) {
       const { endOffset } = log
       const tracker = log.partition.isr
       if (tracker !== null && !log.isClosed) {
         this.#decide(log, tracker)
         if (!tracker.haveAll(endOffset)) continue
-        log.waits.followers.add(new CompleteLog(this, log))
+        log.waits.followers.add(new CaughtUpLog(this, log))
       }
       this.#behind.delete(log)
     }
     if (this.#due.length > 0) return
-    this.#lookAtMs = this.#behind.size === 0 ? Number.POSITIVE_INFINITY : this.nowMs + this.#lookMs
+    this.#checkAtMs = this.#behind.size === 0 ? Number.POSITIVE_INFINITY : this.nowMs + this.#checkMs
   }
 }
 
 /** Waits for the log's next record. */
-class CompleteLog extends GrowthWatcher {
+class CaughtUpLog extends GrowthWatcher {
   readonly #owner: IsrChanges
   readonly #log: PartitionLog
 

@@ -96,12 +96,12 @@ class DeletionWait implements Timed {
   readonly offset: number
   /** Replicas that may still have records before the offset. */
   readonly missing: Set<number>
-  readonly resolve: (answer: DeletionAnswer) => void
+  readonly resolve: (result: DeletionAnswer) => void
   lowWatermark = Number.POSITIVE_INFINITY
   deadlineMs = 0
   heapIndex = -1
 
-  constructor(log: PartitionLog, offset: number, missing: Set<number>, resolve: (answer: DeletionAnswer) => void) {
+  constructor(log: PartitionLog, offset: number, missing: Set<number>, resolve: (result: DeletionAnswer) => void) {
     this.log = log
     this.offset = offset
     this.missing = missing

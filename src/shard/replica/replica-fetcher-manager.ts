@@ -35,7 +35,7 @@ export interface ReplicaFetcherManagerOptions {
   topicIds: InternTable
   arena: Arena
   links: BrokerLinks
-  trustedRuns: FollowerAppends
+  followerAppends: FollowerAppends
   directWrites: FollowerChangesOptions['directWrites']
   truncations: Truncations
   starts: LogStarts
@@ -73,7 +73,7 @@ export class ReplicaFetcherManager implements ImageListener {
       waitMs: settings['replica.fetch.wait.max.ms'],
       bytesMax,
       partitionBytesMax: Math.min(settings['replica.fetch.max.bytes'], bytesMax),
-      pauseMsMax: settings['replica.fetch.backoff.ms'],
+      backoffMsMax: settings['replica.fetch.backoff.ms'],
     }
     this.#changes = new FollowerChanges(options)
   }
@@ -81,7 +81,7 @@ export class ReplicaFetcherManager implements ImageListener {
   /** Starts to fetch, once the logs are recovered and the journal is open. */
   open(routes: Iterable<PartitionRoute>): void {
     this.#isOpen = true
-    for (const { topic, partition } of routes) this.#look(topic.image, partition)
+    for (const { topic, partition } of routes) this.#reconcile(topic.image, partition)
     this.#connect()
   }
 
@@ -127,13 +127,13 @@ export class ReplicaFetcherManager implements ImageListener {
 
   /** The partition is not fetched until `onMoved`. */
   onMoving({ topic, partition }: PartitionRoute): void {
-    if (this.#isOpen) this.#look(topic.image, partition)
+    if (this.#isOpen) this.#reconcile(topic.image, partition)
   }
 
   /** If the partition is here now, its fetcher reconnects: the fetch in flight does not list it, and may wait long at the leader. */
   onMoved({ topic, partition }: PartitionRoute): void {
     if (!this.#isOpen) return
-    this.#look(topic.image, partition)
+    this.#reconcile(topic.image, partition)
     const followed = this.#find(topic.image.topicId, partition)
     if (followed !== undefined) this.#fetchers.get(followed.leaderId)!.close()
     this.#connect()
@@ -142,11 +142,11 @@ export class ReplicaFetcherManager implements ImageListener {
   // --- metadata -----------------------------------------------------------------------------------------------------
 
   partitionAdded(topic: TopicImage, partition: number): void {
-    if (this.#isOpen) this.#look(topic, partition)
+    if (this.#isOpen) this.#reconcile(topic, partition)
   }
 
   partitionChanged(topic: TopicImage, partition: number): void {
-    if (this.#isOpen) this.#look(topic, partition)
+    if (this.#isOpen) this.#reconcile(topic, partition)
   }
 
   topicDeleted({ topicId }: TopicImage): void {
@@ -173,7 +173,7 @@ export class ReplicaFetcherManager implements ImageListener {
   // --- which partitions are followed --------------------------------------------------------------------------------
 
   /** Starts or stops following the partition, according to the current metadata. */
-  #look(topic: TopicImage, partition: number): void {
+  #reconcile(topic: TopicImage, partition: number): void {
     const { nodeId, shardIndex, routes } = this.#options
     const route = routes.topicById(topic.topicId)?.partitions[partition]
     const { leader } = topic.partitions[partition]!
@@ -202,12 +202,12 @@ export class ReplicaFetcherManager implements ImageListener {
     }
     const followed = new FollowedPartition(route, log, leaderId)
     const { topicId } = route.topic.image
-    let ofTopic = this.#followed.get(topicId)
-    if (ofTopic === undefined) {
-      ofTopic = []
-      this.#followed.set(topicId, ofTopic)
+    let partitions = this.#followed.get(topicId)
+    if (partitions === undefined) {
+      partitions = []
+      this.#followed.set(topicId, partitions)
     }
-    ofTopic[route.partition] = followed
+    partitions[route.partition] = followed
     this.#fetcherOf(leaderId).add(followed)
   }
 
@@ -219,7 +219,7 @@ export class ReplicaFetcherManager implements ImageListener {
     if (nowMs < this.#reopenAtMs) return
     const routes = this.#unopened
     this.#unopened = []
-    for (const { topic, partition } of routes) this.#look(topic.image, partition)
+    for (const { topic, partition } of routes) this.#reconcile(topic.image, partition)
     this.#reopenAtMs = this.#unopened.length > 0 ? nowMs + REOPEN_MS : Number.POSITIVE_INFINITY
     this.#connect()
   }
@@ -239,7 +239,7 @@ export class ReplicaFetcherManager implements ImageListener {
   #fetcherOf(leaderId: number): ReplicaFetcher {
     const known = this.#fetchers.get(leaderId)
     if (known !== undefined) return known
-    const { nodeId, image, routes, links, trustedRuns, throttles, log, nowMs, wake } = this.#options
+    const { nodeId, image, routes, links, followerAppends, throttles, log, nowMs, wake } = this.#options
     const fetcher = new ReplicaFetcher({
       nodeId,
       leaderId,
@@ -250,7 +250,7 @@ export class ReplicaFetcherManager implements ImageListener {
       find: (topicId, partition) => this.#find(topicId, partition),
       topicIdOf: (name) => routes.topicByName(name)?.image.topicId,
       hasRoom: (partition) => this.#hasRoom(partition),
-      trustedRuns,
+      followerAppends,
       changes: this.#changes,
       throttles,
       log,

@@ -10,7 +10,7 @@
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import { EARLIEST, LATEST } from '../../model/offset-marks.ts'
 import type { Log } from '../../observe/log.ts'
-import { cutFor, endsSoon, remedyFor } from '../../replication/follower.ts'
+import { isStaleMetadataError, outOfRangeAction, truncationOffsetFor } from '../../replication/follower.ts'
 import { FollowerSession } from '../../replication/follower-session.ts'
 import {
   FetchRequest,
@@ -43,14 +43,14 @@ const LIST_VERSION_MIN = 4
 /** The backoff when there is no memory for a request. */
 const NO_ROOM_MS = 5
 /** An error from stale metadata is logged after this many consecutive retries. */
-const FAILURES_TOLD = 10
+const FAILURES_BEFORE_WARNING = 10
 
 export interface FetchSettings {
   readonly waitMs: number
   /** The most bytes in one response, and for each of its partitions. */
   readonly bytesMax: number
   readonly partitionBytesMax: number
-  readonly pauseMsMax: number
+  readonly backoffMsMax: number
 }
 
 export interface ReplicaFetcherOptions {
@@ -66,7 +66,7 @@ export interface ReplicaFetcherOptions {
   readonly topicIdOf: (name: string) => string | undefined
   /** Whether the disk has room for the partition's records. */
   readonly hasRoom: (partition: FollowedPartition) => boolean
-  readonly trustedRuns: Pick<FollowerAppends, 'append'>
+  readonly followerAppends: Pick<FollowerAppends, 'append'>
   readonly changes: FollowerChanges
   readonly throttles: ReplicationThrottles
   readonly log: Log
@@ -76,7 +76,7 @@ export interface ReplicaFetcherOptions {
   readonly wake: () => void
 }
 
-type Question = 'none' | 'records' | 'ends' | 'starts'
+type RequestKind = 'none' | 'records' | 'ends' | 'starts'
 
 export class ReplicaFetcher implements LinkUser {
   readonly reader: Reader
@@ -91,22 +91,22 @@ export class ReplicaFetcher implements LinkUser {
   /** The address of the link. */
   #address = ''
   /** The kind of the request in flight. */
-  #question: Question = 'none'
+  #inFlight: RequestKind = 'none'
   /** The partitions that got OFFSET_OUT_OF_RANGE; and, in the same order, the leader's log end offsets once they are known. */
-  #lost: FollowedPartition[] = []
-  #leadersEnds: number[] = []
+  #outOfRange: FollowedPartition[] = []
+  #leaderEndOffsets: number[] = []
   /** The end of a backoff of the whole fetcher; Infinity if there is none. */
   #resumeAtMs = Number.POSITIVE_INFINITY
   /** An error that affects all fetches was logged already. */
-  #isTold = false
+  #hasWarned = false
 
   constructor(options: ReplicaFetcherOptions) {
     this.#options = options
     this.reader = options.reader
     const { settings, throttles, hasRoom, nowMs, wake } = options
-    const heldMs = ({ log }: FollowedPartition) => throttles.heldMs(log.identity)
-    const { partitionBytesMax: bytesMax, pauseMsMax } = settings
-    this.#partitions = new FetchedPartitions({ bytesMax, pauseMsMax, heldMs, hasRoom, nowMs, wake })
+    const throttleMs = ({ log }: FollowedPartition) => throttles.followerThrottleMs(log.identity)
+    const { partitionBytesMax: bytesMax, backoffMsMax } = settings
+    this.#partitions = new FetchedPartitions({ bytesMax, backoffMsMax, throttleMs, hasRoom, nowMs, wake })
   }
 
   get isEmpty(): boolean {
@@ -139,16 +139,16 @@ export class ReplicaFetcher implements LinkUser {
 
   /** Metadata has changed the partition, but not its leader. In a new leader epoch, an earlier error may no longer apply. */
   onChanged(partition: FollowedPartition): void {
-    if (partition.askedEpoch === partition.log.partition.leaderEpoch) return
+    if (partition.requestedEpoch === partition.log.partition.leaderEpoch) return
     partition.failures = 0
-    if (partition.heapIndex >= 0) this.#partitions.return(partition)
-    this.#partitions.note(partition)
+    if (partition.heapIndex >= 0) this.#partitions.resume(partition)
+    this.#partitions.markDirty(partition)
   }
 
   /** A consumer reads the partition here, so the leader must send new high watermarks promptly. */
   onRead(partition: FollowedPartition): void {
     partition.readAtMs = this.#nowMs()
-    if (!partition.isRead) this.#partitions.note(partition)
+    if (!partition.isRead) this.#partitions.markDirty(partition)
   }
 
   /** Runs once a tick, after the storage's work. */
@@ -156,9 +156,9 @@ export class ReplicaFetcher implements LinkUser {
     this.#partitions.run(nowMs)
     if (nowMs < this.#resumeAtMs && this.#resumeAtMs !== Number.POSITIVE_INFINITY) return
     this.#resumeAtMs = Number.POSITIVE_INFINITY
-    if (this.#link === null || !this.#link.isReady || this.#question !== 'none') return
-    if (this.#lost.length > 0) this.#askRanges(this.#link)
-    else if (this.#partitions.areReady) this.#askRecords(this.#link)
+    if (this.#link === null || !this.#link.isReady || this.#inFlight !== 'none') return
+    if (this.#outOfRange.length > 0) this.#sendListOffsets(this.#link)
+    else if (this.#partitions.areReady) this.#sendFetch(this.#link)
   }
 
   nextDeadlineMs(): number {
@@ -172,40 +172,40 @@ export class ReplicaFetcher implements LinkUser {
   // --- the link -----------------------------------------------------------------------------------------------------
 
   onReady(): void {
-    this.#session.onLost()
+    this.#session.onDisconnected()
   }
 
   onLost(): void {
-    this.#session.onLost()
-    this.#question = 'none'
-    this.#leadersEnds = []
+    this.#session.onDisconnected()
+    this.#inFlight = 'none'
+    this.#leaderEndOffsets = []
   }
 
   onAnswer(reader: Reader, block: number): void {
-    const question = this.#question
-    this.#question = 'none'
-    if (question === 'records') this.#takeRecords(reader, block)
-    else this.#takeOffsets(reader, question === 'ends')
+    const kind = this.#inFlight
+    this.#inFlight = 'none'
+    if (kind === 'records') this.#onFetchResponse(reader, block)
+    else this.#onListOffsetsResponse(reader, kind === 'ends')
   }
 
   // --- records ------------------------------------------------------------------------------------------------------
 
-  #askRecords(link: BrokerLink): void {
+  #sendFetch(link: BrokerLink): void {
     this.#version = link.versionOf(fetchApi)
     if (this.#version < FETCH_VERSION_MIN) {
-      this.#rest('the leader is too old to be followed')
+      this.#backOff('the leader is too old to be followed')
       return
     }
     this.#fillRequest()
-    const { isNew } = this.#session
-    this.#partitions.fill(this.#request, isNew)
-    if (isNew && this.#request.topics.count === 0) return
+    const { isFull } = this.#session
+    this.#partitions.fill(this.#request, isFull)
+    if (isFull && this.#request.topics.count === 0) return
     if (!link.send(fetchApi.key, this.#version, this.#writeFetch)) {
       this.#resumeAtMs = this.#nowMs() + NO_ROOM_MS
       return
     }
-    this.#question = 'records'
-    this.#partitions.onSent(isNew)
+    this.#inFlight = 'records'
+    this.#partitions.onSent(isFull)
   }
 
   #fillRequest(): void {
@@ -216,22 +216,23 @@ export class ReplicaFetcher implements LinkUser {
     request.replicaId = nodeId
     request.replicaState.replicaId = nodeId
     request.replicaState.replicaEpoch = brokerEpoch()
-    request.maxWaitMs = Math.min(settings.waitMs, this.#partitions.awayMs)
+    request.maxWaitMs = Math.min(settings.waitMs, this.#partitions.resumeInMs)
     request.minBytes = 1
     request.maxBytes = settings.bytesMax
     request.sessionId = this.#session.id
     request.sessionEpoch = this.#session.epoch
   }
 
-  #takeRecords(reader: Reader, block: number): void {
+  #onFetchResponse(reader: Reader, block: number): void {
     const { errorCode, sessionId, responses } = readFetchResponse(reader, this.#version, this.#response)
     if (errorCode !== ErrorCode.None) {
-      const { isNew } = this.#session
-      if (!this.#session.onError(errorCode) || isNew) this.#rest(`the leader rejects a fetch: ${errorName(errorCode)}`)
+      const { isFull } = this.#session
+      if (!this.#session.onError(errorCode) || isFull)
+        this.#backOff(`the leader rejects a fetch: ${errorName(errorCode)}`)
       return
     }
-    this.#isTold = false
-    this.#session.onAnswer(sessionId)
+    this.#hasWarned = false
+    this.#session.onResponse(sessionId)
     for (let i = 0; i < responses.count; i++) {
       const { topic, topicId, partitions } = responses.at(i)
       const id = this.#version >= TOPIC_IDS_FROM ? topicId : this.#options.topicIdOf(topic)
@@ -239,44 +240,47 @@ export class ReplicaFetcher implements LinkUser {
       for (let j = 0; j < partitions.count; j++) {
         const data = partitions.at(j)
         const partition = this.#options.find(id, data.partitionIndex)
-        if (partition !== undefined && this.#counts(partition)) this.#take(partition, data, block)
+        if (partition !== undefined && this.#isCurrent(partition)) this.#onPartitionData(partition, data, block)
       }
     }
   }
 
   /** Whether the partition was requested from this leader, in its current epoch and at its current log end. */
-  #counts({ leaderId, isAway, askedEpoch, askedOffset, log }: FollowedPartition): boolean {
-    const isSame = askedEpoch === log.partition.leaderEpoch && askedOffset === log.endOffset
-    return leaderId === this.#options.leaderId && isSame && !isAway && !log.isClosed && !log.isTruncating
+  #isCurrent({ leaderId, isSuspended, requestedEpoch, requestedOffset, log }: FollowedPartition): boolean {
+    const isSame = requestedEpoch === log.partition.leaderEpoch && requestedOffset === log.endOffset
+    return leaderId === this.#options.leaderId && isSame && !isSuspended && !log.isClosed && !log.isTruncating
   }
 
-  #take(partition: FollowedPartition, data: PartitionData, block: number): void {
-    const { log, askedOffset } = partition
+  #onPartitionData(partition: FollowedPartition, data: PartitionData, block: number): void {
+    const { log, requestedOffset } = partition
     const { errorCode, divergingEpoch, recordsOffset, recordsLength, highWatermark, logStartOffset } = data
     if (errorCode !== ErrorCode.None) {
       this.#onError(partition, errorCode)
       return
     }
     if (divergingEpoch.epoch >= 0) {
-      this.#truncate(partition, cutFor(log.leaderEpochs, log.endOffset, divergingEpoch))
+      this.#truncate(partition, truncationOffsetFor(log.leaderEpochs, log.endOffset, divergingEpoch))
       return
     }
-    const hasRoom = !partition.isAskedWithoutRoom && this.#options.hasRoom(partition)
+    const hasRoom = !partition.isRequestedWithoutRoom && this.#options.hasRoom(partition)
     const error =
       recordsLength > 0 && hasRoom
-        ? this.#options.trustedRuns.append(log, recordsOffset, recordsLength, block)
+        ? this.#options.followerAppends.append(log, recordsOffset, recordsLength, block)
         : (ErrorCode.None as ErrorCode)
     this.#options.throttles.onReceived(log.identity, recordsLength)
     log.partition.onLeaderHighWatermark(highWatermark)
-    partition.leadersStart = Math.max(partition.leadersStart, Math.min(logStartOffset, highWatermark, log.endOffset))
+    partition.leaderStartOffset = Math.max(
+      partition.leaderStartOffset,
+      Math.min(logStartOffset, highWatermark, log.endOffset),
+    )
     this.#advanceStart(partition)
-    if (log.endOffset > askedOffset) {
+    if (log.endOffset > requestedOffset) {
       if (!log.config.durable && log.transactions !== null) this.#syncTransactions(partition, data)
       this.#partitions.onAppended(partition)
     }
-    if (!hasRoom) this.#partitions.pause(partition, ErrorCode.KafkaStorageError)
-    else if (error !== ErrorCode.None) this.#onRefused(partition, error, data, block)
-    else if (recordsLength > 0 && log.endOffset === askedOffset) this.#onError(partition, ErrorCode.CorruptMessage)
+    if (!hasRoom) this.#partitions.backOff(partition, ErrorCode.KafkaStorageError)
+    else if (error !== ErrorCode.None) this.#onRejected(partition, error, data, block)
+    else if (recordsLength > 0 && log.endOffset === requestedOffset) this.#onError(partition, ErrorCode.CorruptMessage)
   }
 
   /**
@@ -299,26 +303,26 @@ export class ReplicaFetcher implements LinkUser {
 
   #onError(partition: FollowedPartition, error: number): void {
     if (error === ErrorCode.OffsetOutOfRange) {
-      this.#partitions.leave(partition)
-      this.#lost.push(partition)
+      this.#partitions.suspend(partition)
+      this.#outOfRange.push(partition)
       return
     }
-    if (partition.failures === (endsSoon(error) ? FAILURES_TOLD : 0)) {
+    if (partition.failures === (isStaleMetadataError(error) ? FAILURES_BEFORE_WARNING : 0)) {
       const fields = { ...nameOf(partition), leader: this.#options.leaderId, error: errorName(error) }
       this.#options.log.warn(fields, 'fetching a partition from its leader failed: retrying')
     }
-    this.#partitions.pause(partition, error)
+    this.#partitions.backOff(partition, error)
   }
 
   /** Handles batches that the log has rejected. */
-  #onRefused(partition: FollowedPartition, error: ErrorCode, data: PartitionData, block: number): void {
+  #onRejected(partition: FollowedPartition, error: ErrorCode, data: PartitionData, block: number): void {
     const { recordsOffset, recordsLength, highWatermark } = data
     const { changes } = this.#options
     if (error !== ErrorCode.OffsetOutOfRange) this.#onError(partition, error)
-    else if (changes.canRestartWith(partition.log, recordsOffset)) {
-      this.#partitions.leaveFor(
+    else if (changes.startsWithinBatch(partition.log, recordsOffset)) {
+      this.#partitions.suspendDuring(
         partition,
-        changes.restartWith(partition.log, recordsOffset, recordsLength, block, highWatermark),
+        changes.truncateFullyAndAppend(partition.log, recordsOffset, recordsLength, block, highWatermark),
       )
     } else this.#onError(partition, ErrorCode.CorruptMessage)
   }
@@ -334,44 +338,44 @@ export class ReplicaFetcher implements LinkUser {
     const fields = { ...nameOf(partition), leader: this.#options.leaderId, offset, endOffset, highWatermark }
     if (offset >= highWatermark) this.#options.log.info(fields, 'truncating records that the leader does not have')
     else this.#options.log.warn(fields, 'truncating committed records that the leader does not have')
-    this.#partitions.leaveFor(partition, this.#options.changes.truncate(log, offset))
+    this.#partitions.suspendDuring(partition, this.#options.changes.truncate(log, offset))
   }
 
   /** Advances the log start offset to the leader's. */
   #advanceStart(partition: FollowedPartition): void {
-    const { log, leadersStart } = partition
-    if (partition.isStartMoving || leadersStart <= log.logStartOffset) return
+    const { log, leaderStartOffset } = partition
+    if (partition.isStartMoving || leaderStartOffset <= log.logStartOffset) return
     partition.isStartMoving = true
-    this.#options.changes.advanceStart(log, leadersStart).then(() => {
+    this.#options.changes.advanceStart(log, leaderStartOffset).then(() => {
       partition.isStartMoving = false
       if (partition.isGone) return
       // A DeleteRecords request may wait at the leader for the new offset.
-      this.#partitions.note(partition)
-      if (partition.leadersStart > leadersStart) this.#advanceStart(partition)
+      this.#partitions.markDirty(partition)
+      if (partition.leaderStartOffset > leaderStartOffset) this.#advanceStart(partition)
       this.#options.wake()
     })
   }
 
   // --- where the leader's logs begin and end ------------------------------------------------------------------------
 
-  #askRanges(link: BrokerLink): void {
-    const isFirst = this.#leadersEnds.length === 0
+  #sendListOffsets(link: BrokerLink): void {
+    const isFirst = this.#leaderEndOffsets.length === 0
     const version = link.versionOf(listOffsetsApi)
     const request = {
       replicaId: this.#options.nodeId,
       isolationLevel: 0,
-      topics: this.#lost.map((partition) => questionOf(partition, isFirst ? LATEST : EARLIEST)),
+      topics: this.#outOfRange.map((partition) => listOffsetsTopicOf(partition, isFirst ? LATEST : EARLIEST)),
       timeoutMs: this.#options.settings.waitMs,
     }
-    const isAsked =
+    const isSent =
       version >= LIST_VERSION_MIN &&
       link.send(listOffsetsApi.key, version, (writer) => writeListOffsetsRequest(writer, version, request))
     this.#version = version
-    if (isAsked) this.#question = isFirst ? 'ends' : 'starts'
+    if (isSent) this.#inFlight = isFirst ? 'ends' : 'starts'
     else this.#resumeAtMs = this.#nowMs() + NO_ROOM_MS
   }
 
-  #takeOffsets(reader: Reader, areEnds: boolean): void {
+  #onListOffsetsResponse(reader: Reader, areEnds: boolean): void {
     const { topics } = readListOffsetsResponse(reader, this.#version)
     const found = new Map<string, number>()
     for (const { name, partitions } of topics) {
@@ -379,50 +383,50 @@ export class ReplicaFetcher implements LinkUser {
         if (errorCode === ErrorCode.None) found.set(`${name}-${partitionIndex}`, offset)
       }
     }
-    const offsets = this.#lost.map(({ route }) => found.get(`${route.topic.image.name}-${route.partition}`) ?? -1)
+    const offsets = this.#outOfRange.map(({ route }) => found.get(`${route.topic.image.name}-${route.partition}`) ?? -1)
     if (areEnds) {
-      this.#leadersEnds = offsets
+      this.#leaderEndOffsets = offsets
       return
     }
-    const lost = this.#lost
-    const ends = this.#leadersEnds
-    this.#lost = []
-    this.#leadersEnds = []
-    for (const [i, partition] of lost.entries()) this.#repair(partition, offsets[i]!, ends[i]!)
+    const outOfRange = this.#outOfRange
+    const ends = this.#leaderEndOffsets
+    this.#outOfRange = []
+    this.#leaderEndOffsets = []
+    for (const [i, partition] of outOfRange.entries()) this.#handleOutOfRange(partition, offsets[i]!, ends[i]!)
   }
 
   /** `startOffset` and `endOffset` are the range of the leader's log; below zero if the leader returned an error. */
-  #repair(partition: FollowedPartition, startOffset: number, endOffset: number): void {
+  #handleOutOfRange(partition: FollowedPartition, startOffset: number, endOffset: number): void {
     if (partition.isGone) return
-    const { log, askedEpoch } = partition
-    this.#partitions.return(partition)
-    if (askedEpoch !== log.partition.leaderEpoch || log.isClosed || log.isTruncating) return
+    const { log, requestedEpoch } = partition
+    this.#partitions.resume(partition)
+    if (requestedEpoch !== log.partition.leaderEpoch || log.isClosed || log.isTruncating) return
     const isKnown = startOffset >= 0 && endOffset >= startOffset
-    const remedy = isKnown ? remedyFor(log.endOffset, { startOffset, endOffset }) : null
-    if (remedy === null) {
+    const action = isKnown ? outOfRangeAction(log.endOffset, { startOffset, endOffset }) : null
+    if (action === null) {
       // The log end may be within the leader's range by now.
-      this.#partitions.pause(partition, ErrorCode.UnknownLeaderEpoch)
+      this.#partitions.backOff(partition, ErrorCode.UnknownLeaderEpoch)
       return
     }
-    if (remedy.kind === 'truncate') {
-      this.#truncate(partition, remedy.offset)
+    if (action.kind === 'truncate') {
+      this.#truncate(partition, action.offset)
       return
     }
     const fields = {
       ...nameOf(partition),
       leader: this.#options.leaderId,
-      offset: remedy.offset,
+      offset: action.offset,
       endOffset: log.endOffset,
     }
     this.#options.log.info(fields, 'the leader has deleted records that are missing here: truncating the log fully')
-    this.#partitions.leaveFor(partition, this.#options.changes.restart(log, remedy.offset))
+    this.#partitions.suspendDuring(partition, this.#options.changes.truncateFully(log, action.offset))
   }
 
   /** Backs off after an error that affects all partitions of this leader. */
-  #rest(why: string): void {
-    if (!this.#isTold) this.#options.log.warn({ leader: this.#options.leaderId }, why)
-    this.#isTold = true
-    this.#resumeAtMs = this.#nowMs() + this.#options.settings.pauseMsMax
+  #backOff(why: string): void {
+    if (!this.#hasWarned) this.#options.log.warn({ leader: this.#options.leaderId }, why)
+    this.#hasWarned = true
+    this.#resumeAtMs = this.#nowMs() + this.#options.settings.backoffMsMax
   }
 }
 
@@ -430,7 +434,7 @@ function nameOf({ route }: FollowedPartition): { topic: string; partition: numbe
   return { topic: route.topic.image.name, partition: route.partition }
 }
 
-function questionOf({ route, log }: FollowedPartition, timestamp: number): ListOffsetsTopic {
+function listOffsetsTopicOf({ route, log }: FollowedPartition, timestamp: number): ListOffsetsTopic {
   const partition = { partitionIndex: route.partition, currentLeaderEpoch: log.partition.leaderEpoch, timestamp }
   return { name: route.topic.image.name, partitions: [partition] }
 }

@@ -19,12 +19,12 @@ export interface ReplicaListeners {
  * Returns the error for a broker that is not a follower of the partition. That broker may have newer metadata, so the error is retriable:
  * UNKNOWN_LEADER_EPOCH, or NOT_LEADER_OR_FOLLOWER if it sent no epoch.
  */
-export function replicaRefusal(image: MetadataImage, { identity }: PartitionLog, asked: PartitionFetch): ErrorCode {
+export function validateReplica(image: MetadataImage, { identity }: PartitionLog, fetch: PartitionFetch): ErrorCode {
   const partition = image.topics.byId(identity.topicId)?.partitions[identity.partition]
   // The leader does not follow itself.
-  const isFollower = partition?.leader !== asked.replicaId && partition?.replicas.includes(asked.replicaId)
+  const isFollower = partition?.leader !== fetch.replicaId && partition?.replicas.includes(fetch.replicaId)
   if (isFollower) return ErrorCode.None
-  return asked.currentLeaderEpoch < 0 ? ErrorCode.NotLeaderOrFollower : ErrorCode.UnknownLeaderEpoch
+  return fetch.currentLeaderEpoch < 0 ? ErrorCode.NotLeaderOrFollower : ErrorCode.UnknownLeaderEpoch
 }
 
 /**
@@ -35,14 +35,16 @@ export function countReplica(
   { brokers }: MetadataImage,
   { deletions, isr }: ReplicaListeners,
   log: PartitionLog,
-  asked: PartitionFetch,
+  fetch: PartitionFetch,
 ): ErrorCode {
-  const { replicaId, replicaEpoch, replicaLogStartOffset, fetchOffset, isFirstRead } = asked
+  const { replicaId, replicaEpoch, replicaLogStartOffset, fetchOffset, isFirstRead } = fetch
   if (!isFirstRead) return ErrorCode.None
-  const isKnownOfPast = replicaEpoch >= 0 && brokers.isAlive(replicaId) && brokers.get(replicaId)!.epoch > replicaEpoch
-  if (isKnownOfPast || log.partition.isr?.isOfPast(replicaId, replicaEpoch)) return ErrorCode.NotLeaderOrFollower
+  const isStaleInMetadata =
+    replicaEpoch >= 0 && brokers.isAlive(replicaId) && brokers.get(replicaId)!.epoch > replicaEpoch
+  if (isStaleInMetadata || log.partition.isr?.isStaleBrokerEpoch(replicaId, replicaEpoch))
+    return ErrorCode.NotLeaderOrFollower
   log.partition.onReplicaFetched(replicaId, fetchOffset)
-  isr.onFetched(log, asked)
+  isr.onFetched(log, fetch)
   deletions.onFetch(log, replicaId, replicaLogStartOffset)
   return ErrorCode.None
 }

@@ -43,7 +43,7 @@ export class ReplicationThrottles implements ImageListener {
   }
 
   /** Whether this leader must send the follower no records of the partition now. */
-  isHeldBack(partition: LogIdentity, replicaId: number): boolean {
+  isLeaderThrottled(partition: LogIdentity, replicaId: number): boolean {
     return this.#waitMs(this.#leader, partition, replicaId) > 0
   }
 
@@ -52,7 +52,7 @@ export class ReplicationThrottles implements ImageListener {
   }
 
   /** Returns how long this follower must wait before it fetches the partition. */
-  heldMs(partition: LogIdentity): number {
+  followerThrottleMs(partition: LogIdentity): number {
     return this.#waitMs(this.#follower, partition, this.#options.nodeId)
   }
 

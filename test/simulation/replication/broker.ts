@@ -1,4 +1,4 @@
-// One simulated broker: a process that comes and goes, with its disk, its standing with the controllers, and one shard.
+// One simulated broker: a process that comes and goes, with its disk, its registration state, and one shard.
 
 import { type ControllerChannel, NoControllerError } from '../../../src/broker/control/controller-channel.ts'
 import { BrokerRun } from '../../../src/broker/directories/broker-run.ts'
@@ -43,7 +43,7 @@ const TIMES = {
 const CHECKPOINT_MS = 300
 const NO_LOG = { info: () => undefined, warn: () => undefined } as unknown as Log
 
-/** What a broker has around it. */
+/** The broker's environment. */
 export interface Surroundings {
   readonly nowMs: number
   readonly controllers: Controllers
@@ -54,7 +54,7 @@ export interface Surroundings {
   diskMs(): number
   /** How long metadata is on its way to a broker. */
   metadataMs(): number
-  /** A promise was kept: whoever waits for it goes on before anything else happens. */
+  /** Runs the continuations of a resolved promise before anything else happens. */
   settle(): void
   onLogOpened(broker: Broker, log: PartitionLog): void
   /** The broker's machine has lost these batches of a partition. */
@@ -62,11 +62,11 @@ export interface Surroundings {
   /** A follower has removed records that its leader does not have. */
   onTruncated(): void
   onWarning(broker: Broker, fields: object, message: string): void
-  /** Something has failed where nobody hears of it. */
+  /** Reports an error that would otherwise be swallowed. */
   onFailure(error: Error): void
 }
 
-/** Something is written because of it, or the log of a replica that went elsewhere is removed. */
+/** Whether the change causes a write, or the removal of a reassigned replica's log. */
 function takesPromises(record: AnyMetadataRecord): boolean {
   if (record.type === 'PartitionChangeRecord') return record.replicas !== null
   return record.type === 'TopicRecord' || record.type === 'RegisterBrokerRecord'
@@ -79,27 +79,27 @@ export class Broker implements ShardHost {
   readonly links: BrokerLinks
   /** Null until it has caught up with the metadata. */
   shard: Shard | null = null
-  /** Counts processes: what an earlier one had under way concerns nobody. */
+  /** The incarnation. Whatever an earlier one had in flight is ignored. */
   run = 0
   isUp = false
   isPaused = false
-  /** Since it registered last its machine has lost power; and its disk has lost records. */
+  /** Whether its machine has lost power since it last registered, and whether its disk has lost records. */
   hasLostPower = false
   hasLost = false
   #session = new BrokerLifecycle(TIMES, 0)
-  /** What a process leaves on the disk for the next. */
+  /** The record that a process leaves on the disk for the next. */
   #record: RunRecord | null = null
   #cleanEpoch: number | null = null
   #isSameMachine = true
   #process: BrokerRun | null = null
   #isServing = false
-  /** Before there is a shard, which has its own. */
+  /** The metadata image until there is a shard, which has its own. */
   #image = new MetadataImage()
   #changes: AlterPartitionManager | null = null
   #held: (() => void)[] = []
   #isTicking = false
   #wakeAtMs = Number.POSITIVE_INFINITY
-  /** When its standing with the controllers is looked at next. */
+  /** The time at which its lifecycle is next stepped. */
   #stepAtMs = 0
   #isFetchingMetadata = false
   #isStopping = false
@@ -126,7 +126,7 @@ export class Broker implements ShardHost {
     return this.#session.brokerEpoch
   }
 
-  /** Of its process. */
+  /** The incarnation id of its process. */
   get incarnationId(): string | undefined {
     return this.#process?.incarnationId
   }
@@ -135,7 +135,7 @@ export class Broker implements ShardHost {
     return this.shard?.image ?? this.#image
   }
 
-  // --- its life -----------------------------------------------------------------------------------------------------
+  // --- lifecycle ----------------------------------------------------------------------------------------------------
 
   start(): void {
     if (this.isUp) return
@@ -156,7 +156,7 @@ export class Broker implements ShardHost {
     this.later(CHECKPOINT_MS, () => this.#checkpoint())
   }
 
-  /** Nothing of the process is left, and perhaps not all that it wrote. */
+  /** Crashes the process, and may lose some of its writes. */
   crash(isPowerCut: boolean): void {
     if (!this.isUp) return
     for (const [key, file] of this.disk) {
@@ -172,7 +172,7 @@ export class Broker implements ShardHost {
     this.#end()
   }
 
-  /** Others shall lead what it leads; then it ends. A start is waited for. */
+  /** Begins a controlled shutdown. A start in progress is waited for. */
   stop(): void {
     if (!this.isUp || this.#isStopping) return
     this.#isStopping = true
@@ -192,7 +192,7 @@ export class Broker implements ShardHost {
     const goOn = () => {
       for (const action of held) if (run === this.run) this.enter(action)
     }
-    // What came meanwhile comes one after the other, or all at once.
+    // The events that were queued meanwhile are delivered one by one, or all at once.
     if (this.#world.chance() < 0.5) this.enter(goOn)
     else goOn()
   }
@@ -225,7 +225,7 @@ export class Broker implements ShardHost {
     this.#end()
   }
 
-  /** Unless this process has ended by then. */
+  /** Schedules the action, which is dropped if this process has ended by then. */
   later(ms: number, action: () => void): void {
     const { run } = this
     this.#world.after(ms, () => {
@@ -233,7 +233,7 @@ export class Broker implements ShardHost {
     })
   }
 
-  /** Does it within a tick of the shard, if there is one. While the process stands still it waits. */
+  /** Runs the action within a tick of the shard, if there is one. It waits while the process is paused. */
   enter(action: () => void): void {
     if (!this.isUp) return
     if (this.isPaused) {
@@ -274,17 +274,17 @@ export class Broker implements ShardHost {
 
   // --- requests of others -------------------------------------------------------------------------------------------
 
-  serve(apiKey: number, version: number, message: Message, answer: (message: Message) => void): void {
+  serve(apiKey: number, version: number, message: Message, respond: (message: Message) => void): void {
     this.enter(() => {
-      if (apiKey === fetchApi.key) this.shard!.fetch(version, message, answer)
-      else answer(this.shard!.listOffsets(version, message))
+      if (apiKey === fetchApi.key) this.shard!.fetch(version, message, respond)
+      else respond(this.shard!.listOffsets(version, message))
     })
   }
 
   produce(topicId: string, partition: number, message: Message, acks: number, caller: AppendCaller): void {
     const { run } = this
-    const onAppended: AppendCaller['onAppended'] = (...answer) => {
-      if (run === this.run) caller.onAppended(...answer)
+    const onAppended: AppendCaller['onAppended'] = (...result) => {
+      if (run === this.run) caller.onAppended(...result)
     }
     this.enter(() => this.shard!.produce(topicId, partition, message, acks, { onAppended }))
   }
@@ -336,11 +336,11 @@ export class Broker implements ShardHost {
     switch (effect.type) {
       case 'register': {
         const registration = this.#registration()
-        this.#ask<LifecycleEvent>(
-          (answer) =>
+        this.#send<LifecycleEvent>(
+          (respond) =>
             controllers.submit('register-broker', registration, (result) => {
               const brokerEpoch = result.refusal === null ? result.brokerEpoch : NO_EPOCH
-              answer({ type: 'registered', error: result.refusal?.error ?? ErrorCode.None, brokerEpoch })
+              respond({ type: 'registered', error: result.refusal?.error ?? ErrorCode.None, brokerEpoch })
             }),
           (event) => this.#step(event),
           () => this.#step({ type: 'no-response' }),
@@ -355,12 +355,12 @@ export class Broker implements ShardHost {
           offlineLogDirs: [...offlineLogDirs],
           cordonedLogDirs: cordonedLogDirs === null ? null : [...cordonedLogDirs],
         }
-        this.#ask<LifecycleEvent>(
-          (answer) =>
+        this.#send<LifecycleEvent>(
+          (respond) =>
             controllers.submit('heartbeat', heartbeat, (result) => {
-              if (result.refusal === null) answer({ type: 'heartbeat-response', error: ErrorCode.None, ...result })
+              if (result.refusal === null) respond({ type: 'heartbeat-response', error: ErrorCode.None, ...result })
               else
-                answer({
+                respond({
                   type: 'heartbeat-response',
                   error: result.refusal.error,
                   isFenced: true,
@@ -387,7 +387,7 @@ export class Broker implements ShardHost {
     }
   }
 
-  /** A stop in order tells of itself. Its record says who came after it. */
+  /** A clean shutdown leaves a record, from which the next process takes its previous broker epoch. */
   #lastRecord(): RunRecord | null {
     if (this.#cleanEpoch === null) return this.#record
     const idleRuns = this.#record?.brokerEpoch === this.#cleanEpoch ? (this.#record.idleRuns ?? []) : []
@@ -464,20 +464,20 @@ export class Broker implements ShardHost {
     this.wake()
   }
 
-  #ask<Answer>(
-    ask: (answer: (answer: Answer) => void) => void,
-    onAnswer: (answer: Answer) => void,
+  #send<Response>(
+    serve: (respond: (response: Response) => void) => void,
+    onResponse: (response: Response) => void,
     onNothing: () => void,
   ) {
     const { run } = this
     const mine = (action: () => void) => {
       if (run === this.run) this.enter(action)
     }
-    this.#world.network.ask<Answer>(
+    this.#world.network.send<Response>(
       this.id,
       CONTROLLERS,
-      ask,
-      (answer) => mine(() => onAnswer(answer)),
+      serve,
+      (response) => mine(() => onResponse(response)),
       () => mine(onNothing),
     )
   }
@@ -494,18 +494,18 @@ export class Broker implements ShardHost {
   #alterPartition(request: AlterPartitionRequest): Promise<unknown> {
     const { controllers } = this.#world
     return new Promise((resolve, reject) => {
-      this.#ask<unknown>(
-        (answer) =>
+      this.#send<unknown>(
+        (respond) =>
           controllers.submit('alter-partition', request, (result) => {
-            if (result.refusal === null) answer({ errorCode: ErrorCode.None, topics: result.topics })
-            else answer({ errorCode: result.refusal.error, topics: [] })
+            if (result.refusal === null) respond({ errorCode: ErrorCode.None, topics: result.topics })
+            else respond({ errorCode: result.refusal.error, topics: [] })
           }),
-        (answer) => {
-          resolve(answer)
+        (response) => {
+          resolve(response)
           this.#world.settle()
         },
         () => {
-          reject(new NoControllerError('none answers'))
+          reject(new NoControllerError('no controller responds'))
           this.#world.settle()
         },
       )
@@ -516,13 +516,13 @@ export class Broker implements ShardHost {
 
   alterIsr(changes: readonly IsrChange[]): void {
     const { run } = this
-    const asker: IsrAsker = {
-      onIsrAltered: (answers) => {
-        if (run === this.run) this.later(0, () => this.shard!.onIsrAltered(answers))
+    const sender: IsrAsker = {
+      onIsrAltered: (responses) => {
+        if (run === this.run) this.later(0, () => this.shard!.onIsrAltered(responses))
       },
     }
     this.later(0, () => {
-      this.#changes!.ask(changes, asker)
+      this.#changes!.ask(changes, sender)
       this.#world.settle()
     })
   }

@@ -1,4 +1,4 @@
-// Bugs that the simulation must find, each put in place of the right code. Those with a KAFKA number are bugs that Apache Kafka had.
+// Bugs that the simulation must find, each injected in place of the right code. Those with a KAFKA number are bugs that Apache Kafka had.
 import { Controller } from '../../../src/controller/controller.ts'
 import { LogProgress } from '../../../src/log/log-progress.ts'
 import { LogWaits } from '../../../src/log/log-waits.ts'
@@ -21,9 +21,9 @@ import { replaceMethod } from '../replace-method.ts'
 import type { Climate, TopicPlan } from './climate.ts'
 
 interface Canary {
-  /** Where it shows soon. Not given: anywhere. */
+  /** The climate in which the bug shows soon; by default, any. */
   readonly climate?: Partial<Climate>
-  /** The first seeds that are played do not find it. */
+  /** The seed to begin with, if the first ones do not find the bug. */
   readonly firstSeed?: number
   /** Returns how to undo it. */
   install(): () => void
@@ -52,14 +52,14 @@ const FRAGILE: Partial<Climate> = {
   ...{ fragility: 0.7, disturbances: ['kill', 'divide', 'elect-preferred'], metadataMsMax: 20 },
 }
 
-/** Puts several in place, and takes all of them back. */
+/** Combines the undo functions of several replacements. */
 const all =
   (...undo: (() => void)[]) =>
   () => {
     for (const each of undo) each()
   }
 
-/** `change` decides what the controller is asked for in place of the command; `around` is there while it decides. */
+/** `change` returns the command that the controller gets instead. `around` installs a replacement while the controller decides. */
 function replaceCommand(
   name: string,
   change: (controller: Controller, command: never) => unknown,
@@ -82,14 +82,14 @@ function replaceCommand(
   )
 }
 
-const asAsked = (_controller: Controller, command: never) => command
+const unchanged = (_controller: Controller, command: never) => command
 
 export const CANARIES: Readonly<Record<string, Canary>> = {
   'the high watermark passes replicas that were proposed for the ISR': {
     climate: ONE_NEEDED,
     install: () => replaceMethod(IsrTracker.prototype, 'joining', () => () => []),
   },
-  'a replica that is to leave the ISR counts no more before the controller has confirmed it': {
+  'a leaving replica stops counting before the controller has confirmed the shrink': {
     climate: ONE_NEEDED,
     install: () => {
       const proposals = new WeakMap<IsrTracker, readonly ProposedMember[]>()
@@ -125,7 +125,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   'a leader does not compare epochs before it gives records': {
     install: () => replaceMethod(LeaderEpochs.prototype, 'divergence', () => () => null),
   },
-  'a follower asks for the next records before its sync': {
+  'a follower fetches the next records before its fsync': {
     install: () => replaceMethod(FollowedPartition.prototype, 'isSafe', () => () => true),
   },
   'a leader counts records that its own disk may lose': {
@@ -155,7 +155,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
           },
       ),
   },
-  'a replica joins the ISR before it has what is of the current epoch (KAFKA-7128)': {
+  'a replica joins the ISR before it has reached the current epoch (KAFKA-7128)': {
     climate: { ...FRAGILE, brokerCount: 4, topics: [{ ...TOPIC, replicationFactor: 4, inSyncMin: 1 }] },
     firstSeed: 170,
     install: () => replaceMethod(LeaderEpochs.prototype, 'latestStartOffset', () => () => 0),
@@ -165,7 +165,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     firstSeed: 480,
     install: () => replaceMethod(PartitionLog.prototype, 'beginEpoch', () => () => false),
   },
-  'a follower believes what is committed before it has cut its log (KAFKA-14704)': {
+  'a follower takes the high watermark before it has truncated its log (KAFKA-14704)': {
     install: () => {
       const told = new Map<string, number>()
       return all(
@@ -175,8 +175,8 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
           (original: PartitionReads['read']) =>
             function (this: PartitionReads, ...given: Parameters<PartitionReads['read']>) {
               const result = original.apply(this, given)
-              const [log, , , answer] = given
-              if (answer.divergingEpoch >= 0) told.set(log!.identity.directory, answer.highWatermark)
+              const [log, , , data] = given
+              if (data.divergingEpoch >= 0) told.set(log!.identity.directory, data.highWatermark)
               return result
             },
         ),
@@ -197,7 +197,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     install: () =>
       all(
         replaceMethod(IsrChanges.prototype, 'mayJoin', () => () => true),
-        replaceCommand('alter-partition', asAsked, () =>
+        replaceCommand('alter-partition', unchanged, () =>
           replaceMethod(
             BrokersImage.prototype,
             'get',
@@ -222,7 +222,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
           },
       ),
   },
-  'the high watermark stands still when the ISR has become smaller (KAFKA-13091)': {
+  'the high watermark stands still when the ISR shrinks (KAFKA-13091)': {
     install: () =>
       replaceMethod(
         HighWatermarkTracker.prototype,
@@ -236,11 +236,11 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
           },
       ),
   },
-  'a log that begins anew keeps its high watermark (KAFKA-9491, KAFKA-7414)': {
+  'a fully truncated log keeps its high watermark (KAFKA-9491, KAFKA-7414)': {
     climate: { ...THREE, disturbances: ['delete-records', 'delete-records', 'divide', 'kill'] },
     install: () => replaceMethod(HighWatermarkTracker.prototype, 'learnCommitted', () => () => false),
   },
-  'a leader counts the offset of a follower whose log differs (KAFKA-13141)': {
+  'a leader counts the offset of a follower whose log has diverged (KAFKA-13141)': {
     climate: RESTLESS,
     install: () =>
       replaceMethod(
@@ -257,11 +257,11 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'a broker that comes back goes on leading in its old epoch (KAFKA-18106)': {
     install: () =>
-      replaceCommand('register-broker', asAsked, () =>
+      replaceCommand('register-broker', unchanged, () =>
         replaceMethod(TopicsImage.prototype, 'all', () => () => [].values()),
       ),
   },
-  'an unclean stop is taken for a clean one': {
+  'an unclean shutdown is taken for a clean one': {
     climate: { ...ELIGIBLE, topics: [{ ...TOPIC, isDurable: false }] },
     install: () =>
       replaceCommand('register-broker', ({ image }, command: { readonly brokerId: number }) => {
@@ -272,7 +272,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     climate: RESTLESS,
     install: () => replaceMethod(LogWaits.prototype, 'dismissProducers', () => () => undefined),
   },
-  'a cut leaves producers as they were (KAFKA-12153)': {
+  'a truncation leaves the producer state as it was (KAFKA-12153)': {
     climate: RESTLESS,
     firstSeed: 270,
     install: () =>
@@ -285,7 +285,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
           },
       ),
   },
-  'a start takes everything that is on the disk for committed': {
+  'recovery takes everything that is on the disk for committed': {
     install: () =>
       replaceMethod(
         LogManager.prototype,
@@ -308,7 +308,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
           },
       ),
   },
-  'a partition that is led here for a moment is taken out of its fetch session for ever': {
+  'a partition that is led here for a moment is removed from its fetch session for ever': {
     // The others keep the session open.
     climate: { ...RESTLESS, topics: [{ ...TOPIC, partitionCount: 3 }], disturbances: ['pause', 'elect-preferred'] },
     install: () => {

@@ -1,4 +1,4 @@
-// Producers and consumers of the simulated cluster. `ClientHistory` remembers what they sent, were told and read.
+// Producers and consumers of the simulated cluster. `ClientHistory` remembers what they sent, had acknowledged and read.
 
 import { ErrorCode } from '../../../src/model/error-codes.ts'
 import {
@@ -22,10 +22,10 @@ import { arena, type Message, write } from './memory.ts'
 import type { Network } from './network.ts'
 import type { Partition, Truth } from './truth.ts'
 
-/** Stands for the clients' machines. Nothing separates them from brokers. */
+/** The node id of the clients' machines, which no network partition separates from the brokers. */
 const CLIENTS = 99
 const RETRY_MS = 30
-/** After so many tries a producer gives a batch up, and goes on with a new epoch. */
+/** After this many attempts a producer gives up a batch, and continues with a new epoch. */
 const TRIES_MAX = 8
 const ALL = -1
 const FETCH_WAIT_MS = 200
@@ -44,12 +44,12 @@ export interface ClientsHost {
   check(holds: boolean, invariant: () => string): void
 }
 
-interface Answer {
+interface ProduceResult {
   readonly error: number
   readonly baseOffset: number
 }
 
-/** What a client knows of a partition. Any broker says who leads; clients take no older word than they had. */
+/** A client's metadata for a partition. It comes from any broker, and the client ignores an older leader epoch than it has. */
 class Leadership {
   readonly #host: ClientsHost
   readonly #partition: Partition
@@ -60,7 +60,7 @@ class Leadership {
     this.#partition = partition
   }
 
-  /** Null while nobody leads, or the broker that is asked does not know. */
+  /** Null while there is no leader, or the broker that was queried does not know it. */
   find(): Broker | null {
     const { brokers, chance } = this.#host
     const { topicId, number } = this.#partition
@@ -98,7 +98,7 @@ export class Producer {
     return this.#acks === ALL
   }
 
-  /** Sends one batch. `onDone` when its fate is known, or the producer has given it up. */
+  /** Sends one batch. `onDone` is called when its outcome is known, or the producer has given up. */
   send(onDone: () => void): void {
     const { contents, history, chance } = this.#host
     const content = contents.length
@@ -112,26 +112,26 @@ export class Producer {
   #try(content: number, tries: number, onDone: () => void): void {
     const { network, chance } = this.#host
     const leader = this.#leadership.find()
-    const goOn = (answer: Answer | null) => this.#onAnswer(content, tries, answer, onDone)
+    const goOn = (result: ProduceResult | null) => this.#onResponse(content, tries, result, onDone)
     if (leader === null) {
       goOn(null)
       return
     }
     const message = this.#messageOf(content)
     const { topicId, number } = this.#partition
-    network.ask<Answer | null>(
+    network.send<ProduceResult | null>(
       CLIENTS,
       leader.id,
-      (answer) => {
-        if (leader.shard === null) answer(null)
+      (result) => {
+        if (leader.shard === null) result(null)
         else {
           leader.produce(topicId, number, message, this.#acks, {
-            onAppended: (_index, error, baseOffset) => answer({ error, baseOffset }),
+            onAppended: (_index, error, baseOffset) => result({ error, baseOffset }),
           })
         }
       },
-      // Its client is not in step with the others.
-      (answer) => this.#host.after(chance(), () => goOn(answer)),
+      // This client's timing is offset from the others'.
+      (result) => this.#host.after(chance(), () => goOn(result)),
       () => goOn(null),
     )
   }
@@ -152,11 +152,11 @@ export class Producer {
     })
   }
 
-  #onAnswer(content: number, tries: number, answer: Answer | null, onDone: () => void): void {
+  #onResponse(content: number, tries: number, result: ProduceResult | null, onDone: () => void): void {
     const values = this.#host.contents[content]!
-    const error = answer?.error ?? ErrorCode.RequestTimedOut
+    const error = result?.error ?? ErrorCode.RequestTimedOut
     if (error === ErrorCode.None) {
-      this.#onAcknowledged(values, answer!.baseOffset)
+      this.#onAcknowledged(values, result!.baseOffset)
       onDone()
     } else if (!this.#isIdempotent || tries === TRIES_MAX || isFatal(error)) {
       this.#epoch++
@@ -174,7 +174,7 @@ export class Producer {
   }
 }
 
-/** The producer's state at the leader is another. With acks=1 that happens. */
+/** The leader's producer state differs from the producer's, which can happen with acks=1. */
 function isFatal(error: number): boolean {
   return error === ErrorCode.OutOfOrderSequenceNumber || error === ErrorCode.InvalidProducerEpoch
 }
@@ -189,7 +189,7 @@ export class Consumer {
   readonly #leadership: Leadership
   readonly #name: string
   #offset = 0
-  /** In which it came to that offset. */
+  /** The leader epoch in which it reached that offset. */
   #epoch = -1
 
   constructor(host: ClientsHost, partition: Partition, name: string) {
@@ -208,23 +208,23 @@ export class Consumer {
       again()
       return
     }
-    const message = this.#question()
-    network.ask<Message | null>(
+    const message = this.#nextFetch()
+    network.send<Message | null>(
       CLIENTS,
       leader.id,
-      (answer) => {
-        if (leader.shard === null) answer(null)
-        else leader.serve(fetchApi.key, fetchApi.maxVersion, message, answer)
+      (result) => {
+        if (leader.shard === null) result(null)
+        else leader.serve(fetchApi.key, fetchApi.maxVersion, message, result)
       },
-      (answer) => {
-        if (answer !== null) this.#take(answer, leader)
+      (result) => {
+        if (result !== null) this.#take(result, leader)
         again()
       },
       again,
     )
   }
 
-  #question(): Message {
+  #nextFetch(): Message {
     request.reset()
     request.maxWaitMs = FETCH_WAIT_MS
     request.minBytes = 1

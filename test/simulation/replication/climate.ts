@@ -1,12 +1,12 @@
-// The kind of world that a seed plays in: how many brokers there are, what their topics ask for, and what happens to them.
+// The kind of world that a seed plays in: how many brokers there are, how their topics are configured, and what happens to them.
 import type { Random } from '../../kit/random.ts'
 
 export type Disturbance =
-  /** The machine loses power: what is not synced may be lost. */
+  /** The machine loses power: what is not fsynced may be lost. */
   | 'power-cut'
   /** Only the process dies. */
   | 'kill'
-  /** The broker hands its partitions over, and comes back. */
+  /** The broker does a controlled shutdown, and restarts. */
   | 'restart'
   | 'pause'
   | 'divide'
@@ -29,25 +29,25 @@ export interface Climate {
   readonly topics: readonly TopicPlan[]
   /** Eligible leader replicas are kept (KIP-966). */
   readonly hasElr: boolean
-  /** The part of all messages that is lost, and with them their connection. */
+  /** The share of messages that are lost, each with its connection. */
   readonly loss: number
   readonly delayMsMax: number
-  /** The part of all messages that is very late. */
+  /** The share of messages that are very late. */
   readonly lateness: number
   readonly diskMsMax: number
   /** How long a broker may be behind the metadata. */
   readonly metadataMsMax: number
-  /** A reader gets so many with an answer. */
+  /** The most batches in one fetch response. */
   readonly batchesAtOnce: number
   /** How likely a broker dies soon after it has come to lead a partition, or after the ISR of one that it leads has changed. */
   readonly fragility: number
-  /** Each is as likely as it is often here. */
+  /** The disturbances, each weighted by how often it is listed. */
   readonly disturbances: readonly Disturbance[]
-  /** Between two disturbances. */
+  /** The longest time between two disturbances. */
   readonly calmMsMax: number
   readonly chaosMs: number
   readonly producerCount: number
-  /** Between two batches of a producer. */
+  /** The longest time between two batches of a producer. */
   readonly produceMsMax: number
 }
 

@@ -1,5 +1,5 @@
-// The active controller, whose decisions are committed a moment later. Its term may end at any time: what is not committed then is lost,
-// and nobody is answered. The next one begins with what is committed.
+// The active controller, whose decisions are committed a moment later. Its term may end at any time: uncommitted decisions are then lost,
+// and their requests get no response. The next controller begins with the committed state.
 //
 // The quorum that commits is simulated in ../quorum.
 import type { CommandOf, CommandType, ResultOf } from '../../../src/controller/commands.ts'
@@ -14,15 +14,15 @@ export interface ControllersHost {
   readonly nowMs: number
   after(ms: number, action: () => void): void
   chance(): number
-  /** Before it is in the image. */
+  /** Called before the batch is applied to the image. */
   onCommitting(batch: MetadataBatch): void
   onCommitted(batch: MetadataBatch): void
 }
 
 export class Controllers {
-  /** What is committed. */
+  /** The committed metadata. */
   readonly image = new MetadataImage()
-  /** The same, batch by batch. */
+  /** The committed metadata, batch by batch. */
   readonly log: MetadataBatch[] = []
   readonly #host: ControllersHost
   readonly #settings: ControllerSettings
@@ -36,7 +36,7 @@ export class Controllers {
     this.#settings = settings
   }
 
-  /** The term ends, and after a while another one begins. `records`: for a new cluster. */
+  /** The term ends, and after a while another one begins. `records` bootstraps a new cluster. */
   elect(ms: number, records: readonly AnyMetadataRecord[] = []): void {
     const term = ++this.#term
     this.#active = null
@@ -50,7 +50,7 @@ export class Controllers {
     })
   }
 
-  /** Whoever asks may wait for ever. */
+  /** Submits a command. The caller may never get a response. */
   submit<Type extends CommandType>(
     type: Type,
     command: CommandOf<Type>,
@@ -80,7 +80,7 @@ export class Controllers {
     }
   }
 
-  /** After all that was decided before is committed. */
+  /** Runs after all earlier decisions are committed. */
   #inOrder(action: () => void): void {
     const term = this.#term
     this.#host.after(Math.max(0, this.#committedAtMs - this.#host.nowMs), () => {

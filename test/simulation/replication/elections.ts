@@ -1,30 +1,30 @@
-// Says of a change of a partition whether it may cost committed records. Pure.
+// Decides whether a change of a partition may lose committed records. Pure.
 import type { PartitionImage } from '../../../src/metadata/topics.ts'
 import type { PartitionChangeRecord } from '../../../src/wire/generated/metadata-records.ts'
 
 const RECOVERING = 1
 const UNCHANGED = -1
 
-/** How somebody came to lead. */
+/** How a replica became the leader. */
 export interface Election {
-  /** Who should have everything that was committed. */
+  /** The replicas that should have everything that was committed. */
   readonly eligible: readonly number[]
   readonly isUnclean: boolean
 }
 
-/** Whoever should have everything that is committed: without a loss only these can be elected. */
+/** The replicas that should have everything that is committed. Only these can be elected without a loss. */
 export function eligibleOf({ isr, eligibleLeaderReplicas }: PartitionImage): readonly number[] {
   return [...isr, ...eligibleLeaderReplicas]
 }
 
-/** Whoever can be elected without a loss. While somebody is in sync, only those are. */
+/** The replicas that can be elected without a loss. While the ISR is not empty, these are its members. */
 export function electableOf({ isr, eligibleLeaderReplicas }: PartitionImage): readonly number[] {
   return isr.length > 0 ? isr : eligibleLeaderReplicas
 }
 
 /**
- * A move is called off while none of the replicas that stay is in sync. Then the first of them counts as in sync, whatever it has. Apache
- * Kafka does the same, and only where the topic allows unclean elections.
+ * A reassignment is cancelled while none of the remaining replicas is in sync. The first of them then counts as in sync, whatever it has.
+ * Apache Kafka does the same, and only where the topic allows unclean elections.
  */
 export function isForced(before: PartitionImage, record: PartitionChangeRecord): boolean {
   const { addingReplicas: adding, removingReplicas: removing } = before

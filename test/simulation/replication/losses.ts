@@ -1,10 +1,10 @@
-// Remembers what a partition has lost of its committed records as Apache Kafka loses them, too. Everything else stays promised.
+// Tracks the committed records that a partition has lost in ways that Apache Kafka loses them too. All others stay promised.
 //
-// There are two ways. An unclean election makes any replica the leader, where the topic allows it. And a topic that is not synced loses
+// There are two ways. An unclean election makes any replica the leader, where the topic allows it. And a topic without fsync loses
 // records that only machines had whose power was cut.
 import type { StoredBatch } from './stored-log.ts'
 
-/** Who leads in this epoch may lack what was committed from `offset` on. */
+/** The leader of this epoch may lack the committed records from `offset` on. */
 interface Loss {
   readonly epoch: number
   readonly offset: number
@@ -16,7 +16,7 @@ export class Losses {
   readonly #dropped = new Set<string>()
   readonly #losses: Loss[] = []
 
-  /** What was committed, and is lost. */
+  /** The committed batches that are lost. */
   get batches(): Iterable<StoredBatch> {
     return this.#lost.values()
   }
@@ -37,7 +37,7 @@ export class Losses {
     this.#lost.set(keyOf(batch), batch)
   }
 
-  /** A replica that had it leads again, and commits it: it is promised anew. */
+  /** A replica that had the batch leads again and commits it, so it is promised again. */
   remove(batch: StoredBatch): void {
     if (this.#lost.size > 0) this.#lost.delete(keyOf(batch))
   }

@@ -49,7 +49,7 @@ const bytes = new Uint8Array(BYTES)
 const view = new DataView(bytes.buffer)
 let position = 0
 
-/** For classes that want an arena, and memory that is theirs. */
+/** An arena for the classes that need one, with memory of their own. */
 export const arena = {
   bytes,
   view,
@@ -71,7 +71,7 @@ class MessageWriter extends Writer {
 
 const writer = new MessageWriter()
 
-/** `recordsOf`: the batches that a message carries, by what it has in their place. */
+/** `recordsOf` returns the batches that a message carries, given their placeholder in it. */
 export function write(content: (writer: Writer) => void, recordsOf: RecordsOf = () => []): Message {
   if (position + MESSAGE_BYTES_MAX > BYTES) position = 0
   const offset = position

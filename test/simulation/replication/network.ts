@@ -5,17 +5,17 @@ import type { Broker } from './broker.ts'
 import type { Climate } from './climate.ts'
 import { arena, type Message, write } from './memory.ts'
 
-/** Stands for the controllers' machines. */
+/** The node id of the controllers' machines. */
 export const CONTROLLERS = 0
-/** How long anybody waits for an answer. */
-const ANSWER_MS = 1500
-/** A late message takes so much longer. */
+/** The timeout of every request. */
+const TIMEOUT_MS = 1500
+/** The factor by which a late message takes longer. */
 const LATE_TIMES = 20
 const REOPEN_MS = 50
 const DECODED_BYTES_MAX = 1 << 20
 
-/** `onNothing`: null once there is an answer, or nobody waits any more. */
-interface Question {
+/** `onNothing` is null once there is a response, or the caller has stopped waiting. */
+interface PendingRequest {
   readonly untilMs: number
   onNothing: (() => void) | null
 }
@@ -31,9 +31,9 @@ export class Network {
   readonly #host: NetworkHost
   readonly #climate: Climate
   readonly links = new Set<Link>()
-  /** Pairs that cannot speak: `from * 100 + to`. */
+  /** The partitioned pairs of nodes, as `from * 100 + to`. */
   #severed = new Set<number>()
-  readonly #expected: Question[] = []
+  readonly #expected: PendingRequest[] = []
   /** Nothing is lost or late. */
   isCalm = true
 
@@ -81,34 +81,34 @@ export class Network {
   }
 
   /**
-   * `ask` is done at the other side, and tells the answer. Then `onAnswer`, or after a while `onNothing`. Both sides look after their own
-   * processes.
+   * Runs `serve` at the other side, which gives the response. Then `onResponse` is called, or `onNothing` after the timeout. Each side
+   * checks that its process is still alive.
    */
-  ask<Answer>(
+  send<Response>(
     from: number,
     to: number,
-    ask: (answer: (answer: Answer) => void) => void,
-    onAnswer: (answer: Answer) => void,
+    serve: (respond: (response: Response) => void) => void,
+    onResponse: (response: Response) => void,
     onNothing: () => void,
   ): void {
-    const question: Question = { untilMs: this.#host.nowMs + ANSWER_MS, onNothing }
-    this.#expect(question)
+    const pending: PendingRequest = { untilMs: this.#host.nowMs + TIMEOUT_MS, onNothing }
+    this.#expect(pending)
     if (this.isLost(from, to)) return
     this.#host.after(this.delayMs(), () => {
-      ask((answer) => {
+      serve((response) => {
         if (this.isLost(to, from)) return
         this.#host.after(this.delayMs(), () => {
-          if (question.onNothing === null) return
-          question.onNothing = null
-          onAnswer(answer)
+          if (pending.onNothing === null) return
+          pending.onNothing = null
+          onResponse(response)
         })
       })
     })
   }
 
-  /** All wait equally long, so one look at a time will do. */
-  #expect(question: Question): void {
-    if (this.#expected.push(question) === 1) this.#look()
+  /** All requests have the same timeout, so one timer is enough. */
+  #expect(pending: PendingRequest): void {
+    if (this.#expected.push(pending) === 1) this.#look()
   }
 
   #look(): void {
@@ -119,9 +119,9 @@ export class Network {
       (this.#expected[count]!.onNothing === null || this.#expected[count]!.untilMs <= nowMs)
     )
       count++
-    for (const question of this.#expected.splice(0, count)) {
-      const { onNothing } = question
-      question.onNothing = null
+    for (const pending of this.#expected.splice(0, count)) {
+      const { onNothing } = pending
+      pending.onNothing = null
       onNothing?.()
     }
     const [next] = this.#expected
@@ -140,7 +140,7 @@ export class Network {
   }
 }
 
-/** A connection from one broker to another. It has one request under way. */
+/** A connection from one broker to another. It has one request in flight. */
 class Link implements BrokerLink {
   isReady = false
   readonly #network: Network
@@ -173,22 +173,22 @@ class Link implements BrokerLink {
     const fail = () => {
       if (isSame()) this.#fail()
     }
-    this.#network.ask<Message | null>(
+    this.#network.send<Message | null>(
       this.#from.id,
       this.#to.id,
-      (answer) => {
-        // Nobody listens: the other machine says so. It may be another process by now.
-        if (this.#to.shard === null || this.#to.run !== run) answer(null)
-        else this.#to.serve(apiKey, apiVersion, message, answer)
+      (respond) => {
+        // The connection is refused. Another process may listen by now.
+        if (this.#to.shard === null || this.#to.run !== run) respond(null)
+        else this.#to.serve(apiKey, apiVersion, message, respond)
       },
-      (answer) => {
+      (response) => {
         this.#from.enter(() => {
           if (!isSame()) return
-          if (answer === null) {
+          if (response === null) {
             this.#fail()
             return
           }
-          this.#user.reader.reset(arena.bytes, arena.view, answer.offset, answer.end, DECODED_BYTES_MAX)
+          this.#user.reader.reset(arena.bytes, arena.view, response.offset, response.end, DECODED_BYTES_MAX)
           this.#user.onAnswer(this.#user.reader, 0)
         })
       },

@@ -15,10 +15,10 @@ testHistories(
   { elections: 2000, isrChanges: 2000, truncations: 100, losses: 5 },
 )
 
-/** They have found bugs, which are mended. */
+/** These seeds have found bugs, which are fixed. */
 test.each([
-  [22594, 'a leader and the controller count the same replicas for min.insync.replicas during a move'],
-  [24729, 'a follower that begins anew within a batch learns what is committed'],
+  [22594, 'a leader and the controller count the same replicas for min.insync.replicas during a reassignment'],
+  [24729, 'a follower that truncates fully within a batch learns the high watermark'],
 ])('seed %i: %s', async (seed) => {
   await new World(seed).run()
 })

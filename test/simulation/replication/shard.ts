@@ -1,4 +1,4 @@
-// One broker's shard, put together of the real classes that decide something about replication. The disk is simulated, and there is no
+// One broker's shard, assembled from the real classes that decide about replication. The disk is simulated, and there is no
 // native code. Whatever happens to it happens within a tick.
 import { FetchCall } from '../../../src/api/01-fetch.ts'
 import type { Call } from '../../../src/api/call.ts'
@@ -53,15 +53,15 @@ export interface ShardHost extends StorageHost {
   readonly nodeId: number
   readonly nowMs: number
   readonly links: BrokerLinks
-  /** A reader gets so many with an answer. */
+  /** The most batches in one fetch response. */
   readonly batchesAtOnce: number
   alterIsr(changes: readonly IsrChange[]): void
-  /** Has a tick run soon. */
+  /** Schedules a tick. */
   wake(): void
   random(): number
   onLogOpened(log: PartitionLog): void
   onWarning(fields: object, message: string): void
-  /** It ends the history. */
+  /** Reports a failure, which ends the history. */
   onFailure(error: Error): void
 }
 
@@ -100,11 +100,11 @@ export class Shard {
   readonly #appends: SpareAppends
   readonly #reader: Reader
   readonly #calls: CallPool<FetchCall>
-  /** By the number of the read, until its answer is written. */
+  /** The results of reads by their number, until the response is written. */
   readonly #found = new Map<number, readonly StoredBatch[]>()
   #reads = 0
 
-  /** Its logs are as the disk has them. `metadata`: everything that was committed before the broker registered, and perhaps more. */
+  /** Opens the logs as the disk has them. `metadata` has everything that was committed before the broker registered, and perhaps more. */
   constructor(host: ShardHost, metadata: ImageCopy) {
     this.#host = host
     const { nodeId, links } = host
@@ -179,7 +179,7 @@ export class Shard {
       recompressions: { isIdle: true, has: () => false },
       verifications: { isIdle: true },
     } as unknown as AppendsOptions)
-    const trustedRuns = new FollowerAppends({
+    const followerAppends = new FollowerAppends({
       ...common,
       shardIndex: 0,
       arena,
@@ -242,7 +242,7 @@ export class Shard {
       topicIds,
       arena,
       links,
-      trustedRuns,
+      followerAppends,
       throttles,
       truncations: this.storage,
       isDiskFull: () => false,
@@ -280,8 +280,8 @@ export class Shard {
     this.#fetches.onMetadataApplied()
   }
 
-  onIsrAltered(...answers: Parameters<IsrChanges['onAnswers']>): void {
-    this.#isr.onAnswers(...answers)
+  onIsrAltered(...results: Parameters<IsrChanges['onAnswers']>): void {
+    this.#isr.onAnswers(...results)
   }
 
   tick(action: () => void): void {
@@ -334,21 +334,21 @@ export class Shard {
     }
   }
 
-  fetch(version: number, { offset, end }: Message, answer: (message: Message) => void): void {
+  fetch(version: number, { offset, end }: Message, respond: (message: Message) => void): void {
     const call = this.#calls.take()
     this.#reader.reset(arena.bytes, arena.view, offset, end, DECODED_BYTES_MAX)
     readFetchRequest(this.#reader, version, call.request)
     call.apiVersion = version
     call.caller = { principal: '', clientId: '', clientHost: '', listenerName: LISTENER }
-    call.owner = { pin: () => undefined, onReady: (ready) => answer(this.#encoded(ready)) }
+    call.owner = { pin: () => undefined, onReady: (ready) => respond(this.#encoded(ready)) }
     call.start(this.#fetches)
   }
 
-  /** A follower asks where a log begins, or ends. */
+  /** Serves a follower's ListOffsets request. */
   listOffsets(version: number, { offset, end }: Message): Message {
     this.#reader.reset(arena.bytes, arena.view, offset, end, DECODED_BYTES_MAX)
     const { topics }: ListOffsetsRequest = readListOffsetsRequest(this.#reader, version)
-    const answers = topics.map(({ name, partitions }) => ({
+    const results = topics.map(({ name, partitions }) => ({
       name,
       partitions: partitions.map(({ partitionIndex, currentLeaderEpoch, timestamp }) => {
         const log = this.#routes.logOf(this.#routes.topicByName(name)?.partitions[partitionIndex])
@@ -363,7 +363,7 @@ export class Shard {
         }
       }),
     }))
-    return write((writer) => writeListOffsetsResponse(writer, version, { throttleTimeMs: 0, topics: answers }))
+    return write((writer) => writeListOffsetsResponse(writer, version, { throttleTimeMs: 0, topics: results }))
   }
 
   #encoded(call: Call): Message {

@@ -1,4 +1,4 @@
-// Writes and syncs what a shard appends, one group after the other, as its journal does; and cuts logs.
+// Writes and fsyncs what a shard appends, one journal write after the other; and truncates logs.
 //
 // It stands for src/journal and src/storage: `PartitionLog` and `JournalProgress` are the real ones.
 import type { Batch } from '../../../src/log/batch.ts'
@@ -16,12 +16,12 @@ export interface StorageHost {
   diskMs(): number
   /** In a tick of the shard, unless its process has ended by then. */
   later(ms: number, action: () => void): void
-  /** A promise was kept: whoever waits for it goes on before anything else happens. */
+  /** Runs the continuations of a resolved promise before anything else happens. */
   settle(): void
   onTruncated(): void
 }
 
-/** An entry of the journal: a batch, or a record that something is done with when it is synced. */
+/** A journal entry: a batch, or an action that runs when the entry is fsynced. */
 interface Entry {
   readonly log: PartitionLog
   readonly batch: Batch | null
@@ -30,7 +30,7 @@ interface Entry {
   readonly onSynced: (() => void) | null
 }
 
-/** After a cut a log is direct again with the next checkpoint. */
+/** After a truncation, a log becomes direct again with the next checkpoint. */
 const CHECKPOINT_MS = 50
 
 export class Storage {
@@ -96,7 +96,7 @@ export class Storage {
     return !this.#isBusy && this.#queue.length === 0
   }
 
-  /** The process ends in order: nothing is lost of the log. While idle. */
+  /** Flushes the log for a clean shutdown. The storage must be idle. */
   close(log: PartitionLog): void {
     this.#flush(log)
     this.fileOf(log).highWatermark = log.highWatermark
@@ -120,13 +120,13 @@ export class Storage {
     }
   }
 
-  // --- what a follower's leader asks for ----------------------------------------------------------------------------
+  // --- changes of a follower's log ------ ----------------------------------------------------------------------------
 
   truncate(log: PartitionLog, offset: number): Promise<number> {
     if (offset >= log.endOffset) return Promise.resolve(log.endOffset)
     return this.#change(log, () => {
       if (offset < log.logStartOffset) this.#truncateFully(log, offset)
-      else this.#cut(log, offset)
+      else this.#truncateTo(log, offset)
     })
   }
 
@@ -171,7 +171,7 @@ export class Storage {
     })
   }
 
-  #cut(log: PartitionLog, offset: number): void {
+  #truncateTo(log: PartitionLog, offset: number): void {
     const file = this.fileOf(log)
     const end = file.batches[file.indexOf(offset)]!.baseOffset
     if (end < log.logStartOffset) {
@@ -180,7 +180,7 @@ export class Storage {
     }
     const segment = new Segment(log.identity, log.segmentOf(end).baseOffset, 0)
     log.truncateTo(end, segment, log.producers === null ? null : file.producersAt(end))
-    file.cutAt(end)
+    file.truncateTo(end)
   }
 
   #truncateFully(log: PartitionLog, offset: number): void {
@@ -188,7 +188,7 @@ export class Storage {
     this.fileOf(log).restartAt(offset)
   }
 
-  // --- groups -------------------------------------------------------------------------------------------------------
+  // --- journal writes -----------------------------------------------------------------------------------------------
 
   #write(log: PartitionLog, onSynced: () => void): void {
     this.#queue.push({ log, batch: null, stored: null, isDirect: false, onSynced })
@@ -223,7 +223,7 @@ export class Storage {
     this.#isBusy = false
   }
 
-  /** Everything that is written is synced. */
+  /** Fsyncs everything that is written. */
   #flush(log: PartitionLog): void {
     const file = this.fileOf(log)
     file.syncedCount = file.writtenCount

@@ -1,4 +1,4 @@
-// One partition's log as a simulated disk has it. A crash takes what was not written, and a power cut also what was not synced.
+// One partition's log as a simulated disk has it. A crash takes what was not written, and a power cut also what was not fsynced.
 import { ProducerState } from '../../../src/log/producers/producer-state.ts'
 import { countProducer } from '../../../src/log/read/segment-walk.ts'
 import type { ArenaView } from '../../../src/memory/arena.ts'
@@ -35,15 +35,15 @@ export class StoredBatch {
 
 export class StoredLog {
   readonly batches: StoredBatch[] = []
-  /** Deleted ones, whose producers are still known: as a checkpoint has them. */
+  /** The deleted batches, whose producers are still known, as in a checkpoint. */
   readonly #deleted: StoredBatch[] = []
-  /** So many of the batches survive the process; and so many the machine. */
+  /** The number of batches that survive a crash of the process, and a power cut. */
   writtenCount = 0
   syncedCount = 0
   startOffset = 0
   /** The last leader epoch that began here, whether or not it has a record: its start is in the journal. */
   lastEpoch: readonly [epoch: number, startOffset: number] | null = null
-  /** As the last checkpoint has it. */
+  /** The high watermark in the last checkpoint. */
   highWatermark = 0
 
   get endOffset(): number {
@@ -62,7 +62,7 @@ export class StoredLog {
   }
 
   /** Removes the batches from the one that holds `offset` on, for good. */
-  cutAt(offset: number): void {
+  truncateTo(offset: number): void {
     const count = this.indexOf(offset)
     this.batches.length = count
     this.writtenCount = Math.min(this.writtenCount, count)
@@ -73,7 +73,7 @@ export class StoredLog {
 
   /** Empties the log, which begins at `offset` then. */
   restartAt(offset: number): void {
-    this.cutAt(0)
+    this.truncateTo(0)
     this.#deleted.length = 0
     this.startOffset = offset
     this.highWatermark = offset
@@ -89,11 +89,11 @@ export class StoredLog {
     this.startOffset = offset
   }
 
-  /** Returns what is lost. `keeps`: how many of those batches are left that may be lost. */
+  /** Returns the lost batches. `keeps` says how many of the batches at risk survive. */
   crash(isPowerCut: boolean, keeps: (count: number) => number): readonly StoredBatch[] {
     const certain = isPowerCut ? this.syncedCount : this.writtenCount
     const lost = this.batches.splice(certain + keeps(this.batches.length - certain))
-    // What a start finds is synced before it is used.
+    // Recovery fsyncs what it finds before it is used.
     this.writtenCount = this.batches.length
     this.syncedCount = this.batches.length
     return lost

@@ -1,4 +1,4 @@
-// What must hold of every partition at every moment, whatever happens to its brokers.
+// The invariants of every partition at every moment, whatever happens to its brokers.
 import { GrowthWatcher } from '../../../src/log/growth-watchers.ts'
 import type { PartitionLog } from '../../../src/log/partition-log.ts'
 import type { MetadataBatch, MetadataImage } from '../../../src/metadata/image.ts'
@@ -20,7 +20,7 @@ export interface Partition {
   readonly plan: TopicPlan
   /** Everything that any leader has committed, from `startOffset` on. */
   readonly committed: StoredBatch[]
-  /** Who has led in each epoch. */
+  /** The leader of each epoch. */
   readonly leaders: Map<number, number>
   readonly elections: Map<number, Election>
   readonly losses: Losses
@@ -30,7 +30,7 @@ export interface Partition {
   onceDeletedBefore: number
   /** After an unclean election nobody knows yet what the new leader has. */
   isOpen: boolean
-  /** Of the last election that lost something, or may have. Who led before may still think that it commits records. */
+  /** The epoch of the last election that lost records, or may have. An earlier leader may still think that it commits records. */
   lossEpoch: number
 }
 
@@ -52,7 +52,7 @@ export class Truth {
   readonly #onVulnerable: (broker: Broker) => void
   #leaving: Leaving[] = []
 
-  /** `onVulnerable`: told when a broker begins to lead a partition, or leads one whose ISR changes: few know of it yet. */
+  /** `onVulnerable` is called when a broker begins to lead a partition, or its ISR changes: few brokers know of that yet. */
   constructor(brokers: readonly Broker[], image: MetadataImage, check: Check, onVulnerable: (broker: Broker) => void) {
     this.#brokers = brokers
     this.#image = image
@@ -132,13 +132,13 @@ export class Truth {
     return !fenced && !inControlledShutdown
   }
 
-  /** Somebody may lead from `epoch` on who lacks committed records. */
+  /** From `epoch` on, the leader may lack committed records. */
   #open(partition: Partition, epoch: number): void {
     partition.isOpen = true
     partition.lossEpoch = epoch
   }
 
-  /** Whoever leads has everything that is committed, unless nobody has who might have been elected. */
+  /** The leader has everything that is committed, unless no electable replica has. */
   #checkLeading({ id }: Broker, partition: Partition, epoch: number): void {
     const { committed, plan, name, elections, losses } = partition
     // It may have been replaced, and not know that yet. After an unclean election the first who leads says what there is.
@@ -149,7 +149,7 @@ export class Truth {
     const { eligible = [id], isUnclean = partition.isOpen } = elections.get(epoch) ?? {}
     if (!isReplaced) partition.isOpen = false
     const broker = this.#brokers[id - 1]!
-    // Whoever has lost what a client deleted does not know how far that went.
+    // A replica that has lost deleted records does not know how far the deletion went.
     const deletedBefore = isUnclean || !plan.isDurable ? 0 : partition.deletedBefore
     const count = this.#heldBy(broker, partition, deletedBefore)
     if (count === committed.length && !isUnclean) return
@@ -179,7 +179,7 @@ export class Truth {
     for (const batch of committed.splice(count)) losses.add(batch)
   }
 
-  /** A broker's machine has lost power, and with it these batches, which were not synced. */
+  /** A broker's machine has lost power, and with it these batches, which were not fsynced. */
   onPowerCut(key: string, batches: readonly StoredBatch[]): void {
     this.partitions.find((each) => each.key === key)?.losses.onPowerCut(batches)
   }
@@ -209,7 +209,7 @@ export class Truth {
     watch.onGrown()
   }
 
-  /** The log's high watermark is another, or it has begun to lead, or to follow. */
+  /** The log's high watermark has changed, or it has become a leader or a follower. */
   onMoved(watch: CommitWatch): void {
     const { broker, log, partition } = watch
     const { highWatermark, leaderEpoch, isLeader: leads } = log.partition
@@ -232,9 +232,9 @@ export class Truth {
     if (watch.epoch === leaderEpoch) {
       const fall = () =>
         `${name}: the high watermark of broker ${broker.id} falls from ${watch.highWatermark} to ${highWatermark}`
-      // A log that begins anew is empty. Another one is cut where its leader has lost something.
-      const isCut = !leads && losses.isBefore(watch.highWatermark, -1, leaderEpoch)
-      this.#check(highWatermark >= watch.highWatermark || highWatermark === log.logStartOffset || isCut, fall)
+      // A fully truncated log is empty. Otherwise a log is truncated where its leader has lost records.
+      const isTruncated = !leads && losses.isBefore(watch.highWatermark, -1, leaderEpoch)
+      this.#check(highWatermark >= watch.highWatermark || highWatermark === log.logStartOffset || isTruncated, fall)
     }
     const isWithin = highWatermark >= log.logStartOffset
     this.#check(
@@ -256,14 +256,14 @@ export class Truth {
       }
       return
     }
-    // A log that begins anew has nothing, and so nothing that is committed.
+    // A fully truncated log has no records, and so no committed ones.
     const end = Math.max(committed.at(-1)?.nextOffset ?? 0, log.logStartOffset)
     const last = file.indexOf(highWatermark)
     for (let i = last - 1; i >= Math.max(0, last - COMPARED); i--) {
       const batch = file.batches[i]!
       // A leader that has deleted records does not know any more which they were.
       if (batch.nextOffset > end || batch.nextOffset <= partition.deletedBefore) continue
-      // It is about to be cut.
+      // The log is about to be truncated.
       if (!leads && losses.has(batch)) continue
       const isSame = committed[indexOf(committed, batch.baseOffset)]?.isSame(batch) === true
       const differs = () =>
@@ -271,7 +271,7 @@ export class Truth {
       this.#check(isSame, differs)
     }
     if (highWatermark <= end) return
-    // It is about to be cut, or to begin anew.
+    // The log is about to be truncated, perhaps fully.
     const isLost = last > 0 ? losses.has(file.batches[last - 1]!) : losses.isBefore(highWatermark, -1, leaderEpoch)
     this.#check(
       isLeading || isLost,
@@ -285,13 +285,13 @@ export class Truth {
     this.#checkHeld(partition)
   }
 
-  /** As the broker knows it. Whatever the only replica has is committed: it does not ask who leads. */
+  /** Whether the broker leads by its own metadata. An only replica commits whatever it has, whoever leads. */
   #leads({ id, image }: Broker, { topicId, number }: Partition): boolean {
     const known = image.topics.byId(topicId)?.partitions[number]
     return known !== undefined && (known.leader === id || known.replicas.length === 1)
   }
 
-  /** Now and then: nobody waits for what is done. */
+  /** Checks periodically that no leader's high watermark could be further. */
   checkLeaders(): void {
     for (const { shard, isPaused, id } of this.#brokers) {
       if (shard === null || isPaused) continue
@@ -308,7 +308,7 @@ export class Truth {
     }
   }
 
-  /** Everybody who may be elected has everything that is committed. */
+  /** Every electable replica has everything that is committed. */
   #checkHeld(partition: Partition): void {
     const { committed, name, plan } = partition
     if (committed.length === 0) return
@@ -350,13 +350,13 @@ export class Truth {
 
   // --- the end ------------------------------------------------------------------------------------------------------
 
-  /** Someone leads, nothing is being moved, and all replicas are in sync. */
+  /** Someone leads, no reassignment is in flight, and all replicas are in sync. */
   isWhole(partition: Partition): boolean {
     const { leader, isr, replicas, addingReplicas, removingReplicas } = this.stateOf(partition)
     return leader > 0 && isr.length === replicas.length && addingReplicas.length + removingReplicas.length === 0
   }
 
-  /** Also those that were deleted. */
+  /** The batches, including the deleted ones. */
   allBatches(partition: Partition): readonly StoredBatch[] {
     const { committed, key } = partition
     const left = this.#brokers[this.stateOf(partition).leader - 1]!.disk.get(key)?.batches ?? []
@@ -411,16 +411,16 @@ export class Truth {
 /** How far back what is committed is compared again. */
 const COMPARED = 20
 
-/** Is told whenever the log's high watermark moves. */
+/** A watcher that wakes whenever the log's high watermark moves. */
 class CommitWatch extends GrowthWatcher {
   readonly broker: Broker
   readonly log: PartitionLog
   readonly partition: Partition
   readonly #truth: Truth
-  /** Of the broker's process. */
+  /** The incarnation of the broker. */
   readonly run: number
   epoch = -1
-  /** The last one in which it led. */
+  /** The last leader epoch in which it led. */
   ledEpoch = -1
   highWatermark = 0
 

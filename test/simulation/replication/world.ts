@@ -1,5 +1,5 @@
-// Brokers that replicate partitions under faults, with the controller that says who leads. Brokers crash, stand still and lose what was
-// not synced. The network loses, delays and separates. The same seed gives the same history.
+// Brokers that replicate partitions under faults, with the controller that says who leads. Brokers crash, pause and lose what was
+// not fsynced. The network loses, delays and separates. The same seed gives the same history.
 import { METADATA_VERSION } from '../../../src/controller/features.ts'
 import { nextTurn } from '../../../src/lib/timers.ts'
 import type { PartitionLog } from '../../../src/log/partition-log.ts'
@@ -37,7 +37,7 @@ export interface Outcome {
   losses: number
   acknowledged: number
   committed: number
-  /** Of everything that happened. */
+  /** A digest of everything that happened. */
   hash: number
 }
 
@@ -69,7 +69,7 @@ export class World implements Surroundings, ClientsHost, ControllersHost {
   #steps = 0
   #failure: Error | null = null
 
-  /** `special`: how this world differs from what the seed says. */
+  /** `special` overrides the climate that the seed gives. */
   constructor(seed: number, special: Partial<Climate> = {}) {
     this.#seed = seed
     this.#random = new Random(seed)
@@ -151,7 +151,7 @@ export class World implements Surroundings, ClientsHost, ControllersHost {
     return outcome
   }
 
-  /** It ends the history, also where nobody would hear of an error. */
+  /** Ends the history, even where an error would be swallowed. */
   check(holds: boolean, invariant: () => string): void {
     if (holds) return
     const violation = new Violation(`${this.#now}: ${invariant()}`)
@@ -227,8 +227,8 @@ export class World implements Surroundings, ClientsHost, ControllersHost {
         { name: 'unclean.leader.election.enable', value: `${plan.isUncleanAllowed}` },
       ],
     }))
-    this.controllers.submit('create-topics', { topics, validateOnly: false }, (answer) => {
-      for (const [i, created] of answer.entries()) {
+    this.controllers.submit('create-topics', { topics, validateOnly: false }, (results) => {
+      for (const [i, created] of results.entries()) {
         this.check(created.refusal === null, () => `a topic is made: ${created.refusal?.message}`)
         const plan = this.climate.topics[i]!
         for (let number = 0; number < plan.partitionCount; number++) {
@@ -329,7 +329,7 @@ export class World implements Surroundings, ClientsHost, ControllersHost {
     this.after(this.chance() * 100, tell)
   }
 
-  /** An orderly stop takes its time. */
+  /** A controlled shutdown takes its time. */
   #startWhenDown(broker: Broker): void {
     if (broker.isUp) this.after(100, () => this.#startWhenDown(broker))
     else broker.start()
@@ -371,19 +371,19 @@ export class World implements Surroundings, ClientsHost, ControllersHost {
     }
   }
 
-  /** Without faults every partition has a leader soon, all replicas are in sync, and producers with acks=all are answered. */
+  /** Without faults every partition has a leader soon, all replicas are in sync, and producers with acks=all are acknowledged. */
   async #rest(): Promise<void> {
     const { truth } = this
     const deadlineMs = this.nowMs + HEALS_WITHIN_MS
     const before = this.#producers.map(({ acknowledged }) => acknowledged)
-    const isAnswered = () =>
+    const isAcknowledged = () =>
       this.#producers.every(({ acknowledged, isAwaited }, i) => !isAwaited || acknowledged > before[i]!)
     const isWhole = () => truth.partitions.every((each) => truth.isWhole(each))
     await this.#until(
-      () => isWhole() && isAnswered(),
+      () => isWhole() && isAcknowledged(),
       deadlineMs - this.nowMs,
       () => {
-        return `partitions are whole, and producers answered: ${truth.partitions.map((each) => `${each.name} ${truth.unrest(each)}`)}, ${isAnswered()}`
+        return `partitions are healthy, and producers acknowledged: ${truth.partitions.map((each) => `${each.name} ${truth.unrest(each)}`)}, ${isAcknowledged()}`
       },
     )
     this.#isOver = true

@@ -143,7 +143,7 @@ export class Node {
   readonly #requests: CoordinatorRequests
   readonly #markers: MarkerSender
   readonly #writes: MarkerWrites
-  readonly #trustedRuns: FollowerAppends
+  readonly #followerAppends: FollowerAppends
   readonly #search = new AbortedSearch(null as unknown as Disk, null as unknown as LoadedIndexes)
   readonly #replicas = new Map<PartitionLog, Replica>()
   readonly #context: Omit<ShardContext, 'apiVersion' | 'groups' | 'transactions'>
@@ -202,7 +202,7 @@ export class Node {
       directory: { isLost: false },
       verificationRequests: verificationRequests,
     } as unknown as ProducesOptions)
-    this.#trustedRuns = new FollowerAppends({
+    this.#followerAppends = new FollowerAppends({
       ...common,
       ...storage,
       journal: () => ({ ...storage.journal, enqueue: nothing }),
@@ -351,7 +351,7 @@ export class Node {
     const { log } = replica
     log.partition.enterEpoch(partition.leaderEpoch)
     for (const { bytes } of batches.slice(replica.batches.length)) {
-      this.#trustedRuns.append(log, pieces.put(bytes), bytes.length, 0)
+      this.#followerAppends.append(log, pieces.put(bytes), bytes.length, 0)
     }
     replica.batches = batches
     log.advanceDurable(log.endOffset)
