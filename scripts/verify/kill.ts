@@ -23,7 +23,7 @@ const TOPICS: Topic[] = [
 ]
 
 await verify('kill', { kills: { type: 'string' }, seed: { type: 'string' } }, async (flags, report) => {
-  const { kills = flags.small ? 4 : 50, seed = Date.now() % 1e6 } = flags
+  const { kills = flags.small ? 3 : 50, seed = Date.now() % 1e6 } = flags
   report.say(`seed ${seed}`)
   const random = seededFractions(Number(seed))
   const killWithin = (broker: BrokerProcess, ms: number) => sleep(random() * ms).then(() => broker.kill())

@@ -1,6 +1,7 @@
 // Crashes a loaded broker at random moments, again and again on the same data directory, and checks all data after each restart.
 import { type BrokerOptions, type BrokerProcess, startBroker } from '../../../test/kit/broker-process.ts'
 import { Client } from '../../../test/kit/client.ts'
+import { until } from '../../../test/kit/until.ts'
 import type { Report } from '../lib/verify.ts'
 
 const CONNECTIONS = 4
@@ -63,9 +64,13 @@ export async function crashRepeatedly(plan: CrashPlan, workloads: Workload[], { 
       if (damage === null) for (const { acknowledged, claim } of workloads) check(acknowledged > crashes, claim)
       return damage === null
     }
+    const before = workloads.map(({ acknowledged }) => acknowledged)
     const loads = Promise.all(workloads.map((workload, i) => workload.load(clients[i]!, round)))
     // An error of the load is thrown after the crash.
     loads.catch(() => undefined)
+    // On a slow machine all crashes could come before the first acknowledgement, so every other round waits for a few.
+    const hasProgress = () => workloads.every(({ acknowledged }, i) => acknowledged > before[i]! + 2)
+    if (round % 2 === 0) await Promise.race([loads, until(hasProgress)])
     await crasher.duringLoad(broker)
     await loads
   }

@@ -57,7 +57,8 @@ class Trial {
   async #use(engine: millrace.Engine): Promise<void> {
     const durable = await engine.topic('durable', { config: { 'segment.ms': 1 } })
     const os = await engine.topic('os', { durability: 'os', config: { 'segment.ms': 1 } })
-    for (let i = 0; i < 8; i++) await this.#append(i % 4 === 3 ? os : durable, i % 2 === 0 ? LARGE : Buffer.from(`${i}`))
+    for (let i = 0; i < 8; i++)
+      await this.#append(i % 4 === 3 ? os : durable, i % 2 === 0 ? LARGE : Buffer.from(`${i}`))
     await engine.topic('deleted')
     await engine.deleteTopic('deleted')
     this.#isTopicDeleted = true

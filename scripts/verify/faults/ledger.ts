@@ -118,7 +118,8 @@ export class Ledger {
       const value = found.get(offset)
       if (value === undefined) return `${name} has no record at ${offset}`
       if (topic.records.has(offset)) continue
-      if (!topic.unacknowledged.delete(value)) return `the record at ${offset} of ${name} is a duplicate, or was never sent`
+      if (!topic.unacknowledged.delete(value))
+        return `the record at ${offset} of ${name} is a duplicate, or was never sent`
       topic.records.set(offset, value)
     }
     return null

@@ -12,7 +12,10 @@ import { Ledger } from './ledger.ts'
 /** With `--small` a fault hits only one call in this many. */
 const SMALL_STEP = 9
 
-export const FAULT_OPTIONS = { history: { type: 'string', default: '' }, from: { type: 'string', default: '1' } } as const
+export const FAULT_OPTIONS = {
+  history: { type: 'string', default: '' },
+  from: { type: 'string', default: '1' },
+} as const
 type FaultFlags = Flags<typeof FAULT_OPTIONS>
 
 export function isSelected(nth: number, { from, small }: FaultFlags): boolean {

@@ -1,5 +1,7 @@
-// The resources that a process uses, read from /proc.
+// The resources that a process has used, mostly read from /proc.
 import { readdirSync, readFileSync } from 'node:fs'
+import type { CounterName } from '../../../src/observe/counters.ts'
+import type { BrokerProcess } from '../../../test/kit/broker-process.ts'
 
 const CLOCK_TICKS_PER_SECOND = 100
 
@@ -17,4 +19,9 @@ export function residentBytes(pid: number, field: 'VmRSS' | 'VmHWM' = 'VmRSS'): 
 
 export function fileDescriptors(pid: number): number {
   return readdirSync(`/proc/${pid}/fd`).length
+}
+
+/** Adds up one of the counters that the shards of a broker log at a clean stop. */
+export function counterSum({ counters }: BrokerProcess, name: CounterName): number {
+  return counters.shards.reduce((sum, shard) => sum + shard[name]!, 0)
 }

@@ -1,5 +1,5 @@
-// Loaded into a broker with --require: from a SIGUSR2 on each worker thread samples what it allocates, collected objects
-// included, and writes the profile when it ends. Reads only; the broker's own code runs as it is.
+// A preload for a broker. After SIGUSR2 each worker thread samples its allocations, including objects that are collected later, and
+// writes the profile when it exits.
 const { writeFileSync } = require('node:fs')
 const { Session } = require('node:inspector')
 const { join } = require('node:path')

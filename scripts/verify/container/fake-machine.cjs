@@ -1,4 +1,4 @@
-// Loaded before a broker: has Node say that there are VERIFY_CORES cores and VERIFY_MEMORY_BYTES of memory.
+// A preload that makes Node.js report VERIFY_CORES cores and VERIFY_MEMORY_BYTES of memory.
 const { syncBuiltinESMExports } = require('node:module')
 const os = require('node:os')
 
