@@ -395,7 +395,7 @@ export class LogManager implements ImageListener {
     return maxMessageBytes > journalBatchBytesMax(this.#options.settings['millrace.journal.bytes'])
   }
 
-  /** Puts the log into the sets of logs that its topic's settings ask for. */
+  /** Puts the log into the sets of logs that its topic's settings call for. */
   #classify(log: PartitionLog): void {
     log.writes.takeLongBatches(this.#takesLongBatches(log.config))
     if (log.config.cleanupPolicy.compact) this.#compacted.add(log)

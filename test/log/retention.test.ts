@@ -93,7 +93,7 @@ describe('by size', () => {
     [1001, 0],
     [1000, 0],
     [901, 0],
-    // What stays is at least as large.
+    // The remaining segments have at least retention.bytes.
     [900, 1],
     [701, 1],
     [700, 2],

@@ -90,14 +90,20 @@ describe('a follower reads to the end of the log', () => {
 test('a follower that waits is not woken by a new high watermark, but by the next record', async () => {
   const partition = await shards.partition({ replicas: [1, 2, 3], isr: [1, 2, 3] })
   const { spare, topic, topicId } = partition
-  await write(partition, 'a')
-  const waiting = fetch(spare, topic, 0, 1, { ...FOLLOWER, topicId, maxWaitMs: LONG_MS })
-  // Broker 3 was the last to lack the record. It keeps fetching until broker 2 has fetched too.
-  for (let highWatermark: unknown = 0; highWatermark !== 1; ) {
-    ;[, highWatermark] = await follow(partition, 1, { replicaId: 3, replicaEpoch: -1 })
+  // For a second after an election, followers' fetches wait only briefly. One that began then may end without the record.
+  const settledAtMs = performance.now() + 1000
+  for (let end = 1; ; end += 2) {
+    const isSettled = performance.now() > settledAtMs
+    await write(partition, 'a')
+    const waiting = fetch(spare, topic, 0, end, { ...FOLLOWER, topicId, maxWaitMs: LONG_MS })
+    // Broker 3 was the last to lack the record. It keeps fetching until broker 2 has fetched too.
+    for (let highWatermark: unknown = 0; highWatermark !== end; ) {
+      ;[, highWatermark] = await follow(partition, end, { replicaId: 3, replicaEpoch: -1 })
+    }
+    await write(partition, 'b')
+    const records = recordsIn((await waiting).bytes)
+    if (isSettled || records.length > 0) return expect(records).toMatchObject([{ value: 'b' }])
   }
-  await write(partition, 'b')
-  expect(recordsIn((await waiting).bytes)).toMatchObject([{ value: 'b' }])
 })
 
 test('a follower that serves consumers gets a new high watermark promptly', async () => {

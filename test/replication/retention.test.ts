@@ -1,4 +1,4 @@
-// What retention deletes of a partition with two replicas. The test is the controller of both brokers.
+// Retention in a partition with two replicas. The test is the controller of both brokers.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { OFFSETS_TOPIC } from '../../src/model/ids.ts'

@@ -141,7 +141,7 @@ export class TwoShards {
     return { topic, topicId: image.topicId, far: far!, near: near!, spare: spare!, change }
   }
 
-  /** What the shards have counted together. */
+  /** Returns the sum of a counter over both shards. */
   count(name: CounterName): number {
     return this.#counters.get(COUNTER[name])
   }

@@ -1,4 +1,4 @@
-// What is here and not on every replica that is in sync is not committed yet: consumers must not get it, from wherever it is read.
+// A record that some replica in the ISR lacks is not committed. Consumers must not get it, whether it is in memory or in a file.
 import { afterEach, describe, expect, test } from 'vitest'
 import type { FetchCall } from '../../src/api/01-fetch.ts'
 import { FetchPart } from '../../src/api/fetch-part.ts'
@@ -47,7 +47,7 @@ async function append(topic: string, count: number): Promise<void> {
   for (const { error } of await node.settle(Promise.all(answers))) expect(error).toBe(ErrorCode.None)
 }
 
-/** As a coordinator does. */
+/** Appends as a coordinator does. */
 function appendInternal(topic: string, onAppended: (error: number) => void): void {
   const [arena, { produces, routes }] = [node.arenas[0]!, node.shards[0]!]
   const offset = arena.allocate(BATCH.length)
@@ -98,7 +98,7 @@ test.each([
   expect([await fetch(topic, 0), await fetch(topic, 10)]).toEqual([11, 1])
 })
 
-test('who asks for the end of a log waits for the sync, and not for a slow follower', async () => {
+test('a request for the latest offset waits for the fsync, but not for a slow follower', async () => {
   await start()
   const { queries, routes } = node.shards[0]!
   const endOf = async (topic: string) => {
@@ -114,7 +114,7 @@ test('who asks for the end of a log waits for the sync, and not for a slow follo
   ])
 })
 
-test('a follower that has all is told of the next batch before it is committed, a consumer after that', async () => {
+test('a caught-up follower wakes for the next batch before it is committed, a consumer after that', async () => {
   await start()
   const { fetches, routes } = node.shards[0]!
   const told: string[] = []
@@ -133,7 +133,7 @@ test('a follower that has all is told of the next batch before it is committed, 
   node.logOf('replicated', 0).partition.onReplicaFetched(2, 1)
   expect(told).toEqual(['follower', 'consumer'])
   for (const part of parts) part.unwatch()
-  // The leader has settled anew who is in sync, since this one read.
+  // The ISR has changed since this follower's read.
   const late = watch('changed', LOG_END)
   late.unwatch()
   Object.assign(late, { fetchOffset: 1, changeCount: log.waits.changeCount })
@@ -142,12 +142,12 @@ test('a follower that has all is told of the next batch before it is committed, 
   fetches.watch(late)
   expect(told).toEqual(['changed'])
   late.unwatch()
-  // Who comes later finds it at once.
+  // A later fetch sees the change at once.
   watch('late', LOG_END).unwatch()
   expect(told.at(-1)).toBe('late')
 })
 
-test('after a start, what the last checkpoint knew as committed is, and the rest waits for the other replica again', async () => {
+test('after a restart, the checkpointed high watermark holds, and later records wait for the other replica again', async () => {
   const disk = new FakeDisk()
   await start(disk)
   await append('replicated', 10)
@@ -184,13 +184,13 @@ test('a coordinator knows what other replicas lack, though consumers do not get 
   expect(lags).toMatchObject([{ group: 'shop', topic: 'journaled', committedOffset: 7 }])
 })
 
-test('acks=all: a producer waits for another replica as long as it asked to; its record stays, and is committed later', async () => {
+test('acks=all: a producer that waits for another replica times out; its record stays, and is committed later', async () => {
   await start()
   const log = node.logOf('replicated', 0)
   const told: string[] = []
   const produce = (topic: string, name: string, timeoutMs: number) =>
     node.append(0, topic, 0, BATCH, -1, timeoutMs).then(({ error }) => told.push(`${name}: ${error}`))
-  // Nobody else has to have it, so no time is enough.
+  // No other replica must have the record, so a timeout of 0 is enough.
   await node.settle(produce('journaled', 'alone', 0))
   const patient = produce('replicated', 'patient', 30_000)
   const hasty = produce('replicated', 'hasty', 500)
@@ -203,7 +203,7 @@ test('acks=all: a producer waits for another replica as long as it asked to; its
   log.partition.onReplicaFetched(2, 2)
   await patient
   expect([told.at(-1), await fetch('replicated', 0)]).toEqual(['patient: 0', 2])
-  // Nothing is left that has to be looked at.
+  // No timeout is left to check.
   await node.pass(200)
   expect(node.shards[0]!.produces.nextDeadlineMs()).toBe(Number.POSITIVE_INFINITY)
 })
@@ -224,7 +224,7 @@ describe('the metadata says', () => {
     expect(await answer).toEqual({ error: ErrorCode.None, baseOffset: 0 })
   })
 
-  test('that another replica leads: whoever waits is sent there at once, and nothing more is taken', async () => {
+  test('that another replica leads: waiting requests get NOT_LEADER_OR_FOLLOWER at once, and nothing more is appended', async () => {
     await start()
     const log = node.logOf('replicated', 0)
     const told: string[] = []
@@ -241,7 +241,7 @@ describe('the metadata says', () => {
     expect(told.toSorted()).toEqual(['fetch goes on', `group committed: ${refusal}`, `produced: ${refusal}`])
     part.leave()
     expect(log.partition.checkLeaderEpoch(-1)).toBe(ErrorCode.NotLeaderOrFollower)
-    // What came before the metadata did is refused, too.
+    // A batch that arrived before the metadata is rejected too.
     const late = await node.settle(node.append(0, 'replicated', 0, BATCH))
     expect([late.error, log.endOffset]).toEqual([refusal, 2])
     // The other one never had it; later this replica leads again.

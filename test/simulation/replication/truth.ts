@@ -166,12 +166,12 @@ export class Truth {
       isAllowed,
       () => `${name}: broker ${id} leads without ${committed.length - count} committed batches, the first at ${first}`,
     )
-    // What it has deleted itself may have been other records.
+    // The records that it has deleted itself may have been different ones.
     if (isUnclean) {
       for (const batch of committed.slice(0, count))
         if (batch.nextOffset > partition.deletedBefore && batch.baseOffset < startOffset) losses.add(batch)
     }
-    // What others have deleted is here, or comes again.
+    // Records that other replicas have deleted are here, or come again.
     partition.deletedBefore = Math.max(startOffset, Math.min(partition.deletedBefore, first))
     if (count === committed.length) return
     this.losses++
