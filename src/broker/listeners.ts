@@ -87,7 +87,7 @@ export class Listeners {
     }
   }
 
-  /** New connections go to this shard from now on: see `Acceptors.welcomeAt`. */
+  /** Sends new connections to this shard from now on: see `Acceptors.directTo`. */
   directTo(shard: number | null): void {
     this.#acceptors?.directTo(shard)
   }

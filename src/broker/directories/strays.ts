@@ -2,7 +2,7 @@
 // until they are removed a day later. See storage/disk/stray-directories.ts.
 //
 // Thread: control.
-// Order: `settle` before any log is opened, `requireOwnMetadata` if the journals hold more strays, `keep` when every shard has
+// Order: `settle` before any log is opened, `requireKnownBroker` if the journals hold more strays, `keep` when every shard has
 //        its first checkpoint, so that no journal holds any.
 
 import type { Env } from '../../lib/env.ts'

@@ -122,7 +122,7 @@ export class BrokerShards {
     this.#applyHeld()
   }
 
-  /** Starts moving partitions to the shards where they cost least. `ShardBalancerOptions` explains `welcomeAt`. */
+  /** Starts moving partitions to the shards where they cost least. `ShardBalancerOptions` explains `directTo`. */
   balance(directTo: (shard: number | null) => void): void {
     const { env, settings, log } = this.#options
     if (!this.#mayMove) return
@@ -226,7 +226,7 @@ export class BrokerShards {
 
   /** Saves the journaled records of partitions that the metadata lacks, unless it records their deletion. */
   async #recoverStrays(
-    { plane, directories, requireKnownBroker: requireOwnMetadata }: RunStart,
+    { plane, directories, requireKnownBroker }: RunStart,
     reports: RecoveryReport[],
   ): Promise<void> {
     const strays = new Map<string, UnknownPartition>()
@@ -234,7 +234,7 @@ export class BrokerShards {
       if (!plane.deletedTopics.has(each.topicId)) strays.set(`${each.topicId}:${each.partition}`, each)
     }
     if (strays.size === 0) return
-    requireOwnMetadata('the journals have records')
+    requireKnownBroker('the journals have records')
     // The first shards have one log directory each.
     const shards = this.all.slice(0, directories.all.length)
     await this.#each((shard) =>

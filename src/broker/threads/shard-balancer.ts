@@ -100,9 +100,9 @@ export class ShardBalancer {
    * connections.
    */
   async #carryOut(shift: Shift): Promise<number> {
-    const { clock, shards, move, directTo: welcomeAt, storeSpread, log } = this.#options
+    const { clock, shards, move, directTo, storeSpread, log } = this.#options
     const { kind, from } = shift
-    welcomeAt(kind === 'gather' ? shift.to : null)
+    directTo(kind === 'gather' ? shift.to : null)
     if (this.#isTogether !== (kind === 'gather')) {
       this.#isTogether = kind === 'gather'
       storeSpread(!this.#isTogether).catch((error) =>

@@ -1,0 +1,29 @@
+// How the control thread learns that a shard on the calling thread has ended.
+import type { MessagePort } from 'node:worker_threads'
+import { expect, test } from 'vitest'
+import { callingThread, ShardHandle } from '../../src/broker/threads/shard-handle.ts'
+import type { ControlApi, ShardData } from '../../src/broker/threads/thread-apis.ts'
+
+function shardThat(run: (port: MessagePort) => void) {
+  const failures: string[] = []
+  const thread = callingThread((_, port) => run(port))
+  const control: Pick<ControlApi, 'onFatal'> = { onFatal: ({ message }) => failures.push(message) }
+  return { shard: new ShardHandle(thread, control as ControlApi), start: () => thread.start({} as ShardData), failures }
+}
+
+test('a shard that ends before it is closed fails the broker, and the shutdown does not wait for it', async () => {
+  const { shard, start, failures } = shardThat((port) => port.close())
+  start()
+  await shard.settle()
+  expect(failures).toEqual(['the shard has ended'])
+  expect(await shard.close()).toEqual({ ends: [], logsLeft: 0 })
+})
+
+test('a shard that throws at its start can be terminated', async () => {
+  const { shard, start, failures } = shardThat(() => {
+    throw new Error('EMFILE')
+  })
+  expect(start).toThrow('EMFILE')
+  await shard.terminate()
+  expect(failures).toEqual([])
+})
