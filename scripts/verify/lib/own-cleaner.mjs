@@ -7,7 +7,7 @@ const NEVER = Number.POSITIVE_INFINITY
 export async function cleanedBySelf({ crc32c, batch }, job, deleteRetentionMs) {
   const { realEnv } = await fromDist('lib/real-env.js')
   const { topicSettings } = await fromDist('config/topic-configs.js')
-  const { recoverLog } = await fromDist('storage/log-recovery.js')
+  const { recoverLog } = await fromDist('storage/recovery/log-recovery.js')
   const { PartitionLog } = await fromDist('log/partition-log.js')
   const { cleanable } = await fromDist('cleaner/cleanable.js')
   const { cleaningJob } = await fromDist('cleaner/cleaning-job.js')
