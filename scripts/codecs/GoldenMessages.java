@@ -12,7 +12,7 @@ import org.apache.kafka.common.protocol.Message;
 import org.apache.kafka.common.protocol.ObjectSerializationCache;
 
 public class GoldenMessages {
-  /** Where Apache Kafka keeps the converters of requests and answers, of metadata and of what coordinators write. */
+  /** The packages of the JSON converters for requests, responses, metadata records and coordinator records. */
   private static final String[] CONVERTERS = {
     "common.message.%sDataJsonConverter",
     "common.message.%sJsonConverter",
@@ -26,7 +26,7 @@ public class GoldenMessages {
       try {
         return Class.forName("org.apache.kafka." + converter.formatted(message));
       } catch (ClassNotFoundException elsewhere) {
-        // The next place may have it.
+        // The next package may have it.
       }
     }
     throw new ClassNotFoundException("no converter for " + message);

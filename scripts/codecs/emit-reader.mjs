@@ -1,13 +1,13 @@
-// The reader of a struct: fields in their order, one bounds check for neighbours of fixed size, a branch on the version
-// only where a field is not in all of them.
+// Emits the reader of a struct. Adjacent fixed-size fields share one bounds check, and it branches on the version only
+// where a field is not in all versions.
 
 import { emitDefaults } from './emit-types.mjs'
 import { emitFunction, groupByCondition, inlineParts, isInPlace, nameRuns, underCondition } from './layout.mjs'
 import { capital, condition, elementBytesDecoded, elementBytesMin, flexibleWord, indent, inlineBytes } from './text.mjs'
 
 /**
- * A number read in place. In hot messages the 64-bit arithmetic is written out: a double would be put on the heap to pass
- * through a function that was not inlined.
+ * Reads a number in place. Hot messages inline the 64-bit arithmetic, because a double is boxed when it passes through
+ * a function that V8 has not inlined.
  */
 function getter({ scalar }, at, offset, hot) {
   const place = (by) => (by === 0 ? at : `${at} + ${by}`)

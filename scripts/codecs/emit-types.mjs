@@ -1,4 +1,4 @@
-// The type of a struct: an interface for a cold message, a class of reusable rows for a hot one.
+// Emits the type of a struct: an interface for a cold message, a class of reusable rows for a hot one.
 
 import { camelCase, defaultOf, indent } from './text.mjs'
 
@@ -65,17 +65,17 @@ function classField(field) {
       : [`readonly ${field.name} = new ${field.struct.name}()`]
   if (field.scalar === 'records')
     return [
-      '/** To be written. */',
+      '/** The value to write. */',
       `${field.name}: RecordsSource | null = null`,
-      '/** As read: where they lie in the arena; length -1 for null. */',
+      '/** After a read: their location in the arena; the length is -1 for null. */',
       `${field.name}Offset = 0`,
       `${field.name}Length = -1`,
     ]
   if (field.lazy)
     return [
-      '/** To be written. */',
+      '/** The value to write. */',
       `${field.name}: string | null = null`,
-      '/** As read: where its bytes lie in the arena; length -1 for null. */',
+      '/** After a read: its location in the arena; the length is -1 for null. */',
       `${field.name}Offset = 0`,
       `${field.name}Length = -1`,
     ]
@@ -93,7 +93,7 @@ function resetField(field) {
   return [`this.${field.name} = ${defaultOf(field)}`]
 }
 
-/** The rows of all arrays in a message, by kind. */
+/** Emits the class that holds the rows of all arrays in a message, by kind. */
 function emitStores(root) {
   const kinds = []
   const visit = (struct) => {

@@ -1,4 +1,4 @@
-// The writer of a struct: the mirror of its reader. A field that the version doesn't have is left out.
+// Emits the writer of a struct, which mirrors its reader. A field that the version lacks is left out.
 
 import { emitFunction, groupByCondition, inlineParts, isInPlace, nameRuns, underCondition } from './layout.mjs'
 import { capital, condition, defaultOf, flexibleWord, indent, inlineBytes } from './text.mjs'
@@ -8,7 +8,7 @@ const isOptional = ({ name }, hot) => name === 'throttleTimeMs' && !hot
 
 const fieldValue = (field, hot) => `value.${field.name}${isOptional(field, hot) ? ' ?? 0' : ''}`
 
-/** A number written in place, as lines; 64-bit arithmetic as in the reader. */
+/** The lines that write a number in place. The 64-bit arithmetic is inlined as in the reader. */
 function setter(field, at, offset, hot) {
   const { scalar } = field
   const place = (by) => (by === 0 ? at : `${at} + ${by}`)
@@ -37,7 +37,7 @@ export function emitWriter(struct) {
   return emitFunction(struct, `${root ? 'export ' : ''}function write${name}(${parameters}): void {`, body)
 }
 
-/** Answers say which errors they have, for whoever counts them. */
+/** A response reports its error codes to the writer, which may count them. */
 function noteErrors({ kind }, fields) {
   if (kind !== 'response' || !fields.some(({ name }) => name === 'errorCode')) return []
   return ['if (value.errorCode !== 0) writer.noteError(value.errorCode)']

@@ -17,7 +17,7 @@ export function emitFile(file) {
   return wrapLines(`${head.join('\n')}\n\n${emitImports(body)}\n${body}\n`)
 }
 
-/** All structs of a file, a message before its parts, each with the block it belongs to. */
+/** Returns all structs of a file, each with its block. A message comes before its parts. */
 function collectStructs(file) {
   const found = new Map()
   const visit = (struct, block, root) => {
@@ -66,7 +66,7 @@ function emitUnion({ union, messages }) {
     `export type ${union} =`,
     ...lines((record) => `  | ${record.name}`),
     '',
-    "/** Each record's key, its highest version, and the version that is written unless another is asked for. */",
+    "/** Each record's key, its highest version, and the version that is written by default. */",
     `export const ${constantCase(union)}_VERSIONS = {`,
     ...lines(({ name, key, versions, written = versions.to }) => [
       `  ${name}: { key: ${key}, maxVersion: ${versions.to}, written: ${written} },`,
@@ -122,11 +122,11 @@ export function emitApis(files) {
 
 /** An API of the protocol. */
 export interface Api {
-  /** The number that requests name it by. */
+  /** The API key in a request header. */
   readonly key: number
-  /** As the protocol has it. */
+  /** The name in Kafka's protocol. */
   readonly name: string
-  /** The lowest version that is spoken. */
+  /** The lowest version that is supported. */
   readonly minVersion: number
   /** The highest released version. */
   readonly maxVersion: number

@@ -1,8 +1,8 @@
-// What readers and writers have in common: how fields fall into groups, and the frame of a function.
+// The common parts of readers and writers: the grouping of fields, and the frame of a function.
 
 import { condition, indent, isInline } from './text.mjs'
 
-/** Untagged fields in their order, neighbours of the same versions together. */
+/** Groups the untagged fields in order. Adjacent fields with the same versions share a group. */
 export function groupByCondition(struct) {
   const groups = []
   for (const field of struct.fields) {
@@ -15,7 +15,7 @@ export function groupByCondition(struct) {
   return groups
 }
 
-/** Fields split so that neighbours of fixed size, which share a bounds check, are one part. */
+/** Splits fields into parts. Adjacent fixed-size fields form one part, and share a bounds check. */
 export function inlineParts(fields) {
   const parts = []
   for (const field of fields) {
@@ -26,17 +26,17 @@ export function inlineParts(fields) {
   return parts
 }
 
-/** Whether a part is read and written in place: neighbours, and a 64-bit number even on its own. */
+/** Whether a part is read and written in place: several fields are, and so is a single 64-bit number. */
 export const isInPlace = ([field, ...others]) =>
   others.length > 0 || (isInline(field) && (field.scalar === 'int64' || field.scalar === 'float64'))
 
-/** Names for where each run of fixed-size fields begins: at, at2, at3. */
+/** Generates names for the start of each fixed-size part: at, at2, at3. */
 export function nameRuns() {
   let runs = 0
   return () => (++runs === 1 ? 'at' : `at${runs}`)
 }
 
-/** Statements that hold only for some versions. */
+/** Wraps statements that apply only to some versions. */
 export function underCondition(condition, lines) {
   if (condition === '') return lines
   return lines.length === 1 && !lines[0].includes(' else ')
@@ -44,7 +44,7 @@ export function underCondition(condition, lines) {
     : [`if (${condition}) {`, ...indent(lines), '}']
 }
 
-/** A function with the locals its body asks for. */
+/** Emits a function, with the locals that its body uses. */
 export function emitFunction(struct, signature, body) {
   const { block } = struct
   const needsFlexible = body.some((line) => /\bflexible\b/.test(line))

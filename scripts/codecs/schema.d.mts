@@ -1,4 +1,4 @@
-// What `parseSchema` returns, for the tests that walk schemas.
+// The types that `parseSchema` returns, for the tests that walk schemas.
 
 export interface Range {
   from: number

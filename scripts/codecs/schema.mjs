@@ -15,7 +15,7 @@
 //   record TopicRecord key 2 versions 0 flexible 0+    a member of the file's `union`; `written n`: version we write
 //   struct Voter versions 0-1                          a struct that several fields use
 //
-// Head words: `hot` (rows that are used again, records left in place), `unstable n` (versions from n on are spoken but
+// Head words: `hot` (reusable rows, records left in place), `unstable n` (versions from n on are supported but
 // not advertised), `response-header n` (the response header's version, whatever the request's).
 // Field words: `interned` (looked up in the reader's table), `plain` (never compact), `lazy` (text left in place).
 

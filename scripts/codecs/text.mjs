@@ -1,4 +1,4 @@
-// Small words that all emitters share: conditions on the version, defaults, sizes.
+// Helpers that all emitters share: conditions on the version, defaults and sizes.
 
 export const camelCase = (name) => name[0].toLowerCase() + name.slice(1)
 
@@ -16,7 +16,7 @@ export function condition(range, outer) {
   return parts.join(' && ')
 }
 
-/** How `flexible` is said in a function for these versions: 'true', 'false' or the name of a local. */
+/** The expression for `flexible` in a function for these versions: 'true', 'false' or the name of a local. */
 export function flexibleWord(versions, flexible) {
   if (!flexible || versions.to < flexible.from) return 'false'
   return versions.from >= flexible.from ? 'true' : 'flexible'
@@ -24,10 +24,10 @@ export function flexibleWord(versions, flexible) {
 
 export const isInline = (field) => !field.array && field.scalar !== undefined && inlineBytes[field.scalar] !== undefined
 
-/** Bytes of the types that a shared bounds check covers. */
+/** The sizes of the types that a shared bounds check covers. */
 export const inlineBytes = { bool: 1, int8: 1, int16: 2, uint16: 2, int32: 4, uint32: 4, int64: 8, float64: 8 }
 
-/** The least bytes a struct takes, over all the versions it may be asked for in. */
+/** The smallest encoded size of a struct, over all its versions. */
 export function encodedBytesMin(struct, flexible) {
   let least = Infinity
   for (let version = struct.versions.from; version <= struct.versions.to; version++)
@@ -50,17 +50,17 @@ function fieldBytesMin(field, version, compact) {
   return inlineBytes[field.scalar] ?? { uuid: 16, string: compact ? 1 : 2 }[field.scalar] ?? (compact ? 1 : 4)
 }
 
-/** The least bytes of an array's element. */
+/** The smallest encoded size of an array's element. */
 export function elementBytesMin(field, flexible) {
   if (field.struct) return encodedBytesMin(field.struct, flexible)
   const compact = field.versions.to >= (flexible?.from ?? Infinity)
   return fieldBytesMin({ ...field, array: false }, field.versions.from, compact)
 }
 
-/** An element's place in an array that doubles as it grows. */
+/** The cost of an element's slot in an array that doubles as it grows. */
 const slotBytes = 16
 
-/** What an array's element costs in memory, beside its strings and arrays, which are charged when they are read. */
+/** The memory of an array's element, without its strings and arrays, which are charged when they are read. */
 export function elementBytesDecoded(field) {
   return slotBytes + (field.struct ? decodedBytes(field.struct) : 0)
 }

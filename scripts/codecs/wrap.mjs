@@ -33,7 +33,7 @@ function wrap(line) {
   throw new Error(`no way to wrap: ${line}`)
 }
 
-/** At the commas outside any bracket. */
+/** Splits at the commas outside any bracket. */
 function splitArguments(text) {
   const parts = ['']
   let depth = 0

@@ -1,11 +1,12 @@
 // Produce (key 0), versions 3-13: append record batches to partitions.
 //
-// Records stay bytes from socket to journal: nothing here looks into them. Each partition's batch goes to the shard that
-// owns the partition, and the answer waits for the slowest. acks 0 is never answered (an error closes the connection), 1
-// is answered once the batch survives the leader's process, -1 once it is below the high watermark.
+// Records stay bytes from the socket to the journal: nothing here parses them. Each partition's batch goes to the shard
+// that owns the partition, and the response waits for the slowest. acks=0 gets no response (an error closes the
+// connection). acks=1 is acknowledged once the batch would survive a crash of the leader's process, acks=-1 once it is
+// below the high watermark.
 //
-//   v8  which records are at fault (KIP-467)
-//   v9  flexible encoding      v10  current leader in the answer (KIP-951)      v13  topic ids (KIP-516)
+//   v8  errors of single records (KIP-467)
+//   v9  flexible encoding      v10  current leader in the response (KIP-951)      v13  topic ids (KIP-516)
 
 import type { TopicSettings } from '../config/topic-configs.ts'
 import { List } from '../lib/list.ts'
@@ -32,23 +33,23 @@ import { errorOfRecords, isOfRecords, nameRecords } from './record-errors.ts'
 const TOPIC_IDS_FROM = 13
 const RECORD_ERRORS_FROM = 8
 const CURRENT_LEADER_FROM = 10
-/** Of one answer: a record takes seven bytes of a request, and would take some seventy of its answer. */
+/** The limit for one response. A record takes 7 bytes of a request, and its error would take about 70 bytes of the response. */
 const RECORD_ERRORS_MAX = 1024
 
 export interface ProduceContext {
   readonly routes: Routes
   readonly brokers: BrokersImage
-  /** Whether the partition is led here, or may be soon. */
+  /** Whether this broker leads the partition, or may lead it soon. */
   isCandidate(partition: PartitionImage): boolean
-  /** The own arena, where the records lie. */
+  /** This shard's arena, which holds the records. */
   readonly arena: { readonly bytes: Uint8Array; readonly view: DataView }
-  /** What is configured of a topic. Not for every batch. */
+  /** Looks up a topic's configs. It is too slow to call for every batch. */
   settingsOf(topic: string): TopicSettings
   /**
-   * Appends the records at `[offset, offset + length)` of the own arena to the partition, wherever it lives; then
-   * `call.onAppended(answerIndex, …)`, once, perhaps before this returns.
+   * Appends the records at `[offset, offset + length)` of this shard's arena to the partition, on whichever shard owns
+   * it. Then calls `call.onAppended(rowIndex, …)` once, possibly before this returns.
    */
-  append(call: ProduceCall, answerIndex: number, route: PartitionRoute, offset: number, length: number): void
+  append(call: ProduceCall, rowIndex: number, route: PartitionRoute, offset: number, length: number): void
 }
 
 export class ProduceCall extends Call {
@@ -56,14 +57,14 @@ export class ProduceCall extends Call {
   readonly #response = new ProduceResponse()
   readonly #pool: CallPool<ProduceCall>
   readonly #gate: Gate
-  /** The answer's partitions in request order: `answerIndex` counts through them. */
+  /** The response's partitions in request order. `rowIndex` indexes this list. */
   readonly #rows = new List<PartitionProduceResponse>()
   #context!: ProduceContext
   #pending = 0
   #recordErrors = 0
-  /** The block of the frame that the records lie in. */
+  /** The arena block that holds the frame, and so the records. */
   block = 0
-  /** Where the request begins in it, after its header: with the transactional id. */
+  /** The arena offset of the request body, which begins with the transactional id. */
   bodyOffset = 0
 
   constructor(pool: CallPool<ProduceCall>, gate: Gate) {
@@ -91,26 +92,26 @@ export class ProduceCall extends Call {
     this.#response.reset()
     this.#rows.clear()
     this.#recordErrors = 0
-    // Held until every partition is on its way: an append may be answered before the next is looked at.
+    // The extra count is held until every append has started, because one may complete before the next starts.
     this.#pending = 1
     for (let i = 0; i < request.topicData.count; i++) this.#startTopic(context, request.topicData.at(i))
     this.#onPartitionDone()
   }
 
   onAppended(
-    answerIndex: number,
+    rowIndex: number,
     error: number,
     baseOffset: number,
     appendTimeMs: number,
     logStartOffset: number,
   ): void {
-    const answer = this.#rows.at(answerIndex)
-    answer.errorCode = errorOfRecords(error)
-    if (isOfRecords(error) && this.apiVersion >= RECORD_ERRORS_FROM) this.#nameRecords(answerIndex, error, appendTimeMs)
-    if (error === ErrorCode.NotLeaderOrFollower && this.apiVersion >= CURRENT_LEADER_FROM) this.#nameLeader(answerIndex)
-    answer.baseOffset = error === ErrorCode.None ? baseOffset : -1
-    answer.logAppendTimeMs = error === ErrorCode.None ? appendTimeMs : -1
-    answer.logStartOffset = error === ErrorCode.None ? logStartOffset : -1
+    const row = this.#rows.at(rowIndex)
+    row.errorCode = errorOfRecords(error)
+    if (isOfRecords(error) && this.apiVersion >= RECORD_ERRORS_FROM) this.#addRecordErrors(rowIndex, error, appendTimeMs)
+    if (error === ErrorCode.NotLeaderOrFollower && this.apiVersion >= CURRENT_LEADER_FROM) this.#setCurrentLeader(rowIndex)
+    row.baseOffset = error === ErrorCode.None ? baseOffset : -1
+    row.logAppendTimeMs = error === ErrorCode.None ? appendTimeMs : -1
+    row.logStartOffset = error === ErrorCode.None ? logStartOffset : -1
     if (this.isSilent && error !== ErrorCode.None) this.mustClose = true
     this.#onPartitionDone()
   }
@@ -129,35 +130,35 @@ export class ProduceCall extends Call {
   #startTopic(context: ProduceContext, data: TopicProduceData): void {
     const byId = this.apiVersion >= TOPIC_IDS_FROM
     const topic = byId ? context.routes.topicById(data.topicId) : context.routes.topicByName(data.name)
-    const answer = this.#response.responses.add()
-    answer.name = data.name
-    answer.topicId = data.topicId
-    const denial = this.#denial(data.name, topic)
+    const row = this.#response.responses.add()
+    row.name = data.name
+    row.topicId = data.topicId
+    const authorizationError = this.#authorize(data.name, topic)
     for (let i = 0; i < data.partitionData.count; i++) {
       const { index, recordsOffset, recordsLength } = data.partitionData.at(i)
-      const partition = answer.partitionResponses.add()
+      const partition = row.partitionResponses.add()
       partition.index = index
-      const answerIndex = this.#rows.count
+      const rowIndex = this.#rows.count
       this.#rows.push(partition)
       this.#pending++
-      const error = denial === ErrorCode.None ? this.#refusal(context, topic, index, recordsLength) : denial
+      const error = authorizationError === ErrorCode.None ? this.#validate(context, topic, index, recordsLength) : authorizationError
       if (error === ErrorCode.None) {
         const route = topic!.partitions[index]!
         this.visits(route.shard)
-        context.append(this, answerIndex, route, recordsOffset, recordsLength)
-      } else this.onAppended(answerIndex, error, -1, -1, -1)
+        context.append(this, rowIndex, route, recordsOffset, recordsLength)
+      } else this.onAppended(rowIndex, error, -1, -1, -1)
     }
   }
 
-  /** Why the caller may not write to the topic, or ErrorCode.None. */
-  #denial(name: string, topic: TopicRoute | undefined): ErrorCode {
+  /** Returns the authorization error for the topic, or ErrorCode.None. */
+  #authorize(name: string, topic: TopicRoute | undefined): ErrorCode {
     const { transactionalId } = this.request
     const caller = this.caller!
-    const isOwnId =
+    const isIdAllowed =
       transactionalId === null ||
       this.#gate.authorizer.allows(caller, Operation.Write, ResourceType.TransactionalId, transactionalId)
-    if (!isOwnId) return ErrorCode.TransactionalIdAuthorizationFailed
-    // An id that no topic has is no secret, and there is no name to ask about.
+    if (!isIdAllowed) return ErrorCode.TransactionalIdAuthorizationFailed
+    // An unknown topic id is no secret, and there is no name to authorize.
     if (topic === undefined && this.apiVersion >= TOPIC_IDS_FROM) return ErrorCode.None
     const isAllowed = this.#gate.authorizer.allows(
       caller,
@@ -168,7 +169,7 @@ export class ProduceCall extends Call {
     return isAllowed ? ErrorCode.None : ErrorCode.TopicAuthorizationFailed
   }
 
-  #refusal(context: ProduceContext, topic: TopicRoute | undefined, partition: number, recordsLength: number): number {
+  #validate(context: ProduceContext, topic: TopicRoute | undefined, partition: number, recordsLength: number): number {
     const { acks } = this.request
     if (acks < -1 || acks > 1) return ErrorCode.InvalidRequiredAcks
     if (topic === undefined) {
@@ -182,30 +183,30 @@ export class ProduceCall extends Call {
     return ErrorCode.None
   }
 
-  #nameRecords(answerIndex: number, error: number, judgedAtMs: number): void {
-    const { name, route, data } = this.#askedAt(answerIndex)
+  #addRecordErrors(rowIndex: number, error: number, validatedAtMs: number): void {
+    const { name, route, data } = this.#requestedAt(rowIndex)
     const { recordsOffset, recordsLength } = data
     const batch = { ...this.#context.arena, at: recordsOffset, end: recordsOffset + recordsLength }
     const settings = this.#context.settingsOf(route?.image.name ?? name)
     const countMax = RECORD_ERRORS_MAX - this.#recordErrors
-    const answer = this.#rows.at(answerIndex)
-    nameRecords(answer, error, batch, { settings, judgedAtMs }, countMax)
-    this.#recordErrors += answer.recordErrors.count
+    const row = this.#rows.at(rowIndex)
+    nameRecords(row, error, batch, { settings, validatedAtMs }, countMax)
+    this.#recordErrors += row.recordErrors.count
   }
 
-  #nameLeader(answerIndex: number): void {
-    const { route, data } = this.#askedAt(answerIndex)
+  #setCurrentLeader(rowIndex: number): void {
+    const { route, data } = this.#requestedAt(rowIndex)
     const partition = route?.image.partitions[data.index]
     if (partition === undefined) return
     const { nodeEndpoints } = this.#response
-    nameLeader(this.#rows.at(answerIndex), nodeEndpoints, partition, this.#context.brokers, this.caller!.listenerName)
+    nameLeader(this.#rows.at(rowIndex), nodeEndpoints, partition, this.#context.brokers, this.caller!.listenerName)
   }
 
-  /** What the request has in the place of an answer. */
-  #askedAt(answerIndex: number) {
+  /** Finds the topic and partition of the request that a response row belongs to. */
+  #requestedAt(rowIndex: number) {
     const { topicData } = this.request
     let topic = 0
-    let partition = answerIndex
+    let partition = rowIndex
     while (partition >= topicData.at(topic).partitionData.count) partition -= topicData.at(topic++).partitionData.count
     const { name, topicId, partitionData } = topicData.at(topic)
     const { routes } = this.#context

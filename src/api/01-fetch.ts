@@ -1,89 +1,78 @@
 // Fetch (key 1), versions 4-18: record batches from an offset on, waiting until there is enough.
 //
-// Every partition is read at once, on the shard that owns it; if that is not `minBytes` the call watches them all (no
-// polling) and reads again when one grows or the time is up. Bytes are answered from where they lie, in memory or in
-// files, and held until they have left. Of a session only the partitions are read that have news: see fetch-session.ts.
+// All partitions are read in parallel, each on the shard that owns it. If that yields less than `minBytes`, the call
+// watches them all (nothing polls) and reads again when one grows or the wait ends. Records are sent from where they
+// are, in memory or in files, and are held until they have been sent. In a fetch session only partitions with changes
+// are read: see fetch-session.ts.
 //
-// Whoever knows a newer leader epoch than the metadata here waits for that: a new leader may be asked before it knows that it leads.
+// A request with a newer leader epoch than the local metadata waits for that metadata, because a new leader may get
+// requests before it knows that it leads.
 //
 //   v7   sessions (KIP-227)            v9   leader epoch check    v10  zstd
-//   v11  followers answer (KIP-392)    v12  flexible, diverging epoch   v13  topic ids   v16  leader endpoint
+//   v11  follower fetching (KIP-392)    v12  flexible, diverging epoch   v13  topic ids   v16  leader endpoint
 import { LIMITS } from '../config/limits.ts'
 import type { Timed } from '../lib/deadlines.ts'
 import { type FetchIsolation, HIGH_WATERMARK, LOG_END, TXN_COMMITTED } from '../log/read/commit-limit.ts'
-import type { BrokersImage } from '../metadata/brokers.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../security/authorizer.ts'
-import type { Routes } from '../storage/routes.ts'
 import { FetchRequest, FetchResponse, writeFetchResponse } from '../wire/generated/01-fetch.ts'
 import type { Writer } from '../wire/writer.ts'
 import { Call } from './call.ts'
 import type { CallPool } from './call-pool.ts'
-import type { FetchPart } from './fetch-part.ts'
-import { FetchParts } from './fetch-parts.ts'
-import { fillResponse } from './fetch-response.ts'
-import type { SessionUser } from './fetch-session.ts'
-import { type FetchSessions, INITIAL_EPOCH } from './fetch-sessions.ts'
+import type { FetchPart, PartOwner } from './fetch-part.ts'
+import { FetchParts, type PartsContext } from './fetch-parts.ts'
+import { fillResponse, type ResponseContext } from './fetch-response.ts'
+import { INITIAL_EPOCH } from './fetch-sessions.ts'
 import type { Gate } from './gate.ts'
 import { READ_COMMITTED } from './isolation-level.ts'
 import { leaderEpochError } from './leader-error.ts'
-import type { PartitionWatcher } from './partition-watcher.ts'
 import { LEADER, nearestReplica } from './replica-selector.ts'
 
 const ZSTD_FROM = 10
 const FOLLOWERS_SERVE_FROM = 11
 const TOPIC_IDS_FROM = 13
-/** Of a read: only how far the partition goes, for the answer is full. */
+/** As the size limit of a read: return only the partition's offsets, because the response is full. */
 export const OFFSETS_ONLY = -1
-/** What a partition takes here and in the answer. */
+/** The memory that one partition takes in the call and in the response. */
 const PART_BYTES = 512
 /**
- * How long a follower's fetch waits for records when it could be told of a new high watermark only: on a busy partition records come first,
- * and it would fetch twice as often.
+ * How long a follower's fetch waits for records when its only news is a higher high watermark. On a busy partition
+ * records arrive within this time; without the wait the follower would fetch twice as often.
  */
 const COMMIT_NEWS_MS = 5
-/** Slices of one answer, so that it always fits a flush. */
-const ROWS_AN_ANSWER = 3072
+/** The limit on the slices of one response, so that it always fits into one flush. */
+const RESPONSE_ROWS_MAX = 3072
 
-export interface FetchContext {
-  readonly routes: Routes
-  readonly brokers: BrokersImage
-  readonly sessions: FetchSessions
+export interface FetchContext extends PartsContext, ResponseContext {
   readonly nodeId: number
-  readonly nowMs: number
-  /** The most one answer may carry (fetch.max.bytes). */
+  /** The limit on the records in one response (fetch.max.bytes). */
   readonly fetchBytesMax: number
   /** Consumers are sent to a replica in their own rack. */
   readonly selectsByRack: boolean
-  /** How long a fetch waits for metadata that its client knows already; 0 where there is none but ours. */
+  /** How long a fetch waits for metadata that its client already has. It is 0 on a single node. */
   readonly metadataWaitMsMax: number
-  /** How long the fetch of another broker waits at most, whatever it asks for. */
+  /** The longest that a follower's fetch waits, whatever its request says. */
   readonly followerWaitMsMax: number
-  /** Reads the part, or OFFSETS_ONLY; then `call.onRead(part)`, once, perhaps before this returns. */
+  /**
+   * Reads up to `bytesMax` of the partition, or OFFSETS_ONLY. Then calls `call.onRead(part)` once, possibly before this
+   * returns.
+   */
   read(part: FetchPart, bytesMax: number): void
-  /** Calls `watcher.onGrown()` when the watcher's partition has more for it than it has seen, until `watcher.unwatch()`. */
-  watch(watcher: PartitionWatcher): void
-  /** How many batches all shards have appended. */
-  appendedBatches(): number
-  /** Whether the partition may have records that are not committed only because they wait for a sync. */
-  mayAwaitSync(watcher: PartitionWatcher): boolean
   /** Calls `call.onGrown()` when there is newer metadata, until `unawaitMetadata`. */
   awaitMetadata(call: FetchCall): void
   unawaitMetadata(call: FetchCall): void
-  /** Has `call.resume()` called later in this tick. */
+  /** Schedules `call.resume()` for later in this tick. */
   resumeLater(call: FetchCall): void
-  /** Has `call.onDeadline()` called at `call.deadlineMs`. */
+  /** Schedules `call.onDeadline()` for `call.deadlineMs`. */
   addDeadline(call: FetchCall): void
   removeDeadline(call: FetchCall): void
-  /** Calls `onAborted` with each aborted transaction that the part's records may be of, in the order of their markers. */
-  forEachAborted(part: FetchPart, onAborted: (producerId: number, firstOffset: number) => void): void
-  /** Gives the hold on the part's bytes back. */
+  /** Releases the hold on the part's bytes. */
   release(part: FetchPart): void
 }
 
-type State = 'idle' | 'reading' | 'waiting' | 'answered'
+type State = 'idle' | 'reading' | 'waiting' | 'complete'
 
-export class FetchCall extends Call implements Timed, SessionUser {
+export class FetchCall extends Call implements Timed, PartOwner {
   override readonly lendsRecords = true
   readonly request = new FetchRequest()
   readonly #response = new FetchResponse()
@@ -94,18 +83,18 @@ export class FetchCall extends Call implements Timed, SessionUser {
   #state: State = 'idle'
   #pendingReads = 0
   #isLastRead = false
-  /** Till when the answer waits for records that are written and not committed, rather than have none; -1: it does not yet. */
+  /** The deadline until which an empty response waits for written records to be committed; -1 before that wait begins. */
   #commitDeadlineMs = -1
-  /** Till when it waits for records at the latest, as its client asked; and for metadata. */
-  #answerByMs = 0
-  #metadataByMs = 0
-  /** A partition has a newer leader epoch than metadata says here: a new leader may be asked before it knows that it leads. */
+  /** The deadlines of the wait for records (the request's max_wait_ms) and of the wait for metadata. */
+  #waitDeadlineMs = 0
+  #metadataDeadlineMs = 0
+  /** The request has a newer leader epoch for some partition than the local metadata. */
   #isAhead = false
-  /** Till when it waits for records rather than tell a follower of new high watermarks only; -1: there are none. */
-  #commitNewsByMs = -1
-  /** Its connection is gone: end as soon as no read is under way. */
+  /** The deadline after which a follower gets new high watermarks without records; -1 while there are none. */
+  #commitNewsDeadlineMs = -1
+  /** The connection has closed: the call ends as soon as no read is in flight. */
   #isCancelled = false
-  /** The broker that follows; -1 for a consumer. */
+  /** The follower's broker id; -1 for a consumer. */
   replicaId = -1
   deadlineMs = 0
   heapIndex = -1
@@ -120,7 +109,7 @@ export class FetchCall extends Call implements Timed, SessionUser {
     return this.apiVersion >= ZSTD_FROM
   }
 
-  /** Whether topics go by id or by name. */
+  /** Whether topics are identified by id rather than by name. */
   get usesTopicIds(): boolean {
     return this.apiVersion >= TOPIC_IDS_FROM
   }
@@ -130,7 +119,7 @@ export class FetchCall extends Call implements Timed, SessionUser {
     return this.request.isolationLevel === READ_COMMITTED ? TXN_COMMITTED : HIGH_WATERMARK
   }
 
-  /** Brokers that follow, and older consumers, ask leaders only. */
+  /** Followers and older consumers may only fetch from the leader. */
   get mustLead(): boolean {
     return this.replicaId >= 0 || this.apiVersion < FOLLOWERS_SERVE_FROM
   }
@@ -143,7 +132,7 @@ export class FetchCall extends Call implements Timed, SessionUser {
     return this.caller!.listenerName
   }
 
-  /** What the parts of the request will take, with those of the session that it goes on with. */
+  /** The memory that the request's partitions will take, including those of the session that it continues. */
   partBytes({ sessions }: FetchContext): number {
     const { sessionId, sessionEpoch, topics } = this.request
     let count = sessionEpoch > INITIAL_EPOCH ? sessions.partitionCountOf(sessionId) : 0
@@ -153,28 +142,28 @@ export class FetchCall extends Call implements Timed, SessionUser {
 
   start(context: FetchContext): void {
     const { replicaId, replicaState } = this.request
-    // Only one of the fields is there, by version. All numbers below zero are clients.
+    // Each version has only one of the two fields. Any negative id is a consumer.
     this.replicaId = Math.max(replicaId, replicaState.replicaId)
     this.#context = context
     this.#response.reset()
     this.#isLastRead = this.request.maxWaitMs <= 0
     this.#commitDeadlineMs = -1
-    this.#commitNewsByMs = -1
+    this.#commitNewsDeadlineMs = -1
     this.#isCancelled = false
     const error = this.#parts.begin(context)
     if (error !== ErrorCode.None) {
       this.#response.errorCode = error
-      this.#state = 'answered'
+      this.#state = 'complete'
       this.ready()
       return
     }
     const waitMsMax = this.replicaId >= 0 ? context.followerWaitMsMax : LIMITS.fetchWaitMsMax
-    this.#answerByMs = context.nowMs + Math.max(0, Math.min(this.request.maxWaitMs, waitMsMax))
-    this.#metadataByMs = context.nowMs + context.metadataWaitMsMax
+    this.#waitDeadlineMs = context.nowMs + Math.max(0, Math.min(this.request.maxWaitMs, waitMsMax))
+    this.#metadataDeadlineMs = context.nowMs + context.metadataWaitMsMax
     this.#readAll()
   }
 
-  /** A read of one part is done: its answer fields are filled in. */
+  /** One part has been read, and its result fields are filled in. */
   onRead(_part: FetchPart): void {
     if (--this.#pendingReads === 0) this.#evaluate()
   }
@@ -206,12 +195,11 @@ export class FetchCall extends Call implements Timed, SessionUser {
 
   override hurry(): boolean {
     this.#commitDeadlineMs = 0
-    this.#metadataByMs = 0
+    this.#metadataDeadlineMs = 0
     this.onDeadline()
     return true
   }
 
-  /** The connection is gone. */
   override cancel(): boolean {
     this.#isCancelled = true
     if (this.#state === 'waiting') {
@@ -226,7 +214,6 @@ export class FetchCall extends Call implements Timed, SessionUser {
     writeFetchResponse(writer, this.apiVersion, this.#response)
   }
 
-  /** The bytes have left, or never will. */
   override finish(): void {
     this.#end()
   }
@@ -241,10 +228,10 @@ export class FetchCall extends Call implements Timed, SessionUser {
 
   #readAll(): void {
     this.#state = 'reading'
-    // Held until every part is asked: a read may be done before the next is looked at.
+    // The extra count is held until every read has started, because one may complete before the next starts.
     this.#pendingReads = 1
     this.#isAhead = false
-    let bytesLeft = this.#answerBytesMax()
+    let bytesLeft = this.#responseBytesMax()
     let hasRead = false
     for (let i = 0; i < this.#parts.count; i++) {
       const part = this.#parts.at(i)
@@ -264,27 +251,28 @@ export class FetchCall extends Call implements Timed, SessionUser {
     if (--this.#pendingReads === 0) this.#evaluate()
   }
 
-  /** Finds the partition anew: a topic may have come or gone since the last read. */
+  /** Looks up the partition again, because a topic may have been created or deleted since the last read. */
   #route(part: FetchPart): number {
     const { routes, nodeId } = this.#context
     const byId = this.usesTopicIds
-    const asked = byId ? routes.topicById(part.topicId) : routes.topicByName(part.topic)
+    const requested = byId ? routes.topicById(part.topicId) : routes.topicByName(part.topic)
     part.route = null
-    if (asked !== undefined) {
-      part.foundName = asked.image.name
+    if (requested !== undefined) {
+      part.foundName = requested.image.name
       if (part.member !== null) part.member.foundName = part.foundName
     } else if (part.foundName === '' && byId) return ErrorCode.UnknownTopicId
     if (!this.#mayRead(part.foundName === '' ? part.topic : part.foundName)) return ErrorCode.TopicAuthorizationFailed
     if (part.foundName === '') return ErrorCode.UnknownTopicOrPartition
-    // A topic that was found by its id and is gone is looked for by its name: another may have it now.
-    const topic = asked ?? routes.topicByName(part.foundName)
+    // If the topic id is gone, the name is looked up: the topic may have been recreated.
+    const topic = requested ?? routes.topicByName(part.foundName)
     const image = topic?.image.partitions[part.partition]
     if (topic === undefined || image === undefined) return ErrorCode.UnknownTopicOrPartition
-    // A topic that is made anew has leader epochs of its own, so its id is compared first. A node without a replica says who leads.
-    if (asked === undefined && image.replicas.includes(nodeId)) return ErrorCode.InconsistentTopicId
-    const refusal = leaderEpochError(image, nodeId, part.currentLeaderEpoch, this.mustLead)
-    if (refusal === ErrorCode.UnknownLeaderEpoch) this.#isAhead = true
-    if (refusal !== ErrorCode.None) return refusal
+    // A recreated topic restarts its leader epochs, so the id is compared first. A broker without a replica names the
+    // leader instead.
+    if (requested === undefined && image.replicas.includes(nodeId)) return ErrorCode.InconsistentTopicId
+    const error = leaderEpochError(image, nodeId, part.currentLeaderEpoch, this.mustLead)
+    if (error === ErrorCode.UnknownLeaderEpoch) this.#isAhead = true
+    if (error !== ErrorCode.None) return error
     const isSelected = this.#context.selectsByRack && !this.mustLead && image.leader === nodeId
     if (isSelected) part.nearestReplica = nearestReplica(image, part.partition, this.#context.brokers, this)
     part.route = topic.partitions[part.partition]!
@@ -304,26 +292,26 @@ export class FetchCall extends Call implements Timed, SessionUser {
       this.#end()
       return
     }
-    if (this.#isAhead && this.#context.nowMs < this.#metadataByMs) {
-      this.#wait(this.#metadataByMs)
+    if (this.#isAhead && this.#context.nowMs < this.#metadataDeadlineMs) {
+      this.#wait(this.#metadataDeadlineMs)
       this.#context.awaitMetadata(this)
       return
     }
-    this.deadlineMs = this.#answerByMs
+    this.deadlineMs = this.#waitDeadlineMs
     const bytes = this.#trim()
-    const isDue = this.#isLastRead || bytes >= Math.min(this.#minBytes(), this.#answerBytesMax())
+    const isDue = this.#isLastRead || bytes >= Math.min(this.#minBytes(), this.#responseBytesMax())
     const hasNews = this.#hasNews() || (this.#parts.count === 0 && this.#parts.session === null)
     if (isDue && bytes === 0 && !hasNews && this.#commitDeadlineMs !== 0 && this.#parts.wakeUnsynced(this.#context)) {
       this.resume()
       return
     }
     if ((isDue && (bytes > 0 || !this.#awaitsCommit())) || hasNews) {
-      this.#answer()
+      this.#respond()
       return
     }
     if (this.#parts.hasCommitNews) {
-      if (this.#commitNewsByMs < 0) this.#commitNewsByMs = this.#context.nowMs + COMMIT_NEWS_MS
-      this.deadlineMs = Math.min(this.deadlineMs, this.#commitNewsByMs)
+      if (this.#commitNewsDeadlineMs < 0) this.#commitNewsDeadlineMs = this.#context.nowMs + COMMIT_NEWS_MS
+      this.deadlineMs = Math.min(this.deadlineMs, this.#commitNewsDeadlineMs)
     }
     this.#wait(this.deadlineMs)
     this.#parts.watch(this.#context)
@@ -336,14 +324,17 @@ export class FetchCall extends Call implements Timed, SessionUser {
     this.#context.addDeadline(this)
   }
 
-  /** Keeps what fits the answer: parts of other shards were read without knowing of each other. Returns the bytes left. */
+  /**
+   * Releases the parts that do not fit into the response, since shards read without knowing of each other. Returns the
+   * bytes that remain.
+   */
   #trim(): number {
-    const bytesMax = this.#answerBytesMax()
+    const bytesMax = this.#responseBytesMax()
     let bytes = 0
     let rows = 0
     for (let i = 0; i < this.#parts.count; i++) {
       const part = this.#parts.at(i)
-      const isOver = bytes + part.byteLength > bytesMax || rows + part.rows > ROWS_AN_ANSWER
+      const isOver = bytes + part.byteLength > bytesMax || rows + part.rows > RESPONSE_ROWS_MAX
       if (bytes > 0 && isOver) this.#context.release(part)
       bytes += part.byteLength
       rows += part.rows
@@ -351,16 +342,19 @@ export class FetchCall extends Call implements Timed, SessionUser {
     return bytes
   }
 
-  /** A follower gets what there is at once, for producers wait until it has that. */
+  /** A follower gets any records at once, because producers are waiting for it to replicate them. */
   #minBytes(): number {
     return this.replicaId >= 0 ? Math.min(1, this.request.minBytes) : this.request.minBytes
   }
 
-  #answerBytesMax(): number {
+  #responseBytesMax(): number {
     return Math.min(this.request.maxBytes, this.#context.fetchBytesMax)
   }
 
-  /** An answer without records says that none were written: a client with acks=1 finds its own though it waits for nothing. */
+  /**
+   * An empty response implies that nothing was written. So it waits for uncommitted records: a client that produced
+   * with acks=1 finds them even if its fetch does not wait.
+   */
   #awaitsCommit(): boolean {
     const { nowMs } = this.#context
     for (let i = 0; i < this.#parts.count; i++) {
@@ -372,7 +366,10 @@ export class FetchCall extends Call implements Timed, SessionUser {
     return false
   }
 
-  /** An error, a divergence or a nearer replica is told at once; and records of which there are more: waiting would not bring them. */
+  /**
+   * An error, a diverging epoch or a preferred read replica is reported at once. So is a partial read: waiting would
+   * not add to it.
+   */
   #hasNews(): boolean {
     for (let i = 0; i < this.#parts.count; i++) {
       const part = this.#parts.at(i)
@@ -389,8 +386,8 @@ export class FetchCall extends Call implements Timed, SessionUser {
     this.#parts.unwatch()
   }
 
-  #answer(): void {
-    this.#state = 'answered'
+  #respond(): void {
+    this.#state = 'complete'
     fillResponse(this.#response, this.#parts, this.#context)
     this.#parts.settle(this.#context)
     this.ready()

@@ -1,7 +1,7 @@
-// ListOffsets (key 2), versions 1-11: the offset at a timestamp, or at one of Kafka's marks below zero. Runs on the shard
-// of the connection, which asks the shards of the partitions.
+// ListOffsets (key 2), versions 1-11: the offset for a timestamp, or for one of Kafka's negative special timestamps.
+// Runs on the connection's shard, which queries the shards that own the partitions.
 //
-//   v2  isolation level   v4  leader epochs   v5  no end yet   v6  flexible   v7  -3 the largest timestamp   v8  -4 earliest local
+//   v2  isolation level   v4  leader epochs   v5  OFFSET_NOT_AVAILABLE   v6  flexible   v7  -3 the largest timestamp   v8  -4 earliest local
 //   v9  -5 latest tiered (nothing is tiered: -1)            v10  timeout                  v11  -6 earliest not uploaded
 import { type FetchIsolation, HIGH_WATERMARK, isAnyReplicas, LOG_END, TXN_COMMITTED } from '../log/read/commit-limit.ts'
 import { ErrorCode } from '../model/error-codes.ts'
@@ -32,11 +32,11 @@ import { isTopicAllowed } from './permissions.ts'
 
 /** The replica id of a client. */
 const CONSUMER = -1
-/** The version that brought OFFSET_NOT_AVAILABLE: older clients try again after another error. */
+/** The version that added OFFSET_NOT_AVAILABLE. Older clients get another retriable error. */
 const NOT_AVAILABLE_FROM = 5
 
-/** The version that brought each mark. All other times below zero are refused. */
-const MARKED_FROM = new Map([
+/** The version that added each special timestamp. Any other negative timestamp is rejected. */
+const SPECIAL_TIMESTAMPS_FROM = new Map([
   [LATEST, 1],
   [EARLIEST, 1],
   [MAX_TIMESTAMP, 7],
@@ -53,62 +53,62 @@ export const listOffsets = defineShardApi(listOffsetsCodec, async (request, cont
   const topics = Array.from(byPartition(request.topics), async ([name, partitions]) => ({
     name,
     partitions: await Promise.all(
-      Array.from(partitions.values(), (asked) => answerTo(name, asked, readerKindOf(request), context)),
+      Array.from(partitions.values(), (requested) => listOffset(name, requested, isolationOf(request), context)),
     ),
   }))
   return { topics: await Promise.all(topics) }
 })
 
-/** Brokers that follow, and Apache Kafka's debugging tools, ask for the log's own end. */
-function readerKindOf({ replicaId, isolationLevel }: ListOffsetsRequest): FetchIsolation {
+/** Followers and Apache Kafka's debugging tools get the log end offset. */
+function isolationOf({ replicaId, isolationLevel }: ListOffsetsRequest): FetchIsolation {
   if (replicaId !== CONSUMER) return LOG_END
   return isolationLevel === READ_COMMITTED ? TXN_COMMITTED : HIGH_WATERMARK
 }
 
-/** A partition that is named more than once has one answer, a refusal. */
-type Asked = ListOffsetsPartition & { readonly isAmbiguous: boolean }
+/** A partition that the request names twice gets one response, with an error. */
+type Requested = ListOffsetsPartition & { readonly isDuplicate: boolean }
 
-function byPartition(topics: readonly ListOffsetsTopic[]): Map<string, Map<number, Asked>> {
-  const byTopic = new Map<string, Map<number, Asked>>()
+function byPartition(topics: readonly ListOffsetsTopic[]): Map<string, Map<number, Requested>> {
+  const byTopic = new Map<string, Map<number, Requested>>()
   for (const { name, partitions } of topics) {
-    const known = byTopic.get(name) ?? new Map<number, Asked>()
+    const known = byTopic.get(name) ?? new Map<number, Requested>()
     byTopic.set(name, known)
-    for (const asked of partitions) {
-      const isAmbiguous = known.has(asked.partitionIndex)
-      known.set(asked.partitionIndex, { ...asked, isAmbiguous })
+    for (const requested of partitions) {
+      const isDuplicate = known.has(requested.partitionIndex)
+      known.set(requested.partitionIndex, { ...requested, isDuplicate })
     }
   }
   return byTopic
 }
 
-async function answerTo(
+async function listOffset(
   topic: string,
-  asked: Asked,
-  readerKind: FetchIsolation,
+  requested: Requested,
+  isolation: FetchIsolation,
   context: ShardContext,
 ): Promise<ListOffsetsPartitionResponse> {
-  const { partitionIndex, timestamp, currentLeaderEpoch } = asked
+  const { partitionIndex, timestamp, currentLeaderEpoch } = requested
   const none = { partitionIndex, timestamp: -1, offset: -1, leaderEpoch: -1 }
-  const refusal = await refusalOf(topic, asked, context)
-  const isAnswered = refusal === ErrorCode.NotLeaderOrFollower && isAnyReplicas(timestamp, readerKind)
-  if (refusal !== ErrorCode.None && !isAnswered) return { ...none, errorCode: refusal }
+  const error = await validate(topic, requested, context)
+  const isServedByFollower = error === ErrorCode.NotLeaderOrFollower && isAnyReplicas(timestamp, isolation)
+  if (error !== ErrorCode.None && !isServedByFollower) return { ...none, errorCode: error }
   const route = context.routes.topicByName(topic)!.partitions[partitionIndex]!
-  const answer = await context.queries.offsetFor(route, timestamp, currentLeaderEpoch, readerKind)
-  const isNewError = answer.error === ErrorCode.OffsetNotAvailable && context.apiVersion < NOT_AVAILABLE_FROM
+  const result = await context.queries.offsetFor(route, timestamp, currentLeaderEpoch, isolation)
+  const isNewError = result.error === ErrorCode.OffsetNotAvailable && context.apiVersion < NOT_AVAILABLE_FROM
   return {
     ...none,
-    errorCode: isNewError ? ErrorCode.LeaderNotAvailable : answer.error,
-    timestamp: answer.timestamp,
-    offset: answer.offset,
-    leaderEpoch: answer.leaderEpoch,
+    errorCode: isNewError ? ErrorCode.LeaderNotAvailable : result.error,
+    timestamp: result.timestamp,
+    offset: result.offset,
+    leaderEpoch: result.leaderEpoch,
   }
 }
 
-async function refusalOf(topic: string, asked: Asked, context: ShardContext): Promise<ErrorCode> {
-  const { partitionIndex, timestamp, currentLeaderEpoch, isAmbiguous } = asked
+async function validate(topic: string, requested: Requested, context: ShardContext): Promise<ErrorCode> {
+  const { partitionIndex, timestamp, currentLeaderEpoch, isDuplicate } = requested
   if (!isTopicAllowed(context, Operation.Describe, topic)) return ErrorCode.TopicAuthorizationFailed
-  if (isAmbiguous) return ErrorCode.InvalidRequest
-  const isKnown = timestamp >= 0 || context.apiVersion >= (MARKED_FROM.get(timestamp) ?? Number.POSITIVE_INFINITY)
+  if (isDuplicate) return ErrorCode.InvalidRequest
+  const isKnown = timestamp >= 0 || context.apiVersion >= (SPECIAL_TIMESTAMPS_FROM.get(timestamp) ?? Number.POSITIVE_INFINITY)
   if (!isKnown) return ErrorCode.UnsupportedVersion
   return patientLeaderRefusal(topic, partitionIndex, context, currentLeaderEpoch)
 }

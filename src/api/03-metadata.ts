@@ -1,10 +1,10 @@
 // Metadata (key 3), versions 0-13: brokers, and topics with their partitions' leaders.
 //
-// Runs on the shard where the request came in, from that shard's image. Topics that are missing are created first, if
-// server and client want it; the answer then has them, so that no client needs a second round.
+// Runs on the connection's shard, from its image. Missing topics are created first if both broker and client allow it.
+// The response then includes them, so the client needs no second request.
 //
 //   v0   empty topics mean all       v1   null means all, empty none       v4  the client may forbid auto-creation
-//   v10  topic ids in the answer     v12  topics by id                     v13 error of the whole request
+//   v10  topic ids in the response   v12  topics by id                     v13 error of the whole request
 
 import { isInternalTopic, topicNameRefusal } from '../controller/topic-names.ts'
 import type { TopicImage } from '../metadata/topics.ts'
@@ -23,14 +23,14 @@ import { defineShardApi, type ShardContext } from './define-api.ts'
 import { partitionStates } from './partition-states.ts'
 import { isClusterAllowed, isTopicAllowed } from './permissions.ts'
 
-/** From here on a topic can be asked for by its id. */
+/** From this version on, a topic can be requested by id. */
 const TOPIC_ID_VERSION = 12
-/** From here on a leader without the client's listener has an error of its own. */
+/** From this version on, a leader that lacks the client's listener has its own error code. */
 const LISTENER_NOT_FOUND_VERSION = 6
 
 export const metadata = defineShardApi(metadataCodec, async (request, context) => {
-  const asked = topicsAsked(request, context.apiVersion)
-  const refused = asked === null ? noErrors : await createMissing(asked, request, context)
+  const requested = requestedTopics(request, context.apiVersion)
+  const createErrors = requested === null ? noErrors : await createMissing(requested, request, context)
   const { brokers } = context.image
   return {
     brokers: [...brokers.all()].flatMap(({ id, rack }) => {
@@ -41,9 +41,9 @@ export const metadata = defineShardApi(metadataCodec, async (request, context) =
     clusterId: context.clusterId,
     controllerId: controllerForClients(context),
     topics:
-      asked === null
+      requested === null
         ? Array.from(describable(context), (topic) => found(topic, request, context))
-        : asked.map((topic) => answerTo(topic, refused, request, context)),
+        : requested.map((topic) => describeTopic(topic, createErrors, request, context)),
     clusterAuthorizedOperations: clusterOperations(request, context),
     errorCode: ErrorCode.None,
   }
@@ -51,27 +51,27 @@ export const metadata = defineShardApi(metadataCodec, async (request, context) =
 
 const noErrors: ReadonlyMap<string, ErrorCode> = new Map()
 
-/** A caller that asks for all topics is not told of those that it may not describe. */
+/** A request for all topics leaves out those that the caller may not describe. */
 function* describable(context: ShardContext): Generator<TopicImage> {
   for (const topic of context.image.topics.all()) {
     if (isTopicAllowed(context, Operation.Describe, topic.name)) yield topic
   }
 }
 
-/** Null: all topics. A topic asked for again is answered once, or a small request could ask for an endless answer. */
-function topicsAsked({ topics }: MetadataRequest, apiVersion: number): readonly MetadataRequestTopic[] | null {
+/** Returns null for all topics. Duplicates are dropped, or a small request could demand a huge response. */
+function requestedTopics({ topics }: MetadataRequest, apiVersion: number): readonly MetadataRequestTopic[] | null {
   if (topics === null || (apiVersion === 0 && topics.length === 0)) return null
-  const asked = new Map<string, MetadataRequestTopic>()
+  const requested = new Map<string, MetadataRequestTopic>()
   for (const topic of topics) {
     const key = `${topic.topicId} ${topic.name}`
-    if (!asked.has(key)) asked.set(key, topic)
+    if (!requested.has(key)) requested.set(key, topic)
   }
-  return [...asked.values()]
+  return [...requested.values()]
 }
 
-/** Returns the errors of those that could not be created. */
+/** Returns the errors of the topics that could not be created. */
 async function createMissing(
-  asked: readonly MetadataRequestTopic[],
+  requested: readonly MetadataRequestTopic[],
   request: MetadataRequest,
   context: ShardContext,
 ): Promise<ReadonlyMap<string, ErrorCode>> {
@@ -79,7 +79,7 @@ async function createMissing(
   const missing = new Set<string>()
   const denied = new Map<string, ErrorCode>()
   const mayCreateAll = isClusterAllowed(context, Operation.Create)
-  for (const { name, topicId } of asked) {
+  for (const { name, topicId } of requested) {
     if (name === null || topicId !== ZERO_UUID || context.image.topics.byName(name) !== undefined) continue
     if (topicNameRefusal(name) !== null || !isTopicAllowed(context, Operation.Describe, name)) continue
     if (mayCreateAll || isTopicAllowed(context, Operation.Create, name)) missing.add(name)
@@ -88,13 +88,13 @@ async function createMissing(
   return missing.size === 0 ? denied : new Map([...denied, ...(await context.createTopics([...missing]))])
 }
 
-function answerTo(
-  asked: MetadataRequestTopic,
-  refused: ReadonlyMap<string, ErrorCode>,
+function describeTopic(
+  requested: MetadataRequestTopic,
+  createErrors: ReadonlyMap<string, ErrorCode>,
   request: MetadataRequest,
   context: ShardContext,
 ): MetadataResponseTopic {
-  const { name, topicId } = asked
+  const { name, topicId } = requested
   const byId = topicId !== ZERO_UUID
   if (context.apiVersion < TOPIC_ID_VERSION && (byId || name === null)) {
     return withoutPartitions(ErrorCode.InvalidRequest, name ?? '', topicId)
@@ -108,13 +108,13 @@ function answerTo(
   }
   if (name === null) return withoutPartitions(ErrorCode.InvalidRequest, null, ZERO_UUID)
   if (!isTopicAllowed(context, Operation.Describe, name)) {
-    // Nothing is said of the topic, not even whether it exists.
+    // The response must not reveal whether the topic exists.
     return { ...withoutPartitions(ErrorCode.TopicAuthorizationFailed, name, ZERO_UUID), isInternal: false }
   }
   const topic = context.image.topics.byName(name)
   if (topic !== undefined) return found(topic, request, context)
   const invalid = topicNameRefusal(name) !== null
-  const error = invalid ? ErrorCode.InvalidTopicException : (refused.get(name) ?? ErrorCode.UnknownTopicOrPartition)
+  const error = invalid ? ErrorCode.InvalidTopicException : (createErrors.get(name) ?? ErrorCode.UnknownTopicOrPartition)
   return {
     ...withoutPartitions(error, name, ZERO_UUID),
     topicAuthorizedOperations: topicOperations(name, request, context),

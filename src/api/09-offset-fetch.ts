@@ -1,5 +1,5 @@
-// OffsetFetch (key 9), versions 1-10: a group's committed positions. Runs on the shard of the connection, which asks the
-// coordinator of each group. A group asked for again is answered once, or a small request could ask for an endless answer.
+// OffsetFetch (key 9), versions 1-10: a group's committed offsets. Runs on the connection's shard, which calls each
+// group's coordinator. Duplicate groups are dropped, or a small request could demand a huge response.
 //
 //   v2  all topics, and an error of the whole group   v8  several groups   v10  topic ids
 import { ErrorCode } from '../model/error-codes.ts'
@@ -18,7 +18,7 @@ import { defineShardApi, type ShardContext } from './define-api.ts'
 import { askGroup } from './group-calls.ts'
 import { isTopicAllowed } from './permissions.ts'
 
-/** From here on a group has an error of its own. */
+/** From this version on, the response has an error code for the whole group. */
 const GROUP_ERROR_VERSION = 2
 const SEVERAL_GROUPS_VERSION = 8
 const TOPIC_ID_VERSION = 10
@@ -26,22 +26,22 @@ const NONE = -1
 
 export const offsetFetch = defineShardApi(offsetFetchCodec, async (request, context) => {
   if (context.apiVersion < SEVERAL_GROUPS_VERSION) return fetchOne(request, context)
-  const asked = new Map(request.groups.map((group) => [group.groupId, group]))
-  const groups = await askForEach([...asked.values()], (group) => fetchGroup(group, request, context))
+  const byId = new Map(request.groups.map((group) => [group.groupId, group]))
+  const groups = await askForEach([...byId.values()], (group) => fetchGroup(group, request, context))
   return { topics: [], errorCode: ErrorCode.None, groups }
 })
 
 async function fetchOne(request: OffsetFetchRequest, context: ShardContext): Promise<Unthrottled<OffsetFetchResponse>> {
-  const refusals = request.topics?.map((topic) => topicRefusal(topic, context)) ?? null
-  const asked = { ...request, topics: withoutRefused(request.topics, refusals) }
-  const { response, error } = await askGroup(context, Operation.Describe, offsetFetchCodec, request.groupId, asked)
+  const localErrors = request.topics?.map((topic) => validateTopic(topic, context)) ?? null
+  const validRequest = { ...request, topics: validTopics(request.topics, localErrors) }
+  const { response, error } = await askGroup(context, Operation.Describe, offsetFetchCodec, request.groupId, validRequest)
   if (response !== null) {
     if (response.errorCode !== ErrorCode.None) return response
-    return { ...response, topics: inOrder(request.topics, refusals, response.topics, context) }
+    return { ...response, topics: inOrder(request.topics, localErrors, response.topics, context) }
   }
   const topics = context.apiVersion < GROUP_ERROR_VERSION ? (request.topics ?? []) : []
   return {
-    topics: topics.map(({ name, partitionIndexes }) => ({ name, partitions: without(partitionIndexes, error) })),
+    topics: topics.map(({ name, partitionIndexes }) => ({ name, partitions: noOffsets(partitionIndexes, error) })),
     errorCode: error,
     groups: [],
   }
@@ -53,12 +53,12 @@ async function fetchGroup(
   context: ShardContext,
 ): Promise<OffsetFetchResponseGroup> {
   const { groupId, topics } = group
-  const refusals = topics?.map((topic) => topicRefusal(topic, context)) ?? null
-  const asked = { ...request, groups: [{ ...group, topics: withoutRefused(topics, refusals) }] }
-  const { response, error } = await askGroup(context, Operation.Describe, offsetFetchCodec, groupId, asked)
-  const answered = response?.groups[0] ?? { groupId, topics: [], errorCode: error! }
-  if (answered.errorCode !== ErrorCode.None) return answered
-  return { ...answered, topics: inOrder(topics, refusals, answered.topics, context) }
+  const localErrors = topics?.map((topic) => validateTopic(topic, context)) ?? null
+  const validRequest = { ...request, groups: [{ ...group, topics: validTopics(topics, localErrors) }] }
+  const { response, error } = await askGroup(context, Operation.Describe, offsetFetchCodec, groupId, validRequest)
+  const result = response?.groups[0] ?? { groupId, topics: [], errorCode: error! }
+  if (result.errorCode !== ErrorCode.None) return result
+  return { ...result, topics: inOrder(topics, localErrors, result.topics, context) }
 }
 
 interface NamedTopic {
@@ -66,41 +66,44 @@ interface NamedTopic {
   readonly topicId?: Uuid
 }
 
-interface AskedTopic extends NamedTopic {
+interface RequestedTopic extends NamedTopic {
   readonly partitionIndexes: readonly number[]
 }
 
-/** Why the caller is told nothing of a topic's offsets, or ErrorCode.None. */
-function topicRefusal({ name, topicId }: NamedTopic, context: ShardContext): ErrorCode {
+/** Returns the error that keeps a topic's offsets from the caller, or ErrorCode.None. */
+function validateTopic({ name, topicId }: NamedTopic, context: ShardContext): ErrorCode {
   const known = context.apiVersion < TOPIC_ID_VERSION ? name : context.image.topics.byId(topicId!)?.name
   if (known === undefined) return ErrorCode.UnknownTopicId
   return isTopicAllowed(context, Operation.Describe, known) ? ErrorCode.None : ErrorCode.TopicAuthorizationFailed
 }
 
-/** Null: the request asks for all topics. */
-function withoutRefused<Topic>(topics: readonly Topic[] | null, refusals: readonly ErrorCode[] | null): Topic[] | null {
-  return topics?.filter((_, i) => refusals![i] === ErrorCode.None) ?? null
+/** Null stands for all topics. */
+function validTopics<Topic>(topics: readonly Topic[] | null, localErrors: readonly ErrorCode[] | null): Topic[] | null {
+  return topics?.filter((_, i) => localErrors![i] === ErrorCode.None) ?? null
 }
 
-/** Puts refusals and the coordinator's answers in the order of the request. If it asks for all topics, refused ones are left out. */
-function inOrder<Answer extends NamedTopic>(
-  asked: readonly AskedTopic[] | null,
-  refusals: readonly ErrorCode[] | null,
-  answers: readonly Answer[],
+/**
+ * Merges the local errors and the coordinator's results in request order. A request for all topics leaves out
+ * unauthorized ones.
+ */
+function inOrder<Result extends NamedTopic>(
+  requested: readonly RequestedTopic[] | null,
+  localErrors: readonly ErrorCode[] | null,
+  results: readonly Result[],
   context: ShardContext,
-): Answer[] {
-  if (asked === null) {
-    return answers.filter((topic) => topicRefusal(topic, context) !== ErrorCode.TopicAuthorizationFailed)
+): Result[] {
+  if (requested === null) {
+    return results.filter((topic) => validateTopic(topic, context) !== ErrorCode.TopicAuthorizationFailed)
   }
   let next = 0
-  return asked.map(({ partitionIndexes, ...topic }, i) => {
-    const refusal = refusals![i]!
-    if (refusal === ErrorCode.None) return answers[next++]!
-    return { ...topic, partitions: without(partitionIndexes, refusal) } as NamedTopic as Answer
+  return requested.map(({ partitionIndexes, ...topic }, i) => {
+    const localError = localErrors![i]!
+    if (localError === ErrorCode.None) return results[next++]!
+    return { ...topic, partitions: noOffsets(partitionIndexes, localError) } as NamedTopic as Result
   })
 }
 
-function without(partitionIndexes: readonly number[], errorCode: ErrorCode) {
+function noOffsets(partitionIndexes: readonly number[], errorCode: ErrorCode) {
   return partitionIndexes.map((partitionIndex) => ({
     partitionIndex,
     committedOffset: NONE,

@@ -1,7 +1,7 @@
-// FindCoordinator (key 10), versions 0-6: which broker coordinates a group, or a transactional id. Runs on the shard of the
-// connection, from its image. The first one to ask has the coordinators' topic made, and is answered when it is there.
+// FindCoordinator (key 10), versions 0-6: the broker that coordinates a group or a transactional id. Runs on the
+// connection's shard, from its image. The first request creates the internal topic and waits for it.
 //
-// Share groups are not served, which Kafka answers with INVALID_REQUEST.
+// Share groups are not supported. They get INVALID_REQUEST, as in Kafka.
 //
 //   v1  key types   v4  several keys   v6  share groups
 import type { ApiError } from '../controller/commands.ts'
@@ -27,10 +27,10 @@ export const findCoordinator = defineShardApi(findCoordinatorCodec, async (reque
   const keys = hasSeveral ? request.coordinatorKeys : [request.key]
   const topic = topics.get(request.keyType)
   const isMissing = topic !== undefined && context.image.topics.byName(topic) === undefined
-  const isAllowed = keys.some((key) => denialOf(request.keyType, key, context) === null)
+  const isAllowed = keys.some((key) => authorize(request.keyType, key, context) === null)
   if (isMissing && isAllowed) await context.createInternalTopic(topic)
   const coordinators = keys.map((key) => coordinatorOf(request.keyType, key, context))
-  const { errorCode, errorMessage, nodeId, host, port } = coordinators[0] ?? nowhere('', ErrorCode.InvalidRequest)
+  const { errorCode, errorMessage, nodeId, host, port } = coordinators[0] ?? noCoordinator('', ErrorCode.InvalidRequest)
   if (!hasSeveral) return { errorCode, errorMessage, nodeId, host, port, coordinators: [] }
   return {
     errorCode: ErrorCode.None,
@@ -42,7 +42,7 @@ export const findCoordinator = defineShardApi(findCoordinatorCodec, async (reque
   }
 })
 
-function denialOf(keyType: number, key: string, context: ShardContext): ApiError | null {
+function authorize(keyType: number, key: string, context: ShardContext): ApiError | null {
   if (keyType === GROUP) return isGroupAllowed(context, Operation.Describe, key) ? null : groupDenied
   if (keyType !== TRANSACTION) return null
   return isTransactionalIdAllowed(context, Operation.Describe, key) ? null : transactionalIdDenied
@@ -50,18 +50,18 @@ function denialOf(keyType: number, key: string, context: ShardContext): ApiError
 
 function coordinatorOf(keyType: number, key: string, context: ShardContext): Coordinator {
   const { image, caller } = context
-  const denial = denialOf(keyType, key, context)
-  if (denial !== null) return nowhere(key, denial.error, denial.message)
+  const error = authorize(keyType, key, context)
+  if (error !== null) return noCoordinator(key, error.error, error.message)
   const topic = topics.get(keyType)
-  if (topic === undefined) return nowhere(key, ErrorCode.InvalidRequest)
+  if (topic === undefined) return noCoordinator(key, ErrorCode.InvalidRequest)
   const partitions = image.topics.byName(topic)?.partitions ?? []
   const leader = partitions.length === 0 ? NO_BROKER : partitions[coordinatorPartition(key, partitions.length)]!.leader
   const endPoint = image.brokers.isAlive(leader) ? image.brokers.endPoint(leader, caller.listenerName) : undefined
-  if (endPoint === undefined) return nowhere(key, ErrorCode.CoordinatorNotAvailable)
+  if (endPoint === undefined) return noCoordinator(key, ErrorCode.CoordinatorNotAvailable)
   const { host, port } = endPoint
   return { key, nodeId: leader, host, port, errorCode: ErrorCode.None, errorMessage: null }
 }
 
-function nowhere(key: string, errorCode: ErrorCode, errorMessage: string | null = null): Coordinator {
+function noCoordinator(key: string, errorCode: ErrorCode, errorMessage: string | null = null): Coordinator {
   return { key, nodeId: NO_BROKER, host: '', port: -1, errorCode, errorMessage }
 }

@@ -1,14 +1,14 @@
-// JoinGroup (key 11), versions 0-9: become a member of a group. Runs on the shard of the connection, which asks the group's
-// coordinator; answered when the next generation has its members.
+// JoinGroup (key 11), versions 0-9: joins a group. Runs on the connection's shard, which calls the group coordinator.
+// The response waits until the rebalance has the members of the next generation.
 //
-//   v1  rebalance timeout   v4  MEMBER_ID_REQUIRED   v5  static members   v7  protocol type   v9  the leader may skip
+//   v1  rebalance timeout   v4  MEMBER_ID_REQUIRED   v5  static members   v7  protocol type   v9  skip_assignment (KIP-814)
 
 import { Operation } from '../security/authorizer.ts'
 import { joinGroupCodec } from '../wire/generated/11-join-group.ts'
 import { defineShardApi } from './define-api.ts'
 import { askGroup } from './group-calls.ts'
 
-/** Before this version a response had no null for the protocol. */
+/** Before this version, the protocol name in the response cannot be null. */
 const NULL_PROTOCOL_VERSION = 7
 const NO_GENERATION = -1
 

@@ -1,5 +1,5 @@
-// Heartbeat (key 12), versions 0-4: a member is alive. Runs on the shard of the connection, which asks the group's
-// coordinator.
+// Heartbeat (key 12), versions 0-4: keeps a member's session alive. Runs on the connection's shard, which calls the
+// group coordinator.
 
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
@@ -10,7 +10,7 @@ import { askGroup } from './group-calls.ts'
 export const heartbeat = defineShardApi(heartbeatCodec, async (request, context) => {
   const { response, error } = await askGroup(context, Operation.Read, heartbeatCodec, request.groupId, request)
   if (response !== null) return response
-  // While the group is loaded no session of its members ends: as in Kafka, a member need not know.
+  // No session expires while the coordinator is loading, so as in Kafka the member gets no error.
   const isLoading = error === ErrorCode.CoordinatorLoadInProgress
   return { errorCode: isLoading ? ErrorCode.None : error }
 })

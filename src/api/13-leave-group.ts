@@ -1,5 +1,5 @@
-// LeaveGroup (key 13), versions 0-5: members leave a group. Runs on the shard of the connection, which asks the group's
-// coordinator.
+// LeaveGroup (key 13), versions 0-5: removes members from a group. Runs on the connection's shard, which calls the
+// group coordinator.
 //
 //   v3  several members, static ones by their instance id   v5  reason
 import { Operation } from '../security/authorizer.ts'

@@ -1,5 +1,5 @@
-// SyncGroup (key 14), versions 0-5: the leader brings the assignment, every member gets its own. Runs on the shard of the
-// connection, which asks the group's coordinator; answered when the leader has come.
+// SyncGroup (key 14), versions 0-5: the group leader sends the assignment, and each member gets its part. Runs on the
+// connection's shard, which calls the group coordinator. The response waits for the leader's request.
 //
 //   v3  static members   v5  protocol type and name
 import { Operation } from '../security/authorizer.ts'

@@ -1,5 +1,5 @@
-// DescribeGroups (key 15), versions 0-6: classic groups with their members. Runs on the shard of the connection, which asks
-// the coordinator of each group. A group asked for again is answered once, or a small request could ask for an endless answer.
+// DescribeGroups (key 15), versions 0-6: classic groups and their members. Runs on the connection's shard, which calls
+// each group's coordinator. Duplicate groups are dropped, or a small request could demand a huge response.
 //
 //   v3  authorized operations   v4  instance ids   v6  GROUP_ID_NOT_FOUND and a message
 
@@ -23,12 +23,12 @@ async function describe(
   includeAuthorizedOperations: boolean,
   context: ShardContext,
 ): Promise<DescribedGroup> {
-  const asked = { groups: [groupId], includeAuthorizedOperations }
-  const { response, error } = await askGroup(context, Operation.Describe, describeGroupsCodec, groupId, asked)
+  const request = { groups: [groupId], includeAuthorizedOperations }
+  const { response, error } = await askGroup(context, Operation.Describe, describeGroupsCodec, groupId, request)
   if (response !== null) {
     const group = response.groups[0]!
-    const isTold = includeAuthorizedOperations && group.errorCode === ErrorCode.None
-    const operations = isTold ? authorizedOperations(context, ResourceType.Group, groupId) : OPERATIONS_NOT_ASKED
+    const isIncluded = includeAuthorizedOperations && group.errorCode === ErrorCode.None
+    const operations = isIncluded ? authorizedOperations(context, ResourceType.Group, groupId) : OPERATIONS_NOT_ASKED
     return { ...group, authorizedOperations: operations }
   }
   return {

@@ -1,5 +1,5 @@
-// ListGroups (key 16), versions 0-5: the groups that this broker coordinates. Runs on the shard of the connection, which
-// asks every coordinator.
+// ListGroups (key 16), versions 0-5: the groups that this broker coordinates. Runs on the connection's shard, which
+// calls every local coordinator.
 //
 //   v4  by state   v5  by type
 import { ErrorCode } from '../model/error-codes.ts'
@@ -9,14 +9,14 @@ import { defineShardApi } from './define-api.ts'
 import { isClusterAllowed, isGroupAllowed } from './permissions.ts'
 
 export const listGroups = defineShardApi(listGroupsCodec, async (request, context) => {
-  const answers = await context.groups.askAll(listGroupsCodec, request)
-  // What is coordinated elsewhere is for others to list; what can't be told now makes the whole list wrong.
-  const error = answers.find((answer) => answer.error !== null && answer.error !== ErrorCode.NotCoordinator)?.error
+  const results = await context.groups.askAll(listGroupsCodec, request)
+  // Other brokers list what they coordinate. Any other error would leave the list incomplete, so it fails the request.
+  const error = results.find((result) => result.error !== null && result.error !== ErrorCode.NotCoordinator)?.error
   if (error) return { errorCode: error, groups: [] }
-  const refused = answers.find(({ response }) => response !== null && response.errorCode !== ErrorCode.None)?.response
-  if (refused) return refused
-  const groups = answers.flatMap(({ response }) => response?.groups ?? [])
-  const isTold = ({ groupId }: { groupId: string }) => isGroupAllowed(context, Operation.Describe, groupId)
-  const isToldAll = isClusterAllowed(context, Operation.Describe)
-  return { errorCode: ErrorCode.None, groups: isToldAll ? groups : groups.filter(isTold) }
+  const failed = results.find(({ response }) => response !== null && response.errorCode !== ErrorCode.None)?.response
+  if (failed) return failed
+  const groups = results.flatMap(({ response }) => response?.groups ?? [])
+  const mayDescribe = ({ groupId }: { groupId: string }) => isGroupAllowed(context, Operation.Describe, groupId)
+  const mayDescribeAll = isClusterAllowed(context, Operation.Describe)
+  return { errorCode: ErrorCode.None, groups: mayDescribeAll ? groups : groups.filter(mayDescribe) }
 })

@@ -1,9 +1,9 @@
-// ApiVersions (key 18), versions 0-4: which APIs in which versions, and which features. The first request of most
-// clients, and the only one that may come in a version that we don't know: see `writeUnsupportedApiVersions`.
+// ApiVersions (key 18), versions 0-4: the supported APIs, versions and features. It is the first request of most
+// clients, and the only one that may come in an unknown version: see `writeUnsupportedApiVersions`.
 //
 //   v3  flexible encoding, client software, features       v4  features whose lowest version is 0 are no longer left out
 //
-// The response's header is never flexible (responseHeaderVersion knows), so that a client can read it in any version.
+// The response header is never flexible (see responseHeaderVersion), so that a client can read it in any version.
 import { servedFeatures } from '../controller/features.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { Unthrottled } from '../wire/codec.ts'
@@ -58,7 +58,10 @@ export function writeUnsupportedApiVersions(writer: Writer): void {
   apiVersionsCodec.writeResponse(writer, 0, { ...emptyResponse(ErrorCode.UnsupportedVersion), apiKeys })
 }
 
-/** Kept as long as the connection is open: empty if it is not said, or not in so many words. */
+/**
+ * The client's software name and version (KIP-511), kept for the connection's log lines. Empty if missing, invalid or
+ * too long.
+ */
 export function clientSoftware(apiVersion: number, request: ApiVersionsRequest): string {
   const { clientSoftwareName: name, clientSoftwareVersion: version } = request
   const isShort = name.length + version.length <= SOFTWARE_CHARACTERS_MAX

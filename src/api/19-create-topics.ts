@@ -1,7 +1,7 @@
-// CreateTopics (key 19), versions 2-7. Runs on the control thread; answered when the topics are committed.
+// CreateTopics (key 19), versions 2-7. Runs on the control thread, and responds when the topics are committed.
 //
-//   v4  -1 takes the server's default for partitions and replicas       v5  flexible; the configs in force in the answer
-//   v7  the topic's id in the answer
+//   v4  -1 takes the broker's default for partitions and replicas       v5  flexible; the effective configs in the response
+//   v7  the topic's id in the response
 
 import type { CreatedTopic, NewTopic } from '../controller/commands.ts'
 import { ErrorCode } from '../model/error-codes.ts'
@@ -30,9 +30,9 @@ export const createTopics = defineControlApi(createTopicsCodec, async (request, 
     timeoutMs > 0
       ? await context.submit('create-topics', { topics, validateOnly })
       : topics.map((topic) => ({ ...topic, refusal: noTimeLeft }))
-  const answers = [...created, ...denied.map(({ name }) => ({ name, refusal: topicDenied }))]
+  const results = [...created, ...denied.map(({ name }) => ({ name, refusal: topicDenied }))]
   const brokerConfigs = configsInForce(context)
-  return { topics: answers.map((topic) => result(topic, validateOnly, brokerConfigs, context)) }
+  return { topics: results.map((topic) => result(topic, validateOnly, brokerConfigs, context)) }
 })
 
 function newTopic(topic: CreatableTopic, topicId: string): NewTopic {
@@ -53,13 +53,13 @@ function result(
   context: ControlContext,
 ): CreatableTopicResult {
   const { name, refusal } = topic
-  const untold = { topicConfigErrorCode: ErrorCode.None, numPartitions: -1, replicationFactor: -1, configs: [] }
-  if (refusal !== null) return { name, topicId: ZERO_UUID, ...errorFields(refusal), ...untold }
-  // An id that was only tried out belongs to no topic.
+  const withoutDetails = { topicConfigErrorCode: ErrorCode.None, numPartitions: -1, replicationFactor: -1, configs: [] }
+  if (refusal !== null) return { name, topicId: ZERO_UUID, ...errorFields(refusal), ...withoutDetails }
+  // With validateOnly no topic is created, so there is no id.
   const topicId = validateOnly ? ZERO_UUID : topic.topicId
   if (!isTopicAllowed(context, Operation.DescribeConfigs, name)) {
     const topicConfigErrorCode = ErrorCode.TopicAuthorizationFailed
-    return { name, topicId, ...errorFields(null), ...untold, topicConfigErrorCode }
+    return { name, topicId, ...errorFields(null), ...withoutDetails, topicConfigErrorCode }
   }
   return {
     name,

@@ -1,4 +1,4 @@
-// DeleteTopics (key 20), versions 1-6. Runs on the control thread; answered when the deletion is committed.
+// DeleteTopics (key 20), versions 1-6. Runs on the control thread, and responds when the deletion is committed.
 //
 //   v5  messages       v6  topics by name or by id
 
@@ -16,15 +16,15 @@ const TOPIC_ID_VERSION = 6
 const DELETION_DISABLED_VERSION = 3
 
 export const deleteTopics = defineControlApi(deleteTopicsCodec, async (request, context) => {
-  const asked = references(request, context.apiVersion)
-  const denials = asked.map((topic) => denialOf(topic, context))
-  const topics = asked.filter((_, i) => denials[i] === null)
+  const requested = references(request, context.apiVersion)
+  const denials = requested.map((topic) => authorize(topic, context))
+  const topics = requested.filter((_, i) => denials[i] === null)
   const deleted =
     request.timeoutMs > 0
       ? await context.submit('delete-topics', { topics })
       : topics.map((topic) => ({ ...topic, refusal: noTimeLeft }))
-  const answers = [...deleted, ...denials.filter((denial) => denial !== null)]
-  const responses = answers.map(({ name, topicId, refusal }) => ({
+  const results = [...deleted, ...denials.filter((denial) => denial !== null)]
+  const responses = results.map(({ name, topicId, refusal }) => ({
     name,
     topicId: topicId ?? ZERO_UUID,
     ...errorFields(refusal),
@@ -37,11 +37,11 @@ export const deleteTopics = defineControlApi(deleteTopicsCodec, async (request, 
   return { responses }
 })
 
-/** The answer for a topic that the caller may not delete; null if the controller is to answer. */
-function denialOf(topic: TopicReference, context: ControlContext): DeletedTopic | null {
+/** Returns the result for a topic that the caller may not delete, or null to leave the topic to the controller. */
+function authorize(topic: TopicReference, context: ControlContext): DeletedTopic | null {
   const { topics } = context.image
   const { topicId } = topic
-  // Neither or both are no reference to a topic.
+  // The controller rejects an entry that has neither a name nor an id, or both.
   if ((topic.name === null) === (topicId === null) || isClusterAllowed(context, Operation.Delete)) return null
   const name = topic.name ?? topics.byId(topicId!)?.name
   if (name === undefined) return null

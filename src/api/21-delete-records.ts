@@ -1,5 +1,5 @@
-// DeleteRecords (key 21), versions 0-2: partitions lose what is before an offset, for good. Runs on the shard of the
-// connection, which asks the shards of the partitions; answered when the new start of each is durable.
+// DeleteRecords (key 21), versions 0-2: deletes the records before an offset (KIP-107). Runs on the connection's shard,
+// which calls the shards that own the partitions, and responds when each new log start offset is durable.
 import { isInternalTopic } from '../controller/topic-names.ts'
 import { forEachLimited } from '../lib/limited.ts'
 import { ErrorCode } from '../model/error-codes.ts'
@@ -15,7 +15,7 @@ import { defineShardApi, type ShardContext } from './define-api.ts'
 import { leaderError } from './leader-error.ts'
 import { isTopicAllowed } from './permissions.ts'
 
-const DELETIONS_AT_ONCE = 64
+const DELETIONS_IN_FLIGHT_MAX = 64
 
 export const deleteRecords = defineShardApi(deleteRecordsCodec, async (request, context) => {
   const topics: DeleteRecordsTopicResult[] = []
@@ -25,15 +25,15 @@ export const deleteRecords = defineShardApi(deleteRecordsCodec, async (request, 
     topics.push({ name, partitions })
     for (const [at, [partitionIndex, offset]] of [...offsets].entries()) {
       deletions.push(async () => {
-        partitions[at] = await answerTo(name, { partitionIndex, offset }, request.timeoutMs, context)
+        partitions[at] = await deleteFrom(name, { partitionIndex, offset }, request.timeoutMs, context)
       })
     }
   }
-  await forEachLimited(deletions, DELETIONS_AT_ONCE, (run) => run())
+  await forEachLimited(deletions, DELETIONS_IN_FLIGHT_MAX, (run) => run())
   return { topics }
 })
 
-/** Of a partition that is named again the last offset counts, and there is one answer. */
+/** If the request names a partition twice, the last offset counts, and the response has the partition once. */
 function lastOf(topics: readonly DeleteRecordsTopic[]): Map<string, Map<number, number>> {
   const byTopic = new Map<string, Map<number, number>>()
   for (const { name, partitions } of topics) {
@@ -44,22 +44,22 @@ function lastOf(topics: readonly DeleteRecordsTopic[]): Map<string, Map<number, 
   return byTopic
 }
 
-async function answerTo(
+async function deleteFrom(
   topic: string,
   { partitionIndex, offset }: DeleteRecordsPartition,
   timeoutMs: number,
   context: ShardContext,
 ): Promise<DeleteRecordsPartitionResult> {
-  const refusal = refusalOf(topic, partitionIndex, context)
-  if (refusal !== ErrorCode.None) return { partitionIndex, lowWatermark: -1, errorCode: refusal }
+  const errorCode = validate(topic, partitionIndex, context)
+  if (errorCode !== ErrorCode.None) return { partitionIndex, lowWatermark: -1, errorCode }
   const route = context.routes.topicByName(topic)!.partitions[partitionIndex]!
   const { error, logStartOffset } = await context.deleteRecords(route, offset, timeoutMs)
   return { partitionIndex, lowWatermark: logStartOffset, errorCode: error }
 }
 
-function refusalOf(topic: string, partition: number, context: ShardContext): ErrorCode {
+function validate(topic: string, partition: number, context: ShardContext): ErrorCode {
   if (!isTopicAllowed(context, Operation.Delete, topic)) return ErrorCode.TopicAuthorizationFailed
-  const refusal = leaderError(topic, partition, context)
-  if (refusal !== ErrorCode.None) return refusal
+  const error = leaderError(topic, partition, context)
+  if (error !== ErrorCode.None) return error
   return isInternalTopic(topic) ? ErrorCode.InvalidTopicException : ErrorCode.None
 }

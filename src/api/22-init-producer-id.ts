@@ -1,7 +1,8 @@
-// InitProducerId (key 22), versions 0-5: a producer id for idempotent writes, or for transactions. Runs on the shard of the
-// connection. With a transactional id the coordinator of that id answers, and ends what an earlier producer of it left open.
+// InitProducerId (key 22), versions 0-5: a producer id for an idempotent or transactional producer. Runs on the
+// connection's shard. With a transactional id it goes to the transaction coordinator, which ends the transaction that
+// an earlier producer left open.
 //
-//   v3  a producer may name the id and epoch it has; without a transactional id it gets a new id all the same
+//   v3  the producer's current id and epoch (KIP-360); without a transactional id it still gets a new id
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation, ResourceType } from '../security/authorizer.ts'
 import type { Unthrottled } from '../wire/codec.ts'
@@ -13,21 +14,21 @@ const NONE = -1
 
 export const initProducerId = defineShardApi(initProducerIdCodec, async (request, context) => {
   const { transactionalId, producerId, producerEpoch } = request
-  const denial = denialOf(transactionalId, context)
-  if (denial !== null) return refused(denial)
-  if ((producerId === NONE) !== (producerEpoch === NONE)) return refused(ErrorCode.InvalidRequest)
+  const authorizationError = authorize(transactionalId, context)
+  if (authorizationError !== null) return errorResponse(authorizationError)
+  if ((producerId === NONE) !== (producerEpoch === NONE)) return errorResponse(ErrorCode.InvalidRequest)
   if (transactionalId === null) {
     const id = await context.takeProducerId()
-    // Whatever the controller has against this broker passes, and of its reasons a producer would die.
-    if (id === NONE) return refused(ErrorCode.CoordinatorLoadInProgress)
-    return { ...refused(ErrorCode.None), producerId: id, producerEpoch: 0 }
+    // The controller's error is transient, but a producer would treat it as fatal. This one is retriable.
+    if (id === NONE) return errorResponse(ErrorCode.CoordinatorLoadInProgress)
+    return { ...errorResponse(ErrorCode.None), producerId: id, producerEpoch: 0 }
   }
   const { response, error } = await context.transactions.ask(initProducerIdCodec, transactionalId, request)
-  return response ?? refused(error)
+  return response ?? errorResponse(error)
 })
 
 /** A caller that may write to any topic may do so idempotently. */
-function denialOf(transactionalId: string | null, context: ShardContext): ErrorCode | null {
+function authorize(transactionalId: string | null, context: ShardContext): ErrorCode | null {
   if (transactionalId !== null) {
     const isAllowed = isTransactionalIdAllowed(context, Operation.Write, transactionalId)
     return isAllowed ? null : ErrorCode.TransactionalIdAuthorizationFailed
@@ -38,7 +39,7 @@ function denialOf(transactionalId: string | null, context: ShardContext): ErrorC
   return isAllowed ? null : ErrorCode.ClusterAuthorizationFailed
 }
 
-function refused(errorCode: ErrorCode): Unthrottled<InitProducerIdResponse> {
+function errorResponse(errorCode: ErrorCode): Unthrottled<InitProducerIdResponse> {
   return {
     errorCode,
     producerId: NONE,

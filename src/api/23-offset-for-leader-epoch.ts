@@ -1,8 +1,8 @@
-// OffsetForLeaderEpoch (key 23), versions 2-4: where a leader epoch ended, so that a client or follower can tell whether
-// its log is still a prefix of the leader's (KIP-101, KIP-320). Runs on the shard of the connection, which asks the
-// shards of the partitions.
+// OffsetForLeaderEpoch (key 23), versions 2-4: the end offset of a leader epoch, so that a consumer or follower can
+// detect truncation (KIP-101, KIP-320). Runs on the connection's shard, which queries the shards that own the
+// partitions.
 //
-//   v3  the replica that asks      v4  flexible encoding
+//   v3  replica id      v4  flexible encoding
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
 import {
@@ -17,26 +17,26 @@ import { isClusterAllowed, isTopicAllowed } from './permissions.ts'
 export const offsetForLeaderEpoch = defineShardApi(offsetForLeaderEpochCodec, async (request, context) => {
   const topics = request.topics.map(async ({ topic, partitions }) => ({
     topic,
-    partitions: await Promise.all(partitions.map((asked) => answerTo(topic, asked, context))),
+    partitions: await Promise.all(partitions.map((requested) => epochEnd(topic, requested, context))),
   }))
   return { topics: await Promise.all(topics) }
 })
 
-async function answerTo(
+async function epochEnd(
   topic: string,
-  asked: OffsetForLeaderPartition,
+  requested: OffsetForLeaderPartition,
   context: ShardContext,
 ): Promise<EpochEndOffset> {
-  const { partition, currentLeaderEpoch, leaderEpoch } = asked
-  const refusal = await refusalOf(topic, asked, context)
-  if (refusal !== ErrorCode.None) return { errorCode: refusal, partition, leaderEpoch: -1, endOffset: -1 }
+  const { partition, currentLeaderEpoch, leaderEpoch } = requested
+  const error = await validate(topic, requested, context)
+  if (error !== ErrorCode.None) return { errorCode: error, partition, leaderEpoch: -1, endOffset: -1 }
   const route = context.routes.topicByName(topic)!.partitions[partition]!
-  const answer = await context.queries.epochEnd(route, leaderEpoch, currentLeaderEpoch)
-  return { errorCode: answer.error, partition, leaderEpoch: answer.leaderEpoch, endOffset: answer.endOffset }
+  const result = await context.queries.epochEnd(route, leaderEpoch, currentLeaderEpoch)
+  return { errorCode: result.error, partition, leaderEpoch: result.leaderEpoch, endOffset: result.endOffset }
 }
 
-/** Both followers and consumers ask. */
-async function refusalOf(
+/** Followers have ClusterAction, and consumers have Describe on the topic. */
+async function validate(
   topic: string,
   { partition, currentLeaderEpoch }: OffsetForLeaderPartition,
   context: ShardContext,

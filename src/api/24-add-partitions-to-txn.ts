@@ -1,7 +1,8 @@
-// AddPartitionsToTxn (key 24), versions 0-5: partitions that a transaction writes to. Runs on the shard of the connection,
-// which asks the coordinator of each transactional id.
+// AddPartitionsToTxn (key 24), versions 0-5: adds partitions to a transaction. Runs on the connection's shard, which
+// calls each transaction coordinator.
 //
-// Producers ask up to version 3, about one transaction. From version 4 on the leaders of partitions ask, about several.
+// Producers send versions up to 3, for one transaction. Partition leaders send version 4 and later, for several
+// (KIP-890).
 import { isInternalTopic } from '../controller/topic-names.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
@@ -18,21 +19,21 @@ import { defineShardApi, type ShardContext } from './define-api.ts'
 import { isClusterAllowed, isTopicAllowed } from './permissions.ts'
 import { askTransaction } from './transaction-calls.ts'
 
-const BROKERS_ASK_FROM = 4
+const BROKER_VERSION_MIN = 4
 
 type Topics = readonly { readonly name: string; readonly partitions: readonly number[] }[]
 
 export const addPartitionsToTxn = defineShardApi(addPartitionsToTxnCodec, async (request, context) => {
-  if (context.apiVersion < BROKERS_ASK_FROM) {
+  if (context.apiVersion < BROKER_VERSION_MIN) {
     const resultsByTopicV3AndBelow = await addForClient(request, context)
-    return { ...answer(ErrorCode.None), resultsByTopicV3AndBelow }
+    return { ...emptyResponse(ErrorCode.None), resultsByTopicV3AndBelow }
   }
-  if (!isClusterAllowed(context, Operation.ClusterAction)) return answer(ErrorCode.ClusterAuthorizationFailed)
+  if (!isClusterAllowed(context, Operation.ClusterAction)) return emptyResponse(ErrorCode.ClusterAuthorizationFailed)
   const resultsByTransaction = await askForEach(request.transactions, async (transaction) => ({
     transactionalId: transaction.transactionalId,
     topicResults: await addForBroker(transaction, context),
   }))
-  return { ...answer(ErrorCode.None), resultsByTransaction }
+  return { ...emptyResponse(ErrorCode.None), resultsByTransaction }
 })
 
 async function addForClient(
@@ -40,8 +41,8 @@ async function addForClient(
   context: ShardContext,
 ): Promise<AddPartitionsToTxnTopicResult[]> {
   const { v3AndBelowTransactionalId: id, v3AndBelowTopics: topics } = request
-  const refusals = refusalsOf(topics, context)
-  if (refusals !== null) return refusals
+  const rejected = validate(topics, context)
+  if (rejected !== null) return rejected
   const { response, error } = await askTransaction(context, Operation.Write, addPartitionsToTxnCodec, id, request)
   return response?.resultsByTopicV3AndBelow ?? resultsOf(topics, () => error ?? ErrorCode.None)
 }
@@ -51,31 +52,31 @@ async function addForBroker(
   context: ShardContext,
 ): Promise<AddPartitionsToTxnTopicResult[]> {
   const { transactionalId, topics } = transaction
-  const refusals = refusalsOf(topics, context)
-  if (refusals !== null) return refusals
-  const asked = {
+  const rejected = validate(topics, context)
+  if (rejected !== null) return rejected
+  const request = {
     transactions: [transaction],
     v3AndBelowTransactionalId: '',
     v3AndBelowProducerId: -1,
     v3AndBelowProducerEpoch: -1,
     v3AndBelowTopics: [],
   }
-  const { response, error } = await context.transactions.ask(addPartitionsToTxnCodec, transactionalId, asked)
+  const { response, error } = await context.transactions.ask(addPartitionsToTxnCodec, transactionalId, request)
   return response?.resultsByTransaction[0]?.topicResults ?? resultsOf(topics, () => error ?? ErrorCode.None)
 }
 
-/** One partition that cannot be added keeps out the others. Null: all can. */
-function refusalsOf(topics: Topics, context: ShardContext): AddPartitionsToTxnTopicResult[] | null {
-  const isForClient = context.apiVersion < BROKERS_ASK_FROM
+/** Returns null if all partitions are valid. One invalid partition fails the others with OPERATION_NOT_ATTEMPTED. */
+function validate(topics: Topics, context: ShardContext): AddPartitionsToTxnTopicResult[] | null {
+  const isForClient = context.apiVersion < BROKER_VERSION_MIN
   const errorOf = (topic: string, partition: number): ErrorCode => {
     const isAllowed = !isForClient || (!isInternalTopic(topic) && isTopicAllowed(context, Operation.Write, topic))
     if (!isAllowed) return ErrorCode.TopicAuthorizationFailed
     const isKnown = context.image.topics.byName(topic)?.partitions[partition] !== undefined
     return isKnown ? ErrorCode.None : ErrorCode.UnknownTopicOrPartition
   }
-  const isRefused = ({ name, partitions }: Topics[number]) =>
+  const isRejected = ({ name, partitions }: Topics[number]) =>
     partitions.some((partition) => errorOf(name, partition) !== ErrorCode.None)
-  if (!topics.some(isRefused)) return null
+  if (!topics.some(isRejected)) return null
   return resultsOf(topics, (topic, partition) => errorOf(topic, partition) || ErrorCode.OperationNotAttempted)
 }
 
@@ -92,6 +93,6 @@ function resultsOf(
   }))
 }
 
-function answer(errorCode: ErrorCode): Unthrottled<AddPartitionsToTxnResponse> {
+function emptyResponse(errorCode: ErrorCode): Unthrottled<AddPartitionsToTxnResponse> {
   return { errorCode, resultsByTransaction: [], resultsByTopicV3AndBelow: [] }
 }

@@ -1,5 +1,5 @@
-// AddOffsetsToTxn (key 25), versions 0-4: a transaction will commit positions of a group. Runs on the shard of the
-// connection, which asks the coordinator of the transactional id.
+// AddOffsetsToTxn (key 25), versions 0-4: adds a group's offset commits to a transaction. Runs on the connection's
+// shard, which calls the transaction coordinator.
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
 import { addOffsetsToTxnCodec } from '../wire/generated/25-add-offsets-to-txn.ts'

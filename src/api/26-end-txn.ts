@@ -1,7 +1,7 @@
-// EndTxn (key 26), versions 0-5: commits or aborts a transaction. Runs on the shard of the connection, which asks the
-// coordinator of the transactional id. Answered when the end is certain, before every partition has its marker.
+// EndTxn (key 26), versions 0-5: commits or aborts a transaction. Runs on the connection's shard, which calls the
+// transaction coordinator. It responds once the outcome is durable, before every partition has its marker.
 //
-//   v5  the answer has the producer's next id and epoch
+//   v5  the response has the producer's next id and epoch
 import { Operation } from '../security/authorizer.ts'
 import { endTxnCodec } from '../wire/generated/26-end-txn.ts'
 import { defineShardApi } from './define-api.ts'

@@ -1,8 +1,8 @@
-// WriteTxnMarkers (key 27), versions 1-2: ends transactions in the partitions that a request names. Coordinators send it, and
-// operators with `kafka-transactions abort`. Runs on the shard of the connection, which asks the shards of the partitions; answered when
-// the markers are committed.
+// WriteTxnMarkers (key 27), versions 1-2: writes commit or abort markers to partitions. Transaction coordinators send
+// it, and so does `kafka-transactions abort`. Runs on the connection's shard, which calls the shards that own the
+// partitions, and responds when the markers are committed.
 //
-//   v2  the version of the transaction, by which its marker's epoch is judged
+//   v2  the transaction version, which decides how the marker's epoch is validated
 import { forEachLimited } from '../lib/limited.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
@@ -15,9 +15,12 @@ import { defineShardApi, type ShardContext } from './define-api.ts'
 import { leaderError } from './leader-error.ts'
 import { isClusterAllowed } from './permissions.ts'
 
-const MARKERS_AT_ONCE = 64
+const MARKERS_IN_FLIGHT_MAX = 64
 
-/** Kafka's coordinator retries after these, or knows that it is fenced. After any other error it leaves the transaction open for ever. */
+/**
+ * After these errors Kafka's coordinator retries, or knows that it is fenced. After any other it leaves the transaction
+ * open forever.
+ */
 const UNDERSTOOD: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.None,
   ErrorCode.UnknownTopicOrPartition,
@@ -32,7 +35,7 @@ const UNDERSTOOD: ReadonlySet<ErrorCode> = new Set([
 
 export const writeTxnMarkers = defineShardApi(writeTxnMarkersCodec, async ({ markers }, context) => {
   const writes: (() => Promise<void>)[] = []
-  // Kafka's coordinator reads only the last result of a producer, and a request may have several markers of one.
+  // Kafka's coordinator reads only the last result of a producer, and a request may have several markers for one.
   const results = new Map<number, WritableTxnMarkerResult>()
   for (const marker of markers) {
     const { producerId } = marker
@@ -41,16 +44,16 @@ export const writeTxnMarkers = defineShardApi(writeTxnMarkersCodec, async ({ mar
     const topics = marker.topics.map(({ name, partitionIndexes }) => ({
       name,
       partitions: partitionIndexes.map((partitionIndex) => {
-        const answer = { partitionIndex, errorCode: ErrorCode.None as ErrorCode }
+        const partitionResult = { partitionIndex, errorCode: ErrorCode.None as ErrorCode }
         writes.push(async () => {
-          answer.errorCode = await write(name, partitionIndex, marker, context)
+          partitionResult.errorCode = await write(name, partitionIndex, marker, context)
         })
-        return answer
+        return partitionResult
       }),
     }))
     for (const topic of topics) result.topics.push(topic)
   }
-  await forEachLimited(writes, MARKERS_AT_ONCE, (run) => run())
+  await forEachLimited(writes, MARKERS_IN_FLIGHT_MAX, (run) => run())
   return { markers: [...results.values()] }
 })
 
@@ -62,16 +65,17 @@ async function write(
 ): Promise<ErrorCode> {
   const isAllowed = isClusterAllowed(context, Operation.Alter) || isClusterAllowed(context, Operation.ClusterAction)
   if (!isAllowed) return ErrorCode.ClusterAuthorizationFailed
-  const refusal = leaderError(topic, partition, context)
-  if (refusal !== ErrorCode.None) return refusal
+  const notLeader = leaderError(topic, partition, context)
+  if (notLeader !== ErrorCode.None) return notLeader
   const { producerId, producerEpoch, transactionResult: isCommit, coordinatorEpoch, transactionVersion } = marker
   if (producerId < 0 || producerEpoch < 0 || coordinatorEpoch < 0) return ErrorCode.InvalidRequest
   const route = context.routes.topicByName(topic)!.partitions[partition]!
   const { version } = context.image
-  const asked = { producerId, producerEpoch, isCommit, coordinatorEpoch, transactionVersion }
-  const error = await context.writeMarker(route, asked)
+  const request = { producerId, producerEpoch, isCommit, coordinatorEpoch, transactionVersion }
+  const error = await context.writeMarker(route, request)
   if (UNDERSTOOD.has(error) || context.isAlone) return error
-  // As a rule the coordinator's epoch is newer than this broker's metadata. The coordinator retries without a pause.
+  // Usually the coordinator's epoch is newer than this broker's metadata. The coordinator retries without backoff, so
+  // the response waits.
   await context.awaitMetadata(() => context.image.version > version)
   return ErrorCode.NotLeaderOrFollower
 }

@@ -1,5 +1,6 @@
-// TxnOffsetCommit (key 28), versions 0-5: a group's positions, which count when the transaction is committed. Runs on the shard of the
-// connection, which refuses partitions that do not exist and asks the group's coordinator for the rest.
+// TxnOffsetCommit (key 28), versions 0-5: commits a group's offsets within a transaction; they take effect when it
+// commits. Runs on the connection's shard, which rejects unknown partitions and sends the rest to the group
+// coordinator.
 //
 //   v2  leader epoch   v3  member and generation   v4  TRANSACTION_ABORTABLE   v5  adds the group to the transaction
 import { ErrorCode } from '../model/error-codes.ts'
@@ -9,34 +10,34 @@ import { defineShardApi, type RequestContext } from './define-api.ts'
 import { refusalsOf, withoutRefused } from './group-topics.ts'
 import { isGroupAllowed } from './permissions.ts'
 
-/** Producers before this version may fail for good when they are told that the coordinator is loading. */
+/** Before this version, producers may treat COORDINATOR_LOAD_IN_PROGRESS as fatal. */
 const LOADING_FROM = 2
 
 export const txnOffsetCommit = defineShardApi(txnOffsetCommitCodec, async (request, context) => {
-  const denial = denialOf(request, context)
-  const refusals =
-    denial === ErrorCode.None
+  const authorizationError = authorize(request, context)
+  const localErrors =
+    authorizationError === ErrorCode.None
       ? refusalsOf(request.topics, context, false)
-      : request.topics.map(({ partitions }) => partitions.map(() => denial))
-  const topics = withoutRefused(request.topics, refusals)
-  const asked = { ...request, topics }
-  const answer = topics.length > 0 ? await context.groups.ask(txnOffsetCommitCodec, request.groupId, asked) : null
-  // The coordinator answers for each partition it was asked about, in that order.
-  const errors = answer?.response?.topics.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode))
+      : request.topics.map(({ partitions }) => partitions.map(() => authorizationError))
+  const topics = withoutRefused(request.topics, localErrors)
+  const validRequest = { ...request, topics }
+  const result = topics.length > 0 ? await context.groups.ask(txnOffsetCommitCodec, request.groupId, validRequest) : null
+  // The coordinator's response has the partitions that it was sent, in the same order.
+  const errors = result?.response?.topics.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode))
   let next = 0
   return {
     topics: request.topics.map(({ name, partitions }, topic) => ({
       name,
       partitions: partitions.map(({ partitionIndex }, i) => {
-        const refusal = refusals[topic]![i]!
-        const errorCode = refusal === ErrorCode.None ? (answer?.error ?? errors![next++]!) : refusal
-        return { partitionIndex, errorCode: toldAs(errorCode, context.apiVersion) }
+        const localError = localErrors[topic]![i]!
+        const errorCode = localError === ErrorCode.None ? (result?.error ?? errors![next++]!) : localError
+        return { partitionIndex, errorCode: errorForVersion(errorCode, context.apiVersion) }
       }),
     })),
   }
 })
 
-function denialOf({ transactionalId, groupId }: TxnOffsetCommitRequest, context: RequestContext): ErrorCode {
+function authorize({ transactionalId, groupId }: TxnOffsetCommitRequest, context: RequestContext): ErrorCode {
   const { authorizer, caller } = context
   if (!authorizer.allows(caller, Operation.Write, ResourceType.TransactionalId, transactionalId)) {
     return ErrorCode.TransactionalIdAuthorizationFailed
@@ -44,7 +45,7 @@ function denialOf({ transactionalId, groupId }: TxnOffsetCommitRequest, context:
   return isGroupAllowed(context, Operation.Read, groupId) ? ErrorCode.None : ErrorCode.GroupAuthorizationFailed
 }
 
-function toldAs(error: number, apiVersion: number): number {
+function errorForVersion(error: number, apiVersion: number): number {
   const isTooNew = error === ErrorCode.CoordinatorLoadInProgress && apiVersion < LOADING_FROM
   return isTooNew ? ErrorCode.CoordinatorNotAvailable : error
 }

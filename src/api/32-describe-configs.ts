@@ -1,8 +1,8 @@
-// DescribeConfigs (key 32), versions 1-4: what topics and this broker are configured with, and where each value is from.
-// Runs on the control thread.
+// DescribeConfigs (key 32), versions 1-4: the configs of topics and of this broker, with the source of each value. Runs
+// on the control thread.
 //
-// Groups and subscriptions to client metrics may be asked for and have none: no group is of a protocol that Kafka has
-// configs for, and neither can be given any (alter-configs.ts).
+// Groups and client metrics subscriptions may be requested, but have no configs: Kafka has none for classic groups, and
+// alter-configs.ts lets neither be given any.
 //
 //   v1  source and synonyms       v3  type and documentation       v4  flexible encoding
 import { KAFKA_KEYS } from '../config/kafka-keys.ts'
@@ -52,7 +52,7 @@ export const describeConfigs = defineControlApi(describeConfigsCodec, (request, 
   }
 })
 
-/** A resource that is named again is answered once, or a small request could ask for an endless answer. */
+/** Drops duplicate resources, or a small request could demand a huge response. */
 function firstOfEach(resources: readonly DescribeConfigsResource[]): DescribeConfigsResource[] {
   const seen = new Map<string, DescribeConfigsResource>()
   for (const resource of resources) {
@@ -77,9 +77,9 @@ function describe(
     case RESOURCE_BROKER:
       return describeBroker(resourceName, context, brokerConfigs)
     case RESOURCE_CLIENT_METRICS:
-      return nothingOf('Client metrics subscription', resourceName)
+      return noConfigs('Client metrics subscription', resourceName)
     case RESOURCE_GROUP:
-      return nothingOf('Group', resourceName)
+      return noConfigs('Group', resourceName)
     default:
       return { error: ErrorCode.InvalidRequest, message: `Unsupported resource type: ${resourceType}` }
   }
@@ -96,24 +96,27 @@ function describeTopic(
     const message = 'This server does not host this topic-partition.'
     return { error: ErrorCode.UnknownTopicOrPartition, message }
   }
-  const own = image.configs.ofTopic(name)
-  return topicConfigEntries(own, brokerConfigs).map(({ definition, value, source }) => ({
+  const overrides = image.configs.ofTopic(name)
+  return topicConfigEntries(overrides, brokerConfigs).map(({ definition, value, source }) => ({
     name: definition.name,
     value,
     readOnly: false,
     configSource: source,
     isSensitive: false,
-    synonyms: topicConfigSynonyms(definition, own, brokerConfigs),
+    synonyms: topicConfigSynonyms(definition, overrides, brokerConfigs),
     configType: typeNumbers[definition.type],
     documentation: definition.documentation,
   }))
 }
 
-function nothingOf(kind: string, name: string): DescribeConfigsResourceResult[] | ApiError {
+function noConfigs(kind: string, name: string): DescribeConfigsResourceResult[] | ApiError {
   return name === '' ? { error: ErrorCode.InvalidRequest, message: `${kind} name must not be empty` } : []
 }
 
-/** What Apache Kafka's tools had stored, of this broker or, by the empty name, of all; and what this one has read. */
+/**
+ * Returns the dynamic configs of this broker together with its static ones. The empty name selects the cluster-wide
+ * dynamic defaults.
+ */
 function describeBroker(
   name: string,
   context: ControlContext,
@@ -121,17 +124,17 @@ function describeBroker(
 ): DescribeConfigsResourceResult[] | ApiError {
   const stored = [...(context.image.configs.of(RESOURCE_BROKER, name) ?? [])]
   if (name === '') return stored.map((each) => storedConfig(each, ConfigSource.brokersDefault))
-  const refused = (message: string): ApiError => ({ error: ErrorCode.InvalidRequest, message })
-  if (!/^-?\d{1,10}$/.test(name)) return refused(`Broker id must be an integer, but it is: ${name}`)
+  const invalidRequest = (message: string): ApiError => ({ error: ErrorCode.InvalidRequest, message })
+  if (!/^-?\d{1,10}$/.test(name)) return invalidRequest(`Broker id must be an integer, but it is: ${name}`)
   if (Number(name) !== context.nodeId) {
-    return refused(`Unexpected broker id, expected ${context.nodeId} or empty string, but received ${name}`)
+    return invalidRequest(`Unexpected broker id, expected ${context.nodeId} or empty string, but received ${name}`)
   }
   const storedNames = new Set(stored.map(([each]) => each))
   const read = [...brokerConfigs.values()].filter((each) => !storedNames.has(each.name))
   return [...stored.map((each) => storedConfig(each, ConfigSource.broker)), ...read.map(readConfig)]
 }
 
-/** From the file, from options, from what is stored for all brokers, or by default. */
+/** Describes a value from the settings file, the command line, a cluster-wide dynamic default, or the built-in default. */
 function readConfig(config: BrokerConfig): DescribeConfigsResourceResult {
   const value = config.isSensitive ? null : config.value
   const source = config.isDefault ? ConfigSource.default : sourceOf(config)
@@ -163,7 +166,7 @@ function storedConfig([name, stored]: [string, string], source: number): Describ
   }
 }
 
-/** No keys at all, as null, ask for every config. */
+/** An empty list of keys, like null, selects every config. */
 function isWanted({ configurationKeys }: DescribeConfigsResource): (config: DescribeConfigsResourceResult) => boolean {
   if (configurationKeys === null || configurationKeys.length === 0) return () => true
   const keys = new Set(configurationKeys)

@@ -1,5 +1,5 @@
-// AlterConfigs (key 33), versions 0-2: a resource's whole configuration anew. Runs on the control thread; answered when
-// the change is committed.
+// AlterConfigs (key 33), versions 0-2: replaces all configs of a resource. Runs on the control thread, and responds
+// when the change is committed.
 import { alterConfigsCodec } from '../wire/generated/33-alter-configs.ts'
 import { alterConfigs as alter, refuseProtective, SET } from './alter-configs.ts'
 import { defineControlApi } from './define-api.ts'

@@ -1,6 +1,6 @@
-// DescribeLogDirs (key 35), versions 1-5. Runs on the control thread, which asks every shard for the sizes of its logs.
+// DescribeLogDirs (key 35), versions 1-5. Runs on the control thread, which collects the log sizes from every shard.
 //
-//   v4  the room of each disk       v5  cordoned directories: there are none
+//   v4  total and usable bytes       v5  cordoned directories: there are none
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
 import {
@@ -13,12 +13,12 @@ import { defineControlApi, type LogSize } from './define-api.ts'
 export const describeLogDirs = defineControlApi(
   describeLogDirsCodec,
   async (request, context) => {
-    const isAsked = askedOf(request)
+    const isRequested = filterOf(request)
     const directories = await context.describeLogDirs()
     const results = directories.map(({ path, hasFailed, totalBytes, usableBytes, logs }) => ({
       errorCode: hasFailed ? ErrorCode.KafkaStorageError : ErrorCode.None,
       logDir: path,
-      topics: byTopic(logs.filter(isAsked)),
+      topics: byTopic(logs.filter(isRequested)),
       totalBytes,
       usableBytes,
       isCordoned: false,
@@ -28,12 +28,12 @@ export const describeLogDirs = defineControlApi(
   { clusterOperation: Operation.Describe, errorResponse: ({ error }) => ({ errorCode: error, results: [] }) },
 )
 
-function askedOf({ topics }: DescribeLogDirsRequest): (log: LogSize) => boolean {
+function filterOf({ topics }: DescribeLogDirsRequest): (log: LogSize) => boolean {
   if (topics === null) return () => true
   // A client may name a topic once for each of its partitions.
-  const asked = new Map(topics.map(({ topic }) => [topic, new Set<number>()]))
-  for (const { topic, partitions } of topics) for (const partition of partitions) asked.get(topic)!.add(partition)
-  return ({ topic, partition }) => asked.get(topic)?.has(partition) ?? false
+  const requested = new Map(topics.map(({ topic }) => [topic, new Set<number>()]))
+  for (const { topic, partitions } of topics) for (const partition of partitions) requested.get(topic)!.add(partition)
+  return ({ topic, partition }) => requested.get(topic)?.has(partition) ?? false
 }
 
 function byTopic(logs: readonly LogSize[]): DescribeLogDirsResponse['results'][number]['topics'] {
@@ -48,7 +48,7 @@ function byTopic(logs: readonly LogSize[]): DescribeLogDirsResponse['results'][n
     partitions: partitions.map(({ partition, bytes }) => ({
       partitionIndex: partition,
       partitionSize: bytes,
-      // The only replica is never behind itself.
+      // No lag is reported, and there are no future replicas: a replica never moves between log directories.
       offsetLag: 0,
       isFutureKey: false,
     })),

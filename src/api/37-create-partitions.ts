@@ -1,4 +1,4 @@
-// CreatePartitions (key 37), versions 0-3. Runs on the control thread; answered when the partitions are committed.
+// CreatePartitions (key 37), versions 0-3. Runs on the control thread, and responds when the partitions are committed.
 import { Operation } from '../security/authorizer.ts'
 import { createPartitionsCodec } from '../wire/generated/37-create-partitions.ts'
 import { defineControlApi } from './define-api.ts'
@@ -13,10 +13,10 @@ export const createPartitions = defineControlApi(createPartitionsCodec, async (r
     assignments: assignments?.map(({ brokerIds }) => brokerIds) ?? null,
   }))
   const { validateOnly, timeoutMs } = request
-  const answer =
+  const created =
     timeoutMs > 0
       ? await context.submit('create-partitions', { topics, validateOnly })
       : topics.map(({ name }) => ({ name, refusal: noTimeLeft }))
-  const answers = [...answer, ...denied.map(({ name }) => ({ name, refusal: topicDenied }))]
-  return { results: answers.map(({ name, refusal }) => ({ name, ...errorFields(refusal) })) }
+  const results = [...created, ...denied.map(({ name }) => ({ name, refusal: topicDenied }))]
+  return { results: results.map(({ name, refusal }) => ({ name, ...errorFields(refusal) })) }
 })

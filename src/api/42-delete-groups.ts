@@ -1,5 +1,5 @@
-// DeleteGroups (key 42), versions 0-2: groups without members, with their offsets. Runs on the shard of the connection,
-// which asks the coordinator of each group.
+// DeleteGroups (key 42), versions 0-2: deletes empty groups and their offsets. Runs on the connection's shard, which
+// calls each group's coordinator.
 import { Operation } from '../security/authorizer.ts'
 import { deleteGroupsCodec } from '../wire/generated/42-delete-groups.ts'
 import { askForEach } from './coordinator-calls.ts'

@@ -1,6 +1,7 @@
-// ElectLeaders (key 43), versions 0-2. Runs on the control thread; answered when the new leaders are committed.
+// ElectLeaders (key 43), versions 0-2: preferred and unclean leader election. Runs on the control thread, and responds
+// when the new leaders are committed.
 //
-//   v1  the kind of election, and an error of the whole request
+//   v1  election type, top-level error
 import type { ApiError } from '../controller/commands.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
@@ -13,7 +14,7 @@ import {
 import { defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
 
-/** By their numbers on the wire. */
+/** Indexed by the election type on the wire. */
 const ELECTIONS = ['preferred', 'unclean'] as const
 
 export const electLeaders = defineControlApi(
@@ -27,8 +28,8 @@ export const electLeaders = defineControlApi(
         request,
       )
     }
-    const answer = await context.submit('elect-leaders', { election, partitions })
-    const replicaElectionResults = answer.map(({ topic, partitions }) => ({
+    const results = await context.submit('elect-leaders', { election, partitions })
+    const replicaElectionResults = results.map(({ topic, partitions }) => ({
       topic,
       partitionResult: partitions.map(({ partition, refusal }) => ({
         partitionId: partition,
@@ -40,10 +41,10 @@ export const electLeaders = defineControlApi(
   { clusterOperation: Operation.Alter, errorResponse },
 )
 
-function errorResponse(refusal: ApiError, { topicPartitions }: ElectLeadersRequest): Unthrottled<ElectLeadersResponse> {
+function errorResponse(error: ApiError, { topicPartitions }: ElectLeadersRequest): Unthrottled<ElectLeadersResponse> {
   const replicaElectionResults = (topicPartitions ?? []).map(({ topic, partitions }) => ({
     topic,
-    partitionResult: partitions.map((partitionId) => ({ partitionId, ...errorFields(refusal) })),
+    partitionResult: partitions.map((partitionId) => ({ partitionId, ...errorFields(error) })),
   }))
-  return { errorCode: refusal.error, replicaElectionResults }
+  return { errorCode: error.error, replicaElectionResults }
 }

@@ -1,5 +1,5 @@
-// IncrementalAlterConfigs (key 44), versions 0-1: single configs of a resource. Runs on the control thread; answered when
-// the change is committed.
+// IncrementalAlterConfigs (key 44), versions 0-1: changes single configs of a resource (KIP-339). Runs on the control
+// thread, and responds when the change is committed.
 import { incrementalAlterConfigsCodec } from '../wire/generated/44-incremental-alter-configs.ts'
 import { alterConfigs, refuseProtective } from './alter-configs.ts'
 import { defineControlApi } from './define-api.ts'

@@ -1,7 +1,7 @@
-// AlterPartitionReassignments (key 45), versions 0-1: partitions move to other replicas. Runs on the control thread; answered when the
-// moves have begun.
+// AlterPartitionReassignments (key 45), versions 0-1: starts or cancels reassignments (KIP-455). Runs on the control
+// thread, and responds when they have begun.
 //
-//   v1  whether the number of replicas may change
+//   v1  whether the replication factor may change
 
 import type { ApiError } from '../controller/commands.ts'
 import { Operation } from '../security/authorizer.ts'
@@ -15,11 +15,11 @@ import { errorFields } from './errors.ts'
 export const alterPartitionReassignments = defineControlApi(
   alterPartitionReassignmentsCodec,
   async ({ topics, allowReplicationFactorChange }, context) => {
-    const asked = topics.map(({ name, partitions }) => ({
+    const requested = topics.map(({ name, partitions }) => ({
       name,
       partitions: partitions.map(({ partitionIndex, replicas }) => ({ partition: partitionIndex, replicas })),
     }))
-    const results = await context.submit('alter-reassignments', { topics: asked, allowReplicationFactorChange })
+    const results = await context.submit('alter-reassignments', { topics: requested, allowReplicationFactorChange })
     const responses = results.map(({ name, partitions }) => ({
       name,
       partitions: partitions.map(({ partition, refusal }) => ({ partitionIndex: partition, ...errorFields(refusal) })),

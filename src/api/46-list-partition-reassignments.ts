@@ -1,4 +1,5 @@
-// ListPartitionReassignments (key 46), version 0: the moves under way. Runs on the control thread, from its image.
+// ListPartitionReassignments (key 46), version 0: the reassignments in progress. Runs on the control thread, from its
+// image.
 import { isReassigned } from '../controller/reassignments.ts'
 import { Operation } from '../security/authorizer.ts'
 import { listPartitionReassignmentsCodec } from '../wire/generated/46-list-partition-reassignments.ts'
@@ -9,10 +10,10 @@ export const listPartitionReassignments = defineControlApi(
   listPartitionReassignmentsCodec,
   ({ topics }, context) => {
     const all = context.image.topics
-    const asked =
+    const requested =
       topics?.map(({ name, partitionIndexes }) => ({ topic: all.byName(name), partitions: partitionIndexes })) ??
       Array.from(all.all(), (topic) => ({ topic, partitions: topic.partitions.keys() }))
-    const moving = asked.map(({ topic, partitions }) => ({
+    const reassigning = requested.map(({ topic, partitions }) => ({
       name: topic?.name ?? '',
       partitions: Array.from(partitions).flatMap((partitionIndex) => {
         const partition = topic?.partitions[partitionIndex]
@@ -28,7 +29,7 @@ export const listPartitionReassignments = defineControlApi(
         ]
       }),
     }))
-    return { ...errorFields(null), topics: moving.filter(({ partitions }) => partitions.length > 0) }
+    return { ...errorFields(null), topics: reassigning.filter(({ partitions }) => partitions.length > 0) }
   },
   { clusterOperation: Operation.Describe, errorResponse: (error) => ({ ...errorFields(error), topics: [] }) },
 )

@@ -1,5 +1,5 @@
-// OffsetDelete (key 47), version 0: takes committed positions away. Runs on the shard of the connection, which refuses
-// partitions that do not exist and asks the group's coordinator for the rest.
+// OffsetDelete (key 47), version 0: deletes committed offsets. Runs on the connection's shard, which rejects unknown
+// partitions and sends the rest to the group coordinator.
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
 import { offsetDeleteCodec } from '../wire/generated/47-offset-delete.ts'
@@ -8,11 +8,11 @@ import { askGroup } from './group-calls.ts'
 import { refusalsOf, withoutRefused } from './group-topics.ts'
 
 export const offsetDelete = defineShardApi(offsetDeleteCodec, async (request, context) => {
-  const refusals = refusalsOf(request.topics, context, false)
-  const topics = withoutRefused(request.topics, refusals)
-  // Also without a topic: whether the group is there is for its coordinator to say.
-  const asked = { ...request, topics }
-  const { response, error } = await askGroup(context, Operation.Delete, offsetDeleteCodec, request.groupId, asked)
+  const localErrors = refusalsOf(request.topics, context, false)
+  const topics = withoutRefused(request.topics, localErrors)
+  // The request is sent even if no topic is left, because only the coordinator knows whether the group exists.
+  const validRequest = { ...request, topics }
+  const { response, error } = await askGroup(context, Operation.Delete, offsetDeleteCodec, request.groupId, validRequest)
   if (response === null) return { errorCode: error, topics: [] }
   if (response.errorCode !== ErrorCode.None) return response
   const errors = response.topics.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode))
@@ -22,8 +22,8 @@ export const offsetDelete = defineShardApi(offsetDeleteCodec, async (request, co
     topics: request.topics.map(({ name, partitions }, topic) => ({
       name,
       partitions: partitions.map(({ partitionIndex }, i) => {
-        const refusal = refusals[topic]![i]!
-        return { partitionIndex, errorCode: refusal === ErrorCode.None ? errors[next++]! : refusal }
+        const localError = localErrors[topic]![i]!
+        return { partitionIndex, errorCode: localError === ErrorCode.None ? errors[next++]! : localError }
       }),
     })),
   }

@@ -1,5 +1,5 @@
-// DescribeClientQuotas (key 48), versions 0-1: no client is limited, so none has a quota. Those that Apache Kafka had stored in
-// this directory stay there for it.
+// DescribeClientQuotas (key 48), versions 0-1: always empty, because quotas are not enforced. Quotas that Apache Kafka
+// stored in the metadata are kept for it.
 import { Operation } from '../security/authorizer.ts'
 import { describeClientQuotasCodec } from '../wire/generated/48-describe-client-quotas.ts'
 import { defineShardApi } from './define-api.ts'

@@ -1,5 +1,5 @@
-// DescribeUserScramCredentials (key 50), version 0: the users that the cluster was formatted with, or that Apache Kafka has stored in
-// it. Nobody logs in yet: they are kept for later. Runs on the control thread, from its image.
+// DescribeUserScramCredentials (key 50), version 0: the users that the cluster was formatted with, or that Apache Kafka
+// stored in it. There is no SASL, so the credentials are only kept. Runs on the control thread, from its image.
 import type { ApiError } from '../controller/commands.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
@@ -15,10 +15,10 @@ export const describeUserScramCredentials = defineControlApi(
   describeUserScramCredentialsCodec,
   ({ users }, context) => {
     const known = scramUsers(context.image.kept)
-    const asked = users === null || users.length === 0 ? known.keys() : new Set(users.map(({ name }) => name))
+    const requested = users === null || users.length === 0 ? known.keys() : new Set(users.map(({ name }) => name))
     return {
       ...errorFields(null),
-      results: Array.from(asked, (user) => ({
+      results: Array.from(requested, (user) => ({
         user,
         ...errorFields(known.has(user) ? null : unknownUser(user)),
         credentialInfos: Array.from(known.get(user) ?? [], ([mechanism, iterations]) => ({ mechanism, iterations })),

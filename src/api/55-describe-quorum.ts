@@ -1,7 +1,7 @@
-// DescribeQuorum (key 55), versions 0-2: who keeps the metadata log, and how far each is. Only the leader knows. Runs on the control
-// thread.
+// DescribeQuorum (key 55), versions 0-2: the voters and observers of the metadata log, and their progress, which only
+// the leader knows. Runs on the control thread.
 //
-//   v1  when each voter has fetched and caught up       v2  directory ids, nodes, messages
+//   v1  last fetch and caught-up timestamps       v2  directory ids, nodes, messages
 import { ErrorCode } from '../model/error-codes.ts'
 import { METADATA_PARTITION, METADATA_TOPIC } from '../model/ids.ts'
 import type { DescribedReplica, QuorumDescription } from '../raft/machine/quorum-description.ts'
@@ -18,7 +18,7 @@ import { errorFields } from './errors.ts'
 export const describeQuorum = defineControlApi(
   describeQuorumCodec,
   (request, context) => {
-    const quorum = asksForMetadata(request) ? context.quorum() : null
+    const quorum = isForMetadata(request) ? context.quorum() : null
     const described = quorum === null ? noQuorum : metadataQuorum(quorum, context.nodeId)
     return {
       ...errorFields(null),
@@ -26,7 +26,7 @@ export const describeQuorum = defineControlApi(
         topicName,
         partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, ...described })),
       })),
-      // Nobody can connect to the controller of a node that is alone, so it has no listeners.
+      // A single node's controller has no listeners.
       nodes: (quorum?.voters ?? []).map(({ id: nodeId, endpoints }) => ({
         nodeId,
         listeners: endpoints.map(({ name, host, port }) => ({ name, host, port })),
@@ -51,8 +51,8 @@ const noQuorum: Described = {
   observers: [],
 }
 
-/** For it alone, and once. */
-function asksForMetadata({ topics }: DescribeQuorumRequest): boolean {
+/** Whether the request names the metadata partition once, and nothing else. */
+function isForMetadata({ topics }: DescribeQuorumRequest): boolean {
   const [topic, ...others] = topics
   if (topic === undefined || others.length > 0 || topic.topicName !== METADATA_TOPIC) return false
   return topic.partitions.length === 1 && topic.partitions[0]!.partitionIndex === METADATA_PARTITION

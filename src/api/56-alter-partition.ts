@@ -1,4 +1,4 @@
-// AlterPartition (key 56), versions 2-3: a partition's leader tells the controller who is in sync. Runs on the control thread.
+// AlterPartition (key 56), versions 2-3: a partition's leader proposes a new ISR (KIP-497). Runs on the control thread.
 //
 //   v3  the broker epoch of each replica
 
@@ -15,9 +15,9 @@ export const alterPartition = defineControlApi(
   alterPartitionCodec,
   async (request, context) => {
     if (context.apiVersion < BROKER_EPOCHS_VERSION) addEpochs(request)
-    const answer = await context.submit('alter-partition', request)
-    if (answer.refusal !== null) return errorResponse(answer.refusal)
-    return { errorCode: ErrorCode.None, topics: answer.topics }
+    const result = await context.submit('alter-partition', request)
+    if (result.refusal !== null) return errorResponse(result.refusal)
+    return { errorCode: ErrorCode.None, topics: result.topics }
   },
   { clusterOperation: Operation.ClusterAction, errorResponse },
 )

@@ -1,6 +1,6 @@
-// UpdateFeatures (key 57), versions 0-2: what the cluster agrees on from now on. Runs on the control thread.
+// UpdateFeatures (key 57), versions 0-2: changes the finalized feature levels (KIP-584). Runs on the control thread.
 //
-//   v1  safe and unsafe downgrades, validation alone     v2  no results for single features
+//   v1  safe and unsafe downgrades, validateOnly     v2  no results for single features
 import type { CommandOf, FeatureUpdate, ResultOf } from '../controller/commands.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
@@ -9,7 +9,7 @@ import { type ControlContext, defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
 
 const RESULTS_VERSION_MAX = 1
-/** By their numbers on the wire. */
+/** Indexed by the upgrade type on the wire. */
 const DIRECTIONS: readonly FeatureUpdate['direction'][] = ['unknown', 'upgrade', 'safe-downgrade', 'unsafe-downgrade']
 
 export const updateFeatures = defineControlApi(
@@ -20,7 +20,7 @@ export const updateFeatures = defineControlApi(
       level: maxVersionLevel,
       direction: DIRECTIONS[upgradeType] ?? 'unknown',
     }))
-    // The controller of a node that is alone listens nowhere, and is not registered.
+    // A single node's controller has no listeners and does not register.
     const voterIds = context.quorum().voters.flatMap(({ id, endpoints }) => (endpoints.length === 0 ? [] : id))
     const { refusal } = await update({ updates, validateOnly, voterIds }, context)
     if (refusal !== null) {
@@ -34,7 +34,10 @@ export const updateFeatures = defineControlApi(
   { clusterOperation: Operation.Alter, errorResponse: (error) => ({ ...errorFields(error), results: [] }) },
 )
 
-/** The quorum keeps kraft.version itself. All updates are made, or none: so it is raised when the controller has agreed to everything. */
+/**
+ * The quorum stores kraft.version itself. Updates are all or nothing, so it is raised only after the controller has
+ * validated them all.
+ */
 async function update(
   command: CommandOf<'update-features'>,
   { submit, nameVoters }: Pick<ControlContext, 'submit' | 'nameVoters'>,

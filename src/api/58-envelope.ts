@@ -1,7 +1,8 @@
-// Envelope (key 58), version 0: another broker hands on the request of one of its clients. On the controllers' listener only.
+// Envelope (key 58), version 0: a broker forwards a client's request to the controller (KIP-590). Served on the
+// controller listener only.
 //
-// The answer travels back as it would have gone to the client. An error of the envelope itself is for the broker: after
-// NOT_CONTROLLER it asks the controller that is active now.
+// The inner response is encoded as the client will get it. The envelope's own error is for the broker, which retries on
+// the active controller after NOT_CONTROLLER.
 import type { Caller } from '../model/caller.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
@@ -14,18 +15,18 @@ export const envelope = defineControlApi(
   envelopeCodec,
   async (request, context) => {
     const caller = callerOf(request, context)
-    if (typeof caller === 'number') return refused(caller)
+    if (typeof caller === 'number') return errorResponse(caller)
     const wrapped = decoded(() => unwrapRequest(request.requestData, caller))
-    if (wrapped === null) return refused(ErrorCode.UnsupportedVersion)
-    if (!isForwarded(wrapped.apiKey)) return refused(ErrorCode.InvalidRequest)
-    const answer = await context.answerForwarded(wrapped)
-    if (typeof answer === 'number') return refused(answer)
-    return { responseData: wrapAnswer(wrapped, answer), errorCode: ErrorCode.None }
+    if (wrapped === null) return errorResponse(ErrorCode.UnsupportedVersion)
+    if (!isForwarded(wrapped.apiKey)) return errorResponse(ErrorCode.InvalidRequest)
+    const body = await context.answerForwarded(wrapped)
+    if (typeof body === 'number') return errorResponse(body)
+    return { responseData: wrapAnswer(wrapped, body), errorCode: ErrorCode.None }
   },
-  { clusterOperation: Operation.ClusterAction, errorResponse: ({ error }) => refused(error) },
+  { clusterOperation: Operation.ClusterAction, errorResponse: ({ error }) => errorResponse(error) },
 )
 
-/** The client behind the broker; an error if the envelope does not say who it is. */
+/** Returns the client behind the broker, or an error if the envelope does not identify it. */
 function callerOf(
   { requestPrincipal, clientHostAddress }: EnvelopeRequest,
   { caller }: ControlContext,
@@ -46,6 +47,6 @@ function decoded<Result>(read: () => Result): Result | null {
   }
 }
 
-function refused(errorCode: ErrorCode): EnvelopeResponse {
+function errorResponse(errorCode: ErrorCode): EnvelopeResponse {
   return { responseData: null, errorCode }
 }

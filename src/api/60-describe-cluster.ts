@@ -1,7 +1,8 @@
-// DescribeCluster (key 60), versions 0-2: the cluster's id, and its brokers. Runs on the shard, from its image. On the controllers'
-// listener it tells of the controllers (`describeControllers`), and runs on the control thread.
+// DescribeCluster (key 60), versions 0-2: the cluster id and the brokers. Runs on the connection's shard, from its
+// image. On the controller listener it describes the controllers instead (`describeControllers`), and runs on the
+// control thread.
 //
-//   v1  brokers or controllers may be asked for       v2  fenced brokers may be included
+//   v1  endpoint type       v2  fenced brokers may be included
 
 import type { ApiError } from '../controller/commands.ts'
 import { ErrorCode } from '../model/error-codes.ts'
@@ -17,7 +18,7 @@ const BROKERS = 1
 const CONTROLLERS = 2
 
 export const describeCluster = defineShardApi(describeClusterCodec, (request, context) => {
-  const error = endpointTypeRefusal(request.endpointType, BROKERS)
+  const error = validateEndpointType(request.endpointType, BROKERS)
   if (error !== null) return errorResponse(error, BROKERS)
   const { brokers } = context.image
   const shown = [...brokers.all()].filter(({ fenced }) => !fenced || request.includeFencedBrokers)
@@ -39,7 +40,7 @@ export const describeCluster = defineShardApi(describeClusterCodec, (request, co
 export const describeControllers = defineControlApi(
   describeClusterCodec,
   (request, context) => {
-    const error = endpointTypeRefusal(request.endpointType, CONTROLLERS)
+    const error = validateEndpointType(request.endpointType, CONTROLLERS)
     if (error !== null) return errorResponse(error, CONTROLLERS)
     const { image, caller, clusterId } = context
     return {
@@ -63,16 +64,16 @@ function errorResponse(error: ApiError, endpointType: number) {
   return { ...errorFields(error), endpointType, ...nothing, clusterAuthorizedOperations: OPERATIONS_NOT_ASKED }
 }
 
-function endpointTypeRefusal(asked: number, served: number): ApiError | null {
-  if (asked === served) return null
+function validateEndpointType(requested: number, served: number): ApiError | null {
+  if (requested === served) return null
   const nameOf = (type: number) => (type === BROKERS ? 'BROKER' : 'CONTROLLER')
-  if (asked === BROKERS || asked === CONTROLLERS) {
+  if (requested === BROKERS || requested === CONTROLLERS) {
     return {
       error: ErrorCode.MismatchedEndpointType,
       message:
         `The request was sent to an endpoint of type ${nameOf(served)}, ` +
-        `but we wanted an endpoint of type ${nameOf(asked)}`,
+        `but we wanted an endpoint of type ${nameOf(requested)}`,
     }
   }
-  return { error: ErrorCode.UnsupportedEndpointType, message: `Unsupported endpoint type ${asked}` }
+  return { error: ErrorCode.UnsupportedEndpointType, message: `Unsupported endpoint type ${requested}` }
 }

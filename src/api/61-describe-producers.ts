@@ -1,7 +1,6 @@
-// DescribeProducers (key 61), version 0: the idempotent producers that partitions remember, how far each is, and its open
-// transaction. Runs on the
-// control thread, which asks the shards. A partition that is named again is answered once, or a small request could ask for an
-// endless answer.
+// DescribeProducers (key 61), version 0: the producer state of partitions, including open transactions (KIP-664). Runs
+// on the control thread, which queries the shards. Duplicate partitions are dropped, or a small request could demand a
+// huge response.
 import type { ApiError } from '../controller/commands.ts'
 import { topicNameRefusal } from '../controller/topic-names.ts'
 import { ErrorCode } from '../model/error-codes.ts'
@@ -12,20 +11,20 @@ import { errorFields } from './errors.ts'
 import { isTopicAllowed, topicDenied } from './permissions.ts'
 
 export const describeProducers = defineControlApi(describeProducersCodec, async (request, context) => {
-  const asked = [...partitionsOf(request)]
-  const names = asked.flatMap(([topic, partitions]) => Array.from(partitions, (partition) => ({ topic, partition })))
+  const requested = [...partitionsOf(request)]
+  const names = requested.flatMap(([topic, partitions]) => Array.from(partitions, (partition) => ({ topic, partition })))
   const producers = await context.activeProducers(names)
   let next = 0
   return {
-    topics: asked.map(([name, partitions]) => ({
+    topics: requested.map(([name, partitions]) => ({
       name,
       partitions: Array.from(partitions, (partitionIndex) => {
-        const refusal = partitionRefusal(name, partitionIndex, context)
+        const error = validate(name, partitionIndex, context)
         const found = producers[next++]!
         return {
           partitionIndex,
-          ...errorFields(refusal),
-          activeProducers: refusal === null ? [...found] : [],
+          ...errorFields(error),
+          activeProducers: error === null ? [...found] : [],
         }
       }),
     })),
@@ -33,12 +32,12 @@ export const describeProducers = defineControlApi(describeProducersCodec, async 
 })
 
 function partitionsOf({ topics }: DescribeProducersRequest): Map<string, Set<number>> {
-  const asked = new Map(topics.map(({ name }) => [name, new Set<number>()]))
-  for (const { name, partitionIndexes } of topics) for (const index of partitionIndexes) asked.get(name)!.add(index)
-  return asked
+  const requested = new Map(topics.map(({ name }) => [name, new Set<number>()]))
+  for (const { name, partitionIndexes } of topics) for (const index of partitionIndexes) requested.get(name)!.add(index)
+  return requested
 }
 
-function partitionRefusal(name: string, partition: number, context: ControlContext): ApiError | null {
+function validate(name: string, partition: number, context: ControlContext): ApiError | null {
   const invalid = topicNameRefusal(name)
   if (invalid !== null) return { error: ErrorCode.InvalidTopicException, message: invalid }
   if (!isTopicAllowed(context, Operation.Read, name)) return topicDenied

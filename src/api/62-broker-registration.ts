@@ -1,6 +1,6 @@
-// BrokerRegistration (key 62), versions 0-4: a broker joins the cluster. Runs on the control thread.
+// BrokerRegistration (key 62), versions 0-4: a broker joins the cluster (KIP-631). Runs on the control thread.
 //
-//   v2  log directories     v3  the epoch of the last registration, if the last stop lost nothing
+//   v2  log directories     v3  the previous broker epoch, if the last shutdown lost no data
 
 import type { ApiError } from '../controller/commands.ts'
 import { ErrorCode } from '../model/error-codes.ts'
@@ -15,9 +15,9 @@ export const brokerRegistration = defineControlApi(
   brokerRegistrationCodec,
   async ({ listeners, ...request }, context) => {
     const previousBrokerEpoch = context.apiVersion < PREVIOUS_EPOCH_VERSION ? null : request.previousBrokerEpoch
-    const answer = await context.submit('register-broker', { ...request, endPoints: listeners, previousBrokerEpoch })
-    if (answer.refusal !== null) return errorResponse(answer.refusal)
-    return { errorCode: ErrorCode.None, brokerEpoch: answer.brokerEpoch }
+    const result = await context.submit('register-broker', { ...request, endPoints: listeners, previousBrokerEpoch })
+    if (result.refusal !== null) return errorResponse(result.refusal)
+    return { errorCode: ErrorCode.None, brokerEpoch: result.brokerEpoch }
   },
   { clusterOperation: Operation.ClusterAction, errorResponse },
 )

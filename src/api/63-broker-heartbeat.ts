@@ -1,6 +1,7 @@
-// BrokerHeartbeat (key 63), versions 0-2: a broker lives, and says what it wants. Runs on the control thread.
+// BrokerHeartbeat (key 63), versions 0-2: renews a broker's session, and carries its wish to be fenced or to shut down
+// (KIP-631). Runs on the control thread.
 //
-//   v1  log directories that have failed     v2  log directories that take no new partitions
+//   v1  offline log directories     v2  cordoned log directories
 
 import type { ApiError } from '../controller/commands.ts'
 import { ErrorCode } from '../model/error-codes.ts'
@@ -11,9 +12,9 @@ import { defineControlApi } from './define-api.ts'
 export const brokerHeartbeat = defineControlApi(
   brokerHeartbeatCodec,
   async (request, context) => {
-    const answer = await context.submit('heartbeat', request)
-    if (answer.refusal !== null) return errorResponse(answer.refusal)
-    const { isCaughtUp, isFenced, shouldShutDown } = answer
+    const result = await context.submit('heartbeat', request)
+    if (result.refusal !== null) return errorResponse(result.refusal)
+    const { isCaughtUp, isFenced, shouldShutDown } = result
     return { errorCode: ErrorCode.None, isCaughtUp, isFenced, shouldShutDown }
   },
   { clusterOperation: Operation.ClusterAction, errorResponse },

@@ -1,4 +1,5 @@
-// UnregisterBroker (key 64), version 0: the cluster forgets a broker that will not come back. Runs on the control thread.
+// UnregisterBroker (key 64), version 0: removes the registration of a broker that will not return. Runs on the control
+// thread.
 import { Operation } from '../security/authorizer.ts'
 import { unregisterBrokerCodec } from '../wire/generated/64-unregister-broker.ts'
 import { defineControlApi } from './define-api.ts'

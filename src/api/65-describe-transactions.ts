@@ -1,5 +1,5 @@
-// DescribeTransactions (key 65), version 0: the transactions of ids, with the partitions that have no marker yet. Runs on
-// the shard of the connection, which asks the coordinator of each id. An id asked for again is answered once.
+// DescribeTransactions (key 65), version 0: the state of transactions, with the partitions that have no marker yet
+// (KIP-664). Runs on the connection's shard, which calls each transaction coordinator. Duplicate ids are dropped.
 import { Operation } from '../security/authorizer.ts'
 import { describeTransactionsCodec, type TransactionState } from '../wire/generated/65-describe-transactions.ts'
 import { askForEach } from './coordinator-calls.ts'
@@ -13,13 +13,13 @@ export const describeTransactions = defineShardApi(describeTransactionsCodec, as
 })
 
 async function describe(transactionalId: string, context: ShardContext): Promise<TransactionState> {
-  const asked = { transactionalIds: [transactionalId] }
+  const request = { transactionalIds: [transactionalId] }
   const { response, error } = await askTransaction(
     context,
     Operation.Describe,
     describeTransactionsCodec,
     transactionalId,
-    asked,
+    request,
   )
   if (response !== null) {
     const state = response.transactionStates[0]!

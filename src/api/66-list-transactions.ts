@@ -1,5 +1,5 @@
-// ListTransactions (key 66), versions 0-2: the transactional ids that this broker coordinates. Runs on the shard of the
-// connection, which asks every coordinator.
+// ListTransactions (key 66), versions 0-2: the transactional ids that this broker coordinates. Runs on the connection's
+// shard, which calls every local coordinator.
 //
 //   v1  by duration   v2  by a pattern
 import { ErrorCode } from '../model/error-codes.ts'
@@ -21,13 +21,13 @@ const STATES: ReadonlySet<string> = new Set([
 
 export const listTransactions = defineShardApi(listTransactionsCodec, async (request, context) => {
   const unknownStateFilters = request.stateFilters.filter((state) => !STATES.has(state))
-  const answers = await context.transactions.askAll(listTransactionsCodec, request)
-  // What is coordinated elsewhere is for others to list; what can't be told now makes the whole list wrong.
-  const error = answers.find((answer) => answer.error !== null && answer.error !== ErrorCode.NotCoordinator)?.error
+  const results = await context.transactions.askAll(listTransactionsCodec, request)
+  // Other brokers list what they coordinate. Any other error would leave the list incomplete, so it fails the request.
+  const error = results.find((result) => result.error !== null && result.error !== ErrorCode.NotCoordinator)?.error
   if (error) return { errorCode: error, unknownStateFilters: [], transactionStates: [] }
-  const refused = answers.find(({ response }) => response !== null && response.errorCode !== ErrorCode.None)?.response
-  if (refused) return refused
-  const states = answers.flatMap(({ response }) => response?.transactionStates ?? [])
+  const failed = results.find(({ response }) => response !== null && response.errorCode !== ErrorCode.None)?.response
+  if (failed) return failed
+  const states = results.flatMap(({ response }) => response?.transactionStates ?? [])
   const transactionStates = states.filter(({ transactionalId }) =>
     isTransactionalIdAllowed(context, Operation.Describe, transactionalId),
   )

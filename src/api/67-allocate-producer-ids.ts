@@ -1,4 +1,4 @@
-// AllocateProducerIds (key 67), version 0: a broker gets a block of producer ids to hand out. Runs on the control thread.
+// AllocateProducerIds (key 67), version 0: a broker gets a block of producer ids (KIP-730). Runs on the control thread.
 
 import type { ApiError } from '../controller/commands.ts'
 import { ErrorCode } from '../model/error-codes.ts'
@@ -9,9 +9,9 @@ import { defineControlApi } from './define-api.ts'
 export const allocateProducerIds = defineControlApi(
   allocateProducerIdsCodec,
   async (request, context) => {
-    const answer = await context.submit('allocate-producer-ids', request)
-    if (answer.refusal !== null) return errorResponse(answer.refusal)
-    const { first, count } = answer
+    const result = await context.submit('allocate-producer-ids', request)
+    if (result.refusal !== null) return errorResponse(result.refusal)
+    const { first, count } = result
     return { errorCode: ErrorCode.None, producerIdStart: first, producerIdLen: count }
   },
   { clusterOperation: Operation.ClusterAction, errorResponse },

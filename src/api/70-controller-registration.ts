@@ -1,4 +1,5 @@
-// ControllerRegistration (key 70), version 0: a controller says where it is and what it supports. Runs on the control thread.
+// ControllerRegistration (key 70), version 0: a controller registers its listeners and supported features (KIP-919).
+// Runs on the control thread.
 import { Operation } from '../security/authorizer.ts'
 import { controllerRegistrationCodec } from '../wire/generated/70-controller-registration.ts'
 import { defineControlApi } from './define-api.ts'

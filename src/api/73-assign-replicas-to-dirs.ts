@@ -1,4 +1,5 @@
-// AssignReplicasToDirs (key 73), version 0: a broker says in which log directories its replicas lie. Runs on the control thread.
+// AssignReplicasToDirs (key 73), version 0: a broker reports the log directory of its replicas (KIP-858). Runs on the
+// control thread.
 
 import type { ApiError } from '../controller/commands.ts'
 import { ErrorCode } from '../model/error-codes.ts'
@@ -9,9 +10,9 @@ import { defineControlApi } from './define-api.ts'
 export const assignReplicasToDirs = defineControlApi(
   assignReplicasToDirsCodec,
   async (request, context) => {
-    const answer = await context.submit('assign-directories', request)
-    if (answer.refusal !== null) return errorResponse(answer.refusal)
-    return { errorCode: ErrorCode.None, directories: answer.directories }
+    const result = await context.submit('assign-directories', request)
+    if (result.refusal !== null) return errorResponse(result.refusal)
+    return { errorCode: ErrorCode.None, directories: result.directories }
   },
   { clusterOperation: Operation.ClusterAction, errorResponse },
 )

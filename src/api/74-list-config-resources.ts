@@ -1,8 +1,9 @@
-// ListConfigResources (key 74), versions 0-1: what DescribeConfigs may be asked of. Runs on the shard, from its image.
+// ListConfigResources (key 74), versions 0-1: the resources that have configs. Runs on the connection's shard, from its
+// image.
 //
-// Loggers, subscriptions to client metrics and groups may be asked for: there are none that have configs.
+// Broker loggers, client metrics subscriptions and groups may be requested, but none has configs.
 //
-//   v0  subscriptions to client metrics only       v1  any kind; without one, all
+//   v0  client metrics subscriptions only       v1  any resource type; none means all
 import { RESOURCE_BROKER, RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, RESOURCE_TOPIC } from '../metadata/configs.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
@@ -10,9 +11,9 @@ import { listConfigResourcesCodec } from '../wire/generated/74-list-config-resou
 import { defineShardApi } from './define-api.ts'
 
 const RESOURCE_BROKER_LOGGER = 8
-const ANY_KIND_VERSION = 1
+const ANY_TYPE_VERSION = 1
 
-const kinds: ReadonlySet<number> = new Set([
+const knownTypes: ReadonlySet<number> = new Set([
   RESOURCE_TOPIC,
   RESOURCE_BROKER,
   RESOURCE_BROKER_LOGGER,
@@ -24,13 +25,13 @@ export const listConfigResources = defineShardApi(
   listConfigResourcesCodec,
   ({ resourceTypes }, context) => {
     const { image, apiVersion } = context
-    const asked = apiVersion < ANY_KIND_VERSION ? [RESOURCE_CLIENT_METRICS] : resourceTypes
-    if (asked.some((type) => !kinds.has(type))) {
+    const requested = apiVersion < ANY_TYPE_VERSION ? [RESOURCE_CLIENT_METRICS] : resourceTypes
+    if (requested.some((type) => !knownTypes.has(type))) {
       return { errorCode: ErrorCode.UnsupportedVersion, configResources: [] }
     }
-    const isAsked = (type: number) => asked.length === 0 || asked.includes(type)
-    const brokers = isAsked(RESOURCE_BROKER) ? [...image.brokers.all()].filter(({ fenced }) => !fenced) : []
-    const topics = isAsked(RESOURCE_TOPIC) ? [...image.topics.all()] : []
+    const isRequested = (type: number) => requested.length === 0 || requested.includes(type)
+    const brokers = isRequested(RESOURCE_BROKER) ? [...image.brokers.all()].filter(({ fenced }) => !fenced) : []
+    const topics = isRequested(RESOURCE_TOPIC) ? [...image.topics.all()] : []
     return {
       errorCode: ErrorCode.None,
       configResources: [

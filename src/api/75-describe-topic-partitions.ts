@@ -1,5 +1,5 @@
-// DescribeTopicPartitions (key 75), version 0: what Metadata says of topics, by name and so many partitions an answer, so that no
-// answer is too long. Runs on the shard, from its image. No topic is made by it.
+// DescribeTopicPartitions (key 75), version 0: topic metadata with ELR, in pages of a limited number of partitions
+// (KIP-966). Runs on the connection's shard, from its image. It never creates a topic.
 import { isInternalTopic, topicNameRefusal } from '../controller/topic-names.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
@@ -16,7 +16,7 @@ import { defineShardApi, type ShardContext } from './define-api.ts'
 import { partitionStates } from './partition-states.ts'
 import { isTopicAllowed } from './permissions.ts'
 
-/** As Kafka's max.request.partition.size.limit by default. */
+/** The default of Kafka's max.request.partition.size.limit. */
 const PARTITIONS_MAX = 2000
 
 export const describeTopicPartitions = defineShardApi(describeTopicPartitionsCodec, (request, context) => {
@@ -28,19 +28,19 @@ export const describeTopicPartitions = defineShardApi(describeTopicPartitionsCod
   return page(names, request, context)
 })
 
-/** In order, from the cursor on. A request that names no topic asks for all that the caller may describe. */
+/** Returns the sorted names from the cursor on. An empty request selects all topics that the caller may describe. */
 function namesFrom({ topics, cursor }: DescribeTopicPartitionsRequest, context: ShardContext): string[] {
   const isForAll = topics.length === 0
-  const asked = (isForAll ? context.image.topics.all() : topics) as Iterable<{ name: string }>
+  const requested = (isForAll ? context.image.topics.all() : topics) as Iterable<{ name: string }>
   const names = new Set<string>()
-  for (const { name } of asked) {
+  for (const { name } of requested) {
     const isAhead = cursor === null || name >= cursor.topicName
     if (isAhead && (!isForAll || isTopicAllowed(context, Operation.Describe, name))) names.add(name)
   }
   return [...names].sort()
 }
 
-/** A topic that was deleted meanwhile may be where the next answer was to begin, if all are asked for. */
+/** In a request for all topics, the cursor may name a topic that has been deleted since the last page. */
 function isCursorOf([first]: readonly string[], { topics, cursor }: DescribeTopicPartitionsRequest): boolean {
   if (cursor === null) return true
   return cursor.partitionIndex >= 0 && (topics.length === 0 || first === cursor.topicName)
@@ -56,7 +56,7 @@ function page(
   for (const name of names) {
     if (left === 0) return { topics, nextCursor: { topicName: name, partitionIndex: 0 } }
     if (!isTopicAllowed(context, Operation.Describe, name)) {
-      // Nothing is said of the topic, not even whether it exists.
+      // The response must not reveal whether the topic exists.
       topics.push({ ...withoutPartitions(name, ErrorCode.TopicAuthorizationFailed), isInternal: false })
       continue
     }

@@ -1,7 +1,7 @@
-// DescribeAcls, CreateAcls and DeleteAcls (keys 29-31), versions 1-3: there is no authorizer, so there are no ACLs, and none can
-// be made. Tools that copy them along, as MirrorMaker does, take this for the end of it.
+// DescribeAcls, CreateAcls and DeleteAcls (keys 29-31), versions 1-3: all return SECURITY_DISABLED, because there is no
+// ACL store. Tools that copy ACLs, such as MirrorMaker, then skip them.
 //
-// ACLs that Apache Kafka has stored in this directory stay there for it, and count for nobody here.
+// ACLs that Apache Kafka stored in the metadata are kept for it, and are not enforced here.
 
 import type { ApiError } from '../controller/commands.ts'
 import { ErrorCode } from '../model/error-codes.ts'

@@ -1,9 +1,9 @@
-// What AlterConfigs and IncrementalAlterConfigs have in common: which resources may be altered and which changes of them
-// make sense; topics' go on to the controller, all in one command.
+// The common part of AlterConfigs and IncrementalAlterConfigs. It validates the resources and their changes, and
+// submits one controller command for all topics and one for all brokers.
 //
-// Of a broker's configs the defaults of topics may change while it runs (controller/alter-broker-configs.ts). All others are read at its
-// start, from its file and options. Groups and subscriptions to client metrics have no configs here (see
-// 32-describe-configs.ts): none can be set, and there is none to delete.
+// The only dynamic broker configs are the defaults of topic configs (controller/alter-broker-configs.ts). A broker
+// reads all others at startup. Groups and client metrics subscriptions have no configs (see 32-describe-configs.ts), so
+// there are none to set or delete.
 import { changeableDefaults } from '../config/changeable-defaults.ts'
 import { storedSettingRefusal } from '../config/protective-settings.ts'
 import type { ApiError, ConfigChange } from '../controller/commands.ts'
@@ -42,47 +42,47 @@ interface AlteredResourceResult {
   resourceName: string
 }
 
-/** `isWhole`: what is not named goes back to its default. A resource that is named again is answered once. */
+/** With `isWhole`, configs that are not named return to their defaults. A duplicate resource gets one result, with an error. */
 export async function alterConfigs(
   resources: readonly AlteredResource[],
   isWhole: boolean,
   validateOnly: boolean,
   context: ControlContext,
 ): Promise<AlteredResourceResult[]> {
-  const refusals = new Map<string, ApiError | null>()
+  const errors = new Map<string, ApiError | null>()
   const byKey = new Map<string, AlteredResource>()
   for (const resource of resources) {
     const key = keyOf(resource)
-    refusals.set(
+    errors.set(
       key,
-      byKey.has(key) ? invalid('Each resource must appear at most once.') : refusalOf(resource, context),
+      byKey.has(key) ? invalid('Each resource must appear at most once.') : validateResource(resource, context),
     )
     byKey.set(key, resource)
   }
   const topics = [...byKey.values()].filter((each) => {
-    return each.resourceType === RESOURCE_TOPIC && refusals.get(keyOf(each)) === null
+    return each.resourceType === RESOURCE_TOPIC && errors.get(keyOf(each)) === null
   })
   if (topics.length > 0) {
-    const asked = topics.map(({ resourceName, configs }) => ({ name: resourceName, changes: configs.map(changeOf) }))
-    const answer = await context.submit('alter-topic-configs', { topics: asked, isWhole, validateOnly })
-    for (const [index, { refusal }] of answer.entries()) refusals.set(keyOf(topics[index]!), refusal)
+    const changed = topics.map(({ resourceName, configs }) => ({ name: resourceName, changes: configs.map(changeOf) }))
+    const results = await context.submit('alter-topic-configs', { topics: changed, isWhole, validateOnly })
+    for (const [index, { refusal }] of results.entries()) errors.set(keyOf(topics[index]!), refusal)
   }
   const brokers = [...byKey.values()].filter((each) => {
-    return each.resourceType === RESOURCE_BROKER && refusals.get(keyOf(each)) === null
+    return each.resourceType === RESOURCE_BROKER && errors.get(keyOf(each)) === null
   })
   if (brokers.length > 0) {
-    const asked = brokers.map(({ resourceName, configs }) => ({ name: resourceName, changes: configs.map(changeOf) }))
-    const answer = await context.submit('alter-broker-configs', { brokers: asked, isWhole, validateOnly })
-    for (const [index, { refusal }] of answer.entries()) refusals.set(keyOf(brokers[index]!), refusal)
+    const changed = brokers.map(({ resourceName, configs }) => ({ name: resourceName, changes: configs.map(changeOf) }))
+    const results = await context.submit('alter-broker-configs', { brokers: changed, isWhole, validateOnly })
+    for (const [index, { refusal }] of results.entries()) errors.set(keyOf(brokers[index]!), refusal)
   }
   return Array.from(byKey, ([key, { resourceType, resourceName }]) => {
-    return { ...errorFields(refusals.get(key)!), resourceType, resourceName }
+    return { ...errorFields(errors.get(key)!), resourceType, resourceName }
   })
 }
 
 /**
- * Kafka's controllers store any setting of brokers, and leave its check to the broker that forwards it. So a setting that would end this
- * broker is refused here, with the rest of its request. Returns null if there is none.
+ * Kafka's controllers store any broker config, and leave its validation to the forwarding broker. So a config that
+ * would stop this broker is rejected here, together with the rest of its request. Returns null if there is none.
  */
 export function refuseProtective(
   { resources }: { resources: readonly NamedConfigs[] },
@@ -90,13 +90,13 @@ export function refuseProtective(
 ): { responses: AlteredResourceResult[] } | null {
   const inFile = (name: string) =>
     brokerConfigs.find((each) => each.name === name && !each.isDefault)?.value ?? undefined
-  const isOwn = ({ resourceType, resourceName }: NamedConfigs) =>
+  const appliesHere = ({ resourceType, resourceName }: NamedConfigs) =>
     resourceType === RESOURCE_BROKER && (resourceName === '' || Number(resourceName) === nodeId)
-  for (const { name, value, configOperation = SET } of resources.filter(isOwn).flatMap(({ configs }) => configs)) {
+  for (const { name, value, configOperation = SET } of resources.filter(appliesHere).flatMap(({ configs }) => configs)) {
     if (value === null || OPERATIONS[configOperation] === 'delete') continue
-    const words = storedSettingRefusal(name, value, inFile(name))
-    if (words === null) continue
-    const error = errorFields(invalid(`Nothing was altered: ${name} ${words}`))
+    const reason = storedSettingRefusal(name, value, inFile(name))
+    if (reason === null) continue
+    const error = errorFields(invalid(`Nothing was altered: ${name} ${reason}`))
     const responses = resources.map(({ resourceType, resourceName }) => ({ ...error, resourceType, resourceName }))
     return { responses }
   }
@@ -111,8 +111,8 @@ function changeOf({ name, configOperation, value }: AlteredConfig): ConfigChange
   return { name, operation: OPERATIONS[configOperation]!, value: value ?? '' }
 }
 
-/** What can be said without the controller. */
-function refusalOf({ resourceType, resourceName, configs }: AlteredResource, context: ControlContext): ApiError | null {
+/** The validation that does not need the controller. */
+function validateResource({ resourceType, resourceName, configs }: AlteredResource, context: ControlContext): ApiError | null {
   const unknown = configs.find(({ configOperation }) => OPERATIONS[configOperation] === undefined)
   if (unknown !== undefined) return invalid(`Unknown operations type ${unknown.configOperation}`)
   if (new Set(configs.map(({ name }) => name)).size < configs.length) {
@@ -127,7 +127,7 @@ function refusalOf({ resourceType, resourceName, configs }: AlteredResource, con
     case RESOURCE_TOPIC:
       return null
     case RESOURCE_BROKER:
-      return brokerRefusal(resourceName, context) ?? notWhileRunning(given)
+      return validateBrokerId(resourceName, context) ?? validateDynamic(given)
     case RESOURCE_CLIENT_METRICS:
       if (resourceName === '') return invalid("Subscription name can't be empty")
       return given.length === 0 ? null : invalid(`Unknown client metrics configuration: ${namesOf(given)}`)
@@ -140,15 +140,15 @@ function refusalOf({ resourceType, resourceName, configs }: AlteredResource, con
   }
 }
 
-/** The empty name stands for all brokers. A controller is asked by any broker of its cluster. */
-function brokerRefusal(name: string, { nodeId, image }: ControlContext): ApiError | null {
+/** The empty name stands for all brokers. A controller accepts the id of any registered broker. */
+function validateBrokerId(name: string, { nodeId, image }: ControlContext): ApiError | null {
   if (name === '') return null
   if (!/^-?\d{1,10}$/.test(name)) return invalid(`Node id must be an integer, but it is: ${name}`)
   if (Number(name) === nodeId || image.brokers.get(Number(name)) !== undefined) return null
   return invalid(`Unexpected broker id, expected ${nodeId}, but received ${name}`)
 }
 
-function notWhileRunning(given: readonly AlteredConfig[]): ApiError | null {
+function validateDynamic(given: readonly AlteredConfig[]): ApiError | null {
   const fixed = given.filter(({ name }) => !changeableDefaults.has(name))
   if (fixed.length === 0) return null
   return invalid(`Cannot update these configs dynamically, they are read when the broker starts: ${namesOf(fixed)}`)

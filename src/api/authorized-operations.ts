@@ -1,11 +1,11 @@
-// The operations that a client may do with a resource, as bits by Kafka's operation numbers. Pure.
+// The operations that a client may perform on a resource, as a bit field of Kafka's operation numbers (KIP-430). Pure.
 import { CLUSTER_NAME, Operation, ResourceType } from '../security/authorizer.ts'
 import { type Asking, isClusterAllowed } from './permissions.ts'
 
-/** In an answer to a client that did not ask for them. */
+/** The value in a response whose request did not include the operations. */
 export const OPERATIONS_NOT_ASKED = -2147483648
 
-/** All operations that there are with a resource of each type. */
+/** The operations that apply to each resource type. */
 const operations: ReadonlyMap<ResourceType, readonly Operation[]> = new Map([
   [
     ResourceType.Topic,

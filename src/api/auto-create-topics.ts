@@ -1,11 +1,14 @@
-// Topics that clients asked Metadata for and that do not exist yet: the control thread's part. The shard's part is
+// Automatic topic creation (auto.create.topics.enable): the control thread's part. The shard's part is
 // ShardContext.createTopics.
 import { ErrorCode } from '../model/error-codes.ts'
 import type { ControlContext, InternalTopic } from './define-api.ts'
 
 const defaults: InternalTopic = { partitionCount: -1, replicationFactor: -1, configs: [] }
 
-/** With the server's defaults, or as a topic of the cluster's own is made. Returns the errors of those that could not be created; one that is there by now is none. */
+/**
+ * Creates topics with the broker's defaults, and internal topics with their own configs. Returns the errors by topic
+ * name. A topic that exists by now has none.
+ */
 export async function autoCreateTopics(
   { submit, newUuid, internalTopics }: Pick<ControlContext, 'submit' | 'newUuid' | 'internalTopics'>,
   names: readonly string[],

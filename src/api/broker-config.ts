@@ -1,27 +1,33 @@
-// The broker's own configuration as DescribeConfigs and topic defaults see it: what the settings say of themselves.
+// This broker's configs, as DescribeConfigs and topic defaults see them.
 import type { ValueType } from '../config/values.ts'
+import type { MetadataImage } from '../metadata/image.ts'
 import { storedTopicDefault } from '../metadata/topic-defaults.ts'
-import type { ControlContext } from './define-api.ts'
 
 export interface BrokerConfig {
   readonly name: string
-  /** Null: not set and without a default. */
+  /** Null if the config is not set and has no default. */
   readonly value: string | null
   readonly type: ValueType
   readonly isDefault: boolean
-  /** The metadata has it, for this broker or for all. Not there: it is of the broker's file, or a default. */
+  /** Set for a dynamic config, of this broker or of all. Absent for a value from the settings file or a default. */
   readonly storedFor?: 'broker' | 'brokersDefault'
   readonly isReadOnly: boolean
   readonly isSensitive: boolean
   readonly documentation: string
 }
 
-/** As they are in force now, by name: the metadata's defaults of topics go before those of the broker's file. */
+interface ConfigSources {
+  readonly brokerConfigs: readonly BrokerConfig[]
+  readonly image: MetadataImage
+  readonly nodeId: number
+}
+
+/** Returns the effective configs by name. Dynamic topic defaults in the metadata override the broker's settings file. */
 export function configsInForce({
   brokerConfigs,
   image,
   nodeId,
-}: Pick<ControlContext, 'brokerConfigs' | 'image' | 'nodeId'>): ReadonlyMap<string, BrokerConfig> {
+}: ConfigSources): ReadonlyMap<string, BrokerConfig> {
   return new Map(
     brokerConfigs.map((config) => {
       const stored = storedTopicDefault(image.configs, nodeId, config.name)

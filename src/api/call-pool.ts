@@ -1,13 +1,13 @@
-// Produce and Fetch calls, used again. A call keeps what its greatest request took, and may serve small ones from then on,
-// which say nothing of that; so what calls keep between requests is bounded for all of them together.
+// A pool of Produce or Fetch calls. A call retains the memory of its largest request, though it may serve only small
+// ones afterwards. So the pool bounds the memory that all its calls retain together.
 //
 // Owner: the shard.
 import type { Call } from './call.ts'
 
 export interface CallPoolBounds {
-  /** Calls that wait for the next request. */
+  /** The limit on free calls. */
   readonly callsMax: number
-  /** What they keep, with those that were used before and are under way again. */
+  /** The limit on retained memory, including that of reused calls in flight. */
   readonly bytesMax: number
 }
 
@@ -26,7 +26,7 @@ export class CallPool<Item extends Call> {
     return this.#free.pop() ?? this.#make()
   }
 
-  /** It keeps what its request took, but for the frame. One that there is no room for is left to the collector. */
+  /** The call retains what its request took, except the frame. A call that exceeds a bound is left to the garbage collector. */
   give(call: Item): void {
     const before = call.keptBytes
     call.keptBytes = Math.max(before, call.costBytes - call.frameBytes)

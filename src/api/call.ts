@@ -1,19 +1,19 @@
-// One request under way on a connection, from its decoded form to its encoded answer.
+// One request in flight on a connection, from its decoded form to its encoded response.
 //
-// Owner: the shard of the connection. Answers leave in the order of requests: a call says that it is ready, and is asked
-// to encode when its turn comes. Hot calls are pooled and carry their own state; nothing here is a promise.
+// Owner: the connection's shard. Responses leave in request order: a call reports that it is ready, and encodes when
+// its turn comes. Produce and Fetch calls are pooled and carry their own state; nothing here is a promise.
 import type { Caller } from '../model/caller.ts'
 import type { Writer } from '../wire/writer.ts'
 
-/** Of `Call.shard`: no partition yet; and partitions of several. */
+/** Values of `Call.shard`: the call has no partition yet, or has partitions on several shards. */
 export const NO_SHARD = -1
 const SEVERAL_SHARDS = -2
 
-/** What a call knows of its connection. */
+/** The connection, as a call uses it. */
 export interface CallOwner {
-  /** Something is kept on this shard that its next requests will ask for: it must not move to another one. */
+  /** This shard holds state that the next requests need, so the connection must not move to another shard. */
   pin(): void
-  /** The call can be encoded now. Exactly once a call. */
+  /** The call can be encoded now. Called exactly once for each call. */
   onReady(call: Call): void
 }
 
@@ -21,7 +21,7 @@ export abstract class Call {
   apiKey = 0
   apiVersion = 0
   correlationId = 0
-  /** Readings of the shard's TickClock: its frame came, it was begun, it could be answered. */
+  /** Readings of the shard's TickClock: when the frame arrived, when the call began, and when it was ready. */
   arrivedAt = 0
   begunAt = 0
   readyAt = 0
@@ -29,43 +29,46 @@ export abstract class Call {
   /** Set from the start to the end of the request. */
   caller: Caller | null = null
   isReady = false
-  /** acks=0: nothing is answered. */
+  /** No response is sent (acks=0). */
   isSilent = false
-  /** Close the connection instead of answering. */
+  /** The connection is closed instead of getting a response. */
   mustClose = false
-  /** Where all partitions of a Produce or Fetch are: a shard's number, or below zero. */
+  /** The shard that owns all partitions of a Produce or Fetch; negative if there is no such shard. */
   shard = NO_SHARD
-  /** Memory that it takes while it is in flight: frame, decoded form, itself. */
+  /** The memory that the call takes while in flight: its frame, its decoded request and itself. */
   costBytes = 0
-  /** Of that, the frame's. */
+  /** The frame's share of `costBytes`. */
   frameBytes = 0
-  /** What it keeps of its requests until then: see call-pool.ts. */
+  /** The memory retained from earlier requests: see call-pool.ts. */
   keptBytes = 0
   /** The next call of the connection. */
   next: Call | null = null
-  /** Its answer may have records that lie in memory or files: they are held until they have left. */
+  /** The response may refer to records in memory or in files, which are held until they have been sent. */
   readonly lendsRecords: boolean = false
 
-  /** Writes the answer's body. */
+  /** Writes the response body. */
   abstract encode(writer: Writer): void
 
-  /** The answer is encoded, or never will be: whatever the call holds goes back, at once or when its bytes have left. */
+  /**
+   * The response has been encoded, or never will be. The call releases what it holds, at once or when its bytes have
+   * been sent.
+   */
   abstract finish(isSent: boolean): void
 
   /**
-   * The connection takes no more answers. True if the call is out of its line then: it only waited, and whatever comes of
-   * it later is its own affair.
+   * The connection takes no more responses. Returns true if the call may leave the connection's queue now: it was only
+   * waiting, and cleans up after itself.
    */
   cancel(): boolean {
     return false
   }
 
-  /** Memory is short, and others wait behind it: a call that waits for more to come does no longer. False: it goes on waiting. */
+  /** Memory is short and requests are queued behind this call, so it should stop waiting. Returns false if it cannot. */
   hurry(): boolean {
     return true
   }
 
-  /** One of its partitions is with that shard. */
+  /** Notes that `shard` owns one of the call's partitions. */
   protected visits(shard: number): void {
     if (this.shard === NO_SHARD) this.shard = shard
     else if (this.shard !== shard) this.shard = SEVERAL_SHARDS

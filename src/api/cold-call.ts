@@ -1,5 +1,5 @@
-// A request that is answered now and then, not all day: decoded to an object, handled by a promise, encoded from an
-// object. A refusal of the whole request is an answer like any other.
+// A request other than Produce and Fetch: it is decoded to an object, handled by a promise and encoded from an object.
+// An error for the whole request is a response like any other.
 import type { Writer } from '../wire/writer.ts'
 import { Call } from './call.ts'
 
@@ -7,14 +7,17 @@ export class ColdCall extends Call {
   #write: ((writer: Writer) => void) | null = null
   #isCancelled = false
   /**
-   * Set by a handler while it waits for what may take minutes: called when the connection is gone. What the handler comes
-   * to after that goes nowhere. Null: the call is waited for, since it ends soon.
+   * A handler sets this while it waits for something that may take minutes. It is called when the connection closes,
+   * and the handler's result is then dropped. While it is null, the connection waits for the call, which ends soon.
    */
   onGone: (() => void) | null = null
 
-  /** `answer` resolves to what writes the body. It may reject: then the connection is closed, and `onFailure` told why. */
-  start(answer: Promise<(writer: Writer) => void>, onFailure: (error: unknown) => void): void {
-    answer.then(
+  /**
+   * `response` resolves to a function that writes the body. If it rejects, `onFailure` gets the error and the
+   * connection is closed.
+   */
+  start(response: Promise<(writer: Writer) => void>, onFailure: (error: unknown) => void): void {
+    response.then(
       (write) => {
         this.#write = write
         this.#end()

@@ -1,5 +1,5 @@
-// Names the broker that clients are to send what is the controller's. In KRaft any broker passes it on: this one does, or another while
-// this one is fenced. Pure.
+// Chooses the controller id that clients are given. In KRaft any broker forwards to the controller, so it is this
+// broker, or another one while this one is fenced. Pure.
 import { NO_BROKER } from '../model/ids.ts'
 import type { ShardContext } from './define-api.ts'
 

@@ -1,5 +1,5 @@
-// Names the leader of a partition to a client whose request came to another broker (KIP-951). The client goes there at once, and need
-// not ask for metadata first. Pure.
+// Tells a client that sent its request to the wrong broker which one leads the partition (KIP-951). The client goes
+// there at once, without a Metadata request. Pure.
 import type { BrokersImage } from '../metadata/brokers.ts'
 import type { PartitionImage } from '../metadata/topics.ts'
 
@@ -15,23 +15,26 @@ interface NodeEndpoint {
   rack: string | null
 }
 
-/** What the answers to Produce and Fetch have in common. */
+/** The part that Produce and Fetch responses have in common. */
 interface NodeEndpoints {
   readonly count: number
   at(index: number): NodeEndpoint
   add(): NodeEndpoint
 }
 
-/** `listenerName`: of the client, which gets the leader's address on its own listener. A leader that it cannot reach has none. */
+/**
+ * The client gets the leader's endpoint on `listenerName`, its own listener. A leader that it cannot reach gets no
+ * endpoint.
+ */
 export function nameLeader(
-  answer: { readonly currentLeader: CurrentLeader },
+  partition: { readonly currentLeader: CurrentLeader },
   nodes: NodeEndpoints,
   { leader, leaderEpoch }: PartitionImage,
   brokers: BrokersImage,
   listenerName: string,
 ): void {
-  answer.currentLeader.leaderId = leader
-  answer.currentLeader.leaderEpoch = leaderEpoch
+  partition.currentLeader.leaderId = leader
+  partition.currentLeader.leaderEpoch = leaderEpoch
   const endPoint = brokers.isAlive(leader) ? brokers.endPoint(leader, listenerName) : undefined
   if (endPoint === undefined) return
   for (let i = 0; i < nodes.count; i++) if (nodes.at(i).nodeId === leader) return

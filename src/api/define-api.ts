@@ -1,8 +1,9 @@
-// How an API off the hot path is described: its codec, the versions served, the thread it runs on, and its handler. The
-// table (table.ts) maps keys to these; the connection decodes with `readRequest`, calls `handle`, encodes with `writeResponse`.
+// How an API other than Produce and Fetch is defined: its codec, the thread that it runs on, its handler, and the
+// cluster operation that it requires. table.ts lists these by key. A request is decoded by `readRequest`, passes
+// gate.ts to `handle`, and its response is encoded by `writeResponse`.
 //
-// A handler answers for each item of a request on its own: a refusal is part of the answer. It throws only when the
-// process can't go on. After an await it looks into the image anew.
+// A handler treats each item of a request on its own, and an item's error is part of the response. It throws only when
+// the process cannot continue. After an await it must read the image again.
 
 import type { ApiError, CommandOf, CommandType, ResultOf } from '../controller/commands.ts'
 import type { SupportedFeature } from '../controller/features.ts'
@@ -23,19 +24,19 @@ import type { BrokerConfig } from './broker-config.ts'
 import type { CoordinatorCalls } from './coordinator-calls.ts'
 import type { BareRequest } from './envelope.ts'
 
-/** A row of ApiVersions' answer. */
+/** An entry of the ApiVersions response. */
 export interface AdvertisedApi {
   readonly key: number
   readonly minVersion: number
   readonly maxVersion: number
 }
 
-/** What a handler knows of the request it answers, whichever thread it runs on. */
+/** The context of a handler on any thread. */
 export interface RequestContext {
   readonly apiVersion: number
   readonly caller: Caller
   readonly authorizer: Authorizer
-  /** This thread's. */
+  /** This thread's metadata image. */
   readonly image: MetadataImage
   readonly nodeId: number
 }
@@ -43,40 +44,40 @@ export interface RequestContext {
 export interface ShardContext extends RequestContext {
   readonly routes: Routes
   readonly queries: PartitionQueries
-  /** Whether clients are told of the broker. */
+  /** Whether Metadata responses list the broker. */
   isShown(brokerId: number): boolean
-  /** Resolves when metadata has come of which `isKnown` is true, or after a moment. The image may be another then. */
+  /** Resolves when new metadata makes `isKnown` true, or after a short timeout. The image may have changed by then. */
   awaitMetadata(isKnown: () => boolean): Promise<void>
   /**
-   * Has the shard that owns the partition delete what is before `offset` (-1: the high watermark), and waits `timeoutMs` at most for
-   * other replicas to do so. Never rejects.
+   * Deletes the records before `offset` (-1: the high watermark) on the shard that owns the partition, and waits up to
+   * `timeoutMs` for the other replicas to do the same. Never rejects.
    */
   deleteRecords(route: PartitionRoute, offset: number, timeoutMs: number): Promise<DeletionAnswer>
-  /** Has the shard that owns the partition end a transaction there. Never rejects. */
+  /** Writes a transaction marker on the shard that owns the partition. Never rejects. */
   writeMarker(route: PartitionRoute, marker: MarkerRequest): Promise<ErrorCode>
-  /** This node is a cluster of its own, so its metadata is never behind another node's. */
+  /** This is a single node, so its metadata is never behind another node's. */
   readonly isAlone: boolean
   readonly clusterId: string
   readonly advertisedApis: readonly AdvertisedApi[]
   readonly supportedFeatures: readonly SupportedFeature[]
   /**
-   * Creates topics that clients asked for, with the server's defaults. Resolves, never rejects, when those that could be
-   * created are in this thread's image; names the others with the error. Null: auto.create.topics.enable is off.
+   * Creates topics with the broker's defaults. Resolves, with the errors of the others, when those that could be
+   * created are in this thread's image. Never rejects. Null if auto.create.topics.enable is off.
    */
   readonly createTopics: ((names: readonly string[]) => Promise<ReadonlyMap<string, ErrorCode>>) | null
-  /** Creates a topic of the cluster's own, whatever auto.create.topics.enable says. Resolves as `createTopics`. */
+  /** Creates an internal topic, regardless of auto.create.topics.enable. Resolves like `createTopics`. */
   createInternalTopic(name: string): Promise<void>
   readonly groups: CoordinatorCalls
   readonly transactions: CoordinatorCalls
-  /** A producer id that nobody has. Resolves to -1 if there is none now. Never rejects. */
+  /** Resolves to an unused producer id, or to -1 if none is available now. Never rejects. */
   takeProducerId(): Promise<number>
 }
 
-/** Questions to the shard that owns a partition. Never reject: a failure is an answer with an error. */
+/** Queries to the shard that owns a partition. They never reject: a failure is a result with an error. */
 export interface PartitionQueries {
   /**
-   * `timestamp`: or one of Kafka's marks below zero (-1 latest, -2 earliest, -3 largest timestamp …). Where a partition ends depends
-   * on the kind of reader; not given: at the high watermark.
+   * `timestamp` may be one of Kafka's special values (-1 latest, -2 earliest, -3 max timestamp …). The isolation
+   * decides where the partition ends; the default is the high watermark.
    */
   offsetFor(
     route: PartitionRoute,
@@ -89,31 +90,31 @@ export interface PartitionQueries {
 
 export interface OffsetAnswer {
   readonly error: ErrorCode
-  /** -1: none. */
+  /** -1 if there is none. */
   readonly offset: number
   readonly timestamp: number
   readonly leaderEpoch: number
 }
 
-/** The end of a transaction in one partition. */
+/** The commit or abort marker for one partition. */
 export interface MarkerRequest {
   readonly producerId: number
   readonly producerEpoch: number
   readonly isCommit: boolean
   readonly coordinatorEpoch: number
-  /** From 2 on each transaction has an epoch of its own. */
+  /** From transaction version 2 on, each transaction has its own producer epoch (KIP-890). */
   readonly transactionVersion: number
 }
 
 export interface DeletionAnswer {
   readonly error: ErrorCode
-  /** -1: none. */
+  /** -1 if there is none. */
   readonly logStartOffset: number
 }
 
 export interface EpochEndAnswer {
   readonly error: ErrorCode
-  /** -1: unknown. */
+  /** -1 if unknown. */
   readonly leaderEpoch: number
   readonly endOffset: number
 }
@@ -124,19 +125,22 @@ export interface ControlContext extends RequestContext {
   newUuid(): Uuid
   readonly producerIds: ProducerIdPool
   readonly brokerConfigs: readonly BrokerConfig[]
-  /** How topics of the cluster's own are made, by name; a client's request for one that is missing makes it the same. */
+  /** The configs of the internal topics, by name. They also apply when a client's request creates one. */
   readonly internalTopics: InternalTopics
-  /** The metadata log's, of this moment. */
+  /** The current state of the metadata quorum. */
   quorum(): QuorumDescription
-  /** Names the quorum: requests that change its voters must be meant for it. */
+  /** Identifies the quorum. A request to change its voters must match. */
   readonly quorumName: Cluster
   changeVoters(request: ChangeVotersRequest): Promise<ApiError | null>
-  /** Has the metadata log name its voters, which is kraft.version 1. `isTrial`: only says whether it could. */
+  /** Upgrades to kraft.version 1, in which the metadata log lists its voters. With `isTrial` it only validates. */
   nameVoters(isTrial: boolean): Promise<ApiError | null>
-  /** The producers of each partition, in order; none for a partition that this node does not have. */
+  /** Resolves to the producers of each partition, in order. A partition that this node does not host has none. */
   activeProducers(partitions: readonly PartitionName[]): Promise<readonly (readonly ActiveProducer[])[]>
   describeLogDirs(): Promise<readonly LogDirDescription[]>
-  /** Answers a client's request that another broker has handed on. Resolves to the answer's body, or to why there is none. */
+  /**
+   * Serves a client's request that another broker has forwarded. Resolves to the response body, or to the error of the
+   * envelope.
+   */
   answerForwarded(request: BareRequest): Promise<Uint8Array | ErrorCode>
 }
 
@@ -147,23 +151,23 @@ export interface PartitionName {
   readonly partition: number
 }
 
-/** An idempotent producer as a partition remembers it. */
+/** One entry of a partition's producer state. */
 export interface ActiveProducer {
   readonly producerId: number
   readonly producerEpoch: number
   readonly lastSequence: number
   readonly lastTimestamp: number
-  /** From the last marker; -1 before the first. */
+  /** The coordinator epoch of the last marker; -1 before the first. */
   readonly coordinatorEpoch: number
-  /** Where its open transaction begins; -1 if none is open. */
+  /** The first offset of the open transaction; -1 if none is open. */
   readonly currentTxnStartOffset: number
 }
 
 export interface LogDirDescription {
   readonly path: string
-  /** Then nothing else is known. */
+  /** If the directory has failed, nothing else is known about it. */
   readonly hasFailed: boolean
-  /** Of its disk; -1: unknown. */
+  /** The size of the file system; -1 if unknown. */
   readonly totalBytes: number
   readonly usableBytes: number
   readonly logs: readonly LogSize[]

@@ -1,5 +1,5 @@
-// How a client's request travels from the broker that it came to, to the active controller: whole, header and body, and with it
-// who sent it. Pure.
+// How a broker forwards a client's request to the active controller (KIP-590): whole, with header and body, and with
+// the client's principal and address. Pure.
 import { addressFromBytes, addressToBytes } from '../lib/ip-address.ts'
 import type { Caller } from '../model/caller.ts'
 import type { EnvelopeRequest } from '../wire/generated/58-envelope.ts'
@@ -16,7 +16,7 @@ import {
 import { Writer } from '../wire/writer.ts'
 
 /**
- * The requests that any broker takes and only the active controller answers: CreateTopics, DeleteTopics, CreateAcls, DeleteAcls,
+ * The requests that any broker accepts and only the active controller serves: CreateTopics, DeleteTopics, CreateAcls, DeleteAcls,
  * AlterConfigs, CreatePartitions, ElectLeaders, IncrementalAlterConfigs, Alter- and ListPartitionReassignments,
  * AlterClientQuotas, AlterUserScramCredentials, DescribeQuorum, UpdateFeatures, UnregisterBroker, AddRaftVoter, RemoveRaftVoter.
  */
@@ -42,7 +42,7 @@ export interface BareResponse {
   readonly decodeError: string | null
 }
 
-/** Correlation ids tell the answers of a connection apart. In an envelope there is one. */
+/** An envelope holds one request, so any correlation id will do. */
 const CORRELATION_ID = 0
 
 export function wrapRequest({ apiKey, apiVersion, caller, body }: BareRequest): EnvelopeRequest {
@@ -61,19 +61,19 @@ export function wrapRequest({ apiKey, apiVersion, caller, body }: BareRequest): 
   }
 }
 
-/** The answer's body. Throws a DecodeError. */
-export function unwrapAnswer(answer: Uint8Array, apiKey: number, apiVersion: number): Uint8Array {
-  const reader = readerOf(answer)
+/** Returns the response body. Throws a DecodeError. */
+export function unwrapAnswer(response: Uint8Array, apiKey: number, apiVersion: number): Uint8Array {
+  const reader = readerOf(response)
   readResponseHeader(reader, responseHeaderVersion(apiKey, apiVersion), new ResponseHeader())
   return reader.bytes.subarray(reader.position, reader.end)
 }
 
-/** The request in an envelope, and what its answer must be headed with. */
+/** The request in an envelope, with the correlation id for its response header. */
 export interface WrappedRequest extends BareRequest {
   readonly correlationId: number
 }
 
-/** Null: the header is of no request that we know. Throws a DecodeError. */
+/** Returns null for an unknown API key. Throws a DecodeError. */
 export function unwrapRequest(requestData: Uint8Array, caller: Omit<Caller, 'clientId'>): WrappedRequest | null {
   const reader = readerOf(requestData)
   const header = new RequestHeader()
@@ -93,7 +93,7 @@ export function wrapAnswer({ apiKey, apiVersion, correlationId }: WrappedRequest
   return writer.written()
 }
 
-/** The host as a caller has it. Null if these bytes are no address. */
+/** Returns the host in the form of `Caller.clientHost`, or null if the bytes are not an IP address. */
 export function readClientHost(bytes: Uint8Array): string | null {
   const address = addressFromBytes(bytes)
   return address === null ? null : `/${address}`
@@ -114,7 +114,7 @@ function writePrincipal(principal: string): Uint8Array {
   return writer.written()
 }
 
-/** Throws a DecodeError. Null for another version. */
+/** Returns null for an unknown version. Throws a DecodeError. */
 export function readPrincipal(bytes: Uint8Array): string | null {
   const reader = readerOf(bytes)
   if (reader.readInt16() !== PRINCIPAL_VERSION) return null

@@ -1,31 +1,45 @@
-// One partition of a fetch under way: what is asked of it, what came of it, and the hold on the bytes. Pooled with its
-// call; on the owning shard it also is what waits for the partition to grow, if no session has it.
+// One partition of a fetch in flight: its request, its result, and the hold on its bytes. It is pooled with its call.
+// Outside a session it is also the watcher that waits for the partition to grow.
 
+import type { FetchIsolation } from '../log/read/commit-limit.ts'
+import type { FetchRequest } from '../wire/generated/01-fetch.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { RecordsSource } from '../wire/writer.ts'
-import type { FetchCall } from './01-fetch.ts'
-import type { SessionPartition } from './fetch-session.ts'
+import type { Call } from './call.ts'
+import type { SessionPartition, SessionUser } from './fetch-session.ts'
 import { PartitionWatcher } from './partition-watcher.ts'
 import { LEADER } from './replica-selector.ts'
 
+/** The fetch call (01-fetch.ts), as its parts use it. */
+export interface PartOwner extends SessionUser, Pick<Call, 'apiVersion' | 'caller' | 'owner'> {
+  readonly request: FetchRequest
+  readonly replicaId: number
+  readonly readerKind: FetchIsolation
+  readonly mustLead: boolean
+  readonly takesZstd: boolean
+  readonly usesTopicIds: boolean
+  readonly isWaiting: boolean
+  onRead(part: FetchPart): void
+}
+
 export class FetchPart extends PartitionWatcher implements RecordsSource {
-  readonly call: FetchCall
+  readonly call: PartOwner
   topic = ''
   topicId = ''
   partition = 0
-  /** The name of its topic, once that was found: see `SessionPartition`. */
+  /** The topic's name, once it has been resolved: see `SessionPartition`. */
   foundName = ''
   bytesMax = 0
   currentLeaderEpoch = -1
   lastFetchedEpoch = -1
-  /** The log start of the replica that asks; -1 for a consumer. */
+  /** The follower's log start offset; -1 for a consumer. */
   replicaLogStartOffset = -1
-  /** Its line in the session; null outside of one. */
+  /** The partition's entry in the fetch session; null without a session. */
   member: SessionPartition | null = null
-  /** Its partition was not read for this request yet. */
+  /** The partition has not been read for this request yet. */
   isFirstRead = true
 
-  /** The replica that the client is to read from, if this node can serve it at all. */
+  /** The replica that the consumer should read from, if this broker can serve the partition at all. */
   nearestReplica = LEADER
 
   error = 0
@@ -37,19 +51,19 @@ export class FetchPart extends PartitionWatcher implements RecordsSource {
   tableArena = 0
   tableOffset = 0
   rows = 0
-  /** Behind the rows there are aborted transactions. */
+  /** A list of aborted transactions follows the rows. */
   hasAborted = false
   byteLength = 0
-  /** There is more to be read behind these bytes. */
+  /** More records follow these bytes. */
   hasMore = false
-  /** At or behind its offset there is what is not committed yet. */
+  /** There are uncommitted records at or after the fetch offset. */
   hasUncommitted = false
-  /** The reader has all that there is, so a session need not look again until the log wakes it. */
+  /** The reader has caught up, so a session need not read again until the log wakes it. */
   mayRest = false
-  /** There is more for this follower, which it does not get now. */
+  /** The follower has more to fetch, but is throttled. */
   isHeldBack = false
 
-  constructor(call: FetchCall) {
+  constructor(call: PartOwner) {
     super()
     this.call = call
   }
@@ -66,7 +80,10 @@ export class FetchPart extends PartitionWatcher implements RecordsSource {
     return this.call.request.replicaState.replicaEpoch
   }
 
-  /** What the client is told of it. Where no committed record can be, the leader says what is wrong. */
+  /**
+   * The preferred_read_replica of the response. If the fetch offset is outside the committed range, the leader responds
+   * itself.
+   */
   get preferredReplica(): number {
     const isWithin = this.fetchOffset >= this.logStartOffset && this.fetchOffset <= this.highWatermark
     return isWithin && this.error === ErrorCode.None && this.divergingEpoch < 0 ? this.nearestReplica : LEADER
@@ -99,7 +116,7 @@ export class FetchPart extends PartitionWatcher implements RecordsSource {
     this.isHeldBack = false
   }
 
-  /** Within a session that goes on the client hears only what is new. */
+  /** An incremental response includes only partitions with changes. */
   get isWorthSending(): boolean {
     const { member } = this
     return (

@@ -1,27 +1,38 @@
-// The partitions that a fetch looks at: those that its request names or, in a session that goes on, those that have news.
+// The partitions that a fetch reads: those that its request names or, in an incremental fetch, those with changes.
 //
-// Owner: its call. What it has made is used again by the next request.
+// Owner: its call. The parts are reused by the next request.
 import { type FetchIsolation, LOG_END, LOG_END_PROMPT } from '../log/read/commit-limit.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { FetchPartition } from '../wire/generated/01-fetch.ts'
 import { ROWS_KEPT_MAX } from '../wire/rows.ts'
-import type { FetchCall, FetchContext } from './01-fetch.ts'
-import { FetchPart } from './fetch-part.ts'
+import type { PartitionWatcher } from './partition-watcher.ts'
+import { FetchPart, type PartOwner } from './fetch-part.ts'
 import type { FetchSession, SessionPartition } from './fetch-session.ts'
-import { FINAL_EPOCH, INITIAL_EPOCH, NO_SESSION } from './fetch-sessions.ts'
+import { type FetchSessions, FINAL_EPOCH, INITIAL_EPOCH, NO_SESSION } from './fetch-sessions.ts'
 import { LEADER } from './replica-selector.ts'
 
-/** A follower's high watermark, if it does not say: the default of the field. */
-const NOT_TOLD = 2 ** 63
+/** The default of a follower's high_watermark field, which means that it sent none. */
+const NO_HIGH_WATERMARK = 2 ** 63
+
+export interface PartsContext {
+  readonly sessions: FetchSessions
+  readonly nowMs: number
+  /** Calls `watcher.onGrown()` when its partition has more than it has seen, until `watcher.unwatch()`. */
+  watch(watcher: PartitionWatcher): void
+  /** How many batches all shards have appended. */
+  appendedBatches(): number
+  /** Whether the partition may have records that are uncommitted only until an fsync completes. */
+  mayAwaitSync(watcher: PartitionWatcher): boolean
+}
 
 export class FetchParts {
-  readonly #call: FetchCall
+  readonly #call: PartOwner
   readonly #parts: FetchPart[] = []
   #count = 0
-  /** Null outside of one. */
+  /** Null without a session. */
   session: FetchSession | null = null
 
-  constructor(call: FetchCall) {
+  constructor(call: PartOwner) {
     this.#call = call
   }
 
@@ -33,13 +44,13 @@ export class FetchParts {
     return this.#parts[i]!
   }
 
-  /** The client has been told of every partition of the session before. */
+  /** The client has had a full response for the session before. */
   get isIncremental(): boolean {
     return this.session !== null && this.#call.request.sessionEpoch > INITIAL_EPOCH
   }
 
-  /** Finds the partitions that the call asks for. Returns the error that answers the whole request, or ErrorCode.None. */
-  begin({ sessions, nowMs }: FetchContext): ErrorCode {
+  /** Finds the partitions of the request. Returns the error for the whole request, or ErrorCode.None. */
+  begin({ sessions, nowMs }: PartsContext): ErrorCode {
     const { request, usesTopicIds: byId, replicaId } = this.#call
     this.#count = 0
     this.session = null
@@ -50,11 +61,11 @@ export class FetchParts {
         this.#addRequested()
         return ErrorCode.None
       }
-      this.#nameIn(session)
+      this.#addToSession(session)
       this.session = session
       this.takeAwake(true)
       sessions.measure(session)
-      // With too many partitions it is not kept.
+      // A session with too many partitions is not cached.
       if (session.isClosed) this.#leaveSession()
       else this.#use(session)
       return ErrorCode.None
@@ -77,7 +88,7 @@ export class FetchParts {
     return ErrorCode.None
   }
 
-  /** A follower that consumers read from could be told of a new high watermark. */
+  /** Whether there is a new high watermark for a follower that serves consumers. */
   get hasCommitNews(): boolean {
     if (!this.isIncremental) return false
     for (let i = 0; i < this.#count; i++) {
@@ -87,7 +98,7 @@ export class FetchParts {
     return false
   }
 
-  /** Adds the partitions of the session that have news. `isFirstRead`: the request has not waited. */
+  /** Adds the session partitions that have changes. `isFirstRead` is true before the request has waited. */
   takeAwake(isFirstRead = false): void {
     if (this.session === null) return
     const { awake } = this.session
@@ -96,10 +107,10 @@ export class FetchParts {
   }
 
   /**
-   * Wakes partitions that may have records which are not committed because they wait for a sync. Returns whether there are such, for
-   * `takeAwake`.
+   * Wakes the partitions that may have records which are uncommitted only until an fsync completes. Returns whether
+   * `takeAwake` has any to add.
    */
-  wakeUnsynced(context: FetchContext): boolean {
+  wakeUnsynced(context: PartsContext): boolean {
     const { session } = this
     if (session === null || session.isFollower || !this.isIncremental) return false
     const appended = context.appendedBatches()
@@ -111,8 +122,8 @@ export class FetchParts {
     return session.awake.count > 0
   }
 
-  /** Has the call told when a partition grows. In a session that goes on, those of which nothing is new leave the call. */
-  watch(context: FetchContext): void {
+  /** Makes the call wake when a partition grows. In an incremental fetch, unchanged partitions leave the call. */
+  watch(context: PartsContext): void {
     const { isIncremental } = this
     let kept = 0
     for (let i = 0; i < this.#count; i++) {
@@ -123,7 +134,7 @@ export class FetchParts {
         this.#parts[i] = this.#parts[kept]!
         this.#parts[kept++] = part
       }
-      // It would be told at once. It is looked at again when the call ends its wait.
+      // A watch would fire at once. The partition is read again when the wait ends.
       if (part.isHeldBack) continue
       if (member !== null) watchFor(member, part, context)
       else if (this.#call.isWaiting) context.watch(part)
@@ -133,20 +144,23 @@ export class FetchParts {
     if (isIncremental && this.session!.awake.count > 0) this.#call.onGrown()
   }
 
-  /** The call does not wait any more. Partitions of a session go on watching. */
+  /** The call has stopped waiting. Session partitions keep watching. */
   unwatch(): void {
     for (let i = 0; i < this.#count; i++) if (this.#parts[i]!.member === null) this.#parts[i]!.unwatch()
   }
 
-  /** The answer is put together. Partitions of which nothing is new rest. The next answer has those last that this one has records of. */
-  settle(context: FetchContext): void {
+  /**
+   * The response is complete, and unchanged partitions become idle. For fairness, those with records go last in the
+   * next response.
+   */
+  settle(context: PartsContext): void {
     if (this.session === null) return
     this.#giveBack(false, context)
     this.#giveBack(true, context)
     this.session.user = null
   }
 
-  /** Lets go of routes and members, and of the session if there was no answer. The bytes were released before. */
+  /** Drops routes and session entries, and frees the session if there was no response. The bytes have been released already. */
   clear(): void {
     if (this.session !== null && this.session.user === this.#call) {
       this.#giveBack(false, null)
@@ -171,7 +185,7 @@ export class FetchParts {
     for (let i = 0; i < this.#count; i++) this.#parts[i]!.member = null
   }
 
-  #giveBack(hasRecords: boolean, context: FetchContext | null): void {
+  #giveBack(hasRecords: boolean, context: PartsContext | null): void {
     const session = this.session!
     for (let i = 0; i < this.#count; i++) {
       const part = this.#parts[i]!
@@ -184,24 +198,24 @@ export class FetchParts {
     }
   }
 
-  /** The session gets the partitions that the request names. The last mention of a partition counts. */
-  #nameIn(session: FetchSession): void {
+  /** Adds the partitions of the request to the session. If a partition is named twice, the last entry counts. */
+  #addToSession(session: FetchSession): void {
     const { topics } = this.#call.request
     for (let i = 0; i < topics.count; i++) {
       const { topic, topicId, partitions } = topics.at(i)
       for (let j = 0; j < partitions.count; j++) {
-        const asked = partitions.at(j)
-        const member = session.find(topic, topicId, asked.partition) ?? session.add(topic, topicId, asked.partition)
-        this.#remember(member, asked)
+        const requested = partitions.at(j)
+        const member = session.find(topic, topicId, requested.partition) ?? session.add(topic, topicId, requested.partition)
+        this.#remember(member, requested)
         session.wake(member)
       }
     }
   }
 
   #updateSession(session: FetchSession): void {
-    this.#nameIn(session)
+    this.#addToSession(session)
     const { forgottenTopicsData } = this.#call.request
-    // Last: what is named in both goes.
+    // Forgotten partitions come last, so a partition in both lists is removed.
     for (let i = 0; i < forgottenTopicsData.count; i++) {
       const { topic, topicId, partitions } = forgottenTopicsData.at(i)
       for (const partition of partitions) session.remove(topic, topicId, partition)
@@ -210,20 +224,20 @@ export class FetchParts {
 
   // --- parts --------------------------------------------------------------------------------------------------------
 
-  /** Outside of a session: what the request names, in its order. */
+  /** Without a session, the parts are the partitions of the request, in its order. */
   #addRequested(): void {
     const { topics } = this.#call.request
     for (let i = 0; i < topics.count; i++) {
       const { topic, topicId, partitions } = topics.at(i)
       for (let j = 0; j < partitions.count; j++) {
-        const asked = partitions.at(j)
-        const part = this.#addPart(topic, topicId, asked.partition, true)
-        part.fetchOffset = asked.fetchOffset
-        part.bytesMax = asked.partitionMaxBytes
-        part.currentLeaderEpoch = asked.currentLeaderEpoch
-        part.lastFetchedEpoch = asked.lastFetchedEpoch
-        part.replicaLogStartOffset = asked.logStartOffset
-        part.readerKind = this.#readerKindOf(asked)
+        const requested = partitions.at(j)
+        const part = this.#addPart(topic, topicId, requested.partition, true)
+        part.fetchOffset = requested.fetchOffset
+        part.bytesMax = requested.partitionMaxBytes
+        part.currentLeaderEpoch = requested.currentLeaderEpoch
+        part.lastFetchedEpoch = requested.lastFetchedEpoch
+        part.replicaLogStartOffset = requested.logStartOffset
+        part.readerKind = this.#readerKindOf(requested)
       }
     }
   }
@@ -240,25 +254,25 @@ export class FetchParts {
     if (this.session!.isFollower) part.readerKind = member.readerKind
   }
 
-  #remember(member: SessionPartition, asked: FetchPartition): void {
-    member.fetchOffset = asked.fetchOffset
-    member.bytesMax = asked.partitionMaxBytes
-    // A follower takes no answer to what it asked in another epoch: it is told again how far the partition is committed.
-    if (asked.currentLeaderEpoch !== member.currentLeaderEpoch) member.mustSend = true
-    member.currentLeaderEpoch = asked.currentLeaderEpoch
-    member.lastFetchedEpoch = asked.lastFetchedEpoch
-    member.replicaLogStartOffset = asked.logStartOffset
-    const readerKind = this.#readerKindOf(asked)
+  #remember(member: SessionPartition, requested: FetchPartition): void {
+    member.fetchOffset = requested.fetchOffset
+    member.bytesMax = requested.partitionMaxBytes
+    // A follower ignores the response to a request from another epoch, so it needs the high watermark again.
+    if (requested.currentLeaderEpoch !== member.currentLeaderEpoch) member.mustSend = true
+    member.currentLeaderEpoch = requested.currentLeaderEpoch
+    member.lastFetchedEpoch = requested.lastFetchedEpoch
+    member.replicaLogStartOffset = requested.logStartOffset
+    const readerKind = this.#readerKindOf(requested)
     if (member.readerKind === readerKind) return
-    // Another event wakes it.
+    // The new isolation waits for a different event.
     member.unwatch()
     member.readerKind = readerKind
   }
 
-  /** A follower that consumers read from says which high watermark it knows. */
+  /** A follower that serves consumers sends the high watermark that it knows. */
   #readerKindOf({ highWatermark }: FetchPartition): FetchIsolation {
     const { readerKind } = this.#call
-    return readerKind === LOG_END && highWatermark < NOT_TOLD ? LOG_END_PROMPT : readerKind
+    return readerKind === LOG_END && highWatermark < NO_HIGH_WATERMARK ? LOG_END_PROMPT : readerKind
   }
 
   #addPart(topic: string, topicId: string, partition: number, isFirstRead: boolean): FetchPart {
@@ -283,8 +297,8 @@ function release(part: FetchPart): void {
   part.member = null
 }
 
-/** A watch of before is as good: nothing has happened since. */
-function watchFor(member: SessionPartition, part: FetchPart, context: FetchContext): void {
+/** An existing watch is still valid, because it has not fired. */
+function watchFor(member: SessionPartition, part: FetchPart, context: PartsContext): void {
   if (member.isWatching) return
   member.route = part.route
   member.readerKind = part.readerKind

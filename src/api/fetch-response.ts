@@ -1,15 +1,23 @@
-// Puts together what a fetch is answered: the partitions that were read or, in a session that goes on, those of which there is news.
+// Builds a Fetch response from the partitions that were read. An incremental response has only those with changes.
 import { TXN_COMMITTED } from '../log/read/commit-limit.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { FetchableTopicResponse, FetchResponse } from '../wire/generated/01-fetch.ts'
-import type { FetchContext } from './01-fetch.ts'
+import type { BrokersImage } from '../metadata/brokers.ts'
+import type { Routes } from '../storage/routes.ts'
 import { nameLeader } from './current-leader.ts'
 import type { FetchPart } from './fetch-part.ts'
 import type { FetchParts } from './fetch-parts.ts'
 
 const CURRENT_LEADER_FROM = 16
 
-export function fillResponse(response: FetchResponse, parts: FetchParts, context: FetchContext): void {
+export interface ResponseContext {
+  readonly routes: Routes
+  readonly brokers: BrokersImage
+  /** Calls `onAborted` for each aborted transaction that the part's records may belong to, in the order of their markers. */
+  forEachAborted(part: FetchPart, onAborted: (producerId: number, firstOffset: number) => void): void
+}
+
+export function fillResponse(response: FetchResponse, parts: FetchParts, context: ResponseContext): void {
   const { session, isIncremental } = parts
   let topic: FetchableTopicResponse | null = null
   for (let i = 0; i < parts.count; i++) {
@@ -21,25 +29,25 @@ export function fillResponse(response: FetchResponse, parts: FetchParts, context
       topic.topicId = part.topicId
     }
     addPartition(topic, part, context)
-    if (isOfLeader(part)) nameLeaderOf(part, topic, response, context)
+    if (hasStaleLeader(part)) addCurrentLeader(part, topic, response, context)
   }
   if (session === null) return
   response.sessionId = session.id
   if (isIncremental) session.advance()
 }
 
-function addPartition(topic: FetchableTopicResponse, part: FetchPart, context: FetchContext): void {
-  const answer = topic.partitions.add()
-  answer.partitionIndex = part.partition
-  answer.errorCode = part.error
-  answer.highWatermark = part.highWatermark
-  answer.lastStableOffset = part.lastStableOffset
-  answer.logStartOffset = part.logStartOffset
-  answer.divergingEpoch.epoch = part.divergingEpoch
-  answer.divergingEpoch.endOffset = part.divergingEndOffset
-  answer.preferredReadReplica = part.preferredReplica
-  answer.records = part
-  const { abortedTransactions } = answer
+function addPartition(topic: FetchableTopicResponse, part: FetchPart, context: ResponseContext): void {
+  const row = topic.partitions.add()
+  row.partitionIndex = part.partition
+  row.errorCode = part.error
+  row.highWatermark = part.highWatermark
+  row.lastStableOffset = part.lastStableOffset
+  row.logStartOffset = part.logStartOffset
+  row.divergingEpoch.epoch = part.divergingEpoch
+  row.divergingEpoch.endOffset = part.divergingEndOffset
+  row.preferredReadReplica = part.preferredReplica
+  row.records = part
+  const { abortedTransactions } = row
   if (part.readerKind !== TXN_COMMITTED) abortedTransactions.setNull()
   else if (part.hasAborted) {
     context.forEachAborted(part, (producerId, firstOffset) => {
@@ -51,24 +59,24 @@ function addPartition(topic: FetchableTopicResponse, part: FetchPart, context: F
   if (part.member === null) return
   part.member.sentHighWatermark = part.highWatermark
   part.member.sentLogStartOffset = part.logStartOffset
-  // An error is told until it is gone; and that it is gone is told too.
-  // A follower that cuts its log takes nothing else of the answer: it has to hear again how far the partition is committed.
+  // An error is repeated until it clears, and its clearing is sent too. A follower that truncates its log ignores the
+  // rest of the response, so it needs the high watermark again.
   part.member.mustSend = part.error !== ErrorCode.None || part.divergingEpoch >= 0
 }
 
-/** The client knows another leader than this node does, or than there is now. */
-function isOfLeader({ call, error }: FetchPart): boolean {
+/** Whether the error means that the client's idea of the leader is stale. */
+function hasStaleLeader({ call, error }: FetchPart): boolean {
   if (call.apiVersion < CURRENT_LEADER_FROM) return false
   return error === ErrorCode.NotLeaderOrFollower || error === ErrorCode.FencedLeaderEpoch
 }
 
-function nameLeaderOf(
+function addCurrentLeader(
   { call, topicId, partition }: FetchPart,
   { partitions }: FetchableTopicResponse,
   { nodeEndpoints }: FetchResponse,
-  { routes, brokers }: FetchContext,
+  { routes, brokers }: ResponseContext,
 ): void {
   const image = routes.topicById(topicId)?.image.partitions[partition]
-  const answer = partitions.at(partitions.count - 1)
-  if (image !== undefined) nameLeader(answer, nodeEndpoints, image, brokers, call.caller!.listenerName)
+  const row = partitions.at(partitions.count - 1)
+  if (image !== undefined) nameLeader(row, nodeEndpoints, image, brokers, call.caller!.listenerName)
 }

@@ -1,22 +1,23 @@
-// An incremental fetch session (KIP-227): what a client fetches is remembered, so that it says only what changed, and is told only what
-// changed.
+// An incremental fetch session (KIP-227). The broker remembers what a client fetches, so requests and responses carry
+// only changes.
 //
-// A partition of which nothing is new rests: it watches its log, and no fetch looks at it until the log has news. So a fetch costs what
-// the busy partitions cost, however many the session has.
+// An unchanged partition is idle: it watches its log, and no fetch reads it until the log changes. So the cost of a
+// fetch depends on the busy partitions, however many the session has.
 //
-// Owner: the shard of the connection that made the session. One call uses it at a time.
-// Invariant: a partition that is awake is in the list of the session, or with the call that uses it. All others watch.
+// Owner: the shard of the connection that created the session. One call uses it at a time.
+// Invariant: an awake partition is in the session's `awake` list, or with the call that uses the session. All others
+// watch.
 import { List } from '../lib/list.ts'
 import { PartitionWatcher } from './partition-watcher.ts'
 
-/** What a partition takes beside its topic's name, with its watch on another shard. */
+/** The memory of one partition, including its watch on another shard but not its topic's name. */
 const PARTITION_BYTES = 640
 
 /** The call that uses a session. */
 export interface SessionUser {
-  /** A partition has news. */
+  /** A partition has changed. */
   onGrown(): void
-  /** The session has ended: nobody is told of news any more. */
+  /** The session has closed, so no change will wake the call. */
   hurry(): void
 }
 
@@ -25,19 +26,19 @@ export class SessionPartition extends PartitionWatcher {
   readonly topic: string
   readonly topicId: string
   readonly partition: number
-  /** The name of its topic as it was found last, empty before that: a topic that is made anew has another id. */
+  /** The topic's name when it was last resolved, and empty before that. It detects a recreated topic, which has another id. */
   foundName = ''
   bytesMax = 0
   currentLeaderEpoch = -1
   lastFetchedEpoch = -1
   replicaLogStartOffset = -1
-  /** What the client was told last; -1 before the first time. */
+  /** The values in the last response; -1 before the first. */
   sentHighWatermark = -1
   sentLogStartOffset = -1
-  /** It must be named in the next answer whatever comes. */
+  /** The next response must include the partition, changed or not. */
   mustSend = true
   isAwake = false
-  /** The client has forgotten it. */
+  /** The client has removed the partition from the session. */
   isGone = false
 
   constructor(session: FetchSession, topic: string, topicId: string, partition: number) {
@@ -56,22 +57,22 @@ export class SessionPartition extends PartitionWatcher {
 
 export class FetchSession {
   readonly id: number
-  /** Whether topics go by id (v13+) or by name. */
+  /** Whether topics are identified by id (v13+) rather than by name. */
   readonly byId: boolean
-  /** A broker follows partitions with it: no consumer's session takes its place while it is used. */
+  /** The session is a follower's. A consumer's session never evicts it while it is in use. */
   readonly isFollower: boolean
   /** The epoch that the next request must carry. */
   epoch = 1
   count = 0
   readonly #byTopic = new Map<string, Map<number, SessionPartition>>()
-  /** The partitions that the next read looks at, in this order. */
+  /** The partitions of the next read, in order. */
   readonly awake = new List<SessionPartition>()
-  /** Null while no request is under way. */
+  /** Null while no request is in flight. */
   user: SessionUser | null = null
   isClosed = false
-  /** How many batches all shards had appended when it was last looked for records that wait for a sync. */
+  /** How many batches all shards had appended at the last search for records that wait for an fsync. */
   appendsSeen = -1
-  /** What its partitions take, now and as its owner knows it. */
+  /** The memory of the partitions: now, and as last accounted by `FetchSessions`. */
   byteLength = 0
   measuredBytes = 0
   usedMs = 0
@@ -86,7 +87,7 @@ export class FetchSession {
     for (const ofTopic of this.#byTopic.values()) yield* ofTopic.values()
   }
 
-  /** The topic goes by its id or by its name, and the other one is empty. */
+  /** Either the topic id or the name is set, and the other is empty. */
   find(topic: string, topicId: string, partition: number): SessionPartition | undefined {
     return this.#byTopic.get(this.byId ? topicId : topic)?.get(partition)
   }
@@ -118,7 +119,7 @@ export class FetchSession {
     this.byteLength -= bytesOf(member)
   }
 
-  /** The next read looks at the partition. The call that uses the session is told if it waits. */
+  /** Adds the partition to the next read, and wakes the call that uses the session. */
   wake(member: SessionPartition): void {
     if (!member.isAwake) {
       member.isAwake = true
@@ -127,7 +128,7 @@ export class FetchSession {
     if (this.user !== null) this.user.onGrown()
   }
 
-  /** After an answer. */
+  /** Advances the epoch after a response. */
   advance(): void {
     this.epoch = this.epoch === 0x7fffffff ? 1 : this.epoch + 1
   }

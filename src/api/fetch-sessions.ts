@@ -1,14 +1,14 @@
 // The fetch sessions of a shard's connections.
 //
-// Owner: the shard. A session that is asked for on another shard is not found there, and the client makes a new one. They are bounded in
-// number and in memory.
+// Owner: the shard. A session is not found on any other shard, and its client then creates a new one. Sessions are
+// bounded in number and in memory.
 import type { Random } from '../lib/env.ts'
 import { FetchSession } from './fetch-session.ts'
 
 export const NO_SESSION = 0
-/** As in Kafka: unused for so long, a session makes room for another. */
+/** As in Kafka, a session that has been unused for this long may be evicted. */
 const UNUSED_MS = 120_000
-/** Epochs in a request: a full fetch that ends the session, and one that starts one. */
+/** The session epochs of a full fetch that closes its session, and of one that creates a session. */
 export const FINAL_EPOCH = -1
 export const INITIAL_EPOCH = 0
 
@@ -18,7 +18,7 @@ export class FetchSessions {
   readonly #sessionsMax: number
   readonly #bytesMax: number
   readonly #random: Random
-  /** Of all sessions, as they were when they were measured. */
+  /** The sum of the sessions' `measuredBytes`. */
   #byteLength = 0
 
   constructor(sessionsMax: number, bytesMax: number, random: Random) {
@@ -31,7 +31,7 @@ export class FetchSessions {
     return this.#sessions.get(id)?.count ?? 0
   }
 
-  /** It is in use. */
+  /** Also marks the session as used. */
   find(id: number, nowMs: number): FetchSession | undefined {
     const session = this.#sessions.get(id)
     if (session !== undefined) {
@@ -42,7 +42,7 @@ export class FetchSessions {
     return session
   }
 
-  /** Null when there is no room, or sessions are turned off: then each request names all that it wants. */
+  /** Returns null if the cache is full or disabled. The client then sends full fetches. */
   create(byId: boolean, nowMs: number, isFollower = false): FetchSession | null {
     if (this.#sessions.size >= this.#sessionsMax && !this.#makeRoom(nowMs, isFollower)) return null
     let id: number
@@ -55,8 +55,8 @@ export class FetchSessions {
   }
 
   /**
-   * Removes a session that is not used any more or, for a follower, a consumer's. If another one had to go, its client would come back
-   * at once and another's would go, and so on.
+   * Evicts an unused session or, for a follower, any consumer's. Evicting other active sessions would thrash: each
+   * client would come back at once and evict the next.
    */
   #makeRoom(nowMs: number, isFollower: boolean): boolean {
     for (const { id, usedMs, isFollower: isFollowers } of this.#sessions.values()) {
@@ -77,7 +77,10 @@ export class FetchSessions {
     session.close()
   }
 
-  /** Its partitions have changed. Others make room for them; at last it goes itself, and its client begins a new one. */
+  /**
+   * Accounts for a session whose partitions have changed, and evicts others to make room. If that is not enough, the
+   * session itself is evicted and its client creates a new one.
+   */
   measure(session: FetchSession): void {
     this.#byteLength += session.byteLength - session.measuredBytes
     session.measuredBytes = session.byteLength

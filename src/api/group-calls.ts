@@ -1,4 +1,4 @@
-// Asks the coordinator of a group, for a handler whose caller may do that.
+// Calls a group coordinator, if the request's caller is authorized.
 import { ErrorCode } from '../model/error-codes.ts'
 import type { Operation } from '../security/authorizer.ts'
 import type { Codec } from '../wire/codec.ts'
@@ -6,7 +6,7 @@ import type { CoordinatorAnswer } from './coordinator-calls.ts'
 import type { ShardContext } from './define-api.ts'
 import { isGroupAllowed } from './permissions.ts'
 
-/** Asks only if the caller may do `operation` with the group. */
+/** The caller needs `operation` on the group. */
 export async function askGroup<Request, Response>(
   context: ShardContext,
   operation: Operation,

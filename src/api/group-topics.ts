@@ -1,19 +1,19 @@
-// Partitions in requests about a group's offsets. Those that do not exist, or that the caller may not read, are refused
-// before the coordinator is asked. Pure.
+// Validates the partitions in requests about a group's offsets. Those that do not exist, or that the caller may not
+// read, are rejected before the coordinator is called. Pure.
 import { ErrorCode } from '../model/error-codes.ts'
 import type { Uuid } from '../model/uuid.ts'
 import { Operation } from '../security/authorizer.ts'
 import type { RequestContext } from './define-api.ts'
 import { isTopicAllowed } from './permissions.ts'
 
-interface AskedTopic {
+interface RequestedTopic {
   readonly name: string
   readonly topicId?: Uuid
   readonly partitions: readonly { readonly partitionIndex: number }[]
 }
 
-/** For each partition of each topic why it is refused, or ErrorCode.None. */
-export function refusalsOf(topics: readonly AskedTopic[], context: RequestContext, byId: boolean): ErrorCode[][] {
+/** Returns the error of each partition of each topic, or ErrorCode.None. */
+export function refusalsOf(topics: readonly RequestedTopic[], context: RequestContext, byId: boolean): ErrorCode[][] {
   return topics.map(({ name, topicId, partitions }) => {
     const { topics } = context.image
     const topic = byId ? topics.byId(topicId!) : topics.byName(name)
@@ -28,15 +28,15 @@ export function refusalsOf(topics: readonly AskedTopic[], context: RequestContex
   })
 }
 
-/** The rest. */
+/** Leaves out the partitions that have an error, and topics without any other. */
 export function withoutRefused<Partition, Topic extends { readonly partitions: Partition[] }>(
   topics: readonly Topic[],
-  refusals: readonly (readonly ErrorCode[])[],
+  errors: readonly (readonly ErrorCode[])[],
 ): Topic[] {
   return topics
     .map((topic, index) => ({
       ...topic,
-      partitions: topic.partitions.filter((_, i) => refusals[index]![i] === ErrorCode.None),
+      partitions: topic.partitions.filter((_, i) => errors[index]![i] === ErrorCode.None),
     }))
     .filter(({ partitions }) => partitions.length > 0)
 }

@@ -1,2 +1,2 @@
-/** The isolation level of a consumer that gets no records of transactions that are open or aborted; else it is 0. */
+/** The isolation_level of a consumer that skips open and aborted transactions. read_uncommitted is 0. */
 export const READ_COMMITTED = 1

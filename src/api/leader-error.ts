@@ -1,10 +1,13 @@
-// Says why this node can't answer for a partition: it does not exist, another node leads it, or the client's metadata is of another
-// leader epoch. The last check is the partition's: see `replication/partition.ts:checkLeaderEpoch`.
+// The errors of a broker that cannot serve a partition: it does not exist, another broker leads it, or the client has
+// another leader epoch. The partition makes the final check: see `replication/partition.ts:checkLeaderEpoch`.
 import type { PartitionImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { ShardContext } from './define-api.ts'
 
-/** ErrorCode.None when this node leads it. `currentLeaderEpoch`: the epoch that the client knows; below zero if it does not say. */
+/**
+ * Returns ErrorCode.None if this broker leads the partition. `currentLeaderEpoch` is the client's, or negative if it
+ * sent none.
+ */
 export function leaderError(
   topic: string,
   partition: number,
@@ -16,8 +19,8 @@ export function leaderError(
 }
 
 /**
- * As `leaderError`. A client that knows a newer epoch than this node waits until the metadata comes: brokers hear of a new leader at
- * different times, and clients would try again after a pause only.
+ * Like `leaderError`, but a client with a newer epoch than this broker first waits for the metadata. Brokers learn of a
+ * new leader at different times, and a client would retry only after a backoff.
  */
 export async function patientLeaderRefusal(
   topic: string,
@@ -25,13 +28,16 @@ export async function patientLeaderRefusal(
   context: ShardContext,
   currentLeaderEpoch: number,
 ): Promise<ErrorCode> {
-  const refusal = () => leaderError(topic, partition, context, currentLeaderEpoch)
-  const isKnown = () => refusal() !== ErrorCode.UnknownLeaderEpoch
+  const error = () => leaderError(topic, partition, context, currentLeaderEpoch)
+  const isKnown = () => error() !== ErrorCode.UnknownLeaderEpoch
   if (!isKnown()) await context.awaitMetadata(isKnown)
-  return refusal()
+  return error()
 }
 
-/** As Apache Kafka: the epoch is checked before the leader, but only by a replica. `mustLead`: no other replica will do. */
+/**
+ * As in Apache Kafka, the epoch is checked before leadership, but only on a replica. Without `mustLead` a follower may
+ * serve too.
+ */
 export function leaderEpochError(
   { leader, leaderEpoch, replicas }: PartitionImage,
   nodeId: number,

@@ -1,4 +1,4 @@
-// The leader and the replicas of each partition of a topic, as Metadata and DescribeTopicPartitions tell them. Pure.
+// The leader and replicas of each partition of a topic, as Metadata and DescribeTopicPartitions report them. Pure.
 import type { PartitionImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { NO_BROKER } from '../model/ids.ts'
@@ -6,10 +6,10 @@ import type { MetadataResponsePartition } from '../wire/generated/03-metadata.ts
 import type { ShardContext } from './define-api.ts'
 
 /**
- * The partitions from `first` on, as many as are given. `noListener`: the error of a leader that clients of this listener can't
- * reach.
- *
- * Of very many partitions most are in the same state, and so one object: their descriptions share what is in it.
+ * Describes `partitions`, whose indexes begin at `first`. `noListener` is the error for a leader that lacks the
+ * client's listener.
+ * In a large topic most partitions have the same state and share one image object, so their descriptions share its
+ * arrays.
  */
 export function partitionStates(
   partitions: readonly PartitionImage[],
@@ -24,7 +24,7 @@ export function partitionStates(
       state = stateOf(partition, context, noListener)
       states.set(partition, state)
     }
-    // Field by field: to spread it takes ten times as long.
+    // The fields are copied by name, because a spread takes ten times as long.
     const { errorCode, leaderId, leaderEpoch, replicaNodes, isrNodes, offlineReplicas } = state
     return { errorCode, partitionIndex: first + i, leaderId, leaderEpoch, replicaNodes, isrNodes, offlineReplicas }
   })

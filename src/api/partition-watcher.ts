@@ -1,4 +1,4 @@
-// Waits until there is more of a partition for one reader, whichever shard has the partition.
+// Waits until a partition has more for one reader, on whichever shard owns the partition.
 
 import { GrowthWatcher } from '../log/growth-watchers.ts'
 import { type FetchIsolation, HIGH_WATERMARK } from '../log/read/commit-limit.ts'
@@ -12,16 +12,16 @@ export interface RemoteWatch {
 export abstract class PartitionWatcher extends GrowthWatcher {
   /** Null if there is no such partition here. */
   route: PartitionRoute | null = null
-  /** It decides where reading stops: see log/read/commit-limit.ts. */
+  /** Decides where reading stops: see log/read/commit-limit.ts. */
   readerKind: FetchIsolation = HIGH_WATERMARK
-  /** Only the leader will do: the watcher is told when another replica comes to lead. */
+  /** Only the leader may serve this reader, so the watcher is woken when leadership moves. */
   mustLead = true
   fetchOffset = 0
-  /** The partition's, when it was read last. */
+  /** The partition's high watermark at the last read. */
   highWatermark = -1
-  /** The same of the log's: see `LogWaits`. -1: the watcher does not care. */
+  /** The log's change count at the last read (see `LogWaits`); -1 if the watcher does not care. */
   changeCount = -1
-  /** As the shard keeps it; null for none. */
+  /** Set while the watch is on another shard. */
   remoteWatch: RemoteWatch | null = null
 
   get isWatching(): boolean {

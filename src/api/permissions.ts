@@ -1,4 +1,4 @@
-// Asks the authorizer for a handler, on behalf of the request's caller. Pure.
+// Authorization of single resources, for a handler and its request's caller. Pure.
 import type { ApiError } from '../controller/commands.ts'
 import { RESOURCE_BROKER, RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, RESOURCE_TOPIC } from '../metadata/configs.ts'
 import { ErrorCode } from '../model/error-codes.ts'
@@ -40,7 +40,7 @@ export function isTransactionalIdAllowed({ authorizer, caller }: Asking, operati
   return authorizer.allows(caller, operation, ResourceType.TransactionalId, id)
 }
 
-/** Separates what the caller may do from what it may not. */
+/** Splits the items into those that are authorized and those that are not. */
 export function divide<Item>(
   items: readonly Item[],
   isAllowed: (item: Item) => boolean,
@@ -51,7 +51,7 @@ export function divide<Item>(
   return { allowed, denied }
 }
 
-/** Why the caller may not see or change the configs of a resource; null if it may. Kinds without configs are refused elsewhere. */
+/** Returns the authorization error for a resource's configs, or null. Resource types without configs are rejected elsewhere. */
 export function configDenial(
   context: Asking,
   operation: Operation,

@@ -1,7 +1,8 @@
-// AddRaftVoter (key 80), versions 0-1, and RemoveRaftVoter (key 81), version 0: a controller begins or ends to vote. Run on the control
-// thread.
+// AddRaftVoter (key 80), versions 0-1, and RemoveRaftVoter (key 81), version 0: change the voters of the quorum
+// (KIP-853). They run on the control thread.
 //
-// Any broker takes them, and hands them on. On the controllers' own listener the quorum reads them itself: see raft/messages.
+// Any broker accepts and forwards them. Those sent straight to the controller listener go to the quorum instead: see
+// quorum.ts.
 import type { ErrorCode } from '../model/error-codes.ts'
 import type { ChangeVotersRequest } from '../raft/machine/quorum-messages.ts'
 import { voterToAdd, voterToRemove } from '../raft/messages/change-voters.ts'

@@ -1,7 +1,7 @@
-// Batches that are refused for some of their records, and which ones those are (KIP-467).
+// Batches that are rejected because of some of their records, and the errors of those records (KIP-467).
 //
-// Between shards, never on the wire, these stand in place of Kafka's codes: the records are still held then, so that the
-// answer can name them.
+// The two codes below replace Kafka's between shards, and never reach the wire. The connection's shard still holds the
+// records when it gets one, so it can find the invalid ones for the response.
 import { decompressedBatch } from '../compression/record-batches.ts'
 import type { TopicSettings } from '../config/topic-configs.ts'
 import { Codec } from '../model/codec.ts'
@@ -18,23 +18,23 @@ import { RecordCursor } from '../wire/record-cursor.ts'
 
 /** INVALID_RECORD: the topic is compacted. */
 export const RECORDS_WITHOUT_KEY = -100
-/** INVALID_TIMESTAMP. */
+/** INVALID_TIMESTAMP: a timestamp is outside the allowed range. */
 export const RECORDS_UNTIMELY = -101
 
-/** What a compressed batch may come to when it is opened to name its records: this is done at once, on a shard's thread. */
-const OPENED_BYTES_MAX = 1 << 20
+/** The limit on decompressing a batch to find its invalid records, which blocks the shard. */
+const DECOMPRESSED_BYTES_MAX = 1 << 20
 
 export function isOfRecords(error: number): boolean {
   return error === RECORDS_WITHOUT_KEY || error === RECORDS_UNTIMELY
 }
 
-/** What the client is told. */
+/** Maps an internal code to the one that the client gets. */
 export function errorOfRecords(error: number): number {
   if (error === RECORDS_WITHOUT_KEY) return ErrorCode.InvalidRecord
   return error === RECORDS_UNTIMELY ? ErrorCode.InvalidTimestamp : error
 }
 
-/** Where a batch lies. */
+/** The location of a batch. */
 export interface BatchPlace {
   readonly bytes: Uint8Array
   readonly view: DataView
@@ -42,69 +42,66 @@ export interface BatchPlace {
   readonly end: number
 }
 
-/** What its records were held against. */
-export interface Judgement {
+/** The rules and the time that the records were validated against. */
+export interface Validation {
   readonly settings: TopicSettings
-  readonly judgedAtMs: number
+  readonly validatedAtMs: number
 }
 
-/**
- * Says in `answer` what is wrong with the batch, and with which records: not more than `countMax`, and none of a long batch
- * that is compressed.
- */
+/** Sets the batch's error message, and adds record errors up to `countMax`. A large compressed batch gets only the message. */
 export function nameRecords(
-  answer: PartitionProduceResponse,
+  response: PartitionProduceResponse,
   error: number,
   batch: BatchPlace,
-  judgement: Judgement,
+  validation: Validation,
   countMax: number,
 ): void {
   const isKeyless = error === RECORDS_WITHOUT_KEY
-  answer.errorMessage = isKeyless
+  response.errorMessage = isKeyless
     ? 'The topic is compacted, and records of the batch have no key.'
-    : 'Timestamps of records of the batch are not such as the topic takes.'
-  const opened = openedPlace(batch)
-  if (opened === null) return
-  const { bytes, view, at, end } = opened
-  const isStamped = !isKeyless && (batchAttributes(view, at) & LOG_APPEND_TIME) !== 0
+    : 'The batch has records with an invalid timestamp.'
+  const plain = decompressed(batch)
+  if (plain === null) return
+  const { bytes, view, at, end } = plain
+  const isLogAppendTime = !isKeyless && (batchAttributes(view, at) & LOG_APPEND_TIME) !== 0
   const baseTimestamp = batchBaseTimestamp(view, at)
   const cursor = new RecordCursor()
   cursor.reset(bytes, view, at, end)
-  for (let index = 0; answer.recordErrors.count < countMax && cursor.next(); index++) {
-    const fault = isKeyless
-      ? faultOfKey(cursor)
-      : faultOfTime(baseTimestamp + cursor.timestampDelta, isStamped, judgement)
-    if (fault === null) continue
-    const recordError = answer.recordErrors.add()
+  for (let index = 0; response.recordErrors.count < countMax && cursor.next(); index++) {
+    const message = isKeyless
+      ? validateKey(cursor)
+      : validateTimestamp(baseTimestamp + cursor.timestampDelta, isLogAppendTime, validation)
+    if (message === null) continue
+    const recordError = response.recordErrors.add()
     recordError.batchIndex = index
-    recordError.batchIndexErrorMessage = fault
+    recordError.batchIndexErrorMessage = message
   }
 }
 
-function openedPlace(batch: BatchPlace): BatchPlace | null {
+function decompressed(batch: BatchPlace): BatchPlace | null {
   const { bytes, view, at, end } = batch
   if (batchCompression(view, at) === Codec.None) return batch
   try {
-    const opened = decompressedBatch(bytes.subarray(at, end), OPENED_BYTES_MAX)
-    return { bytes: opened, view: new DataView(opened.buffer), at: 0, end: opened.length }
+    const plain = decompressedBatch(bytes.subarray(at, end), DECOMPRESSED_BYTES_MAX)
+    return { bytes: plain, view: new DataView(plain.buffer), at: 0, end: plain.length }
   } catch {
     return null
   }
 }
 
-function faultOfKey({ keyLength }: RecordCursor): string | null {
+function validateKey({ keyLength }: RecordCursor): string | null {
   return keyLength < 0 ? 'The topic is compacted, and the record has no key.' : null
 }
 
-function faultOfTime(timestamp: number, isStamped: boolean, { settings, judgedAtMs }: Judgement): string | null {
+function validateTimestamp(timestamp: number, isLogAppendTime: boolean, { settings, validatedAtMs }: Validation): string | null {
   const { logAppendTime, messageTimestampBeforeMaxMs, messageTimestampAfterMaxMs } = settings
-  if (isStamped && (logAppendTime || timestamp === NO_TIMESTAMP)) {
-    return 'The time of append is not for the producer to set.'
+  if (isLogAppendTime && (logAppendTime || timestamp === NO_TIMESTAMP)) {
+    return 'A producer must not set the timestamp type to LogAppendTime.'
   }
-  const earliest = judgedAtMs - messageTimestampBeforeMaxMs
-  const latest = judgedAtMs + messageTimestampAfterMaxMs
+  const earliest = validatedAtMs - messageTimestampBeforeMaxMs
+  const latest = validatedAtMs + messageTimestampAfterMaxMs
   if (timestamp > latest)
-    return `The timestamp ${timestamp} is later than ${latest}, the latest that the topic takes now.`
+    return `The timestamp ${timestamp} is later than ${latest}, the latest that message.timestamp.after.max.ms allows.`
   if (timestamp >= earliest || timestamp === NO_TIMESTAMP) return null
-  return `The timestamp ${timestamp} is earlier than ${earliest}, the earliest that the topic takes now.`
+  return `The timestamp ${timestamp} is earlier than ${earliest}, the earliest that message.timestamp.before.max.ms allows.`
 }

@@ -3,7 +3,7 @@ import type { BrokersImage } from '../metadata/brokers.ts'
 import type { PartitionImage } from '../metadata/topics.ts'
 
 export interface Reader {
-  /** Empty if the client does not say. */
+  /** Empty if the client sets no client.rack. */
   readonly rackId: string
   readonly listenerName: string
 }
@@ -12,8 +12,8 @@ export interface Reader {
 export const LEADER = -1
 
 /**
- * Replicas that are not in sync may lag behind for long, and one without an address on the client's listener cannot be reached. Several
- * in one rack share the partitions.
+ * Only ISR members qualify, because others may lag for long, and only those with an endpoint on the client's listener.
+ * Several replicas in one rack share the partitions.
  */
 export function nearestReplica(
   { leader, isr }: PartitionImage,

@@ -1,4 +1,5 @@
-// The APIs that each kind of listener serves, and what ApiVersions tells clients there.
+// The APIs that each kind of listener serves, and the versions that ApiVersions advertises there. A new API is added
+// here.
 import { produceApi } from '../wire/generated/00-produce.ts'
 import { fetchApi } from '../wire/generated/01-fetch.ts'
 import type { Api } from '../wire/generated/apis.ts'

@@ -1,4 +1,4 @@
-// Asks the coordinator of a transactional id, for a handler whose caller may do that.
+// Calls a transaction coordinator, if the request's caller is authorized.
 import { ErrorCode } from '../model/error-codes.ts'
 import type { Operation } from '../security/authorizer.ts'
 import type { Codec } from '../wire/codec.ts'
@@ -6,7 +6,7 @@ import type { CoordinatorAnswer } from './coordinator-calls.ts'
 import type { ShardContext } from './define-api.ts'
 import { isTransactionalIdAllowed } from './permissions.ts'
 
-/** Asks only if the caller may do `operation` with the transactional id. */
+/** The caller needs `operation` on the transactional id. */
 export async function askTransaction<Request, Response>(
   context: ShardContext,
   operation: Operation,

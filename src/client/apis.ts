@@ -28,8 +28,8 @@ import type { Reader } from '../wire/reader.ts'
 import type { Writer } from '../wire/writer.ts'
 
 /**
- * An API as a client sees it: `Client.request` uses the highest version that broker and client share. Requests and responses
- * have the names and fields of Kafka's protocol.
+ * An API as a client sees it. `Client.request` uses the highest version that broker and client share. Requests and
+ * responses have the names and fields of Kafka's protocol.
  */
 export interface ClientApi<Request, Response> extends Api {
   /** @internal */
@@ -58,7 +58,7 @@ function clientApi<Request, Response>(
 /** Later versions identify topics by id (KIP-516). */
 const BY_NAME: Versions = { maxVersion: 12 }
 
-/** Appends record batches to partitions: `produceRecords` makes such a request. */
+/** Appends record batches to partitions. `produceRecords` builds such a request. */
 export const produce = clientApi(
   {
     ...produceApi,
@@ -114,7 +114,7 @@ export const findCoordinator = clientApi(findCoordinatorApi, {
 export const joinGroup = clientApi(joinGroupApi)
 /** Gets a member's assignment. The group leader sends the assignments of all members. */
 export const syncGroup = clientApi(syncGroupApi)
-/** Keeps a member in its group, and tells it of a rebalance. */
+/** Keeps a member's session alive, and reports a rebalance. */
 export const heartbeat = clientApi(heartbeatApi)
 /** Removes members from a group. */
 export const leaveGroup = clientApi(leaveGroupApi)

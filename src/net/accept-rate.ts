@@ -1,4 +1,5 @@
-// So many connections a second: a bucket of one second's worth, filled steadily. Pure: time is passed in.
+// Limits the rate of new connections (max.connection.creation.rate) with a token bucket that holds one second's worth.
+// Pure: time is passed in.
 
 const SECOND_MS = 1000
 
@@ -13,7 +14,7 @@ export class AcceptRate {
     this.#filledAtMs = nowMs
   }
 
-  /** Counts one more; returns how long nothing more may be accepted, in ms, 0 for not at all. */
+  /** Counts a connection. Returns how many milliseconds to wait before accepting the next; 0 for no wait. */
   take(nowMs: number): number {
     const filled = this.#left + ((nowMs - this.#filledAtMs) * this.#perSecond) / SECOND_MS
     this.#left = Math.min(this.#perSecond, filled) - 1

@@ -1,8 +1,9 @@
-// How many connections each client address has, counted by two threads without a word: the control thread counts what it
-// gives to shards, each shard what has ended, in shared memory by the address's slot.
+// Counts the connections of each client address (max.connections.per.ip) without messages between threads. The control
+// thread counts those that it hands to shards, and the shards count those that have ended, in the address's slot of
+// shared memory.
 //
-// Owner: the control thread; `AddressEnds` is the shards' side. A slot whose connections have all ended may become another
-// address's; that is looked for only when no slot is free.
+// Owner: the control thread; `AddressEnds` is the shards' side. A slot whose connections have all ended is reclaimed
+// only when no slot is free.
 // Invariant: an address with an open connection keeps its slot.
 
 export class AddressCounts {
@@ -22,7 +23,7 @@ export class AddressCounts {
     return slot === undefined ? 0 : this.#openIn(slot)
   }
 
-  /** One more connection: the slot that its end is to be counted in, or -1 when every slot has open connections. */
+  /** Counts a connection. Returns the slot in which to count its end, or -1 if every slot has open connections. */
   add(address: string): number {
     const slot = this.#slots.get(address) ?? this.#assign(address)
     if (slot >= 0) this.#given[slot]!++
@@ -30,7 +31,7 @@ export class AddressCounts {
   }
 
   #openIn(slot: number): number {
-    // Both wrap around, together.
+    // Both counters wrap around, and their difference stays correct.
     return (this.#given[slot]! - Atomics.load(this.#ended, slot)) | 0
   }
 
@@ -58,7 +59,7 @@ export class AddressEnds {
     this.#ended = new Int32Array(memory)
   }
 
-  /** Publishes that a connection of that slot has ended; below zero it was in none. */
+  /** Publishes that a connection of the slot has ended. A negative slot means that it was not counted. */
   add(slot: number): void {
     if (slot >= 0) Atomics.add(this.#ended, slot, 1)
   }

@@ -1,4 +1,4 @@
-// Writes the answers of one API on the control thread, and counts their errors. On a shard `Output` does both.
+// Encodes one API's responses on the control thread, and counts their errors. On a shard `Output` does both.
 import type { ErrorCounts } from '../observe/error-counts.ts'
 import { Writer } from '../wire/writer.ts'
 

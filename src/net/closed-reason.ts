@@ -1,4 +1,4 @@
-// Tells the log why a connection ended.
+// Logs why a connection ended.
 import { getSystemErrorName } from 'node:util'
 import {
   CLOSED_BAD_FRAME_LENGTH,
@@ -13,10 +13,10 @@ import {
 import type { LimitedLog } from '../observe/limited-log.ts'
 import type { Connection } from './connection.ts'
 
-/** How many clients say goodbye: no news. */
-const EVERYDAY = new Set(['ECONNRESET', 'EPIPE'])
+/** Many clients disconnect with these errors, so they are not logged. */
+const ROUTINE_ERRORS = new Set(['ECONNRESET', 'EPIPE'])
 
-/** `detail`: as in EVENT_CLOSED. */
+/** `detail` is that of EVENT_CLOSED. */
 export function tellClosed(
   log: LimitedLog,
   connection: Connection,
@@ -27,24 +27,24 @@ export function tellClosed(
   const fields = () => ({ clientSoftware: connection.clientSoftware, peer: connection.peer })
   if (reason === CLOSED_BAD_FRAME_LENGTH && detail > frameBytesMax) {
     const limit = `socket.request.max.bytes (${frameBytesMax})`
-    const words = `a request of ${detail} bytes is longer than ${limit}: the connection is closed`
-    // Its client sends it again and again.
-    log.writeSeldom('long request', 'warn', fields, words)
+    const message = `a request of ${detail} bytes is longer than ${limit}: the connection is closed`
+    // The client will retry the request again and again.
+    log.writeSeldom('long request', 'warn', fields, message)
     return
   }
-  const words = closedReason(reason, detail)
-  if (words !== null) log.write('info', fields, words)
+  const message = closedReason(reason, detail)
+  if (message !== null) log.write('info', fields, message)
 }
 
-/** Why a connection ended that this broker had opened. */
+/** Says why a connection to another broker ended. */
 export function peerClosedReason(reason: number, detail: number): string {
   if (reason === CLOSED_BY_ERROR) return detail > 0 ? getSystemErrorName(-detail) : 'unknown error'
   if (reason === CLOSED_BAD_FRAME_LENGTH)
-    return `an answer of ${detail} bytes, which socket.request.max.bytes does not allow`
-  return reason === CLOSED_BY_PEER ? 'the other side has closed it' : 'its answer does not get on'
+    return `a response of ${detail} bytes, which socket.request.max.bytes does not allow`
+  return reason === CLOSED_BY_PEER ? 'the broker closed the connection' : 'its response has stalled'
 }
 
-/** Null for an end that nobody needs to hear of. */
+/** Returns null for an end that is not worth logging. */
 function closedReason(reason: number, detail: number): string | null {
   switch (reason) {
     case CLOSED_BY_ERROR:
@@ -52,15 +52,15 @@ function closedReason(reason: number, detail: number): string | null {
     case CLOSED_BAD_FRAME_LENGTH:
       return `a request with an impossible length, ${detail} bytes: the connection is closed`
     case CLOSED_OUTPUT_OVERFLOW:
-      return 'the client does not read its answers: the connection is closed'
+      return 'the client does not read its responses: the connection is closed'
     case CLOSED_NO_REQUEST:
       return 'no valid request within millrace.first.request.timeout.ms: the connection is closed'
     case CLOSED_SLOW_FRAME:
-      return 'a request that was begun does not get on (millrace.request.progress.timeout.ms): the connection is closed'
+      return 'a partly received request has stalled (millrace.request.progress.timeout.ms): the connection is closed'
     case CLOSED_SLOW_READER:
-      return 'the client reads nothing of its answers for connections.max.idle.ms: the connection is closed'
+      return 'the client has not read its responses for connections.max.idle.ms: the connection is closed'
     case CLOSED_EVICTED:
-      return 'memory is short, and the client reads nothing of answers that hold some: the connection is closed'
+      return 'memory is short, and the client does not read the responses that hold it: the connection is closed'
     default:
       return null
   }
@@ -68,5 +68,5 @@ function closedReason(reason: number, detail: number): string | null {
 
 function failure(errno: number): string | null {
   const name = errno > 0 ? getSystemErrorName(-errno) : 'unknown error'
-  return EVERYDAY.has(name) ? null : `the connection failed: ${name}`
+  return ROUTINE_ERRORS.has(name) ? null : `the connection failed: ${name}`
 }

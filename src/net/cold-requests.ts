@@ -1,5 +1,5 @@
-// The requests that are neither Produce nor Fetch, as a shard serves them: from its own image, or by sending the bytes to
-// the control thread.
+// Serves the requests other than Produce and Fetch on a shard: from the shard's image, or by sending their bytes to the
+// control thread.
 //
 // Owner: the shard's loop.
 import { clientSoftware, writeUnsupportedApiVersions } from '../api/18-api-versions.ts'
@@ -71,7 +71,7 @@ export class ShardRequests implements ColdRequests {
     const request = { apiKey, apiVersion, caller, body: reader.bytes.slice(reader.position, reader.end) }
     const { body, decodeError } = await this.#control.handleRequest(request)
     if (decodeError !== null) throw new RefusedError(decodeError)
-    if (body.length === 0) throw new Error('the control thread could not handle it')
+    if (body.length === 0) throw new Error('the control thread could not handle the request')
     return (writer) => writer.writeRaw(body)
   }
 
@@ -91,7 +91,7 @@ export class ShardRequests implements ColdRequests {
       queries: this.#shard.queries,
       isShown: (brokerId) => this.#shard.shownBrokers.has(brokerId),
       awaitMetadata: (isKnown) => this.#shard.metadataWaits.until(isKnown),
-      deleteRecords: (...asked) => this.#shard.deletions.deleteBefore(...asked),
+      deleteRecords: (...deletion) => this.#shard.deletions.deleteBefore(...deletion),
       writeMarker: async (route, marker) => (await this.#shard.markers.write(route, marker)).error,
       createTopics: settings['auto.create.topics.enable'] ? (names) => this.#control.createTopics(names, caller) : null,
       createInternalTopic: async (name) => {

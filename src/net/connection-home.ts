@@ -1,27 +1,29 @@
-// Where a connection belongs. A request for another shard's partition goes there and back, which costs more than a small
-// request itself does: so a connection whose first requests are all for one other shard is to move there, once.
+// Decides which shard should serve a connection. A request for another shard's partition makes a round trip between
+// threads, which costs more than a small request itself. So a connection whose first requests are all for one other
+// shard moves there, once.
 //
-// Pure. A client that has a fetch session stays, for the session is kept where it began. Only when partitions move, it goes after them.
+// Pure. A connection with a fetch session stays, because the session lives on the shard that created it. It moves only
+// to follow partitions that have moved.
 import { NO_SHARD } from '../api/call.ts'
 
-/** So many requests say where it belongs. */
+/** A connection moves after this many consecutive requests for one other shard. */
 const REQUESTS_MIN = 8
-/** After so many it has never been idle when it might have gone, or never had a place there: it stays. */
+/** A connection that has not moved after this many requests stays on its shard. */
 const REQUESTS_MAX = 256
-/** Of a request that takes more memory, another core's help with it is worth the way. */
+/** A larger request is worth the round trip, because a second core then shares its work. */
 const SMALL_REQUEST_BYTES_MAX = 64 << 10
 
 export class ConnectionHome {
   readonly #shardIndex: number
-  /** The last requests were for partitions of this shard. */
+  /** The shard that the last requests were for. */
   #shard = NO_SHARD
-  /** So many requests in a row were for that shard. */
+  /** The number of consecutive requests for that shard. */
   #elsewhereCount = 0
-  /** All requests that count, for whatever shard. */
+  /** The number of Produce and Fetch requests, for any shard. */
   #requestCount = 0
-  /** It stays where it is. */
+  /** The connection stays on this shard. */
   isPinned: boolean
-  /** Its partitions have moved, and it goes after them. */
+  /** Partitions have moved, and the connection may follow them. */
   isFollowing = false
 
   constructor(shardIndex: number, isPinned: boolean) {
@@ -30,8 +32,8 @@ export class ConnectionHome {
   }
 
   /**
-   * Partitions have moved, and the next requests say anew where it belongs. Whoever leaves a fetch session behind begins a new one, which
-   * costs one more request.
+   * Partitions have moved, so the next requests decide the shard again. A client that leaves a fetch session behind
+   * creates a new one, which costs one more request.
    */
   follow(): void {
     this.isPinned = false
@@ -40,19 +42,19 @@ export class ConnectionHome {
     this.#requestCount = 0
   }
 
-  /** This shard has too much to do: the connection goes to another one, wherever its partitions are. */
+  /** This shard is overloaded: the connection moves to `shard`, wherever its partitions are. */
   leaveFor(shard: number): void {
     this.follow()
     this.#shard = shard
     this.#elsewhereCount = REQUESTS_MIN
   }
 
-  /** A session of its own is here. */
+  /** The connection has a fetch session on this shard. */
   pin(): void {
     if (!this.isFollowing) this.isPinned = true
   }
 
-  /** A request was served whose partitions are all with `shard`: see `Call.shard`. */
+  /** Counts a served request. For `shard`, see `Call.shard`. */
   onServed(shard: number, costBytes: number): void {
     if (this.isPinned || shard === NO_SHARD) return
     const isElsewhere = shard >= 0 && shard !== this.#shardIndex && costBytes <= SMALL_REQUEST_BYTES_MAX
@@ -62,7 +64,7 @@ export class ConnectionHome {
     } else if (!this.isFollowing) {
       this.isPinned = true
     } else if (this.wanted === NO_SHARD) {
-      // The count begins anew: this request may have come before its partition moved.
+      // The count restarts, because this request may have come before its partition moved.
       this.#elsewhereCount = 0
     }
     if (++this.#requestCount <= REQUESTS_MAX) return

@@ -1,10 +1,11 @@
-// What one connection, and all of a shard's together, may make the shard hold. Plain numbers, from the settings.
+// The limits on the memory and time that one connection, and all connections of a shard together, may take. They come
+// from the settings.
 import { LIMITS } from '../config/limits.ts'
 import type { Settings } from '../config/settings.ts'
 
-/** As if there was none: 24 days. */
+/** About 24 days, which stands for no timeout. */
 const FOREVER_MS = 2 ** 31 - 1
-/** The share of the output limit above which a connection is not read until its answers have left. */
+/** Above this fraction of the output limit, a connection is not read until its responses have been sent. */
 const HIGH_PART = 16
 
 export interface ConnectionLimits {
@@ -35,7 +36,7 @@ export function connectionLimits(settings: Settings): ConnectionLimits {
     firstFrameBytesMax: LIMITS.firstFrameBytesMax,
     firstFrameMs: settings['millrace.first.request.timeout.ms'],
     progressMs: settings['millrace.request.progress.timeout.ms'],
-    // Kafka takes a negative one for none.
+    // In Kafka a negative value disables the timeout.
     idleMs: idleMs < 0 ? FOREVER_MS : Math.min(idleMs, FOREVER_MS),
   }
 }

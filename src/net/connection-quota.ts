@@ -1,6 +1,7 @@
-// Whether one more connection may be: how many there are at a time in all, and from one address.
+// The limits on open connections, in total (max.connections) and for each address (max.connections.per.ip).
 //
-// Pure data. What descriptors allow is less than what the operator allows, as a rule: logs and journals have theirs first.
+// The file descriptor limit usually allows fewer than the setting does, because logs and journals get their file
+// descriptors first.
 import { isIP } from 'node:net'
 import { connectionsWithin } from '../config/limits.ts'
 import type { Settings } from '../config/settings.ts'
@@ -8,11 +9,11 @@ import type { Settings } from '../config/settings.ts'
 export interface ConnectionQuota {
   connectionsMax: number
   perAddressMax: number
-  /** By numeric address. */
+  /** By IP address. */
   overrides: ReadonlyMap<string, number>
 }
 
-/** `lookUp` finds the numeric address of a host that is a name. */
+/** `lookUp` resolves a host name to an IP address. */
 export async function connectionQuota(
   settings: Settings,
   shards: number,

@@ -1,7 +1,7 @@
-// One client's connection: its requests in order, and their answers in the same order.
+// One client connection: its requests in order, and their responses in the same order.
 //
-// Owner: the shard's loop. Produce and fetch requests run beside each other; any other request has the connection to
-// itself, as in Kafka, so that what it changes is there for the next one. Frames that come too early wait where they lie.
+// Owner: the shard's loop. Produce and Fetch requests run concurrently. Any other request has the connection to itself,
+// as in Kafka, so that the next request sees its effects. Frames that arrive too early wait in the arena.
 import type { Call, CallOwner } from '../api/call.ts'
 import { Session } from '../security/session.ts'
 import type { ConnectionHome } from './connection-home.ts'
@@ -20,36 +20,36 @@ export class Connection implements CallOwner {
   readonly number: number
   readonly listener: number
   readonly listenerName: string
-  /** Where its end is counted (address-counts.ts); below zero for nowhere. */
+  /** The slot that counts its end (address-counts.ts); negative if there is none. */
   readonly addressSlot: number
   readonly home: ConnectionHome
   readonly #loop: ConnectionLoop
   #session: Session | null = null
   #first: Call | null = null
   #last: Call | null = null
-  /** Calls in the line, and answers whose slices have not left. */
+  /** The queued calls, plus the responses whose slices have not been sent. */
   inFlight = 0
-  /** What they take. */
+  /** The memory that they take. */
   inFlightBytes = 0
-  /** It has sent a valid request. */
+  /** The client has sent a valid request. */
   isTrusted = false
-  /** The call that nothing may run beside; null for none. */
+  /** The call that has the connection to itself, if any. */
   exclusive: Call | null = null
   isPaused = false
   isClosed = false
-  /** The peer sends no more; what it sent is still answered. */
+  /** The client has closed its side. The requests that it sent still get responses. */
   isEnding = false
-  /** It has begun a frame that no block can hold, and waits for its memory. */
+  /** The connection is waiting for memory for a frame that is longer than a block. */
   isAsking = false
-  /** SEND_CLOSE is on its way. */
+  /** SEND_CLOSE has been queued. */
   isClosing = false
-  /** When the frame came that is begun now. */
+  /** When the frame that is being started arrived. */
   arrivedAt = 0
-  /** (offset, length, arrival) of frames that wait, their blocks held. */
+  /** Offset, length and arrival time of each waiting frame. Their blocks are held. */
   readonly deferred: number[] = []
-  /** Of the client, as ApiVersions said (KIP-511). */
+  /** The client's software name and version, from ApiVersions (KIP-511). */
   clientSoftware = ''
-  /** Its line is written (introductions.ts); until then, what it has spoken. */
+  /** Whether the client has been logged (introductions.ts), and the API versions that it has used until then. */
   isIntroduced = false
   readonly versions: string[] = []
 
@@ -79,18 +79,18 @@ export class Connection implements CallOwner {
     this.home.pin()
   }
 
-  /** Nothing of it is under way, and it goes on. */
+  /** The connection is open and has nothing in flight. */
   get isQuiet(): boolean {
     const isOpen = !this.isClosed && !this.isEnding && !this.isClosing
     return isOpen && this.inFlight === 0 && this.deferred.length === 0 && !this.isPaused
   }
 
-  /** As log lines name it. */
+  /** The remote address and port, for log lines. */
   get peer(): string {
     return this.#loop.peerOf(this)
   }
 
-  /** A call that took so much is no longer in flight. */
+  /** A call of that cost is no longer in flight. */
   leave(costBytes: number): void {
     this.inFlight--
     this.inFlightBytes -= costBytes
@@ -118,10 +118,10 @@ export class Connection implements CallOwner {
       this.#loop.onCallGone(this)
       return
     }
-    if (this.#first === call) this.#answerReady()
+    if (this.#first === call) this.#respondToReady()
   }
 
-  #answerReady(): void {
+  #respondToReady(): void {
     while (this.#first?.isReady) {
       const ready: Call = this.#first
       this.#first = ready.next
@@ -130,31 +130,31 @@ export class Connection implements CallOwner {
     }
   }
 
-  /** Memory is short: what others wait for here waits no longer. False if it does all the same. */
+  /** Memory is short, so the queued calls should stop waiting. Returns false if one cannot. */
   hurry(): boolean {
     let isSoon = true
     for (let call = this.#first; call !== null; call = call.next) if (!call.isReady && !call.hurry()) isSoon = false
     return isSoon
   }
 
-  /** The socket is gone: ends every call that can be ended now. */
+  /** The socket has closed: ends every call that can be ended now. */
   drop(): void {
     this.isClosed = true
-    this.#sift((call) => {
+    this.#removeWhere((call) => {
       if (!call.isReady) return call.cancel()
       call.finish(false)
       return true
     })
   }
 
-  /** Ends the calls that only wait, and answers what is ready behind them. */
+  /** Cancels the calls that are only waiting, and responds to the ready ones behind them. */
   cancelWaiting(): void {
-    this.#sift((call) => !call.isReady && call.cancel())
-    this.#answerReady()
+    this.#removeWhere((call) => !call.isReady && call.cancel())
+    this.#respondToReady()
   }
 
-  /** Takes the calls out of the line that `isGone` says are gone. */
-  #sift(isGone: (call: Call) => boolean): void {
+  /** Removes the calls for which `isGone` returns true from the queue. */
+  #removeWhere(isGone: (call: Call) => boolean): void {
     let call = this.#first
     this.#first = null
     this.#last = null

@@ -1,6 +1,7 @@
-// The connections that a shard has, by the numbers that its reactor gives them: taken in, given away, closed, forgotten.
+// A shard's client connections, by their numbers in its reactor. They are accepted, handed over, closed and forgotten
+// here.
 //
-// Owner: the shard's loop. A number is one connection's until the reactor is told to forget it.
+// Owner: the shard's loop. A number belongs to one connection until the reactor is told to forget it.
 
 import type { Reactor } from '../native/contract.ts'
 import { COUNTER, type Counters } from '../observe/counters.ts'
@@ -18,9 +19,9 @@ export interface ConnectionsOptions {
   output: Output
   counters: Counters
   log: LimitedLog
-  /** There are other shards, to which they may move. */
+  /** There are other shards that connections may move to. */
   mayMove: boolean
-  /** A connection is no more: its address may have another. */
+  /** A connection has ended, and no longer counts towards its address's limit. */
   onEnded: (addressSlot: number) => void
 }
 
@@ -36,10 +37,10 @@ export class Connections {
     return this.#byNumber[number]!
   }
 
-  /** Takes over an accepted socket. `isKnown`: another shard has served it before, and gives it away for good. */
+  /** Takes over an accepted socket. `isKnown` means that it moves here from another shard, which has served it before. */
   accept(descriptor: number, listener: number, addressSlot: number, isKnown = false): void {
     const { shardIndex, loop, listenerNames, reactor, counters, log, mayMove } = this.#options
-    // It was given to the other one, which has counted it as ended.
+    // The other shard has counted it as ended, which it has not.
     if (isKnown) counters.add(COUNTER.connectionsEnded, -1)
     try {
       const number = reactor.add(descriptor, isKnown)
@@ -50,17 +51,17 @@ export class Connections {
       connection.isIntroduced = isKnown
       counters.add(COUNTER.openConnections, 1)
     } catch (error) {
-      log.write('warn', () => ({ err: error }), 'a connection could not be taken')
+      log.write('warn', () => ({ err: error }), 'a connection could not be accepted')
       this.#countEnd(addressSlot)
     }
   }
 
-  /** Partitions have moved: connections go where their next requests are for. */
+  /** Partitions have moved, so each connection may follow its next requests to another shard. */
   follow(): void {
     for (const connection of this.#byNumber) connection?.home.follow()
   }
 
-  /** Shares its connections out among all shards. Each goes after its next answer. */
+  /** Spreads the connections over all shards. Each moves after its next response. */
   share(shards: number): void {
     let next = 0
     for (const connection of this.#byNumber) {
@@ -71,7 +72,7 @@ export class Connections {
     }
   }
 
-  /** Gives it away: its descriptor, which is no more the reactor's; -1 if something of it is under way there. */
+  /** Takes the connection out of the reactor and returns its file descriptor, or -1 if the reactor has I/O in flight for it. */
   release(connection: Connection): number {
     const { reactor, counters } = this.#options
     const descriptor = reactor.release(connection.number)
@@ -91,21 +92,22 @@ export class Connections {
   }
 
   /**
-   * Memory is short, and a connection that is not read may keep some for a frame it has begun, unless it asks for it yet. The
-   * wait that holds it up ends; if it cannot, and is as old as that, the connection does.
+   * Memory is short. A paused connection may hold some for a partly received frame, unless it is still waiting for that
+   * memory. The call that blocks it must stop waiting. If it cannot, and the first deferred frame arrived before the
+   * given time, the connection is closed.
    */
   hurry(arrivedBeforeMicros: number): void {
     for (const connection of this.#byNumber) {
       if (connection === undefined || connection.deferred.length === 0 || connection.isAsking) continue
       if (connection.hurry()) continue
       if (connection.deferred[2]! > arrivedBeforeMicros || connection.isClosing || connection.isClosed) continue
-      const words = 'memory is short, and requests wait behind one that waits for others: the connection is closed'
-      this.#options.log.write('info', () => ({ peer: connection.peer }), words)
+      const message = 'memory is short, and requests are queued behind one that waits for a rebalance: the connection is closed'
+      this.#options.log.write('info', () => ({ peer: connection.peer }), message)
       this.close(connection)
     }
   }
 
-  /** Once its socket is closed, or is to be, and nothing of it is left here. */
+  /** Forgets the connection once its socket is closed or closing, and it has no requests left. */
   forgetIfIdle(connection: Connection): void {
     const { number, addressSlot } = connection
     if (connection.inFlight > 0 || connection.deferred.length > 0) return
@@ -117,7 +119,7 @@ export class Connections {
     this.#options.output.forget(number)
   }
 
-  /** How many there are of each listener, and requests of theirs that are not answered. */
+  /** Counts the connections of each listener, and their requests in flight. */
   counts(): { connections: number[]; requestsInFlight: number } {
     const connections: number[] = []
     let requestsInFlight = 0

@@ -1,7 +1,8 @@
-// A shard's loop: frames in, the shard's work, answers out. The reactor calls `#tick` with what has come; a tick ends
-// with a flush.
+// A shard's loop: frames come in, the shard works, responses go out. The reactor calls `#tick` with the events that
+// have arrived, and every tick ends with a flush.
 //
-// Thread: the shard's worker. It sleeps only after it said so and looked at its rings once more (ring/sleep.ts).
+// Thread: the shard's worker. It sleeps only after it has announced that and checked its rings once more
+// (ring/sleep.ts).
 import type { Call } from '../api/call.ts'
 import { brokerApis } from '../api/table.ts'
 import { LIMITS } from '../config/limits.ts'
@@ -53,12 +54,12 @@ import type { Requests } from './requests.ts'
 
 /** A timer of the stand-in may fire this much early. */
 const TIMER_SLACK_MS = 2
-/** What is worth a copy if it has to wait. */
+/** A deferred frame up to this size is copied out of its block. */
 const SHORT_FRAME_BYTES_MAX = 16 << 10
-/** How often memory is looked for while it is short. */
+/** How often allocation is retried while memory is short. */
 const SHORT_RETRY_MS = 5
 const EVICT_RETRY_MS = 100
-/** What the reactor's timer takes; for more it is set again. */
+/** The longest delay of the reactor's timer. For a longer one it is set again. */
 const TIMER_MS_MAX = 2 ** 31 - 1
 
 export interface FrameLoopOptions {
@@ -74,21 +75,21 @@ export interface FrameLoopOptions {
   limits: ConnectionLimits
   /** Whether the sends of a tick may go by io_uring. */
   isRingWanted?: boolean
-  /** What other brokers are told that this shard is, and how long they have for an answer. */
+  /** The client id and the request timeout of this shard's requests to other brokers. */
   clientId: string
   answerMsMax: number
   log: LimitedLog
-  /** How many connections a shard has; not given: there is one shard. */
+  /** Returns a shard's number of connections. Absent if there is only one shard. */
   openCountOf?: (shard: number) => number
-  /** A connection is no more: its address may have another. */
+  /** A connection has ended, and no longer counts towards its address's limit. */
   onEnded: (addressSlot: number) => void
-  /** A tick threw: a broken invariant, and the end of the process. */
+  /** A tick has thrown. That is a broken invariant, which ends the process. */
   onFatal: (error: Error) => void
 }
 
 export class FrameLoop {
   readonly connections: Connections
-  /** To other brokers. */
+  /** The connections to other brokers. */
   readonly links: PeerConnections
   readonly #options: FrameLoopOptions
   readonly #reactor: Reactor
@@ -99,15 +100,15 @@ export class FrameLoop {
   readonly #header = new ResponseHeader()
   readonly #leases = new Leases()
   readonly #longFrames: LongFrames
-  /** Where short frames wait for their turn. */
+  /** The memory in which short deferred frames wait. */
   readonly #shortFrames: Pieces
   /** Null where there is no other shard. */
   readonly #moves: Moves | null
-  /** What requests in flight take, of all connections. */
+  /** The memory that the requests in flight take, over all connections. */
   requestBytes = 0
-  /** Connections whose deferred frames may go on, or that may be read again. */
+  /** Connections whose deferred frames may start, or that may be read again. */
   readonly #unblocked = new List<Connection>()
-  /** Answers that found no room before the flush, in order. */
+  /** Responses that did not fit before the flush, in order. */
   readonly #backlog: { connection: Connection; call: Call }[] = []
   #isTicking = false
   #isStopping = false
@@ -143,7 +144,7 @@ export class FrameLoop {
       resolveName: options.native.resolveName,
       clock: options.clock,
       log,
-      wake: () => this.#ringOwn(),
+      wake: () => this.#wakeSelf(),
     })
     const tables = {
       arenas: arenas.map(({ bytes }) => bytes),
@@ -192,21 +193,21 @@ export class FrameLoop {
     this.#requests = requests
   }
 
-  /** The peer's address and port, for a log line. */
+  /** The remote address and port, for a log line. */
   peerOf({ number }: Connection): string {
     return this.#reactor.peer(number)
   }
 
-  /** Takes nothing more from clients. Answers under way still leave. */
+  /** Stops taking requests from clients. Responses in flight are still sent. */
   closeConnections(): void {
     this.#isStopping = true
   }
 
-  /** Resolves when the shard has done what was begun. */
+  /** Resolves when the shard has finished the work in flight. */
   whenIdle(): Promise<void> {
     return new Promise((resolve) => {
       this.#onSettled = resolve
-      this.#ringOwn()
+      this.#wakeSelf()
     })
   }
 
@@ -222,7 +223,7 @@ export class FrameLoop {
     return tick.micros
   }
 
-  /** For metrics: open connections by listener, requests that are not answered, memory that is held. */
+  /** The gauges for metrics: open connections by listener, requests in flight, and held memory. */
   state(): ShardState {
     const arenaHeldBytes = this.#options.arena.heldBytes()
     const reports = this.#shard?.reports
@@ -239,11 +240,11 @@ export class FrameLoop {
     }
   }
 
-  /** Encodes the answer of a call whose turn has come, or ends it without one. */
+  /** Encodes the response of a call whose turn has come, or ends the call without one. */
   answer(connection: Connection, call: Call): void {
     if (connection.exclusive === call) connection.exclusive = null
-    // Ready outside of a tick: one has to come and send it.
-    if (!this.#isTicking) this.#ringOwn()
+    // A call that becomes ready outside a tick needs one to send its response.
+    if (!this.#isTicking) this.#wakeSelf()
     if (call.mustClose) this.connections.close(connection)
     if (call.isSilent || call.mustClose || connection.isClosing) this.#end(connection, call)
     else if (this.#backlog.length > 0 || !this.#output.hasRoom) this.#backlog.push({ connection, call })
@@ -269,13 +270,14 @@ export class FrameLoop {
       const nowMs = clock.nowMs()
       shard.beginTick(nowMs)
       this.#handleEvents(eventCount)
-      // A timer that was due has fired, or is about to: it is armed anew if its deadline still stands.
+      // A timer that was due has fired, or is about to. It is armed again if its deadline still applies.
       if (this.#armedMs <= nowMs + TIMER_SLACK_MS) this.#armedMs = Number.NaN
-      // Before the work, which carries out what they begin; what this tick unblocks has the next one.
+      // This comes before the work, which carries out the calls that it starts. Frames that this tick unblocks wait for
+      // the next.
       this.#serveUnblocked()
       const isLinkServed = this.links.run(nowMs)
       shard.work()
-      // Small frames go on whether or not there is a run for a long one: it may take long to be free, or never be.
+      // Small frames proceed even if a long one has no blocks yet: those may take long to become free, or never.
       const isServed = this.#longFrames.serve(nowMs)
       this.#isShort = !this.#window.refill() || !isServed || !isLinkServed
       if (this.#isShort) this.#relieve(shard, nowMs)
@@ -287,7 +289,7 @@ export class FrameLoop {
       shard.sleep.fallAsleep(shardIndex)
       if (shard.hasMore || this.#unblocked.count > 0) {
         shard.sleep.awake(shardIndex)
-        this.#ringOwn()
+        this.#wakeSelf()
       }
       shard.endTick()
     } catch (error) {
@@ -336,7 +338,7 @@ export class FrameLoop {
     this.#begin(connection, offset, length, this.nowMicros())
   }
 
-  /** A short frame that has to wait moves out of the block it came in, which it would keep from everybody. */
+  /** Copies a short deferred frame out of its receive block, which it would otherwise keep from being reused. */
   #setAside(offset: number, length: number): number {
     if (length > SHORT_FRAME_BYTES_MAX) return offset
     const { arena } = this.#options
@@ -346,7 +348,7 @@ export class FrameLoop {
     return place
   }
 
-  /** Answers leave in order, so a request that wants the connection to itself loses nothing by waiting for those before. */
+  /** Responses leave in order, so a request that needs the connection to itself loses nothing by waiting for earlier ones. */
   #mayBegin({ exclusive, inFlight, inFlightBytes }: Connection, offset: number): boolean {
     const { requestsMax, requestBytesMax } = this.#options.limits
     if (inFlight === 0) return true
@@ -373,7 +375,7 @@ export class FrameLoop {
     return this.requestBytes < this.#options.limits.shardRequestBytesMax
   }
 
-  /** Goes on with frames that came too early. */
+  /** Starts the deferred frames that may run now. */
   #serveUnblocked(): void {
     for (let i = 0; i < this.#unblocked.count; i++) {
       const connection = this.#unblocked.at(i)
@@ -396,7 +398,7 @@ export class FrameLoop {
     this.#unblocked.clear()
   }
 
-  /** Nothing has come or left for long: that is its end, unless an answer is due. */
+  /** The connection has been idle for connections.max.idle.ms. It is closed unless a response is due. */
   #onIdle(connection: Connection): void {
     if (connection.inFlight > 0 || connection.deferred.length > 0 || connection.isClosed) return
     const { peer } = connection
@@ -414,8 +416,8 @@ export class FrameLoop {
   }
 
   /**
-   * Memory is short, here or where records lie that we send: who holds some and reads nothing loses its connection, and
-   * may come back for its answers when it reads.
+   * Memory is short, on this shard or on one whose records it sends. A client that holds some and does not read loses
+   * its connection, and may reconnect and retry.
    */
   evictSlowReaders(nowMs: number): void {
     if (nowMs < this.#evictAtMs) return
@@ -442,8 +444,8 @@ export class FrameLoop {
     } catch (error) {
       if (!(error instanceof NoMemoryError)) throw error
       const { apiKey } = call
-      const words = `${error.message}: the connection is closed`
-      this.#options.log.write('warn', () => ({ apiKey, peer: connection.peer }), words)
+      const message = `${error.message}: the connection is closed`
+      this.#options.log.write('warn', () => ({ apiKey, peer: connection.peer }), message)
       output.abandon(firstRow)
       this.connections.close(connection)
     }
@@ -459,7 +461,7 @@ export class FrameLoop {
     this.#onProgress(connection)
   }
 
-  /** A call has left the connection: what waited for that goes on. */
+  /** A call has left the connection, so the frames behind it may proceed. */
   #onProgress(connection: Connection): void {
     if (connection.deferred.length > 0) this.#unblocked.push(connection)
     else if (connection.isClosed || connection.isEnding) this.connections.forgetIfIdle(connection)
@@ -485,7 +487,7 @@ export class FrameLoop {
   #onClosed(connection: Connection, reason: number, detail: number): void {
     const { log, limits } = this.#options
     tellClosed(log, connection, reason, detail, limits.frameBytesMax)
-    // A client may say goodbye behind its last requests; only what waits for more to read has no point any more.
+    // A client may close its side after its last requests. Only calls that wait for more records are cancelled.
     if (reason === CLOSED_BY_PEER) {
       connection.isEnding = true
       connection.cancelWaiting()
@@ -499,12 +501,12 @@ export class FrameLoop {
     this.connections.forgetIfIdle(connection)
   }
 
-  #ringOwn(): void {
-    // The descriptor may be another file's by then.
+  #wakeSelf(): void {
+    // After the close, the file descriptor may belong to another file.
     if (!this.#isClosed) this.#options.native.ringDoorbell(this.doorbell)
   }
 
-  /** Sends what is lined up. Events of the flush itself are handled at once; they may line up a little more. */
+  /** Sends the queued output. Events of the flush itself are handled at once, and may queue a little more. */
   #flush(): void {
     let waitMs = this.#waitMs()
     do {
@@ -530,7 +532,7 @@ export class FrameLoop {
   #waitMs(): number {
     let deadlineMs = this.#shard?.nextDeadlineMs() ?? Number.POSITIVE_INFINITY
     deadlineMs = Math.min(deadlineMs, this.links.nextDeadlineMs())
-    // Other threads give back what they hold without a word: while memory is short it is looked for.
+    // Other threads release their holds silently, so the loop polls while memory is short.
     if (this.#isShort) deadlineMs = Math.min(deadlineMs, this.#relieveAtMs)
     if (deadlineMs === this.#armedMs) return WAIT_UNCHANGED
     this.#armedMs = deadlineMs

@@ -1,8 +1,8 @@
-// A line for each connection, when it begins its work: which client it is, and in which versions it speaks. The first
-// thing to know when one client behaves otherwise than the rest.
+// Logs one line for each connection: which client it is, and which API versions it uses. That is the first thing to
+// check when one client behaves differently from the rest.
 //
-// Owner: the shard's loop. Written with the first request that is neither ApiVersions nor Metadata, so that it can name
-// what came before; a connection that only asks gets none.
+// Owner: the shard's loop. The line is written at the first request other than ApiVersions and Metadata, so that it can
+// list those too. A connection that sends only those two is not logged.
 
 import type { LimitedLog } from '../observe/limited-log.ts'
 import { metadataApi } from '../wire/generated/03-metadata.ts'
@@ -11,7 +11,7 @@ import { apis } from '../wire/generated/apis.ts'
 import type { Connection } from './connection.ts'
 
 const VERSIONS_MAX = 4
-/** A client may choose longer names than anyone wants to read. */
+/** Longer names are truncated. */
 const NAME_LENGTH_MAX = 128
 
 const names: ReadonlyMap<number, string> = new Map(apis.map(({ key, name }) => [key, name]))
@@ -23,7 +23,7 @@ export class Introductions {
     this.#log = log
   }
 
-  /** A request of a connection that `isIntroduced` is not true of yet. */
+  /** Notes a request of a connection that has not been logged yet. */
   onRequest(connection: Connection, apiKey: number, apiVersion: number, clientId: string | null): void {
     const name = names.get(apiKey)
     if (name === undefined) return

@@ -1,7 +1,8 @@
-// Answers whose records leave from memory or from files: until the reactor returns an answer's token, what it reads from
-// is held. Each holds memory, also one that is all from files: its slice table keeps a block of the arena.
+// Responses whose records are sent from memory or from files. Their sources are held until the reactor returns the
+// response's token. Each holds memory, even if all its records are in files, because its slice table holds a block of
+// the arena.
 //
-// Owner: the shard's loop. A token is issued before its answer is encoded; then it is lent, or ends without that.
+// Owner: the shard's loop. A token is issued before its response is encoded. It is then either lent or ended at once.
 import type { Call } from '../api/call.ts'
 import type { Connection } from './connection.ts'
 
@@ -43,8 +44,8 @@ export class Leases {
   }
 
   /**
-   * Connections with an answer that was lent at `ms` or before, no more than `countMax`; some may come twice. The next time it
-   * goes on from there.
+   * Visits up to `countMax` connections with a response that was lent at `ms` or earlier, some perhaps twice. The next
+   * call continues from there.
    */
   forEachOlder(ms: number, countMax: number, visit: (connection: Connection) => void): void {
     let count = 0

@@ -1,8 +1,9 @@
-// Frames that are too long for a block: each asks for a run of blocks when its length is known, and is received into it.
+// Frames that are longer than a block. Once its length is known, each waits for contiguous blocks and is received into
+// them.
 //
-// Thread: the shard's, which owns it with its loop.
+// Owner: the shard's loop.
 //
-// Invariant: runs are given in the order they were asked for, so none waits for ever behind shorter ones.
+// Invariant: frames get their blocks in arrival order, so none starves behind shorter ones.
 
 import { brokerApis } from '../api/table.ts'
 import { LIMITS } from '../config/limits.ts'
@@ -32,7 +33,7 @@ export class LongFrames {
     this.#host = host
   }
 
-  /** `key`: API key and version. Before a connection's first request it decides whether the frame is worth any memory. */
+  /** `key` holds the API key and version. For a connection's first request they decide whether the frame gets any memory. */
   ask(connection: Connection, length: number, key: number, nowMs: number): void {
     const apiKey = key >> 16
     const apiVersion = (key << 16) >> 16
@@ -42,19 +43,19 @@ export class LongFrames {
       return
     }
     const { peer } = connection
-    const words = `a first request of ${length} bytes of an API that is not served: the connection is closed`
-    this.#host.log.write('warn', () => ({ apiKey, apiVersion, peer }), words)
+    const message = `a first request of ${length} bytes of an API that is not served: the connection is closed`
+    this.#host.log.write('warn', () => ({ apiKey, apiVersion, peer }), message)
     this.#host.close(connection)
   }
 
-  /** Gives frames their runs of blocks; false when there are not enough. */
+  /** Allocates blocks for the waiting frames. Returns false if there are not enough. */
   serve(nowMs: number): boolean {
     if (this.#needs.length === 0) return true
     let isOut = false
     this.#needs = this.#needs.filter((need) => {
       const { connection, length, deadlineMs } = need
       if (connection.isClosed || connection.isClosing) return false
-      // It is not read: the memory would lie there for as long as the request before this one waits.
+      // A paused connection is not read, so the memory would sit unused for as long as its previous request waits.
       if (connection.isPaused) {
         need.deadlineMs = nowMs + LIMITS.longRequestWaitMsMax
         return true
@@ -67,8 +68,8 @@ export class LongFrames {
       }
       isOut = true
       if (nowMs < deadlineMs) return true
-      const words = `no memory for a request of ${length} bytes: the connection is closed`
-      this.#host.log.write('warn', () => ({ peer: connection.peer }), words)
+      const message = `no memory for a request of ${length} bytes: the connection is closed`
+      this.#host.log.write('warn', () => ({ peer: connection.peer }), message)
       this.#host.close(connection)
       return false
     })

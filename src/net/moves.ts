@@ -1,17 +1,17 @@
-// Takes connections to the shards that their requests are for (connection-home.ts): the descriptor goes, in a ring message, as
-// from the acceptor.
+// Moves connections to the shards that their requests are for (connection-home.ts). The file descriptor travels in a
+// ring message, like one from the acceptor.
 //
-// Owner: the shard's loop. A connection moves between two requests: nothing of it is under way, here or in the reactor. One
-// goes a tick at most, and none to a shard that has more of them, so that a partition to which everybody writes does not
-// gather all connections. One that goes after its partition, which has moved, goes to any.
+// Owner: the shard's loop. A connection moves between two requests, with nothing in flight here or in the reactor. At
+// most one moves in a tick, and none to a shard with more connections, so that a hot partition does not attract them
+// all. A connection that follows a moved partition may go to any shard.
 import { AcceptedConnection } from '../shard/cross-shard/messages/accepted.ts'
 import type { Connection } from './connection.ts'
 
 export interface MovesOptions {
   shardIndex: number
-  /** How many connections a shard has. */
+  /** Returns a shard's number of connections. */
   openCountOf: (shard: number) => number
-  /** The connection's descriptor, which is no more the reactor's; -1 if something of it is under way there. */
+  /** Takes the connection out of the reactor and returns its file descriptor, or -1 if the reactor has I/O in flight for it. */
   release: (connection: Connection) => number
 }
 
@@ -24,7 +24,7 @@ export class Moves {
     this.#options = options
   }
 
-  /** A request of the connection was answered. */
+  /** The connection has had a response. */
   onAnswered(connection: Connection): void {
     const shard = connection.home.wanted
     if (shard < 0 || this.#next !== null || !connection.isQuiet) return
@@ -32,7 +32,7 @@ export class Moves {
     if (connection.home.isFollowing || openCountOf(shard) <= openCountOf(shardIndex)) this.#next = connection
   }
 
-  /** After a flush: fills in `message`, and returns the shard that it is for; -1 if no connection goes. */
+  /** Called after a flush. Fills in `message` and returns its target shard, or -1 if no connection moves. */
   carryOut(metadataVersion: number): number {
     const { message } = this
     const connection = this.#next
@@ -41,7 +41,7 @@ export class Moves {
     const descriptor = connection.isQuiet ? this.#options.release(connection) : -1
     if (descriptor < 0) return -1
     message.descriptor = descriptor
-    // What the client has been told of topics is known there before its next request is read.
+    // The target waits for the metadata that the client has seen before it reads the next request.
     message.metadataVersion = metadataVersion
     message.listener = connection.listener
     message.addressSlot = connection.addressSlot

@@ -1,8 +1,9 @@
-// Encodes answers into the own arena and lines up what leaves at the end of the tick: frames' bytes, and between them the
-// slices of memory and files that carry records.
+// Encodes responses into this shard's arena, and queues what is sent at the end of the tick: the frames' bytes and,
+// between them, the slices of memory and files that carry records.
 //
-// Owner: the shard's loop. A frame is `begin`, the generated writers, `finish`. Its bytes are free after the flush, since
-// what can't leave at once is copied by the reactor; slices are leased until the reactor returns their token.
+// Owner: the shard's loop. A frame is written by `begin`, the generated writers and `finish`. Its bytes are free after
+// the flush, because the reactor copies what it cannot send at once. Slices are leased until the reactor returns their
+// token.
 
 import type { FetchPart } from '../api/fetch-part.ts'
 import { assert } from '../lib/assert.ts'
@@ -27,12 +28,12 @@ import { Writer } from '../wire/writer.ts'
 
 const NO_TOKEN = -1
 const SIZE_BYTES = 4
-/** A frame is not begun with less room than this, so that most never move. */
+/** A frame begins only with this much room, so that most are never relocated. */
 const ROOM_MIN = 64 << 10
-/** Rows that one answer may take: a fetch's slices (api/01-fetch.ts), and what lies between them. */
+/** The rows that one response may take: a fetch's slices (api/01-fetch.ts), and the bytes between them. */
 const ROWS_SPARE = 8192
-/** Commands that one connection may be given between two flushes, one of a kind. */
-const COMMANDS_A_CONNECTION = 7
+/** The commands that one connection may get between two flushes: one of each kind. */
+const COMMANDS_PER_CONNECTION = 7
 
 export class NoMemoryError extends Error {
   override name = 'NoMemoryError'
@@ -45,19 +46,19 @@ export class Output extends Writer {
   readonly #arenas: readonly ArenaView[]
   readonly #homeOffset: number
   readonly #homeEnd: number
-  /** Runs that a long frame moved to; released after the flush. */
+  /** The allocations that long frames were relocated to. They are released after the flush. */
   readonly #runs: number[] = []
   readonly #errors: ErrorCounts
   #rows = 0
   #connection = 0
-  /** The API of the frame that was begun. */
+  /** The API key of the current frame. */
   #apiKey = 0
   #frameStart = 0
   #pieceStart = 0
   #sliceBytes = 0
   #lastSliceRow = -1
 
-  /** Answers take up to `rowsMax` rows a flush. Commands have room beside them, whatever happens to all connections at once. */
+  /** Responses take up to `rowsMax` rows in a flush. Commands have extra rows, enough for all connections at once. */
   constructor(
     arena: Arena,
     arenas: readonly ArenaView[],
@@ -70,7 +71,7 @@ export class Output extends Writer {
     this.#arena = arena
     this.#arenas = arenas
     this.#rowsMax = rowsMax
-    this.sends = new Int32Array((rowsMax + connectionsMax * COMMANDS_A_CONNECTION) * SEND_WORDS)
+    this.sends = new Int32Array((rowsMax + connectionsMax * COMMANDS_PER_CONNECTION) * SEND_WORDS)
     this.#homeOffset = arena.allocate(arena.blockBytes)
     assert(this.#homeOffset >= 0, 'the arena is empty when the loop starts')
     this.#homeEnd = this.#homeOffset + arena.blockBytes
@@ -81,7 +82,7 @@ export class Output extends Writer {
     return this.#rows
   }
 
-  /** Whether another answer may be begun before the next flush. */
+  /** Whether another response may begin before the next flush. */
   get hasRoom(): boolean {
     return this.end - this.position >= ROOM_MIN && this.#rows + ROWS_SPARE <= this.#rowsMax
   }
@@ -97,7 +98,7 @@ export class Output extends Writer {
     this.reserve(SIZE_BYTES)
   }
 
-  /** True when the frame has slices: `token` then comes back when they have left. */
+  /** Returns true if the frame has slices. `token` then comes back when they have been sent. */
   finish(token: number): boolean {
     const bytes = this.position - this.start
     this.view.setInt32(this.#frameStart, bytes - SIZE_BYTES + this.#sliceBytes)
@@ -107,13 +108,13 @@ export class Output extends Writer {
     return true
   }
 
-  /** Forgets the frame that was begun. */
+  /** Discards the current frame. */
   abandon(firstRow: number): void {
     this.#rows = firstRow
     this.position = this.start
   }
 
-  /** After the flush: the bytes are free. */
+  /** Called after the flush, when the bytes are free. */
   clear(): void {
     this.#rows = 0
     for (const run of this.#runs) this.#arena.release(this.#arena.blockOf(run))
@@ -141,7 +142,7 @@ export class Output extends Writer {
     this.#command(SEND_TRUST, connection, 0)
   }
 
-  /** Ends the connection if nothing of its answers has left for `ms`. */
+  /** Closes the connection if none of its output has been sent for `ms`. */
   evict(connection: number, ms: number): void {
     this.#command(SEND_EVICT, connection, ms)
   }
@@ -181,15 +182,18 @@ export class Output extends Writer {
     this.#sliceBytes += part.byteLength
   }
 
-  /** A long frame goes on in a larger run; what was written of it moves along, what was lined up stays where it is. */
+  /**
+   * Continues a long frame in a larger allocation. Its written bytes are copied, but pieces that are queued stay where
+   * they are.
+   */
   protected override grow(bytesMin: number): void {
     const used = this.position - this.start
     const offset = this.#arena.allocate(Math.max(used * 2, used + bytesMin))
-    if (offset < 0) throw new NoMemoryError(`no ${used + bytesMin} bytes free in the arena for an answer`)
+    if (offset < 0) throw new NoMemoryError(`no ${used + bytesMin} bytes free in the arena for a response`)
     this.#runs.push(offset)
     const { bytes, view, blockBytes } = this.#arena
     bytes.copyWithin(offset, this.start, this.position)
-    // The first piece is lined up already: its size field stays behind with it.
+    // If the first piece is queued already, the size field stays behind with it.
     if (this.#pieceStart === this.#frameStart) this.#frameStart = offset
     this.#pieceStart = offset + (this.#pieceStart - this.start)
     const runBytes = Math.ceil(Math.max(used * 2, used + bytesMin) / blockBytes) * blockBytes
@@ -219,7 +223,7 @@ export class Output extends Writer {
   }
 
   #nextRow(): number {
-    if (this.#rows >= this.#rowsMax) throw new NoMemoryError('an answer takes more rows than one flush has')
+    if (this.#rows >= this.#rowsMax) throw new NoMemoryError('a response takes more rows than one flush has')
     return this.#rows++ * SEND_WORDS
   }
 }

@@ -1,7 +1,7 @@
-// A connection to another broker, which this shard opens, and opens anew whenever it ends. First it asks which versions the other side
-// speaks. Then its user's requests go out, and their answers come in, in order.
+// A connection that this shard opens to another broker, and reopens whenever it ends. It sends ApiVersions first. Then
+// its user's requests go out, and their responses come back in order.
 //
-// Owner: the shard's loop, by way of PeerConnections. All of it happens within a tick.
+// Owner: the shard's loop, through BrokerConnections. Everything happens within a tick.
 import { isIP } from 'node:net'
 import { LIMITS } from '../config/limits.ts'
 import type { Arena } from '../memory/arena.ts'
@@ -17,70 +17,70 @@ import type { Writer } from '../wire/writer.ts'
 import { MoveWatch } from './move-watch.ts'
 import { NoMemoryError, type Output } from './output.ts'
 
-/** Every broker that can be followed speaks it. */
+/** Every broker that can be followed supports this version. */
 const API_VERSIONS_VERSION = 3
 const SOFTWARE = { clientSoftwareName: 'millrace', clientSoftwareVersion: '1' }
-/** What a new connection has for its first answer. */
+/** The timeout for a new connection's first response. */
 const OPEN_MS_MAX = 5000
-/** The pause before a connection is opened anew. It doubles each time, until an answer comes. */
-const PAUSE_MS_MIN = 20
-const PAUSE_MS_MAX = 500
+/** The reconnect backoff. It doubles each time, until a response arrives. */
+const BACKOFF_MS_MIN = 20
+const BACKOFF_MS_MAX = 500
 const NO_TOKEN = -1
 const NO_SOCKET = -1
 
-/** Has the sockets, and the memory for what comes by them. */
+/** Owns the sockets, and the memory for what they receive. */
 export interface PeerHost {
   readonly arena: Arena
   readonly output: Output
   readonly clientId: string
-  /** How long an answer may take. */
+  /** The request timeout. */
   readonly answerMsMax: number
   readonly resolveName: ResolveName
   nowMs(): number
-  /** Returns the socket's number. Throws if there is none to be had. */
+  /** Returns the socket's number. Throws if no socket is available. */
   connect(address: string, port: number, connection: PeerConnection): number
-  /** Nothing more of the socket is of interest. */
+  /** Closes the socket and ignores its remaining events. */
   drop(socket: number): void
   forget(connection: PeerConnection): void
-  /** `where`: the broker's address. */
+  /** `where` is the broker's address. */
   onFailed(where: string, why: string): void
-  /** Has a tick run soon. */
+  /** Schedules a tick. */
   wake(): void
 }
 
-/** `closed`: for good. */
-type State = 'resting' | 'opening' | 'ready' | 'closed'
+/** `closed` is final. */
+type State = 'backoff' | 'opening' | 'ready' | 'closed'
 
 export class PeerConnection implements BrokerLink {
-  readonly #peers: PeerHost
+  readonly #connections: PeerHost
   readonly #host: string
   readonly #port: number
   readonly #user: LinkUser
   readonly #requestHeader = new RequestHeader()
   readonly #responseHeader = new ResponseHeader()
-  #state: State = 'resting'
+  #state: State = 'backoff'
   #socket = NO_SOCKET
-  /** When a pause ends, or an answer is too late. */
+  /** When the backoff ends, or the oldest request times out. */
   deadlineMs = 0
-  #pauseMs = PAUSE_MS_MIN
+  #backoffMs = BACKOFF_MS_MIN
   /** Counts the connections that never became ready, so that a host's addresses are tried one after the other. */
   #failedCount = 0
-  /** Null while there is no socket, and for a host that is given by its address. */
-  #moveWatch: MoveWatch | null = null
-  /** API key and version of each request that has no answer, oldest first. */
-  readonly #asked: number[] = []
+  /** Null while there is no socket, and for a host that is an IP address. */
+  #addressWatch: MoveWatch | null = null
+  /** The API key and version of each request in flight, oldest first. */
+  readonly #inFlight: number[] = []
   #nextRequest = 0
-  #nextAnswer = 0
-  /** The length of an answer that no block can hold, until there is room for it. */
+  #nextResponse = 0
+  /** The length of a response that is longer than a block, until it has its memory. */
   #longBytes = 0
   #versions: ReadonlyMap<number, { readonly minVersion: number; readonly maxVersion: number }> = new Map()
 
-  constructor(peers: PeerHost, host: string, port: number, user: LinkUser) {
-    this.#peers = peers
+  constructor(connections: PeerHost, host: string, port: number, user: LinkUser) {
+    this.#connections = connections
     this.#host = host
     this.#port = port
     this.#user = user
-    this.#requestHeader.clientId = peers.clientId
+    this.#requestHeader.clientId = connections.clientId
   }
 
   get isReady(): boolean {
@@ -95,7 +95,7 @@ export class PeerConnection implements BrokerLink {
   }
 
   send(apiKey: number, apiVersion: number, writeBody: (writer: Writer) => void): boolean {
-    const { output, answerMsMax } = this.#peers
+    const { output, answerMsMax } = this.#connections
     if (!output.hasRoom) return false
     const firstRow = output.rowCount
     const header = this.#requestHeader
@@ -113,73 +113,73 @@ export class PeerConnection implements BrokerLink {
       return false
     }
     this.#nextRequest = (this.#nextRequest + 1) | 0
-    if (this.#asked.length === 0) this.deadlineMs = this.#peers.nowMs() + answerMsMax
-    this.#asked.push(apiKey, apiVersion)
+    if (this.#inFlight.length === 0) this.deadlineMs = this.#connections.nowMs() + answerMsMax
+    this.#inFlight.push(apiKey, apiVersion)
     return true
   }
 
   close(): void {
     if (this.#state === 'closed') return
-    this.#letGo()
+    this.#dropSocket()
     this.#state = 'closed'
-    this.#peers.forget(this)
+    this.#connections.forget(this)
   }
 
-  /** Once a tick. False while there is no memory for an answer. */
+  /** Called once a tick. Returns false while there is no memory for a response. */
   run(nowMs: number): boolean {
     if (nowMs >= this.deadlineMs) {
-      if (this.#state === 'resting') this.#open(nowMs)
-      else this.#fail('it does not answer in time')
-    } else if (this.#moveWatch?.hasMoved(nowMs)) this.#fail('its name has another address now')
+      if (this.#state === 'backoff') this.#open(nowMs)
+      else this.#fail('the request timed out')
+    } else if (this.#addressWatch?.hasMoved(nowMs)) this.#fail('its host name resolves to another address now')
     return this.#longBytes === 0 || this.#takeLong()
   }
 
-  /** An answer came, and lies in the arena. Its block is held by the caller. */
+  /** A response has arrived in the arena. The caller holds its block. */
   onFrame(offset: number, length: number): void {
-    const { arena, answerMsMax } = this.#peers
-    const apiKey = this.#asked[0]
-    const apiVersion = this.#asked[1]
+    const { arena, answerMsMax } = this.#connections
+    const apiKey = this.#inFlight[0]
+    const apiVersion = this.#inFlight[1]
     if (apiKey === undefined) {
-      this.#fail('it sent an answer that nobody asked for')
+      this.#fail('it sent a response without a request')
       return
     }
     const { reader } = this.#user
     reader.reset(arena.bytes, arena.view, offset, offset + length, LIMITS.requestDecodeBytesMax)
     try {
       readResponseHeader(reader, responseHeaderVersion(apiKey, apiVersion!), this.#responseHeader)
-      if (this.#responseHeader.correlationId !== this.#nextAnswer) {
-        this.#fail('it sent the answer to another request')
+      if (this.#responseHeader.correlationId !== this.#nextResponse) {
+        this.#fail('it sent a response with the wrong correlation id')
         return
       }
-      this.#nextAnswer = (this.#nextAnswer + 1) | 0
-      this.#asked.shift()
-      this.#asked.shift()
-      this.deadlineMs = this.#asked.length === 0 ? Number.POSITIVE_INFINITY : this.#peers.nowMs() + answerMsMax
+      this.#nextResponse = (this.#nextResponse + 1) | 0
+      this.#inFlight.shift()
+      this.#inFlight.shift()
+      this.deadlineMs = this.#inFlight.length === 0 ? Number.POSITIVE_INFINITY : this.#connections.nowMs() + answerMsMax
       if (this.#state === 'opening') this.#onVersions(reader)
       else {
-        this.#pauseMs = PAUSE_MS_MIN
+        this.#backoffMs = BACKOFF_MS_MIN
         this.#user.onAnswer(reader, arena.blockOf(offset))
       }
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error
-      this.#fail(`its answer cannot be read: ${error.message}`)
+      this.#fail(`its response is malformed: ${error.message}`)
     }
   }
 
-  /** An answer of so many bytes has begun, for which no block is long enough. */
+  /** A response that is longer than a block has begun to arrive. */
   onLong(length: number): void {
     this.#longBytes = length
     this.#takeLong()
   }
 
-  /** The socket has closed, and its number is another's soon. */
+  /** The socket has closed, and its number will be reused. */
   onClosed(why: string): void {
     this.#socket = NO_SOCKET
     this.#fail(why)
   }
 
   #takeLong(): boolean {
-    const { arena, output } = this.#peers
+    const { arena, output } = this.#connections
     const offset = arena.allocateKept(this.#longBytes)
     if (offset < 0) return false
     this.#longBytes = 0
@@ -191,38 +191,38 @@ export class PeerConnection implements BrokerLink {
     const address = isIP(this.#host) === 0 ? this.#resolve(nowMs) : this.#host
     if (address === null) return
     try {
-      this.#socket = this.#peers.connect(address, this.#port, this)
+      this.#socket = this.#connections.connect(address, this.#port, this)
     } catch (error) {
       this.#fail((error as Error).message)
       return
     }
     this.#state = 'opening'
-    const isAsked = this.send(apiVersionsApi.key, API_VERSIONS_VERSION, (writer) =>
+    const isSent = this.send(apiVersionsApi.key, API_VERSIONS_VERSION, (writer) =>
       writeApiVersionsRequest(writer, API_VERSIONS_VERSION, SOFTWARE),
     )
-    if (isAsked) this.deadlineMs = this.#peers.nowMs() + OPEN_MS_MAX
-    else this.#fail('there is no memory to ask it')
+    if (isSent) this.deadlineMs = this.#connections.nowMs() + OPEN_MS_MAX
+    else this.#fail('there is no memory for the ApiVersions request')
   }
 
   /** Returns the host's address to try now. Without one the connection backs off. */
   #resolve(nowMs: number): string | null {
-    const { resolveName } = this.#peers
+    const { resolveName } = this.#connections
     const { addresses, error } = resolveName(this.#host)
     if (addresses.length === 0) {
       if (error === null) this.#backOff()
-      else this.#fail(`its name does not resolve: ${error}`)
+      else this.#fail(`its host name does not resolve: ${error}`)
       return null
     }
     const address = addresses[this.#failedCount % addresses.length]!
-    this.#moveWatch = new MoveWatch(resolveName, this.#host, address, nowMs)
+    this.#addressWatch = new MoveWatch(resolveName, this.#host, address, nowMs)
     return address
   }
 
   #onVersions(reader: Reader): void {
-    // A refusal is in another version than the one that was asked for.
+    // An error response has a different version than the request, so the error code is read first.
     const error = reader.view.getInt16(reader.take(2))
     if (error !== ErrorCode.None) {
-      this.#fail(`it does not say which versions it speaks: ${errorName(error)}`)
+      this.#fail(`ApiVersions failed: ${errorName(error)}`)
       return
     }
     reader.position -= 2
@@ -236,25 +236,25 @@ export class PeerConnection implements BrokerLink {
     if (this.#state === 'closed') return
     const { isReady } = this
     if (!isReady) this.#failedCount++
-    this.#letGo()
+    this.#dropSocket()
     this.#backOff()
-    this.#peers.onFailed(`${this.#host}:${this.#port}`, why)
-    this.#peers.wake()
+    this.#connections.onFailed(`${this.#host}:${this.#port}`, why)
+    this.#connections.wake()
     if (isReady) this.#user.onLost()
   }
 
   #backOff(): void {
-    this.#state = 'resting'
-    this.deadlineMs = this.#peers.nowMs() + this.#pauseMs
-    this.#pauseMs = Math.min(this.#pauseMs * 2, PAUSE_MS_MAX)
+    this.#state = 'backoff'
+    this.deadlineMs = this.#connections.nowMs() + this.#backoffMs
+    this.#backoffMs = Math.min(this.#backoffMs * 2, BACKOFF_MS_MAX)
   }
 
-  #letGo(): void {
-    this.#moveWatch = null
-    if (this.#socket !== NO_SOCKET) this.#peers.drop(this.#socket)
+  #dropSocket(): void {
+    this.#addressWatch = null
+    if (this.#socket !== NO_SOCKET) this.#connections.drop(this.#socket)
     this.#socket = NO_SOCKET
-    this.#asked.length = 0
-    this.#nextAnswer = this.#nextRequest
+    this.#inFlight.length = 0
+    this.#nextResponse = this.#nextRequest
     this.#longBytes = 0
   }
 }

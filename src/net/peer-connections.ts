@@ -1,7 +1,7 @@
-// The connections that a shard opens to other brokers. Their answers lie in the shard's arena, in memory that is kept for them, so that
-// clients who fill the rest hold up no replica.
+// The connections that a shard opens to other brokers. Their responses are received into a reserved part of the shard's
+// arena, so that clients who fill the rest do not stall replication.
 //
-// Owner: the shard's loop. A socket's number is its connection's until the reactor is told to forget it.
+// Owner: the shard's loop. A socket's number belongs to its connection until the reactor is told to forget it.
 import type { Clock } from '../lib/env.ts'
 import type { Arena } from '../memory/arena.ts'
 import { EVENT_CLOSED, EVENT_FRAME, EVENT_NEED, type Reactor, type ResolveName } from '../native/contract.ts'
@@ -20,7 +20,7 @@ export interface PeerConnectionsOptions {
   resolveName: ResolveName
   clock: Clock
   log: LimitedLog
-  /** Has a tick run soon. */
+  /** Schedules a tick. */
   wake: () => void
 }
 
@@ -36,7 +36,7 @@ export class PeerConnections implements BrokerLinks, PeerHost {
   readonly #log: LimitedLog
   #reactor: Reactor | null = null
   readonly #all = new Set<PeerConnection>()
-  /** Null: the socket is being closed, and nobody wants what still comes. */
+  /** Null for a socket that is closing, whose remaining events are ignored. */
   readonly #bySocket: (PeerConnection | null | undefined)[] = []
 
   constructor(options: PeerConnectionsOptions) {
@@ -51,7 +51,7 @@ export class PeerConnections implements BrokerLinks, PeerHost {
     this.window = new ReceiveWindow(options.arena, true)
   }
 
-  /** The reactor is made with `window`, so it comes later. */
+  /** The reactor is created with `window`, so it is attached afterwards. */
   attach(reactor: Reactor): void {
     this.#reactor = reactor
   }
@@ -84,11 +84,11 @@ export class PeerConnections implements BrokerLinks, PeerHost {
   }
 
   onFailed(where: string, why: string): void {
-    const words = 'a connection to another broker has failed, and is tried again'
-    this.#log.writeSeldom(`connection to ${where}`, 'info', () => ({ broker: where, why }), words)
+    const message = 'a connection to another broker has failed, and will be retried'
+    this.#log.writeSeldom(`connection to ${where}`, 'info', () => ({ broker: where, why }), message)
   }
 
-  /** Handles an event of a socket that was opened here. False if it was not. */
+  /** Handles an event of a socket that was opened here. Returns false for any other socket. */
   onEvent(kind: number, socket: number, first: number, second: number): boolean {
     const connection = this.#bySocket[socket]
     if (connection === undefined) return false
@@ -109,7 +109,7 @@ export class PeerConnections implements BrokerLinks, PeerHost {
     return true
   }
 
-  /** Once a tick. False while memory is short. */
+  /** Called once a tick. Returns false while memory is short. */
   run(nowMs: number): boolean {
     if (this.#all.size === 0) return true
     let hasMemory = this.window.refill()
@@ -117,7 +117,7 @@ export class PeerConnections implements BrokerLinks, PeerHost {
     return hasMemory
   }
 
-  /** When `run` must be called at the latest: Infinity for never. */
+  /** The time by which `run` must be called, or Infinity. */
   nextDeadlineMs(): number {
     let nextMs = Number.POSITIVE_INFINITY
     if (this.#all.size === 0) return nextMs

@@ -1,6 +1,7 @@
-// The blocks that the reactor receives into next: refilled from the arena before each flush.
+// The blocks that the reactor receives into next. They are refilled from the arena before each flush.
 //
-// Owner: the shard's loop. The reactor gives up the hold on a block that is full; frames in it keep it by theirs.
+// Owner: the shard's loop. The reactor releases its hold on a full block, and the frames in the block keep it by their
+// holds.
 import type { Arena } from '../memory/arena.ts'
 import { WINDOW_END, WINDOW_OFFSET, WINDOW_SPARE_END, WINDOW_SPARE_OFFSET, WINDOW_WORDS } from '../native/contract.ts'
 
@@ -9,13 +10,13 @@ export class ReceiveWindow {
   readonly #arena: Arena
   readonly #isKept: boolean
 
-  /** `isKept`: it may take what the arena keeps. */
+  /** With `isKept`, the window may use the arena's reserved blocks. */
   constructor(arena: Arena, isKept = false) {
     this.#arena = arena
     this.#isKept = isKept
   }
 
-  /** False when the arena had no block for an empty place. */
+  /** Returns false if the arena had no block for an empty slot. */
   refill(): boolean {
     return this.#fill(WINDOW_OFFSET, WINDOW_END) && this.#fill(WINDOW_SPARE_OFFSET, WINDOW_SPARE_END)
   }

@@ -1,7 +1,8 @@
-// From a frame to a call: reads the header, finds who serves the API, decodes the body and starts the call.
+// Turns a frame into a call: reads the header, passes the gate (api/gate.ts), decodes the body and starts the call.
 //
-// Owner: the shard's loop. Produce and Fetch are decoded into pooled calls; every other request becomes an object and is
-// handled by a promise, on this shard or, as bytes, on the control thread. Bytes that are no request end the connection.
+// Owner: the shard's loop. Produce and Fetch are decoded into pooled calls. Every other request becomes an object and
+// is handled by a promise, on this shard or, as bytes, on the control thread. A malformed request closes the
+// connection.
 
 import { ProduceCall } from '../api/00-produce.ts'
 import { FetchCall } from '../api/01-fetch.ts'
@@ -23,11 +24,11 @@ import type { Writer } from '../wire/writer.ts'
 import type { Connection } from './connection.ts'
 import { Introductions } from './introductions.ts'
 
-/** Who serves the requests that are neither Produce nor Fetch. */
+/** Serves the requests other than Produce and Fetch. */
 export interface ColdRequests {
   /**
-   * Decodes and handles the request that `reader` stands at; the reader is somebody else's when this returns. Throws
-   * DecodeError; the promise may reject with RefusedError.
+   * Decodes and handles the request body that `reader` is at. The reader is reused as soon as this returns. Throws a
+   * DecodeError; the promise may reject with a MalformedRequestError.
    */
   handle(request: ColdRequest, reader: Reader): Promise<(writer: Writer) => void>
 }
@@ -48,10 +49,10 @@ export interface RequestsOptions {
 }
 
 const KEPT_CALLS = { callsMax: LIMITS.callsKeptMax, bytesMax: LIMITS.callBytesKeptMax }
-/** Of a client id in a log line. */
+/** The limit on a client id in a log line. */
 const SHOWN_CHARACTERS_MAX = 100
 
-/** What was taken for a request is none. */
+/** The control thread could not decode the request. */
 export class RefusedError extends Error {
   override name = 'RefusedError'
 }
@@ -66,7 +67,7 @@ export class Requests {
   readonly #header = new RequestHeader()
   readonly #produces: CallPool<ProduceCall>
   readonly #fetches: CallPool<FetchCall>
-  /** Of the request that is begun. */
+  /** The frame size and the decode budget of the current request. */
   #frameBytes = 0
   #budgetBytes = 0
 
@@ -82,8 +83,8 @@ export class Requests {
   }
 
   /**
-   * Starts the call that the frame asks for, if there is room for one more. False when the frame is none, or there is not:
-   * the connection must be closed.
+   * Starts the frame's call. Returns false if the connection must be closed: the frame is malformed or not served, or
+   * the shard has no room for another request.
    */
   begin(connection: Connection, offset: number, length: number, hasRoom: boolean): boolean {
     const { arena } = this.#shard
@@ -94,15 +95,15 @@ export class Requests {
     const header = this.#header
     try {
       readRequestHeader(reader, header)
-      if (!hasRoom) return this.#refuse(connection, 'millrace.shard.request.bytes.max are in flight')
+      if (!hasRoom) return this.#reject(connection, 'millrace.shard.request.bytes.max are in flight')
       const caller = this.#gate.authenticate(connection.session, brokerApis, reader, header)
-      if (caller === null) return this.#refuseVersion(connection)
+      if (caller === null) return this.#rejectVersion(connection)
       this.#start(connection, caller, arena.blockOf(offset))
       if (!connection.isIntroduced) this.#introduce(connection)
       return true
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error
-      return this.#refuse(connection, error.message)
+      return this.#reject(connection, error.message)
     }
   }
 
@@ -163,7 +164,7 @@ export class Requests {
     const { requestApiKey: apiKey, requestApiVersion: apiVersion, correlationId } = this.#header
     const call = new ColdCall()
     const request = { apiKey, apiVersion, caller, connection, call }
-    const answer = this.#cold.handle(request, this.#reader)
+    const response = this.#cold.handle(request, this.#reader)
     call.apiKey = apiKey
     call.apiVersion = apiVersion
     call.correlationId = correlationId
@@ -171,10 +172,10 @@ export class Requests {
     this.#charge(call)
     connection.exclusive = call
     connection.add(call)
-    call.start(answer, (error) => {
+    call.start(response, (error) => {
       const { peer } = connection
       const clientId = caller.clientId.slice(0, SHOWN_CHARACTERS_MAX)
-      // Not ours, if it is no request: the control thread found out.
+      // A malformed request is the client's fault, so it is only a warning.
       const fields = { apiKey, apiVersion, clientId, peer }
       if (error instanceof RefusedError) {
         this.#log.write('warn', () => fields, `${error.message}: the connection is closed`)
@@ -182,13 +183,13 @@ export class Requests {
     })
   }
 
-  /** Loudly: a client that does this does not work, and its own log seldom says why. */
-  #refuseVersion(connection: Connection): false {
+  /** This is logged as a warning: such a client does not work, and its own log seldom says why. */
+  #rejectVersion(connection: Connection): false {
     const { requestApiKey, requestApiVersion } = this.#header
-    return this.#refuse(connection, `API key ${requestApiKey} version ${requestApiVersion} is not served`)
+    return this.#reject(connection, `API key ${requestApiKey} version ${requestApiVersion} is not served`)
   }
 
-  #refuse(connection: Connection, reason: string): false {
+  #reject(connection: Connection, reason: string): false {
     const { requestApiKey: apiKey, requestApiVersion: apiVersion } = this.#header
     const fields = () => ({
       apiKey,
@@ -201,7 +202,7 @@ export class Requests {
     return false
   }
 
-  /** With what it took to decode the request that is begun, and what it will take besides. */
+  /** Sets the call's cost: its frame, what decoding allocated, and `moreBytes`. */
   #charge(call: Call, moreBytes = 0): void {
     call.frameBytes = this.#frameBytes
     call.costBytes =

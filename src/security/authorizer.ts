@@ -1,9 +1,9 @@
-// Decides who may do what. Pure.
+// Decides whether a caller may perform an operation on a resource. Pure.
 //
-// Threads: each asks an authorizer of its own. Produce and Fetch ask once for each topic, so an answer must allocate nothing.
+// Each thread has its own authorizer. Produce and Fetch call it once for each topic, so it must not allocate.
 import type { Caller } from '../model/caller.ts'
 
-/** Kafka's numbers for what ACLs allow. */
+/** Kafka's numbers for ACL operations. */
 export const Operation = {
   Read: 3,
   Write: 4,
@@ -18,7 +18,7 @@ export const Operation = {
 } as const
 export type Operation = (typeof Operation)[keyof typeof Operation]
 
-/** Kafka's numbers for what ACLs are about. */
+/** Kafka's numbers for ACL resource types. */
 export const ResourceType = { Topic: 2, Group: 3, Cluster: 4, TransactionalId: 5 } as const
 export type ResourceType = (typeof ResourceType)[keyof typeof ResourceType]
 

@@ -1,12 +1,12 @@
-// SCRAM credentials (RFC 5802) as an operator gives them on the command line, made into what a cluster keeps: salted keys, and no
-// password.
+// Parses SCRAM credentials (RFC 5802) from the command line into the form that a cluster stores: salted keys, without
+// the password.
 //
 //   SCRAM-SHA-256=[name=alice,password=alice-secret]
 //   SCRAM-SHA-512=[name=alice,iterations=8192,salt="N3E=",saltedpassword="YCE="]
 import { createHash, createHmac, pbkdf2Sync } from 'node:crypto'
 
 interface Mechanism {
-  /** Kafka's number. */
+  /** Kafka's number for the mechanism. */
   readonly type: number
   readonly hash: 'sha256' | 'sha512'
   readonly keyBytes: number
@@ -31,7 +31,7 @@ export interface ScramCredential {
   readonly iterations: number
 }
 
-/** What was written is no credential; the message says why, and never has the password. */
+/** The text is not a valid credential. The message says why, and never includes the password. */
 export class ScramError extends Error {
   override name = 'ScramError'
 }
@@ -78,7 +78,7 @@ function fieldsOf(inner: string): ReadonlyMap<string, string> {
   const fields = new Map<string, string>()
   for (const field of inner.split(',')) {
     const at = field.indexOf('=')
-    // What is there may be half a password.
+    // The field is not quoted in the message, because it may be part of a password.
     if (at < 0) throw new ScramError('it has a field without "=": a name or password cannot have a comma')
     const name = field.slice(0, at).trim()
     if (!KNOWN.has(name)) throw new ScramError(`its field ${fields.size + 1} is none of ${[...KNOWN].join(', ')}`)

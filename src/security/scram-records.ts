@@ -1,4 +1,4 @@
-// SCRAM credentials as records of the metadata: Kafka's UserScramCredentialRecord and its removal. Pure.
+// SCRAM credentials as metadata records: Kafka's UserScramCredentialRecord and RemoveUserScramCredentialRecord. Pure.
 import type { KeptRecord } from '../wire/metadata-record.ts'
 import { Reader } from '../wire/reader.ts'
 import { Writer } from '../wire/writer.ts'
@@ -17,7 +17,7 @@ export function scramRecord({ name, mechanism, salt, storedKey, serverKey, itera
   return { type: 'KeptRecord', key: CREDENTIAL, version: 0, fields: writer.written().slice() }
 }
 
-/** By user and mechanism, how many iterations a credential has. `records`: all that the metadata keeps, in order. */
+/** Returns each credential's iterations, by user and mechanism. `records` are all kept records of the metadata, in order. */
 export function scramUsers(records: readonly KeptRecord[]): ReadonlyMap<string, ReadonlyMap<number, number>> {
   const users = new Map<string, Map<number, number>>()
   for (const { key, fields } of records) {

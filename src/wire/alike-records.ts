@@ -1,9 +1,10 @@
-// Records of the metadata log are alike if they say the same of different partitions. They often come in runs. The decoder reads only the
-// first record of a run. The encoder has that shortcut for change records only. Alike records share their lists, which nobody changes.
+// Metadata records are alike if they differ only in their partition. They often follow each other, and the decoder then
+// reads only the first. The encoder has that shortcut for change records only. Alike records share their arrays, which
+// nobody modifies.
 import type { PartitionChangeRecord, PartitionRecord } from './generated/metadata-records.ts'
 import type { AnyMetadataRecord } from './metadata-record.ts'
 
-/** In such a record the partition's number follows three varints. We write each of them as one byte. */
+/** The partition id follows three varints, each of which we write as one byte. */
 export const PARTITION_ID_AT = 3
 const PARTITION_ID_END = 7
 const VARINT_GOES_ON = 0x80
@@ -14,7 +15,10 @@ export function isAboutPartition(record: AnyMetadataRecord | undefined): record 
   return record?.type === 'PartitionRecord' || record?.type === 'PartitionChangeRecord'
 }
 
-/** Whether the record at `at` differs from the one about a partition at `knownAt` only in the partition. Both have `length` bytes. */
+/**
+ * Whether the record at `at` differs from the partition record at `knownAt` only in its partition. Both have `length`
+ * bytes.
+ */
 export function isAlike(view: DataView, at: number, knownAt: number, length: number): boolean {
   for (let i = 0; i < PARTITION_ID_AT; i++) {
     const byte = view.getUint8(at + i)

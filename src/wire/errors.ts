@@ -1,6 +1,6 @@
-// What a decoder says of bytes that are not what they claim to be. Never an assertion: the bytes are a stranger's.
+// The error of a decoder for malformed bytes. It is never an assertion, because the bytes are untrusted.
 
-/** Stable words: counters and tests go by them. */
+/** These strings are stable: counters and tests depend on them. */
 export type DecodeReason =
   | 'truncated' // ends before its fields do
   | 'malformed varint' // longer than its type, or with bits beyond it
@@ -16,7 +16,7 @@ export type DecodeReason =
 export class DecodeError extends Error {
   override name = 'DecodeError'
   readonly reason: DecodeReason
-  /** Where in the arena. */
+  /** The position in the arena. */
   readonly position: number
 
   constructor(reason: DecodeReason, position: number) {

@@ -1,8 +1,8 @@
-// Known names by their bytes, so that a topic's name or id on the wire becomes the one string we already have, and their
-// bytes by name for the way back. Owned by one thread. It learns only from `add`: clients can't fill it. A look-up
-// allocates nothing.
+// Maps bytes to known strings, so that a topic name or id on the wire decodes to a string that already exists, and maps
+// them back for encoding. One thread owns it. It learns only from `add`, so clients cannot fill it. A lookup allocates
+// nothing.
 //
-// Invariant: at most half of the slots are taken, and an entry lies in the first free slot from its hash on.
+// Invariant: at most half of the slots are taken, and collisions are resolved by linear probing.
 
 import { assert } from '../lib/assert.ts'
 import { encodeText } from './text.ts'
@@ -27,7 +27,7 @@ export class InternTable {
     this.makeSlots(SLOTS_AT_FIRST)
   }
 
-  /** False when the table is full: the name then decodes anew each time. */
+  /** Returns false if the table is full. The name is then decoded each time. */
   add(text: string): boolean {
     const key = viewOf(this.encode(text))
     const hash = hashOf(key, 0, key.byteLength)
@@ -47,7 +47,7 @@ export class InternTable {
     if (this.keys[hole] === undefined) return
     this.count--
     this.keyByText.delete(text)
-    // What was pushed past the hole moves back into it, so that look-ups may go on stopping at a free slot.
+    // Entries that were displaced past the hole move back into it, so that lookups can still stop at a free slot.
     for (let slot = (hole + 1) & this.mask; this.keys[slot] !== undefined; slot = (slot + 1) & this.mask) {
       const home = this.hashes[slot]! & this.mask
       if (((slot - home) & this.mask) < ((slot - hole) & this.mask)) continue
@@ -105,7 +105,7 @@ export class InternTable {
   }
 }
 
-/** Topic names, client ids, racks. */
+/** A table for topic names, client ids and racks. */
 export function nameTable(countMax: number): InternTable {
   return new InternTable(countMax, encodeText)
 }
@@ -125,7 +125,7 @@ function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }
 
-/** Four bytes at a time. */
+/** Hashes four bytes at a time. */
 function hashOf(view: DataView, offset: number, length: number): number {
   const end = offset + length
   let hash = length
@@ -140,7 +140,7 @@ function mix(hash: number, word: number): number {
   return mixed ^ (mixed >>> 13)
 }
 
-/** Whether `key` is what lies at `offset`. */
+/** Whether the bytes at `offset` equal `key`. */
 export function sameBytes(key: DataView, view: DataView, offset: number, length: number): boolean {
   if (key.byteLength !== length) return false
   let i = 0

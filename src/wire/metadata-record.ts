@@ -1,4 +1,4 @@
-// A record of the metadata log in its frame: the frame's version, the record's key and version, then its fields.
+// The framing of a metadata record: the frame version, the record's key and version, and then its fields.
 
 import {
   METADATA_RECORD_VERSIONS,
@@ -17,8 +17,9 @@ const REMOVE_ACL = 19
 const ACL_ID_BYTES = 16
 
 /**
- * The records that Apache Kafka acts on and millrace only keeps, by key. Tokens and credentials apply to SASL listeners, which stop the
- * start. Quotas keep nobody from a record. Kafka 4 itself ignores the state of a migration. ACLs stop the node: metadata/protections.ts.
+ * The records that Apache Kafka acts on and millrace only keeps, by key. Tokens and credentials apply to SASL
+ * listeners, which prevent startup. Quotas never deny access to a record. Kafka 4 itself ignores the migration state.
+ * ACLs stop the node: see metadata/protections.ts.
  */
 const keptKinds: ReadonlyMap<number, string> = new Map([
   [10, 'delegation tokens'],
@@ -31,7 +32,7 @@ const keptKinds: ReadonlyMap<number, string> = new Map([
   [26, 'delegation tokens'],
 ])
 
-/** A record of such a kind, as it came: it is passed on, so that who acts on it finds it again. */
+/** Such a record, undecoded. It is preserved, so that a node which acts on it finds it again. */
 export interface KeptRecord {
   readonly type: 'KeptRecord'
   readonly key: number
@@ -41,7 +42,7 @@ export interface KeptRecord {
 
 export type AnyMetadataRecord = MetadataRecord | KeptRecord
 
-/** In words, for a log line. */
+/** The record's kind, for a log line. */
 export function kindOfKept({ key }: KeptRecord): string {
   return keptKinds.get(key) ?? `records of key ${key}`
 }
@@ -56,7 +57,7 @@ export function aclCount(records: readonly KeptRecord[]): number {
   return ids.size
 }
 
-/** Throws a DecodeError for a record we don't know: the state behind it can't be known either. */
+/** Throws a DecodeError for an unknown record, because the state after it would be unknown too. */
 export function readMetadataRecord(reader: Reader): AnyMetadataRecord {
   const frameVersion = reader.readUnsignedVarint()
   if (frameVersion !== FRAME_VERSION) reader.fail('unknown record')

@@ -1,8 +1,8 @@
-// Reads the protocol's types from one stretch of an arena. One thread, one reader, reset for each frame. Hot: besides the
-// strings and arrays it returns it allocates nothing.
+// Reads the protocol's types from a range of an arena. Each thread has one reader, which is reset for each frame. Hot:
+// it allocates only the strings and arrays that it returns.
 //
-// Invariants: position <= end, and nothing at or beyond `end` is read, though the arena goes on. Nothing is allocated
-// before its size is charged to the budget. Whatever the bytes are: a value or a DecodeError, never another error.
+// Invariants: position <= end, and nothing at or beyond `end` is read, though the arena continues. Nothing is allocated
+// before its size is charged to the budget. Any input yields a value or a DecodeError, never another error.
 //
 // `flexible` picks the compact form of strings, bytes and counts: an unsigned varint of the length plus one.
 
@@ -13,12 +13,12 @@ import { type InternTable, noNames, noUuids } from './intern.ts'
 import { decodeText, encodeText } from './text.ts'
 import { getUuid, UUID_BYTES } from './uuid.ts'
 
-/** Charged for a string or byte array beside its content. */
+/** The overhead that is charged for a string or byte array. */
 const OBJECT_BYTES = 16
 const UUID_TEXT_BYTES = 40
-/** Of a string, in every version. */
+/** The limit on a string, in every version. */
 const TEXT_BYTES_MAX = 0x7fff
-/** What a malformed byte becomes when it is written again. */
+/** The size of U+FFFD, which replaces a malformed byte. */
 const REPLACEMENT_BYTES = 3
 /** A tag and its size take a byte each at least. */
 const TAG_BYTES_MIN = 2
@@ -30,9 +30,9 @@ export class Reader {
   view: DataView = new DataView(noBytes.buffer)
   position = 0
   end = 0
-  /** What decoding may still allocate. */
+  /** The bytes that decoding may still allocate. */
   budgetBytes = 0
-  /** Where the bytes of the last `readNullableSpan` or `readNullableTextSpan` lie; length -1 for null. */
+  /** The location of the last `readNullableSpan` or `readNullableTextSpan`; the length is -1 for null. */
   spanOffset = 0
   spanLength = -1
   private readonly names: InternTable
@@ -177,7 +177,7 @@ export class Reader {
     return getUuid(this.bytes, at)
   }
 
-  /** The uuid that the table knows, else as `readUuid`. */
+  /** Returns the interned uuid if the table has it, and otherwise works like `readUuid`. */
   readInternedUuid(): string {
     const at = this.take(UUID_BYTES)
     const known = this.uuids.lookUp(this.view, at, UUID_BYTES)
@@ -195,7 +195,7 @@ export class Reader {
     return length < 0 ? null : this.text(length)
   }
 
-  /** The string that the table knows, else as `readString`. */
+  /** Returns the interned string if the table has it, and otherwise works like `readString`. */
   readInternedString(flexible: boolean): string {
     return this.internedText(this.readLength(flexible, 2))
   }
@@ -205,17 +205,17 @@ export class Reader {
     return length < 0 ? null : this.internedText(length)
   }
 
-  /** A string left where it lies: `spanOffset` and `spanLength`. */
+  /** Leaves a string in place, and sets `spanOffset` and `spanLength`. */
   readNullableTextSpan(flexible: boolean): void {
     this.span(this.readNullableLength(flexible, 2))
   }
 
-  /** Bytes or records left where they lie: `spanOffset` and `spanLength`. */
+  /** Leaves bytes or records in place, and sets `spanOffset` and `spanLength`. */
   readNullableSpan(flexible: boolean): void {
     this.span(this.readNullableLength(flexible, 4))
   }
 
-  /** A copy. */
+  /** Returns a copy. */
   readBytes(flexible: boolean): Uint8Array {
     return this.copy(this.readLength(flexible, 4))
   }
@@ -226,8 +226,8 @@ export class Reader {
   }
 
   /**
-   * How many elements follow. Each takes `encodedBytesMin` or more of the bytes left, and `decodedBytes` of the budget,
-   * which are charged here.
+   * Reads the number of elements. Each must have at least `encodedBytesMin` of the remaining bytes, and is charged
+   * `decodedBytes`.
    */
   readArrayCount(flexible: boolean, encodedBytesMin: number, decodedBytes: number): number {
     const count = this.readNullableArrayCount(flexible, encodedBytesMin, decodedBytes)
@@ -235,7 +235,7 @@ export class Reader {
     return count
   }
 
-  /** As `readArrayCount`, -1 for null. */
+  /** Like `readArrayCount`, but returns -1 for null. */
   readNullableArrayCount(flexible: boolean, encodedBytesMin: number, decodedBytes: number): number {
     const count = flexible ? this.readUnsignedVarint() - 1 : this.readInt32()
     if (count < 0) {
@@ -306,7 +306,7 @@ export class Reader {
     }
   }
 
-  /** A length of what is there: checked against the bytes left. -1 for null. */
+  /** Reads a length and checks it against the remaining bytes. Returns -1 for null. */
   private readNullableLength(flexible: boolean, lengthBytes: 2 | 4): number {
     const length = flexible ? this.readUnsignedVarint() - 1 : lengthBytes === 2 ? this.readInt16() : this.readInt32()
     if (length < -1) this.fail('negative length')
@@ -320,7 +320,7 @@ export class Reader {
     return length
   }
 
-  /** The text of a span, from the table if it knows it. */
+  /** Returns the text of a span, interned if the table has it. */
   textAt(offset: number, length: number): string {
     const known = this.names.lookUp(this.view, offset, length)
     return known ?? this.decoded(offset, length)
@@ -330,7 +330,7 @@ export class Reader {
     return length === 0 ? '' : this.decoded(this.take(length), length)
   }
 
-  /** What is read here can be written again in any version: malformed bytes make it longer. */
+  /** A string that is read must be writable again in any version, though malformed bytes make it longer. */
   private decoded(offset: number, length: number): string {
     if (length > TEXT_BYTES_MAX) this.fail('text too long')
     this.charge(OBJECT_BYTES + length * 2)
@@ -357,7 +357,7 @@ export class Reader {
   }
 }
 
-/** An array of structs of a cold message. */
+/** Reads an array of structs of a cold message. */
 export function readItems<T>(
   reader: Reader,
   version: number,

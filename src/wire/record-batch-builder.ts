@@ -1,5 +1,5 @@
-// Makes uncompressed record batches: for the metadata log, coordinators, transaction markers, tests. Owned by one thread;
-// its memory is used again for the next batch.
+// Builds uncompressed record batches, for the metadata log, coordinators, transaction markers and tests. One thread
+// owns it, and its memory is reused for the next batch.
 
 import { assert } from '../lib/assert.ts'
 import type { Crc32c } from '../lib/crc32c.ts'
@@ -42,7 +42,7 @@ export class RecordBatchBuilder {
     return this.header.recordCount
   }
 
-  /** What the batch takes so far. */
+  /** The size of the batch so far. */
   get bytes(): number {
     return this.batch.mark
   }
@@ -75,14 +75,14 @@ export class RecordBatchBuilder {
     return this
   }
 
-  /** A control record; it makes the batch a control batch. */
+  /** Adds a control record, which makes the batch a control batch. */
   addControl(type: number, timestampMs: number, value: Uint8Array): this {
     this.header.attributes |= CONTROL
     const key = Uint8Array.of(0, CONTROL_KEY_VERSION, type >> 8, type)
     return this.add({ timestampMs, key, value })
   }
 
-  /** The finished batch; its bytes are the builder's until the next `begin`. */
+  /** Returns the finished batch, whose bytes are valid until the next `begin`. */
   finish(): Uint8Array {
     const { batch, header } = this
     assert(header.recordCount > 0, 'a batch has a record')
@@ -93,7 +93,7 @@ export class RecordBatchBuilder {
   }
 }
 
-/** As records hold them: a varint of the length, -1 for null. */
+/** Writes bytes as a record holds them: after a varint length, which is -1 for null. */
 function writeBytes(writer: Writer, bytes: Uint8Array | null): void {
   writer.writeVarint(bytes === null ? -1 : bytes.length)
   if (bytes !== null) writer.writeRaw(bytes)

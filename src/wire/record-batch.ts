@@ -1,8 +1,8 @@
-// The record batch, format 2, as it lies in an arena, a journal or a segment: a header of 61 bytes, then records. Hot:
-// getters and setters over (view, at), `at` being the batch's first byte. They check nothing: whoever reads a stranger's
-// batch checks first that the header is there (BATCH_HEADER_BYTES) and that `batchBytes` of it are.
+// The record batch of format v2 (KIP-98), in an arena, a journal or a segment: a 61-byte header, then the records. Hot:
+// these are getters and setters over (view, at), where `at` is the batch's first byte. They validate nothing: for an
+// untrusted batch, first check that BATCH_HEADER_BYTES and then `batchBytes` are present.
 //
-// Base offset and leader epoch lie before what the CRC covers, so the leader sets them in place.
+// The CRC does not cover the base offset and the leader epoch, so the leader sets them in place.
 
 import type { Crc32c } from '../lib/crc32c.ts'
 import { getInt64, setInt64 } from '../lib/int64.ts'
@@ -22,7 +22,7 @@ const BASE_SEQUENCE = 53
 const RECORD_COUNT = 57
 
 export const BATCH_HEADER_BYTES = 61
-/** What the batch's length does not count: base offset and the length itself. */
+/** The bytes that the batch's length field does not count: the base offset and the field itself. */
 export const BATCH_OVERHEAD_BYTES = 12
 /** The CRC covers a batch from here to its end. */
 export const BATCH_CRC_FROM = ATTRIBUTES
@@ -33,7 +33,7 @@ export const COMPRESSION_MASK = 0x07
 export const LOG_APPEND_TIME = 0x08
 export const TRANSACTIONAL = 0x10
 export const CONTROL = 0x20
-/** The base timestamp is when the batch's tombstones, or its marker, may go (KIP-534). */
+/** The base timestamp is the time after which compaction may remove the tombstones or the marker (KIP-534). */
 export const DELETE_HORIZON = 0x40
 
 export const NO_PRODUCER_ID = -1
@@ -54,7 +54,7 @@ export const ControlType = {
 
 export const batchBaseOffset = (view: DataView, at: number): number => getInt64(view, at + BASE_OFFSET)
 
-/** The whole batch. */
+/** The size of the whole batch. */
 export const batchBytes = (view: DataView, at: number): number =>
   view.getInt32(at + BATCH_LENGTH) + BATCH_OVERHEAD_BYTES
 
@@ -117,7 +117,7 @@ export interface BatchHeader {
   recordCount: number
 }
 
-/** Of a batch that was not made yet. */
+/** The header of a new, empty batch. */
 export function emptyBatchHeader(): BatchHeader {
   return {
     baseOffset: 0,
@@ -133,13 +133,13 @@ export function emptyBatchHeader(): BatchHeader {
   }
 }
 
-/** Whether `batch`, which is as long as its header says, is of this format and has the CRC that it was written with. */
+/** Whether `batch`, whose length must match its header, has format v2 and a valid CRC. */
 export function isBatchIntact(batch: Uint8Array, crc32c: Crc32c): boolean {
   const view = new DataView(batch.buffer, batch.byteOffset, batch.byteLength)
   return isBatchIntactAt(batch, view, 0, batch.length, crc32c)
 }
 
-/** The same for one among others. `view` spans the same memory as `bytes`. */
+/** Like `isBatchIntact`, for a batch within a larger buffer. `view` spans the same memory as `bytes`. */
 export function isBatchIntactAt(
   bytes: Uint8Array,
   view: DataView,
@@ -151,7 +151,7 @@ export function isBatchIntactAt(
   return crc32c(bytes, at + BATCH_CRC_FROM, length - BATCH_CRC_FROM, 0) === batchCrc(view, at)
 }
 
-/** Writes a header; length and CRC are those of the batch that it will stand before. */
+/** Writes a header. `bytes` and `crc` are those of the whole batch. */
 export function setBatchHeader(view: DataView, at: number, bytes: number, crc: number, header: BatchHeader): void {
   setInt64(view, at + BASE_OFFSET, header.baseOffset)
   view.setInt32(at + BATCH_LENGTH, bytes - BATCH_OVERHEAD_BYTES)

@@ -1,17 +1,18 @@
-// Walks the records of an uncompressed batch where they lie. Hot: one cursor, reset for each batch; no allocation.
+// Iterates over the records of an uncompressed batch in place. Hot: one cursor is reset for each batch, and nothing is
+// allocated.
 //
-// Invariant: what it shows lies within the batch. A record that says otherwise is a DecodeError.
+// Invariant: every range that it exposes is within the batch. A record that claims otherwise is a DecodeError.
 
 import { Reader } from './reader.ts'
 import { BATCH_HEADER_BYTES, batchBytes, batchRecordCount } from './record-batch.ts'
 
-/** Length of a null key or value. */
+/** The length of a null key or value. */
 const NULL = -1
-/** A header takes two bytes at least: the length of its key, that of its value. */
+/** A header takes at least two bytes, for the lengths of its key and its value. */
 const HEADER_BYTES_MIN = 2
 
 export class RecordCursor {
-  /** Where the record begins, with its length; and where the next one does. */
+  /** The start of the record, including its length, and the start of the next. */
   recordOffset = 0
   recordEnd = 0
   offsetDelta = 0
@@ -47,7 +48,7 @@ export class RecordCursor {
     this.recordEnd = reader.position
   }
 
-  /** Moves to the next record; false after the last, when nothing else may be left of the batch. */
+  /** Moves to the next record. Returns false after the last, which must end the batch. */
   next(): boolean {
     const { reader } = this
     reader.position = this.recordEnd
@@ -89,7 +90,7 @@ export class RecordCursor {
     return true
   }
 
-  /** Of a control batch's record: its type (`ControlType`), or -1 if the key is none. */
+  /** The `ControlType` of a control batch's record, or -1 if its key is too short. */
   get controlType(): number {
     return this.keyLength >= 4 ? this.reader.view.getInt16(this.keyOffset + 2) : -1
   }
@@ -101,7 +102,7 @@ export class RecordCursor {
     return length
   }
 
-  /** Where the bytes begin, left behind. */
+  /** Skips the bytes and returns where they begin. */
   private skip(length: number): number {
     const at = this.reader.position
     if (length > 0) this.reader.position = at + length

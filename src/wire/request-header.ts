@@ -1,4 +1,4 @@
-// The header before each request and response. Hot: reading one allocates nothing, whatever its client id.
+// Request and response headers. Hot: reading one allocates nothing, whatever its client id.
 
 import { requestHeaderVersion } from './generated/apis.ts'
 import { type RequestHeader, readRequestHeader as readFields } from './generated/headers.ts'
@@ -14,9 +14,9 @@ export {
 } from './generated/headers.ts'
 
 /**
- * Reads the header in the version that its API key and version call for, and leaves the reader at the body. Of a key we
- * don't know only the fields that every header has are read, so that the refusal can name them: where its body begins is
- * unknown. Returns the header's version, -1 for such a key.
+ * Reads the header in the version that its API key and version require, and leaves the reader at the body. For an
+ * unknown key it reads only the fields common to all headers, for the log line; the start of the body is then unknown.
+ * Returns the header's version, or -1 for such a key.
  */
 export function readRequestHeader(reader: Reader, into: RequestHeader): number {
   const at = reader.take(4)
@@ -26,10 +26,10 @@ export function readRequestHeader(reader: Reader, into: RequestHeader): number {
   return version
 }
 
-/** Of a client id in a log line. */
+/** The limit on a client id in a log line. */
 const SHOWN_BYTES_MAX = 100
 
-/** The client id of a header just read, for a log line: cut, and whatever is left of the budget. */
+/** The client id of the header just read, truncated for a log line. It is not charged to the decode budget. */
 export function shownClientId(reader: Reader, header: RequestHeader): string | null {
   if (header.clientIdLength < 0) return null
   return decodeText(reader.bytes, header.clientIdOffset, Math.min(header.clientIdLength, SHOWN_BYTES_MAX))

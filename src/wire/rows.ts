@@ -1,18 +1,18 @@
-// The arrays of hot messages: rows that are used again for the next message, so that reading or building one allocates
-// nothing once it has seen its like. Owned by one thread, with the message.
+// The arrays of hot messages. Their rows are reused for the next message, so that reading or building one allocates
+// nothing after warm-up. The thread that owns the message owns its rows.
 //
-// All rows of a kind in a message lie in one store, in depth-first order: the partitions of topic 0, then those of topic
-// 1. Each array is a stretch of it. So what a message keeps between uses is bounded by the store, however the requests
-// were shaped, and it has to be built as it is written: a topic's partitions before the next topic's.
+// All rows of one kind in a message share one store, in depth-first order: the partitions of topic 0, then those of
+// topic 1. Each array is a range of the store. So the store bounds what a message retains between uses, whatever the
+// shape of the requests. A message must be built in wire order: one topic's partitions before the next topic's.
 
 import { assert } from '../lib/assert.ts'
 
 export interface Row {
-  /** Back to the schema's defaults. */
+  /** Restores the schema's defaults. */
   reset(): void
 }
 
-/** What a store keeps for the next message. */
+/** The rows that a store retains for the next message. */
 export const ROWS_KEPT_MAX = 4096
 
 export class RowStore<T extends Row> {
@@ -42,7 +42,7 @@ export class RowStore<T extends Row> {
 }
 
 export class Rows<T extends Row> {
-  /** -1: null, where the schema allows it. */
+  /** -1 for null, where the schema allows it. */
   count = 0
   private start = 0
   private readonly store: RowStore<T>
@@ -56,7 +56,7 @@ export class Rows<T extends Row> {
     return this.store.at(this.start + i)
   }
 
-  /** A row of defaults at the end. The row it gave for an earlier message may come back as this one. */
+  /** Appends a row with default values. The object may be one that an earlier message used. */
   add(): T {
     if (this.count <= 0) {
       this.start = this.store.count
@@ -71,7 +71,7 @@ export class Rows<T extends Row> {
     this.count = -1
   }
 
-  /** Empty again. Its rows stay in the store until the message is reset. */
+  /** Empties the array. Its rows stay in the store until the message is reset. */
   clear(): void {
     this.count = 0
   }

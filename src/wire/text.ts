@@ -1,5 +1,5 @@
-// UTF-8 to strings and back, over shared memory, which TextDecoder and TextEncoder may refuse. Malformed bytes become
-// U+FFFD and a byte order mark stays, both as in Java.
+// Converts between UTF-8 and strings over shared memory, which TextDecoder and TextEncoder may reject. As in Java,
+// malformed bytes become U+FFFD and a byte order mark is kept.
 
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
 const encoder = new TextEncoder()
@@ -7,7 +7,7 @@ const encoder = new TextEncoder()
 const SCRATCH_BYTES = 1024
 const scratch = new Uint8Array(SCRATCH_BYTES)
 
-/** Up to here joining characters by hand beats a call into the decoder. */
+/** Up to this length, joining characters by hand is faster than calling the decoder. */
 const SHORT_BYTES = 24
 
 export function decodeText(bytes: Uint8Array, offset: number, length: number): string {

@@ -1,5 +1,5 @@
-// Uuids between their 16 bytes and their 22 characters, where they lie in an arena. Hot: reading the zero uuid and
-// writing any allocates nothing.
+// Converts uuids between their 16 bytes in an arena and their 22 characters of base64url. Hot: reading the zero uuid
+// and writing any uuid allocate nothing.
 
 import { assert } from '../lib/assert.ts'
 import { ZERO_UUID } from '../model/uuid.ts'
@@ -49,7 +49,7 @@ export function setUuid(bytes: Uint8Array, at: number, uuid: string): void {
   assert((all | last) >= 0, 'a uuid is written in base64url')
 }
 
-/** -1 for a character that is none: it stays negative however it is shifted into place. */
+/** Returns -1 for an invalid character, which stays negative however it is shifted into place. */
 function sextet(uuid: string, i: number): number {
   const code = uuid.charCodeAt(i)
   return code < 128 ? sextetOf[code]! : -1

@@ -1,8 +1,8 @@
-// Writes the protocol's types into a region of memory that grows by a hook. One thread. Hot: allocates only to grow and
-// for text beyond ASCII.
+// Writes the protocol's types into a region of memory that can grow. One thread owns it. Hot: it allocates only to
+// grow, and for non-ASCII text.
 //
-// Invariants: start <= position <= end <= bytes.length. Growing may move the region, so a place to come back to is kept as
-// a mark, a distance from `start`.
+// Invariants: start <= position <= end <= bytes.length. Growing may move the region, so a position to return to is kept
+// as a mark, which is a distance from `start`.
 
 import { assert } from '../lib/assert.ts'
 import { setInt64, TWO_32 } from '../lib/int64.ts'
@@ -12,11 +12,11 @@ import { encodeText } from './text.ts'
 import { setUuid, UUID_BYTES } from './uuid.ts'
 
 const START_BYTES = 512
-/** Of a region that one message after the other is written to. */
+/** The largest region that `rewind` keeps for the next message. */
 const KEPT_BYTES_MAX = 1 << 20
 const zeroUuid = new DataView(new ArrayBuffer(UUID_BYTES))
 
-/** Records as a message carries them. What more there is to one is between who made it and `appendRecords`. */
+/** The records of a message. Their other members are a contract between their creator and `appendRecords`. */
 export interface RecordsSource {
   readonly byteLength: number
 }
@@ -53,7 +53,7 @@ export class Writer {
     this.end = end
   }
 
-  /** Starts over: in the same region, or, if a very long message has made that large, in a small one of its own. */
+  /** Starts over in the same region, or in a new small one if a very long message has made it large. */
   rewind(): void {
     if (this.end - this.start > KEPT_BYTES_MAX) {
       const { buffer } = new Uint8Array(START_BYTES)
@@ -62,7 +62,7 @@ export class Writer {
     this.position = this.start
   }
 
-  /** What has been written, not copied. */
+  /** Returns the written bytes, without copying them. */
   written(): Uint8Array {
     return this.bytes.subarray(this.start, this.position)
   }
@@ -72,8 +72,8 @@ export class Writer {
   }
 
   /**
-   * Makes room for `bytesMin` more: sets bytes, view, start, position and end to a larger region that holds all that was
-   * written since `start`. This one takes a new array; others override it.
+   * Makes room for `bytesMin` more bytes: sets bytes, view, start, position and end to a larger region that holds
+   * everything written since `start`. This implementation allocates a new array; subclasses override it.
    */
   protected grow(bytesMin: number): void {
     const used = this.position - this.start
@@ -86,13 +86,13 @@ export class Writer {
     this.end = bytes.length
   }
 
-  /** Puts the source's bytes after what was written; the length stands there already. Others override it. */
+  /** Appends the source's bytes, whose length has been written already. Subclasses override it. */
   protected appendRecords(source: RecordsSource): void {
     assert(ArrayBuffer.isView(source), 'this writer takes records as bytes')
     this.writeRaw(source as Uint8Array)
   }
 
-  /** An answer has this error code, which is not 0. Does nothing here; who counts them overrides it. */
+  /** The response has this nonzero error code. Subclasses that count errors override it. */
   noteError(_code: number): void {}
 
   /** Moves past `length` bytes for the caller to fill and returns where they begin. */
@@ -206,7 +206,7 @@ export class Writer {
     }
   }
 
-  /** A string whose bytes the table may know. */
+  /** Writes a string, from its interned bytes if the table has them. */
   writeInternedString(text: string, flexible: boolean): void {
     const known = this.names.keyOf(text)
     if (known === undefined) {
@@ -243,7 +243,7 @@ export class Writer {
     if (source !== null) this.appendRecords(source)
   }
 
-  /** Bytes as they are, without a length. */
+  /** Writes the bytes without a length. */
   writeRaw(bytes: Uint8Array): void {
     const at = this.reserve(bytes.length)
     this.bytes.set(bytes, at)
@@ -282,7 +282,7 @@ export class Writer {
     for (let i = 0; i < values.length; i++) this.writeString(values[i]!, flexible)
   }
 
-  /** Begins a section of tagged fields; the mark goes to `endTags` with their number, which one byte can hold. */
+  /** Begins a section of tagged fields. Pass the mark to `endTags`, with a count that fits into one byte. */
   beginTags(): number {
     const mark = this.mark
     this.reserve(1)
@@ -294,7 +294,7 @@ export class Writer {
     this.bytes[this.start + mark] = count
   }
 
-  /** Begins a tagged field; the mark goes to `endTag` after its value. */
+  /** Begins a tagged field. Pass the mark to `endTag` after writing the value. */
   beginTag(tag: number): number {
     this.writeUnsignedVarint(tag)
     const mark = this.mark
@@ -302,7 +302,7 @@ export class Writer {
     return mark
   }
 
-  /** Writes the field's size where `beginTag` left one byte for it, moving the field on if the size needs more. */
+  /** Writes the field's size where `beginTag` left one byte for it, and shifts the field if the size needs more. */
   endTag(mark: number): void {
     const size = this.mark - mark - 1
     const sizeBytes = size < 0x80 ? 1 : size < 0x4000 ? 2 : size < 0x200000 ? 3 : 4
@@ -332,7 +332,7 @@ export class Writer {
   }
 }
 
-/** A value that the message's version has no null for. */
+/** Asserts that a value is not null, in a version where its field is not nullable. */
 export function present<T>(value: T | null): T {
   assert(value !== null, 'null in a version that has none')
   return value

@@ -324,7 +324,7 @@ describe('a produce request', () => {
       world.configs.clear()
       for (const [name, value] of Object.entries(configs)) world.configs.set(name, value)
       expect(refused(batchOfTimes(times))).toEqual([
-        [ErrorCode.InvalidTimestamp, indexes, 'Timestamps of records of the batch are not such as the topic takes.'],
+        [ErrorCode.InvalidTimestamp, indexes, 'The batch has records with an invalid timestamp.'],
       ])
     })
 

@@ -216,13 +216,13 @@ test('one connection too many is refused', async () => {
   const address = await listen()
   const clients = await Promise.all([1, 2, 3].map(() => Client.connect(address)))
   await closed(dial(address))
-  expect(problems).toEqual([expect.stringContaining('refused')])
+  expect(problems).toEqual([expect.stringContaining('rejected')])
   for (const client of clients) client.close()
 })
 
 test('an address that is shut out is refused', async () => {
   await closed(dial(await listen({ isShutOut: (address) => address === '127.0.0.1' })))
-  expect(problems).toEqual(['a connection from 127.0.0.1 was refused: max.connections.per.ip is 0 for it'])
+  expect(problems).toEqual(['a connection from 127.0.0.1 was rejected: max.connections.per.ip is 0 for it'])
 })
 
 test('while too much waits for answers nothing more is read; then it goes on', async () => {

@@ -355,7 +355,7 @@ describe('limits', () => {
     const many = Buffer.concat(new Array(500).fill(framed(header(18, 0))))
     const before = lines().length
     for (let i = 0; i < 400; i++) socket.write(many)
-    await isTold(before, /does not read its answers|reads nothing of its answers/)
+    await isTold(before, /does not read its responses|has not read its responses/)
   })
 
   test('an idle connection is closed, one with a fetch that waits is not', async () => {
@@ -391,7 +391,7 @@ describe.each([1, 2])('memory that answers hold, with %d shards', (shards) => {
     for (let i = 0; i < 8; i++) expect((await produce(healthy, 'long', 0, long)).errorCode).toBe(0)
     // More of it would go past the journal, and be answered from a file.
     const batch = batchOf(['v'.repeat(60_000)])
-    const words = /memory is short, and the client reads nothing of answers that hold some/
+    const words = /memory is short, and the client does not read the responses that hold it/
     const after = lines().length
     while (!lines().some(({ msg }, line) => line >= after && words.test(msg))) {
       const slow = await Client.connect(broker.port)

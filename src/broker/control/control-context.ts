@@ -1,4 +1,4 @@
-// What the handlers of admin requests know, beside the request and who sent it.
+// The part of the context of control-thread handlers that does not depend on the request.
 //
 // Owner: the control thread.
 import type { ControlContext, PartitionName } from '../../api/define-api.ts'
@@ -16,7 +16,7 @@ import type { DataDirectories } from '../directories/data-directories.ts'
 import { internalTopics } from '../internal-topics.ts'
 import type { ControlPlane } from './control-plane.ts'
 
-/** Admin requests ask the shards for these. */
+/** The queries that admin requests send to the shards. */
 interface ShardQueries extends Pick<ControlContext, 'activeProducers'> {
   readonly fullShards: Iterable<number>
   logSizes(): Promise<Parameters<DataDirectories['describe']>[1][]>
@@ -27,12 +27,12 @@ export interface ControlContextOptions {
   readonly settings: Settings
   readonly plane: ControlPlane
   readonly directories: DataDirectories
-  /** Null on a node that has none. */
+  /** Null on a node without shards. */
   readonly shards: ShardQueries | null
   readonly allocateProducerIds: Allocate
 }
 
-/** What all requests share. */
+/** The context that all requests share, and the gate that they pass. */
 export type SharedContext = Omit<ControlContext, 'apiVersion' | 'caller' | 'answerForwarded'> & { readonly gate: Gate }
 
 export function controlContext(options: ControlContextOptions): SharedContext {
@@ -51,14 +51,14 @@ export function controlContext(options: ControlContextOptions): SharedContext {
     internalTopics: internalTopics(settings, () => plane.image.brokers.count),
     quorum: () => plane.quorum.describe(),
     quorumName: { clusterId, listenerName: settings['controller.listener.names'][0] ?? '' },
-    changeVoters: async (request) => refusalIn((await plane.quorum.ask(request)) as ChangeVotersAnswer),
-    nameVoters: async (isTrial) => refusalIn(await plane.quorum.nameVoters(isTrial)),
+    changeVoters: async (request) => errorIn((await plane.quorum.ask(request)) as ChangeVotersAnswer),
+    nameVoters: async (isTrial) => errorIn(await plane.quorum.nameVoters(isTrial)),
     activeProducers: async (partitions: readonly PartitionName[]) =>
       shards === null ? partitions.map(() => []) : shards.activeProducers(partitions),
     describeLogDirs: async () => {
       const sizes = shards === null ? [] : await shards.logSizes()
       const described = await directories.describe(plane.image.topics, sizes.flat())
-      // The room that a full disk has left is reserved for acknowledged records: no client can use it.
+      // The space left on a full disk is reserved for acknowledged records, so no client can use it.
       const full = new Set(Array.from(shards?.fullShards ?? [], (shard) => directories.ofShard(shard).path))
       return described.map((each) => (full.has(each.path) && !each.hasFailed ? { ...each, usableBytes: 0 } : each))
     },
@@ -66,7 +66,7 @@ export function controlContext(options: ControlContextOptions): SharedContext {
 }
 
 /** Throws if another controller is active. */
-function refusalIn({ error, message }: ChangeVotersAnswer): ApiError | null {
+function errorIn({ error, message }: ChangeVotersAnswer): ApiError | null {
   if (error === ErrorCode.NotLeaderOrFollower) throw new NotLeaderError('this node is not the active controller')
   return error === ErrorCode.None ? null : { error, message: message ?? errorName(error) }
 }

@@ -1,5 +1,5 @@
-// Requests for the control thread, from shards and from the controllers' listener: decoded, handled and encoded here, bytes in and
-// bytes out. What only the active controller can do goes there, if that is not this node alone.
+// Serves requests on the control thread, from shards and from the controller listener: bytes come in and bytes go out.
+// In a cluster, a broker forwards those that only the active controller can serve.
 //
 // Owner: the control thread. It never sees a record batch.
 import { autoCreateTopics } from '../../api/auto-create-topics.ts'
@@ -24,20 +24,20 @@ import type { SharedContext } from './control-context.ts'
 import type { Forwarding } from './forwarding.ts'
 import { notControllerSubmit } from './not-controller-submit.ts'
 
-/** How long the active controller's answer waits for this node to have the same metadata. */
+/** How long a forwarded request's response waits for this node's metadata to catch up. */
 const ARRIVAL_MS_MAX = 5000
 
 export interface ControlRequestsOptions {
   readonly clock: Clock
   readonly shared: SharedContext
-  /** Null: this node is a cluster of its own. */
+  /** Null on a single node. */
   readonly forwarding: Forwarding | null
   readonly counters: Counters
   readonly errors: ErrorCounts
   readonly log: LimitedLog
 }
 
-const NO_ANSWER = new Uint8Array(0)
+const NO_RESPONSE = new Uint8Array(0)
 
 export class ControlRequests {
   readonly #options: ControlRequestsOptions
@@ -48,7 +48,7 @@ export class ControlRequests {
     this.#offsets = new OffsetWaiter(options.shared.image, options.clock)
   }
 
-  /** Never rejects. `apis`: of the listener that the request came to. */
+  /** `apis` is the table of the request's listener. Never rejects. */
   async answer(apis: ApiTable, request: BareRequest): Promise<BareResponse> {
     const { counters, log } = this.#options
     const { apiKey, apiVersion, body } = request
@@ -56,9 +56,9 @@ export class ControlRequests {
     try {
       return { body: await this.#bodyOf(apis, request), decodeError: null }
     } catch (error) {
-      if (error instanceof DecodeError) return { body: NO_ANSWER, decodeError: error.message }
+      if (error instanceof DecodeError) return { body: NO_RESPONSE, decodeError: error.message }
       log.write('error', () => ({ err: error, apiKey, apiVersion }), 'a request could not be handled')
-      return { body: NO_ANSWER, decodeError: null }
+      return { body: NO_RESPONSE, decodeError: null }
     }
   }
 
@@ -69,7 +69,7 @@ export class ControlRequests {
       const taken = await shared.producerIds.take()
       return typeof taken === 'number' ? taken : -1
     } catch (error) {
-      log.write('error', () => ({ err: error }), 'a producer id could not be had')
+      log.write('error', () => ({ err: error }), 'a producer id could not be allocated')
       return -1
     }
   }
@@ -81,9 +81,9 @@ export class ControlRequests {
       forwarding === null ? await autoCreateTopics(shared, names) : await forwarding.createTopics(names, caller)
     if (forwarding !== null && names.some((name) => !errors.has(name))) await this.#catchUp(forwarding)
     for (const [topic, error] of errors) {
-      // Clients are only told to try again.
+      // Clients only get a retriable error, so the cause is logged.
       if (isInternalTopic(topic)) {
-        log.write('warn', () => ({ topic, error }), "a topic of the cluster's own could not be made")
+        log.write('warn', () => ({ topic, error }), 'an internal topic could not be created')
       }
     }
     return errors
@@ -96,32 +96,35 @@ export class ControlRequests {
     const reader = new Reader()
     const view = new DataView(body.buffer, body.byteOffset, body.length)
     reader.reset(body, view, 0, body.length, LIMITS.requestDecodeBytesMax)
-    // Also what others answer: nobody forwards what is no request.
+    // A request that will be forwarded is decoded too, so that a malformed one stops here.
     const decoded = api.readRequest(reader, apiVersion)
     const isForController = apis.kind === 'broker' && forwarding !== null && isForwarded(apiKey)
-    const refusal = isForController ? (api.rejectForwarding?.(decoded, shared) ?? null) : null
-    if (isForController && refusal === null) {
-      const answer = await forwarding.answer(request)
+    const rejection = isForController ? (api.rejectForwarding?.(decoded, shared) ?? null) : null
+    if (isForController && rejection === null) {
+      const responseBody = await forwarding.answer(request)
       // The state of the quorum is not in the metadata.
       if (apiKey !== describeQuorumApi.key) await this.#catchUp(forwarding)
-      return answer
+      return responseBody
     }
-    const answerForwarded = (inner: BareRequest) => this.#answerForwarded(apis, inner)
+    const answerForwarded = (inner: BareRequest) => this.#serveForwarded(apis, inner)
     const submit = apis.kind === 'controller' ? notControllerSubmit(shared.submit) : shared.submit
     const response =
-      refusal ?? (await shared.gate.serve(api, decoded, { ...shared, submit, apiVersion, caller, answerForwarded }))
+      rejection ?? (await shared.gate.serve(api, decoded, { ...shared, submit, apiVersion, caller, answerForwarded }))
     const writer = new AnswerWriter(errors, apiKey)
     api.writeResponse(writer, apiVersion, response)
     return writer.written()
   }
 
-  /** The active controller may be another node, and have a change first. The client's next request to this broker shall find that change. */
+  /**
+   * The active controller may be another node, which has a change first. The client's next request to this broker must
+   * see that change.
+   */
   #catchUp(forwarding: Forwarding): Promise<void> {
     return this.#offsets.reached(forwarding.committedEnd(), ARRIVAL_MS_MAX)
   }
 
-  /** For another broker's client. Resolves to why there is no answer, if there is none. */
-  async #answerForwarded(apis: ApiTable, request: BareRequest): Promise<Uint8Array | ErrorCode> {
+  /** Serves the request in an Envelope. Resolves to the response body, or to the envelope's error. */
+  async #serveForwarded(apis: ApiTable, request: BareRequest): Promise<Uint8Array | ErrorCode> {
     const { quorum, nodeId } = this.#options.shared
     if (quorum().leaderId !== nodeId) return ErrorCode.NotController
     if (!apis.serves(request.apiKey, request.apiVersion)) return ErrorCode.UnsupportedVersion

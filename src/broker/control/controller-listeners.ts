@@ -1,5 +1,5 @@
-// The controllers' listeners of this node: bound before the quorum's driver starts, since that tells the others where they are; served
-// when there is metadata to answer from, which then names them.
+// This node's controller listeners. They are bound before the quorum's driver starts, because it advertises their
+// ports. They serve requests once the metadata has loaded, and are then registered in it.
 //
 // Owner: the control thread.
 import { lookup } from 'node:dns/promises'
@@ -33,7 +33,7 @@ import { RivalQuorums } from './rival-quorums.ts'
 const CONNECTIONS_MAX = 4096
 const BYTES_IN_FLIGHT_MAX = 64 << 20
 
-/** How long a registration looks for the active controller before that is worth a line in the log. */
+/** How long a registration looks for the active controller before a line is logged. */
 const REGISTRATION_MS_MAX = 10_000
 
 interface Served {
@@ -44,13 +44,13 @@ interface Served {
 export interface ControllerListenersOptions {
   readonly env: Env
   readonly settings: Settings
-  /** This directory has the metadata log. */
+  /** The directory that holds the metadata log. */
   readonly metadata: LogDirectory
   readonly connector: NodeConnector
   readonly log: Log
-  /** This node must not go on. */
+  /** Called if this node must stop. */
   readonly onFatal: (error: Error) => void
-  /** Something for the node's log. It may come often. */
+  /** Receives a line for the node's log. It may be called often. */
   readonly onProblem: (what: string) => void
 }
 
@@ -65,9 +65,9 @@ export class ControllerListeners {
   #reached: ReachedBrokers | null = null
   #rivals: RivalQuorums | null = null
   #served: Served | null = null
-  /** Of the quorum, as far as this node has heard. */
+  /** The quorum's last leader that this node knows of. */
   #lastLeaderId = NO_BROKER
-  /** Resolves to it. Who asks while the node starts waits, as long as it likes. */
+  /** Resolves to `#served`. A request that arrives during startup waits for it, without a timeout. */
   readonly #serving: Promise<Served>
   #beginServing: (served: Served) => void = () => undefined
 
@@ -115,7 +115,10 @@ export class ControllerListeners {
     this.#lastLeaderId = leaderId
   }
 
-  /** Rejects if another quorum has this cluster's id. No request of its leader has reached this node's quorum then. */
+  /**
+   * Rejects if another quorum has this cluster's id. No request of that quorum's leader has reached this node's quorum
+   * by then.
+   */
   async serve(plane: ControlPlane, requests: ControlRequests): Promise<void> {
     const { env, settings, metadata, connector, onProblem, onFatal } = this.#options
     this.#rivals = new RivalQuorums({
@@ -149,7 +152,7 @@ export class ControllerListeners {
     })
   }
 
-  /** After the plane: its last words need them. */
+  /** Call this after closing the control plane, whose last messages need the listeners. */
   async close(): Promise<void> {
     this.#rivals?.close()
     this.#registrar?.close()
@@ -198,7 +201,7 @@ export class ControllerListeners {
   #features(): Features {
     const { image, quorum } = this.#served?.plane ?? {}
     const levels = new Map(image?.features)
-    // It is in no record that an image has.
+    // The image has no record of kraft.version.
     if (quorum !== undefined && quorum.kraftVersion > 0) levels.set('kraft.version', quorum.kraftVersion)
     return {
       supportedFeatures: registeredFeatures.map((feature) => ({ ...feature })),

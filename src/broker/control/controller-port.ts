@@ -24,7 +24,7 @@ export class ControllerPort {
     this.#server = createServer({ noDelay: true }, (socket) => this.#accept(socket))
   }
 
-  /** Resolves when others can connect. */
+  /** Resolves when the listener accepts connections. */
   static async listen(
     address: { host?: string; port: number },
     options: ControllerPortOptions,
@@ -37,7 +37,7 @@ export class ControllerPort {
         resolve()
       })
     })
-    port.#server.on('error', (error) => options.onProblem(`the controller's listener: ${error.message}`))
+    port.#server.on('error', (error) => options.onProblem(`the controller listener: ${error.message}`))
     return port
   }
 
@@ -46,7 +46,7 @@ export class ControllerPort {
     return address === null || typeof address === 'string' ? 0 : address.port
   }
 
-  /** A request of so many bytes came, or (less than 0) was answered. */
+  /** Counts a request that has arrived or, with negative `bytes`, one that has had its response. */
   countInFlight(bytes: number): void {
     this.#bytesInFlight += bytes
     if (bytes > 0 || this.#bytesInFlight > this.options.bytesInFlightMax) return
@@ -55,7 +55,7 @@ export class ControllerPort {
     for (const connection of waiting) connection.resume()
   }
 
-  /** Returns false if the connection must wait: it is told to go on. */
+  /** Returns false if the connection must wait. It is resumed later. */
   hasRoom(connection: ControllerConnection): boolean {
     if (this.#bytesInFlight <= this.options.bytesInFlightMax) return true
     this.#waiting.add(connection)
@@ -67,7 +67,7 @@ export class ControllerPort {
     this.#waiting.delete(connection)
   }
 
-  /** Ends all connections. Close the quorum's driver first: its last words need them. */
+  /** Closes all connections. Close the quorum's driver first, because its last messages need them. */
   async close(): Promise<void> {
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()))
     for (const connection of this.#connections) connection.close()
@@ -77,16 +77,16 @@ export class ControllerPort {
   #accept(socket: Socket): void {
     // A listener on all interfaces sees IPv4 addresses in their IPv6 form.
     const address = (socket.remoteAddress ?? '').replace(/^::ffff:(?=\d+\.)/, '')
-    const refusal = this.#refusal(address)
-    if (refusal === null) this.#connections.add(new ControllerConnection(this, socket))
+    const reason = this.#rejectionReason(address)
+    if (reason === null) this.#connections.add(new ControllerConnection(this, socket))
     else {
-      this.options.onProblem(`a connection from ${address} was refused: ${refusal}`)
+      this.options.onProblem(`a connection from ${address} was rejected: ${reason}`)
       socket.destroy()
     }
   }
 
-  #refusal(address: string): string | null {
+  #rejectionReason(address: string): string | null {
     if (this.options.isShutOut?.(address)) return 'max.connections.per.ip is 0 for it'
-    return this.#connections.size >= this.options.connectionsMax ? `there are ${this.#connections.size}` : null
+    return this.#connections.size >= this.options.connectionsMax ? `the limit of ${this.#connections.size} connections is reached` : null
   }
 }

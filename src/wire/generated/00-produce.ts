@@ -1,7 +1,7 @@
 // Generated from schema/00-produce.schema by scripts/generate-codecs.mjs: change that.
 // Produce: append record batches to partitions.
 //
-// v9 flexible   v10 current leader and its endpoint in the answer (KIP-951)   v12 transactions V2   v13 topic ids
+// v9 flexible   v10 current leader and its endpoint in the response (KIP-951)   v12 transactions V2   v13 topic ids
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { TWO_32 } from '../../lib/int64.ts'
@@ -108,9 +108,9 @@ function writeTopicProduceData(writer: Writer, version: number, value: TopicProd
 
 export class PartitionProduceData implements Row {
   index = 0
-  /** To be written. */
+  /** The value to write. */
   records: RecordsSource | null = null
-  /** As read: where they lie in the arena; length -1 for null. */
+  /** After a read: their location in the arena; the length is -1 for null. */
   recordsOffset = 0
   recordsLength = -1
 

@@ -1,5 +1,5 @@
 // Generated from schema/01-fetch.schema by scripts/generate-codecs.mjs: change that.
-// Fetch: record batches from an offset on, waiting for enough of them; consumers and followers alike.
+// Fetch: reads record batches from an offset on, and waits for enough of them. Consumers and followers send it.
 //
 // v7 sessions   v9 leader epoch check   v12 flexible, diverging epoch   v13 topic ids   v15 replica state   v16 leader
 // endpoints   v17 replica directory   v18 the follower's high watermark
@@ -462,9 +462,9 @@ export class PartitionData implements Row {
   readonly snapshotId = new SnapshotId()
   readonly abortedTransactions: Rows<AbortedTransaction>
   preferredReadReplica = -1
-  /** To be written. */
+  /** The value to write. */
   records: RecordsSource | null = null
-  /** As read: where they lie in the arena; length -1 for null. */
+  /** After a read: their location in the arena; the length is -1 for null. */
   recordsOffset = 0
   recordsLength = -1
 

@@ -1,5 +1,5 @@
 // Generated from schema/02-list-offsets.schema by scripts/generate-codecs.mjs: change that.
-// ListOffsets: the offset at a timestamp, or at one of the marks below zero (earliest, latest, max timestamp ...).
+// ListOffsets: the offset for a timestamp, or for a negative special timestamp (earliest, latest, max timestamp ...).
 //
 // v4 leader epoch   v6 flexible   v7 max timestamp   v8 earliest local   v9 latest tiered   v10 timeout
 // v11 earliest pending upload

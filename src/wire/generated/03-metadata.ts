@@ -1,7 +1,7 @@
 // Generated from schema/03-metadata.schema by scripts/generate-codecs.mjs: change that.
-// Metadata: brokers, topics and who leads their partitions.
+// Metadata: brokers, topics and the leaders of their partitions.
 //
-// Topics: v0 empty asks for all; v1+ null asks for all and empty for none.
+// Topics: in v0 empty means all; from v1 on null means all and empty means none.
 // v4 auto-creation by choice   v7 leader epoch   v8-10 authorized operations   v9 flexible   v10 topic ids
 // v12 name may be null
 

@@ -1,5 +1,5 @@
 // Generated from schema/08-offset-commit.schema by scripts/generate-codecs.mjs: change that.
-// OffsetCommit: a group's positions, by a member of it or by anyone if the group has no members.
+// OffsetCommit: commits a group's offsets. A member sends it, or anyone if the group is empty.
 //
 // v5 no retention time   v6 leader epoch   v7 static members   v8 flexible   v9 members of KIP-848   v10 topic ids
 

@@ -1,5 +1,5 @@
 // Generated from schema/09-offset-fetch.schema by scripts/generate-codecs.mjs: change that.
-// OffsetFetch: a group's committed positions; topics null asks for all of them.
+// OffsetFetch: a group's committed offsets. Null topics means all of them.
 //
 // v2 all topics, group error   v5 leader epoch   v6 flexible   v7 require stable   v8 several groups
 // v9 members of KIP-848   v10 topic ids

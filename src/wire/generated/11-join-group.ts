@@ -1,7 +1,7 @@
 // Generated from schema/11-join-group.schema by scripts/generate-codecs.mjs: change that.
-// JoinGroup: become a member of a group; answered when the group's next generation has its members.
+// JoinGroup: joins a group. The response waits until the next generation has its members.
 //
-// v1 rebalance timeout   v4 MEMBER_ID_REQUIRED   v5 static members   v6 flexible   v7 protocol type in the answer
+// v1 rebalance timeout   v4 MEMBER_ID_REQUIRED   v5 static members   v6 flexible   v7 protocol type in the response
 // v8 reason   v9 a returning leader may skip the assignment (KIP-814)
 
 import { codecOf, type Unthrottled } from '../codec.ts'

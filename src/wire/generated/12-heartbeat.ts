@@ -1,5 +1,5 @@
 // Generated from schema/12-heartbeat.schema by scripts/generate-codecs.mjs: change that.
-// Heartbeat: a member of a group is alive, and asks whether to rejoin.
+// Heartbeat: keeps a member's session alive, and reports a rebalance.
 //
 // v3 static members   v4 flexible
 

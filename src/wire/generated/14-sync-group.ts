@@ -1,5 +1,5 @@
 // Generated from schema/14-sync-group.schema by scripts/generate-codecs.mjs: change that.
-// SyncGroup: the leader brings the assignment of a generation, every member gets its own.
+// SyncGroup: the group leader sends a generation's assignment, and each member gets its part.
 //
 // v3 static members   v4 flexible   v5 protocol type and name are checked
 

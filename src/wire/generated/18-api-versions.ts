@@ -1,7 +1,7 @@
 // Generated from schema/18-api-versions.schema by scripts/generate-codecs.mjs: change that.
-// ApiVersions: the first question of a connection: which APIs, in which versions.
+// ApiVersions: the supported APIs and versions. It is the first request of a connection.
 //
-// Its response header is v0 whatever the version, so that a client that asked too high can read the refusal.
+// Its response header is v0 in every version, so that a client whose version is too high can read the error.
 // v3 flexible, client software, features   v5 cluster and node id, to find a wrong address
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'

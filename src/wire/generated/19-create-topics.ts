@@ -1,7 +1,7 @@
 // Generated from schema/19-create-topics.schema by scripts/generate-codecs.mjs: change that.
 // CreateTopics: topics by partition count or by manual assignment.
 //
-// v5 flexible, configs in the answer   v7 topic id
+// v5 flexible, configs in the response   v7 topic id
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { codecOf, type Unthrottled } from '../codec.ts'

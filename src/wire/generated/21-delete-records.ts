@@ -1,5 +1,5 @@
 // Generated from schema/21-delete-records.schema by scripts/generate-codecs.mjs: change that.
-// DeleteRecords: partitions lose what is before an offset.
+// DeleteRecords: deletes the records of partitions before an offset.
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
 import { codecOf, type Unthrottled } from '../codec.ts'

@@ -1,7 +1,7 @@
 // Generated from schema/24-add-partitions-to-txn.schema by scripts/generate-codecs.mjs: change that.
-// AddPartitionsToTxn: partitions that a transaction will write to. Up to v3 producers ask, from v4 on brokers.
+// AddPartitionsToTxn: partitions that a transaction will write to. Up to v3 producers send it, from v4 on brokers.
 //
-// v2 PRODUCER_FENCED   v3 flexible   v4 several transactions, and questions that add nothing   v5 TRANSACTION_ABORTABLE
+// v2 PRODUCER_FENCED   v3 flexible   v4 several transactions, verify_only   v5 TRANSACTION_ABORTABLE
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
 import { codecOf, type Unthrottled } from '../codec.ts'

@@ -1,5 +1,5 @@
 // Generated from schema/27-write-txn-markers.schema by scripts/generate-codecs.mjs: change that.
-// WriteTxnMarkers: ends transactions in partitions that have records of them.
+// WriteTxnMarkers: writes commit or abort markers to the partitions of transactions.
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
 import { codecOf } from '../codec.ts'

@@ -1,5 +1,5 @@
 // Generated from schema/28-txn-offset-commit.schema by scripts/generate-codecs.mjs: change that.
-// TxnOffsetCommit: a group's positions, which count when the transaction is committed.
+// TxnOffsetCommit: commits a group's offsets within a transaction.
 //
 // v2 leader epoch   v3 flexible; member and generation   v4 TRANSACTION_ABORTABLE   v5 adds the group
 

@@ -1,5 +1,5 @@
 // Generated from schema/29-describe-acls.schema by scripts/generate-codecs.mjs: change that.
-// DescribeAcls: which ACLs there are, by a filter.
+// DescribeAcls: the ACLs that match a filter.
 //
 // v2 flexible   v3 users as resources
 

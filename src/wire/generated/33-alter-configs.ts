@@ -1,5 +1,5 @@
 // Generated from schema/33-alter-configs.schema by scripts/generate-codecs.mjs: change that.
-// AlterConfigs: a resource's whole configuration anew; what is not named goes back to its default.
+// AlterConfigs: replaces all configs of a resource. Those not named return to their defaults.
 
 import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'

@@ -1,7 +1,7 @@
 // Generated from schema/35-describe-log-dirs.schema by scripts/generate-codecs.mjs: change that.
-// DescribeLogDirs: the log directories, the room of their disks, and what each partition takes.
+// DescribeLogDirs: the log directories, the space on their disks, and the size of each partition.
 //
-// v2 flexible   v3 one error for all   v4 total and usable bytes   v5 cordoned directories
+// v2 flexible   v3 top-level error   v4 total and usable bytes   v5 cordoned directories
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
 import { codecOf, type Unthrottled } from '../codec.ts'

@@ -1,7 +1,7 @@
 // Generated from schema/43-elect-leaders.schema by scripts/generate-codecs.mjs: change that.
-// ElectLeaders: has partitions led by the preferred replica, or by any that is alive.
+// ElectLeaders: preferred or unclean leader election.
 //
-// v1 the kind of election   v2 flexible
+// v1 election type   v2 flexible
 
 import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'

@@ -1,5 +1,5 @@
 // Generated from schema/44-incremental-alter-configs.schema by scripts/generate-codecs.mjs: change that.
-// IncrementalAlterConfigs: single configs of a resource set, deleted, or a list's items appended and subtracted.
+// IncrementalAlterConfigs: sets or deletes single configs, or appends to and subtracts from a list.
 
 import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'

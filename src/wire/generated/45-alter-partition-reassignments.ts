@@ -1,5 +1,5 @@
 // Generated from schema/45-alter-partition-reassignments.schema by scripts/generate-codecs.mjs: change that.
-// AlterPartitionReassignments: other replicas for partitions, or null to call a change off.
+// AlterPartitionReassignments: starts reassignments. Null replicas cancel one.
 
 import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'

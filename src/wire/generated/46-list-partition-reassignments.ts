@@ -1,5 +1,5 @@
 // Generated from schema/46-list-partition-reassignments.schema by scripts/generate-codecs.mjs: change that.
-// ListPartitionReassignments: partitions whose replicas are changing.
+// ListPartitionReassignments: the reassignments in progress.
 
 import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'

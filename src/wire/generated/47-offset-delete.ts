@@ -1,5 +1,5 @@
 // Generated from schema/47-offset-delete.schema by scripts/generate-codecs.mjs: change that.
-// OffsetDelete: committed positions of topics that a group does not consume now.
+// OffsetDelete: deletes the committed offsets of topics that a group is not consuming.
 
 import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'

@@ -1,5 +1,5 @@
 // Generated from schema/48-describe-client-quotas.schema by scripts/generate-codecs.mjs: change that.
-// DescribeClientQuotas: what clients and users are limited to.
+// DescribeClientQuotas: the quotas of clients and users.
 //
 // v1 flexible
 

@@ -1,5 +1,5 @@
 // Generated from schema/52-vote.schema by scripts/generate-codecs.mjs: change that.
-// Vote: a voter asks the others for their votes in an epoch, or first whether they would give them.
+// Vote: a voter requests the votes of the others in an epoch, or their pre-votes (KIP-996).
 //
 // v1 directory ids, and the leader's address   v2 pre-vote
 

@@ -1,5 +1,5 @@
 // Generated from schema/54-end-quorum-epoch.schema by scripts/generate-codecs.mjs: change that.
-// EndQuorumEpoch: a leader that goes tells the voters, and who should follow it.
+// EndQuorumEpoch: a leader resigns, and names its preferred successors.
 //
 // v1 flexible, directory ids, and the leader's addresses
 

@@ -1,7 +1,7 @@
 // Generated from schema/55-describe-quorum.schema by scripts/generate-codecs.mjs: change that.
-// DescribeQuorum: the voters and observers of the metadata log, and how far each is.
+// DescribeQuorum: the voters and observers of the metadata log, and their progress.
 //
-// v1 when each has fetched   v2 directory ids, and where the controllers listen
+// v1 fetch timestamps   v2 directory ids, and where the controllers listen
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'

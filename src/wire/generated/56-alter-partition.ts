@@ -1,5 +1,5 @@
 // Generated from schema/56-alter-partition.schema by scripts/generate-codecs.mjs: change that.
-// AlterPartition: a partition's leader asks the controller for another set of in-sync replicas.
+// AlterPartition: a partition's leader proposes a new ISR to the controller.
 //
 // v2 topic ids   v3 broker epochs
 

@@ -1,7 +1,7 @@
 // Generated from schema/57-update-features.schema by scripts/generate-codecs.mjs: change that.
 // UpdateFeatures: finalizes the levels of features.
 //
-// v1 dry runs, and downgrades by kind   v2 one error for all
+// v1 dry runs, and downgrades by kind   v2 top-level error only
 
 import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'

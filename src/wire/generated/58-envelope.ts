@@ -1,5 +1,5 @@
 // Generated from schema/58-envelope.schema by scripts/generate-codecs.mjs: change that.
-// Envelope: a broker hands a client's request to the controller, as it came, and says whose it is.
+// Envelope: a broker forwards a client's request to the controller, unchanged and with its principal.
 
 import { codecOf } from '../codec.ts'
 import type { Reader } from '../reader.ts'

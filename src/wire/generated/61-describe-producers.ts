@@ -1,5 +1,5 @@
 // Generated from schema/61-describe-producers.schema by scripts/generate-codecs.mjs: change that.
-// DescribeProducers: the idempotent producers that partitions remember, and how far each is.
+// DescribeProducers: the producer state of partitions.
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
 import { codecOf, type Unthrottled } from '../codec.ts'

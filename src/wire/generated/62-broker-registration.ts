@@ -1,7 +1,7 @@
 // Generated from schema/62-broker-registration.schema by scripts/generate-codecs.mjs: change that.
-// BrokerRegistration: a broker that starts tells the controller who it is.
+// BrokerRegistration: a starting broker registers with the controller.
 //
-// v1 migration from ZooKeeper   v2 log directories   v3 the epoch before   v4 features from level 0 on
+// v1 migration from ZooKeeper   v2 log directories   v3 previous broker epoch   v4 features from level 0 on
 //
 // The last three fields are between nodes of millrace only: Apache Kafka skips tags that it does not know.
 

@@ -1,7 +1,7 @@
 // Generated from schema/63-broker-heartbeat.schema by scripts/generate-codecs.mjs: change that.
-// BrokerHeartbeat: a broker lives, and how far it is.
+// BrokerHeartbeat: renews a broker's session, and reports its metadata offset.
 //
-// v1 log directories that have failed   v2 log directories that take no new partitions
+// v1 offline log directories   v2 cordoned log directories
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
 import { codecOf, type Unthrottled } from '../codec.ts'

@@ -1,5 +1,5 @@
 // Generated from schema/64-unregister-broker.schema by scripts/generate-codecs.mjs: change that.
-// UnregisterBroker: forgets a broker that will not come back.
+// UnregisterBroker: removes the registration of a broker that will not return.
 
 import { codecOf, type Unthrottled } from '../codec.ts'
 import type { Reader } from '../reader.ts'

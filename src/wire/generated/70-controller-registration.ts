@@ -1,5 +1,5 @@
 // Generated from schema/70-controller-registration.schema by scripts/generate-codecs.mjs: change that.
-// ControllerRegistration: a controller that starts tells the active one who it is.
+// ControllerRegistration: a starting controller registers with the active one.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { codecOf, type Unthrottled } from '../codec.ts'

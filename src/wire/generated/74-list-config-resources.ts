@@ -1,5 +1,5 @@
 // Generated from schema/74-list-config-resources.schema by scripts/generate-codecs.mjs: change that.
-// ListConfigResources: what has configs, by kind.
+// ListConfigResources: the resources that have configs, by type.
 //
 // v0 client metrics subscriptions only
 

@@ -1,5 +1,5 @@
 // Generated from schema/75-describe-topic-partitions.schema by scripts/generate-codecs.mjs: change that.
-// DescribeTopicPartitions: topics and their partitions, so many an answer; the cursor says where the next goes on.
+// DescribeTopicPartitions: topics and their partitions, in pages. The cursor says where the next page begins.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { codecOf, type Unthrottled } from '../codec.ts'

@@ -1,7 +1,7 @@
 // Generated from schema/80-add-raft-voter.schema by scripts/generate-codecs.mjs: change that.
 // AddRaftVoter: adds a voter to the quorum.
 //
-// v1 answered before the change is committed, if asked so
+// v1 the response need not wait for the commit
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { codecOf, type Unthrottled } from '../codec.ts'

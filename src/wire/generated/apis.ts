@@ -4,11 +4,11 @@
 
 /** An API of the protocol. */
 export interface Api {
-  /** The number that requests name it by. */
+  /** The API key in a request header. */
   readonly key: number
-  /** As the protocol has it. */
+  /** The name in Kafka's protocol. */
   readonly name: string
-  /** The lowest version that is spoken. */
+  /** The lowest version that is supported. */
   readonly minVersion: number
   /** The highest released version. */
   readonly maxVersion: number

@@ -1,8 +1,8 @@
 // Generated from schema/group-records.schema by scripts/generate-codecs.mjs: change that.
 // Records of __consumer_offsets for classic groups and offsets, as Kafka's group coordinators write them.
 //
-// A key begins with an int16 that says what it is: 1 an offset commit (0 in old logs), 2 a group. A value begins with
-// an int16, its version. A null value takes the key's entry away.
+// A key begins with an int16 that gives its type: 1 an offset commit (0 in old logs), 2 a group. A value begins with
+// an int16, its version. A null value is a tombstone.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'

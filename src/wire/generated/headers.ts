@@ -1,5 +1,5 @@
 // Generated from schema/headers.schema by scripts/generate-codecs.mjs: change that.
-// What stands before every request and response.
+// The headers of requests and responses.
 //
 // The client id stays in the form before flexible versions, so that any broker can read it from any client.
 
@@ -11,9 +11,9 @@ export class RequestHeader implements Row {
   requestApiKey = 0
   requestApiVersion = 0
   correlationId = 0
-  /** To be written. */
+  /** The value to write. */
   clientId: string | null = null
-  /** As read: where its bytes lie in the arena; length -1 for null. */
+  /** After a read: its location in the arena; the length is -1 for null. */
   clientIdOffset = 0
   clientIdLength = -1
 

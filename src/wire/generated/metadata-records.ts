@@ -29,7 +29,7 @@ export type MetadataRecord =
   | RegisterControllerRecord
   | ClearElrRecord
 
-/** Each record's key, its highest version, and the version that is written unless another is asked for. */
+/** Each record's key, its highest version, and the version that is written by default. */
 export const METADATA_RECORD_VERSIONS = {
   RegisterBrokerRecord: { key: 0, maxVersion: 4, written: 3 },
   UnregisterBrokerRecord: { key: 1, maxVersion: 0, written: 0 },

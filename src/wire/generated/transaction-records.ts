@@ -1,7 +1,7 @@
 // Generated from schema/transaction-records.schema by scripts/generate-codecs.mjs: change that.
 // Records of __transaction_state, as Kafka's transaction coordinators write them.
 //
-// A key begins with an int16 that is 0, a value with its version. A null value takes the key's entry away.
+// A key begins with an int16 that is 0, a value with its version. A null value is a tombstone.
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
 import { type Reader, readItems } from '../reader.ts'
