@@ -11,21 +11,21 @@ const call = client(apiVersions)
 const kcat = { clientSoftwareName: 'librdkafka', clientSoftwareVersion: '2.3.0-RC1' }
 const image = imageOf({ type: 'FeatureLevelRecord', name: 'metadata.version', featureLevel: 25 })
 
-test.each(versionsOf(apiVersionsApi))('v%i tells which APIs there are', async (version) => {
-  const answer = await call(version, kcat, shardContext(image, { advertisedApis: brokerApis.advertised }))
-  expect(answer.errorCode).toBe(0)
-  expect(answer.apiKeys.map(({ apiKey, minVersion, maxVersion }) => [apiKey, minVersion, maxVersion])).toEqual(
+test.each(versionsOf(apiVersionsApi))('v%i lists the supported APIs', async (version) => {
+  const response = await call(version, kcat, shardContext(image, { advertisedApis: brokerApis.advertised }))
+  expect(response.errorCode).toBe(0)
+  expect(response.apiKeys.map(({ apiKey, minVersion, maxVersion }) => [apiKey, minVersion, maxVersion])).toEqual(
     brokerApis.advertised.map(({ key, minVersion, maxVersion }) => [key, minVersion, maxVersion]),
   )
 })
 
-test('Produce is advertised from 0, and 0 to 2 are refused', () => {
+test('Produce is advertised from v0, and v0 to v2 are rejected', () => {
   expect(brokerApis.advertised[0]).toMatchObject({ key: 0, minVersion: 0 })
   expect([0, 1, 2].map((version) => brokerApis.serves(0, version))).toEqual([false, false, false])
   expect(brokerApis.serves(0, 3)).toBe(true)
 })
 
-test('what is advertised is served, and nothing else', () => {
+test('exactly the advertised versions are served', () => {
   for (const api of brokerApis.all.values()) {
     for (const version of versionsOf(api)) expect(brokerApis.serves(api.key, version)).toBe(true)
     expect(brokerApis.serves(api.key, api.maxVersion + 1)).toBe(false)
@@ -39,7 +39,7 @@ test('what is advertised is served, and nothing else', () => {
   expect(brokerApis.advertised.map(({ key }) => key)).toEqual([...ofData, ...ofTools])
 })
 
-test('tools that are given the address of a controller may ask for configs and ACLs', () => {
+test('the controller listener serves DescribeConfigs and DescribeAcls', () => {
   expect([29, 32].map((key) => controllerApis.serves(key, 3))).toEqual([true, true])
 })
 
@@ -49,12 +49,12 @@ test('another kind of listener advertises and serves the APIs of its own table',
   expect([table.serves(18, 0), table.serves(1, 12)]).toEqual([true, false])
 })
 
-test('topic ids come with all APIs of the data plane together', () => {
+test('Produce, Fetch and Metadata all support topic ids', () => {
   const max = (key: number) => brokerApis.advertised.find((api) => api.key === key)!.maxVersion
   expect([max(0), max(1), max(3)].map((version, index) => version >= [13, 13, 10][index]!)).toEqual([true, true, true])
 })
 
-test('a version that is not known is answered in v0, with error 35 and the range of ApiVersions itself', () => {
+test('an unknown version gets a v0 response, with error 35 and the range of ApiVersions itself', () => {
   const writer = new Writer()
   writeUnsupportedApiVersions(writer)
   expect(Buffer.from(writer.written()).toString('hex')).toBe('0023' + '00000001' + '0012' + '0000' + '0004')
@@ -74,18 +74,18 @@ test.each([
   ['client', '1.0\n'],
   ['client', '1,0'],
   ['clïent', '1'],
-])('client software %j %j is refused from v3 on', async (clientSoftwareName, clientSoftwareVersion) => {
+])('client software %j %j is rejected from v3 on', async (clientSoftwareName, clientSoftwareVersion) => {
   for (const version of [3, 4]) {
-    const answer = await call(
+    const response = await call(
       version,
       { clientSoftwareName, clientSoftwareVersion },
       shardContext(image, { advertisedApis: brokerApis.advertised }),
     )
-    expect([answer.errorCode, answer.apiKeys]).toEqual([ErrorCode.InvalidRequest, []])
+    expect([response.errorCode, response.apiKeys]).toEqual([ErrorCode.InvalidRequest, []])
   }
 })
 
-test('what a connection keeps of it is short, or nothing', () => {
+test('a connection keeps the client software only if it is short', () => {
   expect(clientSoftware(3, kcat)).toBe('librdkafka 2.3.0-RC1')
   expect(clientSoftware(2, kcat)).toBe('')
   expect(clientSoftware(3, { ...kcat, clientSoftwareName: 'x'.repeat(30_000) })).toBe('')
@@ -95,8 +95,8 @@ test('what a connection keeps of it is short, or nothing', () => {
 test('a name of 30,000 dashes costs no time', async () => {
   const before = process.cpuUsage()
   const clientSoftwareName = `a${'-'.repeat(30_000)}`
-  const answer = await call(3, { clientSoftwareName, clientSoftwareVersion: '1' }, shardContext(image))
-  expect(answer.errorCode).toBe(ErrorCode.InvalidRequest)
+  const response = await call(3, { clientSoftwareName, clientSoftwareVersion: '1' }, shardContext(image))
+  expect(response.errorCode).toBe(ErrorCode.InvalidRequest)
   const { user, system } = process.cpuUsage(before)
   expect((user + system) / 1000).toBeLessThan(200)
 })
@@ -113,7 +113,7 @@ test('features: supported, finalized, and in v3 none whose lowest version is 0',
   expect((await call(4, kcat, shardContext(image, { supportedFeatures }))).supportedFeatures).toEqual(supportedFeatures)
 })
 
-test('the level of transactions is told once there is one', async () => {
+test('transaction.version is reported once it is finalized', async () => {
   const levels = async (level: number) => {
     const raised = { type: 'FeatureLevelRecord', name: 'transaction.version', featureLevel: level } as const
     const { finalizedFeatures } = await call(4, kcat, shardContext(imageOf(raised)))

@@ -17,18 +17,18 @@ const image = imageOf(
 )
 
 test.each(versionsOf(deleteRecordsApi))(
-  'v%i: each partition is asked of its shard, unless it is refused',
+  'v%i: each valid partition is sent to its shard',
   async (v) => {
     const routes = new Routes(1)
     for (const topic of image.topics.all()) {
       routes.addTopic(topic)
       for (const partition of topic.partitions.keys()) routes.addPartition(topic, partition)
     }
-    const asked: [string, number, number][] = []
+    const calls: [string, number, number][] = []
     const context = shardContext(image, {
       routes,
       deleteRecords: async ({ topic, partition }, offset) => {
-        asked.push([topic.image.name, partition, offset])
+        calls.push([topic.image.name, partition, offset])
         return { error: ErrorCode.None, logStartOffset: 7 }
       },
     })
@@ -42,8 +42,8 @@ test.each(versionsOf(deleteRecordsApi))(
       topic('t', [0, -1]),
       topic('__consumer_offsets', [0, 5]),
     ]
-    const answer = await call(v, { topics, timeoutMs: 1000 }, context)
-    const rows = answer.topics.flatMap(({ name, partitions }) =>
+    const response = await call(v, { topics, timeoutMs: 1000 }, context)
+    const rows = response.topics.flatMap(({ name, partitions }) =>
       partitions.map(({ partitionIndex, lowWatermark, errorCode }) => [name, partitionIndex, lowWatermark, errorCode]),
     )
     expect(rows).toEqual([
@@ -53,6 +53,6 @@ test.each(versionsOf(deleteRecordsApi))(
       ['u', 0, -1, ErrorCode.UnknownTopicOrPartition],
       ['__consumer_offsets', 0, -1, ErrorCode.InvalidTopicException],
     ])
-    expect(asked).toEqual([['t', 0, -1]])
+    expect(calls).toEqual([['t', 0, -1]])
   },
 )

@@ -41,7 +41,7 @@ const image = imageOf(
   configRecord('t', 'cleanup.policy', 'compact'),
 )
 
-function ask(resources: Partial<DescribeConfigsResource>[], change: Partial<DescribeConfigsRequest> = {}) {
+function send(resources: Partial<DescribeConfigsResource>[], change: Partial<DescribeConfigsRequest> = {}) {
   const defaults = { resourceType: 2, resourceName: 't', configurationKeys: null }
   return {
     resources: resources.map((each) => ({ ...defaults, ...each })),
@@ -51,9 +51,9 @@ function ask(resources: Partial<DescribeConfigsResource>[], change: Partial<Desc
   }
 }
 
-test.each(versionsOf(describeConfigsApi))("v%i: a topic's configs and where they are from", async (version) => {
+test.each(versionsOf(describeConfigsApi))("v%i: a topic's configs and their sources", async (version) => {
   const context = await controlContext({ image, brokerConfigs })
-  const request = ask([{}], { includeSynonyms: true, includeDocumentation: true })
+  const request = send([{}], { includeSynonyms: true, includeDocumentation: true })
   const [result] = (await call(version, request, context)).results
   expect(result).toMatchObject({ errorCode: 0, resourceType: 2, resourceName: 't' })
   expect(result!.configs).toHaveLength(topicConfigs.size)
@@ -79,7 +79,7 @@ test.each(versionsOf(describeConfigsApi))("v%i: a topic's configs and where they
   expect(config('retention.ms').documentation).toBe(version >= 3 ? topicConfigs.get('retention.ms')!.documentation : '')
 })
 
-test('what the settings of the broker say is in force for its topics, and they are told with their values', async () => {
+test('broker settings are the defaults of topic configs, and are listed as synonyms', async () => {
   const given = [
     'log.flush.interval.messages= 10000 ',
     'log.roll.jitter.hours=+1',
@@ -89,9 +89,9 @@ test('what the settings of the broker say is in force for its topics, and they a
   const { settings } = loadSettings({ overrides: given })
   const context = await controlContext({ image, brokerConfigs: describeSettings(settings) })
   const resources = [{}, { resourceType: 4, resourceName: '1' }]
-  const [topic, broker] = (await call(4, ask(resources, { includeSynonyms: true }), context)).results
+  const [topic, broker] = (await call(4, send(resources, { includeSynonyms: true }), context)).results
   const config = (result: typeof topic, name: string) => result!.configs.find((each) => each.name === name)!
-  // As Apache Kafka 4.3.1 answers with these settings.
+  // Apache Kafka 4.3.1 responds in this way with these settings.
   expect(config(topic, 'flush.messages')).toMatchObject({ value: '10000', configSource: 4 })
   expect(config(topic, 'segment.jitter.ms')).toMatchObject({ value: '3600000', configSource: 4 })
   expect(config(topic, 'preallocate')).toMatchObject({ value: 'true', configSource: 4 })
@@ -106,7 +106,7 @@ test('what the settings of the broker say is in force for its topics, and they a
   expect(config(topic, 'follower.replication.throttled.replicas').synonyms).toEqual([])
 })
 
-test('a topic config that is stored as it was typed is told as it is understood', async () => {
+test('a topic config that is stored as typed is returned in canonical form', async () => {
   const typed = imageOf(
     brokerRecord(1),
     topicRecord('t', 1),
@@ -115,17 +115,17 @@ test('a topic config that is stored as it was typed is told as it is understood'
     configRecord('t', 'cleanup.policy', 'compact, delete'),
   )
   const context = await controlContext({ image: typed, brokerConfigs })
-  const [result] = (await call(4, ask([{}], { includeSynonyms: true }), context)).results
+  const [result] = (await call(4, send([{}], { includeSynonyms: true }), context)).results
   const config = (name: string) => result!.configs.find((each) => each.name === name)!
   expect(config('retention.ms')).toMatchObject({ value: '7000', synonyms: [{ value: '7000' }, { value: '2' }] })
   expect(config('cleanup.policy').value).toBe('compact,delete')
 })
 
-test('groups and subscriptions to client metrics have no configs, but a name', async () => {
+test('groups and client metrics subscriptions have no configs, but need a name', async () => {
   const context = await controlContext({ image, brokerConfigs })
   for (const resourceType of [16, 32]) {
-    const asked = ask(['some', ''].map((resourceName) => ({ resourceType, resourceName })))
-    const { results } = await call(4, asked, context)
+    const requested = send(['some', ''].map((resourceName) => ({ resourceType, resourceName })))
+    const { results } = await call(4, requested, context)
     expect(results.map(({ errorCode, configs }) => [errorCode, configs])).toEqual([
       [0, []],
       [ErrorCode.InvalidRequest, []],
@@ -133,21 +133,21 @@ test('groups and subscriptions to client metrics have no configs, but a name', a
   }
 })
 
-test('synonyms and documentation only when asked for', async () => {
+test('synonyms and documentation are included only on request', async () => {
   const context = await controlContext({ image, brokerConfigs })
-  const [result] = (await call(4, ask([{}]), context)).results
+  const [result] = (await call(4, send([{}]), context)).results
   for (const { synonyms, documentation } of result!.configs) expect([synonyms, documentation]).toEqual([[], null])
 })
 
-test('some keys, or all for null and for none', async () => {
+test('keys select configs; null and an empty list select all', async () => {
   const context = await controlContext({ image, brokerConfigs })
   const names = async (configurationKeys: string[] | null) =>
-    (await call(4, ask([{ configurationKeys }]), context)).results[0]!.configs.map(({ name }) => name)
+    (await call(4, send([{ configurationKeys }]), context)).results[0]!.configs.map(({ name }) => name)
   expect(await names(['retention.ms', 'nope'])).toEqual(['retention.ms'])
   expect((await names([])).length).toBe((await names(null)).length)
 })
 
-test("what Kafka's tools have stored for all brokers is told", async () => {
+test("cluster-wide defaults that Kafka's tools have stored are returned", async () => {
   const stored = (name: string, value: string, resourceName = '') =>
     ({ type: 'ConfigRecord', resourceType: 4, resourceName, name, value }) as const
   const withDefaults = imageOf(
@@ -158,12 +158,12 @@ test("what Kafka's tools have stored for all brokers is told", async () => {
     stored('leader.replication.throttled.rate', '1000', '1'),
   )
   const context = await controlContext({ image: withDefaults, brokerConfigs })
-  const [result] = (await call(4, ask([{ resourceType: 4, resourceName: '' }]), context)).results
+  const [result] = (await call(4, send([{ resourceType: 4, resourceName: '' }]), context)).results
   expect(result!.configs.map(({ name, value, configSource }) => [name, value, configSource])).toEqual([
     ['log.retention.ms', '-1', 3],
     ['ssl.key.password', null, 3],
   ])
-  const [own] = (await call(4, ask([{ resourceType: 4, resourceName: '1' }]), context)).results
+  const [own] = (await call(4, send([{ resourceType: 4, resourceName: '1' }]), context)).results
   expect(own!.configs.map(({ name, value, configSource }) => [name, value, configSource]).slice(0, 3)).toEqual([
     ['log.retention.hours', '9', 2],
     ['leader.replication.throttled.rate', '1000', 2],
@@ -172,9 +172,9 @@ test("what Kafka's tools have stored for all brokers is told", async () => {
   expect(own!.configs).toHaveLength(brokerConfigs.length + 1)
 })
 
-test("the broker's own configs; what is secret stays so", async () => {
+test("the broker's configs are returned, without sensitive values", async () => {
   const context = await controlContext({ image, brokerConfigs })
-  const [result] = (await call(4, ask([{ resourceType: 4, resourceName: '1' }], { includeSynonyms: true }), context))
+  const [result] = (await call(4, send([{ resourceType: 4, resourceName: '1' }], { includeSynonyms: true }), context))
     .results
   expect(
     result!.configs.map(({ name, value, configSource, readOnly, configType }) => [
@@ -194,11 +194,11 @@ test("the broker's own configs; what is secret stays so", async () => {
   expect(JSON.stringify(result)).not.toContain('hunter2')
 })
 
-test('each resource is answered in order, once, with its own error', async () => {
+test('resources are returned in order, once each, with their own errors', async () => {
   const context = await controlContext({ image, brokerConfigs })
-  const answer = await call(
+  const response = await call(
     4,
-    ask([
+    send([
       { resourceName: 'nope' },
       { resourceName: 'a b' },
       {},
@@ -210,7 +210,7 @@ test('each resource is answered in order, once, with its own error', async () =>
     ]),
     context,
   )
-  expect(answer.results.map(({ resourceName, errorCode }) => [resourceName, errorCode])).toEqual([
+  expect(response.results.map(({ resourceName, errorCode }) => [resourceName, errorCode])).toEqual([
     ['nope', ErrorCode.UnknownTopicOrPartition],
     ['a b', ErrorCode.InvalidTopicException],
     ['t', 0],

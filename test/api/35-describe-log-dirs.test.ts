@@ -4,7 +4,7 @@ import { ErrorCode } from '../../src/model/error-codes.ts'
 import { allowAll } from '../../src/security/authorizer.ts'
 import { caller, client, versionsOf } from './harness.ts'
 
-const ask = client(describeLogDirs)
+const send = client(describeLogDirs)
 
 const logs = [
   { topic: 'a', partition: 0, bytes: 100 },
@@ -24,7 +24,7 @@ const partition = (partitionIndex: number, partitionSize: number) => {
 }
 
 test.each(versionsOf(describeLogDirs))('every directory with its partitions, v%i', async (version) => {
-  const { results } = await ask(version, { topics: null }, context)
+  const { results } = await send(version, { topics: null }, context)
   expect(results.map(({ errorCode, logDir }) => [errorCode, logDir])).toEqual([
     [ErrorCode.None, '/one'],
     [ErrorCode.KafkaStorageError, '/two'],
@@ -36,12 +36,12 @@ test.each(versionsOf(describeLogDirs))('every directory with its partitions, v%i
   expect(results[0]!.usableBytes).toBe(version < 4 ? -1 : 400)
 })
 
-test('only what is asked for, a topic named twice with the partitions of both', async () => {
+test('only the requested partitions are returned; a duplicate topic merges them', async () => {
   const topics = [
     { topic: 'a', partitions: [3, 4] },
     { topic: 'a', partitions: [5] },
     { topic: 'c', partitions: [0] },
   ]
-  const { results } = await ask(5, { topics }, context)
+  const { results } = await send(5, { topics }, context)
   expect(results.map((each) => each.topics)).toEqual([[{ name: 'a', partitions: [partition(3, 5_000_000_000)] }], []])
 })

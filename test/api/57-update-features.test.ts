@@ -5,7 +5,7 @@ import { client, controlContext } from './harness.ts'
 
 const update = client(updateFeatures)
 
-test('kraft.version rises with the other features, or none of them does', async () => {
+test('kraft.version is upgraded together with the other features, or none is', async () => {
   const trials: boolean[] = []
   let refusal: { error: ErrorCode; message: string } | null = null
   const context = await controlContext({

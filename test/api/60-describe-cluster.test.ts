@@ -10,27 +10,27 @@ const request = { includeClusterAuthorizedOperations: false, endpointType: 1, in
 const context = shardContext(imageOf(brokerRecord(1), brokerRecord(2, { fenced: true })))
 
 test.each(versionsOf(describeClusterApi))('v%i: the cluster and its brokers', async (version) => {
-  const answer = await call(version, request, context)
-  expect(answer).toMatchObject({ errorCode: 0, clusterId: 'the-cluster', controllerId: 1, endpointType: 1 })
-  expect(answer.brokers.map(({ brokerId, host, port }) => [brokerId, host, port])).toEqual([[1, 'host1', 9092]])
-  expect(answer.clusterAuthorizedOperations).toBe(-2147483648)
+  const response = await call(version, request, context)
+  expect(response).toMatchObject({ errorCode: 0, clusterId: 'the-cluster', controllerId: 1, endpointType: 1 })
+  expect(response.brokers.map(({ brokerId, host, port }) => [brokerId, host, port])).toEqual([[1, 'host1', 9092]])
+  expect(response.clusterAuthorizedOperations).toBe(-2147483648)
 })
 
-test('a broker that is fenced itself sends clients with requests for the controller to another', async () => {
+test('a fenced broker names another broker as the controller', async () => {
   expect(await call(0, request, { ...context, nodeId: 2 })).toMatchObject({ controllerId: 1 })
   const nobody = shardContext(imageOf(brokerRecord(1, { fenced: true })))
   expect(await call(0, request, nobody)).toMatchObject({ controllerId: -1 })
 })
 
-test('fenced brokers when they are asked for', async () => {
-  const answer = await call(2, { ...request, includeFencedBrokers: true }, context)
-  expect(answer.brokers.map(({ brokerId, isFenced }) => [brokerId, isFenced])).toEqual([
+test('fenced brokers are included on request', async () => {
+  const response = await call(2, { ...request, includeFencedBrokers: true }, context)
+  expect(response.brokers.map(({ brokerId, isFenced }) => [brokerId, isFenced])).toEqual([
     [1, false],
     [2, true],
   ])
 })
 
-test('controllers are asked for on the controllers; other kinds nowhere', async () => {
+test('a broker rejects the controller endpoint type, and unknown ones', async () => {
   const ofType = async (endpointType: number) => (await call(1, { ...request, endpointType }, context)).errorCode
   expect([await ofType(2), await ofType(9)]).toEqual([
     ErrorCode.MismatchedEndpointType,
@@ -38,9 +38,9 @@ test('controllers are asked for on the controllers; other kinds nowhere', async 
   ])
 })
 
-test('operations when they are asked for', async () => {
-  const answer = await call(0, { ...request, includeClusterAuthorizedOperations: true }, context)
-  expect(answer.clusterAuthorizedOperations).toBe(0x1fa0)
-  const refused = await call(1, { ...request, endpointType: 2, includeClusterAuthorizedOperations: true }, context)
-  expect(refused.clusterAuthorizedOperations).toBe(-2147483648)
+test('authorized operations are included on request', async () => {
+  const response = await call(0, { ...request, includeClusterAuthorizedOperations: true }, context)
+  expect(response.clusterAuthorizedOperations).toBe(0x1fa0)
+  const rejected = await call(1, { ...request, endpointType: 2, includeClusterAuthorizedOperations: true }, context)
+  expect(rejected.clusterAuthorizedOperations).toBe(-2147483648)
 })

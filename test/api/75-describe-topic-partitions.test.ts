@@ -20,10 +20,10 @@ const context = shardContext(
 )
 
 type Cursor = DescribeTopicPartitionsRequest['cursor']
-const ask = (names: string[], responsePartitionLimit = 2000, cursor: Cursor = null) =>
+const send = (names: string[], responsePartitionLimit = 2000, cursor: Cursor = null) =>
   call(0, { topics: names.map((name) => ({ name })), responsePartitionLimit, cursor }, context)
 
-const shown = ({ topics }: Awaited<ReturnType<typeof ask>>) =>
+const shown = ({ topics }: Awaited<ReturnType<typeof send>>) =>
   topics.map(({ name, errorCode, partitions }) => [
     name,
     errorCode,
@@ -31,7 +31,7 @@ const shown = ({ topics }: Awaited<ReturnType<typeof ask>>) =>
   ])
 
 test('a topic is described as by Metadata, with its eligible leaders', async () => {
-  const { topics } = await ask(['a'])
+  const { topics } = await send(['a'])
   expect(topics).toMatchObject([
     { name: 'a', topicId: uuid(1), errorCode: 0, isInternal: false, topicAuthorizedOperations: 0x0df8 },
   ])
@@ -48,9 +48,9 @@ test('a topic is described as by Metadata, with its eligible leaders', async () 
   })
 })
 
-test('topics come in the order of their names, each once; those that are missing or impossible have an error', async () => {
+test('topics are sorted by name and listed once; unknown and invalid ones have an error', async () => {
   const { UnknownTopicOrPartition, InvalidTopicException } = ErrorCode
-  expect(shown(await ask(['nope', 'b', 'a', 'b', 'n@']))).toEqual([
+  expect(shown(await send(['nope', 'b', 'a', 'b', 'n@']))).toEqual([
     ['a', 0, [0, 1, 2]],
     ['b', 0, [0, 1, 2]],
     ['n@', InvalidTopicException, []],
@@ -63,26 +63,26 @@ test('all topics, page by page: each partition once', async () => {
     const found: string[] = []
     let cursor: Cursor = null
     do {
-      const answer: Awaited<ReturnType<typeof ask>> = await ask([], limit, cursor)
-      const ofPage = answer.topics.flatMap(({ name, partitions }) =>
+      const response: Awaited<ReturnType<typeof send>> = await send([], limit, cursor)
+      const ofPage = response.topics.flatMap(({ name, partitions }) =>
         partitions.map(({ partitionIndex }) => `${name}-${partitionIndex}`),
       )
       expect(ofPage.length, `limit ${limit}`).toBeLessThanOrEqual(limit)
       found.push(...ofPage)
-      cursor = answer.nextCursor
+      cursor = response.nextCursor
     } while (cursor !== null)
     expect(found, `limit ${limit}`).toEqual(['__consumer_offsets-0', 'a-0', 'a-1', 'a-2', 'b-0', 'b-1', 'b-2'])
   }
 })
 
 test('a limit below one is one; a cursor may be at the end, or at a topic that is gone', async () => {
-  expect((await ask(['a'], -5)).nextCursor).toEqual({ topicName: 'a', partitionIndex: 1 })
-  expect(shown(await ask(['a'], 3, { topicName: 'a', partitionIndex: 3 }))).toEqual([['a', 0, []]])
-  expect(shown(await ask([], 3, { topicName: 'aa', partitionIndex: 1 }))).toEqual([['b', 0, [0, 1, 2]]])
+  expect((await send(['a'], -5)).nextCursor).toEqual({ topicName: 'a', partitionIndex: 1 })
+  expect(shown(await send(['a'], 3, { topicName: 'a', partitionIndex: 3 }))).toEqual([['a', 0, []]])
+  expect(shown(await send([], 3, { topicName: 'aa', partitionIndex: 1 }))).toEqual([['b', 0, [0, 1, 2]]])
 })
 
-test('a cursor that is none of the topics asked for, or before the first partition, is refused', async () => {
-  const refused = [['a', ErrorCode.InvalidRequest, []]]
-  expect(shown(await ask(['a'], 3, { topicName: 'aa', partitionIndex: 1 }))).toEqual(refused)
-  expect(shown(await ask(['a'], 3, { topicName: 'a', partitionIndex: -1 }))).toEqual(refused)
+test('a cursor outside the requested topics, or with a negative partition, is rejected', async () => {
+  const rejected = [['a', ErrorCode.InvalidRequest, []]]
+  expect(shown(await send(['a'], 3, { topicName: 'aa', partitionIndex: 1 }))).toEqual(rejected)
+  expect(shown(await send(['a'], 3, { topicName: 'a', partitionIndex: -1 }))).toEqual(rejected)
 })

@@ -63,11 +63,11 @@ test.each(versionsOf(alterConfigsApi))('v%i: the whole configuration of a topic'
   expect(own()).toEqual({ 'segment.ms': '7' })
 })
 
-const refused = ErrorCode.InvalidRequest
+const rejected = ErrorCode.InvalidRequest
 test.each([
-  ['a null', TOPIC, 't', [change('segment.ms', null)], refused, 'Null value not supported for : segment.ms'],
-  ['a key twice', TOPIC, 't', [change('a', 'b'), change('a', 'c')], refused, 'Error due to duplicate config keys'],
-  ['an unheard-of operation', TOPIC, 't', [change('segment.ms', '7', 4)], refused, 'Unknown operations type 4'],
+  ['a null', TOPIC, 't', [change('segment.ms', null)], rejected, 'Null value not supported for : segment.ms'],
+  ['a key twice', TOPIC, 't', [change('a', 'b'), change('a', 'c')], rejected, 'Error due to duplicate config keys'],
+  ['an unheard-of operation', TOPIC, 't', [change('segment.ms', '7', 4)], rejected, 'Unknown operations type 4'],
   ['a value', TOPIC, 't', [change('segment.ms', 'x')], ErrorCode.InvalidConfig, /Invalid value x/],
   ['a topic', TOPIC, 'u', [], ErrorCode.UnknownTopicOrPartition, "The topic 'u' does not exist."],
   [
@@ -75,19 +75,19 @@ test.each([
     BROKER,
     '1',
     [change('log.dirs', '/')],
-    refused,
+    rejected,
     /^Cannot update these configs dynamically.*log.dirs$/,
   ],
-  ['all brokers', BROKER, '', [change('num.io.threads', '9')], refused, /^Cannot update these configs dynamically/],
-  ['another broker', BROKER, '2', [], refused, 'Unexpected broker id, expected 1, but received 2'],
-  ['no broker', BROKER, 'one', [], refused, 'Node id must be an integer, but it is: one'],
-  ['a logger', BROKER_LOGGER, '1', [change('root', 'DEBUG')], refused, 'Unknown resource type 8'],
-  ['client metrics', CLIENT_METRICS, 'm', [change('metrics', '*')], refused, /^Unknown client metrics configuration/],
-  ['nameless client metrics', CLIENT_METRICS, '', [], refused, "Subscription name can't be empty"],
+  ['all brokers', BROKER, '', [change('num.io.threads', '9')], rejected, /^Cannot update these configs dynamically/],
+  ['another broker', BROKER, '2', [], rejected, 'Unexpected broker id, expected 1, but received 2'],
+  ['no broker', BROKER, 'one', [], rejected, 'Node id must be an integer, but it is: one'],
+  ['a logger', BROKER_LOGGER, '1', [change('root', 'DEBUG')], rejected, 'Unknown resource type 8'],
+  ['client metrics', CLIENT_METRICS, 'm', [change('metrics', '*')], rejected, /^Unknown client metrics configuration/],
+  ['nameless client metrics', CLIENT_METRICS, '', [], rejected, "Subscription name can't be empty"],
   ['a group', GROUP, 'g', [change('a', '1')], ErrorCode.InvalidConfig, 'Unknown group config name: a'],
-  ['a nameless group', GROUP, '', [], refused, 'Default group resources are not allowed.'],
-  ['an unknown type', 77, 'x', [], refused, 'Unknown resource type 77'],
-])('what can not be altered is refused: %s', async (_, resourceType, resourceName, configs, errorCode, words) => {
+  ['a nameless group', GROUP, '', [], rejected, 'Default group resources are not allowed.'],
+  ['an unknown type', 77, 'x', [], rejected, 'Unknown resource type 77'],
+])('an invalid change is rejected: %s', async (_, resourceType, resourceName, configs, errorCode, words) => {
   const { context, own } = await contextWithTopic()
   const resources = [{ resourceType: resourceType!, resourceName, configs }]
   const { responses } = await alterSingle(1, { resources, validateOnly: false }, context)
@@ -95,7 +95,7 @@ test.each([
   expect(own()).toEqual({ 'retention.ms': '5' })
 })
 
-test('what is not set anyway may be deleted of everything', async () => {
+test('a config that is not set may be deleted from any resource', async () => {
   const { context } = await contextWithTopic()
   const of = (resourceType: number, resourceName: string) => ({
     resourceType,
@@ -107,18 +107,18 @@ test('what is not set anyway may be deleted of everything', async () => {
   expect(responses.map(({ errorCode }) => errorCode)).toEqual([0, 0, 0, 0, 0])
 })
 
-test('the active controller answers for the configs of every broker that there is', async () => {
+test('the active controller accepts the configs of every registered broker', async () => {
   const context = { ...(await controlContext()), image: imageOf(brokerRecord(1), brokerRecord(2)) }
   const resource = { resourceType: BROKER!, resourceName: '2' }
-  const ask = async (config: IncrementallyAlterableConfig) =>
+  const send = async (config: IncrementallyAlterableConfig) =>
     (await alterSingle(1, { resources: [{ ...resource, configs: [config] }], validateOnly: false }, context)).responses
-  expect(await ask(change('log.retention.ms', null, DELETE))).toMatchObject([{ errorCode: 0 }])
-  expect(await ask(change('num.io.threads', '1'))).toMatchObject([
+  expect(await send(change('log.retention.ms', null, DELETE))).toMatchObject([{ errorCode: 0 }])
+  expect(await send(change('num.io.threads', '1'))).toMatchObject([
     { errorMessage: expect.stringContaining('they are read when the broker starts') },
   ])
 })
 
-test('a resource that stands twice is refused, once; the others are altered', async () => {
+test('a duplicate resource gets one error; the others are altered', async () => {
   const { context, own } = await contextWithTopic()
   const once = { resourceType: TOPIC!, resourceName: 't', configs: [change('segment.ms', '7')] }
   const twice = { resourceType: TOPIC!, resourceName: 'u', configs: [] }

@@ -7,7 +7,7 @@ class AnyCall extends Call {
   override finish(): void {}
 }
 
-test('what calls keep of great requests is bounded, also where small ones hold them now', () => {
+test('the memory that calls retain from large requests is bounded, even while they serve small ones', () => {
   let made = 0
   const pool = new CallPool(
     () => {

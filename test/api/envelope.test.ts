@@ -1,4 +1,4 @@
-// A client's request on its way from one node to another, held against what Apache Kafka's brokers send.
+// Forwarding in an Envelope, compared with what Apache Kafka's brokers send.
 import { expect, test } from 'vitest'
 import { envelope } from '../../src/api/58-envelope.ts'
 import type { ControlContext } from '../../src/api/define-api.ts'
@@ -15,16 +15,16 @@ const caller = {
 }
 const CREATE_TOPICS = { apiKey: 19, apiVersion: 7, caller, body: Uint8Array.of(1, 2, 3) }
 
-const context = (answer: Uint8Array | number, authorizer = allowAll) =>
+const context = (response: Uint8Array | number, authorizer = allowAll) =>
   ({
     caller: { principal: 'User:broker', clientId: '2', clientHost: '/10.0.0.2', listenerName: 'CONTROLLER' },
     authorizer,
     answerForwarded: async (request: unknown) => {
-      asked.push(request)
-      return answer
+      served.push(request)
+      return response
     },
   }) as unknown as ControlContext
-const asked: unknown[] = []
+const served: unknown[] = []
 
 test("principal and address are the bytes that Apache Kafka's brokers send", () => {
   const { requestPrincipal, clientHostAddress } = wrapRequest(CREATE_TOPICS)
@@ -32,11 +32,11 @@ test("principal and address are the bytes that Apache Kafka's brokers send", () 
   expect(Buffer.from(clientHostAddress).toString('base64')).toBe('fwAAAQ==')
 })
 
-test('the controller sees the client and its bytes, and the answer comes back without a header', async () => {
+test('the controller sees the client and its bytes, and the response is unwrapped without its header', async () => {
   const request = wrapRequest(CREATE_TOPICS)
   const { errorCode, responseData } = await envelope.handle(request, context(Uint8Array.of(9, 8)))
   expect(errorCode).toBe(ErrorCode.None)
-  expect(asked.pop()).toMatchObject({
+  expect(served.pop()).toMatchObject({
     apiKey: 19,
     apiVersion: 7,
     caller: { ...caller, listenerName: 'CONTROLLER' },
@@ -66,7 +66,7 @@ test.each([
   ],
   ['half a header', { ...wrapped, requestData: wrapped.requestData.subarray(0, 6) }, 0, ErrorCode.UnsupportedVersion],
   [
-    'a request that is no affair of controllers',
+    'a request that is never forwarded',
     wrapRequest({ ...CREATE_TOPICS, apiKey: 3 }),
     0,
     ErrorCode.InvalidRequest,
@@ -77,8 +77,8 @@ test.each([
     0,
     ErrorCode.InvalidRequest,
   ],
-])('%s: the envelope has an error, and no answer', async (_, request, answer, errorCode) => {
-  expect(await envelope.handle(request, context(answer))).toEqual({ responseData: null, errorCode })
+])('%s: the envelope has an error, and no inner response', async (_, request, response, errorCode) => {
+  expect(await envelope.handle(request, context(response))).toEqual({ responseData: null, errorCode })
 })
 
 test('a broker without ClusterAction may not forward requests', async () => {

@@ -1,10 +1,10 @@
-// Fetch sessions as a table: what it keeps, and who goes when there is no room.
+// The fetch session cache: what it keeps, and which session it evicts.
 import { expect, test } from 'vitest'
 import type { FetchSession } from '../../src/api/fetch-session.ts'
 import { FetchSessions } from '../../src/api/fetch-sessions.ts'
 
 const NAME = 'x'.repeat(1000)
-/** Of one partition of such a topic. */
+/** The memory of one partition of such a topic. */
 const BYTES = 2640
 
 function sessionsOf(bytesMax: number) {
@@ -16,7 +16,7 @@ function add(session: FetchSession, partition: number): void {
   session.add(NAME, '', partition)
 }
 
-test('what all partitions take is bounded: the session that was used longest ago goes', () => {
+test('the memory of all sessions is bounded: the least recently used one is evicted', () => {
   const sessions = sessionsOf(10 * BYTES)
   const [a, b, c] = [sessions.create(false, 0)!, sessions.create(false, 0)!, sessions.create(false, 0)!]
   for (const session of [a, b, c]) {
@@ -31,7 +31,7 @@ test('what all partitions take is bounded: the session that was used longest ago
   expect([a, b, c].map(({ id }) => sessions.find(id, 0) !== undefined)).toEqual([true, false, true])
 })
 
-test('when there are as many as may be, one makes room that was not used for two minutes', () => {
+test('a full cache evicts a session that has been unused for two minutes', () => {
   const sessions = sessionsOf(BYTES)
   const [first, second] = Array.from({ length: 100 }, () => sessions.create(false, 0)!)
   expect(sessions.find(first!.id, 60_000)).toBe(first)
@@ -41,7 +41,7 @@ test('when there are as many as may be, one makes room that was not used for two
   expect(sessions.find(second!.id, 120_000)).toBeUndefined()
 })
 
-test('what was forgotten or removed counts no more; a session that is too large by itself is not kept', () => {
+test('forgotten partitions and removed sessions free their memory; an oversized session is not cached', () => {
   const sessions = sessionsOf(3 * BYTES)
   const kept = sessions.create(false, 0)!
   add(kept, 0)
@@ -64,7 +64,7 @@ test('what was forgotten or removed counts no more; a session that is too large 
   expect(sessions.find(large.id, 0)).toBeUndefined()
 })
 
-test('a follower gets a session in the place of a consumer, and keeps it while it is used', () => {
+test("a follower's session evicts a consumer's, and stays while it is in use", () => {
   let id = 0
   const sessions = new FetchSessions(2, 10 * BYTES, { uint32: () => ++id, bytes: () => new Uint8Array(0) })
   const [consumer, first] = [sessions.create(true, 0)!, sessions.create(true, 0, true)!]
@@ -76,13 +76,13 @@ test('a follower gets a session in the place of a consumer, and keeps it while i
     true,
   ])
   expect([sessions.create(true, 2000), sessions.create(true, 2000, true)]).toEqual([null, null])
-  // Nor for want of memory.
+  // A shortage of memory does not evict it either.
   sessions.remove(second.id)
   const greedy = sessions.create(true, 2000)!
   for (let partition = 0; partition < 11; partition++) add(greedy, partition)
   sessions.measure(greedy)
   expect([sessions.find(greedy.id, 2000), sessions.find(first.id, 2000)]).toEqual([undefined, first])
-  // Its broker is no more.
+  // The follower has gone.
   expect([sessions.create(true, 2000), sessions.create(true, 122_000)]).not.toContain(null)
   expect(sessions.find(first.id, 122_000)).toBeUndefined()
 })

@@ -1,4 +1,4 @@
-// The fetch call and its sessions (KIP-227) against partitions that the test plays: no log, no socket, no thread.
+// The fetch call and its sessions (KIP-227) against fake partitions: no log, no socket, no thread.
 
 import { beforeEach, describe, expect, test } from 'vitest'
 import { FetchCall, type FetchContext, OFFSETS_ONLY } from '../../src/api/01-fetch.ts'
@@ -30,7 +30,7 @@ interface Played {
   bytes: number
   highWatermark: number
   error: number
-  /** Written, and waits for a sync. */
+  /** Bytes that are written and wait for an fsync. */
   hasUncommitted?: boolean
 }
 
@@ -54,7 +54,7 @@ class World implements FetchContext {
   appended = 0
   readonly awaitingMetadata = new Set<FetchCall>()
   readonly #image = new MetadataImage()
-  /** Parts whose read the test answers. */
+  /** The parts whose reads the test completes. */
   readonly reading: FetchPart[] = []
   isSlow = false
   held = 0
@@ -103,14 +103,14 @@ class World implements FetchContext {
   /** Tests of transactions are in scenarios/transactions.test.ts. */
   forEachAborted(): void {}
 
-  /** The topic t1. */
+  /** Deletes the topic t1. */
   remove(): void {
     this.routes.removeTopic(this.routes.topicByName('t1')!.image)
     for (const partition of [0, 1, 2]) this.#tell('t1', partition)
   }
 
-  /** The same, with another id and one partition. */
-  makeAnew(): void {
+  /** Recreates t1, with another id and one partition. */
+  recreate(): void {
     const image = new MetadataImage()
     image.apply({ offset: 1, epoch: 1, records: [topicRecord('t1', 3), partitionRecord(3, 0)] })
     const topic = image.topics.byName('t1')!
@@ -135,7 +135,7 @@ class World implements FetchContext {
     this.#tell(topic, partition)
   }
 
-  /** 0: it is well again. */
+  /** An error of 0 makes the partition healthy again. */
   fail(topic: string, partition: number, error: number): void {
     this.at(topic, partition).error = error
     this.#tell(topic, partition)
@@ -174,10 +174,10 @@ class World implements FetchContext {
       return
     }
     this.reading.push(part)
-    if (!this.isSlow) this.answerRead(bytesMax)
+    if (!this.isSlow) this.completeRead(bytesMax)
   }
 
-  answerRead(bytesMax = 1 << 20): void {
+  completeRead(bytesMax = 1 << 20): void {
     const part = this.reading.shift()!
     const played = this.at(part.route!.topic.image.name, part.partition)
     const { bytes, highWatermark, error, hasUncommitted = false } = played
@@ -185,7 +185,7 @@ class World implements FetchContext {
     part.hasUncommitted = hasUncommitted
     part.highWatermark = error === 0 ? highWatermark : -1
     part.logStartOffset = error === 0 ? 0 : -1
-    // One batch of 100 bytes at least, whole ones as far as they fit.
+    // A read returns at least one batch of 100 bytes, and then as many whole batches as fit.
     part.byteLength = error !== 0 || bytes === 0 ? 0 : Math.min(bytes, Math.max(100, Math.floor(bytesMax / 100) * 100))
     part.rows = part.byteLength > 0 ? 1 : 0
     part.hasMore = part.byteLength < bytes
@@ -232,7 +232,7 @@ class World implements FetchContext {
   }
 }
 
-class AnswerWriter extends Writer {
+class RecordsWriter extends Writer {
   constructor() {
     super(new Uint8Array(4096))
   }
@@ -242,7 +242,7 @@ class AnswerWriter extends Writer {
   }
 }
 
-interface Asked {
+interface Request {
   topics?: Record<string, Record<number, number>>
   forgotten?: Record<string, number[]>
   sessionId?: number
@@ -251,67 +251,67 @@ interface Asked {
   minBytes?: number
   maxBytes?: number
   version?: number
-  /** A follower's. */
+  /** Set for a follower. */
   replicaId?: number
-  /** Of all partitions. */
+  /** Applies to all partitions. */
   leaderEpoch?: number
   namesTwice?: boolean
   rackId?: string
 }
 
-/** A call, and its answer once it is ready: `t1-0 100` is a partition with 100 bytes, `t1-0 !3` one with an error. */
-function begin(world: World, asked: Asked) {
+/** A call, and its response once it is ready: `t1-0 100` is a partition with 100 bytes, `t1-0 !3` one with an error. */
+function begin(world: World, wanted: Request) {
   const call = world.pool.take()
-  const version = asked.version ?? VERSION
+  const version = wanted.version ?? VERSION
   call.apiKey = 1
   call.apiVersion = version
   call.caller = { principal: ANONYMOUS, clientId: '', clientHost: '', listenerName: 'PLAINTEXT' }
   const { request } = call
   request.reset()
   Object.assign(request, {
-    maxWaitMs: asked.maxWaitMs ?? 0,
-    minBytes: asked.minBytes ?? 1,
-    maxBytes: asked.maxBytes ?? 1 << 20,
-    sessionId: asked.sessionId ?? 0,
-    sessionEpoch: asked.sessionEpoch ?? -1,
-    replicaId: asked.replicaId ?? -1,
-    rackId: asked.rackId ?? '',
+    maxWaitMs: wanted.maxWaitMs ?? 0,
+    minBytes: wanted.minBytes ?? 1,
+    maxBytes: wanted.maxBytes ?? 1 << 20,
+    sessionId: wanted.sessionId ?? 0,
+    sessionEpoch: wanted.sessionEpoch ?? -1,
+    replicaId: wanted.replicaId ?? -1,
+    rackId: wanted.rackId ?? '',
   })
   const idOf = (name: string) => uuid(Number(name.slice(1)))
-  for (const [name, partitions] of Object.entries(asked.topics ?? {})) {
+  for (const [name, partitions] of Object.entries(wanted.topics ?? {})) {
     const topic = request.topics.add()
     if (version >= BY_ID) topic.topicId = idOf(name)
     else topic.topic = name
     const named = Object.entries(partitions)
-    for (const [partition, offset] of asked.namesTwice ? [...named, ...named] : named) {
+    for (const [partition, offset] of wanted.namesTwice ? [...named, ...named] : named) {
       const row = topic.partitions.add()
       row.partition = Number(partition)
       row.fetchOffset = offset
       row.partitionMaxBytes = 5000
-      row.currentLeaderEpoch = asked.leaderEpoch ?? -1
+      row.currentLeaderEpoch = wanted.leaderEpoch ?? -1
     }
   }
-  for (const [name, partitions] of Object.entries(asked.forgotten ?? {})) {
+  for (const [name, partitions] of Object.entries(wanted.forgotten ?? {})) {
     const topic = request.forgottenTopicsData.add()
     if (version >= BY_ID) topic.topicId = idOf(name)
     else topic.topic = name
     topic.partitions = partitions
   }
-  let answer: Answer | null = null
+  let response: Response | null = null
   call.owner = {
     pin: () => {},
     onReady() {
-      const writer = new AnswerWriter()
+      const writer = new RecordsWriter()
       call.encode(writer)
-      answer = decode(writer.written(), version)
+      response = decode(writer.written(), version)
       call.finish()
     },
   }
   call.start(world)
-  return { call, answer: () => answer }
+  return { call, response: () => response }
 }
 
-interface Answer {
+interface Response {
   error: number
   sessionId: number
   throttleTimeMs: number
@@ -320,7 +320,7 @@ interface Answer {
   leaders: string[]
 }
 
-function decode(bytes: Uint8Array, version: number): Answer {
+function decode(bytes: Uint8Array, version: number): Response {
   const reader = new Reader()
   reader.reset(bytes, new DataView(bytes.buffer, bytes.byteOffset, bytes.length), 0, bytes.length, 1 << 20)
   const { errorCode, sessionId, throttleTimeMs, responses, nodeEndpoints } = readFetchResponse(
@@ -338,7 +338,7 @@ function decode(bytes: Uint8Array, version: number): Answer {
       const { partitionIndex, errorCode: error, recordsLength, currentLeader, preferredReadReplica } = partitions.at(j)
       const { leaderId, leaderEpoch } = currentLeader
       if (leaderId !== -1) leaders.push(`${name}-${partitionIndex}: ${leaderId} in epoch ${leaderEpoch}`)
-      const answer = preferredReadReplica < 0 ? recordsLength : `from ${preferredReadReplica}`
+      const response = preferredReadReplica < 0 ? recordsLength : `from ${preferredReadReplica}`
       parts.push(`${name}-${partitionIndex} ${error === 0 ? answer : `!${error}`}`)
     }
   }
@@ -349,9 +349,9 @@ function decode(bytes: Uint8Array, version: number): Answer {
   return { error: errorCode, sessionId, throttleTimeMs, parts, leaders }
 }
 
-/** The answer to what is not waited for. */
-function ask(world: World, asked: Asked): Answer {
-  return begin(world, asked).answer()!
+/** The response of a fetch that does not wait. */
+function send(world: World, wanted: Request): Response {
+  return begin(world, wanted).response()!
 }
 
 let world: World
@@ -365,58 +365,58 @@ const BOTH = { t1: { 0: 0, 1: 0 }, t2: { 2: 0 } }
 describe('a caller that may not read everything', () => {
   const { TopicAuthorizationFailed: denied, UnknownTopicId } = ErrorCode
 
-  test('gets the topics that it may read; of the others not even whether they exist', () => {
+  test('gets the topics that it may read, and does not learn whether the others exist', () => {
     world.authorizer = new Strict('Read Topic t1')
     world.at('t1', 0).bytes = 100
     const topics = { t1: { 0: 0 }, t2: { 0: 0 }, t9: { 0: 0 } }
-    expect(ask(world, { topics }).parts).toEqual(['t1-0 100', `t2-0 !${denied}`, `t9-0 !${denied}`])
-    const byId = ask(world, { topics, version: BY_ID }).parts
+    expect(send(world, { topics }).parts).toEqual(['t1-0 100', `t2-0 !${denied}`, `t9-0 !${denied}`])
+    const byId = send(world, { topics, version: BY_ID }).parts
     expect(byId).toEqual(['t1-0 100', `t2-0 !${denied}`, `other-0 !${UnknownTopicId}`])
   })
 
-  test('is no follower without the right to act for the cluster', () => {
+  test('cannot fetch as a follower without ClusterAction', () => {
     const topics = { t1: { 0: 0 } }
     world.authorizer = new Strict('Read Topic t1')
-    expect(ask(world, { topics, replicaId: 2 }).parts).toEqual([`t1-0 !${denied}`])
+    expect(send(world, { topics, replicaId: 2 }).parts).toEqual([`t1-0 !${denied}`])
     world = new World()
     world.authorizer = new Strict('ClusterAction Cluster kafka-cluster')
-    expect(ask(world, { topics, replicaId: 2 }).parts).toEqual(['t1-0 0'])
+    expect(send(world, { topics, replicaId: 2 }).parts).toEqual(['t1-0 0'])
   })
 })
 
-describe('a fetch that knows a newer leader epoch than the metadata here', () => {
-  const asked = { topics: { t1: { 0: 0 }, t2: { 3: 0 } }, leaderEpoch: 5 }
+describe('a fetch with a newer leader epoch than the local metadata', () => {
+  const wanted = { topics: { t1: { 0: 0 }, t2: { 3: 0 } }, leaderEpoch: 5 }
 
-  test('waits until that comes, for no longer than it may, whatever its client allows', () => {
+  test('waits for the metadata up to a limit, whatever its max wait is', () => {
     world.at('t1', 0).bytes = 100
     world.apply(partitionChange(1, 0, { leader: 1 }))
-    const late = begin(world, asked)
+    const late = begin(world, wanted)
     world.pass(499)
-    expect([late.answer(), world.held]).toEqual([null, 0])
+    expect([late.response(), world.held]).toEqual([null, 0])
     world.pass(1)
     const { UnknownLeaderEpoch } = ErrorCode
-    expect(late.answer()!.parts).toEqual([`t1-0 !${UnknownLeaderEpoch}`, `t2-3 !${UnknownLeaderEpoch}`])
+    expect(late.response()!.parts).toEqual([`t1-0 !${UnknownLeaderEpoch}`, `t2-3 !${UnknownLeaderEpoch}`])
     expect([world.awaitingMetadata.size, world.deadlines.size]).toEqual([0, 0])
   })
 
-  test('is answered like one that comes after it: this broker may have come to lead', () => {
+  test('is then served like a later fetch, since this broker may have become the leader', () => {
     const topics = { t2: { 3: 0 } }
     const early = begin(world, { topics, leaderEpoch: 5, maxWaitMs: 1000 })
     world.apply(partitionChange(1, 0, { isr: [1] }))
-    expect(early.answer()).toBe(null)
+    expect(early.response()).toBe(null)
     world.pass(300)
     world.apply(partitionChange(2, 3, { leader: 1 }))
-    // It has what it asked for, and now waits for records.
-    expect([early.answer(), world.awaitingMetadata.size, world.watched.size]).toEqual([null, 0, 1])
+    // The metadata has come, and the fetch now waits for records.
+    expect([early.response(), world.awaitingMetadata.size, world.watched.size]).toEqual([null, 0, 1])
     world.pass(699)
-    expect(early.answer()).toBe(null)
+    expect(early.response()).toBe(null)
     world.grow('t2', 3, 100)
-    expect(early.answer()!.parts).toEqual(['t2-3 100'])
+    expect(early.response()!.parts).toEqual(['t2-3 100'])
   })
 })
 
 describe('a consumer that names its rack', () => {
-  const asked = { topics: { t1: { 0: 0, 1: 0 } }, maxWaitMs: 1000, rackId: 'west' }
+  const wanted = { topics: { t1: { 0: 0, 1: 0 } }, maxWaitMs: 1000, rackId: 'west' }
 
   beforeEach(() => {
     world.selectsByRack = true
@@ -425,94 +425,94 @@ describe('a consumer that names its rack', () => {
     for (const partition of [0, 1]) world.grow('t1', partition, 100)
   })
 
-  test('is sent to the replica there, if that is in sync', () => {
-    expect(ask(world, asked).parts).toEqual(['t1-0 from 8', 't1-1 100'])
+  test('is sent to the replica in that rack, if it is in the ISR', () => {
+    expect(send(world, wanted).parts).toEqual(['t1-0 from 8', 't1-1 100'])
     // At the end of the partition, too.
-    expect(ask(world, { ...asked, topics: { t1: { 0: 1 } } }).parts).toEqual(['t1-0 from 8'])
+    expect(send(world, { ...wanted, topics: { t1: { 0: 1 } } }).parts).toEqual(['t1-0 from 8'])
   })
 
-  test('is served by the leader if it is a broker, or old, or the leader is as near, or its offset is wrong', () => {
+  test('is served by the leader if it is a broker, is too old, is in the rack of the leader, or has an invalid offset', () => {
     for (const change of [{ replicaId: 8 }, { version: 10 }, { rackId: 'east' }, { rackId: '' }]) {
-      expect(ask(world, { ...asked, ...change }).parts).toEqual(['t1-0 100', 't1-1 100'])
+      expect(send(world, { ...wanted, ...change }).parts).toEqual(['t1-0 100', 't1-1 100'])
     }
     world.selectsByRack = false
-    expect(ask(world, asked).parts).toEqual(['t1-0 100', 't1-1 100'])
+    expect(send(world, wanted).parts).toEqual(['t1-0 100', 't1-1 100'])
     world.selectsByRack = true
     world.fail('t1', 0, ErrorCode.OffsetOutOfRange)
-    expect(ask(world, asked).parts).toEqual([`t1-0 !${ErrorCode.OffsetOutOfRange}`, 't1-1 100'])
+    expect(send(world, wanted).parts).toEqual([`t1-0 !${ErrorCode.OffsetOutOfRange}`, 't1-1 100'])
   })
 })
 
 describe('a fetch', () => {
-  test('of another broker, or of an earlier epoch, is told who leads, from v16 on', () => {
+  test('on the wrong broker, or with an older epoch, gets the current leader from v16 on', () => {
     const topics = { t1: { 0: 0, 1: 0 }, t2: { 3: 0 } }
     world.at('t1', 0).error = ErrorCode.FencedLeaderEpoch
     const leaders = ['t1-0: 1 in epoch 0', 't2-3: 9 in epoch 4', '9 at host9:9092']
-    expect(ask(world, { topics, version: 16 }).leaders).toEqual(leaders)
-    expect(ask(world, { topics, version: 15 }).leaders).toEqual([])
+    expect(send(world, { topics, version: 16 }).leaders).toEqual(leaders)
+    expect(send(world, { topics, version: 15 }).leaders).toEqual([])
   })
 
-  test('is answered at once with what there is, in the order asked', () => {
+  test('returns the available records at once, in request order', () => {
     world.grow('t1', 1, 300)
     world.grow('t2', 2, 100)
-    expect(ask(world, { topics: BOTH, maxWaitMs: 1000 }).parts).toEqual(['t1-0 0', 't1-1 300', 't2-2 100'])
+    expect(send(world, { topics: BOTH, maxWaitMs: 1000 }).parts).toEqual(['t1-0 0', 't1-1 300', 't2-2 100'])
     expect([world.held, world.deadlines.size, world.watched.size]).toEqual([0, 0, 0])
   })
 
-  test('waits for min bytes over all its partitions, from the moment it came', () => {
+  test('waits for min bytes over all its partitions, counted from its arrival', () => {
     world.nowMs = 5000
     const fetch = begin(world, { topics: BOTH, maxWaitMs: 1000, minBytes: 350 })
     world.grow('t1', 0, 100)
     world.grow('t1', 2, 900)
     world.grow('t2', 2, 200)
     world.pass(999)
-    expect([fetch.answer(), world.held, world.watched.size]).toEqual([null, 0, 3])
+    expect([fetch.response(), world.held, world.watched.size]).toEqual([null, 0, 3])
     world.grow('t1', 1, 100)
-    expect(fetch.answer()!.parts).toEqual(['t1-0 100', 't1-1 100', 't2-2 200'])
+    expect(fetch.response()!.parts).toEqual(['t1-0 100', 't1-1 100', 't2-2 200'])
     expect([world.held, world.deadlines.size, world.watched.size]).toEqual([0, 0, 0])
   })
 
-  test('is answered with what there is when its time is up', () => {
+  test('returns the available records when its wait ends', () => {
     const fetch = begin(world, { topics: BOTH, maxWaitMs: 1000, minBytes: 350 })
     world.grow('t1', 0, 100)
     world.pass(1000)
-    expect(fetch.answer()!.parts).toEqual(['t1-0 100', 't1-1 0', 't2-2 0'])
+    expect(fetch.response()!.parts).toEqual(['t1-0 100', 't1-1 0', 't2-2 0'])
   })
 
   test.each([
     ['waits for nothing', { maxWaitMs: 0 }],
     ['wants nothing', { maxWaitMs: 1000, minBytes: 0 }],
-  ])('that %s has what is written when it is synced, rather than nothing', (_, bounds) => {
+  ])('that %s waits for the fsync of written records rather than return nothing', (_, bounds) => {
     const one = world.at('t1', 0)
     one.hasUncommitted = true
     const fetch = begin(world, { topics: BOTH, ...bounds })
-    expect(fetch.answer()).toBeNull()
+    expect(fetch.response()).toBeNull()
     one.hasUncommitted = false
     world.grow('t1', 0, 100)
-    expect(fetch.answer()!.parts).toEqual(['t1-0 100', 't1-1 0', 't2-2 0'])
+    expect(fetch.response()!.parts).toEqual(['t1-0 100', 't1-1 0', 't2-2 0'])
   })
 
-  test('does not wait for a sync that does not come, nor when it has records, nor when it is hurried', () => {
+  test('does not wait for an fsync that never comes, nor when it has records or is hurried', () => {
     world.at('t1', 0).hasUncommitted = true
     const slow = begin(world, { topics: BOTH })
     world.pass(LIMITS.commitWaitMsMax - 1)
-    expect(slow.answer()).toBeNull()
+    expect(slow.response()).toBeNull()
     world.pass(1)
-    expect(slow.answer()!.parts).toEqual(['t1-0 0', 't1-1 0', 't2-2 0'])
+    expect(slow.response()!.parts).toEqual(['t1-0 0', 't1-1 0', 't2-2 0'])
     const hurried = begin(world, { topics: BOTH })
     hurried.call.hurry()
     world.settle()
-    expect(hurried.answer()!.parts).toEqual(['t1-0 0', 't1-1 0', 't2-2 0'])
+    expect(hurried.response()!.parts).toEqual(['t1-0 0', 't1-1 0', 't2-2 0'])
     world.grow('t1', 1, 100)
-    expect(ask(world, { topics: BOTH }).parts).toEqual(['t1-0 0', 't1-1 100', 't2-2 0'])
+    expect(send(world, { topics: BOTH }).parts).toEqual(['t1-0 0', 't1-1 100', 't2-2 0'])
     expect([world.held, world.deadlines.size, world.watched.size]).toEqual([0, 0, 0])
   })
 
-  test('tells errors at once, beside what is well', () => {
+  test('reports errors at once, together with the healthy partitions', () => {
     world.grow('t1', 1, 100)
     world.at('t2', 2).error = ErrorCode.OffsetOutOfRange
     const topics = { t1: { 0: 0, 1: 0, 7: 0 }, t2: { 2: 0, 3: 0 }, t9: { 0: 0 } }
-    expect(ask(world, { topics, maxWaitMs: 1000, minBytes: 9999 }).parts).toEqual([
+    expect(send(world, { topics, maxWaitMs: 1000, minBytes: 9999 }).parts).toEqual([
       't1-0 0',
       't1-1 100',
       `t1-7 !${ErrorCode.UnknownTopicOrPartition}`,
@@ -520,66 +520,66 @@ describe('a fetch', () => {
       `t2-3 !${ErrorCode.NotLeaderOrFollower}`,
       `t9-0 !${ErrorCode.UnknownTopicOrPartition}`,
     ])
-    expect(ask(world, { topics: { t9: { 0: 0 } }, version: BY_ID }).parts).toEqual([
+    expect(send(world, { topics: { t9: { 0: 0 } }, version: BY_ID }).parts).toEqual([
       `other-0 !${ErrorCode.UnknownTopicId}`,
     ])
   })
 
-  test('keeps to its max bytes, but for the first batch', () => {
+  test('respects its max bytes, except for the first batch', () => {
     for (const partition of [0, 1]) world.grow('t1', partition, 1000)
     world.grow('t2', 2, 1000)
-    expect(ask(world, { topics: BOTH, maxBytes: 1500 }).parts).toEqual(['t1-0 1000', 't1-1 500', 't2-2 0'])
-    expect(ask(world, { topics: BOTH, maxBytes: 1 }).parts).toEqual(['t1-0 100', 't1-1 0', 't2-2 0'])
+    expect(send(world, { topics: BOTH, maxBytes: 1500 }).parts).toEqual(['t1-0 1000', 't1-1 500', 't2-2 0'])
+    expect(send(world, { topics: BOTH, maxBytes: 1 }).parts).toEqual(['t1-0 100', 't1-1 0', 't2-2 0'])
     expect(world.held).toBe(0)
   })
 
-  test('that is cancelled gives back all it holds, waiting or reading', () => {
+  test('that is cancelled releases everything, whether it is waiting or reading', () => {
     const waiting = begin(world, { topics: BOTH, maxWaitMs: 1000 })
     waiting.call.cancel()
     world.settle()
-    expect([world.deadlines.size, world.watched.size, waiting.answer()]).toEqual([0, 0, null])
+    expect([world.deadlines.size, world.watched.size, waiting.response()]).toEqual([0, 0, null])
     world.grow('t1', 0, 100)
     world.isSlow = true
     const reading = begin(world, { topics: BOTH, maxWaitMs: 1000 })
-    world.answerRead()
+    world.completeRead()
     reading.call.cancel()
     expect(world.held).toBe(1)
-    world.answerRead()
-    world.answerRead()
-    expect([world.held, world.deadlines.size, reading.answer()]).toEqual([0, 0, null])
-    // Both calls are back in the pool, and as good as new.
+    world.completeRead()
+    world.completeRead()
+    expect([world.held, world.deadlines.size, reading.response()]).toEqual([0, 0, null])
+    // Both calls are back in the pool, and can be reused.
     world.isSlow = false
-    expect(ask(world, { topics: BOTH }).parts).toEqual(['t1-0 100', 't1-1 0', 't2-2 0'])
+    expect(send(world, { topics: BOTH }).parts).toEqual(['t1-0 100', 't1-1 0', 't2-2 0'])
   })
 
   test('may name a partition twice', () => {
     const fetch = begin(world, { topics: { t1: { 0: 0 }, t2: { 0: 0 } }, maxWaitMs: 1000 })
     world.grow('t2', 0, 100)
-    expect(fetch.answer()!.parts).toEqual(['t1-0 0', 't2-0 100'])
+    expect(fetch.response()!.parts).toEqual(['t1-0 0', 't2-0 100'])
   })
 })
 
-test('records of which there are more are answered at once, and no more is waited for than an answer may have', () => {
+test('a partial read is returned at once, and min bytes is capped at the size of a response', () => {
   world.grow('t1', 0, 9000)
   const topics = { t1: { 0: 0 } }
-  expect(begin(world, { topics, maxWaitMs: 1000, minBytes: 8000 }).answer()!.parts).toEqual(['t1-0 5000'])
+  expect(begin(world, { topics, maxWaitMs: 1000, minBytes: 8000 }).response()!.parts).toEqual(['t1-0 5000'])
   world.at('t1', 0).bytes = 2000
-  expect(begin(world, { topics, maxWaitMs: 1000, minBytes: 8000 }).answer()).toBeNull()
-  expect(begin(world, { topics, maxWaitMs: 1000, minBytes: 8000, maxBytes: 2000 }).answer()).not.toBeNull()
+  expect(begin(world, { topics, maxWaitMs: 1000, minBytes: 8000 }).response()).toBeNull()
+  expect(begin(world, { topics, maxWaitMs: 1000, minBytes: 8000, maxBytes: 2000 }).response()).not.toBeNull()
 })
 
 describe('a session', () => {
-  const open = (version = VERSION) => ask(world, { topics: BOTH, sessionEpoch: 0, version }).sessionId
-  const next = (sessionId: number, sessionEpoch: number, asked: Asked = {}) =>
-    ask(world, { sessionId, sessionEpoch, ...asked })
+  const open = (version = VERSION) => send(world, { topics: BOTH, sessionEpoch: 0, version }).sessionId
+  const next = (sessionId: number, sessionEpoch: number, wanted: Request = {}) =>
+    send(world, { sessionId, sessionEpoch, ...wanted })
 
-  test('is told what changed, and only that', () => {
+  test('gets only the partitions that have changed', () => {
     const id = open()
     expect(id).toBeGreaterThan(0)
     expect(next(id, 1)).toMatchObject({ error: 0, sessionId: id, parts: [] })
     world.grow('t1', 1, 100)
     expect(next(id, 2).parts).toEqual(['t1-1 100'])
-    // The client has it: it asks from further on.
+    // The client has the records, and fetches from a later offset.
     world.at('t1', 1).bytes = 0
     expect(next(id, 3, { topics: { t1: { 1: 1 } } }).parts).toEqual([])
     expect(next(id, 4, { topics: { t2: { 0: 0 } }, forgotten: { t1: [0, 1] } }).parts).toEqual(['t2-0 0'])
@@ -588,7 +588,7 @@ describe('a session', () => {
     expect(next(id, 5).parts).toEqual(['t2-2 100'])
   })
 
-  test('is told an error until it is gone, and that it is gone', () => {
+  test('gets an error until it clears, and then hears that it has', () => {
     const id = open()
     world.fail('t1', 0, ErrorCode.KafkaStorageError)
     expect([next(id, 1).parts, next(id, 2).parts]).toEqual([['t1-0 !56'], ['t1-0 !56']])
@@ -596,18 +596,18 @@ describe('a session', () => {
     expect([next(id, 3).parts, next(id, 4).parts]).toEqual([['t1-0 0'], []])
   })
 
-  test('waits for its members, and is empty when its time is up', () => {
+  test('waits for its partitions, and gets an empty response when the wait ends', () => {
     const id = open()
     const grown = begin(world, { sessionId: id, sessionEpoch: 1, maxWaitMs: 1000 })
     world.grow('t2', 2, 100)
-    expect(grown.answer()!.parts).toEqual(['t2-2 100'])
+    expect(grown.response()!.parts).toEqual(['t2-2 100'])
     world.at('t2', 2).bytes = 0
     const expired = begin(world, { sessionId: id, sessionEpoch: 2, maxWaitMs: 1000 })
     world.pass(1000)
-    expect(expired.answer()).toMatchObject({ error: 0, sessionId: id, parts: [] })
+    expect(expired.response()).toMatchObject({ error: 0, sessionId: id, parts: [] })
   })
 
-  test('begins each answer with another partition', () => {
+  test('rotates the partition that each response begins with', () => {
     const id = open()
     for (const partition of [0, 1]) world.grow('t1', partition, 100)
     world.grow('t2', 2, 100)
@@ -617,7 +617,7 @@ describe('a session', () => {
     expect(first).toEqual(['t1-0 100', 't1-1 100', 't2-2 100', 't1-0 100'])
   })
 
-  test('begins with the first one that had to be left out', () => {
+  test('begins with the first partition that did not fit last time', () => {
     const id = open()
     for (const partition of [0, 1]) world.grow('t1', partition, 100)
     world.grow('t2', 2, 100)
@@ -631,82 +631,82 @@ describe('a session', () => {
     ])
   })
 
-  test('by id says what became of a topic that it knew: gone, or another of that name', () => {
+  test('by topic id reports that a known topic was deleted or recreated', () => {
     const topics = { t1: { 0: 0, 2: 0 } }
-    const id = ask(world, { topics, sessionEpoch: 0, version: BY_ID }).sessionId
+    const id = send(world, { topics, sessionEpoch: 0, version: BY_ID }).sessionId
     world.remove()
     const gone = ErrorCode.UnknownTopicOrPartition
     expect(next(id, 1, { version: BY_ID }).parts).toEqual([`t1-0 !${gone}`, `t1-2 !${gone}`])
-    world.makeAnew()
+    world.recreate()
     const another = ErrorCode.InconsistentTopicId
     expect(next(id, 2, { version: BY_ID }).parts).toEqual([`t1-0 !${another}`, `t1-2 !${gone}`])
-    // Who never knew it has only the id.
+    // A client that never knew the topic has only its id.
     const unknown = ErrorCode.UnknownTopicId
-    expect(ask(world, { topics, version: BY_ID }).parts).toEqual([`t1-0 !${unknown}`, `t1-2 !${unknown}`])
+    expect(send(world, { topics, version: BY_ID }).parts).toEqual([`t1-0 !${unknown}`, `t1-2 !${unknown}`])
   })
 
-  test('a topic made anew is another one before its leader epochs are compared', () => {
-    const id = ask(world, { topics: { t1: { 0: 0 } }, leaderEpoch: 0, sessionEpoch: 0, version: BY_ID }).sessionId
+  test('a recreated topic is detected before leader epochs are compared', () => {
+    const id = send(world, { topics: { t1: { 0: 0 } }, leaderEpoch: 0, sessionEpoch: 0, version: BY_ID }).sessionId
     world.remove()
-    world.makeAnew()
+    world.recreate()
     const parts = next(id, 1, { topics: { t1: { 0: 0 } }, leaderEpoch: 7, version: BY_ID }).parts
     expect(parts).toEqual([`t1-0 !${ErrorCode.InconsistentTopicId}`])
   })
 
-  test('a partition that is named twice is answered once', () => {
+  test('a duplicate partition is returned once', () => {
     world.grow('t1', 0, 100)
-    const { parts } = ask(world, { topics: { t1: { 0: 0 } }, namesTwice: true, sessionEpoch: 0 })
+    const { parts } = send(world, { topics: { t1: { 0: 0 } }, namesTwice: true, sessionEpoch: 0 })
     expect([parts, world.reads]).toEqual([['t1-0 100'], ['t1-0']])
   })
 
-  test('by name goes on with a topic that is made anew', () => {
-    const id = ask(world, { topics: { t1: { 0: 0 } }, sessionEpoch: 0 }).sessionId
+  test('by topic name continues with a recreated topic', () => {
+    const id = send(world, { topics: { t1: { 0: 0 } }, sessionEpoch: 0 }).sessionId
     world.remove()
     expect(next(id, 1).parts).toEqual([`t1-0 !${ErrorCode.UnknownTopicOrPartition}`])
-    world.makeAnew()
+    world.recreate()
     world.grow('t1', 0, 100)
     expect(next(id, 2).parts).toEqual(['t1-0 100'])
   })
 
-  test('looks only at partitions that have news, however many it has', () => {
+  test('reads only the partitions that have changed, however many it has', () => {
     const id = open()
     world.reads.length = 0
     const waiting = begin(world, { sessionId: id, sessionEpoch: 1, maxWaitMs: 1000, topics: { t1: { 0: 0 } } })
     expect([world.reads.splice(0), world.watched.size]).toEqual([['t1-0'], 3])
     world.grow('t2', 2, 100)
-    expect([waiting.answer()!.parts, world.reads.splice(0)]).toEqual([['t2-2 100'], ['t2-2']])
-    // What comes between two fetches is found by the next one.
+    expect([waiting.response()!.parts, world.reads.splice(0)]).toEqual([['t2-2 100'], ['t2-2']])
+    // Records that arrive between two fetches are found by the next one.
     world.grow('t1', 1, 100)
     expect([next(id, 2).parts, world.reads.splice(0)]).toEqual([
       ['t2-2 100', 't1-1 100'],
       ['t2-2', 't1-1'],
     ])
-    expect(ask(world, { sessionId: id, sessionEpoch: -1 }).sessionId).toBe(0)
+    expect(send(world, { sessionId: id, sessionEpoch: -1 }).sessionId).toBe(0)
     expect(world.watched.size).toBe(0)
   })
 
-  test('finds records that wait for a sync before it says that there are none', () => {
+  test('looks for records that wait for an fsync before it responds empty', () => {
     const id = open()
     world.at('t1', 1).hasUncommitted = true
     world.appended++
     const fetch = begin(world, { sessionId: id, sessionEpoch: 1 })
-    expect(fetch.answer()).toBeNull()
+    expect(fetch.response()).toBeNull()
     world.at('t1', 1).hasUncommitted = false
     world.grow('t1', 1, 100)
-    expect(fetch.answer()!.parts).toEqual(['t1-1 100'])
+    expect(fetch.response()!.parts).toEqual(['t1-1 100'])
   })
 
-  test('serves one request at a time, and the one under way is answered when the session ends', () => {
+  test('serves one request at a time, and the one in flight completes when the session closes', () => {
     const id = open()
     const first = begin(world, { sessionId: id, sessionEpoch: 1, maxWaitMs: 1000 })
     expect(next(id, 1).error).toBe(ErrorCode.InvalidFetchSessionEpoch)
-    expect(first.answer()).toBeNull()
-    expect(ask(world, { topics: BOTH, sessionId: id, sessionEpoch: 0 }).parts).toHaveLength(3)
+    expect(first.response()).toBeNull()
+    expect(send(world, { topics: BOTH, sessionId: id, sessionEpoch: 0 }).parts).toHaveLength(3)
     world.settle()
-    expect(first.answer()).toMatchObject({ error: 0, parts: [] })
+    expect(first.response()).toMatchObject({ error: 0, parts: [] })
   })
 
-  test('keeps its news when a request is cancelled', () => {
+  test('keeps its changes when a request is cancelled', () => {
     const id = open()
     const cancelled = begin(world, { sessionId: id, sessionEpoch: 1, maxWaitMs: 1000, minBytes: 200 })
     world.grow('t1', 0, 100)
@@ -715,34 +715,34 @@ describe('a session', () => {
     expect(next(id, 1).parts).toEqual(['t1-0 100'])
   })
 
-  test('lets go of what is both named and forgotten, and ends when nothing is left', () => {
+  test('drops a partition that is both named and forgotten, and closes when it is empty', () => {
     const id = open()
     expect(next(id, 1, { topics: { t1: { 2: 0 } }, forgotten: { t1: [2] } }).parts).toEqual([])
     expect(next(id, 2, { forgotten: { t1: [0, 1], t2: [2] } })).toMatchObject({ error: 0, sessionId: 0, parts: [] })
     expect(next(id, 3).error).toBe(ErrorCode.FetchSessionIdNotFound)
   })
 
-  test('refuses another epoch, another form of topic names, and what it does not know', () => {
+  test('rejects a wrong epoch, a switch between topic ids and names, and an unknown session id', () => {
     const id = open()
     expect(next(id, 2).error).toBe(ErrorCode.InvalidFetchSessionEpoch)
     expect(next(id, 1, { version: BY_ID }).error).toBe(ErrorCode.FetchSessionTopicIdError)
     expect(next(id + 1, 1).error).toBe(ErrorCode.FetchSessionIdNotFound)
-    // It is as it was.
+    // The session is unchanged.
     expect(next(id, 1)).toMatchObject({ error: 0, sessionId: id, parts: [] })
     const byId = open(BY_ID)
     world.grow('t1', 0, 100)
     expect(next(byId, 1, { version: BY_ID }).parts).toEqual(['t1-0 100'])
   })
 
-  test('ends when asked to, and is made anew in its place', () => {
+  test('closes on request, and can be replaced by a new one', () => {
     const id = open()
-    expect(ask(world, { topics: BOTH, sessionId: id, sessionEpoch: -1 })).toMatchObject({ error: 0, sessionId: 0 })
+    expect(send(world, { topics: BOTH, sessionId: id, sessionEpoch: -1 })).toMatchObject({ error: 0, sessionId: 0 })
     expect(next(id, 1).error).toBe(ErrorCode.FetchSessionIdNotFound)
-    const again = ask(world, { topics: BOTH, sessionId: open(), sessionEpoch: 0 }).sessionId
+    const again = send(world, { topics: BOTH, sessionId: open(), sessionEpoch: 0 }).sessionId
     expect(next(again, 1).error).toBe(0)
   })
 
-  test('one that is used no more goes for a new one; with none allowed there are none', () => {
+  test('an unused one is evicted for a new one; with a cache size of 0 there are none', () => {
     const [a, b] = [open(), open()]
     world.pass(60_000)
     next(a, 1)
@@ -754,7 +754,7 @@ describe('a session', () => {
     expect(open()).toBe(0)
   })
 
-  test('takes partition numbers as they come, be they no partitions', () => {
+  test('accepts partition numbers that do not exist', () => {
     const id = open()
     const topics = { t1: { 2147483646: 0 } }
     expect(next(id, 1, { topics }).parts).toEqual([`t1-2147483646 !${ErrorCode.UnknownTopicOrPartition}`])
@@ -764,5 +764,5 @@ describe('a session', () => {
 
 test('the response has the throttle time that the gate gives', () => {
   world.throttleTimeMs = 250
-  expect(begin(world, { topics: { t1: { 0: 0 } }, maxWaitMs: 0 }).answer()!.throttleTimeMs).toBe(250)
+  expect(begin(world, { topics: { t1: { 0: 0 } }, maxWaitMs: 0 }).response()!.throttleTimeMs).toBe(250)
 })

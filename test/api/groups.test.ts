@@ -1,4 +1,4 @@
-// The group APIs' handlers: what they refuse themselves, what they ask of which coordinator, how they put answers together.
+// The group APIs' handlers: what they reject themselves, what they send to which coordinator, and how they merge results.
 import { describe, expect, test } from 'vitest'
 import { offsetCommit } from '../../src/api/08-offset-commit.ts'
 import { offsetFetch } from '../../src/api/09-offset-fetch.ts'
@@ -36,18 +36,18 @@ const image = imageOf(
   partitionRecord(8, 0),
 )
 
-interface Asked {
+interface Sent {
   group: string
   // biome-ignore lint/suspicious/noExplicitAny: of the API under test.
   request: any
 }
 
-/** Coordinators that answer what `answer` makes of a question; its error, if it is a number. */
-function coordinators(answer: (asked: Asked) => object | ErrorCode) {
-  const asked: Asked[] = []
-  const settle = (one: Asked) => {
-    asked.push(one)
-    const made = answer(one)
+/** Fake coordinators that respond with `respond(request)`. A number stands for an error. */
+function coordinators(respond: (sent: Sent) => object | ErrorCode) {
+  const sent: Sent[] = []
+  const settle = (one: Sent) => {
+    sent.push(one)
+    const made = respond(one)
     return typeof made === 'number' ? { response: null, error: made } : { response: made, error: null }
   }
   const groups = {
@@ -55,17 +55,17 @@ function coordinators(answer: (asked: Asked) => object | ErrorCode) {
     askAll: async (_codec: unknown, request: unknown) =>
       ['0', '1', '2'].map((partition) => settle({ group: partition, request })),
   }
-  return { asked, context: shardContext(image, { groups: groups as never }) }
+  return { sent, context: shardContext(image, { groups: groups as never }) }
 }
 
 const withoutCoordinator = (error: ErrorCode) => coordinators(() => error).context
 
-test('a group’s partition is counted as Java does', () => {
+test('a group’s partition is computed as in Java', () => {
   expect(coordinatorPartition('team', 50)).toBe(33)
   expect(coordinatorPartition('', 50)).toBe(0)
-  // Beyond 16 bits a character counts as its two halves.
+  // A character beyond 16 bits counts as its two surrogates.
   expect(coordinatorPartition('grüße-😀', 50)).toBe(Math.abs(javaHash([...'grüße-', '\ud83d', '\ude00'])) % 50)
-  // Their hashes are the least there is, and one below zero.
+  // One hash is the smallest int32, and the other is negative.
   expect(coordinatorPartition('polygenelubricants', 50)).toBe(0)
   expect(javaHash([...'zzzzzz'])).toBeLessThan(0)
   expect(coordinatorPartition('zzzzzz', 50)).toBe(-javaHash([...'zzzzzz']) % 50)
@@ -75,8 +75,8 @@ function javaHash(characters: string[]): number {
   return characters.reduce((hash, character) => (Math.imul(31, hash) + character.charCodeAt(0)) | 0, 0)
 }
 
-describe('a coordinator that is not there', () => {
-  test('is an error in the place that each answer has for it', async () => {
+describe('an unavailable coordinator', () => {
+  test('is reported in the error field of each response', async () => {
     const context = withoutCoordinator(NotCoordinator)
     const member = { groupId: 'g', memberId: 'm', groupInstanceId: null }
     const joined = {
@@ -88,8 +88,8 @@ describe('a coordinator that is not there', () => {
       reason: null,
     }
     for (const version of versionsOf(joinGroupCodec)) {
-      const answer = await client(joinGroup)(version, joined, context)
-      expect([answer.errorCode, answer.generationId, answer.memberId]).toEqual([NotCoordinator, -1, 'm'])
+      const response = await client(joinGroup)(version, joined, context)
+      expect([response.errorCode, response.generationId, response.memberId]).toEqual([NotCoordinator, -1, 'm'])
     }
     const synced = { ...member, generationId: 1, protocolType: null, protocolName: null, assignments: [] }
     for (const version of versionsOf(syncGroupCodec)) {
@@ -110,7 +110,7 @@ describe('a coordinator that is not there', () => {
     ])
   })
 
-  test('but a member whose group is being loaded is alive', async () => {
+  test('does not fail a heartbeat while it is loading', async () => {
     const request = { groupId: 'g', generationId: 1, memberId: 'm', groupInstanceId: null }
     const call = client(heartbeat)
     expect((await call(4, request, withoutCoordinator(CoordinatorLoadInProgress))).errorCode).toBe(None)
@@ -139,10 +139,10 @@ describe('OffsetCommit', () => {
     retentionTimeMs: -1,
     topics,
   }
-  /** Answers 60 + partition of t, 0 for the rest. */
-  const answer = ({ request: asked }: Asked) => ({
+  /** Responds with 60 + partition for the topic t, and with 0 for the rest. */
+  const respond = ({ request: sent }: Sent) => ({
     throttleTimeMs: 0,
-    topics: (asked as OffsetCommitRequest).topics.map(({ name, topicId, partitions }) => ({
+    topics: (sent as OffsetCommitRequest).topics.map(({ name, topicId, partitions }) => ({
       name,
       topicId,
       partitions: partitions.map(({ partitionIndex }) => ({
@@ -152,8 +152,8 @@ describe('OffsetCommit', () => {
     })),
   })
 
-  test.each(versionsOf(offsetCommitCodec))('v%i: each partition has its answer, in order', async (version) => {
-    const { asked, context } = coordinators(answer)
+  test.each(versionsOf(offsetCommitCodec))('v%i: each partition has its result, in order', async (version) => {
+    const { sent, context } = coordinators(respond)
     const response = await call(version, request, context)
     const unknown = version >= 10 ? ErrorCode.UnknownTopicId : ErrorCode.UnknownTopicOrPartition
     expect(
@@ -170,21 +170,21 @@ describe('OffsetCommit', () => {
     expect(response.topics.map(({ name, topicId }) => [name, topicId])).toEqual(
       topics.map(({ name, topicId }) => (version >= 10 ? ['', topicId] : [name, ZERO_UUID])),
     )
-    expect(asked[0]!.request.topics.map(({ partitions }: { partitions: object[] }) => partitions.length)).toEqual([
+    expect(sent[0]!.request.topics.map(({ partitions }: { partitions: object[] }) => partitions.length)).toEqual([
       2, 1,
     ])
   })
 
-  test('without a coordinator the partitions that there are have its error; without one of these nobody is asked', async () => {
+  test('known partitions get the error of a missing coordinator; without a known partition none is called', async () => {
     const response = await call(9, request, withoutCoordinator(CoordinatorLoadInProgress))
     expect(response.topics.map(({ partitions }) => partitions.map(({ errorCode }) => errorCode))).toEqual([
       [ErrorCode.UnknownTopicOrPartition],
       [CoordinatorLoadInProgress, ErrorCode.UnknownTopicOrPartition, CoordinatorLoadInProgress],
       [CoordinatorLoadInProgress],
     ])
-    const { asked, context } = coordinators(answer)
+    const { sent, context } = coordinators(respond)
     await call(9, { ...request, topics: topics.slice(0, 1) }, context)
-    expect(asked).toEqual([])
+    expect(sent).toEqual([])
   })
 })
 
@@ -197,13 +197,13 @@ describe('TxnOffsetCommit', () => {
     ...{ ...producer, groupId: 'g', generationId: -1, memberId: '', groupInstanceId: null },
     topics: [{ name: 't', partitions }],
   }
-  const errorsOf = async (version: number, context: ReturnType<typeof shardContext>, asked = request) => {
-    const { topics } = await call(version, asked, context)
+  const errorsOf = async (version: number, context: ReturnType<typeof shardContext>, sent = request) => {
+    const { topics } = await call(version, sent, context)
     return topics.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode))
   }
 
-  test.each(versionsOf(txnOffsetCommitCodec))('v%i: each partition has its answer, in order', async (version) => {
-    const { asked, context } = coordinators(({ request: { topics } }) => ({
+  test.each(versionsOf(txnOffsetCommitCodec))('v%i: each partition has its result, in order', async (version) => {
+    const { sent, context } = coordinators(({ request: { topics } }) => ({
       throttleTimeMs: 0,
       topics: topics.map(({ name, partitions }: (typeof request.topics)[0]) => ({
         name,
@@ -211,22 +211,22 @@ describe('TxnOffsetCommit', () => {
       })),
     }))
     expect(await errorsOf(version, context)).toEqual([61, ErrorCode.UnknownTopicOrPartition, 60])
-    expect(asked).toMatchObject([{ group: 'g', request: producer }])
-    // Old producers may fail for good when the coordinator is loading.
+    expect(sent).toMatchObject([{ group: 'g', request: producer }])
+    // Old producers may treat a loading coordinator as fatal.
     const loading = version < 2 ? CoordinatorNotAvailable : CoordinatorLoadInProgress
     const errors = await errorsOf(version, withoutCoordinator(CoordinatorLoadInProgress))
     expect(errors).toEqual([loading, ErrorCode.UnknownTopicOrPartition, loading])
   })
 
-  test('needs the right to the transactional id, the group and the topic', async () => {
+  test('needs permission for the transactional id, the group and the topic', async () => {
     const { TransactionalIdAuthorizationFailed, GroupAuthorizationFailed, TopicAuthorizationFailed } = ErrorCode
     const rights = ['Write TransactionalId pay', 'Read Group g', 'Read Topic t']
     const errors = [TransactionalIdAuthorizationFailed, GroupAuthorizationFailed, TopicAuthorizationFailed]
     for (const [i, error] of errors.entries()) {
-      const { context, asked } = coordinators(() => None)
+      const { context, sent } = coordinators(() => None)
       const authorizer = new Strict(...rights.slice(0, i))
       expect(await errorsOf(5, { ...context, authorizer })).toEqual([error, error, error])
-      expect(asked).toEqual([])
+      expect(sent).toEqual([])
     }
   })
 })
@@ -247,7 +247,7 @@ describe('OffsetFetch', () => {
     requireStable: true,
   }
 
-  test('of one group: an error stands with the group, in version 1 with each partition', async () => {
+  test('for one group: the error is on the group, and in v1 on each partition', async () => {
     const context = withoutCoordinator(NotCoordinator)
     const old = await call(1, request, context)
     expect(
@@ -260,8 +260,8 @@ describe('OffsetFetch', () => {
     expect(await call(7, { ...request, topics: null }, context)).toMatchObject({ errorCode: NotCoordinator })
   })
 
-  test('of several: each asked by itself and once, refused by itself', async () => {
-    const { asked, context } = coordinators(({ group }) => {
+  test('for several groups: each is fetched once and fails on its own', async () => {
+    const { sent, context } = coordinators(({ group }) => {
       if (group === 'b') return CoordinatorNotAvailable
       const topics = [{ name: 't', topicId: ZERO_UUID, partitions: [position(0)] }]
       return { throttleTimeMs: 0, topics: [], errorCode: 0, groups: [{ groupId: group, topics, errorCode: 0 }] }
@@ -278,13 +278,13 @@ describe('OffsetFetch', () => {
       ['b', CoordinatorNotAvailable, 0],
       ['c', 0, 1],
     ])
-    expect(asked.map(({ group, request: one }) => [group, one.groups[0].groupId, one.requireStable])).toEqual(
+    expect(sent.map(({ group, request: one }) => [group, one.groups[0].groupId, one.requireStable])).toEqual(
       ['a', 'b', 'c'].map((group) => [group, group, true]),
     )
   })
 
-  test('by topic id: one that is unknown is refused in its place', async () => {
-    const { asked, context } = coordinators(({ request: one }) => ({
+  test('by topic id: an unknown id gets its error in place', async () => {
+    const { sent, context } = coordinators(({ request: one }) => ({
       throttleTimeMs: 0,
       topics: [],
       errorCode: 0,
@@ -311,11 +311,11 @@ describe('OffsetFetch', () => {
       [uuid(99), -1, ErrorCode.UnknownTopicId],
       [uuid(7), 41, None],
     ])
-    expect(asked[0]!.request.groups[0].topics).toHaveLength(1)
+    expect(sent[0]!.request.groups[0].topics).toHaveLength(1)
   })
 })
 
-test('OffsetDelete refuses partitions that do not exist and asks for the rest', async () => {
+test('OffsetDelete rejects unknown partitions and sends the rest to the coordinator', async () => {
   const { context } = coordinators(({ request }) => ({
     errorCode: 0,
     throttleTimeMs: 0,
@@ -334,12 +334,12 @@ test('OffsetDelete refuses partitions that do not exist and asks for the rest', 
     [ErrorCode.UnknownTopicOrPartition, 71],
     [ErrorCode.UnknownTopicOrPartition],
   ])
-  const refused = await call(
+  const rejected = await call(
     0,
     { groupId: 'g', topics },
     coordinators(() => ({ errorCode: 69, throttleTimeMs: 0, topics: [] })).context,
   )
-  expect(refused).toMatchObject({ errorCode: 69, topics: [] })
+  expect(rejected).toMatchObject({ errorCode: 69, topics: [] })
 })
 
 describe('ListGroups', () => {
@@ -352,17 +352,17 @@ describe('ListGroups', () => {
     groupType: 'classic',
   })
 
-  test('puts together what all coordinators have; those of another broker have none', async () => {
+  test('merges the groups of all local coordinators, and skips those of other brokers', async () => {
     const { context } = coordinators(({ group }) =>
       group === '1'
         ? NotCoordinator
         : { throttleTimeMs: 0, errorCode: 0, groups: [listed(`a${group}`), listed(`b${group}`)] },
     )
-    const answer = await call(5, request, context)
-    expect([answer.errorCode, answer.groups.map(({ groupId }) => groupId)]).toEqual([0, ['a0', 'b0', 'a2', 'b2']])
+    const response = await call(5, request, context)
+    expect([response.errorCode, response.groups.map(({ groupId }) => groupId)]).toEqual([0, ['a0', 'b0', 'a2', 'b2']])
   })
 
-  test('is refused as a whole while one of them is loaded', async () => {
+  test('fails as a whole while one coordinator is loading', async () => {
     const { context } = coordinators(({ group }) =>
       group === '1' ? CoordinatorLoadInProgress : { throttleTimeMs: 0, errorCode: 0, groups: [listed(group)] },
     )
@@ -381,16 +381,16 @@ describe('FindCoordinator', () => {
       made.push(name)
     }
     const context = shardContext(imageOf(brokerRecord(1), ...offsets), { createInternalTopic })
-    // 'a' is 97, 'b' 98: partitions 1, whose leader is not there, and 0.
-    const answer = await call(version, request, context)
-    const found = answer.coordinators.map((each) => [each.key, each.errorCode, each.nodeId, each.host, each.port])
+    // 'a' is 97 and 'b' is 98: partition 1, whose leader is down, and partition 0.
+    const response = await call(version, request, context)
+    const found = response.coordinators.map((each) => [each.key, each.errorCode, each.nodeId, each.host, each.port])
     if (version >= 4) {
       expect(found).toEqual([
         ['a', CoordinatorNotAvailable, -1, '', -1],
         ['b', None, 1, 'host1', 9092],
       ])
     } else {
-      expect([answer.errorCode, answer.nodeId, answer.host]).toEqual([CoordinatorNotAvailable, -1, ''])
+      expect([response.errorCode, response.nodeId, response.host]).toEqual([CoordinatorNotAvailable, -1, ''])
       const other = await call(version, { ...request, key: 'b' }, context)
       expect([other.errorCode, other.nodeId, other.host, other.port]).toEqual([None, 1, 'host1', 9092])
     }
@@ -399,25 +399,25 @@ describe('FindCoordinator', () => {
 
   const withKeyTypes = versionsOf(findCoordinatorApi).filter((version) => version >= 1)
 
-  test.each(withKeyTypes)('v%i: a transactional id has a topic of its own', async (version) => {
+  test.each(withKeyTypes)('v%i: transactional ids have their own internal topic', async (version) => {
     const states = [topicRecord('__transaction_state', 10), partitionRecord(10, 0), partitionRecord(10, 1)]
     const context = shardContext(imageOf(brokerRecord(1), ...offsets, ...states))
-    const answer = await call(version, { ...request, keyType: 1 }, context)
-    const [told] = version >= 4 ? answer.coordinators : [answer]
-    expect(told).toMatchObject({ errorCode: None, nodeId: 1, host: 'host1', port: 9092 })
+    const response = await call(version, { ...request, keyType: 1 }, context)
+    const [first] = version >= 4 ? response.coordinators : [response]
+    expect(errors).toMatchObject({ errorCode: None, nodeId: 1, host: 'host1', port: 9092 })
   })
 
-  test('has the topic made, and says try again if that failed', async () => {
+  test('creates the internal topic, and returns a retriable error if that fails', async () => {
     const made: string[] = []
     const createInternalTopic = async (name: string) => {
       made.push(name)
     }
     const context = shardContext(imageOf(brokerRecord(1)), { createInternalTopic })
-    const answer = await call(4, request, context)
+    const response = await call(4, request, context)
     await call(4, { ...request, keyType: 1 }, context)
     await call(4, { ...request, keyType: 2 }, context)
     expect(made).toEqual(['__consumer_offsets', '__transaction_state'])
-    expect(answer.coordinators.map(({ errorCode }) => errorCode)).toEqual([
+    expect(response.coordinators.map(({ errorCode }) => errorCode)).toEqual([
       CoordinatorNotAvailable,
       CoordinatorNotAvailable,
     ])

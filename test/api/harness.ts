@@ -54,9 +54,9 @@ export function client<Request, Response>(api: ShardApi<Request, Response> | Con
     const sent = new Writer()
     api.writeRequest(sent, version, request)
     const received = decode(sent.written().slice(), api.readRequest, version)
-    const answered = new Writer()
-    api.writeResponse(answered, version, await serve(api, received, { ...context, apiVersion: version }))
-    return decode(answered.written().slice(), api.readResponse, version)
+    const encoded = new Writer()
+    api.writeResponse(encoded, version, await serve(api, received, { ...context, apiVersion: version }))
+    return decode(encoded.written().slice(), api.readResponse, version)
   }
 }
 
@@ -70,7 +70,7 @@ export function imageOf(...records: MetadataRecord[]): MetadataImage {
   return image
 }
 
-/** For APIs that are answered from the image alone: no partitions, no other shards. */
+/** The context for APIs that are served from the image alone, without partitions or other shards. */
 export function shardContext(image: MetadataImage, change: Partial<ShardContext> = {}): ShardContext {
   const context: Partial<ShardContext> = {
     caller,
@@ -87,7 +87,7 @@ export function shardContext(image: MetadataImage, change: Partial<ShardContext>
   return context as ShardContext
 }
 
-/** For APIs that the controller decides: it begins with what the image has, and nothing is written. */
+/** The context for APIs that the controller decides. The controller starts from the image, and nothing is written. */
 export function controlOf(
   image: MetadataImage,
   change: Partial<ControllerSettings> = {},

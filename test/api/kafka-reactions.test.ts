@@ -1,4 +1,4 @@
-// Holds the errors that we send to nodes of Apache Kafka against what those nodes do with them.
+// Checks the errors that we send to Apache Kafka's nodes against how those nodes react to them.
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { writeTxnMarkers } from '../../src/api/27-write-txn-markers.ts'
@@ -10,7 +10,7 @@ import { partitionRecord, topicRecord } from '../metadata/records.ts'
 import { client, imageOf, shardContext } from './harness.ts'
 import { CONTROLLER_COMMANDS, type ErrorName, MARKER_FENCED, MARKER_RETRIED, REACTIONS } from './kafka-reactions.ts'
 
-test.each(REACTIONS)('$request: each grave error that we can send has been judged', ({ sources, grave, sent }) => {
+test.each(REACTIONS)('$request: each grave error that we can send has a stated reason', ({ sources, grave, sent }) => {
   const code = sources.map((path) => readFileSync(new URL(`../../src/${path}`, import.meta.url), 'utf8')).join()
   const named = grave.filter((name) => new RegExp(`ErrorCode\\.${name}\\b`).test(code))
   expect(named.sort()).toEqual(Object.keys(sent).sort())
@@ -46,13 +46,13 @@ test('WriteTxnMarkers: however an append fails, the coordinator retries unless i
     const isPassedOn = name === 'None' || MARKER_FENCED.includes(name) || MARKER_RETRIED.includes(name)
     expect(await sentAfter(error), name).toBe(isPassedOn ? error : ErrorCode.NotLeaderOrFollower)
   }
-  // Only an operator sends markers to a lone node.
+  // Only an operator sends markers to a single node.
   expect(await sentAfter(ErrorCode.InvalidRequest, true)).toBe(ErrorCode.InvalidRequest)
 })
 
-test('WriteTxnMarkers: the markers of one producer have one result, for the coordinator reads only the last', async () => {
-  const asked = [markerOf(7, 0), markerOf(8, 0), markerOf(7, 1)]
-  const { markers } = await mark(2, { markers: asked }, leaderWith(ErrorCode.None))
+test('WriteTxnMarkers: the markers of one producer share one result, because the coordinator reads only the last', async () => {
+  const request = [markerOf(7, 0), markerOf(8, 0), markerOf(7, 1)]
+  const { markers } = await mark(2, { markers: request }, leaderWith(ErrorCode.None))
   const partitionsOf = ({ topics }: (typeof markers)[number]) =>
     topics.flatMap(({ partitions }) => partitions.map(({ partitionIndex }) => partitionIndex))
   expect(markers.map((each) => [each.producerId, partitionsOf(each)])).toEqual([

@@ -1,5 +1,5 @@
-// What tools ask that one node without authorizer, limits or any transaction yet has a short answer to: Apache Kafka's
-// own, where it stands alone.
+// Admin requests to a single node without ACLs, quotas or transactions. The expected responses are those of a single
+// Apache Kafka node.
 import { describe, expect, test } from 'vitest'
 import { electLeaders } from '../../src/api/43-elect-leaders.ts'
 import { alterPartitionReassignments } from '../../src/api/45-alter-partition-reassignments.ts'
@@ -29,21 +29,21 @@ const image = imageOf(
 )
 const context = { ...shardContext(image), ...controlOf(image) }
 
-/** Asks in each version and expects the same of all; resolves to the last one's answer. */
+/** Sends the request in every version, and expects the same response from all. */
 async function inAll<Request, Response>(
   api: ShardApi<Request, Response> | ControlApi<Request, Response>,
   request: Request,
   expected: Partial<Response>,
 ): Promise<void> {
-  const ask = client(api)
+  const call = client(api)
   for (const version of versionsOf(api))
-    expect(await ask(version, request, context), `v${version}`).toMatchObject(expected)
+    expect(await call(version, request, context), `v${version}`).toMatchObject(expected)
 }
 
 describe('without an authorizer', () => {
   const disabled = { errorCode: ErrorCode.SecurityDisabled, errorMessage: 'No Authorizer is configured.' }
 
-  test('ACLs are refused as disabled, and neither made nor deleted', async () => {
+  test('ACL requests fail with SECURITY_DISABLED', async () => {
     const filter = {
       resourceTypeFilter: 2,
       resourceNameFilter: null,
@@ -74,9 +74,9 @@ describe('without an authorizer', () => {
     await inAll(deleteAcls, { filters: [filter] }, { filterResults: [{ ...disabled, matchingAcls: [] }] })
   })
 
-  test('nobody is limited, and nobody has a password', async () => {
-    const asked = { components: [{ entityType: 'user', matchType: 2, match: null }], strict: false }
-    await inAll(describeClientQuotas, asked, {
+  test('there are no quotas and no SCRAM credentials', async () => {
+    const filter = { components: [{ entityType: 'user', matchType: 2, match: null }], strict: false }
+    await inAll(describeClientQuotas, filter, {
       errorCode: 0,
       entries: [],
     })
@@ -103,16 +103,16 @@ test('users that the cluster was formatted with are described', async () => {
   const image = new MetadataImage()
   const credential = parseScramCredential('SCRAM-SHA-512=[name=alice,password=a]', (count) => new Uint8Array(count))
   image.apply({ offset: 0, epoch: 1, records: [scramRecord(credential)] })
-  const ask = client(describeUserScramCredentials)
+  const call = client(describeUserScramCredentials)
   const alice = { user: 'alice', errorCode: 0, credentialInfos: [{ mechanism: 2, iterations: 4096 }] }
-  const { results } = await ask(0, { users: null }, { ...context, image })
+  const { results } = await call(0, { users: null }, { ...context, image })
   expect(results).toMatchObject([alice])
-  const named = await ask(0, { users: [{ name: 'bob' }, { name: 'alice' }] }, { ...context, image })
+  const named = await call(0, { users: [{ name: 'bob' }, { name: 'alice' }] }, { ...context, image })
   expect(named.results).toMatchObject([{ errorCode: ErrorCode.ResourceNotFound }, alice])
 })
 
-test('before the first transaction nobody coordinates any, in whatever state', async () => {
-  const asked = {
+test('ListTransactions is empty before the first transaction, for any state filter', async () => {
+  const filter = {
     stateFilters: ['Ongoing', 'Nonsense'],
     producerIdFilters: [],
     durationFilter: -1,
@@ -121,7 +121,7 @@ test('before the first transaction nobody coordinates any, in whatever state', a
   const list = client(listTransactions)
   const coordinators = { transactions: { askAll: async () => [] } }
   for (const version of versionsOf(listTransactions))
-    expect(await list(version, asked, { ...context, ...coordinators }), `v${version}`).toMatchObject({
+    expect(await list(version, filter, { ...context, ...coordinators }), `v${version}`).toMatchObject({
       errorCode: 0,
       unknownStateFilters: ['Nonsense'],
       transactionStates: [],
@@ -132,14 +132,14 @@ describe('replicas', () => {
   const elect = client(electLeaders)
   const { ElectionNotNeeded, UnknownTopicOrPartition, PreferredLeaderNotAvailable } = ErrorCode
 
-  test('a partition that is led needs no election; one whose directory has failed has nobody to elect', async () => {
+  test('a partition with a leader needs no election; one in a failed directory has no candidate', async () => {
     const topicPartitions = [
       { topic: 'a', partitions: [0, 1, 9] },
       { topic: 'missing', partitions: [0] },
     ]
     for (const version of versionsOf(electLeaders)) {
-      const answer = await elect(version, { electionType: 0, topicPartitions, timeoutMs: 1 }, context)
-      expect(errorsOf(answer)).toEqual([
+      const response = await elect(version, { electionType: 0, topicPartitions, timeoutMs: 1 }, context)
+      expect(errorsOf(response)).toEqual([
         ['a', 0, ElectionNotNeeded],
         ['a', 1, PreferredLeaderNotAvailable],
         ['a', 9, UnknownTopicOrPartition],
@@ -155,9 +155,9 @@ describe('replicas', () => {
     ])
   })
 
-  test('of all partitions only those are told that have no leader', async () => {
-    const answer = await elect(2, { electionType: 0, topicPartitions: null, timeoutMs: 1 }, context)
-    expect(errorsOf(answer)).toEqual([['a', 1, PreferredLeaderNotAvailable]])
+  test('an election for all partitions reports only those without a leader', async () => {
+    const response = await elect(2, { electionType: 0, topicPartitions: null, timeoutMs: 1 }, context)
+    expect(errorsOf(response)).toEqual([['a', 1, PreferredLeaderNotAvailable]])
   })
 
   function errorsOf({ replicaElectionResults }: ElectLeadersResponse) {
@@ -166,15 +166,15 @@ describe('replicas', () => {
     )
   }
 
-  test('they may be moved to where they are, and nowhere else', async () => {
+  test('can be reassigned only to the broker that they are on', async () => {
     const partition = (partitionIndex: number, replicas: number[] | null) => ({ partitionIndex, replicas })
     const topics = [
       { name: 'a', partitions: [partition(0, [1]), partition(0, null), partition(0, [2]), partition(9, [1])] },
       { name: 'missing', partitions: [partition(0, [1])] },
     ]
     const alter = client(alterPartitionReassignments)
-    const answer = await alter(1, { timeoutMs: 1, allowReplicationFactorChange: true, topics }, context)
-    expect(answer.responses.map(({ partitions }) => partitions.map(({ errorCode }) => errorCode))).toEqual([
+    const response = await alter(1, { timeoutMs: 1, allowReplicationFactorChange: true, topics }, context)
+    expect(response.responses.map(({ partitions }) => partitions.map(({ errorCode }) => errorCode))).toEqual([
       [0, ErrorCode.NoReassignmentInProgress, ErrorCode.InvalidReplicaAssignment, UnknownTopicOrPartition],
       [UnknownTopicOrPartition],
     ])
@@ -182,37 +182,37 @@ describe('replicas', () => {
   })
 })
 
-test('a node that is alone stays registered; one that Apache Kafka had beside it can go', async () => {
+test('a single node cannot be unregistered, but a broker that Apache Kafka had beside it can', async () => {
   const other = imageOf(brokerRecord(1), brokerRecord(2, { fenced: true }))
-  const ask = client(unregisterBroker)
+  const call = client(unregisterBroker)
   const lone = { ...shardContext(other), ...controlOf(other) }
-  expect((await ask(0, { brokerId: 1 }, lone)).errorCode).toBe(ErrorCode.InvalidRequest)
-  expect((await ask(0, { brokerId: 2 }, lone)).errorCode).toBe(ErrorCode.None)
-  expect((await ask(0, { brokerId: 2 }, lone)).errorCode).toBe(ErrorCode.BrokerIdNotRegistered)
+  expect((await call(0, { brokerId: 1 }, lone)).errorCode).toBe(ErrorCode.InvalidRequest)
+  expect((await call(0, { brokerId: 2 }, lone)).errorCode).toBe(ErrorCode.None)
+  expect((await call(0, { brokerId: 2 }, lone)).errorCode).toBe(ErrorCode.BrokerIdNotRegistered)
 })
 
 test('the metadata log has one voter, which leads it; no other log has any', async () => {
-  const ask = client(describeQuorum)
+  const call = client(describeQuorum)
   const control = await controlContext()
   const of = (topicName: string) => ({ topics: [{ topicName, partitions: [{ partitionIndex: 0 }] }] })
   const endOffset = control.image.offset + 1
   for (const version of versionsOf(describeQuorum)) {
-    const { topics } = await ask(version, of('__cluster_metadata'), control)
+    const { topics } = await call(version, of('__cluster_metadata'), control)
     const [partition] = topics[0]!.partitions
     expect(partition).toMatchObject({ errorCode: 0, leaderId: 1, highWatermark: endOffset, observers: [] })
     expect(partition!.currentVoters).toMatchObject([{ replicaId: 1, logEndOffset: endOffset }])
     expect(partition!.leaderEpoch).toBeGreaterThan(0)
   }
-  const other = await ask(2, of('a'), control)
+  const other = await call(2, of('a'), control)
   expect(other.topics[0]!.partitions).toMatchObject([
     { errorCode: ErrorCode.UnknownTopicOrPartition, currentVoters: [] },
   ])
 })
 
-test('topics and brokers have configs; before v1 only client metrics are asked for', async () => {
-  const ask = client(listConfigResources)
+test('topics and brokers have configs; v0 lists only client metrics', async () => {
+  const call = client(listConfigResources)
   const found = async (version: number, ...resourceTypes: number[]) => {
-    const { errorCode, configResources } = await ask(version, { resourceTypes }, context)
+    const { errorCode, configResources } = await call(version, { resourceTypes }, context)
     return [errorCode, ...configResources.map(({ resourceType, resourceName }) => `${resourceType} ${resourceName}`)]
   }
   expect(await found(0)).toEqual([0])

@@ -1,4 +1,4 @@
-// An authorizer that says no: what each API asks it, and what the client is told. Both as in Apache Kafka.
+// With an authorizer that denies: what each API checks, and what the client gets. Both are as in Apache Kafka.
 import { describe, expect, test } from 'vitest'
 import type { ColdApi } from '../../src/api/define-api.ts'
 import { brokerApis } from '../../src/api/table.ts'
@@ -25,8 +25,8 @@ const image = imageOf(
   partitionRecord(8, 0),
 )
 
-/** Calls a handler in its last version. A shard's handler finds coordinators that answer with `coordinator`. */
-async function ask(key: number, request: object, authorizer: Authorizer, coordinator: object = {}) {
+/** Calls a handler in its highest version. On a shard, the coordinators respond with `coordinator`. */
+async function handle(key: number, request: object, authorizer: Authorizer, coordinator: object = {}) {
   const api = brokerApis.cold.get(key) as ColdApi
   const calls = {
     ask: async () => ({ response: coordinator, error: null }),
@@ -47,21 +47,21 @@ async function ask(key: number, request: object, authorizer: Authorizer, coordin
 
 const partitions = [{ partitionIndex: 0 }]
 const byName = [{ name: 'orders', topicId: uuid(7), partitions }]
-const refused = (error: ErrorCode) => ({ errorCode: error })
+const denied = (error: ErrorCode) => ({ errorCode: error })
 const config = { resourceName: 'orders', configs: [], configurationKeys: null }
 const configs = [
   { ...config, resourceType: 2 },
   { ...config, resourceType: 4, resourceName: '1' },
   { ...config, resourceType: 32, resourceName: 'team' },
 ]
-const configErrors = [refused(TOPIC), refused(CLUSTER), refused(GROUP)]
+const configErrors = [denied(TOPIC), denied(CLUSTER), denied(GROUP)]
 
-/** By key: the request, what the authorizer is asked, and the answer. */
-const cases: Record<number, [request: object, asked: string[], answer: object]> = {
+/** By API key: the request, the checks that the authorizer sees, and the response. */
+const cases: Record<number, [request: object, checks: string[], response: object]> = {
   2: [
     { topics: [{ name: 'orders', partitions: [{ partitionIndex: 0, timestamp: -1, currentLeaderEpoch: -1 }] }] },
     ['Describe Topic orders'],
-    { topics: [{ partitions: [{ ...refused(TOPIC), offset: -1 }] }] },
+    { topics: [{ partitions: [{ ...denied(TOPIC), offset: -1 }] }] },
   ],
   3: [
     {
@@ -74,36 +74,36 @@ const cases: Record<number, [request: object, asked: string[], answer: object]> 
     ['Describe Topic orders', 'Describe Topic __consumer_offsets'],
     {
       topics: [
-        { ...refused(TOPIC), name: 'orders', topicId: ZERO_UUID, partitions: [] },
-        { ...refused(TOPIC), name: null, topicId: uuid(7), partitions: [] },
-        { ...refused(TOPIC), name: '__consumer_offsets', isInternal: false },
+        { ...denied(TOPIC), name: 'orders', topicId: ZERO_UUID, partitions: [] },
+        { ...denied(TOPIC), name: null, topicId: uuid(7), partitions: [] },
+        { ...denied(TOPIC), name: '__consumer_offsets', isInternal: false },
       ],
     },
   ],
-  8: [{ groupId: 'team', topics: byName }, ['Read Group team'], { topics: [{ partitions: [refused(GROUP)] }] }],
+  8: [{ groupId: 'team', topics: byName }, ['Read Group team'], { topics: [{ partitions: [denied(GROUP)] }] }],
   9: [
     { groups: [{ groupId: 'team', topics: null }] },
     ['Describe Group team'],
-    { groups: [{ groupId: 'team', ...refused(GROUP) }] },
+    { groups: [{ groupId: 'team', ...denied(GROUP) }] },
   ],
   10: [
     { keyType: 0, coordinatorKeys: ['team'] },
     ['Describe Group team'],
-    { coordinators: [{ key: 'team', ...refused(GROUP), nodeId: -1 }] },
+    { coordinators: [{ key: 'team', ...denied(GROUP), nodeId: -1 }] },
   ],
-  11: [{ groupId: 'team', memberId: '' }, ['Read Group team'], refused(GROUP)],
-  12: [{ groupId: 'team' }, ['Read Group team'], refused(GROUP)],
-  13: [{ groupId: 'team' }, ['Read Group team'], refused(GROUP)],
-  14: [{ groupId: 'team' }, ['Read Group team'], refused(GROUP)],
+  11: [{ groupId: 'team', memberId: '' }, ['Read Group team'], denied(GROUP)],
+  12: [{ groupId: 'team' }, ['Read Group team'], denied(GROUP)],
+  13: [{ groupId: 'team' }, ['Read Group team'], denied(GROUP)],
+  14: [{ groupId: 'team' }, ['Read Group team'], denied(GROUP)],
   15: [
     { groups: ['team'] },
     ['Describe Group team'],
-    { groups: [{ groupId: 'team', ...refused(GROUP), members: [] }] },
+    { groups: [{ groupId: 'team', ...denied(GROUP), members: [] }] },
   ],
   19: [
     { topics: [{ name: 'new', configs: [], assignments: [] }], timeoutMs: 1000 },
     ['Create Cluster kafka-cluster', 'Create Topic new'],
-    { topics: [{ name: 'new', ...refused(TOPIC) }] },
+    { topics: [{ name: 'new', ...denied(TOPIC) }] },
   ],
   20: [
     {
@@ -117,47 +117,47 @@ const cases: Record<number, [request: object, asked: string[], answer: object]> 
     ['Delete Cluster kafka-cluster', 'Describe Topic orders', 'Describe Topic missing'],
     {
       responses: [
-        { name: 'orders', topicId: ZERO_UUID, ...refused(TOPIC) },
-        { name: null, topicId: uuid(7), ...refused(TOPIC) },
-        { name: 'missing', topicId: ZERO_UUID, ...refused(TOPIC) },
+        { name: 'orders', topicId: ZERO_UUID, ...denied(TOPIC) },
+        { name: null, topicId: uuid(7), ...denied(TOPIC) },
+        { name: 'missing', topicId: ZERO_UUID, ...denied(TOPIC) },
       ],
     },
   ],
   21: [
     { topics: [{ name: 'orders', partitions: [{ partitionIndex: 0, offset: 5 }] }] },
     ['Delete Topic orders'],
-    { topics: [{ partitions: [{ ...refused(TOPIC), lowWatermark: -1 }] }] },
+    { topics: [{ partitions: [{ ...denied(TOPIC), lowWatermark: -1 }] }] },
   ],
   22: [
     { transactionalId: null, producerId: -1, producerEpoch: -1 },
     ['IdempotentWrite Cluster kafka-cluster', 'Write Topic of any name'],
-    { ...refused(CLUSTER), producerId: -1 },
+    { ...denied(CLUSTER), producerId: -1 },
   ],
   23: [
     { topics: [{ topic: 'orders', partitions: [{ partition: 0 }] }] },
     ['ClusterAction Cluster kafka-cluster', 'Describe Topic orders'],
-    { topics: [{ partitions: [refused(TOPIC)] }] },
+    { topics: [{ partitions: [denied(TOPIC)] }] },
   ],
   24: [
     { transactions: [{ transactionalId: 'pay', topics: [] }] },
     ['ClusterAction Cluster kafka-cluster'],
-    { ...refused(CLUSTER), resultsByTransaction: [] },
+    { ...denied(CLUSTER), resultsByTransaction: [] },
   ],
-  25: [{ transactionalId: 'pay', groupId: 'team' }, ['Write TransactionalId pay'], refused(TRANSACTIONAL_ID)],
-  26: [{ transactionalId: 'pay' }, ['Write TransactionalId pay'], { ...refused(TRANSACTIONAL_ID), producerId: -1 }],
+  25: [{ transactionalId: 'pay', groupId: 'team' }, ['Write TransactionalId pay'], denied(TRANSACTIONAL_ID)],
+  26: [{ transactionalId: 'pay' }, ['Write TransactionalId pay'], { ...denied(TRANSACTIONAL_ID), producerId: -1 }],
   27: [
     { markers: [{ producerId: 1, topics: [{ name: 'orders', partitionIndexes: [0] }] }] },
     ['Alter Cluster kafka-cluster', 'ClusterAction Cluster kafka-cluster'],
-    { markers: [{ producerId: 1, topics: [{ partitions: [refused(CLUSTER)] }] }] },
+    { markers: [{ producerId: 1, topics: [{ partitions: [denied(CLUSTER)] }] }] },
   ],
   28: [
     { transactionalId: 'pay', groupId: 'team', topics: byName },
     ['Write TransactionalId pay'],
-    { topics: [{ partitions: [refused(TRANSACTIONAL_ID)] }] },
+    { topics: [{ partitions: [denied(TRANSACTIONAL_ID)] }] },
   ],
-  29: [{}, ['Describe Cluster kafka-cluster'], { ...refused(CLUSTER), resources: [] }],
-  30: [{ creations: [{}] }, ['Alter Cluster kafka-cluster'], { results: [refused(CLUSTER)] }],
-  31: [{ filters: [{}] }, ['Alter Cluster kafka-cluster'], { filterResults: [refused(CLUSTER)] }],
+  29: [{}, ['Describe Cluster kafka-cluster'], { ...denied(CLUSTER), resources: [] }],
+  30: [{ creations: [{}] }, ['Alter Cluster kafka-cluster'], { results: [denied(CLUSTER)] }],
+  31: [{ filters: [{}] }, ['Alter Cluster kafka-cluster'], { filterResults: [denied(CLUSTER)] }],
   32: [
     { resources: configs },
     ['DescribeConfigs Topic orders', 'DescribeConfigs Cluster kafka-cluster', 'DescribeConfigs Group team'],
@@ -168,17 +168,17 @@ const cases: Record<number, [request: object, asked: string[], answer: object]> 
     ['AlterConfigs Topic orders', 'AlterConfigs Cluster kafka-cluster', 'AlterConfigs Group team'],
     { responses: configErrors },
   ],
-  35: [{ topics: null }, ['Describe Cluster kafka-cluster'], { ...refused(CLUSTER), results: [] }],
+  35: [{ topics: null }, ['Describe Cluster kafka-cluster'], { ...denied(CLUSTER), results: [] }],
   37: [
     { topics: [{ name: 'orders', count: 5, assignments: null }], timeoutMs: 1000 },
     ['Alter Topic orders'],
-    { results: [{ name: 'orders', ...refused(TOPIC) }] },
+    { results: [{ name: 'orders', ...denied(TOPIC) }] },
   ],
-  42: [{ groupsNames: ['team'] }, ['Delete Group team'], { results: [{ groupId: 'team', ...refused(GROUP) }] }],
+  42: [{ groupsNames: ['team'] }, ['Delete Group team'], { results: [{ groupId: 'team', ...denied(GROUP) }] }],
   43: [
     { electionType: 0, topicPartitions: [{ topic: 'orders', partitions: [0] }] },
     ['Alter Cluster kafka-cluster'],
-    { ...refused(CLUSTER), replicaElectionResults: [{ topic: 'orders', partitionResult: [refused(CLUSTER)] }] },
+    { ...denied(CLUSTER), replicaElectionResults: [{ topic: 'orders', partitionResult: [denied(CLUSTER)] }] },
   ],
   44: [
     { resources: configs },
@@ -188,105 +188,105 @@ const cases: Record<number, [request: object, asked: string[], answer: object]> 
   45: [
     { topics: [{ name: 'orders', partitions: [{ partitionIndex: 0, replicas: [1] }] }] },
     ['Alter Cluster kafka-cluster'],
-    { ...refused(CLUSTER), responses: [{ partitions: [refused(CLUSTER)] }] },
+    { ...denied(CLUSTER), responses: [{ partitions: [denied(CLUSTER)] }] },
   ],
-  46: [{ topics: null }, ['Describe Cluster kafka-cluster'], refused(CLUSTER)],
-  47: [{ groupId: 'team', topics: byName }, ['Read Topic orders', 'Delete Group team'], refused(GROUP)],
-  48: [{}, ['DescribeConfigs Cluster kafka-cluster'], { ...refused(CLUSTER), entries: null }],
-  50: [{ users: null }, ['Describe Cluster kafka-cluster'], refused(CLUSTER)],
-  55: [{ topics: [] }, ['Describe Cluster kafka-cluster'], { ...refused(CLUSTER), nodes: [] }],
+  46: [{ topics: null }, ['Describe Cluster kafka-cluster'], denied(CLUSTER)],
+  47: [{ groupId: 'team', topics: byName }, ['Read Topic orders', 'Delete Group team'], denied(GROUP)],
+  48: [{}, ['DescribeConfigs Cluster kafka-cluster'], { ...denied(CLUSTER), entries: null }],
+  50: [{ users: null }, ['Describe Cluster kafka-cluster'], denied(CLUSTER)],
+  55: [{ topics: [] }, ['Describe Cluster kafka-cluster'], { ...denied(CLUSTER), nodes: [] }],
   57: [
     { featureUpdates: [], validateOnly: false },
     ['Alter Cluster kafka-cluster'],
-    { ...refused(CLUSTER), results: [] },
+    { ...denied(CLUSTER), results: [] },
   ],
-  64: [{ brokerId: 1 }, ['Alter Cluster kafka-cluster'], refused(CLUSTER)],
+  64: [{ brokerId: 1 }, ['Alter Cluster kafka-cluster'], denied(CLUSTER)],
   60: [
     { endpointType: 1, includeClusterAuthorizedOperations: true },
     ['Describe Cluster kafka-cluster'],
-    { ...refused(ErrorCode.None), clusterAuthorizedOperations: 0 },
+    { ...denied(ErrorCode.None), clusterAuthorizedOperations: 0 },
   ],
   61: [
     { topics: [{ name: 'orders', partitionIndexes: [0] }] },
     ['Read Topic orders'],
-    { topics: [{ partitions: [{ ...refused(TOPIC), activeProducers: [] }] }] },
+    { topics: [{ partitions: [{ ...denied(TOPIC), activeProducers: [] }] }] },
   ],
   65: [
     { transactionalIds: ['pay'] },
     ['Describe TransactionalId pay'],
-    { transactionStates: [{ transactionalId: 'pay', ...refused(TRANSACTIONAL_ID), topics: [] }] },
+    { transactionStates: [{ transactionalId: 'pay', ...denied(TRANSACTIONAL_ID), topics: [] }] },
   ],
-  74: [{ resourceTypes: [] }, ['DescribeConfigs Cluster kafka-cluster'], { ...refused(CLUSTER), configResources: [] }],
+  74: [{ resourceTypes: [] }, ['DescribeConfigs Cluster kafka-cluster'], { ...denied(CLUSTER), configResources: [] }],
   75: [
     { topics: [{ name: 'orders' }], responsePartitionLimit: 10, cursor: null },
     ['Describe Topic orders'],
-    { topics: [{ name: 'orders', ...refused(TOPIC), topicId: ZERO_UUID, partitions: [] }] },
+    { topics: [{ name: 'orders', ...denied(TOPIC), topicId: ZERO_UUID, partitions: [] }] },
   ],
-  80: [{ voterId: 2, listeners: [] }, ['Alter Cluster kafka-cluster'], refused(CLUSTER)],
-  81: [{ voterId: 2 }, ['Alter Cluster kafka-cluster'], refused(CLUSTER)],
+  80: [{ voterId: 2, listeners: [] }, ['Alter Cluster kafka-cluster'], denied(CLUSTER)],
+  81: [{ voterId: 2 }, ['Alter Cluster kafka-cluster'], denied(CLUSTER)],
 }
 
-describe('an authorizer that says no', () => {
+describe('an authorizer that denies everything', () => {
   const apis = [...brokerApis.cold.values()].filter(({ key }) => cases[key] !== undefined)
 
-  test.each(apis.map(({ name, key }) => [name, key] as const))('is asked by %s', async (_name, key) => {
-    const [request, asked, answer] = cases[key]!
+  test.each(apis.map(({ name, key }) => [name, key] as const))('is consulted by %s', async (_name, key) => {
+    const [request, checks, response] = cases[key]!
     const authorizer = new Strict()
-    expect(await ask(key, request, authorizer)).toMatchObject(answer)
-    expect(authorizer.asked).toEqual(asked)
+    expect(await handle(key, request, authorizer)).toMatchObject(response)
+    expect(authorizer.asked).toEqual(checks)
   })
 
-  test('is asked by every API but those that anybody may call, or that answer with lists', () => {
+  test('is consulted by every API except those that are open to all or that filter a list', () => {
     const others = [...brokerApis.cold.values()].filter(({ key }) => cases[key] === undefined)
     expect(others.map(({ name }) => name).sort()).toEqual(['ApiVersions', 'ListGroups', 'ListTransactions'])
   })
 })
 
-describe('whoever asks for all', () => {
+describe('a request for everything', () => {
   const mayDescribe = new Strict('Describe Topic orders', 'Describe Group team')
 
-  test('is told of the topics that it may describe', async () => {
+  test('gets the topics that the caller may describe', async () => {
     const topics = [expect.objectContaining({ name: 'orders', errorCode: 0 })]
-    expect(await ask(3, { topics: null }, mayDescribe)).toMatchObject({ topics })
-    expect(await ask(75, { topics: [], responsePartitionLimit: 10, cursor: null }, mayDescribe)).toMatchObject({
+    expect(await handle(3, { topics: null }, mayDescribe)).toMatchObject({ topics })
+    expect(await handle(75, { topics: [], responsePartitionLimit: 10, cursor: null }, mayDescribe)).toMatchObject({
       topics,
     })
   })
 
-  test('is told of the groups that it may describe, and of all if it may describe the cluster', async () => {
+  test('gets the groups that the caller may describe, or all with Describe on the cluster', async () => {
     const listed = { errorCode: 0, groups: [{ groupId: 'team' }, { groupId: 'others' }] }
-    expect(await ask(16, {}, mayDescribe, listed)).toMatchObject({ groups: [{ groupId: 'team' }] })
-    expect(await ask(16, {}, new Strict('Describe Cluster kafka-cluster'), listed)).toMatchObject(listed)
+    expect(await handle(16, {}, mayDescribe, listed)).toMatchObject({ groups: [{ groupId: 'team' }] })
+    expect(await handle(16, {}, new Strict('Describe Cluster kafka-cluster'), listed)).toMatchObject(listed)
   })
 
-  test('is told of committed positions in topics that it may describe', async () => {
+  test('gets the committed offsets of topics that the caller may describe', async () => {
     const topics = [7, 8].map((id) => ({ name: '', topicId: uuid(id), partitions: [] }))
     const fetched = { groups: [{ groupId: 'team', errorCode: 0, topics }] }
     const request = { groups: [{ groupId: 'team', topics: null }] }
-    expect(await ask(9, request, mayDescribe, fetched)).toMatchObject({ groups: [{ topics: [topics[0]] }] })
+    expect(await handle(9, request, mayDescribe, fetched)).toMatchObject({ groups: [{ topics: [topics[0]] }] })
   })
 })
 
 describe('in a group that the caller may use', () => {
-  const named = (error: ErrorCode) => ({ topics: [{ topicId: uuid(7), partitions: [refused(error)] }] })
+  const named = (error: ErrorCode) => ({ topics: [{ topicId: uuid(7), partitions: [denied(error)] }] })
 
-  test('positions in topics that it may not read are neither committed, deleted nor told', async () => {
-    expect(await ask(8, { groupId: 'team', topics: byName }, new Strict('Read Group team'))).toMatchObject(named(TOPIC))
-    const deleted = await ask(47, { groupId: 'team', topics: byName }, new Strict('Delete Group team'), {
+  test('offsets of topics that it may not read are neither committed, deleted nor fetched', async () => {
+    expect(await handle(8, { groupId: 'team', topics: byName }, new Strict('Read Group team'))).toMatchObject(named(TOPIC))
+    const deleted = await handle(47, { groupId: 'team', topics: byName }, new Strict('Delete Group team'), {
       errorCode: 0,
       topics: [],
     })
-    expect(deleted).toMatchObject({ errorCode: 0, topics: [{ name: 'orders', partitions: [refused(TOPIC)] }] })
+    expect(deleted).toMatchObject({ errorCode: 0, topics: [{ name: 'orders', partitions: [denied(TOPIC)] }] })
     const group = { groupId: 'team', topics: [{ name: '', topicId: uuid(7), partitionIndexes: [0] }] }
     const fetched = { groups: [{ groupId: 'team', errorCode: 0, topics: [] }] }
-    expect(await ask(9, { groups: [group] }, new Strict('Describe Group team'), fetched)).toMatchObject({
+    expect(await handle(9, { groups: [group] }, new Strict('Describe Group team'), fetched)).toMatchObject({
       groups: [named(TOPIC)],
     })
   })
 })
 
 describe('topics', () => {
-  test('that a client asks for are not made for it without its right to create them', async () => {
+  test('are not auto-created for a client without Create', async () => {
     const made: string[] = []
     const createTopics = async (names: readonly string[]) => {
       made.push(...names)
@@ -308,7 +308,7 @@ describe('topics', () => {
     ])
   })
 
-  test('that are allowed are made beside those that are not; their configs are told to those who may see them', async () => {
+  test('that are authorized are created beside those that are not; their configs need DescribeConfigs', async () => {
     const topic = { partitionCount: 1, numPartitions: 1, replicationFactor: 1, configs: [], assignments: [] }
     const request = { topics: ['a', 'b'].map((name) => ({ ...topic, name })), timeoutMs: 1000, validateOnly: false }
     const api = brokerApis.cold.get(19)! as Extract<ColdApi, { runsOn: 'control' }>
@@ -322,23 +322,23 @@ describe('topics', () => {
     ])
   })
 
-  test('that may be described and not deleted are refused by name; one that is missing is said to be', async () => {
+  test('with Describe but not Delete are rejected with their name; an unknown one is reported as unknown', async () => {
     const topics = [
       { name: null, topicId: uuid(7) },
       { name: 'missing', topicId: ZERO_UUID },
     ]
     const authorizer = new Strict('Describe Topic orders', 'Describe Topic missing')
-    const { responses } = (await ask(20, { topics, timeoutMs: 1000 }, authorizer)) as { responses: ApiError[] }
+    const { responses } = (await handle(20, { topics, timeoutMs: 1000 }, authorizer)) as { responses: ApiError[] }
     expect(responses).toMatchObject([
-      { name: 'missing', ...refused(ErrorCode.UnknownTopicOrPartition) },
-      { name: 'orders', topicId: uuid(7), ...refused(TOPIC) },
+      { name: 'missing', ...denied(ErrorCode.UnknownTopicOrPartition) },
+      { name: 'orders', topicId: uuid(7), ...denied(TOPIC) },
     ])
   })
 })
 
-test('a producer that may write to some topic gets an id; one with a transactional id needs the right to that', async () => {
+test('a producer that may write to some topic gets an id; a transactional one needs Write on its transactional id', async () => {
   const none = { producerId: -1, producerEpoch: -1 }
   const writer = new Strict('Write Topic of any name')
-  expect(await ask(22, { ...none, transactionalId: null }, writer)).toMatchObject({ errorCode: 0 })
-  expect(await ask(22, { ...none, transactionalId: 'pay' }, writer)).toMatchObject(refused(TRANSACTIONAL_ID))
+  expect(await handle(22, { ...none, transactionalId: null }, writer)).toMatchObject({ errorCode: 0 })
+  expect(await handle(22, { ...none, transactionalId: 'pay' }, writer)).toMatchObject(denied(TRANSACTIONAL_ID))
 })

@@ -1,4 +1,4 @@
-// The produce call against shards that the test plays: who is asked what, and what the client is told.
+// The produce call against fake shards: which appends it starts, and what the client gets.
 
 import { describe, expect, test } from 'vitest'
 import { ProduceCall, type ProduceContext } from '../../src/api/00-produce.ts'
@@ -29,9 +29,9 @@ const VERSION = 9
 const BY_ID = 13
 const RECORDS_BYTES = 100
 
-interface Asked {
+interface Append {
   call: ProduceCall
-  answerIndex: number
+  rowIndex: number
   partition: string
   length: number
 }
@@ -43,9 +43,9 @@ class World implements ProduceContext {
   readonly isCandidate = ({ leader }: PartitionImage) => leader === 1
   authorizer: Authorizer = allowAll
   throttleTimeMs = 0
-  /** What the records of a request are read from; they begin at 0. */
+  /** The arena that holds the records of a request, from offset 0. */
   arena = arenaOf(new Uint8Array(0))
-  readonly asked: Asked[] = []
+  readonly appends: Append[] = []
   readonly ready: Call[] = []
   readonly pool: CallPool<ProduceCall> = new CallPool(
     () => new ProduceCall(this.pool, new Gate(this.authorizer, () => this.throttleTimeMs)),
@@ -54,7 +54,7 @@ class World implements ProduceContext {
       bytesMax: 1 << 20,
     },
   )
-  /** Answers an append before it returns. */
+  /** Completes an append before it returns. */
   isQuick = false
   readonly configs = new Map<string, string>()
 
@@ -77,18 +77,18 @@ class World implements ProduceContext {
 
   append(
     call: ProduceCall,
-    answerIndex: number,
+    rowIndex: number,
     { topic, partition }: PartitionRoute,
     _offset: number,
     length: number,
   ): void {
-    const asked = { call, answerIndex, partition: `${topic.image.name}-${partition}`, length }
-    this.asked.push(asked)
-    if (this.isQuick) this.answer(asked, 7)
+    const appends = { call, rowIndex, partition: `${topic.image.name}-${partition}`, length }
+    this.appends.push(appends)
+    if (this.isQuick) this.complete(appends, 7)
   }
 
-  answer({ call, answerIndex }: Asked, baseOffset: number, error: number = ErrorCode.None, appendTimeMs = -1): void {
-    call.onAppended(answerIndex, error, baseOffset, appendTimeMs, 0)
+  complete({ call, rowIndex }: Append, baseOffset: number, error: number = ErrorCode.None, appendTimeMs = -1): void {
+    call.onAppended(rowIndex, error, baseOffset, appendTimeMs, 0)
   }
 
   start(partitions: readonly string[], { acks = -1, version = VERSION, bytes = RECORDS_BYTES } = {}): ProduceCall {
@@ -131,8 +131,8 @@ function responseOf(call: ProduceCall): ProduceResponse {
   return readProduceResponse(reader, call.apiVersion, new ProduceResponse())
 }
 
-/** `topic-partition error offset`, in the answer's order. */
-function told(call: ProduceCall): string[] {
+/** `topic-partition error offset`, in response order. */
+function resultsOf(call: ProduceCall): string[] {
   const response = responseOf(call)
   const lines: string[] = []
   for (let t = 0; t < response.responses.count; t++) {
@@ -145,19 +145,19 @@ function told(call: ProduceCall): string[] {
   return lines
 }
 
-/** Of each partition: error, indexes of records, message. */
+/** For each partition: the error, the indexes of invalid records, and the message. */
 function recordErrorsOf(call: ProduceCall): [number, number[], string | null][] {
   const { responses } = responseOf(call)
-  const told: [number, number[], string | null][] = []
+  const resultsOf: [number, number[], string | null][] = []
   for (let t = 0; t < responses.count; t++) {
     const { partitionResponses } = responses.at(t)
     for (let p = 0; p < partitionResponses.count; p++) {
       const { errorCode, recordErrors, errorMessage } = partitionResponses.at(p)
       const indexes = Array.from({ length: recordErrors.count }, (_, i) => recordErrors.at(i).batchIndex)
-      told.push([errorCode, indexes, errorMessage])
+      resultsOf.push([errorCode, indexes, errorMessage])
     }
   }
-  return told
+  return resultsOf
 }
 
 function batchOfKeys(keys: readonly (string | null)[]): Uint8Array {
@@ -167,52 +167,52 @@ function batchOfKeys(keys: readonly (string | null)[]): Uint8Array {
 }
 
 describe('a produce request', () => {
-  test('appends to the topics that the caller may write to, and is refused the others, missing ones too', () => {
+  test('appends to the topics that the caller may write to; the others are denied, even unknown ones', () => {
     const world = new World()
     world.isQuick = true
     world.authorizer = new Strict('Write Topic t1')
     const { TopicAuthorizationFailed: denied, UnknownTopicId } = ErrorCode
-    expect(told(world.start(['t1-0', 't2-0', 't3-0']))).toEqual(['t1-0 0 7', `t2-0 ${denied} -1`, `t3-0 ${denied} -1`])
-    const byId = told(world.start(['t2-0', 't3-0'], { version: BY_ID }))
+    expect(resultsOf(world.start(['t1-0', 't2-0', 't3-0']))).toEqual(['t1-0 0 7', `t2-0 ${denied} -1`, `t3-0 ${denied} -1`])
+    const byId = resultsOf(world.start(['t2-0', 't3-0'], { version: BY_ID }))
     expect(byId).toEqual([`${uuid(2)}-0 ${denied} -1`, `${uuid(3)}-0 ${UnknownTopicId} -1`])
   })
 
-  test('is answered in the order it asked, whatever order its partitions are appended in', () => {
+  test('gets its results in request order, whatever order its appends complete in', () => {
     const world = new World()
     const call = world.start(['t1-2', 't2-0', 't1-1'])
-    expect(world.asked.map(({ partition, length }) => `${partition} ${length}`)).toEqual([
+    expect(world.appends.map(({ partition, length }) => `${partition} ${length}`)).toEqual([
       't1-2 100',
       't2-0 100',
       't1-1 100',
     ])
-    world.answer(world.asked[2]!, 30)
-    world.answer(world.asked[0]!, 10)
+    world.complete(world.appends[2]!, 30)
+    world.complete(world.appends[0]!, 10)
     expect(world.ready).toEqual([])
-    world.answer(world.asked[1]!, 20)
+    world.complete(world.appends[1]!, 20)
     expect(world.ready).toEqual([call])
-    expect(told(call)).toEqual(['t1-2 0 10', 't2-0 0 20', 't1-1 0 30'])
+    expect(resultsOf(call)).toEqual(['t1-2 0 10', 't2-0 0 20', 't1-1 0 30'])
   })
 
-  test('is ready once although every append is answered before the next is asked', () => {
+  test('is ready once, even if every append completes before the next starts', () => {
     const world = new World()
     world.isQuick = true
     const call = world.start(['t1-0', 't1-1', 't2-2'])
-    expect(world.asked.length).toBe(3)
+    expect(world.appends.length).toBe(3)
     expect(world.ready).toEqual([call])
-    expect(told(call)).toEqual(['t1-0 0 7', 't1-1 0 7', 't2-2 0 7'])
+    expect(resultsOf(call)).toEqual(['t1-0 0 7', 't1-1 0 7', 't2-2 0 7'])
   })
 
-  test('without partitions is answered at once', () => {
+  test('without partitions completes at once', () => {
     const world = new World()
     expect(world.ready).toEqual([world.start([])])
   })
 
-  test('names what it refuses and appends the rest', () => {
+  test('rejects invalid partitions and appends the rest', () => {
     const world = new World()
     const call = world.start(['t9-0', 't1-7', 't2-3', 't1-0', 't1--1'])
-    expect(world.asked.map(({ partition }) => partition)).toEqual(['t1-0'])
-    world.answer(world.asked[0]!, 5)
-    expect(told(call)).toEqual([
+    expect(world.appends.map(({ partition }) => partition)).toEqual(['t1-0'])
+    world.complete(world.appends[0]!, 5)
+    expect(resultsOf(call)).toEqual([
       `t9-0 ${ErrorCode.UnknownTopicOrPartition} -1`,
       `t1-7 ${ErrorCode.UnknownTopicOrPartition} -1`,
       `t2-3 ${ErrorCode.NotLeaderOrFollower} -1`,
@@ -221,7 +221,7 @@ describe('a produce request', () => {
     ])
   })
 
-  test('that came to the wrong broker is told who leads, and where, from v10 on', () => {
+  test('on the wrong broker gets the current leader and its endpoint, from v10 on', () => {
     const world = new World()
     const leaderOf = (call: ProduceCall) => {
       const { responses, nodeEndpoints } = responseOf(call)
@@ -234,78 +234,78 @@ describe('a produce request', () => {
     world.brokers.setFenced(9, 19, true)
     expect(leaderOf(world.start(['t2-3'], { version: 13 }))).toEqual([9, 4])
 
-    // The shard that has the partition knew first that it moved.
+    // The shard that owns the partition saw the leader change first.
     const late = world.start(['t1-0', 't1-1'], { version: 13 })
-    world.answer(world.asked[1]!, 5)
-    world.answer(world.asked[0]!, -1, ErrorCode.NotLeaderOrFollower)
+    world.complete(world.appends[1]!, 5)
+    world.complete(world.appends[0]!, -1, ErrorCode.NotLeaderOrFollower)
     expect(leaderOf(late)).toEqual([1, 0])
   })
 
-  test('by topic id finds the topic, and names an unknown id as such', () => {
+  test('by topic id finds the topic, and reports an unknown id', () => {
     const world = new World()
     const call = world.start(['t1-1', 't9-0'], { version: BY_ID })
-    expect(world.asked.map(({ partition }) => partition)).toEqual(['t1-1'])
-    world.answer(world.asked[0]!, 3)
-    expect(told(call)).toEqual([`${uuid(1)}-1 0 3`, `${uuid(9)}-0 ${ErrorCode.UnknownTopicId} -1`])
+    expect(world.appends.map(({ partition }) => partition)).toEqual(['t1-1'])
+    world.complete(world.appends[0]!, 3)
+    expect(resultsOf(call)).toEqual([`${uuid(1)}-1 0 3`, `${uuid(9)}-0 ${ErrorCode.UnknownTopicId} -1`])
   })
 
-  test('with a number of acks that there is not, or without records appends nothing', () => {
+  test('with invalid acks, or without records, appends nothing', () => {
     const world = new World()
-    expect(told(world.start(['t1-0'], { acks: 2 }))).toEqual([`t1-0 ${ErrorCode.InvalidRequiredAcks} -1`])
-    expect(told(world.start(['t1-0'], { bytes: 0 }))).toEqual([`t1-0 ${ErrorCode.InvalidRecord} -1`])
-    expect(world.asked).toEqual([])
+    expect(resultsOf(world.start(['t1-0'], { acks: 2 }))).toEqual([`t1-0 ${ErrorCode.InvalidRequiredAcks} -1`])
+    expect(resultsOf(world.start(['t1-0'], { bytes: 0 }))).toEqual([`t1-0 ${ErrorCode.InvalidRecord} -1`])
+    expect(world.appends).toEqual([])
   })
 
-  test('tells no offset of a batch that the log refused', () => {
+  test('gets no offset for a batch that the log rejected', () => {
     const world = new World()
     const call = world.start(['t1-0'])
-    world.answer(world.asked[0]!, 12, ErrorCode.OutOfOrderSequenceNumber)
-    expect(told(call)).toEqual([`t1-0 ${ErrorCode.OutOfOrderSequenceNumber} -1`])
+    world.complete(world.appends[0]!, 12, ErrorCode.OutOfOrderSequenceNumber)
+    expect(resultsOf(call)).toEqual([`t1-0 ${ErrorCode.OutOfOrderSequenceNumber} -1`])
   })
 
-  test('of records without a key says which they are, from v8 on', () => {
+  test('with records that lack a key gets their indexes, from v8 on', () => {
     const world = new World()
     const batch = batchOfKeys(['a', null, '', null])
     world.arena = arenaOf(batch)
     for (const version of [7, 8, 9, 13]) {
-      world.asked.length = 0
+      world.appends.length = 0
       const call = world.start(['t1-0', 't1-1', 't2-2'], { version, bytes: batch.length })
-      // Not in the order of the request.
-      world.answer(world.asked[2]!, -1, RECORDS_WITHOUT_KEY)
-      world.answer(world.asked[0]!, -1, RECORDS_WITHOUT_KEY)
-      world.answer(world.asked[1]!, 5)
-      const told = recordErrorsOf(call)
+      // The appends complete out of request order.
+      world.complete(world.appends[2]!, -1, RECORDS_WITHOUT_KEY)
+      world.complete(world.appends[0]!, -1, RECORDS_WITHOUT_KEY)
+      world.complete(world.appends[1]!, 5)
+      const resultsOf = recordErrorsOf(call)
       const expected = version >= 8 ? [1, 3] : []
-      expect(told.map(([errorCode, indexes]) => [errorCode, indexes])).toEqual([
+      expect(resultsOf.map(([errorCode, indexes]) => [errorCode, indexes])).toEqual([
         [ErrorCode.InvalidRecord, expected],
         [ErrorCode.None, []],
         [ErrorCode.InvalidRecord, expected],
       ])
-      expect(told.map(([, , message]) => message !== null)).toEqual([version >= 8, false, version >= 8])
+      expect(resultsOf.map(([, , message]) => message !== null)).toEqual([version >= 8, false, version >= 8])
       call.finish()
     }
   })
 
-  test('names no more records than an answer can bear, over all its partitions', () => {
+  test('gets a bounded number of record errors, over all its partitions', () => {
     const world = new World()
     const batch = batchOfKeys(new Array(700).fill(null))
     world.arena = arenaOf(batch)
     const call = world.start(['t1-0', 't1-1'], { bytes: batch.length })
-    for (const asked of world.asked) world.answer(asked, -1, RECORDS_WITHOUT_KEY)
+    for (const appends of world.appends) world.complete(appends, -1, RECORDS_WITHOUT_KEY)
     expect(recordErrorsOf(call).map(([errorCode, indexes]) => [errorCode, indexes.length])).toEqual([
       [ErrorCode.InvalidRecord, 700],
       [ErrorCode.InvalidRecord, 324],
     ])
   })
 
-  describe('names records whose time the topic does not take', () => {
+  describe('reports records with an invalid timestamp', () => {
     const NOW = 1_000_000_000_000
 
-    function refused(batch: Uint8Array): [number, number[], string | null][] {
+    function rejected(batch: Uint8Array): [number, number[], string | null][] {
       world.arena = arenaOf(batch)
-      world.asked.length = 0
+      world.appends.length = 0
       const call = world.start(['t1-0'], { bytes: batch.length })
-      world.answer(world.asked[0]!, -1, RECORDS_UNTIMELY, NOW)
+      world.complete(world.appends[0]!, -1, RECORDS_UNTIMELY, NOW)
       expect(responseOf(call).responses.at(0).partitionResponses.at(0).logAppendTimeMs).toBe(-1)
       return recordErrorsOf(call)
     }
@@ -323,51 +323,51 @@ describe('a produce request', () => {
     ])('%j', (configs, times, indexes) => {
       world.configs.clear()
       for (const [name, value] of Object.entries(configs)) world.configs.set(name, value)
-      expect(refused(batchOfTimes(times))).toEqual([
+      expect(rejected(batchOfTimes(times))).toEqual([
         [ErrorCode.InvalidTimestamp, indexes, 'The batch has records with an invalid timestamp.'],
       ])
     })
 
-    test('nor a producer that says it is the time of append', () => {
+    test('and those whose producer set LogAppendTime', () => {
       world.configs.clear()
       world.configs.set('message.timestamp.type', 'LogAppendTime')
       const batch = batchOfTimes([NOW, NOW])
       setBatchAttributes(arenaOf(batch).view, 0, LOG_APPEND_TIME)
-      expect(refused(batch)).toEqual([[ErrorCode.InvalidTimestamp, [0, 1], expect.any(String)]])
+      expect(rejected(batch)).toEqual([[ErrorCode.InvalidTimestamp, [0, 1], expect.any(String)]])
     })
 
-    test('in a compressed batch too, but not in one that would be long', () => {
+    test('in a compressed batch too, unless it is large', () => {
       world.configs.clear()
       const late = NOW + 1e9
       const short = compressedBatch(batchOfTimes([NOW, late]), Codec.Zstd, crc32c)
       const long = compressedBatch(batchOfTimes(new Array(200_000).fill(late)), Codec.Zstd, crc32c)
-      expect(refused(short)).toEqual([[ErrorCode.InvalidTimestamp, [1], expect.any(String)]])
-      expect(refused(long)).toEqual([[ErrorCode.InvalidTimestamp, [], expect.any(String)]])
+      expect(rejected(short)).toEqual([[ErrorCode.InvalidTimestamp, [1], expect.any(String)]])
+      expect(rejected(long)).toEqual([[ErrorCode.InvalidTimestamp, [], expect.any(String)]])
     })
   })
 
-  test('with acks=0 is silent; an error closes the connection', () => {
+  test('with acks=0 gets no response; an error closes the connection', () => {
     const world = new World()
     const good = world.start(['t1-0'], { acks: 0 })
-    world.answer(world.asked[0]!, 1)
+    world.complete(world.appends[0]!, 1)
     expect([good.isSilent, good.mustClose]).toEqual([true, false])
     const bad = world.start(['t1-0', 't9-0'], { acks: 0 })
-    world.answer(world.asked[1]!, 2)
+    world.complete(world.appends[1]!, 2)
     expect([bad.isSilent, bad.mustClose]).toEqual([true, true])
-    const asked = world.start(['t9-0'], { acks: 1 })
-    expect([asked.isSilent, asked.mustClose]).toEqual([false, false])
+    const appends = world.start(['t9-0'], { acks: 1 })
+    expect([appends.isSilent, appends.mustClose]).toEqual([false, false])
   })
 
-  test('starts from nothing when its call is used again', () => {
+  test('starts clean when its call is reused', () => {
     const world = new World()
     const first = world.start(['t1-0', 't9-9'], { acks: 0 })
-    world.answer(world.asked[0]!, 1)
+    world.complete(world.appends[0]!, 1)
     first.finish()
     const second = world.start(['t2-1'])
     expect(second).toBe(first)
     expect([second.isSilent, second.mustClose, second.isReady]).toEqual([false, false, false])
-    world.answer(world.asked[1]!, 44)
-    expect(told(second)).toEqual(['t2-1 0 44'])
+    world.complete(world.appends[1]!, 44)
+    expect(resultsOf(second)).toEqual(['t2-1 0 44'])
   })
 })
 

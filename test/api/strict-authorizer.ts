@@ -1,6 +1,6 @@
 import { type Authorizer, Operation, ResourceType } from '../../src/security/authorizer.ts'
 
-/** Allows what is in `allowed`, and keeps what it was asked: "Read Topic orders". */
+/** Allows only what is in `allowed`, and records each check, such as "Read Topic orders". */
 export class Strict implements Authorizer {
   readonly asked: string[] = []
   readonly #allowed: ReadonlySet<string>
@@ -10,9 +10,9 @@ export class Strict implements Authorizer {
   }
 
   allows(_caller: unknown, operation: Operation, type: ResourceType, name: string): boolean {
-    const question = `${nameOf(Operation, operation)} ${nameOf(ResourceType, type)} ${name}`
-    if (!this.asked.includes(question)) this.asked.push(question)
-    return this.#allowed.has(question)
+    const check = `${nameOf(Operation, operation)} ${nameOf(ResourceType, type)} ${name}`
+    if (!this.asked.includes(check)) this.asked.push(check)
+    return this.#allowed.has(check)
   }
 
   allowsSome(caller: unknown, operation: Operation, type: ResourceType): boolean {

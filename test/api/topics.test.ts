@@ -28,19 +28,19 @@ const request = (...topics: CreatableTopic[]) => ({ topics, timeoutMs: 1000, val
 test.each(versionsOf(createTopicsApi))('create topics v%i', async (version) => {
   const context = await controlContext()
   const configs = [{ name: 'retention.ms', value: '5' }]
-  const answer = await create(
+  const response = await create(
     version,
     request(topic('a', { configs }), topic('a b'), topic('c', { numPartitions: -1 })),
     context,
   )
-  expect(answer.topics.map(({ name, errorCode }) => [name, errorCode])).toEqual([
+  expect(response.topics.map(({ name, errorCode }) => [name, errorCode])).toEqual([
     ['a', 0],
     ['a b', ErrorCode.InvalidTopicException],
     ['c', 0],
   ])
-  expect(answer.topics[1]!.errorMessage).toContain("'a b' contains")
+  expect(response.topics[1]!.errorMessage).toContain("'a b' contains")
   expect(context.image.topics.byName('c')!.partitions).toHaveLength(3)
-  const [first] = answer.topics
+  const [first] = response.topics
   expect(first!.topicId).toBe(version >= 7 ? context.image.topics.byName('a')!.topicId : ZERO_UUID)
   if (version >= 5) {
     expect(first).toMatchObject({ numPartitions: 1, replicationFactor: 1 })
@@ -49,18 +49,18 @@ test.each(versionsOf(createTopicsApi))('create topics v%i', async (version) => {
   }
 })
 
-test('validation alone creates nothing, and gives no id', async () => {
+test('validateOnly creates nothing, and returns no id', async () => {
   const context = await controlContext()
-  const answer = await create(7, { ...request(topic('a')), validateOnly: true }, context)
-  expect(answer.topics[0]).toMatchObject({ errorCode: 0, topicId: ZERO_UUID, numPartitions: 1 })
+  const response = await create(7, { ...request(topic('a')), validateOnly: true }, context)
+  expect(response.topics[0]).toMatchObject({ errorCode: 0, topicId: ZERO_UUID, numPartitions: 1 })
   expect(context.image.topics.count).toBe(0)
 })
 
-test('a refusal quotes no more than the oldest string can hold', async () => {
+test('an error message is short enough for a non-flexible string', async () => {
   const context = await controlContext()
   for (const version of [2, 7]) {
-    const answer = await create(version, request(topic('x'.repeat(32_000))), context)
-    expect(answer.topics[0]!.errorMessage!.length).toBeLessThan(5000)
+    const response = await create(version, request(topic('x'.repeat(32_000))), context)
+    expect(response.topics[0]!.errorMessage!.length).toBeLessThan(5000)
   }
 })
 
@@ -73,17 +73,17 @@ test.each(versionsOf(deleteTopicsApi))('delete topics v%i', async (version) => {
     { name: null, topicId: idOfB },
     { name: 'nope', topicId: ZERO_UUID },
   ]
-  const answer = await remove(version, { topics, topicNames: ['a', 'b', 'nope'], timeoutMs: 1000 }, context)
-  expect(answer.responses.map(({ name, errorCode }) => [name, errorCode])).toEqual([
+  const response = await remove(version, { topics, topicNames: ['a', 'b', 'nope'], timeoutMs: 1000 }, context)
+  expect(response.responses.map(({ name, errorCode }) => [name, errorCode])).toEqual([
     ['a', 0],
     ['b', 0],
     ['nope', ErrorCode.UnknownTopicOrPartition],
   ])
-  if (version >= 6) expect(answer.responses[1]!.topicId).toBe(idOfB)
+  if (version >= 6) expect(response.responses[1]!.topicId).toBe(idOfB)
   expect(context.image.topics.count).toBe(0)
 })
 
-test('deletion that is switched off has an error that the version knows', async () => {
+test('disabled deletion returns an error that the version knows', async () => {
   const context = await controlContext({}, false)
   const error = async (version: number) =>
     (await remove(version, { topics: [{ name: 'a', topicId: ZERO_UUID }], topicNames: ['a'], timeoutMs: 1 }, context))
@@ -99,8 +99,8 @@ test.each(versionsOf(createPartitionsApi))('create partitions v%i', async (versi
     { name: 'b', count: 2, assignments: [{ brokerIds: [9] }] },
     { name: 'c', count: 2, assignments: null },
   ]
-  const answer = await grow(version, { topics, timeoutMs: 1000, validateOnly: false }, context)
-  expect(answer.results.map(({ name, errorCode }) => [name, errorCode])).toEqual([
+  const response = await grow(version, { topics, timeoutMs: 1000, validateOnly: false }, context)
+  expect(response.results.map(({ name, errorCode }) => [name, errorCode])).toEqual([
     ['a', 0],
     ['b', ErrorCode.InvalidReplicaAssignment],
     ['c', ErrorCode.UnknownTopicOrPartition],
@@ -108,7 +108,7 @@ test.each(versionsOf(createPartitionsApi))('create partitions v%i', async (versi
   expect(context.image.topics.byName('a')!.partitions).toHaveLength(3)
 })
 
-test('a topic that is shared out by its number of partitions keeps them', async () => {
+test('the partition count of a coordinator’s internal topic cannot be raised', async () => {
   const context = await controlContext()
   await create(7, request(topic('__consumer_offsets')), context)
   const { partitions } = context.image.topics.byName('__consumer_offsets')!
@@ -117,7 +117,7 @@ test('a topic that is shared out by its number of partitions keeps them', async 
   expect(results[0]!.errorCode).toBe(ErrorCode.InvalidTopicException)
 })
 
-test('auto-creation takes the defaults, and what is there by now is no error', async () => {
+test('auto-creation uses the defaults, and a topic that exists by now is no error', async () => {
   const context = await controlContext()
   await create(7, request(topic('there.now')), context)
   const errors = await autoCreateTopics(context, ['new', 'there.now', 'there_now'])
@@ -125,7 +125,7 @@ test('auto-creation takes the defaults, and what is there by now is no error', a
   expect(context.image.topics.byName('new')!.partitions).toHaveLength(3)
 })
 
-test.each([0, -1])('with %i ms for it nothing is carried out', async (timeoutMs) => {
+test.each([0, -1])('a timeout of %i ms carries out nothing', async (timeoutMs) => {
   const context = await controlContext()
   const timedOut = { errorCode: ErrorCode.RequestTimedOut }
   await create(7, request(topic('a')), context)

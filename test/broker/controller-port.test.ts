@@ -1,4 +1,4 @@
-// The controller's listener, asked by strangers: who is slow, hostile, or simply another version.
+// The controller listener and its untrusted clients: slow, hostile, unauthorized, or of another version.
 import { connect, type Socket } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
 import { Gate, openGate } from '../../src/api/gate.ts'
@@ -28,7 +28,7 @@ const request: VoteRequest = {
 
 let port: ControllerPort
 const problems: string[] = []
-/** Requests of the quorum that wait for an answer. */
+/** The quorum requests that wait for a response. */
 const asked: { request: QuorumRequest; answer: (isGranted: boolean) => void }[] = []
 const sockets: Socket[] = []
 
@@ -94,7 +94,7 @@ const voteApi = {
   read: (reader: Parameters<typeof vote.readAnswer>[0], version: number) => vote.readAnswer(reader, version, cluster),
 }
 
-test('it says what it serves: the quorum, ApiVersions, and what others handle', async () => {
+test('ApiVersions lists the APIs of the quorum and of the handlers', async () => {
   const connection = await Connection.open(await listen(), 'a test', 5000)
   const software = { clientSoftwareName: 'a-test', clientSoftwareVersion: '1' }
   for (const version of [0, 3, 4]) {
@@ -111,7 +111,7 @@ test('it says what it serves: the quorum, ApiVersions, and what others handle', 
   connection.close()
 })
 
-test('answers come in the order of the requests, whichever is ready first', async () => {
+test('responses come in request order, whichever is ready first', async () => {
   const client = await Client.connect(await listen())
   const order: boolean[] = []
   const answers = [true, false, true].map(() =>
@@ -127,7 +127,7 @@ test('answers come in the order of the requests, whichever is ready first', asyn
   client.close()
 })
 
-test('a request of another cluster is refused, and the machine does not hear of it', async () => {
+test('a request from another cluster is rejected before it reaches the quorum', async () => {
   const client = await Client.connect(await listen())
   const other = {
     ...voteApi,
@@ -183,14 +183,14 @@ test.each<[string, string, QuorumRequest]>([
   await expect(waiting).rejects.toThrow()
 })
 
-test('other requests go to their handler with header and caller taken off', async () => {
+test('other requests reach their handler without their header', async () => {
   const connection = await Connection.open(await listen(), 'a test', 5000)
   const reader = await connection.request(60, 1, (writer) => writer.writeRaw(Uint8Array.of(5, 6)))
   expect([...reader.bytes.subarray(reader.position)]).toEqual([60, 1, 5, 6])
   connection.close()
 })
 
-test('what is not served, or no request at all, ends the connection', async () => {
+test('an unserved or malformed request closes the connection', async () => {
   const address = await listen()
   const connection = await Connection.open(address, 'a test', 5000)
   await expect(connection.request(3, 1, () => undefined)).rejects.toThrow('closed the connection')
@@ -212,7 +212,7 @@ test('what is not served, or no request at all, ends the connection', async () =
   expect(problems).toHaveLength(6)
 })
 
-test('one connection too many is refused', async () => {
+test('a connection above the limit is rejected', async () => {
   const address = await listen()
   const clients = await Promise.all([1, 2, 3].map(() => Client.connect(address)))
   await closed(dial(address))
@@ -220,12 +220,12 @@ test('one connection too many is refused', async () => {
   for (const client of clients) client.close()
 })
 
-test('an address that is shut out is refused', async () => {
+test('an address with a limit of 0 is rejected', async () => {
   await closed(dial(await listen({ isShutOut: (address) => address === '127.0.0.1' })))
   expect(problems).toEqual(['a connection from 127.0.0.1 was rejected: max.connections.per.ip is 0 for it'])
 })
 
-test('while too much waits for answers nothing more is read; then it goes on', async () => {
+test('reading pauses while too many bytes are in flight, and then resumes', async () => {
   const address = await listen({ bytesInFlightMax: 3000 })
   const client = await Client.connect(address)
   const answers: Promise<unknown>[] = []
@@ -235,7 +235,7 @@ test('while too much waits for answers nothing more is read; then it goes on', a
     await arrived(count)
   }
   answers.push(client.request(voteApi, request))
-  // Another's first request is read and answered meanwhile.
+  // Meanwhile another client's first request is still served.
   const other = await Client.connect(address)
   other.close()
   expect(asked).toHaveLength(3)

@@ -1,4 +1,4 @@
-// Who is let in: by number, by address, by rate, and what descriptors leave.
+// The limits on new connections: in total, by address, by rate and by file descriptors.
 import { expect, test } from 'vitest'
 import { connectionsWithin, segmentFilesWithin } from '../../src/config/limits.ts'
 import { loadSettings } from '../../src/config/settings.ts'
@@ -12,7 +12,7 @@ function counts(slots: number) {
   return { given: new AddressCounts(memory), ends: new AddressEnds(memory) }
 }
 
-test('an address has what it was given and what has not ended', () => {
+test('an address counts its accepted connections, minus those that have ended', () => {
   const { given, ends } = counts(4)
   const slot = given.add('10.0.0.1')
   expect(given.add('10.0.0.1')).toBe(slot)
@@ -45,7 +45,7 @@ test('counts go on when they wrap around', () => {
   expect(given.openOf('a')).toBe(1)
 })
 
-test('a second’s worth at once, then as many as the rate brings', () => {
+test('one second’s worth is accepted at once, and then the rate applies', () => {
   const rate = new AcceptRate(100, 0)
   const rests = Array.from({ length: 100 }, () => rate.take(0))
   expect(rests.slice(0, 99).every((restMs) => restMs === 0)).toBe(true)
@@ -54,11 +54,11 @@ test('a second’s worth at once, then as many as the rate brings', () => {
   expect(rate.take(1_000_000)).toBe(0)
 })
 
-test('a rate of nothing lets one in a second', () => {
+test('a rate of 0 accepts one connection a second', () => {
   expect(new AcceptRate(0, 0).take(0)).toBe(1000)
 })
 
-test('what the system says of descriptors', () => {
+test('the file descriptor limit is read from the system', () => {
   const limits = 'Limit                     Soft Limit           Hard Limit           Units     \n'
   expect(
     parseDescriptorLimit(`${limits}Max open files            20000                20000                files`),
@@ -69,7 +69,7 @@ test('what the system says of descriptors', () => {
   expect(parseDescriptorLimit('')).toBe(Number.POSITIVE_INFINITY)
 })
 
-test('descriptors are shared out: to each shard what it needs, then to segments and connections alike', () => {
+test('file descriptors go first to the shards, and then equally to segments and connections', () => {
   const shares = [64, 256, 1024, 4096, 20_000, Number.POSITIVE_INFINITY].map((descriptors) =>
     [1, 2].flatMap((shards) => [segmentFilesWithin(descriptors, shards), connectionsWithin(descriptors, shards)]),
   )
@@ -83,13 +83,13 @@ test('descriptors are shared out: to each shard what it needs, then to segments 
   ])
 })
 
-test('logs have their descriptors before connections', () => {
+test('logs get their file descriptors before connections', () => {
   expect(connectionsWithin(20_000, 2)).toBeLessThan(20_000 - 2 * 1024)
   expect(connectionsWithin(256, 1)).toBe(64)
   expect(connectionsWithin(Number.POSITIVE_INFINITY, 64)).toBe(Number.POSITIVE_INFINITY)
 })
 
-test('overrides go by numeric address, whatever the host was called', async () => {
+test('overrides are keyed by IP address, even if they name a host', async () => {
   const load = (text: string) => loadSettings({ overrides: [`max.connections.per.ip.overrides=${text}`] }).settings
   const lookUp = async (host: string) => (host === 'localhost' ? '127.0.0.1' : '192.0.2.1')
   const quota = await connectionQuota(load('localhost:3, 10.0.0.7:0,[::1]:5,fd00::2:6'), 1, 20_000, lookUp)

@@ -6,7 +6,7 @@ const OWN = 1
 const SEVERAL = -2
 const SMALL = 1000
 
-/** Serves a request for each shard; what is wanted after each. */
+/** Serves a request for each shard, and returns the wanted shard after each. */
 function wanted(home: ConnectionHome, shards: readonly number[], costBytes = SMALL): number[] {
   return shards.map((shard) => {
     home.onServed(shard, costBytes)
@@ -14,13 +14,13 @@ function wanted(home: ConnectionHome, shards: readonly number[], costBytes = SMA
   })
 }
 
-test('eight requests for one other shard, and it wants to go there, till it does', () => {
+test('after eight requests for one other shard, a connection wants to move there', () => {
   const home = new ConnectionHome(OWN, false)
   expect(wanted(home, [2, 2, 2, 2, 2, 2, 2, 2, 2, 2])).toEqual([-1, -1, -1, -1, -1, -1, -1, 2, 2, 2])
   expect(home.isPinned).toBe(false)
 })
 
-test('requests without a partition say nothing', () => {
+test('requests without a partition do not count', () => {
   const home = new ConnectionHome(OWN, false)
   expect(wanted(home, [NO_SHARD, NO_SHARD, 2, 2, 2, NO_SHARD, 2, 2, 2, 2, 2]).at(-1)).toBe(2)
 })
@@ -35,14 +35,14 @@ test.each([
     const home = new ConnectionHome(OWN, false)
     wanted(home, Array(before).fill(2))
     home.onServed(shard, costBytes)
-    // The first one says which shard it is about.
+    // The first request decides the shard.
     if (before === 0 && shard === 0) continue
     expect([home.isPinned, home.wanted]).toEqual([true, NO_SHARD])
     expect(wanted(home, Array(20).fill(2)).at(-1)).toBe(NO_SHARD)
   }
 })
 
-test('it stays when it could not go for long', () => {
+test('it stays if it could not move for a long time', () => {
   const home = new ConnectionHome(OWN, false)
   expect(wanted(home, Array(256).fill(2)).at(-1)).toBe(2)
   expect(wanted(home, [2])).toEqual([NO_SHARD])

@@ -27,7 +27,7 @@ function connection(clientSoftware = 'librdkafka 2.8.0'): Connection {
   } as unknown as Connection
 }
 
-test('a connection is introduced with its first request that is work, with what it asked before', () => {
+test('a client is logged at its first request beyond ApiVersions and Metadata, with the versions used so far', () => {
   const { lines, introductions } = stage()
   const client = connection()
   introductions.onRequest(client, API_VERSIONS, 4, 'shop')
@@ -47,7 +47,7 @@ test('a connection is introduced with its first request that is work, with what 
   ])
 })
 
-test('names are cut, what is asked for ever is not kept, and a key that nobody knows is nobody', () => {
+test('names are truncated, the list of versions is bounded, and an unknown API key is ignored', () => {
   const { lines, introductions } = stage()
   const client = connection('x'.repeat(1000))
   for (let i = 0; i < 100; i++) introductions.onRequest(client, METADATA, 12, null)

@@ -3,7 +3,7 @@ import type { FetchCall } from '../../src/api/01-fetch.ts'
 import type { Connection } from '../../src/net/connection.ts'
 import { Leases } from '../../src/net/leases.ts'
 
-test('who holds answers for long is found, however many others do', () => {
+test('a connection that holds responses for long is found, however many others do', () => {
   const leases = new Leases()
   for (let number = 0; number < 10; number++) {
     const sinceMs = number === 5 ? 2000 : 1000

@@ -24,20 +24,20 @@ test('the keys are those of the example in RFC 7677', () => {
   expect(signature).toBe('6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=')
 })
 
-test('a salted password is taken as it is, in quotes too', () => {
+test('a salted password is used as it is, quoted or not', () => {
   const user = parse('SCRAM-SHA-512=[name="alice",iterations=8192,salt="N3E=",saltedpassword="YCE="]')
   expect(user).toMatchObject({ name: 'alice', mechanism: 2, iterations: 8192 })
   expect(Buffer.from(user.salt).toString('base64')).toBe('N3E=')
   expect(user.storedKey).toHaveLength(64)
 })
 
-test('a salt is drawn if none is given', () => {
+test('a random salt is used if none is given', () => {
   const drawn = Buffer.alloc(24, 7)
   const user = parseScramCredential('SCRAM-SHA-256=[name=bob,password=p]', () => drawn)
   expect(user.salt).toBe(drawn)
 })
 
-test('a refusal says what is wrong, and never has the password', () => {
+test('an error says what is wrong, and never includes the password', () => {
   const secret = 'hunter2'
   const wrong = [
     `name=a,password=${secret}`,

@@ -11,7 +11,7 @@ const kept = (key: number, write: (writer: Writer) => void): KeptRecord => {
   return { type: 'KeptRecord', key, version: 0, fields: writer.written().slice() }
 }
 
-test('the last word on each user and mechanism counts, and other records say nothing of users', () => {
+test('the last record for each user and mechanism counts, and other records are ignored', () => {
   const removal = kept(22, (writer) => {
     writer.writeString('bob', true)
     writer.writeInt8(1)

@@ -1,4 +1,4 @@
-// Hot messages allocate nothing once their like has been seen; cold ones no more than they were charged for.
+// Hot messages allocate nothing after warm-up, and cold ones no more than they are charged for.
 
 import { expect, test } from 'vitest'
 import {
@@ -92,7 +92,7 @@ test.each([4, 11, 12, 13, 18])('reading a fetch request v%i', (version) => {
   expect(into.topics.at(0).partitions.at(2).fetchOffset).toBe(offset)
 })
 
-test('reading a name that no table knows does allocate, and is seen to', () => {
+test('reading a name that is not interned allocates, and the measurement shows it', () => {
   const writer = new Writer()
   writeProduceRequest(writer, 9, produceRequest('a name of somebody else'))
   const reader = readerOver(writer)

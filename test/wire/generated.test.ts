@@ -12,7 +12,7 @@ test('the generated codecs are what the schemas say', () => {
   expect(check.status).toBe(0)
 })
 
-test('an unreleased version is spoken but not advertised', () => {
+test('an unreleased version is supported but not advertised', () => {
   const initProducerId = apis.find(({ name }) => name === 'InitProducerId')!
   expect(initProducerId.maxVersion).toBe(5)
   expect(requestHeaderVersion(initProducerId.key, 6)).toBe(2)
@@ -35,6 +35,6 @@ test.each([
   ['tag used twice', `${api}\nrequest\n  a: int8 2+ tag 0\n  b: int8 2+ tag 0`],
   ['tagged before flexible versions', `${api}\nrequest\n  a: int8 1+ tag 0`],
   ['records are for hot messages', `${api}\nrequest\n  a: records`],
-])('a schema that is wrong says how: %s', (why, text) => {
+])('an invalid schema is reported: %s', (why, text) => {
   expect(() => parseSchema('thing', text)).toThrow(why)
 })

@@ -1,4 +1,4 @@
-// What Apache Kafka 4.3.0's own classes make of the same values, message by message and version by version.
+// Compares each message, in each version, with the bytes that Apache Kafka 4.3.0's classes encode for the same values.
 
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'

@@ -29,7 +29,7 @@ test('a table knows what was added, not what was removed', () => {
 })
 
 test('removal closes the gap in a chain of collisions', () => {
-  // Bytes of one length that hash alike can't be found by hand; a table this small makes chains of any.
+  // Colliding keys are hard to find by hand, but a table this small chains any keys.
   for (let seed = 1; seed <= 200; seed++) {
     const random = new Random(seed)
     const names = nameTable(4)
@@ -42,7 +42,7 @@ test('removal closes the gap in a chain of collisions', () => {
   }
 })
 
-test('prefixes, the empty name and a table of nothing', () => {
+test('prefixes, the empty name and a table of size 0', () => {
   const names = nameTable(4)
   names.add('order')
   names.add('')

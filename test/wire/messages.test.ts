@@ -1,4 +1,4 @@
-// Every message in every version: there and back, and against bytes that are not what they claim to be.
+// Every message in every version: round trips, and malformed bytes.
 
 import { expect, test } from 'vitest'
 import { DecodeError } from '../../src/wire/errors.ts'
@@ -14,21 +14,21 @@ function each(codec: Codec, seeds: number, visit: (version: number, random: Rand
     for (let seed = 1; seed <= seeds; seed++) visit(version, new Random(seed), `v${version}, seed ${seed}`)
 }
 
-test.each(named)('%s comes back as it was written', (_name, codec) => {
+test.each(named)('%s round-trips', (_name, codec) => {
   each(codec, 12, (version, random, where) => {
     const value = codec.randomValue(version, random)
     expect(codec.decode(version, codec.encode(version, value)), where).toEqual(codec.complete(version, value))
   })
 })
 
-test.each(named)('%s of defaults comes back', (_name, codec) => {
+test.each(named)('%s round-trips with its defaults', (_name, codec) => {
   each(codec, 1, (version, _random, where) => {
     const value = codec.complete(version, {})
     expect(codec.decode(version, codec.encode(version, value)), where).toEqual(value)
   })
 })
 
-test.each(named)('%s cut anywhere is a DecodeError', (_name, codec) => {
+test.each(named)('%s truncated anywhere is a DecodeError', (_name, codec) => {
   each(codec, 2, (version, random, where) => {
     const bytes = codec.encode(version, codec.randomValue(version, random))
     for (let length = 0; length < bytes.length; length++) {
@@ -38,7 +38,7 @@ test.each(named)('%s cut anywhere is a DecodeError', (_name, codec) => {
   })
 })
 
-test.each(named)('%s with broken bytes is a value or a DecodeError', (_name, codec) => {
+test.each(named)('%s with corrupt bytes is a value or a DecodeError', (_name, codec) => {
   each(codec, 100, (version, random, where) => {
     const bytes = codec.encode(version, codec.randomValue(version, random))
     if (bytes.length === 0) return
@@ -61,7 +61,7 @@ test.each(named)('%s of nothing but high bits, or low ones, is a value or a Deco
   })
 })
 
-test.each(named)('%s is refused where its arrays and strings would go over the budget', (_name, codec) => {
+test.each(named)('%s is rejected if its arrays and strings exceed the budget', (_name, codec) => {
   each(codec, 12, (version, random, where) => {
     const bytes = codec.encode(version, codec.randomValue(version, random))
     const failure = failureOf(() => codec.decode(version, bytes, 0))
@@ -69,7 +69,7 @@ test.each(named)('%s is refused where its arrays and strings would go over the b
   })
 })
 
-test.each(named)('%s passes over a tagged field that it does not know', (_name, codec) => {
+test.each(named)('%s skips an unknown tagged field', (_name, codec) => {
   each(codec, 1, (version, _random, where) => {
     const { flexible } = codec.message
     if (!flexible || version < flexible.from) return
@@ -86,7 +86,7 @@ test.each(named)('%s passes over a tagged field that it does not know', (_name, 
   })
 })
 
-test('null topics ask for all of them from version 1 on, and are an error before', () => {
+test('null topics mean all from v1 on, and are an error before', () => {
   const metadata = codecs.find(({ message }) => message.name === 'MetadataRequest')!
   const bytes = Uint8Array.of(0xff, 0xff, 0xff, 0xff)
   expect((failureOf(() => metadata.decode(0, bytes)) as DecodeError).reason).toBe('null not allowed')

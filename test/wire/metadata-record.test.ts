@@ -43,7 +43,7 @@ test.each(framed)('%s in its frame', (_name, record, hex) => {
   expect(readMetadataRecord(readerOf(writer.written()))).toEqual(record)
 })
 
-test('a record that nobody here acts on is written as it was read', () => {
+test('a kept record is written as it was read', () => {
   const bytes = Buffer.from('0112000102030405', 'hex')
   const record = readMetadataRecord(readerOf(bytes))
   expect(record).toEqual({ type: 'KeptRecord', key: 18, version: 0, fields: Uint8Array.of(1, 2, 3, 4, 5) })
@@ -52,7 +52,7 @@ test('a record that nobody here acts on is written as it was read', () => {
   expect(Buffer.compare(writer.written(), bytes)).toBe(0)
 })
 
-test('a broker is written as of metadata.version 4.0, or as of the version that has all that is known of it', () => {
+test('a broker record is written as of metadata.version 4.0, or in the version that its fields need', () => {
   const change: MetadataRecord = {
     type: 'BrokerRegistrationChangeRecord',
     brokerId: 1,

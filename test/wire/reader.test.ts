@@ -94,7 +94,7 @@ test('null and negative lengths', () => {
   failsWith('negative length', () => of(0xff, 0xff, 0xff, 0xfe).readNullableArrayCount(false, 1, 16))
 })
 
-test('a count that the bytes left cannot hold is refused before anything is allocated', () => {
+test('a count that the remaining bytes cannot hold is rejected before anything is allocated', () => {
   failsWith('count beyond the bytes', () => of(0x7f, 0xff, 0xff, 0xff, 1, 2, 3).readArrayCount(false, 1, 16))
   failsWith('count beyond the bytes', () => of(0xff, 0xff, 0xff, 0xff, 0x0f, 1).readArrayCount(true, 1, 16))
   failsWith('count beyond the bytes', () => of(3, 0, 0, 0).readArrayCount(true, 2, 16))
@@ -159,7 +159,7 @@ test('bytes are copied out of the arena, spans stay in it', () => {
   expect(copy.buffer).toBeInstanceOf(ArrayBuffer)
 })
 
-test('tagged fields: unknown ones are passed over, a known one fills its size', () => {
+test('tagged fields: unknown ones are skipped, and a known one must fill its size', () => {
   const reader = of(2, 5, 2, 1, 1, 9, 0, 42)
   reader.skipTaggedFields()
   expect(reader.readInt8()).toBe(42)
@@ -172,7 +172,7 @@ test('tagged fields: unknown ones are passed over, a known one fills its size', 
   failsWith('tag size differs', () => known.endTag(tagEnd))
 })
 
-test('a text that is read can be written again: as long as texts may be, also where malformed bytes become three', () => {
+test('a string that is read can be written again, at the length limit and where malformed bytes grow to three', () => {
   const textOf = (byte: number, length: number) => {
     const bytes = new Uint8Array(2 + length).fill(byte)
     new DataView(bytes.buffer).setInt16(0, length)

@@ -159,7 +159,7 @@ function walk(bytes: Uint8Array, at = 0, end = bytes.length): Seen[] {
   return seen
 }
 
-test('the cursor walks the records where they lie, among other bytes', () => {
+test('the cursor iterates over the records in place, among other bytes', () => {
   const bytes = transactional()
   const arena = new Uint8Array(bytes.length + 100).fill(0xff)
   arena.set(bytes, 40)
@@ -180,7 +180,7 @@ test('the cursor walks the records where they lie, among other bytes', () => {
   ])
 })
 
-test('the cursor passes over headers that nobody looks at', () => {
+test('the cursor skips headers that are not read', () => {
   const cursor = new RecordCursor()
   const bytes = transactional()
   cursor.reset(bytes, viewOf(bytes), 0, bytes.length)
@@ -189,7 +189,7 @@ test('the cursor passes over headers that nobody looks at', () => {
   expect(headerCounts).toEqual([0, 2, 0])
 })
 
-test('a control record tells its type', () => {
+test('a control record has a type', () => {
   const bytes = new Uint8Array(Buffer.from(COMMIT_MARKER, 'hex'))
   const cursor = new RecordCursor()
   cursor.reset(bytes, viewOf(bytes), 0, bytes.length)
@@ -198,7 +198,7 @@ test('a control record tells its type', () => {
   expect(cursor.next()).toBe(false)
 })
 
-test('a batch cut anywhere, or longer than its records, is a DecodeError', () => {
+test('a batch truncated anywhere, or longer than its records, is a DecodeError', () => {
   const bytes = transactional().slice()
   for (let end = 0; end < bytes.length; end++) expect(() => walk(bytes, 0, end), `${end} bytes`).toThrow(DecodeError)
   const longer = new Uint8Array([...bytes, 0])
@@ -206,7 +206,7 @@ test('a batch cut anywhere, or longer than its records, is a DecodeError', () =>
   expect(() => walk(longer)).toThrow('malformed record')
 })
 
-test('a batch with broken bytes is records within it or a DecodeError', () => {
+test('a corrupt batch yields records within its bounds, or a DecodeError', () => {
   const bytes = transactional().slice()
   for (let seed = 1; seed <= 3000; seed++) {
     const random = new Random(seed)

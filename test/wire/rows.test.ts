@@ -45,7 +45,7 @@ const shape = (topics: Rows<Topic>): number[][] =>
     return Array.from({ length: partitions.count }, (_, p) => partitions.at(p).index)
   })
 
-test('rows of a shape after another shape', () => {
+test('rows are reused for a message of another shape', () => {
   const { topics, clear } = makeTopics()
   for (const counts of [[2, 0, 3], [], [1], [0, 0, 5, 1]]) {
     clear()
@@ -76,7 +76,7 @@ test('topics first, then the partitions of each in turn', () => {
   ])
 })
 
-test('partitions of two topics by turns are refused', () => {
+test('interleaving the partitions of two topics is rejected', () => {
   const { topics } = makeTopics()
   const [one, two] = [topics.add(), topics.add()]
   one.partitions.add()
@@ -93,7 +93,7 @@ test('null has no rows, until one is added', () => {
   expect(topics.count).toBe(1)
 })
 
-test('a message of a great many rows does not keep them', () => {
+test('the rows of a very large message are not retained', () => {
   let made = 0
   const store = new RowStore(() => {
     made++

@@ -18,7 +18,7 @@ test('int64 comes back exactly from -2^53 to 2^53, and at the start of its range
   for (const value of values) expect(back((w) => w.writeInt64(value)).readInt64()).toBe(value)
 })
 
-test('what the largest long of Java reads as is not written as a negative one', () => {
+test('Java’s Long.MAX_VALUE is not written back as a negative number', () => {
   expect(back((w) => w.writeInt64(2 ** 63)).readInt64()).toBe(2 ** 63 - 2 ** 32)
   expect(back((w) => w.writeInt64(2 ** 70)).readInt64()).toBe(2 ** 63 - 2 ** 32)
 })
@@ -37,7 +37,7 @@ test('varints and varlongs come back', () => {
   for (const value of longs) expect(back((w) => w.writeVarlong(value)).readVarlong()).toBe(value)
 })
 
-test('a region that one long message made large is let go when the next one begins', () => {
+test('a region that one long message has grown is released when the next begins', () => {
   const writer = new Writer()
   writer.reserve(2 << 20)
   expect(writer.bytes.length).toBeGreaterThanOrEqual(2 << 20)
@@ -133,7 +133,7 @@ test('records go where a subclass puts them, their length where readers look for
   expect(Buffer.from(writer.written()).toString('hex')).toBe('000003e800')
 })
 
-test('what a version cannot say is a broken invariant of ours', () => {
+test('a value that the version cannot encode is a broken invariant', () => {
   const writer = new Writer()
   expect(() => present(null)).toThrow('null in a version that has none')
   expect(() => writer.writeString('x'.repeat(32_768), false)).toThrow('32767')

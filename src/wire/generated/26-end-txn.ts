@@ -1,9 +1,7 @@
 // Generated from schema/26-end-txn.schema by scripts/generate-codecs.mjs: change that.
 // EndTxn: commits or aborts a transaction.
 //
-// v2 PRODUCER_FENCED   v3 flexible   v4 TRANSACTION_ABORTABLE   v5 every transaction has its own producer epoch (
-  KIP-890,
-)
+// v2 PRODUCER_FENCED   v3 flexible   v4 TRANSACTION_ABORTABLE   v5 a new epoch for each transaction (KIP-890)
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
 import { codecOf, type Unthrottled } from '../codec.ts'

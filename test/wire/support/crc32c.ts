@@ -1,4 +1,4 @@
-// CRC-32C a bit at a time: what the batch tests hold the golden checksums against, without the add-on.
+// A bitwise CRC-32C, so that the batch tests can verify the golden checksums without the add-on.
 
 export function crc32c(bytes: Uint8Array, offset: number, length: number, seed: number): number {
   let crc = ~seed

@@ -1,4 +1,4 @@
-// What code allocates, by the collector's own books.
+// Measures allocation with the garbage collector's statistics.
 
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'

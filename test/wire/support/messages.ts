@@ -1,4 +1,4 @@
-// Every message of the schemas with its generated reader and writer, behind one face: plain objects in and out.
+// Every message of the schemas with its generated reader and writer, behind one interface of plain objects.
 
 import { readdirSync, readFileSync } from 'node:fs'
 import { type Field, type Message, parseSchema, type Struct } from '../../../scripts/codecs/schema.mjs'
