@@ -26,9 +26,9 @@ import { ROWS_KEPT_MAX } from '../wire/rows.ts'
 import type { Writer } from '../wire/writer.ts'
 import { Call } from './call.ts'
 import type { CallPool } from './call-pool.ts'
-import { nameLeader } from './current-leader.ts'
+import { setCurrentLeader } from './current-leader.ts'
 import type { Gate } from './gate.ts'
-import { errorOfRecords, isOfRecords, nameRecords } from './record-errors.ts'
+import { addRecordErrors, errorOfRecords, isOfRecords } from './record-errors.ts'
 
 const TOPIC_IDS_FROM = 13
 const RECORD_ERRORS_FROM = 8
@@ -98,17 +98,13 @@ export class ProduceCall extends Call {
     this.#onPartitionDone()
   }
 
-  onAppended(
-    rowIndex: number,
-    error: number,
-    baseOffset: number,
-    appendTimeMs: number,
-    logStartOffset: number,
-  ): void {
+  onAppended(rowIndex: number, error: number, baseOffset: number, appendTimeMs: number, logStartOffset: number): void {
     const row = this.#rows.at(rowIndex)
     row.errorCode = errorOfRecords(error)
-    if (isOfRecords(error) && this.apiVersion >= RECORD_ERRORS_FROM) this.#addRecordErrors(rowIndex, error, appendTimeMs)
-    if (error === ErrorCode.NotLeaderOrFollower && this.apiVersion >= CURRENT_LEADER_FROM) this.#setCurrentLeader(rowIndex)
+    if (isOfRecords(error) && this.apiVersion >= RECORD_ERRORS_FROM)
+      this.#addRecordErrors(rowIndex, error, appendTimeMs)
+    if (error === ErrorCode.NotLeaderOrFollower && this.apiVersion >= CURRENT_LEADER_FROM)
+      this.#setCurrentLeader(rowIndex)
     row.baseOffset = error === ErrorCode.None ? baseOffset : -1
     row.logAppendTimeMs = error === ErrorCode.None ? appendTimeMs : -1
     row.logStartOffset = error === ErrorCode.None ? logStartOffset : -1
@@ -141,7 +137,10 @@ export class ProduceCall extends Call {
       const rowIndex = this.#rows.count
       this.#rows.push(partition)
       this.#pending++
-      const error = authorizationError === ErrorCode.None ? this.#validate(context, topic, index, recordsLength) : authorizationError
+      const error =
+        authorizationError === ErrorCode.None
+          ? this.#validate(context, topic, index, recordsLength)
+          : authorizationError
       if (error === ErrorCode.None) {
         const route = topic!.partitions[index]!
         this.visits(route.shard)
@@ -190,7 +189,7 @@ export class ProduceCall extends Call {
     const settings = this.#context.settingsOf(route?.image.name ?? name)
     const countMax = RECORD_ERRORS_MAX - this.#recordErrors
     const row = this.#rows.at(rowIndex)
-    nameRecords(row, error, batch, { settings, validatedAtMs }, countMax)
+    addRecordErrors(row, error, batch, { settings, validatedAtMs }, countMax)
     this.#recordErrors += row.recordErrors.count
   }
 
@@ -199,7 +198,13 @@ export class ProduceCall extends Call {
     const partition = route?.image.partitions[data.index]
     if (partition === undefined) return
     const { nodeEndpoints } = this.#response
-    nameLeader(this.#rows.at(rowIndex), nodeEndpoints, partition, this.#context.brokers, this.caller!.listenerName)
+    setCurrentLeader(
+      this.#rows.at(rowIndex),
+      nodeEndpoints,
+      partition,
+      this.#context.brokers,
+      this.caller!.listenerName,
+    )
   }
 
   /** Finds the topic and partition of the request that a response row belongs to. */

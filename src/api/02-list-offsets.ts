@@ -27,7 +27,7 @@ import {
 } from '../wire/generated/02-list-offsets.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { READ_COMMITTED } from './isolation-level.ts'
-import { patientLeaderRefusal } from './leader-error.ts'
+import { validateLeader } from './leader-error.ts'
 import { isTopicAllowed } from './permissions.ts'
 
 /** The replica id of a client. */
@@ -108,7 +108,8 @@ async function validate(topic: string, requested: Requested, context: ShardConte
   const { partitionIndex, timestamp, currentLeaderEpoch, isDuplicate } = requested
   if (!isTopicAllowed(context, Operation.Describe, topic)) return ErrorCode.TopicAuthorizationFailed
   if (isDuplicate) return ErrorCode.InvalidRequest
-  const isKnown = timestamp >= 0 || context.apiVersion >= (SPECIAL_TIMESTAMPS_FROM.get(timestamp) ?? Number.POSITIVE_INFINITY)
+  const isKnown =
+    timestamp >= 0 || context.apiVersion >= (SPECIAL_TIMESTAMPS_FROM.get(timestamp) ?? Number.POSITIVE_INFINITY)
   if (!isKnown) return ErrorCode.UnsupportedVersion
-  return patientLeaderRefusal(topic, partitionIndex, context, currentLeaderEpoch)
+  return validateLeader(topic, partitionIndex, context, currentLeaderEpoch)
 }

@@ -17,7 +17,7 @@ import {
   type MetadataResponseTopic,
   metadataCodec,
 } from '../wire/generated/03-metadata.ts'
-import { authorizedOperations, clusterOperations, OPERATIONS_NOT_ASKED } from './authorized-operations.ts'
+import { authorizedOperations, clusterOperations, OPERATIONS_OMITTED } from './authorized-operations.ts'
 import { controllerForClients } from './controller-for-clients.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { partitionStates } from './partition-states.ts'
@@ -114,7 +114,9 @@ function describeTopic(
   const topic = context.image.topics.byName(name)
   if (topic !== undefined) return found(topic, request, context)
   const invalid = topicNameRefusal(name) !== null
-  const error = invalid ? ErrorCode.InvalidTopicException : (createErrors.get(name) ?? ErrorCode.UnknownTopicOrPartition)
+  const error = invalid
+    ? ErrorCode.InvalidTopicException
+    : (createErrors.get(name) ?? ErrorCode.UnknownTopicOrPartition)
   return {
     ...withoutPartitions(error, name, ZERO_UUID),
     topicAuthorizedOperations: topicOperations(name, request, context),
@@ -123,7 +125,7 @@ function describeTopic(
 
 function withoutPartitions(errorCode: ErrorCode, name: string | null, topicId: string): MetadataResponseTopic {
   const isInternal = name !== null && isInternalTopic(name)
-  return { errorCode, name, topicId, isInternal, partitions: [], topicAuthorizedOperations: OPERATIONS_NOT_ASKED }
+  return { errorCode, name, topicId, isInternal, partitions: [], topicAuthorizedOperations: OPERATIONS_OMITTED }
 }
 
 function found(topic: TopicImage, request: MetadataRequest, context: ShardContext): MetadataResponseTopic {
@@ -141,6 +143,6 @@ function found(topic: TopicImage, request: MetadataRequest, context: ShardContex
 
 /** The operations allowed on a topic name, whether or not there is such a topic. */
 function topicOperations(name: string, request: MetadataRequest, context: ShardContext): number {
-  if (!request.includeTopicAuthorizedOperations) return OPERATIONS_NOT_ASKED
+  if (!request.includeTopicAuthorizedOperations) return OPERATIONS_OMITTED
   return authorizedOperations(context, ResourceType.Topic, name)
 }

@@ -6,7 +6,7 @@ import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
 import { offsetCommitCodec } from '../wire/generated/08-offset-commit.ts'
 import { defineShardApi } from './define-api.ts'
-import { refusalsOf, withoutRefused } from './group-topics.ts'
+import { validatePartitions, withoutInvalid } from './group-topics.ts'
 import { isGroupAllowed } from './permissions.ts'
 
 const TOPIC_ID_VERSION = 10
@@ -14,10 +14,11 @@ const TOPIC_ID_VERSION = 10
 export const offsetCommit = defineShardApi(offsetCommitCodec, async (request, context) => {
   const { apiVersion, groups } = context
   const localErrors = isGroupAllowed(context, Operation.Read, request.groupId)
-    ? refusalsOf(request.topics, context, apiVersion >= TOPIC_ID_VERSION)
+    ? validatePartitions(request.topics, context, apiVersion >= TOPIC_ID_VERSION)
     : request.topics.map(({ partitions }) => partitions.map(() => ErrorCode.GroupAuthorizationFailed))
-  const topics = withoutRefused(request.topics, localErrors)
-  const result = topics.length > 0 ? await groups.ask(offsetCommitCodec, request.groupId, { ...request, topics }) : null
+  const topics = withoutInvalid(request.topics, localErrors)
+  const result =
+    topics.length > 0 ? await groups.send(offsetCommitCodec, request.groupId, { ...request, topics }) : null
   // The coordinator's response has the partitions that it was sent, in the same order.
   const errors = result?.response?.topics.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode))
   let next = 0

@@ -13,9 +13,9 @@ import {
   type OffsetFetchResponseGroup,
   offsetFetchCodec,
 } from '../wire/generated/09-offset-fetch.ts'
-import { askForEach } from './coordinator-calls.ts'
+import { callForEach } from './coordinator-calls.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
-import { askGroup } from './group-calls.ts'
+import { callGroupCoordinator } from './group-calls.ts'
 import { isTopicAllowed } from './permissions.ts'
 
 /** From this version on, the response has an error code for the whole group. */
@@ -27,14 +27,20 @@ const NONE = -1
 export const offsetFetch = defineShardApi(offsetFetchCodec, async (request, context) => {
   if (context.apiVersion < SEVERAL_GROUPS_VERSION) return fetchOne(request, context)
   const byId = new Map(request.groups.map((group) => [group.groupId, group]))
-  const groups = await askForEach([...byId.values()], (group) => fetchGroup(group, request, context))
+  const groups = await callForEach([...byId.values()], (group) => fetchGroup(group, request, context))
   return { topics: [], errorCode: ErrorCode.None, groups }
 })
 
 async function fetchOne(request: OffsetFetchRequest, context: ShardContext): Promise<Unthrottled<OffsetFetchResponse>> {
   const localErrors = request.topics?.map((topic) => validateTopic(topic, context)) ?? null
   const validRequest = { ...request, topics: validTopics(request.topics, localErrors) }
-  const { response, error } = await askGroup(context, Operation.Describe, offsetFetchCodec, request.groupId, validRequest)
+  const { response, error } = await callGroupCoordinator(
+    context,
+    Operation.Describe,
+    offsetFetchCodec,
+    request.groupId,
+    validRequest,
+  )
   if (response !== null) {
     if (response.errorCode !== ErrorCode.None) return response
     return { ...response, topics: inOrder(request.topics, localErrors, response.topics, context) }
@@ -55,7 +61,13 @@ async function fetchGroup(
   const { groupId, topics } = group
   const localErrors = topics?.map((topic) => validateTopic(topic, context)) ?? null
   const validRequest = { ...request, groups: [{ ...group, topics: validTopics(topics, localErrors) }] }
-  const { response, error } = await askGroup(context, Operation.Describe, offsetFetchCodec, groupId, validRequest)
+  const { response, error } = await callGroupCoordinator(
+    context,
+    Operation.Describe,
+    offsetFetchCodec,
+    groupId,
+    validRequest,
+  )
   const result = response?.groups[0] ?? { groupId, topics: [], errorCode: error! }
   if (result.errorCode !== ErrorCode.None) return result
   return { ...result, topics: inOrder(topics, localErrors, result.topics, context) }

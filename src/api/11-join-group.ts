@@ -6,14 +6,20 @@
 import { Operation } from '../security/authorizer.ts'
 import { joinGroupCodec } from '../wire/generated/11-join-group.ts'
 import { defineShardApi } from './define-api.ts'
-import { askGroup } from './group-calls.ts'
+import { callGroupCoordinator } from './group-calls.ts'
 
 /** Before this version, the protocol name in the response cannot be null. */
 const NULL_PROTOCOL_VERSION = 7
 const NO_GENERATION = -1
 
 export const joinGroup = defineShardApi(joinGroupCodec, async (request, context) => {
-  const { response, error } = await askGroup(context, Operation.Read, joinGroupCodec, request.groupId, request)
+  const { response, error } = await callGroupCoordinator(
+    context,
+    Operation.Read,
+    joinGroupCodec,
+    request.groupId,
+    request,
+  )
   if (response !== null) return response
   return {
     errorCode: error,

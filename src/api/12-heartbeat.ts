@@ -5,10 +5,16 @@ import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
 import { heartbeatCodec } from '../wire/generated/12-heartbeat.ts'
 import { defineShardApi } from './define-api.ts'
-import { askGroup } from './group-calls.ts'
+import { callGroupCoordinator } from './group-calls.ts'
 
 export const heartbeat = defineShardApi(heartbeatCodec, async (request, context) => {
-  const { response, error } = await askGroup(context, Operation.Read, heartbeatCodec, request.groupId, request)
+  const { response, error } = await callGroupCoordinator(
+    context,
+    Operation.Read,
+    heartbeatCodec,
+    request.groupId,
+    request,
+  )
   if (response !== null) return response
   // No session expires while the coordinator is loading, so as in Kafka the member gets no error.
   const isLoading = error === ErrorCode.CoordinatorLoadInProgress

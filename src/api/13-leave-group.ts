@@ -5,9 +5,15 @@
 import { Operation } from '../security/authorizer.ts'
 import { leaveGroupCodec } from '../wire/generated/13-leave-group.ts'
 import { defineShardApi } from './define-api.ts'
-import { askGroup } from './group-calls.ts'
+import { callGroupCoordinator } from './group-calls.ts'
 
 export const leaveGroup = defineShardApi(leaveGroupCodec, async (request, context) => {
-  const { response, error } = await askGroup(context, Operation.Read, leaveGroupCodec, request.groupId, request)
+  const { response, error } = await callGroupCoordinator(
+    context,
+    Operation.Read,
+    leaveGroupCodec,
+    request.groupId,
+    request,
+  )
   return response ?? { errorCode: error, members: [] }
 })

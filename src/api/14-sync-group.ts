@@ -5,10 +5,16 @@
 import { Operation } from '../security/authorizer.ts'
 import { syncGroupCodec } from '../wire/generated/14-sync-group.ts'
 import { defineShardApi } from './define-api.ts'
-import { askGroup } from './group-calls.ts'
+import { callGroupCoordinator } from './group-calls.ts'
 
 export const syncGroup = defineShardApi(syncGroupCodec, async (request, context) => {
-  const { response, error } = await askGroup(context, Operation.Read, syncGroupCodec, request.groupId, request)
+  const { response, error } = await callGroupCoordinator(
+    context,
+    Operation.Read,
+    syncGroupCodec,
+    request.groupId,
+    request,
+  )
   if (response !== null) return response
   return { errorCode: error, protocolType: null, protocolName: null, assignment: new Uint8Array(0) }
 })

@@ -6,15 +6,15 @@
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation, ResourceType } from '../security/authorizer.ts'
 import { type DescribedGroup, describeGroupsCodec } from '../wire/generated/15-describe-groups.ts'
-import { authorizedOperations, OPERATIONS_NOT_ASKED } from './authorized-operations.ts'
-import { askForEach } from './coordinator-calls.ts'
+import { authorizedOperations, OPERATIONS_OMITTED } from './authorized-operations.ts'
+import { callForEach } from './coordinator-calls.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
-import { askGroup } from './group-calls.ts'
+import { callGroupCoordinator } from './group-calls.ts'
 
 export const describeGroups = defineShardApi(describeGroupsCodec, async (request, context) => {
   const { includeAuthorizedOperations } = request
   const ids = [...new Set(request.groups)]
-  const groups = await askForEach(ids, (groupId) => describe(groupId, includeAuthorizedOperations, context))
+  const groups = await callForEach(ids, (groupId) => describe(groupId, includeAuthorizedOperations, context))
   return { groups }
 })
 
@@ -24,11 +24,17 @@ async function describe(
   context: ShardContext,
 ): Promise<DescribedGroup> {
   const request = { groups: [groupId], includeAuthorizedOperations }
-  const { response, error } = await askGroup(context, Operation.Describe, describeGroupsCodec, groupId, request)
+  const { response, error } = await callGroupCoordinator(
+    context,
+    Operation.Describe,
+    describeGroupsCodec,
+    groupId,
+    request,
+  )
   if (response !== null) {
     const group = response.groups[0]!
     const isIncluded = includeAuthorizedOperations && group.errorCode === ErrorCode.None
-    const operations = isIncluded ? authorizedOperations(context, ResourceType.Group, groupId) : OPERATIONS_NOT_ASKED
+    const operations = isIncluded ? authorizedOperations(context, ResourceType.Group, groupId) : OPERATIONS_OMITTED
     return { ...group, authorizedOperations: operations }
   }
   return {
@@ -39,6 +45,6 @@ async function describe(
     protocolType: '',
     protocolData: '',
     members: [],
-    authorizedOperations: OPERATIONS_NOT_ASKED,
+    authorizedOperations: OPERATIONS_OMITTED,
   }
 }

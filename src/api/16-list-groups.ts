@@ -9,7 +9,7 @@ import { defineShardApi } from './define-api.ts'
 import { isClusterAllowed, isGroupAllowed } from './permissions.ts'
 
 export const listGroups = defineShardApi(listGroupsCodec, async (request, context) => {
-  const results = await context.groups.askAll(listGroupsCodec, request)
+  const results = await context.groups.sendToAll(listGroupsCodec, request)
   // Other brokers list what they coordinate. Any other error would leave the list incomplete, so it fails the request.
   const error = results.find((result) => result.error !== null && result.error !== ErrorCode.NotCoordinator)?.error
   if (error) return { errorCode: error, groups: [] }

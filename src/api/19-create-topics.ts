@@ -12,7 +12,7 @@ import {
   type CreatableTopicResult,
   createTopicsCodec,
 } from '../wire/generated/19-create-topics.ts'
-import { type BrokerConfig, configsInForce } from './broker-config.ts'
+import { type BrokerConfig, effectiveConfigs } from './broker-config.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
 import { errorFields, noTimeLeft } from './errors.ts'
 import { divide, isClusterAllowed, isTopicAllowed, topicDenied } from './permissions.ts'
@@ -31,7 +31,7 @@ export const createTopics = defineControlApi(createTopicsCodec, async (request, 
       ? await context.submit('create-topics', { topics, validateOnly })
       : topics.map((topic) => ({ ...topic, refusal: noTimeLeft }))
   const results = [...created, ...denied.map(({ name }) => ({ name, refusal: topicDenied }))]
-  const brokerConfigs = configsInForce(context)
+  const brokerConfigs = effectiveConfigs(context)
   return { topics: results.map((topic) => result(topic, validateOnly, brokerConfigs, context)) }
 })
 

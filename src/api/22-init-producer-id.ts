@@ -23,7 +23,7 @@ export const initProducerId = defineShardApi(initProducerIdCodec, async (request
     if (id === NONE) return errorResponse(ErrorCode.CoordinatorLoadInProgress)
     return { ...errorResponse(ErrorCode.None), producerId: id, producerEpoch: 0 }
   }
-  const { response, error } = await context.transactions.ask(initProducerIdCodec, transactionalId, request)
+  const { response, error } = await context.transactions.send(initProducerIdCodec, transactionalId, request)
   return response ?? errorResponse(error)
 })
 

@@ -11,7 +11,7 @@ import {
   offsetForLeaderEpochCodec,
 } from '../wire/generated/23-offset-for-leader-epoch.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
-import { patientLeaderRefusal } from './leader-error.ts'
+import { validateLeader } from './leader-error.ts'
 import { isClusterAllowed, isTopicAllowed } from './permissions.ts'
 
 export const offsetForLeaderEpoch = defineShardApi(offsetForLeaderEpochCodec, async (request, context) => {
@@ -44,5 +44,5 @@ async function validate(
   const isAllowed =
     isClusterAllowed(context, Operation.ClusterAction) || isTopicAllowed(context, Operation.Describe, topic)
   if (!isAllowed) return ErrorCode.TopicAuthorizationFailed
-  return patientLeaderRefusal(topic, partition, context, currentLeaderEpoch)
+  return validateLeader(topic, partition, context, currentLeaderEpoch)
 }

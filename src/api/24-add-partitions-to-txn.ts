@@ -14,10 +14,10 @@ import {
   type AddPartitionsToTxnTransaction,
   addPartitionsToTxnCodec,
 } from '../wire/generated/24-add-partitions-to-txn.ts'
-import { askForEach } from './coordinator-calls.ts'
+import { callForEach } from './coordinator-calls.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { isClusterAllowed, isTopicAllowed } from './permissions.ts'
-import { askTransaction } from './transaction-calls.ts'
+import { callTxnCoordinator } from './transaction-calls.ts'
 
 const BROKER_VERSION_MIN = 4
 
@@ -29,7 +29,7 @@ export const addPartitionsToTxn = defineShardApi(addPartitionsToTxnCodec, async 
     return { ...emptyResponse(ErrorCode.None), resultsByTopicV3AndBelow }
   }
   if (!isClusterAllowed(context, Operation.ClusterAction)) return emptyResponse(ErrorCode.ClusterAuthorizationFailed)
-  const resultsByTransaction = await askForEach(request.transactions, async (transaction) => ({
+  const resultsByTransaction = await callForEach(request.transactions, async (transaction) => ({
     transactionalId: transaction.transactionalId,
     topicResults: await addForBroker(transaction, context),
   }))
@@ -43,7 +43,7 @@ async function addForClient(
   const { v3AndBelowTransactionalId: id, v3AndBelowTopics: topics } = request
   const rejected = validate(topics, context)
   if (rejected !== null) return rejected
-  const { response, error } = await askTransaction(context, Operation.Write, addPartitionsToTxnCodec, id, request)
+  const { response, error } = await callTxnCoordinator(context, Operation.Write, addPartitionsToTxnCodec, id, request)
   return response?.resultsByTopicV3AndBelow ?? resultsOf(topics, () => error ?? ErrorCode.None)
 }
 
@@ -61,7 +61,7 @@ async function addForBroker(
     v3AndBelowProducerEpoch: -1,
     v3AndBelowTopics: [],
   }
-  const { response, error } = await context.transactions.ask(addPartitionsToTxnCodec, transactionalId, request)
+  const { response, error } = await context.transactions.send(addPartitionsToTxnCodec, transactionalId, request)
   return response?.resultsByTransaction[0]?.topicResults ?? resultsOf(topics, () => error ?? ErrorCode.None)
 }
 

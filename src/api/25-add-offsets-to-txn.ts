@@ -5,7 +5,7 @@ import { Operation } from '../security/authorizer.ts'
 import { addOffsetsToTxnCodec } from '../wire/generated/25-add-offsets-to-txn.ts'
 import { defineShardApi } from './define-api.ts'
 import { isGroupAllowed, isTransactionalIdAllowed } from './permissions.ts'
-import { askTransaction } from './transaction-calls.ts'
+import { callTxnCoordinator } from './transaction-calls.ts'
 
 export const addOffsetsToTxn = defineShardApi(addOffsetsToTxnCodec, async (request, context) => {
   const { transactionalId, groupId } = request
@@ -13,7 +13,7 @@ export const addOffsetsToTxn = defineShardApi(addOffsetsToTxnCodec, async (reque
     isTransactionalIdAllowed(context, Operation.Write, transactionalId) &&
     !isGroupAllowed(context, Operation.Read, groupId)
   if (isDenied) return { errorCode: ErrorCode.GroupAuthorizationFailed }
-  const { response, error } = await askTransaction(
+  const { response, error } = await callTxnCoordinator(
     context,
     Operation.Write,
     addOffsetsToTxnCodec,

@@ -5,12 +5,12 @@
 import { Operation } from '../security/authorizer.ts'
 import { endTxnCodec } from '../wire/generated/26-end-txn.ts'
 import { defineShardApi } from './define-api.ts'
-import { askTransaction } from './transaction-calls.ts'
+import { callTxnCoordinator } from './transaction-calls.ts'
 
 const NONE = -1
 
 export const endTxn = defineShardApi(endTxnCodec, async (request, context) => {
-  const { response, error } = await askTransaction(
+  const { response, error } = await callTxnCoordinator(
     context,
     Operation.Write,
     endTxnCodec,

@@ -7,7 +7,7 @@ import { ErrorCode } from '../model/error-codes.ts'
 import { Operation, ResourceType } from '../security/authorizer.ts'
 import { type TxnOffsetCommitRequest, txnOffsetCommitCodec } from '../wire/generated/28-txn-offset-commit.ts'
 import { defineShardApi, type RequestContext } from './define-api.ts'
-import { refusalsOf, withoutRefused } from './group-topics.ts'
+import { validatePartitions, withoutInvalid } from './group-topics.ts'
 import { isGroupAllowed } from './permissions.ts'
 
 /** Before this version, producers may treat COORDINATOR_LOAD_IN_PROGRESS as fatal. */
@@ -17,11 +17,12 @@ export const txnOffsetCommit = defineShardApi(txnOffsetCommitCodec, async (reque
   const authorizationError = authorize(request, context)
   const localErrors =
     authorizationError === ErrorCode.None
-      ? refusalsOf(request.topics, context, false)
+      ? validatePartitions(request.topics, context, false)
       : request.topics.map(({ partitions }) => partitions.map(() => authorizationError))
-  const topics = withoutRefused(request.topics, localErrors)
+  const topics = withoutInvalid(request.topics, localErrors)
   const validRequest = { ...request, topics }
-  const result = topics.length > 0 ? await context.groups.ask(txnOffsetCommitCodec, request.groupId, validRequest) : null
+  const result =
+    topics.length > 0 ? await context.groups.send(txnOffsetCommitCodec, request.groupId, validRequest) : null
   // The coordinator's response has the partitions that it was sent, in the same order.
   const errors = result?.response?.topics.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode))
   let next = 0

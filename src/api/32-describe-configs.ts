@@ -20,10 +20,10 @@ import {
   type DescribeConfigsResult,
   describeConfigsCodec,
 } from '../wire/generated/32-describe-configs.ts'
-import { type BrokerConfig, configsInForce } from './broker-config.ts'
+import { type BrokerConfig, effectiveConfigs } from './broker-config.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
-import { configDenial } from './permissions.ts'
+import { authorizeConfigs } from './permissions.ts'
 import { ConfigSource, sourceOf, topicConfigEntries, topicConfigSynonyms } from './topic-config-entries.ts'
 
 /** Kafka's numbers for the types of values. */
@@ -40,7 +40,7 @@ const typeNumbers: Readonly<Record<ValueType, number>> = {
 }
 
 export const describeConfigs = defineControlApi(describeConfigsCodec, (request, context) => {
-  const brokerConfigs = configsInForce(context)
+  const brokerConfigs = effectiveConfigs(context)
   return {
     results: firstOfEach(request.resources).map((resource): DescribeConfigsResult => {
       const described = describe(resource, context, brokerConfigs)
@@ -69,7 +69,7 @@ function describe(
   context: ControlContext,
   brokerConfigs: BrokerConfigs,
 ): DescribeConfigsResourceResult[] | ApiError {
-  const denial = configDenial(context, Operation.DescribeConfigs, resourceType, resourceName)
+  const denial = authorizeConfigs(context, Operation.DescribeConfigs, resourceType, resourceName)
   if (denial !== null) return denial
   switch (resourceType) {
     case RESOURCE_TOPIC:

@@ -2,13 +2,13 @@
 // calls each group's coordinator.
 import { Operation } from '../security/authorizer.ts'
 import { deleteGroupsCodec } from '../wire/generated/42-delete-groups.ts'
-import { askForEach } from './coordinator-calls.ts'
+import { callForEach } from './coordinator-calls.ts'
 import { defineShardApi } from './define-api.ts'
-import { askGroup } from './group-calls.ts'
+import { callGroupCoordinator } from './group-calls.ts'
 
 export const deleteGroups = defineShardApi(deleteGroupsCodec, async (request, context) => {
-  const results = await askForEach([...new Set(request.groupsNames)], async (groupId) => {
-    const { response, error } = await askGroup(context, Operation.Delete, deleteGroupsCodec, groupId, {
+  const results = await callForEach([...new Set(request.groupsNames)], async (groupId) => {
+    const { response, error } = await callGroupCoordinator(context, Operation.Delete, deleteGroupsCodec, groupId, {
       groupsNames: [groupId],
     })
     return response?.results[0] ?? { groupId, errorCode: error! }

@@ -4,15 +4,21 @@ import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
 import { offsetDeleteCodec } from '../wire/generated/47-offset-delete.ts'
 import { defineShardApi } from './define-api.ts'
-import { askGroup } from './group-calls.ts'
-import { refusalsOf, withoutRefused } from './group-topics.ts'
+import { callGroupCoordinator } from './group-calls.ts'
+import { validatePartitions, withoutInvalid } from './group-topics.ts'
 
 export const offsetDelete = defineShardApi(offsetDeleteCodec, async (request, context) => {
-  const localErrors = refusalsOf(request.topics, context, false)
-  const topics = withoutRefused(request.topics, localErrors)
+  const localErrors = validatePartitions(request.topics, context, false)
+  const topics = withoutInvalid(request.topics, localErrors)
   // The request is sent even if no topic is left, because only the coordinator knows whether the group exists.
   const validRequest = { ...request, topics }
-  const { response, error } = await askGroup(context, Operation.Delete, offsetDeleteCodec, request.groupId, validRequest)
+  const { response, error } = await callGroupCoordinator(
+    context,
+    Operation.Delete,
+    offsetDeleteCodec,
+    request.groupId,
+    validRequest,
+  )
   if (response === null) return { errorCode: error, topics: [] }
   if (response.errorCode !== ErrorCode.None) return response
   const errors = response.topics.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode))

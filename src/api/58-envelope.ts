@@ -19,7 +19,7 @@ export const envelope = defineControlApi(
     const wrapped = decoded(() => unwrapRequest(request.requestData, caller))
     if (wrapped === null) return errorResponse(ErrorCode.UnsupportedVersion)
     if (!isForwarded(wrapped.apiKey)) return errorResponse(ErrorCode.InvalidRequest)
-    const body = await context.answerForwarded(wrapped)
+    const body = await context.serveForwarded(wrapped)
     if (typeof body === 'number') return errorResponse(body)
     return { responseData: wrapAnswer(wrapped, body), errorCode: ErrorCode.None }
   },

@@ -9,7 +9,7 @@ import { ErrorCode } from '../model/error-codes.ts'
 import { NO_BROKER } from '../model/ids.ts'
 import { Operation } from '../security/authorizer.ts'
 import { describeClusterCodec } from '../wire/generated/60-describe-cluster.ts'
-import { clusterOperations, OPERATIONS_NOT_ASKED } from './authorized-operations.ts'
+import { clusterOperations, OPERATIONS_OMITTED } from './authorized-operations.ts'
 import { controllerForClients } from './controller-for-clients.ts'
 import { defineControlApi, defineShardApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
@@ -61,7 +61,7 @@ export const describeControllers = defineControlApi(
 
 function errorResponse(error: ApiError, endpointType: number) {
   const nothing = { clusterId: '', controllerId: NO_BROKER, brokers: [] }
-  return { ...errorFields(error), endpointType, ...nothing, clusterAuthorizedOperations: OPERATIONS_NOT_ASKED }
+  return { ...errorFields(error), endpointType, ...nothing, clusterAuthorizedOperations: OPERATIONS_OMITTED }
 }
 
 function validateEndpointType(requested: number, served: number): ApiError | null {

@@ -12,7 +12,9 @@ import { isTopicAllowed, topicDenied } from './permissions.ts'
 
 export const describeProducers = defineControlApi(describeProducersCodec, async (request, context) => {
   const requested = [...partitionsOf(request)]
-  const names = requested.flatMap(([topic, partitions]) => Array.from(partitions, (partition) => ({ topic, partition })))
+  const names = requested.flatMap(([topic, partitions]) =>
+    Array.from(partitions, (partition) => ({ topic, partition })),
+  )
   const producers = await context.activeProducers(names)
   let next = 0
   return {

@@ -2,19 +2,19 @@
 // (KIP-664). Runs on the connection's shard, which calls each transaction coordinator. Duplicate ids are dropped.
 import { Operation } from '../security/authorizer.ts'
 import { describeTransactionsCodec, type TransactionState } from '../wire/generated/65-describe-transactions.ts'
-import { askForEach } from './coordinator-calls.ts'
+import { callForEach } from './coordinator-calls.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { isTopicAllowed } from './permissions.ts'
-import { askTransaction } from './transaction-calls.ts'
+import { callTxnCoordinator } from './transaction-calls.ts'
 
 export const describeTransactions = defineShardApi(describeTransactionsCodec, async (request, context) => {
   const ids = [...new Set(request.transactionalIds)]
-  return { transactionStates: await askForEach(ids, (id) => describe(id, context)) }
+  return { transactionStates: await callForEach(ids, (id) => describe(id, context)) }
 })
 
 async function describe(transactionalId: string, context: ShardContext): Promise<TransactionState> {
   const request = { transactionalIds: [transactionalId] }
-  const { response, error } = await askTransaction(
+  const { response, error } = await callTxnCoordinator(
     context,
     Operation.Describe,
     describeTransactionsCodec,

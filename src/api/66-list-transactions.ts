@@ -21,7 +21,7 @@ const STATES: ReadonlySet<string> = new Set([
 
 export const listTransactions = defineShardApi(listTransactionsCodec, async (request, context) => {
   const unknownStateFilters = request.stateFilters.filter((state) => !STATES.has(state))
-  const results = await context.transactions.askAll(listTransactionsCodec, request)
+  const results = await context.transactions.sendToAll(listTransactionsCodec, request)
   // Other brokers list what they coordinate. Any other error would leave the list incomplete, so it fails the request.
   const error = results.find((result) => result.error !== null && result.error !== ErrorCode.NotCoordinator)?.error
   if (error) return { errorCode: error, unknownStateFilters: [], transactionStates: [] }

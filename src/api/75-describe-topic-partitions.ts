@@ -11,7 +11,7 @@ import {
   type DescribeTopicPartitionsRequest,
   describeTopicPartitionsCodec,
 } from '../wire/generated/75-describe-topic-partitions.ts'
-import { authorizedOperations, OPERATIONS_NOT_ASKED } from './authorized-operations.ts'
+import { authorizedOperations, OPERATIONS_OMITTED } from './authorized-operations.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { partitionStates } from './partition-states.ts'
 import { isTopicAllowed } from './permissions.ts'
@@ -99,6 +99,6 @@ function withoutPartitions(name: string, errorCode: ErrorCode): DescribedTopic {
     topicId: ZERO_UUID,
     isInternal: isInternalTopic(name),
     partitions: [],
-    topicAuthorizedOperations: OPERATIONS_NOT_ASKED,
+    topicAuthorizedOperations: OPERATIONS_OMITTED,
   }
 }

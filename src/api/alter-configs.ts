@@ -12,7 +12,7 @@ import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
 import type { ControlContext, ForwardingContext } from './define-api.ts'
 import { errorFields } from './errors.ts'
-import { configDenial } from './permissions.ts'
+import { authorizeConfigs } from './permissions.ts'
 
 /** Kafka's numbers for operations. */
 const OPERATIONS: readonly ConfigChange['operation'][] = ['set', 'delete', 'append', 'subtract']
@@ -92,7 +92,9 @@ export function refuseProtective(
     brokerConfigs.find((each) => each.name === name && !each.isDefault)?.value ?? undefined
   const appliesHere = ({ resourceType, resourceName }: NamedConfigs) =>
     resourceType === RESOURCE_BROKER && (resourceName === '' || Number(resourceName) === nodeId)
-  for (const { name, value, configOperation = SET } of resources.filter(appliesHere).flatMap(({ configs }) => configs)) {
+  for (const { name, value, configOperation = SET } of resources
+    .filter(appliesHere)
+    .flatMap(({ configs }) => configs)) {
     if (value === null || OPERATIONS[configOperation] === 'delete') continue
     const reason = storedSettingRefusal(name, value, inFile(name))
     if (reason === null) continue
@@ -112,7 +114,10 @@ function changeOf({ name, configOperation, value }: AlteredConfig): ConfigChange
 }
 
 /** The validation that does not need the controller. */
-function validateResource({ resourceType, resourceName, configs }: AlteredResource, context: ControlContext): ApiError | null {
+function validateResource(
+  { resourceType, resourceName, configs }: AlteredResource,
+  context: ControlContext,
+): ApiError | null {
   const unknown = configs.find(({ configOperation }) => OPERATIONS[configOperation] === undefined)
   if (unknown !== undefined) return invalid(`Unknown operations type ${unknown.configOperation}`)
   if (new Set(configs.map(({ name }) => name)).size < configs.length) {
@@ -121,7 +126,7 @@ function validateResource({ resourceType, resourceName, configs }: AlteredResour
   const given = configs.filter(({ configOperation }) => OPERATIONS[configOperation] !== 'delete')
   const nulls = given.filter(({ value }) => value === null)
   if (nulls.length > 0) return invalid(`Null value not supported for : ${namesOf(nulls)}`)
-  const denial = configDenial(context, Operation.AlterConfigs, resourceType, resourceName)
+  const denial = authorizeConfigs(context, Operation.AlterConfigs, resourceType, resourceName)
   if (denial !== null) return denial
   switch (resourceType) {
     case RESOURCE_TOPIC:

@@ -1,9 +1,9 @@
 // The operations that a client may perform on a resource, as a bit field of Kafka's operation numbers (KIP-430). Pure.
 import { CLUSTER_NAME, Operation, ResourceType } from '../security/authorizer.ts'
-import { type Asking, isClusterAllowed } from './permissions.ts'
+import { type AuthorizationContext, isClusterAllowed } from './permissions.ts'
 
 /** The value in a response whose request did not include the operations. */
-export const OPERATIONS_NOT_ASKED = -2147483648
+export const OPERATIONS_OMITTED = -2147483648
 
 /** The operations that apply to each resource type. */
 const operations: ReadonlyMap<ResourceType, readonly Operation[]> = new Map([
@@ -38,7 +38,11 @@ const operations: ReadonlyMap<ResourceType, readonly Operation[]> = new Map([
   ],
 ])
 
-export function authorizedOperations({ authorizer, caller }: Asking, type: ResourceType, name: string): number {
+export function authorizedOperations(
+  { authorizer, caller }: AuthorizationContext,
+  type: ResourceType,
+  name: string,
+): number {
   let bits = 0
   for (const operation of operations.get(type)!) {
     if (authorizer.allows(caller, operation, type, name)) bits |= 1 << operation
@@ -47,8 +51,11 @@ export function authorizedOperations({ authorizer, caller }: Asking, type: Resou
 }
 
 /** The cluster_authorized_operations of a Metadata or DescribeCluster response. */
-export function clusterOperations(request: { includeClusterAuthorizedOperations: boolean }, context: Asking): number {
-  if (!request.includeClusterAuthorizedOperations) return OPERATIONS_NOT_ASKED
+export function clusterOperations(
+  request: { includeClusterAuthorizedOperations: boolean },
+  context: AuthorizationContext,
+): number {
+  if (!request.includeClusterAuthorizedOperations) return OPERATIONS_OMITTED
   if (!isClusterAllowed(context, Operation.Describe)) return 0
   return authorizedOperations(context, ResourceType.Cluster, CLUSTER_NAME)
 }

@@ -23,11 +23,7 @@ interface ConfigSources {
 }
 
 /** Returns the effective configs by name. Dynamic topic defaults in the metadata override the broker's settings file. */
-export function configsInForce({
-  brokerConfigs,
-  image,
-  nodeId,
-}: ConfigSources): ReadonlyMap<string, BrokerConfig> {
+export function effectiveConfigs({ brokerConfigs, image, nodeId }: ConfigSources): ReadonlyMap<string, BrokerConfig> {
   return new Map(
     brokerConfigs.map((config) => {
       const stored = storedTopicDefault(image.configs, nodeId, config.name)

@@ -9,7 +9,7 @@ import type { Codec } from '../wire/codec.ts'
 const CALLS_IN_FLIGHT_MAX = 64
 
 /** The coordinator's response, or why there is none. */
-export type CoordinatorAnswer<Response> =
+export type CoordinatorResult<Response> =
   | { readonly response: Response; readonly error: null }
   | { readonly response: null; readonly error: ErrorCode }
 
@@ -19,23 +19,23 @@ export interface CoordinatorCalls {
    * Calls the coordinator of `id`. Never rejects. Never resolves if the connection closes while the request waits for a
    * rebalance.
    */
-  ask<Request, Response>(
+  send<Request, Response>(
     codec: Codec<Request, Response>,
     id: string,
     request: Request,
-  ): Promise<CoordinatorAnswer<Response>>
+  ): Promise<CoordinatorResult<Response>>
   /** Calls every coordinator on this broker. There are none until the internal topic exists. */
-  askAll<Request, Response>(
+  sendToAll<Request, Response>(
     codec: Codec<Request, Response>,
     request: Request,
-  ): Promise<readonly CoordinatorAnswer<Response>[]>
+  ): Promise<readonly CoordinatorResult<Response>[]>
 }
 
 /**
  * Makes a call for each item, a few at a time, because one request may name more ids than there should be messages in
  * flight.
  */
-export async function askForEach<Item, Result>(
+export async function callForEach<Item, Result>(
   items: readonly Item[],
   call: (item: Item) => Promise<Result>,
 ): Promise<Result[]> {

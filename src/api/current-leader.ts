@@ -26,7 +26,7 @@ interface NodeEndpoints {
  * The client gets the leader's endpoint on `listenerName`, its own listener. A leader that it cannot reach gets no
  * endpoint.
  */
-export function nameLeader(
+export function setCurrentLeader(
   partition: { readonly currentLeader: CurrentLeader },
   nodes: NodeEndpoints,
   { leader, leaderEpoch }: PartitionImage,

@@ -141,7 +141,7 @@ export interface ControlContext extends RequestContext {
    * Serves a client's request that another broker has forwarded. Resolves to the response body, or to the error of the
    * envelope.
    */
-  answerForwarded(request: BareRequest): Promise<Uint8Array | ErrorCode>
+  serveForwarded(request: BareRequest): Promise<Uint8Array | ErrorCode>
 }
 
 export type ForwardingContext = Pick<ControlContext, 'nodeId' | 'brokerConfigs'>

@@ -2,8 +2,8 @@
 // Outside a session it is also the watcher that waits for the partition to grow.
 
 import type { FetchIsolation } from '../log/read/commit-limit.ts'
-import type { FetchRequest } from '../wire/generated/01-fetch.ts'
 import { ErrorCode } from '../model/error-codes.ts'
+import type { FetchRequest } from '../wire/generated/01-fetch.ts'
 import type { RecordsSource } from '../wire/writer.ts'
 import type { Call } from './call.ts'
 import type { SessionPartition, SessionUser } from './fetch-session.ts'

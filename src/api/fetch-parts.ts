@@ -5,10 +5,10 @@ import { type FetchIsolation, LOG_END, LOG_END_PROMPT } from '../log/read/commit
 import { ErrorCode } from '../model/error-codes.ts'
 import type { FetchPartition } from '../wire/generated/01-fetch.ts'
 import { ROWS_KEPT_MAX } from '../wire/rows.ts'
-import type { PartitionWatcher } from './partition-watcher.ts'
 import { FetchPart, type PartOwner } from './fetch-part.ts'
 import type { FetchSession, SessionPartition } from './fetch-session.ts'
 import { type FetchSessions, FINAL_EPOCH, INITIAL_EPOCH, NO_SESSION } from './fetch-sessions.ts'
+import type { PartitionWatcher } from './partition-watcher.ts'
 import { LEADER } from './replica-selector.ts'
 
 /** The default of a follower's high_watermark field, which means that it sent none. */
@@ -205,7 +205,8 @@ export class FetchParts {
       const { topic, topicId, partitions } = topics.at(i)
       for (let j = 0; j < partitions.count; j++) {
         const requested = partitions.at(j)
-        const member = session.find(topic, topicId, requested.partition) ?? session.add(topic, topicId, requested.partition)
+        const member =
+          session.find(topic, topicId, requested.partition) ?? session.add(topic, topicId, requested.partition)
         this.#remember(member, requested)
         session.wake(member)
       }

@@ -1,10 +1,10 @@
 // Builds a Fetch response from the partitions that were read. An incremental response has only those with changes.
 import { TXN_COMMITTED } from '../log/read/commit-limit.ts'
-import { ErrorCode } from '../model/error-codes.ts'
-import type { FetchableTopicResponse, FetchResponse } from '../wire/generated/01-fetch.ts'
 import type { BrokersImage } from '../metadata/brokers.ts'
+import { ErrorCode } from '../model/error-codes.ts'
 import type { Routes } from '../storage/routes.ts'
-import { nameLeader } from './current-leader.ts'
+import type { FetchableTopicResponse, FetchResponse } from '../wire/generated/01-fetch.ts'
+import { setCurrentLeader } from './current-leader.ts'
 import type { FetchPart } from './fetch-part.ts'
 import type { FetchParts } from './fetch-parts.ts'
 
@@ -78,5 +78,5 @@ function addCurrentLeader(
 ): void {
   const image = routes.topicById(topicId)?.image.partitions[partition]
   const row = partitions.at(partitions.count - 1)
-  if (image !== undefined) nameLeader(row, nodeEndpoints, image, brokers, call.caller!.listenerName)
+  if (image !== undefined) setCurrentLeader(row, nodeEndpoints, image, brokers, call.caller!.listenerName)
 }

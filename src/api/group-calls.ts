@@ -2,18 +2,18 @@
 import { ErrorCode } from '../model/error-codes.ts'
 import type { Operation } from '../security/authorizer.ts'
 import type { Codec } from '../wire/codec.ts'
-import type { CoordinatorAnswer } from './coordinator-calls.ts'
+import type { CoordinatorResult } from './coordinator-calls.ts'
 import type { ShardContext } from './define-api.ts'
 import { isGroupAllowed } from './permissions.ts'
 
 /** The caller needs `operation` on the group. */
-export async function askGroup<Request, Response>(
+export async function callGroupCoordinator<Request, Response>(
   context: ShardContext,
   operation: Operation,
   codec: Codec<Request, Response>,
   groupId: string,
   request: Request,
-): Promise<CoordinatorAnswer<Response>> {
-  if (isGroupAllowed(context, operation, groupId)) return context.groups.ask(codec, groupId, request)
+): Promise<CoordinatorResult<Response>> {
+  if (isGroupAllowed(context, operation, groupId)) return context.groups.send(codec, groupId, request)
   return { response: null, error: ErrorCode.GroupAuthorizationFailed }
 }

@@ -13,7 +13,11 @@ interface RequestedTopic {
 }
 
 /** Returns the error of each partition of each topic, or ErrorCode.None. */
-export function refusalsOf(topics: readonly RequestedTopic[], context: RequestContext, byId: boolean): ErrorCode[][] {
+export function validatePartitions(
+  topics: readonly RequestedTopic[],
+  context: RequestContext,
+  byId: boolean,
+): ErrorCode[][] {
   return topics.map(({ name, topicId, partitions }) => {
     const { topics } = context.image
     const topic = byId ? topics.byId(topicId!) : topics.byName(name)
@@ -29,7 +33,7 @@ export function refusalsOf(topics: readonly RequestedTopic[], context: RequestCo
 }
 
 /** Leaves out the partitions that have an error, and topics without any other. */
-export function withoutRefused<Partition, Topic extends { readonly partitions: Partition[] }>(
+export function withoutInvalid<Partition, Topic extends { readonly partitions: Partition[] }>(
   topics: readonly Topic[],
   errors: readonly (readonly ErrorCode[])[],
 ): Topic[] {

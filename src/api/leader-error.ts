@@ -22,7 +22,7 @@ export function leaderError(
  * Like `leaderError`, but a client with a newer epoch than this broker first waits for the metadata. Brokers learn of a
  * new leader at different times, and a client would retry only after a backoff.
  */
-export async function patientLeaderRefusal(
+export async function validateLeader(
   topic: string,
   partition: number,
   context: ShardContext,

@@ -5,7 +5,7 @@ import { ErrorCode } from '../model/error-codes.ts'
 import { CLUSTER_NAME, type Operation, ResourceType } from '../security/authorizer.ts'
 import type { RequestContext } from './define-api.ts'
 
-export type Asking = Pick<RequestContext, 'authorizer' | 'caller'>
+export type AuthorizationContext = Pick<RequestContext, 'authorizer' | 'caller'>
 
 export const topicDenied: ApiError = {
   error: ErrorCode.TopicAuthorizationFailed,
@@ -24,19 +24,31 @@ export const transactionalIdDenied: ApiError = {
   message: 'Transactional Id authorization failed.',
 }
 
-export function isTopicAllowed({ authorizer, caller }: Asking, operation: Operation, name: string): boolean {
+export function isTopicAllowed(
+  { authorizer, caller }: AuthorizationContext,
+  operation: Operation,
+  name: string,
+): boolean {
   return authorizer.allows(caller, operation, ResourceType.Topic, name)
 }
 
-export function isGroupAllowed({ authorizer, caller }: Asking, operation: Operation, groupId: string): boolean {
+export function isGroupAllowed(
+  { authorizer, caller }: AuthorizationContext,
+  operation: Operation,
+  groupId: string,
+): boolean {
   return authorizer.allows(caller, operation, ResourceType.Group, groupId)
 }
 
-export function isClusterAllowed({ authorizer, caller }: Asking, operation: Operation): boolean {
+export function isClusterAllowed({ authorizer, caller }: AuthorizationContext, operation: Operation): boolean {
   return authorizer.allows(caller, operation, ResourceType.Cluster, CLUSTER_NAME)
 }
 
-export function isTransactionalIdAllowed({ authorizer, caller }: Asking, operation: Operation, id: string): boolean {
+export function isTransactionalIdAllowed(
+  { authorizer, caller }: AuthorizationContext,
+  operation: Operation,
+  id: string,
+): boolean {
   return authorizer.allows(caller, operation, ResourceType.TransactionalId, id)
 }
 
@@ -52,8 +64,8 @@ export function divide<Item>(
 }
 
 /** Returns the authorization error for a resource's configs, or null. Resource types without configs are rejected elsewhere. */
-export function configDenial(
-  context: Asking,
+export function authorizeConfigs(
+  context: AuthorizationContext,
   operation: Operation,
   resourceType: number,
   resourceName: string,

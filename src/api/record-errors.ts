@@ -49,7 +49,7 @@ export interface Validation {
 }
 
 /** Sets the batch's error message, and adds record errors up to `countMax`. A large compressed batch gets only the message. */
-export function nameRecords(
+export function addRecordErrors(
   response: PartitionProduceResponse,
   error: number,
   batch: BatchPlace,
@@ -93,7 +93,11 @@ function validateKey({ keyLength }: RecordCursor): string | null {
   return keyLength < 0 ? 'The topic is compacted, and the record has no key.' : null
 }
 
-function validateTimestamp(timestamp: number, isLogAppendTime: boolean, { settings, validatedAtMs }: Validation): string | null {
+function validateTimestamp(
+  timestamp: number,
+  isLogAppendTime: boolean,
+  { settings, validatedAtMs }: Validation,
+): string | null {
   const { logAppendTime, messageTimestampBeforeMaxMs, messageTimestampAfterMaxMs } = settings
   if (isLogAppendTime && (logAppendTime || timestamp === NO_TIMESTAMP)) {
     return 'A producer must not set the timestamp type to LogAppendTime.'

@@ -2,19 +2,19 @@
 import { ErrorCode } from '../model/error-codes.ts'
 import type { Operation } from '../security/authorizer.ts'
 import type { Codec } from '../wire/codec.ts'
-import type { CoordinatorAnswer } from './coordinator-calls.ts'
+import type { CoordinatorResult } from './coordinator-calls.ts'
 import type { ShardContext } from './define-api.ts'
 import { isTransactionalIdAllowed } from './permissions.ts'
 
 /** The caller needs `operation` on the transactional id. */
-export async function askTransaction<Request, Response>(
+export async function callTxnCoordinator<Request, Response>(
   context: ShardContext,
   operation: Operation,
   codec: Codec<Request, Response>,
   transactionalId: string,
   request: Request,
-): Promise<CoordinatorAnswer<Response>> {
+): Promise<CoordinatorResult<Response>> {
   const isAllowed = isTransactionalIdAllowed(context, operation, transactionalId)
-  if (isAllowed) return context.transactions.ask(codec, transactionalId, request)
+  if (isAllowed) return context.transactions.send(codec, transactionalId, request)
   return { response: null, error: ErrorCode.TransactionalIdAuthorizationFailed }
 }

@@ -17,7 +17,7 @@ import type { Connection } from './connection.ts'
 const ROUTINE_ERRORS = new Set(['ECONNRESET', 'EPIPE'])
 
 /** `detail` is that of EVENT_CLOSED. */
-export function tellClosed(
+export function logClosed(
   log: LimitedLog,
   connection: Connection,
   reason: number,
@@ -37,7 +37,7 @@ export function tellClosed(
 }
 
 /** Says why a connection to another broker ended. */
-export function peerClosedReason(reason: number, detail: number): string {
+export function brokerClosedReason(reason: number, detail: number): string {
   if (reason === CLOSED_BY_ERROR) return detail > 0 ? getSystemErrorName(-detail) : 'unknown error'
   if (reason === CLOSED_BAD_FRAME_LENGTH)
     return `a response of ${detail} bytes, which socket.request.max.bytes does not allow`

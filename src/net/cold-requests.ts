@@ -16,7 +16,7 @@ import type { Shard } from '../shard/shard.ts'
 import { apiVersionsApi } from '../wire/generated/18-api-versions.ts'
 import type { Reader } from '../wire/reader.ts'
 import type { Writer } from '../wire/writer.ts'
-import { type ColdRequest, type ColdRequests, RefusedError } from './requests.ts'
+import { type ColdRequest, type ColdRequests, MalformedRequestError } from './requests.ts'
 
 type WriteBody = (writer: Writer) => void
 
@@ -70,7 +70,7 @@ export class ShardRequests implements ColdRequests {
   async #forward({ apiKey, apiVersion, caller }: ColdRequest, reader: Reader): Promise<WriteBody> {
     const request = { apiKey, apiVersion, caller, body: reader.bytes.slice(reader.position, reader.end) }
     const { body, decodeError } = await this.#control.handleRequest(request)
-    if (decodeError !== null) throw new RefusedError(decodeError)
+    if (decodeError !== null) throw new MalformedRequestError(decodeError)
     if (body.length === 0) throw new Error('the control thread could not handle the request')
     return (writer) => writer.writeRaw(body)
   }

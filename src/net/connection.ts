@@ -12,7 +12,7 @@ export interface ConnectionLoop {
   requestBytes: number
   nowMicros(): number
   peerOf(connection: Connection): string
-  answer(connection: Connection, call: Call): void
+  respond(connection: Connection, call: Call): void
   onCallGone(connection: Connection): void
 }
 
@@ -40,7 +40,7 @@ export class Connection implements CallOwner {
   /** The client has closed its side. The requests that it sent still get responses. */
   isEnding = false
   /** The connection is waiting for memory for a frame that is longer than a block. */
-  isAsking = false
+  awaitsMemory = false
   /** SEND_CLOSE has been queued. */
   isClosing = false
   /** When the frame that is being started arrived. */
@@ -126,7 +126,7 @@ export class Connection implements CallOwner {
       const ready: Call = this.#first
       this.#first = ready.next
       if (this.#first === null) this.#last = null
-      this.#loop.answer(this, ready)
+      this.#loop.respond(this, ready)
     }
   }
 

@@ -98,10 +98,11 @@ export class Connections {
    */
   hurry(arrivedBeforeMicros: number): void {
     for (const connection of this.#byNumber) {
-      if (connection === undefined || connection.deferred.length === 0 || connection.isAsking) continue
+      if (connection === undefined || connection.deferred.length === 0 || connection.awaitsMemory) continue
       if (connection.hurry()) continue
       if (connection.deferred[2]! > arrivedBeforeMicros || connection.isClosing || connection.isClosed) continue
-      const message = 'memory is short, and requests are queued behind one that waits for a rebalance: the connection is closed'
+      const message =
+        'memory is short, and requests are queued behind one that waits for a rebalance: the connection is closed'
       this.#options.log.write('info', () => ({ peer: connection.peer }), message)
       this.close(connection)
     }

@@ -40,15 +40,15 @@ import type { ShardState } from '../shard/reports/shard-state.ts'
 import type { Shard } from '../shard/shard.ts'
 import { responseHeaderVersion } from '../wire/generated/apis.ts'
 import { ResponseHeader, writeResponseHeader } from '../wire/request-header.ts'
-import { tellClosed } from './closed-reason.ts'
+import { BrokerConnections } from './broker-connections.ts'
+import { logClosed } from './closed-reason.ts'
 import type { Connection } from './connection.ts'
 import type { ConnectionLimits } from './connection-limits.ts'
 import { Connections } from './connections.ts'
 import { Leases } from './leases.ts'
 import { LongFrames } from './long-frames.ts'
-import { Moves } from './moves.ts'
+import { ConnectionMoves } from './moves.ts'
 import { NoMemoryError, Output } from './output.ts'
-import { PeerConnections } from './peer-connections.ts'
 import { ReceiveWindow } from './receive-window.ts'
 import type { Requests } from './requests.ts'
 
@@ -90,7 +90,7 @@ export interface FrameLoopOptions {
 export class FrameLoop {
   readonly connections: Connections
   /** The connections to other brokers. */
-  readonly links: PeerConnections
+  readonly links: BrokerConnections
   readonly #options: FrameLoopOptions
   readonly #reactor: Reactor
   readonly #events: Int32Array
@@ -103,7 +103,7 @@ export class FrameLoop {
   /** The memory in which short deferred frames wait. */
   readonly #shortFrames: Pieces
   /** Null where there is no other shard. */
-  readonly #moves: Moves | null
+  readonly #moves: ConnectionMoves | null
   /** The memory that the requests in flight take, over all connections. */
   requestBytes = 0
   /** Connections whose deferred frames may start, or that may be read again. */
@@ -136,9 +136,9 @@ export class FrameLoop {
       assign: ({ number }, offset) => this.#output.assign(number, offset),
       close: (connection) => this.connections.close(connection),
     })
-    this.links = new PeerConnections({
+    this.links = new BrokerConnections({
       clientId: options.clientId,
-      answerMsMax: options.answerMsMax,
+      requestTimeoutMs: options.answerMsMax,
       arena,
       output: this.#output,
       resolveName: options.native.resolveName,
@@ -181,7 +181,7 @@ export class FrameLoop {
       onEnded,
     })
     const release = (connection: Connection) => (this.#isStopping ? -1 : this.connections.release(connection))
-    this.#moves = openCountOf === undefined ? null : new Moves({ shardIndex, openCountOf, release })
+    this.#moves = openCountOf === undefined ? null : new ConnectionMoves({ shardIndex, openCountOf, release })
   }
 
   get doorbell(): number {
@@ -241,7 +241,7 @@ export class FrameLoop {
   }
 
   /** Encodes the response of a call whose turn has come, or ends the call without one. */
-  answer(connection: Connection, call: Call): void {
+  respond(connection: Connection, call: Call): void {
     if (connection.exclusive === call) connection.exclusive = null
     // A call that becomes ready outside a tick needs one to send its response.
     if (!this.#isTicking) this.#wakeSelf()
@@ -316,7 +316,7 @@ export class FrameLoop {
           this.#onClosed(this.connections.at(number), events[at + 2]!, events[at + 3]!)
           break
         case EVENT_NEED:
-          this.#longFrames.ask(this.connections.at(number), events[at + 2]!, events[at + 3]!, clock.nowMs())
+          this.#longFrames.enqueue(this.connections.at(number), events[at + 2]!, events[at + 3]!, clock.nowMs())
           break
         case EVENT_IDLE:
           this.#onIdle(this.connections.at(number))
@@ -474,10 +474,10 @@ export class FrameLoop {
     this.#shard!.histograms.observeRequest(apiKey, arrivedAt, begunAt, readyAt, this.nowMicros())
     connection.home.onServed(call.shard, call.costBytes)
     call.finish(true)
-    this.#moves?.onAnswered(connection)
+    this.#moves?.onResponse(connection)
   }
 
-  #moveOne({ peers, metadataVersion }: Shard, moves: Moves): void {
+  #moveOne({ peers, metadataVersion }: Shard, moves: ConnectionMoves): void {
     const to = moves.carryOut(metadataVersion)
     if (to < 0) return
     peers.tell(to, moves.message)
@@ -486,7 +486,7 @@ export class FrameLoop {
 
   #onClosed(connection: Connection, reason: number, detail: number): void {
     const { log, limits } = this.#options
-    tellClosed(log, connection, reason, detail, limits.frameBytesMax)
+    logClosed(log, connection, reason, detail, limits.frameBytesMax)
     // A client may close its side after its last requests. Only calls that wait for more records are cancelled.
     if (reason === CLOSED_BY_PEER) {
       connection.isEnding = true

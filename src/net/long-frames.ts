@@ -34,11 +34,11 @@ export class LongFrames {
   }
 
   /** `key` holds the API key and version. For a connection's first request they decide whether the frame gets any memory. */
-  ask(connection: Connection, length: number, key: number, nowMs: number): void {
+  enqueue(connection: Connection, length: number, key: number, nowMs: number): void {
     const apiKey = key >> 16
     const apiVersion = (key << 16) >> 16
     if (connection.isTrusted || brokerApis.serves(apiKey, apiVersion)) {
-      connection.isAsking = true
+      connection.awaitsMemory = true
       this.#needs.push({ connection, length, deadlineMs: nowMs + LIMITS.longRequestWaitMsMax })
       return
     }
@@ -62,7 +62,7 @@ export class LongFrames {
       }
       const offset = isOut ? -1 : this.#host.arena.allocate(length)
       if (offset >= 0) {
-        connection.isAsking = false
+        connection.awaitsMemory = false
         this.#host.assign(connection, offset)
         return false
       }

@@ -7,7 +7,7 @@
 import { AcceptedConnection } from '../shard/cross-shard/messages/accepted.ts'
 import type { Connection } from './connection.ts'
 
-export interface MovesOptions {
+export interface ConnectionMovesOptions {
   shardIndex: number
   /** Returns a shard's number of connections. */
   openCountOf: (shard: number) => number
@@ -15,17 +15,17 @@ export interface MovesOptions {
   release: (connection: Connection) => number
 }
 
-export class Moves {
-  readonly #options: MovesOptions
+export class ConnectionMoves {
+  readonly #options: ConnectionMovesOptions
   readonly message = new AcceptedConnection()
   #next: Connection | null = null
 
-  constructor(options: MovesOptions) {
+  constructor(options: ConnectionMovesOptions) {
     this.#options = options
   }
 
   /** The connection has had a response. */
-  onAnswered(connection: Connection): void {
+  onResponse(connection: Connection): void {
     const shard = connection.home.wanted
     if (shard < 0 || this.#next !== null || !connection.isQuiet) return
     const { shardIndex, openCountOf } = this.#options

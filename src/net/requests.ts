@@ -53,8 +53,8 @@ const KEPT_CALLS = { callsMax: LIMITS.callsKeptMax, bytesMax: LIMITS.callBytesKe
 const SHOWN_CHARACTERS_MAX = 100
 
 /** The control thread could not decode the request. */
-export class RefusedError extends Error {
-  override name = 'RefusedError'
+export class MalformedRequestError extends Error {
+  override name = 'MalformedRequestError'
 }
 
 export class Requests {
@@ -177,7 +177,7 @@ export class Requests {
       const clientId = caller.clientId.slice(0, SHOWN_CHARACTERS_MAX)
       // A malformed request is the client's fault, so it is only a warning.
       const fields = { apiKey, apiVersion, clientId, peer }
-      if (error instanceof RefusedError) {
+      if (error instanceof MalformedRequestError) {
         this.#log.write('warn', () => fields, `${error.message}: the connection is closed`)
       } else this.#log.write('error', () => ({ err: error, ...fields }), 'a request could not be handled')
     })

@@ -3,7 +3,7 @@
 //
 // Owner: the shard. It sends one OffsetFetch to each group's coordinator for all of the group's partitions on this
 // shard, and only when data is about to be deleted. If a coordinator is unavailable, its last response counts.
-import { askForEach, type CoordinatorCalls } from '../api/coordinator-calls.ts'
+import { type CoordinatorCalls, callForEach } from '../api/coordinator-calls.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { TombstoneReport } from '../log/retention-hold.ts'
 import { ZERO_UUID } from '../model/uuid.ts'
@@ -18,7 +18,7 @@ export interface RetentionHoldsOptions {
   /** The logs that have a retention hold. */
   logs: () => ReadonlySet<PartitionLog>
   /** Sends requests in `BY_NAME_VERSION`. */
-  groups: Pick<CoordinatorCalls, 'ask'>
+  groups: Pick<CoordinatorCalls, 'send'>
   counters: Counters
   log: Log
 }
@@ -110,7 +110,7 @@ export class RetentionHolds {
     byGroup: ReadonlyMap<string, readonly PartitionLog[]>,
   ): Promise<void> {
     const responses = new Map<string, ReadonlyMap<PartitionLog, number>>()
-    await askForEach([...byGroup], async ([group, logs]) => responses.set(group, await this.#committedBy(group, logs)))
+    await callForEach([...byGroup], async ([group, logs]) => responses.set(group, await this.#committedBy(group, logs)))
     for (const log of logs) {
       const { groups } = log.config.retentionHold
       const offsets = groups.flatMap((group) => responses.get(group)?.get(log) ?? [])
@@ -128,7 +128,7 @@ export class RetentionHolds {
       topicId: ZERO_UUID,
       partitionIndexes: logs.map(({ identity }) => identity.partition),
     }))
-    const { response } = await this.#options.groups.ask(offsetFetchCodec, groupId, {
+    const { response } = await this.#options.groups.send(offsetFetchCodec, groupId, {
       groupId: '',
       topics: null,
       groups: [{ groupId, memberId: null, memberEpoch: -1, topics }],

@@ -25,19 +25,22 @@ const request = (...topics: [name: string, partitions: ReturnType<typeof queried
   timeoutMs: 0,
 })
 
-test.each(versionsOf(listOffsetsApi))('v%i accepts a timestamp, and the special timestamps of its version', async (version) => {
-  const known: number[] = []
-  for (const mark of [-1, -2, -3, -4, -5, -6, -7, -1000, DURABLE, LOG_END_TIMESTAMP, -(2 ** 52), 0, 5]) {
-    const { topics } = await send(version, request(['a', [queried(0, mark)]]), context)
-    const { errorCode } = topics[0]!.partitions[0]!
-    if (errorCode === ErrorCode.None) known.push(mark)
-    else expect(errorCode).toBe(ErrorCode.UnsupportedVersion)
-  }
-  const marks = [-1, -2, ...(version >= 7 ? [-3] : []), ...(version >= 8 ? [-4] : [])]
-  if (version >= 9) marks.push(-5)
-  if (version >= 11) marks.push(-6)
-  expect(known).toEqual([...marks, DURABLE, LOG_END_TIMESTAMP, 0, 5])
-})
+test.each(versionsOf(listOffsetsApi))(
+  'v%i accepts a timestamp, and the special timestamps of its version',
+  async (version) => {
+    const known: number[] = []
+    for (const mark of [-1, -2, -3, -4, -5, -6, -7, -1000, DURABLE, LOG_END_TIMESTAMP, -(2 ** 52), 0, 5]) {
+      const { topics } = await send(version, request(['a', [queried(0, mark)]]), context)
+      const { errorCode } = topics[0]!.partitions[0]!
+      if (errorCode === ErrorCode.None) known.push(mark)
+      else expect(errorCode).toBe(ErrorCode.UnsupportedVersion)
+    }
+    const marks = [-1, -2, ...(version >= 7 ? [-3] : []), ...(version >= 8 ? [-4] : [])]
+    if (version >= 9) marks.push(-5)
+    if (version >= 11) marks.push(-6)
+    expect(known).toEqual([...marks, DURABLE, LOG_END_TIMESTAMP, 0, 5])
+  },
+)
 
 test('a duplicate partition gets one response, with an error', async () => {
   const twice = request(['a', [queried(0, 5), queried(1, 6)]], ['b', [queried(0, -1)]], ['a', [queried(0, 7)]])

@@ -49,11 +49,11 @@ test('a producer gets a retriable error while no id is available', async () => {
 test('a transactional id goes to its coordinator, or gets the error that there is none', async () => {
   const requested: unknown[] = []
   const responses = [{ response: { ...request, errorCode: 0, producerId: 7 }, error: null }]
-  const ask = async (_codec: unknown, id: string) => {
+  const send = async (_codec: unknown, id: string) => {
     requested.push(id)
     return responses.shift() ?? { response: null, error: ErrorCode.NotCoordinator }
   }
-  const context = shardContext(new MetadataImage(), { transactions: { ask } as never })
+  const context = shardContext(new MetadataImage(), { transactions: { send } as never })
   expect(await call(5, { ...request, transactionalId: 't' }, context)).toMatchObject({ errorCode: 0, producerId: 7 })
   const rejected = { errorCode: ErrorCode.NotCoordinator, producerId: -1, producerEpoch: -1 }
   expect(await call(5, { ...request, transactionalId: 'u' }, context)).toMatchObject(rejected)

@@ -19,7 +19,7 @@ const context = (response: Uint8Array | number, authorizer = allowAll) =>
   ({
     caller: { principal: 'User:broker', clientId: '2', clientHost: '/10.0.0.2', listenerName: 'CONTROLLER' },
     authorizer,
-    answerForwarded: async (request: unknown) => {
+    serveForwarded: async (request: unknown) => {
       served.push(request)
       return response
     },
@@ -65,12 +65,7 @@ test.each([
     ErrorCode.PrincipalDeserializationFailure,
   ],
   ['half a header', { ...wrapped, requestData: wrapped.requestData.subarray(0, 6) }, 0, ErrorCode.UnsupportedVersion],
-  [
-    'a request that is never forwarded',
-    wrapRequest({ ...CREATE_TOPICS, apiKey: 3 }),
-    0,
-    ErrorCode.InvalidRequest,
-  ],
+  ['a request that is never forwarded', wrapRequest({ ...CREATE_TOPICS, apiKey: 3 }), 0, ErrorCode.InvalidRequest],
   [
     'an envelope in an envelope',
     wrapRequest({ ...CREATE_TOPICS, apiKey: 58, apiVersion: 0 }),

@@ -339,7 +339,7 @@ function decode(bytes: Uint8Array, version: number): Response {
       const { leaderId, leaderEpoch } = currentLeader
       if (leaderId !== -1) leaders.push(`${name}-${partitionIndex}: ${leaderId} in epoch ${leaderEpoch}`)
       const response = preferredReadReplica < 0 ? recordsLength : `from ${preferredReadReplica}`
-      parts.push(`${name}-${partitionIndex} ${error === 0 ? answer : `!${error}`}`)
+      parts.push(`${name}-${partitionIndex} ${error === 0 ? response : `!${error}`}`)
     }
   }
   for (let i = 0; i < nodeEndpoints.count; i++) {

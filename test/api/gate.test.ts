@@ -30,7 +30,7 @@ test('only served versions get a caller, and ApiVersions in any version', () => 
 
 test('the gate sets the throttle time, also in a response from a coordinator', async () => {
   const gate = new Gate(allowAll, ({ clientId }, apiKey) => (clientId === 'shop' ? 100 + apiKey : 0))
-  const groups = { ask: async () => ({ response: { throttleTimeMs: 0, errorCode: 0 }, error: null }) } as never
+  const groups = { send: async () => ({ response: { throttleTimeMs: 0, errorCode: 0 }, error: null }) } as never
   const request = { groupId: 'team', generationId: 1, memberId: 'm', groupInstanceId: null }
   const response = await gate.serve(heartbeat, request, shardContext(new MetadataImage(), { groups }))
   expect(response).toEqual({ throttleTimeMs: 112, errorCode: 0 })

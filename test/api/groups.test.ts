@@ -51,8 +51,8 @@ function coordinators(respond: (sent: Sent) => object | ErrorCode) {
     return typeof made === 'number' ? { response: null, error: made } : { response: made, error: null }
   }
   const groups = {
-    ask: async (_codec: unknown, group: string, request: unknown) => settle({ group, request }),
-    askAll: async (_codec: unknown, request: unknown) =>
+    send: async (_codec: unknown, group: string, request: unknown) => settle({ group, request }),
+    sendToAll: async (_codec: unknown, request: unknown) =>
       ['0', '1', '2'].map((partition) => settle({ group: partition, request })),
   }
   return { sent, context: shardContext(image, { groups: groups as never }) }
@@ -170,9 +170,7 @@ describe('OffsetCommit', () => {
     expect(response.topics.map(({ name, topicId }) => [name, topicId])).toEqual(
       topics.map(({ name, topicId }) => (version >= 10 ? ['', topicId] : [name, ZERO_UUID])),
     )
-    expect(sent[0]!.request.topics.map(({ partitions }: { partitions: object[] }) => partitions.length)).toEqual([
-      2, 1,
-    ])
+    expect(sent[0]!.request.topics.map(({ partitions }: { partitions: object[] }) => partitions.length)).toEqual([2, 1])
   })
 
   test('known partitions get the error of a missing coordinator; without a known partition none is called', async () => {
@@ -404,7 +402,7 @@ describe('FindCoordinator', () => {
     const context = shardContext(imageOf(brokerRecord(1), ...offsets, ...states))
     const response = await call(version, { ...request, keyType: 1 }, context)
     const [first] = version >= 4 ? response.coordinators : [response]
-    expect(errors).toMatchObject({ errorCode: None, nodeId: 1, host: 'host1', port: 9092 })
+    expect(first).toMatchObject({ errorCode: None, nodeId: 1, host: 'host1', port: 9092 })
   })
 
   test('creates the internal topic, and returns a retriable error if that fails', async () => {

@@ -160,7 +160,7 @@ export async function controlContext(
     nameVoters: async () => null,
     activeProducers: async (partitions) => partitions.map(() => []),
     describeLogDirs: async () => [],
-    answerForwarded: async () => ErrorCode.UnsupportedVersion,
+    serveForwarded: async () => ErrorCode.UnsupportedVersion,
     ...change,
   }
 }

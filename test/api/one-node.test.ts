@@ -119,7 +119,7 @@ test('ListTransactions is empty before the first transaction, for any state filt
     transactionalIdPattern: null,
   }
   const list = client(listTransactions)
-  const coordinators = { transactions: { askAll: async () => [] } }
+  const coordinators = { transactions: { sendToAll: async () => [] } }
   for (const version of versionsOf(listTransactions))
     expect(await list(version, filter, { ...context, ...coordinators }), `v${version}`).toMatchObject({
       errorCode: 0,

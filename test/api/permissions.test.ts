@@ -29,8 +29,8 @@ const image = imageOf(
 async function handle(key: number, request: object, authorizer: Authorizer, coordinator: object = {}) {
   const api = brokerApis.cold.get(key) as ColdApi
   const calls = {
-    ask: async () => ({ response: coordinator, error: null }),
-    askAll: async () => [{ response: coordinator, error: null }],
+    send: async () => ({ response: coordinator, error: null }),
+    sendToAll: async () => [{ response: coordinator, error: null }],
   }
   const context =
     api.runsOn === 'shard'
@@ -95,11 +95,7 @@ const cases: Record<number, [request: object, checks: string[], response: object
   12: [{ groupId: 'team' }, ['Read Group team'], denied(GROUP)],
   13: [{ groupId: 'team' }, ['Read Group team'], denied(GROUP)],
   14: [{ groupId: 'team' }, ['Read Group team'], denied(GROUP)],
-  15: [
-    { groups: ['team'] },
-    ['Describe Group team'],
-    { groups: [{ groupId: 'team', ...denied(GROUP), members: [] }] },
-  ],
+  15: [{ groups: ['team'] }, ['Describe Group team'], { groups: [{ groupId: 'team', ...denied(GROUP), members: [] }] }],
   19: [
     { topics: [{ name: 'new', configs: [], assignments: [] }], timeoutMs: 1000 },
     ['Create Cluster kafka-cluster', 'Create Topic new'],
@@ -271,7 +267,9 @@ describe('in a group that the caller may use', () => {
   const named = (error: ErrorCode) => ({ topics: [{ topicId: uuid(7), partitions: [denied(error)] }] })
 
   test('offsets of topics that it may not read are neither committed, deleted nor fetched', async () => {
-    expect(await handle(8, { groupId: 'team', topics: byName }, new Strict('Read Group team'))).toMatchObject(named(TOPIC))
+    expect(await handle(8, { groupId: 'team', topics: byName }, new Strict('Read Group team'))).toMatchObject(
+      named(TOPIC),
+    )
     const deleted = await handle(47, { groupId: 'team', topics: byName }, new Strict('Delete Group team'), {
       errorCode: 0,
       topics: [],

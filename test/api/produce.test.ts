@@ -172,7 +172,11 @@ describe('a produce request', () => {
     world.isQuick = true
     world.authorizer = new Strict('Write Topic t1')
     const { TopicAuthorizationFailed: denied, UnknownTopicId } = ErrorCode
-    expect(resultsOf(world.start(['t1-0', 't2-0', 't3-0']))).toEqual(['t1-0 0 7', `t2-0 ${denied} -1`, `t3-0 ${denied} -1`])
+    expect(resultsOf(world.start(['t1-0', 't2-0', 't3-0']))).toEqual([
+      't1-0 0 7',
+      `t2-0 ${denied} -1`,
+      `t3-0 ${denied} -1`,
+    ])
     const byId = resultsOf(world.start(['t2-0', 't3-0'], { version: BY_ID }))
     expect(byId).toEqual([`${uuid(2)}-0 ${denied} -1`, `${uuid(3)}-0 ${UnknownTopicId} -1`])
   })

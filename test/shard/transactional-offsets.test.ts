@@ -55,7 +55,7 @@ async function commit(
   { via = 0, version = 5, producerEpoch = 5, producerId = 7, more = {} } = {},
 ): Promise<number> {
   const partition = { partitionIndex: 0, committedOffset, committedLeaderEpoch: -1, committedMetadata: '' }
-  const { response, error } = await calls(via, version).ask(txnOffsetCommitCodec, 'g', {
+  const { response, error } = await calls(via, version).send(txnOffsetCommitCodec, 'g', {
     ...{ transactionalId: 'pay', groupId: 'g', producerId, producerEpoch, generationId: -1, memberId: '' },
     ...{ groupInstanceId: null, topics: [{ name: 't', partitions: [partition] }], ...more },
   })
@@ -67,7 +67,7 @@ async function committed(requireStable = true, via = 0): Promise<number | string
   const topics = [{ name: 't', topicId: '', partitionIndexes: [0] }]
   const groups = [{ groupId: 'g', memberId: null, memberEpoch: -1, topics }]
   const request = { groupId: '', topics: null, groups, requireStable }
-  const { response, error } = await node.settle(calls(via, 8).ask(offsetFetchCodec, 'g', request))
+  const { response, error } = await node.settle(calls(via, 8).send(offsetFetchCodec, 'g', request))
   if (error !== null) return `error ${error}`
   const { committedOffset, errorCode } = response!.groups[0]!.topics[0]!.partitions[0]!
   return errorCode === UnstableOffsetCommit ? 'unstable' : committedOffset

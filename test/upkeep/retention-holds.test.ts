@@ -1,6 +1,6 @@
 // Retention holds fetch committed offsets from fake coordinators.
 import { expect, test } from 'vitest'
-import type { CoordinatorAnswer, CoordinatorCalls } from '../../src/api/coordinator-calls.ts'
+import type { CoordinatorCalls, CoordinatorResult } from '../../src/api/coordinator-calls.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { Counters, createCountersMemory } from '../../src/observe/counters.ts'
 import { createLog } from '../../src/observe/log.ts'
@@ -14,7 +14,7 @@ import { logOf, NEVER } from '../log/segmented-log.ts'
  */
 function stage(committed: Record<string, number | null | undefined>) {
   const requested: string[] = []
-  const ask = (_codec: unknown, groupId: string, request: OffsetFetchRequest) => {
+  const send = (_codec: unknown, groupId: string, request: OffsetFetchRequest) => {
     requested.push(groupId)
     const committedOffset = committed[groupId]
     if (committedOffset === undefined) return new Promise(() => undefined)
@@ -24,7 +24,7 @@ function stage(committed: Record<string, number | null | undefined>) {
     }))
     const success = { response: { groups: [{ groupId, topics }] } as unknown as OffsetFetchResponse, error: null }
     const none = { response: null, error: ErrorCode.CoordinatorLoadInProgress }
-    return Promise.resolve<CoordinatorAnswer<OffsetFetchResponse>>(committedOffset === null ? none : success)
+    return Promise.resolve<CoordinatorResult<OffsetFetchResponse>>(committedOffset === null ? none : success)
   }
   const logs = [['a', 'b'], ['b'], []].map((groups) => {
     const log = logOf({ retentionHold: { groups, bytes: NEVER, ms: NEVER } }, [[100, 1000]])
@@ -33,7 +33,7 @@ function stage(committed: Record<string, number | null | undefined>) {
   })
   const holds = new RetentionHolds({
     logs: () => new Set(logs.slice(0, 2)),
-    groups: { ask } as unknown as CoordinatorCalls,
+    groups: { send } as unknown as CoordinatorCalls,
     counters: new Counters(createCountersMemory(1), 0),
     log: createLog({ level: 'fatal', thread: 'test' }),
   })

@@ -33,7 +33,7 @@ export interface ControlContextOptions {
 }
 
 /** The context that all requests share, and the gate that they pass. */
-export type SharedContext = Omit<ControlContext, 'apiVersion' | 'caller' | 'answerForwarded'> & { readonly gate: Gate }
+export type SharedContext = Omit<ControlContext, 'apiVersion' | 'caller' | 'serveForwarded'> & { readonly gate: Gate }
 
 export function controlContext(options: ControlContextOptions): SharedContext {
   const { env, settings, plane, directories, shards, allocateProducerIds } = options

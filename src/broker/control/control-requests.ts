@@ -12,7 +12,7 @@ import type { Clock } from '../../lib/env.ts'
 import { OffsetWaiter } from '../../metadata/offset-waiter.ts'
 import type { Caller } from '../../model/caller.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
-import { AnswerWriter } from '../../net/answer-writer.ts'
+import { ResponseWriter } from '../../net/response-writer.ts'
 import { COUNTER, type Counters } from '../../observe/counters.ts'
 import type { ErrorCounts } from '../../observe/error-counts.ts'
 import type { LimitedLog } from '../../observe/limited-log.ts'
@@ -106,11 +106,11 @@ export class ControlRequests {
       if (apiKey !== describeQuorumApi.key) await this.#catchUp(forwarding)
       return responseBody
     }
-    const answerForwarded = (inner: BareRequest) => this.#serveForwarded(apis, inner)
+    const serveForwarded = (inner: BareRequest) => this.#serveForwarded(apis, inner)
     const submit = apis.kind === 'controller' ? notControllerSubmit(shared.submit) : shared.submit
     const response =
-      rejection ?? (await shared.gate.serve(api, decoded, { ...shared, submit, apiVersion, caller, answerForwarded }))
-    const writer = new AnswerWriter(errors, apiKey)
+      rejection ?? (await shared.gate.serve(api, decoded, { ...shared, submit, apiVersion, caller, serveForwarded }))
+    const writer = new ResponseWriter(errors, apiKey)
     api.writeResponse(writer, apiVersion, response)
     return writer.written()
   }

@@ -87,6 +87,8 @@ export class ControllerPort {
 
   #rejectionReason(address: string): string | null {
     if (this.options.isShutOut?.(address)) return 'max.connections.per.ip is 0 for it'
-    return this.#connections.size >= this.options.connectionsMax ? `the limit of ${this.#connections.size} connections is reached` : null
+    return this.#connections.size >= this.options.connectionsMax
+      ? `the limit of ${this.#connections.size} connections is reached`
+      : null
   }
 }

@@ -1,7 +1,7 @@
 // Sends an internal request to the coordinator of a group, on whichever broker of the cluster that is.
 //
 // Owner: the shard.
-import type { CoordinatorAnswer, CoordinatorCalls } from '../../api/coordinator-calls.ts'
+import type { CoordinatorCalls, CoordinatorResult } from '../../api/coordinator-calls.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { coordinatorPartition } from '../../model/coordinator-partition.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
@@ -16,7 +16,7 @@ export interface ClusterGroupsOptions {
   brokerRequests: Brokers
 }
 
-export class ClusterGroups implements Pick<CoordinatorCalls, 'ask'> {
+export class ClusterGroups implements Pick<CoordinatorCalls, 'send'> {
   readonly #options: ClusterGroupsOptions
 
   constructor(options: ClusterGroupsOptions) {
@@ -24,11 +24,11 @@ export class ClusterGroups implements Pick<CoordinatorCalls, 'ask'> {
   }
 
   /** Never rejects. `NOT_COORDINATOR` and the like arrive as error codes within the response. */
-  async ask<Request, Response>(
+  async send<Request, Response>(
     codec: Codec<Request, Response>,
     groupId: string,
     request: Request,
-  ): Promise<CoordinatorAnswer<Response>> {
+  ): Promise<CoordinatorResult<Response>> {
     const { nodeId, image, apiVersion, brokerRequests } = this.#options
     const partitions = image.topics.byName(OFFSETS_TOPIC)?.partitions ?? []
     const leader = partitions[coordinatorPartition(groupId, partitions.length)]?.leader ?? nodeId

@@ -4,7 +4,7 @@
 // response lends its bytes too. These messages take no credits, because some wait for minutes. Each request gets exactly one response
 // message, even if it is cancelled.
 import type { ColdCall } from '../../api/cold-call.ts'
-import type { CoordinatorAnswer, CoordinatorCalls } from '../../api/coordinator-calls.ts'
+import type { CoordinatorCalls, CoordinatorResult } from '../../api/coordinator-calls.ts'
 import type { ArenaView } from '../../memory/arena.ts'
 import type { Pieces } from '../../memory/pieces.ts'
 import type { Caller } from '../../model/caller.ts'
@@ -100,7 +100,7 @@ export class CoordinatorRequests {
       codec: Codec<Request, Response>,
       request: Request,
     ) =>
-      new Promise<CoordinatorAnswer<Response>>((resolve) => {
+      new Promise<CoordinatorResult<Response>>((resolve) => {
         const onResponse = (response: unknown, error: ErrorCode) => {
           call.onGone = null
           resolve(response === null ? { response, error } : { response: response as Response, error: null })
@@ -109,12 +109,12 @@ export class CoordinatorRequests {
         if (cancel !== null && waitsForOthers(codec)) call.onGone = cancel
       })
     return {
-      ask: (codec, id, request) => {
+      send: (codec, id, request) => {
         const partitions = routes()
         const route = partitions[coordinatorPartition(id, partitions.length)]
         return sendTo(route, codec, request)
       },
-      askAll: (codec, request) => Promise.all(routes().map((route) => sendTo(route, codec, request))),
+      sendToAll: (codec, request) => Promise.all(routes().map((route) => sendTo(route, codec, request))),
     }
   }
 

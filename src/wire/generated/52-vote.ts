@@ -18,7 +18,7 @@ export const voteCodec = /* @__PURE__ */ codecOf(voteApi, readVoteRequest, write
 export interface VoteRequest {
   clusterId: string | null
   voterId: number
-  topics: AskedTopic[]
+  topics: RequestTopic[]
 }
 
 export function readVoteRequest(reader: Reader, version: number): VoteRequest {
@@ -29,7 +29,7 @@ export function readVoteRequest(reader: Reader, version: number): VoteRequest {
   }
   into.clusterId = reader.readNullableString(true)
   if (version >= 1) into.voterId = reader.readInt32()
-  into.topics = readItems(reader, version, reader.readArrayCount(true, 3, 88), readAskedTopic)
+  into.topics = readItems(reader, version, reader.readArrayCount(true, 3, 88), readRequestTopic)
   reader.skipTaggedFields()
   return into
 }
@@ -38,34 +38,34 @@ export function writeVoteRequest(writer: Writer, version: number, value: VoteReq
   writer.writeNullableString(value.clusterId, true)
   if (version >= 1) writer.writeInt32(value.voterId)
   writer.writeArrayCount(value.topics.length, true)
-  for (const item of value.topics) writeAskedTopic(writer, version, item)
+  for (const item of value.topics) writeRequestTopic(writer, version, item)
   writer.writeUnsignedVarint(0)
 }
 
-export interface AskedTopic {
+export interface RequestTopic {
   topicName: string
-  partitions: AskedPartition[]
+  partitions: RequestPartition[]
 }
 
-function readAskedTopic(reader: Reader, version: number): AskedTopic {
-  const into: AskedTopic = {
+function readRequestTopic(reader: Reader, version: number): RequestTopic {
+  const into: RequestTopic = {
     topicName: '',
     partitions: [],
   }
   into.topicName = reader.readString(true)
-  into.partitions = readItems(reader, version, reader.readArrayCount(true, 25, 120), readAskedPartition)
+  into.partitions = readItems(reader, version, reader.readArrayCount(true, 25, 120), readRequestPartition)
   reader.skipTaggedFields()
   return into
 }
 
-function writeAskedTopic(writer: Writer, version: number, value: AskedTopic): void {
+function writeRequestTopic(writer: Writer, version: number, value: RequestTopic): void {
   writer.writeString(value.topicName, true)
   writer.writeArrayCount(value.partitions.length, true)
-  for (const item of value.partitions) writeAskedPartition(writer, version, item)
+  for (const item of value.partitions) writeRequestPartition(writer, version, item)
   writer.writeUnsignedVarint(0)
 }
 
-export interface AskedPartition {
+export interface RequestPartition {
   partitionIndex: number
   replicaEpoch: number
   replicaId: number
@@ -76,8 +76,8 @@ export interface AskedPartition {
   preVote: boolean
 }
 
-function readAskedPartition(reader: Reader, version: number): AskedPartition {
-  const into: AskedPartition = {
+function readRequestPartition(reader: Reader, version: number): RequestPartition {
+  const into: RequestPartition = {
     partitionIndex: 0,
     replicaEpoch: 0,
     replicaId: 0,
@@ -104,7 +104,7 @@ function readAskedPartition(reader: Reader, version: number): AskedPartition {
   return into
 }
 
-function writeAskedPartition(writer: Writer, version: number, value: AskedPartition): void {
+function writeRequestPartition(writer: Writer, version: number, value: RequestPartition): void {
   const at = writer.reserve(12)
   writer.view.setInt32(at, value.partitionIndex)
   writer.view.setInt32(at + 4, value.replicaEpoch)
@@ -122,7 +122,7 @@ function writeAskedPartition(writer: Writer, version: number, value: AskedPartit
 
 export interface VoteResponse {
   errorCode: number
-  topics: AnsweredTopic[]
+  topics: ResponseTopic[]
   nodeEndpoints: NodeEndpoint[]
 }
 
@@ -133,7 +133,7 @@ export function readVoteResponse(reader: Reader, version: number): VoteResponse 
     nodeEndpoints: [],
   }
   into.errorCode = reader.readInt16()
-  into.topics = readItems(reader, version, reader.readArrayCount(true, 3, 88), readAnsweredTopic)
+  into.topics = readItems(reader, version, reader.readArrayCount(true, 3, 88), readResponseTopic)
   for (let tags = reader.readTagCount(); tags > 0; tags--) {
     const tag = reader.readUnsignedVarint()
     const tagEnd = reader.readTagEnd()
@@ -148,7 +148,7 @@ export function readVoteResponse(reader: Reader, version: number): VoteResponse 
 export function writeVoteResponse(writer: Writer, version: number, value: VoteResponse): void {
   writer.writeInt16(value.errorCode)
   writer.writeArrayCount(value.topics.length, true)
-  for (const item of value.topics) writeAnsweredTopic(writer, version, item)
+  for (const item of value.topics) writeResponseTopic(writer, version, item)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)
   const tagsMark = writer.beginTags()
   let tags = 0
@@ -162,30 +162,30 @@ export function writeVoteResponse(writer: Writer, version: number, value: VoteRe
   writer.endTags(tagsMark, tags)
 }
 
-export interface AnsweredTopic {
+export interface ResponseTopic {
   topicName: string
-  partitions: AnsweredPartition[]
+  partitions: ResponsePartition[]
 }
 
-function readAnsweredTopic(reader: Reader, version: number): AnsweredTopic {
-  const into: AnsweredTopic = {
+function readResponseTopic(reader: Reader, version: number): ResponseTopic {
+  const into: ResponseTopic = {
     topicName: '',
     partitions: [],
   }
   into.topicName = reader.readString(true)
-  into.partitions = readItems(reader, version, reader.readArrayCount(true, 16, 80), readAnsweredPartition)
+  into.partitions = readItems(reader, version, reader.readArrayCount(true, 16, 80), readResponsePartition)
   reader.skipTaggedFields()
   return into
 }
 
-function writeAnsweredTopic(writer: Writer, version: number, value: AnsweredTopic): void {
+function writeResponseTopic(writer: Writer, version: number, value: ResponseTopic): void {
   writer.writeString(value.topicName, true)
   writer.writeArrayCount(value.partitions.length, true)
-  for (const item of value.partitions) writeAnsweredPartition(writer, version, item)
+  for (const item of value.partitions) writeResponsePartition(writer, version, item)
   writer.writeUnsignedVarint(0)
 }
 
-export interface AnsweredPartition {
+export interface ResponsePartition {
   partitionIndex: number
   errorCode: number
   leaderId: number
@@ -193,8 +193,8 @@ export interface AnsweredPartition {
   voteGranted: boolean
 }
 
-function readAnsweredPartition(reader: Reader, _version: number): AnsweredPartition {
-  const into: AnsweredPartition = {
+function readResponsePartition(reader: Reader, _version: number): ResponsePartition {
+  const into: ResponsePartition = {
     partitionIndex: 0,
     errorCode: 0,
     leaderId: 0,
@@ -212,7 +212,7 @@ function readAnsweredPartition(reader: Reader, _version: number): AnsweredPartit
   return into
 }
 
-function writeAnsweredPartition(writer: Writer, _version: number, value: AnsweredPartition): void {
+function writeResponsePartition(writer: Writer, _version: number, value: ResponsePartition): void {
   const at = writer.reserve(15)
   writer.view.setInt32(at, value.partitionIndex)
   writer.view.setInt16(at + 4, value.errorCode)

@@ -21,7 +21,7 @@ export const beginQuorumEpochCodec = /* @__PURE__ */ codecOf(
 export interface BeginQuorumEpochRequest {
   clusterId: string | null
   voterId: number
-  topics: AskedTopic[]
+  topics: RequestTopic[]
   leaderEndpoints: LeaderEndpoint[]
 }
 
@@ -35,7 +35,7 @@ export function readBeginQuorumEpochRequest(reader: Reader, version: number): Be
   }
   into.clusterId = reader.readNullableString(flexible)
   if (version >= 1) into.voterId = reader.readInt32()
-  into.topics = readItems(reader, version, reader.readArrayCount(flexible, 3, 88), readAskedTopic)
+  into.topics = readItems(reader, version, reader.readArrayCount(flexible, 3, 88), readRequestTopic)
   if (version >= 1) {
     into.leaderEndpoints = readItems(reader, version, reader.readArrayCount(true, 5, 64), readLeaderEndpoint)
   }
@@ -48,7 +48,7 @@ export function writeBeginQuorumEpochRequest(writer: Writer, version: number, va
   writer.writeNullableString(value.clusterId, flexible)
   if (version >= 1) writer.writeInt32(value.voterId)
   writer.writeArrayCount(value.topics.length, flexible)
-  for (const item of value.topics) writeAskedTopic(writer, version, item)
+  for (const item of value.topics) writeRequestTopic(writer, version, item)
   if (version >= 1) {
     writer.writeArrayCount(value.leaderEndpoints.length, true)
     for (const item of value.leaderEndpoints) writeLeaderEndpoint(writer, version, item)
@@ -56,41 +56,41 @@ export function writeBeginQuorumEpochRequest(writer: Writer, version: number, va
   if (flexible) writer.writeUnsignedVarint(0)
 }
 
-export interface AskedTopic {
+export interface RequestTopic {
   topicName: string
-  partitions: AskedPartition[]
+  partitions: RequestPartition[]
 }
 
-function readAskedTopic(reader: Reader, version: number): AskedTopic {
+function readRequestTopic(reader: Reader, version: number): RequestTopic {
   const flexible = version >= 1
-  const into: AskedTopic = {
+  const into: RequestTopic = {
     topicName: '',
     partitions: [],
   }
   into.topicName = reader.readString(flexible)
-  into.partitions = readItems(reader, version, reader.readArrayCount(flexible, 12, 72), readAskedPartition)
+  into.partitions = readItems(reader, version, reader.readArrayCount(flexible, 12, 72), readRequestPartition)
   if (flexible) reader.skipTaggedFields()
   return into
 }
 
-function writeAskedTopic(writer: Writer, version: number, value: AskedTopic): void {
+function writeRequestTopic(writer: Writer, version: number, value: RequestTopic): void {
   const flexible = version >= 1
   writer.writeString(value.topicName, flexible)
   writer.writeArrayCount(value.partitions.length, flexible)
-  for (const item of value.partitions) writeAskedPartition(writer, version, item)
+  for (const item of value.partitions) writeRequestPartition(writer, version, item)
   if (flexible) writer.writeUnsignedVarint(0)
 }
 
-export interface AskedPartition {
+export interface RequestPartition {
   partitionIndex: number
   voterDirectoryId: string
   leaderId: number
   leaderEpoch: number
 }
 
-function readAskedPartition(reader: Reader, version: number): AskedPartition {
+function readRequestPartition(reader: Reader, version: number): RequestPartition {
   const flexible = version >= 1
-  const into: AskedPartition = {
+  const into: RequestPartition = {
     partitionIndex: 0,
     voterDirectoryId: ZERO_UUID,
     leaderId: 0,
@@ -106,7 +106,7 @@ function readAskedPartition(reader: Reader, version: number): AskedPartition {
   return into
 }
 
-function writeAskedPartition(writer: Writer, version: number, value: AskedPartition): void {
+function writeRequestPartition(writer: Writer, version: number, value: RequestPartition): void {
   const flexible = version >= 1
   writer.writeInt32(value.partitionIndex)
   if (version >= 1) writer.writeUuid(value.voterDirectoryId)
@@ -144,7 +144,7 @@ function writeLeaderEndpoint(writer: Writer, _version: number, value: LeaderEndp
 
 export interface BeginQuorumEpochResponse {
   errorCode: number
-  topics: AnsweredTopic[]
+  topics: ResponseTopic[]
   nodeEndpoints: NodeEndpoint[]
 }
 
@@ -156,7 +156,7 @@ export function readBeginQuorumEpochResponse(reader: Reader, version: number): B
     nodeEndpoints: [],
   }
   into.errorCode = reader.readInt16()
-  into.topics = readItems(reader, version, reader.readArrayCount(flexible, 3, 88), readAnsweredTopic)
+  into.topics = readItems(reader, version, reader.readArrayCount(flexible, 3, 88), readResponseTopic)
   if (flexible) {
     for (let tags = reader.readTagCount(); tags > 0; tags--) {
       const tag = reader.readUnsignedVarint()
@@ -174,7 +174,7 @@ export function writeBeginQuorumEpochResponse(writer: Writer, version: number, v
   const flexible = version >= 1
   writer.writeInt16(value.errorCode)
   writer.writeArrayCount(value.topics.length, flexible)
-  for (const item of value.topics) writeAnsweredTopic(writer, version, item)
+  for (const item of value.topics) writeResponseTopic(writer, version, item)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)
   if (flexible) {
     const tagsMark = writer.beginTags()
@@ -190,41 +190,41 @@ export function writeBeginQuorumEpochResponse(writer: Writer, version: number, v
   }
 }
 
-export interface AnsweredTopic {
+export interface ResponseTopic {
   topicName: string
-  partitions: AnsweredPartition[]
+  partitions: ResponsePartition[]
 }
 
-function readAnsweredTopic(reader: Reader, version: number): AnsweredTopic {
+function readResponseTopic(reader: Reader, version: number): ResponseTopic {
   const flexible = version >= 1
-  const into: AnsweredTopic = {
+  const into: ResponseTopic = {
     topicName: '',
     partitions: [],
   }
   into.topicName = reader.readString(flexible)
-  into.partitions = readItems(reader, version, reader.readArrayCount(flexible, 14, 72), readAnsweredPartition)
+  into.partitions = readItems(reader, version, reader.readArrayCount(flexible, 14, 72), readResponsePartition)
   if (flexible) reader.skipTaggedFields()
   return into
 }
 
-function writeAnsweredTopic(writer: Writer, version: number, value: AnsweredTopic): void {
+function writeResponseTopic(writer: Writer, version: number, value: ResponseTopic): void {
   const flexible = version >= 1
   writer.writeString(value.topicName, flexible)
   writer.writeArrayCount(value.partitions.length, flexible)
-  for (const item of value.partitions) writeAnsweredPartition(writer, version, item)
+  for (const item of value.partitions) writeResponsePartition(writer, version, item)
   if (flexible) writer.writeUnsignedVarint(0)
 }
 
-export interface AnsweredPartition {
+export interface ResponsePartition {
   partitionIndex: number
   errorCode: number
   leaderId: number
   leaderEpoch: number
 }
 
-function readAnsweredPartition(reader: Reader, version: number): AnsweredPartition {
+function readResponsePartition(reader: Reader, version: number): ResponsePartition {
   const flexible = version >= 1
-  const into: AnsweredPartition = {
+  const into: ResponsePartition = {
     partitionIndex: 0,
     errorCode: 0,
     leaderId: 0,
@@ -240,7 +240,7 @@ function readAnsweredPartition(reader: Reader, version: number): AnsweredPartiti
   return into
 }
 
-function writeAnsweredPartition(writer: Writer, version: number, value: AnsweredPartition): void {
+function writeResponsePartition(writer: Writer, version: number, value: ResponsePartition): void {
   const flexible = version >= 1
   const at = writer.reserve(14)
   writer.view.setInt32(at, value.partitionIndex)

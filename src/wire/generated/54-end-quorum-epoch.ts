@@ -20,7 +20,7 @@ export const endQuorumEpochCodec = /* @__PURE__ */ codecOf(
 
 export interface EndQuorumEpochRequest {
   clusterId: string | null
-  topics: AskedTopic[]
+  topics: RequestTopic[]
   leaderEndpoints: LeaderEndpoint[]
 }
 
@@ -32,7 +32,7 @@ export function readEndQuorumEpochRequest(reader: Reader, version: number): EndQ
     leaderEndpoints: [],
   }
   into.clusterId = reader.readNullableString(flexible)
-  into.topics = readItems(reader, version, reader.readArrayCount(flexible, 3, 88), readAskedTopic)
+  into.topics = readItems(reader, version, reader.readArrayCount(flexible, 3, 88), readRequestTopic)
   if (version >= 1) {
     into.leaderEndpoints = readItems(reader, version, reader.readArrayCount(true, 5, 64), readLeaderEndpoint)
   }
@@ -44,7 +44,7 @@ export function writeEndQuorumEpochRequest(writer: Writer, version: number, valu
   const flexible = version >= 1
   writer.writeNullableString(value.clusterId, flexible)
   writer.writeArrayCount(value.topics.length, flexible)
-  for (const item of value.topics) writeAskedTopic(writer, version, item)
+  for (const item of value.topics) writeRequestTopic(writer, version, item)
   if (version >= 1) {
     writer.writeArrayCount(value.leaderEndpoints.length, true)
     for (const item of value.leaderEndpoints) writeLeaderEndpoint(writer, version, item)
@@ -52,32 +52,32 @@ export function writeEndQuorumEpochRequest(writer: Writer, version: number, valu
   if (flexible) writer.writeUnsignedVarint(0)
 }
 
-export interface AskedTopic {
+export interface RequestTopic {
   topicName: string
-  partitions: AskedPartition[]
+  partitions: RequestPartition[]
 }
 
-function readAskedTopic(reader: Reader, version: number): AskedTopic {
+function readRequestTopic(reader: Reader, version: number): RequestTopic {
   const flexible = version >= 1
-  const into: AskedTopic = {
+  const into: RequestTopic = {
     topicName: '',
     partitions: [],
   }
   into.topicName = reader.readString(flexible)
-  into.partitions = readItems(reader, version, reader.readArrayCount(flexible, 14, 144), readAskedPartition)
+  into.partitions = readItems(reader, version, reader.readArrayCount(flexible, 14, 144), readRequestPartition)
   if (flexible) reader.skipTaggedFields()
   return into
 }
 
-function writeAskedTopic(writer: Writer, version: number, value: AskedTopic): void {
+function writeRequestTopic(writer: Writer, version: number, value: RequestTopic): void {
   const flexible = version >= 1
   writer.writeString(value.topicName, flexible)
   writer.writeArrayCount(value.partitions.length, flexible)
-  for (const item of value.partitions) writeAskedPartition(writer, version, item)
+  for (const item of value.partitions) writeRequestPartition(writer, version, item)
   if (flexible) writer.writeUnsignedVarint(0)
 }
 
-export interface AskedPartition {
+export interface RequestPartition {
   partitionIndex: number
   leaderId: number
   leaderEpoch: number
@@ -85,9 +85,9 @@ export interface AskedPartition {
   preferredCandidates: ReplicaInfo[]
 }
 
-function readAskedPartition(reader: Reader, version: number): AskedPartition {
+function readRequestPartition(reader: Reader, version: number): RequestPartition {
   const flexible = version >= 1
-  const into: AskedPartition = {
+  const into: RequestPartition = {
     partitionIndex: 0,
     leaderId: 0,
     leaderEpoch: 0,
@@ -107,7 +107,7 @@ function readAskedPartition(reader: Reader, version: number): AskedPartition {
   return into
 }
 
-function writeAskedPartition(writer: Writer, version: number, value: AskedPartition): void {
+function writeRequestPartition(writer: Writer, version: number, value: RequestPartition): void {
   const flexible = version >= 1
   const at = writer.reserve(12)
   writer.view.setInt32(at, value.partitionIndex)
@@ -174,7 +174,7 @@ function writeLeaderEndpoint(writer: Writer, _version: number, value: LeaderEndp
 
 export interface EndQuorumEpochResponse {
   errorCode: number
-  topics: AnsweredTopic[]
+  topics: ResponseTopic[]
   nodeEndpoints: NodeEndpoint[]
 }
 
@@ -186,7 +186,7 @@ export function readEndQuorumEpochResponse(reader: Reader, version: number): End
     nodeEndpoints: [],
   }
   into.errorCode = reader.readInt16()
-  into.topics = readItems(reader, version, reader.readArrayCount(flexible, 3, 88), readAnsweredTopic)
+  into.topics = readItems(reader, version, reader.readArrayCount(flexible, 3, 88), readResponseTopic)
   if (flexible) {
     for (let tags = reader.readTagCount(); tags > 0; tags--) {
       const tag = reader.readUnsignedVarint()
@@ -204,7 +204,7 @@ export function writeEndQuorumEpochResponse(writer: Writer, version: number, val
   const flexible = version >= 1
   writer.writeInt16(value.errorCode)
   writer.writeArrayCount(value.topics.length, flexible)
-  for (const item of value.topics) writeAnsweredTopic(writer, version, item)
+  for (const item of value.topics) writeResponseTopic(writer, version, item)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)
   if (flexible) {
     const tagsMark = writer.beginTags()
@@ -220,41 +220,41 @@ export function writeEndQuorumEpochResponse(writer: Writer, version: number, val
   }
 }
 
-export interface AnsweredTopic {
+export interface ResponseTopic {
   topicName: string
-  partitions: AnsweredPartition[]
+  partitions: ResponsePartition[]
 }
 
-function readAnsweredTopic(reader: Reader, version: number): AnsweredTopic {
+function readResponseTopic(reader: Reader, version: number): ResponseTopic {
   const flexible = version >= 1
-  const into: AnsweredTopic = {
+  const into: ResponseTopic = {
     topicName: '',
     partitions: [],
   }
   into.topicName = reader.readString(flexible)
-  into.partitions = readItems(reader, version, reader.readArrayCount(flexible, 14, 72), readAnsweredPartition)
+  into.partitions = readItems(reader, version, reader.readArrayCount(flexible, 14, 72), readResponsePartition)
   if (flexible) reader.skipTaggedFields()
   return into
 }
 
-function writeAnsweredTopic(writer: Writer, version: number, value: AnsweredTopic): void {
+function writeResponseTopic(writer: Writer, version: number, value: ResponseTopic): void {
   const flexible = version >= 1
   writer.writeString(value.topicName, flexible)
   writer.writeArrayCount(value.partitions.length, flexible)
-  for (const item of value.partitions) writeAnsweredPartition(writer, version, item)
+  for (const item of value.partitions) writeResponsePartition(writer, version, item)
   if (flexible) writer.writeUnsignedVarint(0)
 }
 
-export interface AnsweredPartition {
+export interface ResponsePartition {
   partitionIndex: number
   errorCode: number
   leaderId: number
   leaderEpoch: number
 }
 
-function readAnsweredPartition(reader: Reader, version: number): AnsweredPartition {
+function readResponsePartition(reader: Reader, version: number): ResponsePartition {
   const flexible = version >= 1
-  const into: AnsweredPartition = {
+  const into: ResponsePartition = {
     partitionIndex: 0,
     errorCode: 0,
     leaderId: 0,
@@ -270,7 +270,7 @@ function readAnsweredPartition(reader: Reader, version: number): AnsweredPartiti
   return into
 }
 
-function writeAnsweredPartition(writer: Writer, version: number, value: AnsweredPartition): void {
+function writeResponsePartition(writer: Writer, version: number, value: ResponsePartition): void {
   const flexible = version >= 1
   const at = writer.reserve(14)
   writer.view.setInt32(at, value.partitionIndex)

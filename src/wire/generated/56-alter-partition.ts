@@ -22,7 +22,7 @@ export const alterPartitionCodec = /* @__PURE__ */ codecOf(
 export interface AlterPartitionRequest {
   brokerId: number
   brokerEpoch: number
-  topics: AskedTopic[]
+  topics: RequestTopic[]
 }
 
 export function readAlterPartitionRequest(reader: Reader, version: number): AlterPartitionRequest {
@@ -35,7 +35,7 @@ export function readAlterPartitionRequest(reader: Reader, version: number): Alte
   const at = reader.take(12)
   into.brokerId = view.getInt32(at)
   into.brokerEpoch = getInt64(view, at + 4)
-  into.topics = readItems(reader, version, reader.readArrayCount(true, 18, 88), readAskedTopic)
+  into.topics = readItems(reader, version, reader.readArrayCount(true, 18, 88), readRequestTopic)
   reader.skipTaggedFields()
   return into
 }
@@ -45,34 +45,34 @@ export function writeAlterPartitionRequest(writer: Writer, version: number, valu
   writer.view.setInt32(at, value.brokerId)
   setInt64(writer.view, at + 4, value.brokerEpoch)
   writer.writeArrayCount(value.topics.length, true)
-  for (const item of value.topics) writeAskedTopic(writer, version, item)
+  for (const item of value.topics) writeRequestTopic(writer, version, item)
   writer.writeUnsignedVarint(0)
 }
 
-export interface AskedTopic {
+export interface RequestTopic {
   topicId: string
-  partitions: AskedPartition[]
+  partitions: RequestPartition[]
 }
 
-function readAskedTopic(reader: Reader, version: number): AskedTopic {
-  const into: AskedTopic = {
+function readRequestTopic(reader: Reader, version: number): RequestTopic {
+  const into: RequestTopic = {
     topicId: ZERO_UUID,
     partitions: [],
   }
   into.topicId = reader.readUuid()
-  into.partitions = readItems(reader, version, reader.readArrayCount(true, 15, 152), readAskedPartition)
+  into.partitions = readItems(reader, version, reader.readArrayCount(true, 15, 152), readRequestPartition)
   reader.skipTaggedFields()
   return into
 }
 
-function writeAskedTopic(writer: Writer, version: number, value: AskedTopic): void {
+function writeRequestTopic(writer: Writer, version: number, value: RequestTopic): void {
   writer.writeUuid(value.topicId)
   writer.writeArrayCount(value.partitions.length, true)
-  for (const item of value.partitions) writeAskedPartition(writer, version, item)
+  for (const item of value.partitions) writeRequestPartition(writer, version, item)
   writer.writeUnsignedVarint(0)
 }
 
-export interface AskedPartition {
+export interface RequestPartition {
   partitionIndex: number
   leaderEpoch: number
   newIsr: number[]
@@ -81,8 +81,8 @@ export interface AskedPartition {
   partitionEpoch: number
 }
 
-function readAskedPartition(reader: Reader, version: number): AskedPartition {
-  const into: AskedPartition = {
+function readRequestPartition(reader: Reader, version: number): RequestPartition {
+  const into: RequestPartition = {
     partitionIndex: 0,
     leaderEpoch: 0,
     newIsr: [],
@@ -105,7 +105,7 @@ function readAskedPartition(reader: Reader, version: number): AskedPartition {
   return into
 }
 
-function writeAskedPartition(writer: Writer, version: number, value: AskedPartition): void {
+function writeRequestPartition(writer: Writer, version: number, value: RequestPartition): void {
   const at = writer.reserve(8)
   writer.view.setInt32(at, value.partitionIndex)
   writer.view.setInt32(at + 4, value.leaderEpoch)
@@ -151,7 +151,7 @@ function writeBrokerState(writer: Writer, _version: number, value: BrokerState):
 export interface AlterPartitionResponse {
   throttleTimeMs: number
   errorCode: number
-  topics: AnsweredTopic[]
+  topics: ResponseTopic[]
 }
 
 export function readAlterPartitionResponse(reader: Reader, version: number): AlterPartitionResponse {
@@ -164,7 +164,7 @@ export function readAlterPartitionResponse(reader: Reader, version: number): Alt
   const at = reader.take(6)
   into.throttleTimeMs = view.getInt32(at)
   into.errorCode = view.getInt16(at + 4)
-  into.topics = readItems(reader, version, reader.readArrayCount(true, 18, 88), readAnsweredTopic)
+  into.topics = readItems(reader, version, reader.readArrayCount(true, 18, 88), readResponseTopic)
   reader.skipTaggedFields()
   return into
 }
@@ -178,35 +178,35 @@ export function writeAlterPartitionResponse(
   writer.view.setInt32(at, value.throttleTimeMs ?? 0)
   writer.view.setInt16(at + 4, value.errorCode)
   writer.writeArrayCount(value.topics.length, true)
-  for (const item of value.topics) writeAnsweredTopic(writer, version, item)
+  for (const item of value.topics) writeResponseTopic(writer, version, item)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)
   writer.writeUnsignedVarint(0)
 }
 
-export interface AnsweredTopic {
+export interface ResponseTopic {
   topicId: string
-  partitions: AnsweredPartition[]
+  partitions: ResponsePartition[]
 }
 
-function readAnsweredTopic(reader: Reader, version: number): AnsweredTopic {
-  const into: AnsweredTopic = {
+function readResponseTopic(reader: Reader, version: number): ResponseTopic {
+  const into: ResponseTopic = {
     topicId: ZERO_UUID,
     partitions: [],
   }
   into.topicId = reader.readUuid()
-  into.partitions = readItems(reader, version, reader.readArrayCount(true, 21, 128), readAnsweredPartition)
+  into.partitions = readItems(reader, version, reader.readArrayCount(true, 21, 128), readResponsePartition)
   reader.skipTaggedFields()
   return into
 }
 
-function writeAnsweredTopic(writer: Writer, version: number, value: AnsweredTopic): void {
+function writeResponseTopic(writer: Writer, version: number, value: ResponseTopic): void {
   writer.writeUuid(value.topicId)
   writer.writeArrayCount(value.partitions.length, true)
-  for (const item of value.partitions) writeAnsweredPartition(writer, version, item)
+  for (const item of value.partitions) writeResponsePartition(writer, version, item)
   writer.writeUnsignedVarint(0)
 }
 
-export interface AnsweredPartition {
+export interface ResponsePartition {
   partitionIndex: number
   errorCode: number
   leaderId: number
@@ -216,8 +216,8 @@ export interface AnsweredPartition {
   partitionEpoch: number
 }
 
-function readAnsweredPartition(reader: Reader, _version: number): AnsweredPartition {
-  const into: AnsweredPartition = {
+function readResponsePartition(reader: Reader, _version: number): ResponsePartition {
+  const into: ResponsePartition = {
     partitionIndex: 0,
     errorCode: 0,
     leaderId: 0,
@@ -240,7 +240,7 @@ function readAnsweredPartition(reader: Reader, _version: number): AnsweredPartit
   return into
 }
 
-function writeAnsweredPartition(writer: Writer, _version: number, value: AnsweredPartition): void {
+function writeResponsePartition(writer: Writer, _version: number, value: ResponsePartition): void {
   const at = writer.reserve(14)
   writer.view.setInt32(at, value.partitionIndex)
   writer.view.setInt16(at + 4, value.errorCode)

@@ -23,7 +23,7 @@ export interface FetchSnapshotRequest {
   clusterId: string | null
   replicaId: number
   maxBytes: number
-  topics: AskedTopicSnapshot[]
+  topics: RequestTopicSnapshot[]
 }
 
 export function readFetchSnapshotRequest(reader: Reader, version: number): FetchSnapshotRequest {
@@ -37,7 +37,7 @@ export function readFetchSnapshotRequest(reader: Reader, version: number): Fetch
   const at = reader.take(8)
   into.replicaId = view.getInt32(at)
   into.maxBytes = view.getInt32(at + 4)
-  into.topics = readItems(reader, version, reader.readArrayCount(true, 3, 88), readAskedTopicSnapshot)
+  into.topics = readItems(reader, version, reader.readArrayCount(true, 3, 88), readRequestTopicSnapshot)
   for (let tags = reader.readTagCount(); tags > 0; tags--) {
     const tag = reader.readUnsignedVarint()
     const tagEnd = reader.readTagEnd()
@@ -54,7 +54,7 @@ export function writeFetchSnapshotRequest(writer: Writer, version: number, value
   writer.view.setInt32(at, value.replicaId)
   writer.view.setInt32(at + 4, value.maxBytes)
   writer.writeArrayCount(value.topics.length, true)
-  for (const item of value.topics) writeAskedTopicSnapshot(writer, version, item)
+  for (const item of value.topics) writeRequestTopicSnapshot(writer, version, item)
   const tagsMark = writer.beginTags()
   let tags = 0
   if (value.clusterId !== null) {
@@ -66,30 +66,30 @@ export function writeFetchSnapshotRequest(writer: Writer, version: number, value
   writer.endTags(tagsMark, tags)
 }
 
-export interface AskedTopicSnapshot {
+export interface RequestTopicSnapshot {
   name: string
-  partitions: AskedPartitionSnapshot[]
+  partitions: RequestPartitionSnapshot[]
 }
 
-function readAskedTopicSnapshot(reader: Reader, version: number): AskedTopicSnapshot {
-  const into: AskedTopicSnapshot = {
+function readRequestTopicSnapshot(reader: Reader, version: number): RequestTopicSnapshot {
+  const into: RequestTopicSnapshot = {
     name: '',
     partitions: [],
   }
   into.name = reader.readString(true)
-  into.partitions = readItems(reader, version, reader.readArrayCount(true, 30, 152), readAskedPartitionSnapshot)
+  into.partitions = readItems(reader, version, reader.readArrayCount(true, 30, 152), readRequestPartitionSnapshot)
   reader.skipTaggedFields()
   return into
 }
 
-function writeAskedTopicSnapshot(writer: Writer, version: number, value: AskedTopicSnapshot): void {
+function writeRequestTopicSnapshot(writer: Writer, version: number, value: RequestTopicSnapshot): void {
   writer.writeString(value.name, true)
   writer.writeArrayCount(value.partitions.length, true)
-  for (const item of value.partitions) writeAskedPartitionSnapshot(writer, version, item)
+  for (const item of value.partitions) writeRequestPartitionSnapshot(writer, version, item)
   writer.writeUnsignedVarint(0)
 }
 
-export interface AskedPartitionSnapshot {
+export interface RequestPartitionSnapshot {
   partition: number
   currentLeaderEpoch: number
   snapshotId: SnapshotId
@@ -97,8 +97,8 @@ export interface AskedPartitionSnapshot {
   replicaDirectoryId: string
 }
 
-function readAskedPartitionSnapshot(reader: Reader, version: number): AskedPartitionSnapshot {
-  const into: AskedPartitionSnapshot = {
+function readRequestPartitionSnapshot(reader: Reader, version: number): RequestPartitionSnapshot {
+  const into: RequestPartitionSnapshot = {
     partition: 0,
     currentLeaderEpoch: 0,
     snapshotId: { endOffset: 0, epoch: 0 },
@@ -123,7 +123,7 @@ function readAskedPartitionSnapshot(reader: Reader, version: number): AskedParti
   return into
 }
 
-function writeAskedPartitionSnapshot(writer: Writer, version: number, value: AskedPartitionSnapshot): void {
+function writeRequestPartitionSnapshot(writer: Writer, version: number, value: RequestPartitionSnapshot): void {
   const at = writer.reserve(8)
   writer.view.setInt32(at, value.partition)
   writer.view.setInt32(at + 4, value.currentLeaderEpoch)
@@ -169,7 +169,7 @@ function writeSnapshotId(writer: Writer, _version: number, value: SnapshotId): v
 export interface FetchSnapshotResponse {
   throttleTimeMs: number
   errorCode: number
-  topics: AnsweredTopicSnapshot[]
+  topics: ResponseTopicSnapshot[]
   nodeEndpoints: NodeEndpoint[]
 }
 
@@ -184,7 +184,7 @@ export function readFetchSnapshotResponse(reader: Reader, version: number): Fetc
   const at = reader.take(6)
   into.throttleTimeMs = view.getInt32(at)
   into.errorCode = view.getInt16(at + 4)
-  into.topics = readItems(reader, version, reader.readArrayCount(true, 3, 88), readAnsweredTopicSnapshot)
+  into.topics = readItems(reader, version, reader.readArrayCount(true, 3, 88), readResponseTopicSnapshot)
   for (let tags = reader.readTagCount(); tags > 0; tags--) {
     const tag = reader.readUnsignedVarint()
     const tagEnd = reader.readTagEnd()
@@ -205,7 +205,7 @@ export function writeFetchSnapshotResponse(
   writer.view.setInt32(at, value.throttleTimeMs ?? 0)
   writer.view.setInt16(at + 4, value.errorCode)
   writer.writeArrayCount(value.topics.length, true)
-  for (const item of value.topics) writeAnsweredTopicSnapshot(writer, version, item)
+  for (const item of value.topics) writeResponseTopicSnapshot(writer, version, item)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)
   const tagsMark = writer.beginTags()
   let tags = 0
@@ -219,30 +219,30 @@ export function writeFetchSnapshotResponse(
   writer.endTags(tagsMark, tags)
 }
 
-export interface AnsweredTopicSnapshot {
+export interface ResponseTopicSnapshot {
   name: string
-  partitions: AnsweredPartitionSnapshot[]
+  partitions: ResponsePartitionSnapshot[]
 }
 
-function readAnsweredTopicSnapshot(reader: Reader, version: number): AnsweredTopicSnapshot {
-  const into: AnsweredTopicSnapshot = {
+function readResponseTopicSnapshot(reader: Reader, version: number): ResponseTopicSnapshot {
+  const into: ResponseTopicSnapshot = {
     name: '',
     partitions: [],
   }
   into.name = reader.readString(true)
-  into.partitions = readItems(reader, version, reader.readArrayCount(true, 37, 224), readAnsweredPartitionSnapshot)
+  into.partitions = readItems(reader, version, reader.readArrayCount(true, 37, 224), readResponsePartitionSnapshot)
   reader.skipTaggedFields()
   return into
 }
 
-function writeAnsweredTopicSnapshot(writer: Writer, version: number, value: AnsweredTopicSnapshot): void {
+function writeResponseTopicSnapshot(writer: Writer, version: number, value: ResponseTopicSnapshot): void {
   writer.writeString(value.name, true)
   writer.writeArrayCount(value.partitions.length, true)
-  for (const item of value.partitions) writeAnsweredPartitionSnapshot(writer, version, item)
+  for (const item of value.partitions) writeResponsePartitionSnapshot(writer, version, item)
   writer.writeUnsignedVarint(0)
 }
 
-export interface AnsweredPartitionSnapshot {
+export interface ResponsePartitionSnapshot {
   index: number
   errorCode: number
   snapshotId: SnapshotId
@@ -252,8 +252,8 @@ export interface AnsweredPartitionSnapshot {
   unalignedRecords: Uint8Array
 }
 
-function readAnsweredPartitionSnapshot(reader: Reader, version: number): AnsweredPartitionSnapshot {
-  const into: AnsweredPartitionSnapshot = {
+function readResponsePartitionSnapshot(reader: Reader, version: number): ResponsePartitionSnapshot {
+  const into: ResponsePartitionSnapshot = {
     index: 0,
     errorCode: 0,
     snapshotId: { endOffset: 0, epoch: 0 },
@@ -282,7 +282,7 @@ function readAnsweredPartitionSnapshot(reader: Reader, version: number): Answere
   return into
 }
 
-function writeAnsweredPartitionSnapshot(writer: Writer, version: number, value: AnsweredPartitionSnapshot): void {
+function writeResponsePartitionSnapshot(writer: Writer, version: number, value: ResponsePartitionSnapshot): void {
   const at = writer.reserve(6)
   writer.view.setInt32(at, value.index)
   writer.view.setInt16(at + 4, value.errorCode)

@@ -20,7 +20,7 @@ export const assignReplicasToDirsCodec = /* @__PURE__ */ codecOf(
 export interface AssignReplicasToDirsRequest {
   brokerId: number
   brokerEpoch: number
-  directories: AskedDirectory[]
+  directories: RequestDirectory[]
 }
 
 export function readAssignReplicasToDirsRequest(reader: Reader, version: number): AssignReplicasToDirsRequest {
@@ -33,7 +33,7 @@ export function readAssignReplicasToDirsRequest(reader: Reader, version: number)
   const at = reader.take(12)
   into.brokerId = view.getInt32(at)
   into.brokerEpoch = getInt64(view, at + 4)
-  into.directories = readItems(reader, version, reader.readArrayCount(true, 18, 88), readAskedDirectory)
+  into.directories = readItems(reader, version, reader.readArrayCount(true, 18, 88), readRequestDirectory)
   reader.skipTaggedFields()
   return into
 }
@@ -47,62 +47,62 @@ export function writeAssignReplicasToDirsRequest(
   writer.view.setInt32(at, value.brokerId)
   setInt64(writer.view, at + 4, value.brokerEpoch)
   writer.writeArrayCount(value.directories.length, true)
-  for (const item of value.directories) writeAskedDirectory(writer, version, item)
+  for (const item of value.directories) writeRequestDirectory(writer, version, item)
   writer.writeUnsignedVarint(0)
 }
 
-export interface AskedDirectory {
+export interface RequestDirectory {
   id: string
-  topics: AskedTopic[]
+  topics: RequestTopic[]
 }
 
-function readAskedDirectory(reader: Reader, version: number): AskedDirectory {
-  const into: AskedDirectory = {
+function readRequestDirectory(reader: Reader, version: number): RequestDirectory {
+  const into: RequestDirectory = {
     id: ZERO_UUID,
     topics: [],
   }
   into.id = reader.readUuid()
-  into.topics = readItems(reader, version, reader.readArrayCount(true, 18, 88), readAskedTopic)
+  into.topics = readItems(reader, version, reader.readArrayCount(true, 18, 88), readRequestTopic)
   reader.skipTaggedFields()
   return into
 }
 
-function writeAskedDirectory(writer: Writer, version: number, value: AskedDirectory): void {
+function writeRequestDirectory(writer: Writer, version: number, value: RequestDirectory): void {
   writer.writeUuid(value.id)
   writer.writeArrayCount(value.topics.length, true)
-  for (const item of value.topics) writeAskedTopic(writer, version, item)
+  for (const item of value.topics) writeRequestTopic(writer, version, item)
   writer.writeUnsignedVarint(0)
 }
 
-export interface AskedTopic {
+export interface RequestTopic {
   topicId: string
-  partitions: AskedPartition[]
+  partitions: RequestPartition[]
 }
 
-function readAskedTopic(reader: Reader, version: number): AskedTopic {
-  const into: AskedTopic = {
+function readRequestTopic(reader: Reader, version: number): RequestTopic {
+  const into: RequestTopic = {
     topicId: ZERO_UUID,
     partitions: [],
   }
   into.topicId = reader.readUuid()
-  into.partitions = readItems(reader, version, reader.readArrayCount(true, 5, 48), readAskedPartition)
+  into.partitions = readItems(reader, version, reader.readArrayCount(true, 5, 48), readRequestPartition)
   reader.skipTaggedFields()
   return into
 }
 
-function writeAskedTopic(writer: Writer, version: number, value: AskedTopic): void {
+function writeRequestTopic(writer: Writer, version: number, value: RequestTopic): void {
   writer.writeUuid(value.topicId)
   writer.writeArrayCount(value.partitions.length, true)
-  for (const item of value.partitions) writeAskedPartition(writer, version, item)
+  for (const item of value.partitions) writeRequestPartition(writer, version, item)
   writer.writeUnsignedVarint(0)
 }
 
-export interface AskedPartition {
+export interface RequestPartition {
   partitionIndex: number
 }
 
-function readAskedPartition(reader: Reader, _version: number): AskedPartition {
-  const into: AskedPartition = {
+function readRequestPartition(reader: Reader, _version: number): RequestPartition {
+  const into: RequestPartition = {
     partitionIndex: 0,
   }
   into.partitionIndex = reader.readInt32()
@@ -110,7 +110,7 @@ function readAskedPartition(reader: Reader, _version: number): AskedPartition {
   return into
 }
 
-function writeAskedPartition(writer: Writer, _version: number, value: AskedPartition): void {
+function writeRequestPartition(writer: Writer, _version: number, value: RequestPartition): void {
   writer.writeInt32(value.partitionIndex)
   writer.writeUnsignedVarint(0)
 }
@@ -118,7 +118,7 @@ function writeAskedPartition(writer: Writer, _version: number, value: AskedParti
 export interface AssignReplicasToDirsResponse {
   throttleTimeMs: number
   errorCode: number
-  directories: AnsweredDirectory[]
+  directories: ResponseDirectory[]
 }
 
 export function readAssignReplicasToDirsResponse(reader: Reader, version: number): AssignReplicasToDirsResponse {
@@ -131,7 +131,7 @@ export function readAssignReplicasToDirsResponse(reader: Reader, version: number
   const at = reader.take(6)
   into.throttleTimeMs = view.getInt32(at)
   into.errorCode = view.getInt16(at + 4)
-  into.directories = readItems(reader, version, reader.readArrayCount(true, 18, 88), readAnsweredDirectory)
+  into.directories = readItems(reader, version, reader.readArrayCount(true, 18, 88), readResponseDirectory)
   reader.skipTaggedFields()
   return into
 }
@@ -145,64 +145,64 @@ export function writeAssignReplicasToDirsResponse(
   writer.view.setInt32(at, value.throttleTimeMs ?? 0)
   writer.view.setInt16(at + 4, value.errorCode)
   writer.writeArrayCount(value.directories.length, true)
-  for (const item of value.directories) writeAnsweredDirectory(writer, version, item)
+  for (const item of value.directories) writeResponseDirectory(writer, version, item)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)
   writer.writeUnsignedVarint(0)
 }
 
-export interface AnsweredDirectory {
+export interface ResponseDirectory {
   id: string
-  topics: AnsweredTopic[]
+  topics: ResponseTopic[]
 }
 
-function readAnsweredDirectory(reader: Reader, version: number): AnsweredDirectory {
-  const into: AnsweredDirectory = {
+function readResponseDirectory(reader: Reader, version: number): ResponseDirectory {
+  const into: ResponseDirectory = {
     id: ZERO_UUID,
     topics: [],
   }
   into.id = reader.readUuid()
-  into.topics = readItems(reader, version, reader.readArrayCount(true, 18, 88), readAnsweredTopic)
+  into.topics = readItems(reader, version, reader.readArrayCount(true, 18, 88), readResponseTopic)
   reader.skipTaggedFields()
   return into
 }
 
-function writeAnsweredDirectory(writer: Writer, version: number, value: AnsweredDirectory): void {
+function writeResponseDirectory(writer: Writer, version: number, value: ResponseDirectory): void {
   writer.writeUuid(value.id)
   writer.writeArrayCount(value.topics.length, true)
-  for (const item of value.topics) writeAnsweredTopic(writer, version, item)
+  for (const item of value.topics) writeResponseTopic(writer, version, item)
   writer.writeUnsignedVarint(0)
 }
 
-export interface AnsweredTopic {
+export interface ResponseTopic {
   topicId: string
-  partitions: AnsweredPartition[]
+  partitions: ResponsePartition[]
 }
 
-function readAnsweredTopic(reader: Reader, version: number): AnsweredTopic {
-  const into: AnsweredTopic = {
+function readResponseTopic(reader: Reader, version: number): ResponseTopic {
+  const into: ResponseTopic = {
     topicId: ZERO_UUID,
     partitions: [],
   }
   into.topicId = reader.readUuid()
-  into.partitions = readItems(reader, version, reader.readArrayCount(true, 7, 56), readAnsweredPartition)
+  into.partitions = readItems(reader, version, reader.readArrayCount(true, 7, 56), readResponsePartition)
   reader.skipTaggedFields()
   return into
 }
 
-function writeAnsweredTopic(writer: Writer, version: number, value: AnsweredTopic): void {
+function writeResponseTopic(writer: Writer, version: number, value: ResponseTopic): void {
   writer.writeUuid(value.topicId)
   writer.writeArrayCount(value.partitions.length, true)
-  for (const item of value.partitions) writeAnsweredPartition(writer, version, item)
+  for (const item of value.partitions) writeResponsePartition(writer, version, item)
   writer.writeUnsignedVarint(0)
 }
 
-export interface AnsweredPartition {
+export interface ResponsePartition {
   partitionIndex: number
   errorCode: number
 }
 
-function readAnsweredPartition(reader: Reader, _version: number): AnsweredPartition {
-  const into: AnsweredPartition = {
+function readResponsePartition(reader: Reader, _version: number): ResponsePartition {
+  const into: ResponsePartition = {
     partitionIndex: 0,
     errorCode: 0,
   }
@@ -214,7 +214,7 @@ function readAnsweredPartition(reader: Reader, _version: number): AnsweredPartit
   return into
 }
 
-function writeAnsweredPartition(writer: Writer, _version: number, value: AnsweredPartition): void {
+function writeResponsePartition(writer: Writer, _version: number, value: ResponsePartition): void {
   const at = writer.reserve(6)
   writer.view.setInt32(at, value.partitionIndex)
   writer.view.setInt16(at + 4, value.errorCode)

@@ -29,19 +29,19 @@ const NO_TOKEN = -1
 const NO_SOCKET = -1
 
 /** Owns the sockets, and the memory for what they receive. */
-export interface PeerHost {
+export interface ConnectionHost {
   readonly arena: Arena
   readonly output: Output
   readonly clientId: string
   /** The request timeout. */
-  readonly answerMsMax: number
+  readonly requestTimeoutMs: number
   readonly resolveName: ResolveName
   nowMs(): number
   /** Returns the socket's number. Throws if no socket is available. */
-  connect(address: string, port: number, connection: PeerConnection): number
+  connect(address: string, port: number, connection: BrokerConnection): number
   /** Closes the socket and ignores its remaining events. */
   drop(socket: number): void
-  forget(connection: PeerConnection): void
+  forget(connection: BrokerConnection): void
   /** `where` is the broker's address. */
   onFailed(where: string, why: string): void
   /** Schedules a tick. */
@@ -51,8 +51,8 @@ export interface PeerHost {
 /** `closed` is final. */
 type State = 'backoff' | 'opening' | 'ready' | 'closed'
 
-export class PeerConnection implements BrokerLink {
-  readonly #connections: PeerHost
+export class BrokerConnection implements BrokerLink {
+  readonly #connections: ConnectionHost
   readonly #host: string
   readonly #port: number
   readonly #user: LinkUser
@@ -75,7 +75,7 @@ export class PeerConnection implements BrokerLink {
   #longBytes = 0
   #versions: ReadonlyMap<number, { readonly minVersion: number; readonly maxVersion: number }> = new Map()
 
-  constructor(connections: PeerHost, host: string, port: number, user: LinkUser) {
+  constructor(connections: ConnectionHost, host: string, port: number, user: LinkUser) {
     this.#connections = connections
     this.#host = host
     this.#port = port
@@ -95,7 +95,7 @@ export class PeerConnection implements BrokerLink {
   }
 
   send(apiKey: number, apiVersion: number, writeBody: (writer: Writer) => void): boolean {
-    const { output, answerMsMax } = this.#connections
+    const { output, requestTimeoutMs } = this.#connections
     if (!output.hasRoom) return false
     const firstRow = output.rowCount
     const header = this.#requestHeader
@@ -113,7 +113,7 @@ export class PeerConnection implements BrokerLink {
       return false
     }
     this.#nextRequest = (this.#nextRequest + 1) | 0
-    if (this.#inFlight.length === 0) this.deadlineMs = this.#connections.nowMs() + answerMsMax
+    if (this.#inFlight.length === 0) this.deadlineMs = this.#connections.nowMs() + requestTimeoutMs
     this.#inFlight.push(apiKey, apiVersion)
     return true
   }
@@ -136,7 +136,7 @@ export class PeerConnection implements BrokerLink {
 
   /** A response has arrived in the arena. The caller holds its block. */
   onFrame(offset: number, length: number): void {
-    const { arena, answerMsMax } = this.#connections
+    const { arena, requestTimeoutMs } = this.#connections
     const apiKey = this.#inFlight[0]
     const apiVersion = this.#inFlight[1]
     if (apiKey === undefined) {
@@ -154,7 +154,8 @@ export class PeerConnection implements BrokerLink {
       this.#nextResponse = (this.#nextResponse + 1) | 0
       this.#inFlight.shift()
       this.#inFlight.shift()
-      this.deadlineMs = this.#inFlight.length === 0 ? Number.POSITIVE_INFINITY : this.#connections.nowMs() + answerMsMax
+      this.deadlineMs =
+        this.#inFlight.length === 0 ? Number.POSITIVE_INFINITY : this.#connections.nowMs() + requestTimeoutMs
       if (this.#state === 'opening') this.#onVersions(reader)
       else {
         this.#backoffMs = BACKOFF_MS_MIN

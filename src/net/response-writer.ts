@@ -2,7 +2,7 @@
 import type { ErrorCounts } from '../observe/error-counts.ts'
 import { Writer } from '../wire/writer.ts'
 
-export class AnswerWriter extends Writer {
+export class ResponseWriter extends Writer {
   readonly #errors: ErrorCounts
   readonly #apiKey: number
 

@@ -7,14 +7,14 @@ import type { Arena } from '../memory/arena.ts'
 import { EVENT_CLOSED, EVENT_FRAME, EVENT_NEED, type Reactor, type ResolveName } from '../native/contract.ts'
 import type { LimitedLog } from '../observe/limited-log.ts'
 import type { BrokerLink, BrokerLinks, LinkUser } from '../shard/inter-broker/broker-links.ts'
-import { peerClosedReason } from './closed-reason.ts'
+import { BrokerConnection, type ConnectionHost } from './broker-connection.ts'
+import { brokerClosedReason } from './closed-reason.ts'
 import type { Output } from './output.ts'
-import { PeerConnection, type PeerHost } from './peer-connection.ts'
 import { ReceiveWindow } from './receive-window.ts'
 
-export interface PeerConnectionsOptions {
+export interface BrokerConnectionsOptions {
   clientId: string
-  answerMsMax: number
+  requestTimeoutMs: number
   arena: Arena
   output: Output
   resolveName: ResolveName
@@ -24,26 +24,26 @@ export interface PeerConnectionsOptions {
   wake: () => void
 }
 
-export class PeerConnections implements BrokerLinks, PeerHost {
+export class BrokerConnections implements BrokerLinks, ConnectionHost {
   readonly arena: Arena
   readonly output: Output
   readonly clientId: string
-  readonly answerMsMax: number
+  readonly requestTimeoutMs: number
   readonly resolveName: ResolveName
   readonly wake: () => void
   readonly window: ReceiveWindow
   readonly #clock: Clock
   readonly #log: LimitedLog
   #reactor: Reactor | null = null
-  readonly #all = new Set<PeerConnection>()
+  readonly #all = new Set<BrokerConnection>()
   /** Null for a socket that is closing, whose remaining events are ignored. */
-  readonly #bySocket: (PeerConnection | null | undefined)[] = []
+  readonly #bySocket: (BrokerConnection | null | undefined)[] = []
 
-  constructor(options: PeerConnectionsOptions) {
+  constructor(options: BrokerConnectionsOptions) {
     this.arena = options.arena
     this.output = options.output
     this.clientId = options.clientId
-    this.answerMsMax = options.answerMsMax
+    this.requestTimeoutMs = options.requestTimeoutMs
     this.resolveName = options.resolveName
     this.wake = options.wake
     this.#clock = options.clock
@@ -57,7 +57,7 @@ export class PeerConnections implements BrokerLinks, PeerHost {
   }
 
   open(host: string, port: number, user: LinkUser): BrokerLink {
-    const connection = new PeerConnection(this, host, port, user)
+    const connection = new BrokerConnection(this, host, port, user)
     this.#all.add(connection)
     this.wake()
     return connection
@@ -67,7 +67,7 @@ export class PeerConnections implements BrokerLinks, PeerHost {
     return this.#clock.nowMs()
   }
 
-  connect(address: string, port: number, connection: PeerConnection): number {
+  connect(address: string, port: number, connection: BrokerConnection): number {
     const socket = this.#reactor!.connect(address, port)
     this.#bySocket[socket] = connection
     return socket
@@ -79,7 +79,7 @@ export class PeerConnections implements BrokerLinks, PeerHost {
     this.wake()
   }
 
-  forget(connection: PeerConnection): void {
+  forget(connection: BrokerConnection): void {
     this.#all.delete(connection)
   }
 
@@ -103,7 +103,7 @@ export class PeerConnections implements BrokerLinks, PeerHost {
       case EVENT_CLOSED:
         this.#bySocket[socket] = undefined
         this.output.forget(socket)
-        connection?.onClosed(peerClosedReason(first, second))
+        connection?.onClosed(brokerClosedReason(first, second))
         break
     }
     return true
