@@ -1,6 +1,7 @@
 // The state that the parts of a machine share during a step: the time, the effects, the appends and calls in flight, and the timers.
 import { assert } from '../lib/assert.ts'
 import { Deadlines, type Timed } from '../lib/deadlines.ts'
+import type { Unthrottled } from '../wire/codec.ts'
 import type { CoordinatorEffects, CoordinatorRecord, Token, TransactionProducer } from './contract.ts'
 
 /**
@@ -43,7 +44,7 @@ export class Turn<Effects extends CoordinatorEffects = CoordinatorEffects> {
     this.effects = effects
   }
 
-  respond<Response>(token: Token<Response>, response: NoInfer<Response>): void {
+  respond<Response>(token: Token<Response>, response: Unthrottled<NoInfer<Response>>): void {
     this.effects.respond(token, response)
   }
 

@@ -33,7 +33,7 @@ export class Descriptions {
       const group = this.#groups.find(id)
       return group ? described(group) : notFound(id, apiVersion)
     })
-    this.#turn.respond(token, { throttleTimeMs: 0, groups })
+    this.#turn.respond(token, { groups })
   }
 
   onList({ token, request }: RequestEvent<ListGroupsRequest, ListGroupsResponse>): void {
@@ -45,7 +45,7 @@ export class Descriptions {
     for (const { id, protocolType, state } of isTypeListed ? this.#groups.all() : [])
       if (states.size === 0 || states.has(state.toLowerCase()))
         groups.push({ groupId: id, protocolType: protocolType ?? '', groupState: state, groupType: GROUP_TYPE })
-    this.#turn.respond(token, { throttleTimeMs: 0, errorCode: ErrorCode.None, groups })
+    this.#turn.respond(token, { errorCode: ErrorCode.None, groups })
   }
 }
 

@@ -53,7 +53,7 @@ export class OffsetCommits {
           return { partitionIndex, errorCode: errorCode === ErrorCode.None ? writeError : errorCode }
         }),
       }))
-      this.#turn.respond(event.token, { throttleTimeMs: 0, topics })
+      this.#turn.respond(event.token, { topics })
     }
     if (!group || groupError !== ErrorCode.None) {
       respond(ErrorCode.None)
@@ -99,7 +99,7 @@ export class OffsetCommits {
     const group = this.#groups.find(request.groupId)
     const groupError = request.groupId === '' ? ErrorCode.InvalidGroupId : validateOffsetDelete(group)
     if (!group || groupError !== ErrorCode.None) {
-      this.#turn.respond(event.token, { errorCode: groupError, throttleTimeMs: 0, topics: [] })
+      this.#turn.respond(event.token, { errorCode: groupError, topics: [] })
       return
     }
     const writes: OffsetWrite[] = []
@@ -115,7 +115,7 @@ export class OffsetCommits {
       }),
     }))
     const respond = (errorCode: number): void =>
-      this.#turn.respond(event.token, { errorCode, throttleTimeMs: 0, topics: errorCode === 0 ? topics : [] })
+      this.#turn.respond(event.token, { errorCode, topics: errorCode === 0 ? topics : [] })
     if (writes.length === 0) respond(ErrorCode.None)
     else this.write(group, writes, (error) => respond(appendError(error)))
   }

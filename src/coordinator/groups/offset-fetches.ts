@@ -60,7 +60,7 @@ export class OffsetFetches {
   }
 
   #respond({ token, apiVersion, request }: FetchEvent): void {
-    const base = { throttleTimeMs: 0, topics: [], errorCode: ErrorCode.None, groups: [] }
+    const base = { topics: [], errorCode: ErrorCode.None, groups: [] }
     if (apiVersion < GROUPS_FROM) {
       const topics = this.#lookUp(request.groupId, request.topics, apiVersion, request.requireStable)
       this.#turn.respond(token, { ...base, topics })
@@ -76,7 +76,7 @@ export class OffsetFetches {
 
   #reject({ token, request }: FetchEvent, errorCode: number): void {
     const rejected = request.groups.map(({ groupId }) => ({ groupId, topics: [], errorCode }))
-    this.#turn.respond(token, { throttleTimeMs: 0, topics: [], errorCode, groups: rejected })
+    this.#turn.respond(token, { topics: [], errorCode, groups: rejected })
   }
 
   /** With `isStable`, an offset that an open transaction may still change is returned as UNSTABLE_OFFSET_COMMIT. */

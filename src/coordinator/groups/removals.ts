@@ -53,8 +53,7 @@ export class Removals {
   onDeleteGroup(event: RequestEvent<DeleteGroupsRequest, DeleteGroupsResponse>): void {
     const { request } = event
     const [groupId = ''] = request.groupsNames
-    const respond = (errorCode: number): void =>
-      this.#turn.respond(event.token, { throttleTimeMs: 0, results: [{ groupId, errorCode }] })
+    const respond = (errorCode: number): void => this.#turn.respond(event.token, { results: [{ groupId, errorCode }] })
     const group = this.#groups.find(groupId)
     if (this.#groups.foreignKindOf(groupId) !== undefined) respond(ErrorCode.NonEmptyGroup)
     else if (!group) respond(ErrorCode.GroupIdNotFound)

@@ -51,7 +51,7 @@ export class TransactionalCommits {
           errorCode: errors[i]![j]! === ErrorCode.None ? writeError : errors[i]![j]!,
         })),
       }))
-      this.#turn.respond(event.token, { throttleTimeMs: 0, topics: results })
+      this.#turn.respond(event.token, { topics: results })
     }
     if (writes.length === 0) respond(ErrorCode.None)
     else this.#write(group!, writes, request, (error) => respond(appendError(error)))

@@ -57,7 +57,7 @@ export class AddPartitions {
     this.#add(producer, topics.map(toSchema), 0, (error) => {
       const known = fencedError(error, apiVersion, PRODUCER_FENCED_FROM)
       const resultsByTopicV3AndBelow = resultsOf(topics, () => known)
-      this.#turn.respond(token, { throttleTimeMs: 0, errorCode: 0, resultsByTransaction: [], resultsByTopicV3AndBelow })
+      this.#turn.respond(token, { errorCode: 0, resultsByTransaction: [], resultsByTopicV3AndBelow })
     })
   }
 
@@ -66,7 +66,7 @@ export class AddPartitions {
     const partitions = [{ topic: OFFSETS_TOPIC, partitionIds: [this.#options.offsetsPartitionOf(groupId)] }]
     this.#add(producer, partitions, 0, (error) => {
       const errorCode = fencedError(error, apiVersion, PRODUCER_FENCED_FROM)
-      this.#turn.respond(token, { throttleTimeMs: 0, errorCode })
+      this.#turn.respond(token, { errorCode })
     })
   }
 
@@ -78,7 +78,7 @@ export class AddPartitions {
   ): void {
     const resultsByTransaction: { transactionalId: string; topicResults: AddPartitionsToTxnTopicResult[] }[] = []
     const respond = (): void =>
-      this.#turn.respond(token, { throttleTimeMs: 0, errorCode: 0, resultsByTransaction, resultsByTopicV3AndBelow: [] })
+      this.#turn.respond(token, { errorCode: 0, resultsByTransaction, resultsByTopicV3AndBelow: [] })
     if (transactions.length === 0) respond()
     for (const transaction of transactions) {
       const { transactionalId: id, topics, verifyOnly } = transaction

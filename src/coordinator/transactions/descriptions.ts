@@ -25,7 +25,7 @@ export class Descriptions {
 
   onDescribe({ token, request }: RequestEvent<DescribeTransactionsRequest, DescribeTransactionsResponse>): void {
     const transactionStates = request.transactionalIds.map((id) => this.#describe(id))
-    this.#turn.respond(token, { throttleTimeMs: 0, transactionStates })
+    this.#turn.respond(token, { transactionStates })
   }
 
   #describe(transactionalId: string): DescribedTransaction {

@@ -36,7 +36,6 @@ export class EndTxn {
       const state = error === ErrorCode.None && bumpsEpoch ? this.#ids.find(id) : undefined
       const next = state && producerAfter(state)
       this.#turn.respond(token, {
-        throttleTimeMs: 0,
         errorCode: abortableError(fencedError(error, apiVersion, PRODUCER_FENCED_FROM), apiVersion, ABORTABLE_FROM),
         producerId: next?.producerId ?? -1,
         producerEpoch: next?.epoch ?? -1,

@@ -43,7 +43,6 @@ export class InitProducerId {
   onRequest({ token, apiVersion, request }: RequestEvent<InitProducerIdRequest, InitProducerIdResponse>): void {
     const respond = (error: ErrorCode, producerId = -1, producerEpoch = -1): void =>
       this.#turn.respond(token, {
-        throttleTimeMs: 0,
         errorCode: fencedError(error, apiVersion, PRODUCER_FENCED_FROM),
         producerId,
         producerEpoch,

@@ -55,7 +55,7 @@ export class Lists {
     const unknownStateFilters = stateFilters.filter((name) => !KNOWN_STATUS_NAMES.has(name))
     const respond = (errorCode: ErrorCode, transactionStates: ListedTransaction[]): void => {
       this.#timers.delete(token)
-      this.#turn.respond(token, { throttleTimeMs: 0, errorCode, unknownStateFilters, transactionStates })
+      this.#turn.respond(token, { errorCode, unknownStateFilters, transactionStates })
     }
     if (pattern === null) {
       respond(ErrorCode.InvalidRegularExpression, [])

@@ -25,7 +25,7 @@ export class Heartbeats {
   }
 
   onHeartbeat(event: RequestEvent<HeartbeatRequest, HeartbeatResponse>): void {
-    this.#turn.respond(event.token, { throttleTimeMs: 0, errorCode: this.#heartbeat(event.request) })
+    this.#turn.respond(event.token, { errorCode: this.#heartbeat(event.request) })
   }
 
   #heartbeat({ groupId, memberId, groupInstanceId, generationId }: HeartbeatRequest): ErrorCode {
@@ -88,6 +88,6 @@ export class Heartbeats {
   ): void {
     const isSingleMember = event.apiVersion < SEVERAL_MEMBERS_FROM && errorCode === ErrorCode.None
     const topLevelError = isSingleMember ? members[0]!.errorCode : errorCode
-    this.#turn.respond(event.token, { throttleTimeMs: 0, errorCode: topLevelError, members })
+    this.#turn.respond(event.token, { errorCode: topLevelError, members })
   }
 }

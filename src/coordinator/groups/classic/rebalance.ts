@@ -6,6 +6,7 @@
 // missing dynamic members are removed, while static members stay until their sessions expire.
 
 import { ErrorCode } from '../../../model/error-codes.ts'
+import type { Unthrottled } from '../../../wire/codec.ts'
 import type {
   JoinGroupRequest,
   JoinGroupRequestProtocol,
@@ -257,9 +258,8 @@ export function currentGeneration(group: Group, member: GroupMember, withMembers
   }
 }
 
-export function joinResponse(apiVersion: number, fields: JoinFields): JoinGroupResponse {
-  const response: JoinGroupResponse = {
-    throttleTimeMs: 0,
+export function joinResponse(apiVersion: number, fields: JoinFields): Unthrottled<JoinGroupResponse> {
+  const response: Unthrottled<JoinGroupResponse> = {
     errorCode: ErrorCode.None,
     generationId: -1,
     protocolType: null,
@@ -275,10 +275,9 @@ export function joinResponse(apiVersion: number, fields: JoinFields): JoinGroupR
   return response
 }
 
-function syncResponse(group: Group, member: GroupMember, errorCode: number): SyncGroupResponse {
+function syncResponse(group: Group, member: GroupMember, errorCode: number): Unthrottled<SyncGroupResponse> {
   const isSuccess = errorCode === ErrorCode.None
   return {
-    throttleTimeMs: 0,
     errorCode,
     protocolType: isSuccess ? group.protocolType : null,
     protocolName: isSuccess ? group.protocolName : null,

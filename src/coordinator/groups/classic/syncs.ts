@@ -30,7 +30,7 @@ export class Syncs {
     const group = this.#groups.find(request.groupId)
     const error = validateSync(group, request, event.apiVersion)
     if (error !== ErrorCode.None || !group) {
-      const fields = { throttleTimeMs: 0, errorCode: error, protocolType: null, protocolName: null }
+      const fields = { errorCode: error, protocolType: null, protocolName: null }
       this.#turn.respond(event.token, { ...fields, assignment: NO_ASSIGNMENT })
       return
     }
