@@ -4,7 +4,7 @@
 // Only INELIGIBLE_REPLICA proves to the leader that an earlier attempt at the same change was not applied either.
 import type { PartitionImage, TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import type { AnsweredPartition, AnsweredTopic, AskedPartition } from '../wire/generated/56-alter-partition.ts'
+import type { RequestPartition, ResponsePartition, ResponseTopic } from '../wire/generated/56-alter-partition.ts'
 import type { PartitionChangeRecord } from '../wire/generated/metadata-records.ts'
 import { brokerEpochRefusal } from './broker-epoch.ts'
 import type { CommandOf, ResultOf } from './commands.ts'
@@ -21,12 +21,12 @@ export function alterPartition(
 ): Outcome<ResultOf<'alter-partition'>> {
   const refusal = brokerEpochRefusal(state, brokerId, brokerEpoch)
   if (refusal !== null) return { records: [], answer: { refusal } }
-  const responses: AnsweredTopic[] = []
+  const responses: ResponseTopic[] = []
   function* changes(): Generator<readonly PartitionChangeRecord[], void> {
     for (const { topicId, partitions } of topics) {
       const records: PartitionChangeRecord[] = []
       const topic = state.image.topics.byId(topicId)
-      const alterOne = (request: AskedPartition) =>
+      const alterOne = (request: RequestPartition) =>
         topic === undefined
           ? rejected(request, ErrorCode.UnknownTopicId)
           : alter(state, brokerId, topic, request, records)
@@ -41,9 +41,9 @@ function alter(
   state: ControllerState,
   brokerId: number,
   topic: TopicImage,
-  request: AskedPartition,
+  request: RequestPartition,
   records: PartitionChangeRecord[],
-): AnsweredPartition {
+): ResponsePartition {
   const before = topic.partitions[request.partitionIndex]
   if (before === undefined) return rejected(request, ErrorCode.UnknownTopicOrPartition)
   const error = errorOf(state, brokerId, before, request)
@@ -81,7 +81,7 @@ function errorOf(
   state: ControllerState,
   brokerId: number,
   before: PartitionImage,
-  { leaderEpoch, partitionEpoch, newIsrWithEpochs, leaderRecoveryState }: AskedPartition,
+  { leaderEpoch, partitionEpoch, newIsrWithEpochs, leaderRecoveryState }: RequestPartition,
 ): ErrorCode | null {
   if (leaderEpoch > before.leaderEpoch || partitionEpoch > before.partitionEpoch) return ErrorCode.NotController
   if (leaderEpoch < before.leaderEpoch) return ErrorCode.FencedLeaderEpoch
@@ -105,7 +105,7 @@ function errorOf(
   return isEligible ? null : ErrorCode.IneligibleReplica
 }
 
-function rejected({ partitionIndex }: AskedPartition, errorCode: ErrorCode): AnsweredPartition {
+function rejected({ partitionIndex }: RequestPartition, errorCode: ErrorCode): ResponsePartition {
   return {
     partitionIndex,
     errorCode,

@@ -1,10 +1,10 @@
 // Defines the controller's commands and their results. Plain data.
 import type { ErrorCode } from '../model/error-codes.ts'
 import type { Uuid } from '../model/uuid.ts'
-import type { AlterPartitionRequest, AnsweredTopic } from '../wire/generated/56-alter-partition.ts'
+import type { AlterPartitionRequest, ResponseTopic } from '../wire/generated/56-alter-partition.ts'
 import type { BrokerHeartbeatRequest } from '../wire/generated/63-broker-heartbeat.ts'
 import type { ControllerRegistrationRequest } from '../wire/generated/70-controller-registration.ts'
-import type { AnsweredDirectory, AssignReplicasToDirsRequest } from '../wire/generated/73-assign-replicas-to-dirs.ts'
+import type { AssignReplicasToDirsRequest, ResponseDirectory } from '../wire/generated/73-assign-replicas-to-dirs.ts'
 import type { BrokerEndpoint, BrokerFeature } from '../wire/generated/metadata-records.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 
@@ -122,7 +122,7 @@ export interface Commands {
     command: ControllerRegistrationRequest
     answer: { readonly refusal: ApiError | null }
   }
-  'alter-partition': { command: AlterPartitionRequest; answer: ResultOrError<{ readonly topics: AnsweredTopic[] }> }
+  'alter-partition': { command: AlterPartitionRequest; answer: ResultOrError<{ readonly topics: ResponseTopic[] }> }
   /** A lone broker becomes the leader wherever it can. Each partition that it leads gets a new leader epoch. */
   'renew-leaderships': { command: { readonly brokerId: number }; answer: null }
   /** Unfences a lone broker, so that clients are sent to it. */
@@ -194,7 +194,7 @@ export interface Commands {
   }
   'assign-directories': {
     command: AssignReplicasToDirsRequest
-    answer: ResultOrError<{ readonly directories: AnsweredDirectory[] }>
+    answer: ResultOrError<{ readonly directories: ResponseDirectory[] }>
   }
   'update-features': {
     command: {

@@ -42,7 +42,7 @@ export interface LocalLogsOptions {
   histograms: Histograms
   tick: TickClock
   holds: DescriptorHolds
-  groups: Pick<CoordinatorCalls, 'ask'>
+  groups: Pick<CoordinatorCalls, 'send'>
   replicas: OtherReplicasRecords
   /** Called when the ISR of a partition that this broker leads is known. */
   onLed: (log: PartitionLog) => void

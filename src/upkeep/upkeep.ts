@@ -48,7 +48,7 @@ export interface UpkeepOptions {
   starts: LogStarts
   counters: Counters
   /** Sends internal OffsetFetch requests, in a version with topics by name. */
-  groups: Pick<CoordinatorCalls, 'ask'>
+  groups: Pick<CoordinatorCalls, 'send'>
   /** Whether every replica of the log has all committed records. */
   areAllInSync: (log: PartitionLog) => boolean
   /** The source of repairs for corrupt segments. */

@@ -5,7 +5,7 @@ import { Controller } from '../../src/controller/controller.ts'
 import type { ClusterSettings, Decision } from '../../src/controller/state.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import type { ErrorCode } from '../../src/model/error-codes.ts'
-import type { AskedPartition } from '../../src/wire/generated/56-alter-partition.ts'
+import type { RequestPartition } from '../../src/wire/generated/56-alter-partition.ts'
 import type { BrokerHeartbeatRequest } from '../../src/wire/generated/63-broker-heartbeat.ts'
 import type { PartitionRecord } from '../../src/wire/generated/metadata-records.ts'
 import type { AnyMetadataRecord } from '../../src/wire/metadata-record.ts'
@@ -175,7 +175,7 @@ export class ClusterPlay {
   }
 
   /** The leader sends AlterPartition with this ISR, and everything else unchanged. */
-  askForIsr(isr: readonly number[], change: Partial<AskedPartition> & { from?: number } = {}): ErrorCode {
+  askForIsr(isr: readonly number[], change: Partial<RequestPartition> & { from?: number } = {}): ErrorCode {
     const { leader, leaderEpoch, partitionEpoch, leaderRecoveryState } = this.partition()
     const { from = leader, ...rest } = change
     const newIsrWithEpochs = isr.map((brokerId) => ({ brokerId, brokerEpoch: this.epochOf(brokerId) }))

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { Controller } from '../../src/controller/controller.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { ErrorCode, errorName } from '../../src/model/error-codes.ts'
-import type { AskedPartition } from '../../src/wire/generated/56-alter-partition.ts'
+import type { RequestPartition } from '../../src/wire/generated/56-alter-partition.ts'
 import { configRecord, uuid } from '../metadata/records.ts'
 import { ClusterPlay } from './cluster-play.ts'
 
@@ -23,7 +23,7 @@ describe('a leader that sends AlterPartition', () => {
     expect([play.state(), play.partition().partitionEpoch]).toEqual(['1@0 [1,2,3] []', 2])
   })
 
-  test.each<[string, readonly number[], Partial<AskedPartition> & { from?: number }, string]>([
+  test.each<[string, readonly number[], Partial<RequestPartition> & { from?: number }, string]>([
     ['a newer leader epoch than the controller knows', [1], { leaderEpoch: 9 }, 'NOT_CONTROLLER'],
     ['a newer partition epoch than the controller knows', [1], { partitionEpoch: 9 }, 'NOT_CONTROLLER'],
     ['an old leader epoch', [1], { leaderEpoch: -1 }, 'FENCED_LEADER_EPOCH'],

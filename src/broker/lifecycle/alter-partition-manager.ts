@@ -8,7 +8,7 @@ import type { MetadataImage } from '../../metadata/image.ts'
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import type { Log } from '../../observe/log.ts'
 import { type IsrAnswer, type IsrChange, verdictOf } from '../../replication/isr-tracker.ts'
-import { type AnsweredTopic, type AskedTopic, alterPartitionApi } from '../../wire/generated/56-alter-partition.ts'
+import { alterPartitionApi, type RequestTopic, type ResponseTopic } from '../../wire/generated/56-alter-partition.ts'
 import { type ControllerChannel, NoControllerError } from '../control/controller-channel.ts'
 
 /** The backoff after a change that the controller has not decided, and after a request that failed as a whole. */
@@ -97,7 +97,7 @@ export class AlterPartitionManager {
   }
 
   /** Delivers the results to the shards. Returns false if a change is still undecided. */
-  #onResponse(pending: readonly Pending[], topics: readonly AnsweredTopic[]): boolean {
+  #onResponse(pending: readonly Pending[], topics: readonly ResponseTopic[]): boolean {
     const byPartition = new Map(
       topics.flatMap(({ topicId, partitions }) =>
         partitions.map((partition) => [keyOf(topicId, partition.partitionIndex), partition]),
@@ -139,8 +139,8 @@ function keyOf(topicId: string, partition: number): string {
   return `${topicId}:${partition}`
 }
 
-function topicsOf(pending: readonly Pending[]): AskedTopic[] {
-  const topics = new Map<string, AskedTopic>()
+function topicsOf(pending: readonly Pending[]): RequestTopic[] {
+  const topics = new Map<string, RequestTopic>()
   for (const { change } of pending) {
     const { topicId, partition, leaderEpoch, partitionEpoch, members } = change
     const topic = topics.get(topicId) ?? { topicId, partitions: [] }

@@ -16,7 +16,7 @@ import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import { NO_BROKER } from '../../model/ids.ts'
 import type { Uuid } from '../../model/uuid.ts'
 import type { Log } from '../../observe/log.ts'
-import { type AskedDirectory, assignReplicasToDirsApi } from '../../wire/generated/73-assign-replicas-to-dirs.ts'
+import { assignReplicasToDirsApi, type RequestDirectory } from '../../wire/generated/73-assign-replicas-to-dirs.ts'
 import type { ControllerChannel } from '../control/controller-channel.ts'
 import type { DataDirectories } from '../directories/data-directories.ts'
 
@@ -141,7 +141,7 @@ export class ReplicaPlacement {
   }
 
   /** Chooses the directory that already has the replica's files, or else the one with the fewest replicas. */
-  async #choose(replicas: readonly Replica[]): Promise<AskedDirectory[]> {
+  async #choose(replicas: readonly Replica[]): Promise<RequestDirectory[]> {
     const { disk, image, directories } = this.#options
     const choice = new DirectoryChoice({ image })
     const chosen = new Map<Uuid, Map<Uuid, number[]>>()
