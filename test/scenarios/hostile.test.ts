@@ -61,9 +61,11 @@ interface Line {
   leftOut?: number
 }
 
+/** The complete lines of the log. The last one may still be arriving. */
 function lines(): Line[] {
   return broker.log
     .split('\n')
+    .slice(0, -1)
     .filter((line) => line.startsWith('{'))
     .map((line) => JSON.parse(line))
 }
