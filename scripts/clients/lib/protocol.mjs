@@ -1,9 +1,9 @@
 // A client's program in JavaScript writes lines to stdout. A line is a record (partition, offset, key if it has one, and value,
 // with a space between) or an event, as JSON:
 //
-//   assigned, revoked, lost { partitions }   what changes hands; not all that the consumer has
-//   error { message }                        something that the client told and lived with
-//   done { count }   left                    the producer has delivered its lines; the consumer has closed in good order
+//   assigned, revoked, lost { partitions }   the change, not the whole assignment
+//   error { message }                        an error that the client has reported and survived
+//   done { count }   left                    the producer has delivered its lines; the consumer has closed cleanly
 import { readFileSync, writeSync } from 'node:fs'
 
 export const [verb, parameters] = [process.argv[2], JSON.parse(process.argv[3])]
@@ -12,7 +12,7 @@ export function say(event, details = {}) {
   write(Buffer.from(`${JSON.stringify({ event, ...details })}\n`))
 }
 
-/** All of them are out of this process when it returns: what is committed after that, was seen. */
+/** The write is synchronous, so the driver sees every record whose offset is committed afterwards. */
 export function sayRecords(records) {
   const parts = []
   for (const { partition, offset, key, value } of records) {
@@ -22,14 +22,14 @@ export function sayRecords(records) {
   write(Buffer.concat(parts))
 }
 
-/** Resolves when the driver wants the program to leave in good order. */
+/** Resolves when the driver requests a clean shutdown. */
 export function untilStopped() {
   return new Promise((resolve) => {
     process.once('SIGTERM', () => resolve())
   })
 }
 
-/** Returns what a program calls between the positions and the end of a transaction: there it kills itself once the driver has sent SIGHUP. */
+/** Returns a function to call between TxnOffsetCommit and EndTxn. It kills the process once the driver has sent SIGHUP. */
 export function killsWithin() {
   let isDoomed = false
   process.once('SIGHUP', () => {
@@ -40,7 +40,7 @@ export function killsWithin() {
   }
 }
 
-/** The lines of the file to produce, without their newlines: of each partition its own, in order. */
+/** Distributes the lines of the file round robin, without their newlines. */
 export function linesByPartition({ file, partitions }) {
   const all = readFileSync(file)
   const lines = Array.from({ length: partitions }, () => [])
@@ -69,8 +69,8 @@ export async function* keyedLines() {
 }
 
 /**
- * The records of each partition, for clients that lose or refuse records when a `send` has some for several partitions and one of these
- * gets another leader. Their keys are numbers. All together if the number of partitions is not known.
+ * Groups records by partition, for clients that lose or reject records when one `send` spans several partitions and a leader changes.
+ * The keys are numbers. There is one group if the number of partitions is unknown.
  */
 export function recordsByPartition(records, { partitions }) {
   if (partitions === undefined) return [records]

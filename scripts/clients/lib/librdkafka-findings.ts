@@ -1,9 +1,17 @@
-// The results of librdkafka's suite as a text, with what is known of each test that does not pass.
+// Formats the results of librdkafka's suite as Markdown, with the known reason for each test that does not pass.
 
-/** What a test cannot do without, by the beginning of its name. */
-const NEEDS = {
-  '0081_admin do_test_AlterConfigs': 'configs of a broker that are altered while it runs',
-  '0081_admin do_test_IncrementalAlterConfigs': 'configs of a broker that are altered while it runs',
+export interface TestResult {
+  readonly outcome: 'passed' | 'failed' | 'timeout' | 'skipped'
+  readonly seconds: string
+  readonly why: string
+}
+
+export type Results = Record<string, TestResult>
+
+/** The prerequisites of tests, by the prefix of their names. */
+const NEEDS: Record<string, string> = {
+  '0081_admin do_test_AlterConfigs': 'dynamic per-broker configs',
+  '0081_admin do_test_IncrementalAlterConfigs': 'dynamic per-broker configs',
   '0081_admin do_test_CreateAcls': 'an authorizer',
   '0081_admin do_test_DescribeAcls': 'an authorizer',
   '0081_admin do_test_DeleteAcls': 'an authorizer',
@@ -19,36 +27,36 @@ const NEEDS = {
   '0139_offset_validation_mock': "no broker, but more time: it runs against librdkafka's own mock",
 }
 
-export function counts(results) {
+export function counts(results: Results): string {
   const outcomes = Object.values(results).map(({ outcome }) => outcome)
   return [...new Set(outcomes)].map((each) => `${outcomes.filter((one) => one === each).length} ${each}`).join(', ')
 }
 
-export function findings(results, baseline, broker) {
-  const names = (outcome) => Object.keys(results).filter((name) => results[name].outcome === outcome)
+export function findings(results: Results, baseline: Results, broker: string): string {
+  const names = (outcome: string) => Object.keys(results).filter((name) => results[name]!.outcome === outcome)
   const bad = [...names('failed'), ...names('timeout')]
-  const isDifferent = (name) => baseline[name]?.outcome === 'passed'
+  const isDifferent = (name: string) => baseline[name]?.outcome === 'passed'
   const differ = bad.filter(isDifferent)
   const alike = bad.filter((name) => !isDifferent(name))
   return [
     `# librdkafka's test suite against ${broker}`,
     `${counts(results)}. Against Apache Kafka: ${counts(baseline)}.`,
-    `## Passed there, not here: ${differ.length}`,
-    rows(differ, (name) => `${need(name)}${results[name].why}`),
-    `## Passed neither here nor there: ${alike.length}`,
-    rows(alike, (name) => need(name) || results[name].why),
+    `## Passed only against Apache Kafka: ${differ.length}`,
+    rows(differ, (name) => `${need(name)}${results[name]!.why}`),
+    `## Passed against neither: ${alike.length}`,
+    rows(alike, (name) => need(name) || results[name]!.why),
     `## Skipped: ${names('skipped').length}`,
-    rows(names('skipped'), (name) => results[name].why),
+    rows(names('skipped'), (name) => results[name]!.why),
     `## Passed: ${names('passed').length}`,
     `${names('passed').join(', ')}\n`,
   ].join('\n\n')
 }
 
-function need(name) {
+function need(name: string): string {
   const key = Object.keys(NEEDS).find((prefix) => name.startsWith(prefix))
   return key === undefined ? '' : `needs ${NEEDS[key]}. `
 }
 
-function rows(names, why) {
+function rows(names: string[], why: (name: string) => string): string {
   return names.length === 0 ? 'None.' : names.map((name) => `- \`${name}\` ${why(name)}`.trimEnd()).join('\n')
 }

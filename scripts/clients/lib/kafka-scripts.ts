@@ -1,15 +1,13 @@
-// The few shell scripts of Apache Kafka's archive that librdkafka's suite calls, over the same programs from Maven.
+// Stand-ins for the shell scripts of Apache Kafka's distribution that librdkafka's suite calls. They run the jars from Maven.
+
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { kafkaClassPath } from '../../verify/lib/kafka.mjs'
+import { kafkaClassPath } from '../../../test/kit/kafka.ts'
 
 const CLASSES = { 'kafka-topics.sh': 'org.apache.kafka.tools.TopicCommand', 'kafka-run-class.sh': '' }
 
-/**
- * Writes them to `folder`/bin; returns the folder, which is what the suite takes for Kafka's. It compiles programs of its own with the jars
- * in `libs`, and has them found by CLASSPATH.
- */
-export function kafkaScripts(folder) {
+/** Fills the folder like a Kafka installation, and returns it. The suite compiles its Java programs against `libs`, and passes CLASSPATH. */
+export function kafkaScripts(folder: string): string {
   mkdirSync(join(folder, 'bin'), { recursive: true })
   symlinkSync(dirname(kafkaClassPath()), join(folder, 'libs'))
   for (const [name, mainClass] of Object.entries(CLASSES)) {

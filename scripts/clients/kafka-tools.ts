@@ -1,57 +1,42 @@
-// Apache Kafka's command line tools against a broker: topics, configurations, offsets, the deletion of records, and every
-// option of kafka-consumer-groups, each run held against what it must say.
+// Runs Apache Kafka's command line tools against a broker and checks their output: topics, configs, offsets, record deletion, and every
+// option of kafka-consumer-groups.
 //
-//   node scripts/clients/kafka-tools.mjs [--broker=millrace|kafka|127.0.0.1:PORT] [--transcript=FILE]
+//   node --import ./scripts/typescript.mjs scripts/clients/kafka-tools.ts [--broker=millrace|kafka|127.0.0.1:PORT] [--transcript=FILE]
 //
-// `--transcript` keeps what every run said, so that those of two brokers can be laid side by side.
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { parseArgs } from 'node:util'
-import apacheKafka from './apache-kafka/client.mjs'
-import { openBroker } from './lib/brokers.mjs'
-import { Ledger } from './lib/ledger.mjs'
-import { Member } from './lib/member.mjs'
-import { ToolRuns } from './lib/tool-runs.mjs'
-import { Changes } from './lib/until.mjs'
+// `--transcript` saves the output of every run, so that two brokers can be compared.
 
-const JOIN_MS_MAX = 45_000
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { verify } from '../verify/lib/verify.ts'
+import apacheKafka from './apache-kafka/client.ts'
+import type { OpenBroker } from './lib/brokers.ts'
+import { openBroker } from './lib/brokers.ts'
+import { Member } from './lib/member.ts'
+import { ToolRuns } from './lib/tool-runs.ts'
+import { Changes } from './lib/until.ts'
+
+const JOIN_TIMEOUT_MS = 45_000
 const PARTITIONS = 3
 const LINES = 300
 
-const { values } = parseArgs({
-  options: { broker: { type: 'string', default: 'millrace' }, transcript: { type: 'string' } },
-})
-const directory = mkdtempSync(join(tmpdir(), 'millrace-kafka-tools-'))
-const broker = await openBroker(values.broker, { directory, settings: { 'num.partitions': 6 } })
 const topic = `tools-${Date.now().toString(36)}`
 const other = `${topic}-other`
 const group = `${topic}-group`
 const otherGroup = `${topic}-other-group`
-let failures = 0
-let passed = 0
-const runs = new ToolRuns(['--bootstrap-server', broker.address], (holds, run) => {
-  console.log(`  ${holds ? 'ok  ' : 'FAIL'} ${run}`)
-  if (holds) passed++
-  else failures++
+let directory: string
+let broker: OpenBroker
+let says: ToolRuns['says']
+
+const options = { broker: { type: 'string', default: 'millrace' }, transcript: { type: 'string' } } as const
+await verify('kafka-tools', options, async (flags, report) => {
+  directory = report.directory
+  broker = await openBroker(flags.broker, directory, { 'num.partitions': 6 })
+  const runs = new ToolRuns(['--bootstrap-server', broker.address], report.check)
+  says = runs.says.bind(runs)
+  for (const step of [topics, configs, oneNode, records, groups, resets, recordDeletions, deletions]) await step()
+  if (flags.transcript !== undefined)
+    writeFileSync(flags.transcript, runs.transcript.join('\n').replaceAll(topic, 'TOPIC'))
 })
-const says = runs.says.bind(runs)
-
-await topics()
-await configs()
-await oneNode()
-await records()
-await groups()
-await resets()
-await recordDeletions()
-await deletions()
-
-await broker.stop()
-if (values.transcript !== undefined)
-  writeFileSync(values.transcript, runs.transcript.join('\n').replaceAll(topic, 'TOPIC'))
-rmSync(directory, { recursive: true, force: true })
-console.log(`\n${passed} passed, ${failures} failed`)
-process.exit(failures === 0 ? 0 : 1)
 
 async function topics() {
   const named = ['--topic', topic]
@@ -86,7 +71,7 @@ async function configs() {
   const compacted = /cleanup.policy=compact,delete .*synonyms=\{DYNAMIC_TOPIC_CONFIG:cleanup.policy=compact,delete/
   await says('configs', ['--describe', ...named], compacted)
   await says('configs', ['--alter', ...named, '--delete-config', 'cleanup.policy,max.message.bytes'], completed)
-  const left = (text) => text.includes('retention.ms=3600000') && !/cleanup.policy|max.message.bytes/.test(text)
+  const left = (text: string) => text.includes('retention.ms=3600000') && !/cleanup.policy|max.message.bytes/.test(text)
   await says('configs', ['--describe', ...named], left)
   await says('configs', ['--describe', ...named, '--all'], /cleanup.policy=delete sensitive=false/)
   await says('configs', ['--alter', ...named, '--add-config', 'segment.bytes=1'], /Invalid value 1 for conf/, {
@@ -98,17 +83,26 @@ async function configs() {
   await says('configs', ['--alter', ...named, '--delete-config', 'color'], completed)
   const missing = ['--alter', '--topic', `${topic}-missing`, '--add-config', 'retention.ms=1']
   await says('configs', missing, /does not exist/, { code: 1 })
-  const ofBroker = ['--alter', '--entity-type', 'brokers', '--entity-name', '1', '--add-config', 'log.dirs=/nowhere']
-  await says('configs', ofBroker, /Cannot update these configs dynamically/, { code: 1 })
+  const brokerConfig = [
+    '--alter',
+    '--entity-type',
+    'brokers',
+    '--entity-name',
+    '1',
+    '--add-config',
+    'log.dirs=/nowhere',
+  ]
+  await says('configs', brokerConfig, /Cannot update these configs dynamically/, { code: 1 })
 }
 
-/** Tools that a node which stands alone, without an authorizer, has a short answer for. */
+/** Runs the tools that have little to report on a single node without an authorizer. */
 async function oneNode() {
   await says('acls', ['--list'], /SecurityDisabledException: No Authorizer is configured/, { code: 'any' })
   await says('leader-election', ['--election-type', 'preferred', '--all-topic-partitions'], /^\s*$/)
   const one = ['--election-type', 'unclean', '--topic', topic, '--partition', '0']
   await says('leader-election', one, /Valid replica already elected for partitions/)
-  const empty = (text) => text.split(`"partition":"${topic}-`).length === PARTITIONS + 1 && text.includes('"size":0')
+  const empty = (text: string) =>
+    text.split(`"partition":"${topic}-`).length === PARTITIONS + 1 && text.includes('"size":0')
   await says('log-dirs', ['--describe', '--topic-list', topic], empty)
   await says('metadata-quorum', ['describe', '--status'], /LeaderId:\s+1\n[\s\S]*CurrentVoters:\s+\[.*"id": 1/)
   await says('metadata-quorum', ['describe', '--replication'], /^1\s.*Leader\s*$/m)
@@ -199,10 +193,10 @@ async function groups() {
   await says('groups', named, (text) => text.includes('no active members') && lagsOf(text).every((lag) => lag === 0))
 }
 
-/** Every way to say where to, as a dry run; then some that count. */
+/** Tries every kind of reset as a dry run, and then executes some. */
 async function resets() {
   const reset = ['--reset-offsets', '--group', otherGroup, '--topic', other]
-  const row = (offset) => new RegExp(`^${otherGroup}\\s+${other}\\s+0\\s+${offset}\\s*$`, 'm')
+  const row = (offset: number) => new RegExp(`^${otherGroup}\\s+${other}\\s+0\\s+${offset}\\s*$`, 'm')
   await says('groups', [...reset, '--to-earliest', '--dry-run'], row(0))
   await says('groups', [...reset, '--to-latest', '--dry-run'], row(LINES))
   await says('groups', [...reset, '--to-current', '--dry-run'], row(100))
@@ -228,18 +222,18 @@ async function resets() {
   await says('groups', partition, (text) => linesOf(text, topic) === 2)
   const both = ['--reset-offsets', '--all-groups', '--topic', other, '--to-earliest', '--execute']
   await says('groups', both, row(0))
-  // A group comes into being by a reset.
+  // A reset creates a group.
   const fresh = ['--reset-offsets', '--group', `${group}-fresh`, '--topic', other, '--to-offset', '5', '--execute']
   await says('groups', fresh, /fresh\s+\S+\s+0\s+5/)
 }
 
 async function recordDeletions() {
-  const deleted = async (partitions, expected) => {
+  const deleted = async (partitions: object[], expected: RegExp) => {
     const file = join(directory, 'delete.json')
     writeFileSync(file, JSON.stringify({ version: 1, partitions }))
     await says('delete-records', ['--offset-json-file', file], expected)
   }
-  const earliest = (offset) =>
+  const earliest = (offset: number) =>
     says('offsets', ['--topic', other, '--time', 'earliest'], new RegExp(`^${other}:0:${offset}$`, 'm'))
   await deleted([{ topic: other, partition: 0, offset: 42 }], /partition: \S+-0\s+low_watermark: 42/)
   await earliest(42)
@@ -272,21 +266,17 @@ async function deletions() {
   await says('topics', ['--list'], (text) => !text.split('\n').includes(topic))
 }
 
-/** One consumer of Kafka's own in the group, that has consumed and committed everything. */
+/** Starts a Java consumer in the group, which consumes and commits everything. */
 async function liveMember() {
   const parameters = { bootstrap: broker.address, topic, group, strategy: 'eager', commit: 'manual', sessionMs: 10_000 }
   const changes = new Changes()
-  // The numbers that the verifiable producer sends are no lines of a ledger: only the assignment is looked at.
-  const consumer = apacheKafka.consume(undefined, parameters)
-  const eventsOnly = (line, stream) => {
-    const said = consumer.translate(line, stream)
-    return Buffer.isBuffer(said) ? null : said
-  }
-  const member = new Member('consumer', { ...consumer, translate: eventsOnly }, new Ledger([]), changes.changed)
+  const consumer = apacheKafka.consume(apacheKafka.installed(), parameters)
+  // Only the assignment is checked: the verifiable producer's records are not numbered lines.
+  const member = new Member('consumer', consumer, { add() {} }, changes.changed)
   const story = () => member.story
   await changes.until(
     () => member.owned.size === PARTITIONS,
-    JOIN_MS_MAX,
+    JOIN_TIMEOUT_MS,
     () => 'no partitions',
     story,
   )
@@ -295,7 +285,7 @@ async function liveMember() {
       member.stop()
       await changes.until(
         () => member.ended !== null,
-        JOIN_MS_MAX,
+        JOIN_TIMEOUT_MS,
         () => 'did not leave',
         story,
       )
@@ -303,19 +293,19 @@ async function liveMember() {
   }
 }
 
-function linesOf(text, containing = '') {
+function linesOf(text: string, containing = '') {
   return text.split('\n').filter((line) => line !== '' && line.includes(containing) && !line.startsWith('Processed'))
     .length
 }
 
-function offsetsOf(text) {
+function offsetsOf(text: string) {
   return [...text.matchAll(/^\S+:\d+:(\d+)$/gm)].map(([, offset]) => Number(offset))
 }
 
-function lagsOf(text) {
+function lagsOf(text: string) {
   return [...text.matchAll(/^\S+\s+\S+\s+\d+\s+\d+\s+\d+\s+(\d+)/gm)].map(([, lag]) => Number(lag))
 }
 
-function sum(numbers) {
+function sum(numbers: number[]) {
   return numbers.reduce((total, number) => total + number, 0)
 }

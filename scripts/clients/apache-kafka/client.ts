@@ -1,0 +1,81 @@
+// Apache Kafka's Java client, through its console producer and its verifiable consumer, which reports assignments and commits.
+
+import { readFileSync } from 'node:fs'
+import { KAFKA_VERSION, kafkaClassPath, kafkaCommand } from '../../../test/kit/kafka.ts'
+import { runToEnd } from '../../../test/kit/run.ts'
+import { CODECS } from '../../verify/lib/records.ts'
+import type { ClientDriver, ClientEvent } from '../lib/client.ts'
+import { compiled } from '../lib/java.ts'
+
+const STRATEGIES: Record<string, string> = {
+  eager: 'org.apache.kafka.clients.consumer.RangeAssignor',
+  cooperative: 'org.apache.kafka.clients.consumer.CooperativeStickyAssignor',
+}
+
+export default {
+  name: 'Apache Kafka (Java)',
+  codecs: CODECS,
+  isIdempotent: true,
+  strategies: ['eager', 'cooperative'],
+  commits: ['manual', 'auto'],
+  groupOnly: true,
+  transformers: 2,
+  installed() {
+    return { version: KAFKA_VERSION, runtime: 'Java', command: [] }
+  },
+
+  async produce(_, { bootstrap, topic, codec, file }) {
+    const parameters = ['--bootstrap-server', bootstrap, '--topic', topic, '--compression-codec', codec]
+    const settings = ['acks=all', 'linger.ms=20', 'batch.size=100000']
+    const options = settings.flatMap((setting) => ['--command-property', setting])
+    await runToEnd(kafkaCommand('org.apache.kafka.tools.ConsoleProducer', [...parameters, ...options]), {
+      input: readFileSync(file),
+    })
+  },
+
+  /** The console producer retries three times by default, whereas KafkaProducer retries for two minutes. */
+  feed(_, { bootstrap, topic }) {
+    const keys = ['--reader-property', 'parse.key=true', '--reader-property', 'key.separator= ']
+    const retries = ['--message-send-max-retries', `${2 ** 31 - 1}`]
+    const parameters = ['--bootstrap-server', bootstrap, '--topic', topic, ...keys, ...retries]
+    const all = [...parameters, '--command-property', 'acks=all']
+    return { command: kafkaCommand('org.apache.kafka.tools.ConsoleProducer', all) }
+  },
+
+  consume(_, { bootstrap, topic, group, strategy, commit, sessionMs }) {
+    const parameters = ['--bootstrap-server', bootstrap, '--topic', topic, '--group-id', group!, '--verbose']
+    const options = ['--session-timeout', `${sessionMs}`, '--reset-policy', 'earliest']
+    const assignor = ['--assignment-strategy', STRATEGIES[strategy]!]
+    const auto = commit === 'auto' ? ['--enable-autocommit'] : []
+    const all = [...parameters, ...options, ...assignor, ...auto]
+    return { command: kafkaCommand('org.apache.kafka.tools.VerifiableConsumer', all), translate: fromVerifiable }
+  },
+
+  transform(_, parameters) {
+    const given = Object.entries(parameters).map(([key, value]) => `${key}=${value}`)
+    const classes = compiled(new URL('./Transform.java', import.meta.url), kafkaClassPath())
+    return { command: kafkaCommand('Transform', given, { classes }) }
+  },
+} satisfies ClientDriver
+
+function fromVerifiable(line: Buffer, stream: string): Buffer | ClientEvent | null {
+  if (stream === 'stderr' || line[0] !== 0x7b) return null
+  const report = JSON.parse(line.toString())
+  const partitions = report.partitions?.map?.(({ partition }: { partition: number }) => partition)
+  switch (report.name) {
+    case 'partitions_assigned':
+      return { event: 'assigned', partitions }
+    case 'partitions_revoked':
+      return { event: 'revoked', partitions }
+    case 'partitions_lost':
+      return { event: 'lost', partitions }
+    case 'record_data': {
+      const { partition, offset, key, value } = report
+      return Buffer.from(`${partition} ${offset} ${key ? `${key} ` : ''}${value}`)
+    }
+    case 'shutdown_complete':
+      return { event: 'left' }
+    default:
+      return null
+  }
+}

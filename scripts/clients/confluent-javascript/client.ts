@@ -1,0 +1,31 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { ClientDriver } from '../lib/client.ts'
+import { PROGRAM_DEFAULTS } from '../lib/client.ts'
+import { buildLibrdkafka, CONFLUENT_PACKAGE, CONFLUENT_VERSION, confluentPackage } from '../lib/librdkafka.ts'
+import { npmPackages, placeProgram } from '../lib/node-programs.ts'
+
+export default {
+  ...PROGRAM_DEFAULTS,
+  name: CONFLUENT_PACKAGE,
+  groupOnly: true,
+  /** The package is linked against the cached librdkafka, which its own build would compile again from the same source. */
+  installed() {
+    const library = join(buildLibrdkafka(), 'installed')
+    const env = {
+      BUILD_LIBRDKAFKA: '0',
+      CXXFLAGS: `-I${library}/include -I${library}/include/librdkafka`,
+      LDFLAGS: `-L${library}/lib -Wl,-rpath,${library}/lib`,
+    }
+    const packages = { [CONFLUENT_PACKAGE]: CONFLUENT_VERSION }
+    const options = ['--build-from-source']
+    const folder = npmPackages(`confluent-kafka-javascript-${CONFLUENT_VERSION}`, packages, { env, options })
+    const program = placeProgram(folder, new URL('./program.cjs', import.meta.url))
+    const runtime = `Node ${process.versions.node.split('.')[0]}, librdkafka ${librdkafkaVersion()}`
+    return { version: CONFLUENT_VERSION, runtime, command: [process.execPath, program] }
+  },
+} satisfies ClientDriver
+
+function librdkafkaVersion(): string {
+  return JSON.parse(readFileSync(join(confluentPackage(), 'package.json'), 'utf8')).librdkafka
+}

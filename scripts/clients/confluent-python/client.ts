@@ -1,0 +1,16 @@
+import type { ClientDriver } from '../lib/client.ts'
+import { PROGRAM_DEFAULTS } from '../lib/client.ts'
+import { pythonProgram, virtualPython } from '../lib/python-programs.ts'
+
+const VERSION = '2.16.1'
+
+export default {
+  ...PROGRAM_DEFAULTS,
+  name: 'confluent-kafka (Python)',
+  transformers: 2,
+  installed() {
+    const python = virtualPython(`confluent-kafka-python-${VERSION}`, { 'confluent-kafka': VERSION })
+    const program = new URL('./program.py', import.meta.url)
+    return { version: VERSION, runtime: 'Python 3, librdkafka', ...pythonProgram(python, program) }
+  },
+} satisfies ClientDriver

@@ -1,0 +1,16 @@
+import type { ClientDriver } from '../lib/client.ts'
+import { PROGRAM_DEFAULTS } from '../lib/client.ts'
+import { node24, npmPackages, placeProgram } from '../lib/node-programs.ts'
+
+const VERSION = '2.12.1'
+
+export default {
+  ...PROGRAM_DEFAULTS,
+  name: '@platformatic/kafka',
+  groupOnly: true,
+  installed() {
+    const folder = npmPackages(`platformatic-kafka-${VERSION}`, { '@platformatic/kafka': VERSION })
+    const program = placeProgram(folder, new URL('./program.mjs', import.meta.url))
+    return { version: VERSION, runtime: 'Node 24', command: [node24(), program] }
+  },
+} satisfies ClientDriver
