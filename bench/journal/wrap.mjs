@@ -184,7 +184,7 @@ async function append(route, batch) {
   const call = {
     block: arena.blockOf(blockOffset),
     acks: -1,
-    takesZstd: true,
+    supportsZstd: true,
     onAppended: (_, error) => {
       if (error !== 0) failure ??= new Error(`append: error ${error}`)
       unanswered--

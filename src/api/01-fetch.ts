@@ -105,7 +105,7 @@ export class FetchCall extends Call implements Timed, PartOwner {
     this.#gate = gate
   }
 
-  get takesZstd(): boolean {
+  get supportsZstd(): boolean {
     return this.apiVersion >= ZSTD_FROM
   }
 
@@ -114,7 +114,7 @@ export class FetchCall extends Call implements Timed, PartOwner {
     return this.apiVersion >= TOPIC_IDS_FROM
   }
 
-  get readerKind(): FetchIsolation {
+  get isolation(): FetchIsolation {
     if (this.replicaId >= 0) return LOG_END
     return this.request.isolationLevel === READ_COMMITTED ? TXN_COMMITTED : HIGH_WATERMARK
   }

@@ -83,7 +83,7 @@ export interface PartitionQueries {
     route: PartitionRoute,
     timestamp: number,
     currentLeaderEpoch: number,
-    readerKind?: FetchIsolation,
+    isolation?: FetchIsolation,
   ): Promise<OffsetAnswer>
   epochEnd(route: PartitionRoute, leaderEpoch: number, currentLeaderEpoch: number): Promise<EpochEndAnswer>
 }

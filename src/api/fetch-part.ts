@@ -14,9 +14,9 @@ import { LEADER } from './replica-selector.ts'
 export interface PartOwner extends SessionUser, Pick<Call, 'apiVersion' | 'caller' | 'owner'> {
   readonly request: FetchRequest
   readonly replicaId: number
-  readonly readerKind: FetchIsolation
+  readonly isolation: FetchIsolation
   readonly mustLead: boolean
-  readonly takesZstd: boolean
+  readonly supportsZstd: boolean
   readonly usesTopicIds: boolean
   readonly isWaiting: boolean
   onRead(part: FetchPart): void
@@ -59,17 +59,17 @@ export class FetchPart extends PartitionWatcher implements RecordsSource {
   /** There are uncommitted records at or after the fetch offset. */
   hasUncommitted = false
   /** The reader has caught up, so a session need not read again until the log wakes it. */
-  mayRest = false
+  mayIdle = false
   /** The follower has more to fetch, but is throttled. */
-  isHeldBack = false
+  isThrottled = false
 
   constructor(call: PartOwner) {
     super()
     this.call = call
   }
 
-  get takesZstd(): boolean {
-    return this.call.takesZstd
+  get supportsZstd(): boolean {
+    return this.call.supportsZstd
   }
 
   get replicaId(): number {
@@ -103,8 +103,8 @@ export class FetchPart extends PartitionWatcher implements RecordsSource {
     this.byteLength = 0
     this.hasMore = false
     this.hasUncommitted = false
-    this.mayRest = false
-    this.isHeldBack = false
+    this.mayIdle = false
+    this.isThrottled = false
   }
 
   refuse(error: number): void {
@@ -112,8 +112,8 @@ export class FetchPart extends PartitionWatcher implements RecordsSource {
     this.highWatermark = -1
     this.lastStableOffset = -1
     this.logStartOffset = -1
-    this.mayRest = false
-    this.isHeldBack = false
+    this.mayIdle = false
+    this.isThrottled = false
   }
 
   /** An incremental response includes only partitions with changes. */

@@ -92,8 +92,8 @@ export class FetchParts {
   get hasCommitNews(): boolean {
     if (!this.isIncremental) return false
     for (let i = 0; i < this.#count; i++) {
-      const { readerKind, member, highWatermark } = this.#parts[i]!
-      if (readerKind === LOG_END_PROMPT && member!.sentHighWatermark !== highWatermark) return true
+      const { isolation, member, highWatermark } = this.#parts[i]!
+      if (isolation === LOG_END_PROMPT && member!.sentHighWatermark !== highWatermark) return true
     }
     return false
   }
@@ -129,13 +129,13 @@ export class FetchParts {
     for (let i = 0; i < this.#count; i++) {
       const part = this.#parts[i]!
       const { member } = part
-      if (isIncremental && part.mayRest && !part.isWorthSending) member!.isAwake = false
+      if (isIncremental && part.mayIdle && !part.isWorthSending) member!.isAwake = false
       else {
         this.#parts[i] = this.#parts[kept]!
         this.#parts[kept++] = part
       }
       // A watch would fire at once. The partition is read again when the wait ends.
-      if (part.isHeldBack) continue
+      if (part.isThrottled) continue
       if (member !== null) watchFor(member, part, context)
       else if (this.#call.isWaiting) context.watch(part)
     }
@@ -191,7 +191,7 @@ export class FetchParts {
       const part = this.#parts[i]!
       const { member } = part
       if (member === null || part.byteLength > 0 !== hasRecords) continue
-      if (part.mayRest && context !== null && !session.isClosed) {
+      if (part.mayIdle && context !== null && !session.isClosed) {
         member.isAwake = false
         watchFor(member, part, context)
       } else session.awake.push(member)
@@ -238,7 +238,7 @@ export class FetchParts {
         part.currentLeaderEpoch = requested.currentLeaderEpoch
         part.lastFetchedEpoch = requested.lastFetchedEpoch
         part.replicaLogStartOffset = requested.logStartOffset
-        part.readerKind = this.#readerKindOf(requested)
+        part.isolation = this.#readerKindOf(requested)
       }
     }
   }
@@ -252,7 +252,7 @@ export class FetchParts {
     part.replicaLogStartOffset = member.replicaLogStartOffset
     part.foundName = member.foundName
     part.member = member
-    if (this.session!.isFollower) part.readerKind = member.readerKind
+    if (this.session!.isFollower) part.isolation = member.isolation
   }
 
   #remember(member: SessionPartition, requested: FetchPartition): void {
@@ -263,17 +263,17 @@ export class FetchParts {
     member.currentLeaderEpoch = requested.currentLeaderEpoch
     member.lastFetchedEpoch = requested.lastFetchedEpoch
     member.replicaLogStartOffset = requested.logStartOffset
-    const readerKind = this.#readerKindOf(requested)
-    if (member.readerKind === readerKind) return
+    const isolation = this.#readerKindOf(requested)
+    if (member.isolation === isolation) return
     // The new isolation waits for a different event.
     member.unwatch()
-    member.readerKind = readerKind
+    member.isolation = isolation
   }
 
   /** A follower that serves consumers sends the high watermark that it knows. */
   #readerKindOf({ highWatermark }: FetchPartition): FetchIsolation {
-    const { readerKind } = this.#call
-    return readerKind === LOG_END && highWatermark < NO_HIGH_WATERMARK ? LOG_END_PROMPT : readerKind
+    const { isolation } = this.#call
+    return isolation === LOG_END && highWatermark < NO_HIGH_WATERMARK ? LOG_END_PROMPT : isolation
   }
 
   #addPart(topic: string, topicId: string, partition: number, isFirstRead: boolean): FetchPart {
@@ -283,7 +283,7 @@ export class FetchParts {
     part.topicId = topicId
     part.partition = partition
     part.foundName = ''
-    part.readerKind = this.#call.readerKind
+    part.isolation = this.#call.isolation
     part.mustLead = this.#call.mustLead
     part.nearestReplica = LEADER
     part.member = null
@@ -302,7 +302,7 @@ function release(part: FetchPart): void {
 function watchFor(member: SessionPartition, part: FetchPart, context: PartsContext): void {
   if (member.isWatching) return
   member.route = part.route
-  member.readerKind = part.readerKind
+  member.isolation = part.isolation
   member.mustLead = part.mustLead
   member.highWatermark = part.highWatermark
   member.changeCount = part.changeCount

@@ -48,7 +48,7 @@ function addPartition(topic: FetchableTopicResponse, part: FetchPart, context: R
   row.preferredReadReplica = part.preferredReplica
   row.records = part
   const { abortedTransactions } = row
-  if (part.readerKind !== TXN_COMMITTED) abortedTransactions.setNull()
+  if (part.isolation !== TXN_COMMITTED) abortedTransactions.setNull()
   else if (part.hasAborted) {
     context.forEachAborted(part, (producerId, firstOffset) => {
       const aborted = abortedTransactions.add()

@@ -13,7 +13,7 @@ export abstract class PartitionWatcher extends GrowthWatcher {
   /** Null if there is no such partition here. */
   route: PartitionRoute | null = null
   /** Decides where reading stops: see log/read/commit-limit.ts. */
-  readerKind: FetchIsolation = HIGH_WATERMARK
+  isolation: FetchIsolation = HIGH_WATERMARK
   /** Only the leader may serve this reader, so the watcher is woken when leadership moves. */
   mustLead = true
   fetchOffset = 0

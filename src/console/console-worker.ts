@@ -6,4 +6,4 @@ import { ConsolePages } from './console.ts'
 
 const pages = new ConsolePages(workerData as ConsoleNode)
 
-new ThreadCalls<object, ConsoleApi>(parentPort!, pages, { rejecting: ['answer'] })
+new ThreadCalls<object, ConsoleApi>(parentPort!, pages, { rejecting: ['respond'] })

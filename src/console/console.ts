@@ -47,7 +47,7 @@ export class ConsolePages {
     this.#link = new BrokerLink(node.broker)
   }
 
-  async answer(request: ConsoleRequest): Promise<ConsoleAnswer> {
+  async respond(request: ConsoleRequest): Promise<ConsoleAnswer> {
     const { method, path, headers, body } = request
     const { pathname, searchParams } = new URL(path, 'http://console')
     const name = pathname.slice('/console/'.length)

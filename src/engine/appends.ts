@@ -203,7 +203,7 @@ export class Appends {
     sent.index = this.#sent.push(sent) - 1
     this.#forget(batch)
     const request = this.#request
-    request.ticket = peer.peers.issueTicket(sent)
+    request.ticket = peer.channels.issueTicket(sent)
     request.handle = target.route.handle
     request.metadataVersion = metadataVersion()
     request.arena = peer.own

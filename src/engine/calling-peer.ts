@@ -52,7 +52,7 @@ export class CallingPeer {
   readonly arena: Arena
   readonly arenas: readonly ArenaView[]
   readonly holds: DescriptorHolds
-  readonly peers: ShardChannels
+  readonly channels: ShardChannels
   readonly #pieces: Pieces
   readonly #options: CallingPeerOptions
   readonly #doorbells: Int32Array
@@ -75,7 +75,7 @@ export class CallingPeer {
     this.#doorbells = new Int32Array(shared.doorbells)
     this.#sleep = new SleepFlags(shared.sleep)
     this.#reactor = native.createReactor(tablesWithoutSockets(this.arenas, this.own, this.arena), () => this.#tick())
-    this.peers = new ShardChannels({
+    this.channels = new ShardChannels({
       own: this.own,
       writers: shared.rings[this.own]!,
       readers: shared.rings.map((ringsFrom) => ringsFrom[this.own]!),
@@ -83,8 +83,8 @@ export class CallingPeer {
       sleep: this.#sleep,
       wake: (thread) => native.ringDoorbell(Atomics.load(this.#doorbells, thread) - 1),
       onMessage: (thread, words, at) => {
-        if (words[at] === WATCH_ANSWER) this.peers.deliverTold(words, at)
-        else this.peers.deliver(thread, words, at)
+        if (words[at] === WATCH_ANSWER) this.channels.deliverTold(words, at)
+        else this.channels.deliver(thread, words, at)
       },
     })
     Atomics.store(this.#doorbells, this.own, this.#reactor.doorbell + 1)
@@ -105,8 +105,8 @@ export class CallingPeer {
    * Queues a request, and handles pending responses. The request leaves at `publish`, or once GATHERED_BYTES are lent.
    */
   send(shard: number, request: Message): void {
-    this.peers.ask(shard, request)
-    this.peers.poll()
+    this.channels.ask(shard, request)
+    this.channels.poll()
     if (this.#gatheredBytes >= GATHERED_BYTES) this.publish()
   }
 
@@ -123,7 +123,7 @@ export class CallingPeer {
   /** Publishes the queued requests now. */
   publish(): void {
     this.#gatheredBytes = 0
-    this.peers.publish()
+    this.channels.publish()
   }
 
   /** Sends a request about a partition, and reads the response into the given message. */
@@ -133,7 +133,7 @@ export class CallingPeer {
       const onAnswer = (words: Int32Array, at: number) => resolve(answer.read(words, at))
       request.ticket = this.#ticket(onAnswer, reject)
       request.metadataVersion = this.#options.metadataVersion()
-      this.peers.ask(shard, request)
+      this.channels.ask(shard, request)
       this.publish()
     })
   }
@@ -143,7 +143,7 @@ export class CallingPeer {
    * is for a reader that has read up to there.
    */
   watch(shard: number, handle: number, highWatermark: number): { changed: Promise<unknown>; cancel: () => void } {
-    const { peers } = this
+    const { channels } = this
     const { metadataVersion } = this.#options
     const cancelled = new WatchCancel()
     let isOver = false
@@ -158,13 +158,13 @@ export class CallingPeer {
       request.handle = handle
       request.metadataVersion = metadataVersion()
       request.highWatermark = request.fetchOffset = highWatermark
-      peers.tell(shard, request)
+      channels.tell(shard, request)
       this.publish()
     })
     const cancel = () => {
       if (isOver || this.#failure !== null) return
       cancelled.metadataVersion = metadataVersion()
-      peers.tell(shard, cancelled)
+      channels.tell(shard, cancelled)
       this.publish()
     }
     return { changed, cancel }
@@ -172,7 +172,7 @@ export class CallingPeer {
 
   /** Has the shards drain what they hold of the arena. */
   relieve(): void {
-    for (let shard = 0; shard < this.own; shard++) this.peers.tell(shard, relieve)
+    for (let shard = 0; shard < this.own; shard++) this.channels.tell(shard, relieve)
     this.publish()
   }
 
@@ -189,18 +189,18 @@ export class CallingPeer {
   }
 
   #tick(): void {
-    const { peers, own } = this
+    const { channels, own } = this
     try {
       if (this.#failure === null) {
         this.#sleep.awake(own)
-        peers.poll()
+        channels.poll()
         this.#options.onTick()
         this.publish()
       }
       this.#reactor.flush(0, WAIT_NONE)
       if (this.#failure !== null) return
       this.#sleep.fallAsleep(own)
-      if (!peers.hasMessages() && !peers.hasUnsent()) return
+      if (!channels.hasMessages() && !channels.hasUnsent()) return
       this.#sleep.awake(own)
       this.#options.native.ringDoorbell(this.#reactor.doorbell)
     } catch (error) {
@@ -210,7 +210,7 @@ export class CallingPeer {
 
   #ticket(onAnswer: (words: Int32Array, at: number) => void, reject: (reason: Error) => void): number {
     this.#waiting.add(reject)
-    return this.peers.issueTicket({
+    return this.channels.issueTicket({
       onAnswer: (words, at) => {
         this.#waiting.delete(reject)
         onAnswer(words, at)

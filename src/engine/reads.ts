@@ -85,7 +85,7 @@ export class Reads {
     request.fetchOffset = offset
     request.bytesMax = bytesMax
     request.currentLeaderEpoch = request.lastFetchedEpoch = NO_EPOCH
-    request.takesZstd = true
+    request.supportsZstd = true
     const response = await this.#peer.request(route.shard, request, new FetchAnswer())
     if (response.error !== ErrorCode.None) throw readError(response.error, name, offset)
     const { highWatermark, tableOffset, rows, byteLength } = response

@@ -410,7 +410,7 @@ export class FrameLoop {
     if (nowMs < this.#relieveAtMs) return
     this.#relieveAtMs = nowMs + SHORT_RETRY_MS
     shard.relieveMemory()
-    shard.peers.publish()
+    shard.channels.publish()
     if (nowMs >= this.#evictAtMs) this.connections.hurry(this.nowMicros() - LIMITS.slowReaderMs * 1000)
     this.evictSlowReaders(nowMs)
   }
@@ -477,11 +477,11 @@ export class FrameLoop {
     this.#moves?.onResponse(connection)
   }
 
-  #moveOne({ peers, metadataVersion }: Shard, moves: ConnectionMoves): void {
+  #moveOne({ channels, metadataVersion }: Shard, moves: ConnectionMoves): void {
     const to = moves.carryOut(metadataVersion)
     if (to < 0) return
-    peers.tell(to, moves.message)
-    peers.publish()
+    channels.tell(to, moves.message)
+    channels.publish()
   }
 
   #onClosed(connection: Connection, reason: number, detail: number): void {

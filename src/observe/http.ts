@@ -33,7 +33,7 @@ export interface ConsoleAnswer {
 }
 
 export interface Console {
-  answer(request: ConsoleRequest): Promise<ConsoleAnswer>
+  respond(request: ConsoleRequest): Promise<ConsoleAnswer>
   close(): void
 }
 
@@ -116,7 +116,7 @@ async function serveConsole(pages: Console, request: IncomingMessage, response: 
     response.setHeader('connection', 'close')
     return send(response, 413, 'text/plain', `${BODY_BYTES_MAX} bytes at most\n`)
   }
-  const result = await pages.answer({ method, httpVersion, path, headers, body })
+  const result = await pages.respond({ method, httpVersion, path, headers, body })
   response.writeHead(result.status, result.headers)
   response.end(result.body)
 }

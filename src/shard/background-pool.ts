@@ -16,8 +16,8 @@ export class BackgroundPool implements Background {
     })
   }
 
-  recode(job: RecompressionJob): Promise<Recompressed[]> {
-    return this.#threads.run(job, { name: 'recode' })
+  recompress(job: RecompressionJob): Promise<Recompressed[]> {
+    return this.#threads.run(job, { name: 'recompress' })
   }
 
   findRecord(search: RecordSearch): Promise<TimedOffset | null> {

@@ -7,6 +7,6 @@ const { crc32c } = loadNative()
 
 export { findRecord }
 
-export function recode(job: RecompressionJob): Recompressed[] {
+export function recompress(job: RecompressionJob): Recompressed[] {
   return recompressAll(job, crc32c)
 }

@@ -4,7 +4,7 @@ import type { Recompressed, RecompressionJob } from './produce/recompress.ts'
 
 export interface Background {
   /** See `recompressAll`. */
-  recode(job: RecompressionJob): Promise<Recompressed[]>
+  recompress(job: RecompressionJob): Promise<Recompressed[]>
   /** See log/read/record-search.ts:findRecord. */
   findRecord(search: RecordSearch): Promise<TimedOffset | null>
 }

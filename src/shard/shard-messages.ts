@@ -18,7 +18,7 @@ import type { MarkerWrites } from './transactions/marker-writes.ts'
 /** The parts of a shard that receive messages. */
 interface Receivers {
   readonly metadataVersion: number
-  readonly peers: ShardChannels
+  readonly channels: ShardChannels
   readonly produces: Produces
   readonly crossShardFetches: CrossShardFetches
   readonly queries: Queries
@@ -41,27 +41,19 @@ export class ShardMessages {
   }
 
   onMessage(thread: number, words: Int32Array, at: number): void {
-    const {
-      coordinatorRequests,
-      deletions,
-      markers,
-      crossShardFetches,
-      peers,
-      produces,
-      queries,
-    } = this.#shard
+    const { coordinatorRequests, deletions, markers, crossShardFetches, channels, produces, queries } = this.#shard
     switch (words[at]) {
       case kind.PRODUCE_RESPONSE:
       case kind.FETCH_RESPONSE:
       case kind.LIST_OFFSETS_RESPONSE:
       case kind.EPOCH_END_RESPONSE:
-        peers.deliver(thread, words, at)
+        channels.deliver(thread, words, at)
         return
       case kind.WATCH_ANSWER:
       case kind.COORDINATOR_RESPONSE:
       case kind.DELETE_RECORDS_RESPONSE:
       case kind.WRITE_MARKER_RESPONSE:
-        peers.deliverTold(words, at)
+        channels.deliverTold(words, at)
         return
       case kind.RELIEVE:
         this.#shard.relieve()

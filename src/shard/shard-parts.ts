@@ -95,7 +95,7 @@ export abstract class ShardParts {
 
   // The next three talk to other shards.
   readonly sleep: SleepFlags
-  readonly peers: ShardChannels
+  readonly channels: ShardChannels
   readonly crossShardFetches: CrossShardFetches
 
   // The rest talk to other brokers.
@@ -117,7 +117,7 @@ export abstract class ShardParts {
     this.counters = new Counters(shared.counters, shardIndex)
     this.histograms = new Histograms(shared.histograms, shardIndex)
     this.sleep = new SleepFlags(shared.sleep)
-    this.peers = new ShardChannels({
+    this.channels = new ShardChannels({
       own: shardIndex,
       writers: shared.rings[shardIndex]!,
       readers: shared.rings.map((ringsFrom) => ringsFrom[shardIndex]!),
@@ -126,14 +126,14 @@ export abstract class ShardParts {
       wake: options.wake,
       onMessage: (thread, words, at) => messages.onMessage(thread, words, at),
     })
-    const { image, routes, names, topicIds, counters, histograms, tick, peers } = this
+    const { image, routes, names, topicIds, counters, histograms, tick, channels } = this
     const { brokers } = image
     const holds = new DescriptorHolds(shared.descriptorHolds)
     const wake = () => options.wake(shardIndex)
     // Each part takes the members that its options name.
     const common = {
       ...{ shardIndex, nodeId, hasFollowers, settings, native, clock, random, log, background, doorbell },
-      ...{ image, brokers, routes, names, topicIds, arena, arenas, holds, counters, histograms, tick, peers },
+      ...{ image, brokers, routes, names, topicIds, arena, arenas, holds, counters, histograms, tick, channels },
       nowMs: () => this.fetches.nowMs,
       metadataVersion: () => this.metadataVersion,
       onFailure: (error: Error) => this.logs.storage.onFailure(error),

@@ -105,18 +105,18 @@ export class Shard extends ShardParts {
 
   /** Does the tick's work, after its requests are decoded and before its responses are sent. */
   work(): void {
-    const { logs, peers } = this
+    const { logs, channels } = this
     const { nowMs } = this.fetches
-    peers.poll()
+    channels.poll()
     this.produces.run()
     logs.storage.work(nowMs)
-    if (this.options.hasOnlyRings && !peers.hasMessages()) logs.storage.spareTime.giveBack()
+    if (this.options.hasOnlyRings && !channels.hasMessages()) logs.storage.spareTime.giveBack()
     // Other threads can act on the completed writes while this one runs its other parts.
-    peers.publish()
+    channels.publish()
     const runs = this.#runs
     const { wallMs } = logs.rolls
     for (let i = 0; i < runs.length; i++) runs[i]!(nowMs, wallMs)
-    peers.publish()
+    channels.publish()
     this.isTicking = false
   }
 
@@ -136,7 +136,10 @@ export class Shard extends ShardParts {
   /** Whether the next tick must follow at once. */
   get hasMore(): boolean {
     return (
-      this.produces.hasQueued || this.peers.hasMessages() || this.peers.hasUnsent() || this.#resumable.some(hasMore)
+      this.produces.hasQueued ||
+      this.channels.hasMessages() ||
+      this.channels.hasUnsent() ||
+      this.#resumable.some(hasMore)
     )
   }
 
@@ -144,7 +147,7 @@ export class Shard extends ShardParts {
   relieveMemory(): void {
     this.logs.storage.drainer.startAll()
     const { shardIndex, shared } = this.options
-    for (let shard = 0; shard < shared.shards; shard++) if (shard !== shardIndex) this.peers.tell(shard, relieve)
+    for (let shard = 0; shard < shared.shards; shard++) if (shard !== shardIndex) this.channels.tell(shard, relieve)
   }
 
   /** Another shard is short of memory, and this one may hold some of its blocks. */

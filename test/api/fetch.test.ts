@@ -169,7 +169,7 @@ class World implements FetchContext {
       part.error = error
       part.highWatermark = highWatermark
       part.logStartOffset = 0
-      part.mayRest = bytes === 0
+      part.mayIdle = bytes === 0
       part.call.onRead(part)
       return
     }
@@ -189,7 +189,7 @@ class World implements FetchContext {
     part.byteLength = error !== 0 || bytes === 0 ? 0 : Math.min(bytes, Math.max(100, Math.floor(bytesMax / 100) * 100))
     part.rows = part.byteLength > 0 ? 1 : 0
     part.hasMore = part.byteLength < bytes
-    part.mayRest = error === 0 && bytes === 0 && !hasUncommitted
+    part.mayIdle = error === 0 && bytes === 0 && !hasUncommitted
     this.held += part.rows
     part.call.onRead(part)
   }

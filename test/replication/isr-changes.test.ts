@@ -62,11 +62,11 @@ class Play {
   /** Fetches at `offset` as a follower. Returns the ISR changes that are proposed to the controller. */
   async fetch(replicaId: number, offset: number, replicaEpoch = epochOf(replicaId)): Promise<IsrChange[]> {
     const { fetches, routes } = this.node.shards[0]!
-    const call = { takesZstd: true, replicaId, request: { replicaState: { replicaEpoch } }, onRead: () => undefined }
+    const call = { supportsZstd: true, replicaId, request: { replicaState: { replicaEpoch } }, onRead: () => undefined }
     const part = new FetchPart(call as unknown as FetchCall)
     part.route = routes.topicByName('t')!.partitions[0]!
     part.fetchOffset = offset
-    part.readerKind = LOG_END
+    part.isolation = LOG_END
     fetches.read(part, 1 << 20)
     fetches.release(part)
     return this.proposals()

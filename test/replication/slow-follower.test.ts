@@ -36,11 +36,16 @@ async function fetch(offset: number, bytesMax: number): Promise<number> {
   const { fetches, routes } = node.shards[0]!
   const part = await node.settle(
     new Promise<FetchPart>((resolve) => {
-      const call = { takesZstd: true, replicaId: 2, request: { replicaState: { replicaEpoch: 12 } }, onRead: resolve }
+      const call = {
+        supportsZstd: true,
+        replicaId: 2,
+        request: { replicaState: { replicaEpoch: 12 } },
+        onRead: resolve,
+      }
       const request = new FetchPart(call as unknown as FetchCall)
       request.route = routes.topicByName('t')!.partitions[0]!
       request.fetchOffset = offset
-      request.readerKind = LOG_END
+      request.isolation = LOG_END
       fetches.read(request, bytesMax)
     }),
   )

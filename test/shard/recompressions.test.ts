@@ -34,7 +34,7 @@ class Jobs implements Background {
   isHeld = false
   count = 0
 
-  async recode(job: Parameters<Background['recode']>[0]) {
+  async recompress(job: Parameters<Background['recompress']>[0]) {
     this.count++
     if (this.isHeld) await new Promise<void>((resolve) => this.#waiting.push(resolve))
     return recompressAll(job, crc32c)

@@ -57,14 +57,14 @@ function appendInternal(topic: string, onAppended: (error: number) => void): voi
 }
 
 /** How many batches a reader gets from `offset` on. */
-async function fetch(topic: string, offset: number, readerKind = HIGH_WATERMARK): Promise<number> {
+async function fetch(topic: string, offset: number, isolation = HIGH_WATERMARK): Promise<number> {
   const { fetches, routes } = node.shards[0]!
   const part = await node.settle(
     new Promise<FetchPart>((resolve) => {
-      const asked = new FetchPart({ takesZstd: true, replicaId: -1, onRead: resolve } as unknown as FetchCall)
+      const asked = new FetchPart({ supportsZstd: true, replicaId: -1, onRead: resolve } as unknown as FetchCall)
       asked.route = routes.topicByName(topic)!.partitions[0]!
       asked.fetchOffset = offset
-      asked.readerKind = readerKind
+      asked.isolation = isolation
       fetches.read(asked, 1 << 20)
     }),
   )
@@ -118,9 +118,9 @@ test('a caught-up follower wakes for the next batch before it is committed, a co
   await start()
   const { fetches, routes } = node.shards[0]!
   const told: string[] = []
-  const watch = (name: string, readerKind: number) => {
+  const watch = (name: string, isolation: number) => {
     const part = new FetchPart({ onGrown: () => told.push(name) } as unknown as FetchCall)
-    Object.assign(part, { readerKind, highWatermark: 0, route: routes.topicByName('replicated')!.partitions[0] })
+    Object.assign(part, { isolation, highWatermark: 0, route: routes.topicByName('replicated')!.partitions[0] })
     fetches.watch(part)
     return part
   }

@@ -50,7 +50,7 @@ const RETENTION_NEVER = ['log.initial.task.delay.ms=9000000000000']
 
 /** Runs background jobs in the same thread, at once. */
 const background: Background = {
-  recode: async (job) => recompressAll(job, standIn.crc32c),
+  recompress: async (job) => recompressAll(job, standIn.crc32c),
   findRecord: async (search) => findRecord(search),
 }
 

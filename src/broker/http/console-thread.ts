@@ -31,7 +31,7 @@ export interface ConsoleNode {
   readonly histograms: SharedArrayBuffer
 }
 
-export type ConsoleApi = Pick<Console, 'answer'>
+export type ConsoleApi = Pick<Console, 'respond'>
 
 interface Running {
   readonly worker: Worker
@@ -48,13 +48,13 @@ export class ConsoleThread implements Console {
     this.#node = node
   }
 
-  async answer(request: ConsoleRequest): Promise<ConsoleAnswer> {
+  async respond(request: ConsoleRequest): Promise<ConsoleAnswer> {
     if (this.#isClosed) throw new Error('the console is closed')
     this.#running ??= this.#start()
     const running = this.#running
     clearTimeout(this.#idle)
     try {
-      return await running.calls.call.answer(request)
+      return await running.calls.call.respond(request)
     } finally {
       if (running === this.#running && running.calls.isIdle) {
         clearTimeout(this.#idle)

@@ -74,7 +74,7 @@ export interface CoordinatorRequestsOptions {
   arenas: readonly ArenaView[]
   /** The memory for messages, which are short-lived. */
   pieces: Pieces
-  peers: ShardChannels
+  channels: ShardChannels
   metadataVersion: () => number
   /** Schedules a tick. */
   wake: () => void
@@ -161,7 +161,7 @@ export class CoordinatorRequests {
     caller: Caller,
     request: unknown,
   ): (() => void) | null {
-    const { peers, metadataVersion, wake } = this.#options
+    const { channels, metadataVersion, wake } = this.#options
     const offset = this.#lend((writer) => {
       writeCaller(writer, caller)
       codec.writeRequest(writer, apiVersion, request)
@@ -171,7 +171,7 @@ export class CoordinatorRequests {
       return null
     }
     const forwarded = new ForwardedRequest(this, requester, route.shard, codec, apiVersion)
-    const ticket = peers.issueTicket(forwarded)
+    const ticket = channels.issueTicket(forwarded)
     const message = this.#message
     message.ticket = ticket
     message.handle = route.handle
@@ -180,11 +180,11 @@ export class CoordinatorRequests {
     message.length = this.#writer.mark
     message.apiKey = codec.key
     message.apiVersion = apiVersion
-    peers.tell(route.shard, message)
+    channels.tell(route.shard, message)
     wake()
     return () => {
       forwarded.cancel()
-      peers.tell(route.shard, Object.assign(new GroupGone(), { ticket, metadataVersion: metadataVersion() }))
+      channels.tell(route.shard, Object.assign(new GroupGone(), { ticket, metadataVersion: metadataVersion() }))
       wake()
     }
   }
@@ -230,8 +230,8 @@ export class CoordinatorRequests {
   }
 
   #respondToShard(thread: number, ticket: number, error: ErrorCode, offset: number, length: number): void {
-    const { peers, wake } = this.#options
-    peers.tell(thread, Object.assign(new GroupAnswer(), { ticket, error, offset, length }))
+    const { channels, wake } = this.#options
+    channels.tell(thread, Object.assign(new GroupAnswer(), { ticket, error, offset, length }))
     wake()
   }
 

@@ -6,8 +6,8 @@ export interface PartitionFetch {
   readonly fetchOffset: number
   readonly currentLeaderEpoch: number
   readonly lastFetchedEpoch: number
-  readonly takesZstd: boolean
-  readonly readerKind: FetchIsolation
+  readonly supportsZstd: boolean
+  readonly isolation: FetchIsolation
   /** False for a consumer that may fetch from a follower (KIP-392). */
   readonly mustLead: boolean
   /** False if the fetch has waited, and reads again. */
@@ -37,7 +37,7 @@ export interface PartitionData {
   hasMore: boolean
   hasUncommitted: boolean
   /** The reader is caught up, and is woken when there is more. Until then it need not read this partition. */
-  mayRest: boolean
+  mayIdle: boolean
   /** The follower has more to fetch, but is throttled: see replica/replication-throttles.ts. */
-  isHeldBack: boolean
+  isThrottled: boolean
 }

@@ -16,7 +16,7 @@ import { hasMoved, type PartitionReads, takeOffsets, takeTable } from './partiti
 export interface CrossShardFetchesOptions {
   routes: Routes
   reads: PartitionReads
-  peers: ShardChannels
+  channels: ShardChannels
   /** Schedules a tick, because a file read completes outside of one. */
   wake: () => void
 }
@@ -36,21 +36,21 @@ export class CrossShardFetches {
   }
 
   onFetch(thread: number, words: Int32Array, at: number): void {
-    const { peers, reads, routes } = this.#options
+    const { channels, reads, routes } = this.#options
     const request = this.#fetch.read(words, at)
     const result = this.#fetchResult
     const log = routes.logOf(routes.byHandle(request.handle))
     result.clear()
     if (reads.read(log, request, request.bytesMax, result)) {
       result.ticket = request.ticket
-      peers.answer(thread, result)
+      channels.answer(thread, result)
     } else this.#readFile(thread, log!, { ...request })
   }
 
   onWatch(thread: number, words: Int32Array, at: number): void {
     const { routes } = this.#options
     const watch = this.#watch.read(words, at)
-    const { ticket, handle, readerKind } = watch
+    const { ticket, handle, isolation } = watch
     const log = routes.logOf(routes.byHandle(handle))
     if (log === null || hasMoved(log, watch)) {
       this.#completeWatch(thread, ticket)
@@ -60,7 +60,7 @@ export class CrossShardFetches {
     guest.thread = thread
     guest.ticket = ticket
     this.#guests.set(guestKey(thread, ticket), guest)
-    watchersOf(log, readerKind).add(guest)
+    watchersOf(log, isolation).add(guest)
   }
 
   onCancel(thread: number, words: Int32Array, at: number): void {
@@ -79,15 +79,15 @@ export class CrossShardFetches {
   #readFile(
     thread: number,
     log: PartitionLog,
-    { ticket, fetchOffset, bytesMax, readerKind, replicaId }: Omit<FetchMessage, 'read' | 'write'>,
+    { ticket, fetchOffset, bytesMax, isolation, replicaId }: Omit<FetchMessage, 'read' | 'write'>,
   ): void {
-    const { peers, reads, wake } = this.#options
+    const { channels, reads, wake } = this.#options
     const result = this.#fetchResult
     const respondWith = (fill: () => void) => {
       result.clear()
       fill()
       result.ticket = ticket
-      peers.answer(thread, result)
+      channels.answer(thread, result)
     }
     const onTable = (tables: SliceTables) =>
       respondWith(() => {
@@ -95,7 +95,7 @@ export class CrossShardFetches {
         takeTable(result, tables)
       })
     reads
-      .readFile(log, fetchOffset, bytesMax, readerKind, replicaId, onTable)
+      .readFile(log, fetchOffset, bytesMax, isolation, replicaId, onTable)
       .then(
         (isRead) => {
           if (!isRead) respondWith(() => takeOffsets(result, log))
@@ -110,7 +110,7 @@ export class CrossShardFetches {
 
   #completeWatch(thread: number, ticket: number): void {
     this.#watchResult.ticket = ticket
-    this.#options.peers.tell(thread, this.#watchResult)
+    this.#options.channels.tell(thread, this.#watchResult)
   }
 }
 

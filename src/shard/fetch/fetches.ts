@@ -37,7 +37,7 @@ export interface FetchesOptions {
   reads: PartitionReads
   arenas: readonly ArenaView[]
   holds: DescriptorHolds
-  peers: ShardChannels
+  channels: ShardChannels
   counters: Counters
   allCounters: TotalCounters
   metadataVersion: () => number
@@ -121,7 +121,7 @@ export class Fetches implements FetchContext, ImageListener {
 
   read(part: FetchPart, bytesMax: number): void {
     const route = part.route!
-    const { shardIndex, peers, reads, metadataVersion } = this.#options
+    const { shardIndex, channels, reads, metadataVersion } = this.#options
     if (route.shard === shardIndex) {
       part.tableArena = shardIndex
       const log = this.routes.logOf(route)
@@ -135,36 +135,36 @@ export class Fetches implements FetchContext, ImageListener {
     remote.bytesMax = bytesMax
     remote.shard = route.shard
     const request = this.#fetch
-    request.ticket = peers.issueTicket(remote)
+    request.ticket = channels.issueTicket(remote)
     request.handle = route.handle
     request.metadataVersion = metadataVersion()
     request.fetchOffset = part.fetchOffset
     request.bytesMax = bytesMax
     request.currentLeaderEpoch = part.currentLeaderEpoch
     request.lastFetchedEpoch = part.lastFetchedEpoch
-    request.takesZstd = part.takesZstd
-    request.readerKind = part.readerKind
+    request.supportsZstd = part.supportsZstd
+    request.isolation = part.isolation
     request.mustLead = part.mustLead
     request.isFirstRead = part.isFirstRead
     request.replicaId = part.replicaId
     request.replicaEpoch = part.replicaEpoch
     request.replicaLogStartOffset = part.replicaLogStartOffset
-    peers.ask(route.shard, request)
+    channels.ask(route.shard, request)
   }
 
   watch(watcher: PartitionWatcher): void {
-    const { route, readerKind, mustLead, highWatermark, changeCount, fetchOffset } = watcher
+    const { route, isolation, mustLead, highWatermark, changeCount, fetchOffset } = watcher
     if (route === null) return
-    const { shardIndex, peers, metadataVersion } = this.#options
+    const { shardIndex, channels, metadataVersion } = this.#options
     if (route.shard === shardIndex) {
       const { log } = route
       if (log === null || hasMoved(log, watcher)) watcher.onGrown()
-      else watchersOf(log, readerKind).add(watcher)
+      else watchersOf(log, isolation).add(watcher)
       return
     }
     const watching = this.#watching.take()
     watching.watcher = watcher
-    watching.ticket = peers.issueTicket(watching)
+    watching.ticket = channels.issueTicket(watching)
     watching.shard = route.shard
     watcher.remoteWatch = watching
     const request = this.#watch
@@ -173,17 +173,17 @@ export class Fetches implements FetchContext, ImageListener {
     request.metadataVersion = metadataVersion()
     request.highWatermark = highWatermark
     request.changeCount = changeCount
-    request.readerKind = readerKind
+    request.isolation = isolation
     request.mustLead = mustLead
     request.fetchOffset = fetchOffset
-    peers.tell(route.shard, request)
+    channels.tell(route.shard, request)
   }
 
   cancelWatch({ ticket, shard }: CrossShardWatch): void {
-    const { peers, metadataVersion } = this.#options
+    const { channels, metadataVersion } = this.#options
     this.#cancel.ticket = ticket
     this.#cancel.metadataVersion = metadataVersion()
-    peers.tell(shard, this.#cancel)
+    channels.tell(shard, this.#cancel)
   }
 
   appendedBatches(): number {
@@ -261,8 +261,8 @@ export class Fetches implements FetchContext, ImageListener {
     part.divergingEndOffset = result.divergingEndOffset
     part.hasMore = result.hasMore
     part.hasUncommitted = result.hasUncommitted
-    part.mayRest = result.mayRest
-    part.isHeldBack = result.isHeldBack
+    part.mayIdle = result.mayIdle
+    part.isThrottled = result.isThrottled
     const { bytesMax, shard } = remote
     remote.part = null
     this.#crossShardReads.give(remote)
@@ -292,7 +292,7 @@ export class Fetches implements FetchContext, ImageListener {
   #readFile(part: FetchPart, log: PartitionLog, bytesMax: number): void {
     const { reads, wake } = this.#options
     reads
-      .readFile(log, part.fetchOffset, bytesMax, part.readerKind, part.replicaId, (tables) => takeTable(part, tables))
+      .readFile(log, part.fetchOffset, bytesMax, part.isolation, part.replicaId, (tables) => takeTable(part, tables))
       .catch((failure: Error) => {
         part.refuse(reads.errorOf(failure))
       })

@@ -53,24 +53,25 @@ export class PartitionReads {
       result.error = ErrorCode.NotLeaderOrFollower
       return true
     }
-    const { fetchOffset, readerKind } = fetch
+    const { fetchOffset, isolation } = fetch
     const diverging = divergence(log, fetch.lastFetchedEpoch, fetchOffset)
     result.error = this.#validate(log, fetch, diverging)
     if (result.error !== ErrorCode.None) return true
     if (!log.partition.isLeader) this.#options.onFollowerRead(log)
     takeOffsets(result, log)
     // After an election, a consumer that stops at the high watermark would see the partition as shorter than it is.
-    const awaitsIsr = log.partition.isLeader && !isFollowerFetch(readerKind) && isHighWatermarkStale(log)
+    const awaitsIsr = log.partition.isLeader && !isFollowerFetch(isolation) && isHighWatermarkStale(log)
     result.hasUncommitted = fetchOffset < log.endOffset && (awaitsIsr || awaitsSync(log))
     if (diverging !== null) {
       result.divergingEpoch = diverging.epoch
       result.divergingEndOffset = diverging.endOffset
       return true
     }
-    result.mayRest = !result.hasUncommitted && hasAll(log, fetch)
-    if (fetchOffset >= limitOf(log, readerKind) || bytesMax === OFFSETS_ONLY) return true
-    result.isHeldBack = fetch.replicaId >= 0 && this.#options.throttles.isLeaderThrottled(log.identity, fetch.replicaId)
-    if (result.isHeldBack) return true
+    result.mayIdle = !result.hasUncommitted && hasAll(log, fetch)
+    if (fetchOffset >= limitOf(log, isolation) || bytesMax === OFFSETS_ONLY) return true
+    result.isThrottled =
+      fetch.replicaId >= 0 && this.#options.throttles.isLeaderThrottled(log.identity, fetch.replicaId)
+    if (result.isThrottled) return true
     if (!this.#readHere(log, fetch, bytesMax, result)) return false
     if (fetch.replicaId >= 0) this.#options.throttles.onSent(log.identity, fetch.replicaId, result.byteLength)
     return true
@@ -106,9 +107,9 @@ export class PartitionReads {
   }
 
   /** Finds bytes that are in memory, or in a file at a known place. */
-  #readHere(log: PartitionLog, { fetchOffset, readerKind }: PartitionFetch, bytesMax: number, result: PartitionData) {
+  #readHere(log: PartitionLog, { fetchOffset, isolation }: PartitionFetch, bytesMax: number, result: PartitionData) {
     const { reader, tables, counters } = this.#options
-    const read = this.#readOf(log, fetchOffset, readerKind)
+    const read = this.#readOf(log, fetchOffset, isolation)
     if (read === null) return false
     const isInMemory = reader.isInMemory(log, fetchOffset)
     log.writes.onRead(!isInMemory)
@@ -132,8 +133,8 @@ export class PartitionReads {
 
   /** Validates in Apache Kafka's order. As there, the topic's compression.type counts, not the codec of a producer's batches. */
   #validate(log: PartitionLog, fetch: PartitionFetch, diverging: EpochEnd | null): number {
-    const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, takesZstd, replicaId, mustLead } = fetch
-    if (!takesZstd && log.config.codec === Codec.Zstd) return ErrorCode.UnsupportedCompressionType
+    const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, supportsZstd, replicaId, mustLead } = fetch
+    if (!supportsZstd && log.config.codec === Codec.Zstd) return ErrorCode.UnsupportedCompressionType
     const epochError = log.partition.checkLeaderEpoch(currentLeaderEpoch, mustLead)
     if (epochError !== ErrorCode.None) return epochError
     // A follower may lack records that its leader has. Only the leader returns OFFSET_OUT_OF_RANGE, which makes a client reset its offset.
@@ -153,7 +154,7 @@ export class PartitionReads {
 
 /** A waiting fetch, and the state of the log that it last saw. */
 interface Waiting {
-  readonly readerKind: FetchIsolation
+  readonly isolation: FetchIsolation
   readonly mustLead: boolean
   readonly highWatermark: number
   readonly changeCount: number
@@ -162,19 +163,19 @@ interface Waiting {
 
 /** Whether the fetch must read again instead of waiting: its limit has moved, its offset was deleted, or the leader has changed. */
 export function hasMoved(log: PartitionLog, seen: Waiting): boolean {
-  const { readerKind, mustLead, highWatermark, changeCount, fetchOffset } = seen
+  const { isolation, mustLead, highWatermark, changeCount, fetchOffset } = seen
   if (changeCount >= 0 && changeCount !== log.waits.changeCount) return true
   if (log.isClosed || (mustLead && !log.partition.isLeader) || log.logStartOffset > fetchOffset) return true
-  if (isFollowerFetch(readerKind) && log.endOffset > fetchOffset) return true
-  return readerKind !== LOG_END && log.highWatermark !== highWatermark
+  if (isFollowerFetch(isolation) && log.endOffset > fetchOffset) return true
+  return isolation !== LOG_END && log.highWatermark !== highWatermark
 }
 
 /**
  * Whether the reader is caught up, and anything new would wake it. That excludes a follower with uncommitted records, which a new high
  * watermark does not wake, and one outside the ISR, which joins only by fetching.
  */
-function hasAll(log: PartitionLog, { readerKind, fetchOffset, isFirstRead, replicaId }: PartitionFetch): boolean {
-  if (!isFollowerFetch(readerKind)) return fetchOffset >= limitOf(log, readerKind)
+function hasAll(log: PartitionLog, { isolation, fetchOffset, isFirstRead, replicaId }: PartitionFetch): boolean {
+  if (!isFollowerFetch(isolation)) return fetchOffset >= limitOf(log, isolation)
   const { highWatermark, endOffset, partition } = log
   const isCommitted = fetchOffset === endOffset && highWatermark === endOffset
   return isCommitted && isFirstRead && partition.isr?.others.inSync.includes(replicaId) === true

@@ -45,7 +45,7 @@ export interface QueriesOptions {
   /** See `LastRun`. */
   lossMs: number
   clock: Clock
-  peers: ShardChannels
+  channels: ShardChannels
   metadataVersion: () => number
   onReadFailure: (error: Error) => void
   /** Schedules a tick, because a handler may call between two. */
@@ -68,18 +68,18 @@ export class Queries implements PartitionQueries {
     route: PartitionRoute,
     timestamp: number,
     currentLeaderEpoch: number,
-    readerKind: FetchIsolation = HIGH_WATERMARK,
+    isolation: FetchIsolation = HIGH_WATERMARK,
   ): Promise<OffsetAnswer> {
     if (route.moved !== null) {
-      return route.moved.then(() => this.offsetFor(route, timestamp, currentLeaderEpoch, readerKind))
+      return route.moved.then(() => this.offsetFor(route, timestamp, currentLeaderEpoch, isolation))
     }
-    const { shardIndex, routes, peers, metadataVersion, wake } = this.#options
+    const { shardIndex, routes, channels, metadataVersion, wake } = this.#options
     if (route.shard === shardIndex) {
-      return this.#offsetHere(routes.logOf(route), timestamp, currentLeaderEpoch, readerKind)
+      return this.#offsetHere(routes.logOf(route), timestamp, currentLeaderEpoch, isolation)
     }
     return new Promise((resolve) => {
       const request = new ListOffsetsMessage()
-      request.ticket = peers.issueTicket({
+      request.ticket = channels.issueTicket({
         onAnswer: (words, at) => {
           const { error, offset, timestamp, leaderEpoch } = new ListOffsetsAnswer().read(words, at)
           resolve({ error: error as ErrorCode, offset, timestamp, leaderEpoch })
@@ -89,21 +89,21 @@ export class Queries implements PartitionQueries {
       request.metadataVersion = metadataVersion()
       request.timestamp = timestamp
       request.currentLeaderEpoch = currentLeaderEpoch
-      request.readerKind = readerKind
-      peers.ask(route.shard, request)
+      request.isolation = isolation
+      channels.ask(route.shard, request)
       wake()
     })
   }
 
   epochEnd(route: PartitionRoute, leaderEpoch: number, currentLeaderEpoch: number): Promise<EpochEndAnswer> {
     if (route.moved !== null) return route.moved.then(() => this.epochEnd(route, leaderEpoch, currentLeaderEpoch))
-    const { shardIndex, routes, peers, metadataVersion, wake } = this.#options
+    const { shardIndex, routes, channels, metadataVersion, wake } = this.#options
     if (route.shard === shardIndex) {
       return Promise.resolve(epochEndOf(routes.logOf(route), leaderEpoch, currentLeaderEpoch))
     }
     return new Promise((resolve) => {
       const request = new EpochEndMessage()
-      request.ticket = peers.issueTicket({
+      request.ticket = channels.issueTicket({
         onAnswer: (words, at) => {
           const { error, leaderEpoch, endOffset } = new EpochEndReply().read(words, at)
           resolve({ error: error as ErrorCode, leaderEpoch, endOffset })
@@ -113,37 +113,37 @@ export class Queries implements PartitionQueries {
       request.metadataVersion = metadataVersion()
       request.leaderEpoch = leaderEpoch
       request.currentLeaderEpoch = currentLeaderEpoch
-      peers.ask(route.shard, request)
+      channels.ask(route.shard, request)
       wake()
     })
   }
 
   onPeerListOffsets(thread: number, words: Int32Array, at: number): void {
-    const { routes, peers, wake } = this.#options
+    const { routes, channels, wake } = this.#options
     const { ticket, handle, ...request } = new ListOffsetsMessage().read(words, at)
-    const { timestamp, currentLeaderEpoch, readerKind } = request
+    const { timestamp, currentLeaderEpoch, isolation } = request
     const log = routes.logOf(routes.byHandle(handle))
-    this.#offsetHere(log, timestamp, currentLeaderEpoch, readerKind).then((result) => {
-      peers.answer(thread, Object.assign(new ListOffsetsAnswer(), result, { ticket }))
+    this.#offsetHere(log, timestamp, currentLeaderEpoch, isolation).then((result) => {
+      channels.answer(thread, Object.assign(new ListOffsetsAnswer(), result, { ticket }))
       wake()
     })
   }
 
   onPeerEpochEnd(thread: number, words: Int32Array, at: number): void {
-    const { routes, peers } = this.#options
+    const { routes, channels } = this.#options
     const { ticket, handle, leaderEpoch, currentLeaderEpoch } = new EpochEndMessage().read(words, at)
     const result = epochEndOf(routes.logOf(routes.byHandle(handle)), leaderEpoch, currentLeaderEpoch)
-    peers.answer(thread, Object.assign(new EpochEndReply(), result, { ticket }))
+    channels.answer(thread, Object.assign(new EpochEndReply(), result, { ticket }))
   }
 
   async #offsetHere(
     log: PartitionLog | null,
     timestamp: number,
     currentLeaderEpoch: number,
-    readerKind: FetchIsolation,
+    isolation: FetchIsolation,
   ): Promise<OffsetAnswer> {
     const error = checkEpoch(log, currentLeaderEpoch)
-    const isServedAsFollower = error === ErrorCode.NotLeaderOrFollower && isAnyReplicas(timestamp, readerKind)
+    const isServedAsFollower = error === ErrorCode.NotLeaderOrFollower && isAnyReplicas(timestamp, isolation)
     if (log === null || (error !== ErrorCode.None && !isServedAsFollower)) {
       return { error, offset: -1, timestamp: -1, leaderEpoch: -1 }
     }
@@ -151,8 +151,8 @@ export class Queries implements PartitionQueries {
     if (isServedAsFollower)
       return { error: ErrorCode.None, offset: log.endOffset, timestamp, leaderEpoch: log.partition.leaderEpoch }
     try {
-      const found = await this.#lookUp(log, timestamp, readerKind)
-      const isUnknown = hasNoEndYet(log, timestamp, readerKind, found)
+      const found = await this.#lookUp(log, timestamp, isolation)
+      const isUnknown = hasNoEndYet(log, timestamp, isolation, found)
       // Another replica may lead by now.
       const error = checkEpoch(log, currentLeaderEpoch) || (isUnknown ? ErrorCode.OffsetNotAvailable : ErrorCode.None)
       if (error !== ErrorCode.None) return { error, offset: -1, timestamp: -1, leaderEpoch: -1 }
@@ -182,19 +182,19 @@ export class Queries implements PartitionQueries {
     return this.#options.clock.nowMs() - this.#lostAtMs
   }
 
-  async #lookUp(log: PartitionLog, timestamp: number, readerKind: FetchIsolation): Promise<TimedOffset | null> {
+  async #lookUp(log: PartitionLog, timestamp: number, isolation: FetchIsolation): Promise<TimedOffset | null> {
     switch (timestamp) {
       case LATEST: {
-        const committed = readerKind === LOG_END ? null : this.#options.commits.committed(log)
+        const committed = isolation === LOG_END ? null : this.#options.commits.committed(log)
         // An await would let the tick go on. It may append a record and commit it, and the caller asked for the end before that record.
         if (committed !== null) await committed
-        return { offset: limitOf(log, readerKind), timestamp: -1 }
+        return { offset: limitOf(log, isolation), timestamp: -1 }
       }
       case EARLIEST:
       case EARLIEST_LOCAL:
         return { offset: log.logStartOffset, timestamp: -1 }
       case MAX_TIMESTAMP:
-        return this.#findLargest(log, readerKind)
+        return this.#findLargest(log, isolation)
       case DURABLE:
         return { offset: log.durableOffset, timestamp: DURABLE }
       case SYNCED: {
@@ -209,26 +209,26 @@ export class Queries implements PartitionQueries {
         // Nothing is tiered.
         return null
       default:
-        return this.#find(log, timestamp, readerKind)
+        return this.#find(log, timestamp, isolation)
     }
   }
 
-  async #find(log: PartitionLog, timestamp: number, readerKind: FetchIsolation): Promise<TimedOffset | null> {
+  async #find(log: PartitionLog, timestamp: number, isolation: FetchIsolation): Promise<TimedOffset | null> {
     const found = await this.#options.lookup.find(log, timestamp)
-    return found === null || (await this.#isReadable(log, found, readerKind)) ? found : null
+    return found === null || (await this.#isReadable(log, found, isolation)) ? found : null
   }
 
-  async #findLargest(log: PartitionLog, readerKind: FetchIsolation): Promise<TimedOffset | null> {
+  async #findLargest(log: PartitionLog, isolation: FetchIsolation): Promise<TimedOffset | null> {
     const { lookup } = this.#options
     const found = await lookup.findLargest(log, log.endOffset)
-    if (found === null || (await this.#isReadable(log, found, readerKind))) return found
-    return lookup.findLargest(log, limitOf(log, readerKind))
+    if (found === null || (await this.#isReadable(log, found, isolation))) return found
+    return lookup.findLargest(log, limitOf(log, isolation))
   }
 
   /** Waits for the record to be committed, and returns whether the reader may have it. */
-  async #isReadable(log: PartitionLog, { offset }: TimedOffset, readerKind: FetchIsolation): Promise<boolean> {
-    if (readerKind !== LOG_END) await this.#options.commits.committed(log, offset + 1)
-    return offset < limitOf(log, readerKind)
+  async #isReadable(log: PartitionLog, { offset }: TimedOffset, isolation: FetchIsolation): Promise<boolean> {
+    if (isolation !== LOG_END) await this.#options.commits.committed(log, offset + 1)
+    return offset < limitOf(log, isolation)
   }
 }
 
@@ -249,10 +249,10 @@ function epochEndOf(log: PartitionLog | null, leaderEpoch: number, currentLeader
 function hasNoEndYet(
   log: PartitionLog,
   timestamp: number,
-  readerKind: FetchIsolation,
+  isolation: FetchIsolation,
   found: TimedOffset | null,
 ): boolean {
-  if (readerKind === LOG_END || !isHighWatermarkStale(log)) return false
+  if (isolation === LOG_END || !isHighWatermarkStale(log)) return false
   return found === null || timestamp === LATEST
 }
 

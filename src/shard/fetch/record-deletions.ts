@@ -21,7 +21,7 @@ export interface RecordDeletionsOptions {
   starts: LogStarts
   commits: CommitWaits
   replicas: LowWatermarkWaits
-  peers: ShardChannels
+  channels: ShardChannels
   metadataVersion: () => number
   onFailure: (error: Error) => void
   wake: () => void
@@ -36,14 +36,14 @@ export class RecordDeletions {
 
   /** `offset` is -1 for the high watermark. `timeoutMs` limits the wait for other replicas. The promise never rejects. */
   deleteBefore(route: PartitionRoute, offset: number, timeoutMs: number): Promise<DeletionAnswer> {
-    const { shardIndex, routes, peers, metadataVersion, wake } = this.#options
+    const { shardIndex, routes, channels, metadataVersion, wake } = this.#options
     // No message between shards can carry a larger offset, and no log reaches one.
     if (!Number.isSafeInteger(offset)) return Promise.resolve(failed(ErrorCode.OffsetOutOfRange))
     if (route.moved !== null) return route.moved.then(() => this.deleteBefore(route, offset, timeoutMs))
     if (route.shard === shardIndex) return this.#deleteHere(routes.logOf(route), offset, timeoutMs)
     return new Promise((resolve) => {
       const request = new DeleteRecordsMessage()
-      request.ticket = peers.issueTicket({
+      request.ticket = channels.issueTicket({
         onAnswer: (words, at) => {
           const { error, logStartOffset } = new DeleteRecordsAnswer().read(words, at)
           resolve({ error: error as ErrorCode, logStartOffset })
@@ -53,16 +53,16 @@ export class RecordDeletions {
       request.metadataVersion = metadataVersion()
       request.offset = offset
       request.timeoutMs = timeoutMs
-      peers.tell(route.shard, request)
+      channels.tell(route.shard, request)
       wake()
     })
   }
 
   onPeerRequest(thread: number, words: Int32Array, at: number): void {
-    const { routes, peers, wake } = this.#options
+    const { routes, channels, wake } = this.#options
     const { ticket, handle, offset, timeoutMs } = new DeleteRecordsMessage().read(words, at)
     this.#deleteHere(routes.logOf(routes.byHandle(handle)), offset, timeoutMs).then((result) => {
-      peers.tell(thread, Object.assign(new DeleteRecordsAnswer(), result, { ticket }))
+      channels.tell(thread, Object.assign(new DeleteRecordsAnswer(), result, { ticket }))
       wake()
     })
   }

@@ -47,7 +47,7 @@ export interface ProducesOptions {
   storage: Storage
   background: Background
   doorbell: number
-  peers: ShardChannels
+  channels: ShardChannels
   moving: Pick<MovingPartition, 'keep'>
   counters: Counters
   tick: TickClock
@@ -97,7 +97,7 @@ export class Produces implements ProduceContext {
       shardIndex,
       arena,
       arenas,
-      recompress: (job) => background.recode(job),
+      recompress: (job) => background.recompress(job),
       reject: (append, error) => this.#appends.reject(append, error),
       onFailure: (error) => {
         if (!this.#isClosed) log.error({ err: error }, 'batches could not be decompressed')
@@ -297,14 +297,14 @@ export class Produces implements ProduceContext {
 
   /** The message carries a hold on the block. The shard that appends or rejects the batch releases it (see `Appends.reject`). */
   #forward(call: ProduceCall, resultIndex: number, route: PartitionRoute, offset: number, length: number): void {
-    const { shardIndex, peers, metadataVersion } = this.#options
+    const { shardIndex, channels, metadataVersion } = this.#options
     const forwarded = this.#forwarded.take()
     forwarded.call = call
     forwarded.route = route
     route.appendsAsked++
     forwarded.resultIndex = resultIndex
     const request = this.#request
-    request.ticket = peers.issueTicket(forwarded)
+    request.ticket = channels.issueTicket(forwarded)
     request.handle = route.handle
     request.metadataVersion = metadataVersion()
     request.arena = shardIndex
@@ -315,7 +315,7 @@ export class Produces implements ProduceContext {
     request.timeoutMs = call.timeoutMs
     request.apiVersion = call.apiVersion
     request.transactionalIdOffset = call.transactionalId === null ? -1 : call.bodyOffset
-    peers.ask(route.shard, request)
+    channels.ask(route.shard, request)
   }
 
   #respondToShard(append: Append, error: number): void {
@@ -325,7 +325,7 @@ export class Produces implements ProduceContext {
     result.baseOffset = append.baseOffset
     result.appendTimeMs = append.appendTimeMs
     result.logStartOffset = append.log === null ? -1 : append.log.logStartOffset
-    this.#options.peers.answer(append.fromShard, result)
+    this.#options.channels.answer(append.fromShard, result)
   }
 }
 

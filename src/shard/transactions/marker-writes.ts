@@ -29,7 +29,7 @@ export interface MarkerWritesOptions {
   sync: (log: PartitionLog) => Promise<void>
   /** Returns the partition's group coordinator, or undefined if it is not on this shard. */
   groupsOf: (route: PartitionRoute) => GroupCoordinator | undefined
-  peers: ShardChannels
+  channels: ShardChannels
   metadataVersion: () => number
   wake: () => void
 }
@@ -51,11 +51,11 @@ export class MarkerWrites {
 
   /** Resolves once the marker is committed and fsynced on the leader, or rejected. Never rejects. */
   write(route: PartitionRoute, marker: MarkerRequest): Promise<MarkerResult> {
-    const { shardIndex, peers, metadataVersion, wake } = this.#options
+    const { shardIndex, channels, metadataVersion, wake } = this.#options
     if (route.shard === shardIndex) return this.#writeHere(route, marker)
     return new Promise((resolve) => {
       const request = Object.assign(new WriteMarkerMessage(), marker)
-      request.ticket = peers.issueTicket({
+      request.ticket = channels.issueTicket({
         onAnswer: (words, at) => {
           const { error, isOpen } = new WriteMarkerAnswer().read(words, at)
           resolve({ error: error as ErrorCode, isOpen })
@@ -63,7 +63,7 @@ export class MarkerWrites {
       })
       request.handle = route.handle
       request.metadataVersion = metadataVersion()
-      peers.tell(route.shard, request)
+      channels.tell(route.shard, request)
       wake()
     })
   }
@@ -94,11 +94,11 @@ export class MarkerWrites {
   }
 
   onPeerRequest(thread: number, words: Int32Array, at: number): void {
-    const { routes, peers, wake } = this.#options
+    const { routes, channels, wake } = this.#options
     const request = new WriteMarkerMessage().read(words, at)
     const { ticket } = request
     this.#writeHere(routes.byHandle(request.handle), request).then((result) => {
-      peers.tell(thread, Object.assign(new WriteMarkerAnswer(), result, { ticket }))
+      channels.tell(thread, Object.assign(new WriteMarkerAnswer(), result, { ticket }))
       wake()
     })
   }

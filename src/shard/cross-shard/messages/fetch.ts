@@ -6,7 +6,7 @@ import { FETCH, FETCH_RESPONSE } from './kinds.ts'
 import type { Message, Request } from './message.ts'
 
 /** The flags of a request. */
-const TAKES_ZSTD = 1
+const SUPPORTS_ZSTD = 1
 const IS_FIRST_READ = 2
 const MUST_LEAD = 4
 
@@ -19,9 +19,9 @@ export class FetchMessage implements Request, PartitionFetch {
   bytesMax = 0
   currentLeaderEpoch = 0
   lastFetchedEpoch = 0
-  takesZstd = false
+  supportsZstd = false
   /** See log/read/commit-limit.ts. */
-  readerKind = HIGH_WATERMARK
+  isolation = HIGH_WATERMARK
   mustLead = true
   isFirstRead = false
   replicaId = -1
@@ -38,9 +38,9 @@ export class FetchMessage implements Request, PartitionFetch {
     words[at + 6] = this.bytesMax
     words[at + 7] = this.currentLeaderEpoch
     words[at + 8] = this.lastFetchedEpoch
-    const flags = (this.takesZstd ? TAKES_ZSTD : 0) | (this.isFirstRead ? IS_FIRST_READ : 0)
+    const flags = (this.supportsZstd ? SUPPORTS_ZSTD : 0) | (this.isFirstRead ? IS_FIRST_READ : 0)
     words[at + 9] = flags | (this.mustLead ? MUST_LEAD : 0)
-    words[at + 10] = this.readerKind
+    words[at + 10] = this.isolation
     words[at + 11] = this.replicaId
     words[at + 12] = lowWord(this.replicaEpoch)
     words[at + 13] = highWord(this.replicaEpoch)
@@ -56,10 +56,10 @@ export class FetchMessage implements Request, PartitionFetch {
     this.bytesMax = words[at + 6]!
     this.currentLeaderEpoch = words[at + 7]!
     this.lastFetchedEpoch = words[at + 8]!
-    this.takesZstd = (words[at + 9]! & TAKES_ZSTD) !== 0
+    this.supportsZstd = (words[at + 9]! & SUPPORTS_ZSTD) !== 0
     this.isFirstRead = (words[at + 9]! & IS_FIRST_READ) !== 0
     this.mustLead = (words[at + 9]! & MUST_LEAD) !== 0
-    this.readerKind = words[at + 10]!
+    this.isolation = words[at + 10]!
     this.replicaId = words[at + 11]!
     this.replicaEpoch = fromWords(words[at + 12]!, words[at + 13]!)
     this.replicaLogStartOffset = fromWords(words[at + 14]!, words[at + 15]!)
@@ -71,8 +71,8 @@ export class FetchMessage implements Request, PartitionFetch {
 const HAS_MORE = 1
 const HAS_UNCOMMITTED = 2
 const HAS_ABORTED = 4
-const MAY_REST = 8
-const IS_HELD_BACK = 16
+const MAY_IDLE = 8
+const IS_THROTTLED = 16
 /** The three bytes above the flags hold `changeCount`. */
 const FLAG_BITS = 8
 
@@ -91,8 +91,8 @@ export class FetchAnswer implements Message, PartitionData {
   hasUncommitted = false
   lastStableOffset = 0
   hasAborted = false
-  mayRest = false
-  isHeldBack = false
+  mayIdle = false
+  isThrottled = false
   changeCount = 0
 
   /** Resets the response to no records and unknown offsets. */
@@ -109,8 +109,8 @@ export class FetchAnswer implements Message, PartitionData {
     this.divergingEndOffset = -1
     this.hasMore = false
     this.hasUncommitted = false
-    this.mayRest = false
-    this.isHeldBack = false
+    this.mayIdle = false
+    this.isThrottled = false
     this.changeCount = 0
   }
 
@@ -129,7 +129,7 @@ export class FetchAnswer implements Message, PartitionData {
     words[at + 11] = lowWord(this.divergingEndOffset)
     words[at + 12] = highWord(this.divergingEndOffset)
     const flags = (this.hasMore ? HAS_MORE : 0) | (this.hasUncommitted ? HAS_UNCOMMITTED : 0)
-    const waitFlags = (this.mayRest ? MAY_REST : 0) | (this.isHeldBack ? IS_HELD_BACK : 0)
+    const waitFlags = (this.mayIdle ? MAY_IDLE : 0) | (this.isThrottled ? IS_THROTTLED : 0)
     words[at + 13] = flags | (this.hasAborted ? HAS_ABORTED : 0) | waitFlags | (this.changeCount << FLAG_BITS)
     words[at + 14] = lowWord(this.lastStableOffset)
     words[at + 15] = highWord(this.lastStableOffset)
@@ -148,9 +148,9 @@ export class FetchAnswer implements Message, PartitionData {
     this.hasMore = (words[at + 13]! & HAS_MORE) !== 0
     this.hasUncommitted = (words[at + 13]! & HAS_UNCOMMITTED) !== 0
     this.hasAborted = (words[at + 13]! & HAS_ABORTED) !== 0
-    this.mayRest = (words[at + 13]! & MAY_REST) !== 0
+    this.mayIdle = (words[at + 13]! & MAY_IDLE) !== 0
     this.changeCount = words[at + 13]! >>> FLAG_BITS
-    this.isHeldBack = (words[at + 13]! & IS_HELD_BACK) !== 0
+    this.isThrottled = (words[at + 13]! & IS_THROTTLED) !== 0
     this.lastStableOffset = fromWords(words[at + 14]!, words[at + 15]!)
     return this
   }

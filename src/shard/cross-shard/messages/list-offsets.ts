@@ -11,7 +11,7 @@ export class ListOffsetsMessage implements Request {
   timestamp = 0
   currentLeaderEpoch = 0
   /** No offset beyond the limit of this isolation is returned: see log/read/commit-limit.ts. */
-  readerKind = HIGH_WATERMARK
+  isolation = HIGH_WATERMARK
 
   write(words: Int32Array, at: number): void {
     words[at] = LIST_OFFSETS
@@ -21,7 +21,7 @@ export class ListOffsetsMessage implements Request {
     words[at + 4] = lowWord(this.timestamp)
     words[at + 5] = highWord(this.timestamp)
     words[at + 6] = this.currentLeaderEpoch
-    words[at + 7] = this.readerKind
+    words[at + 7] = this.isolation
   }
 
   read(words: Int32Array, at: number): this {
@@ -30,7 +30,7 @@ export class ListOffsetsMessage implements Request {
     this.metadataVersion = words[at + 3]!
     this.timestamp = fromWords(words[at + 4]!, words[at + 5]!)
     this.currentLeaderEpoch = words[at + 6]!
-    this.readerKind = words[at + 7]!
+    this.isolation = words[at + 7]!
     return this
   }
 }

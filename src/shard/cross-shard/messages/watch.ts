@@ -16,7 +16,7 @@ export class WatchMessage implements Request {
   changeCount = -1
   fetchOffset = 0
   /** See log/read/commit-limit.ts. */
-  readerKind = HIGH_WATERMARK
+  isolation = HIGH_WATERMARK
   mustLead = true
 
   write(words: Int32Array, at: number): void {
@@ -28,7 +28,7 @@ export class WatchMessage implements Request {
     words[at + 5] = highWord(this.highWatermark)
     words[at + 6] = lowWord(this.fetchOffset)
     words[at + 7] = highWord(this.fetchOffset)
-    words[at + 8] = this.readerKind
+    words[at + 8] = this.isolation
     words[at + 9] = this.mustLead ? 1 : 0
     words[at + 10] = this.changeCount
   }
@@ -39,7 +39,7 @@ export class WatchMessage implements Request {
     this.metadataVersion = words[at + 3]!
     this.highWatermark = fromWords(words[at + 4]!, words[at + 5]!)
     this.fetchOffset = fromWords(words[at + 6]!, words[at + 7]!)
-    this.readerKind = words[at + 8]!
+    this.isolation = words[at + 8]!
     this.mustLead = words[at + 9] !== 0
     this.changeCount = words[at + 10]!
     return this
