@@ -23,7 +23,7 @@ await verify('fail-engine', { error: { type: 'string' } }, async (flags, { direc
   const faults = new DiskFaults(directory, data)
   for (const error of flags.error === undefined ? ['EIO', 'ENOSPC'] : [flags.error]) {
     for (const shards of ['0', '1']) {
-      const step = flags.small ? '9' : '1'
+      const step = flags.small ? '29' : '1'
       const command = typescriptCommand(PROGRAM, join(data, `${error}-${shards}`), error, shards, step)
       const { code, stdout, stderr } = await run(command, { env: faults.environment, timeoutSeconds: 600 })
       const outcomes = stdout.split('\n').flatMap((line): Outcome[] => (line === '' ? [] : [JSON.parse(line)]))
@@ -34,7 +34,8 @@ await verify('fail-engine', { error: { type: 'string' } }, async (flags, { direc
       const counts = `${outcomes.length} faults (${phases.join(', ')}), ${wrong.length} handled wrongly`
       check(wrong.length === 0, `${error}, ${shards} worker threads: ${counts}`)
       for (const outcome of wrong.slice(0, SHOWN_MAX)) say(JSON.stringify(outcome))
-      check(code === 0 && outcomes.length > 0, `the program survives, and exits with ${code} ${stderr}`.trim())
+      check(code === 0 && outcomes.length > 0, `the program exits with ${code}`)
+      if (code !== 0) say(stderr.slice(-2000))
     }
   }
 })

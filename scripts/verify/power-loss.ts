@@ -128,7 +128,7 @@ const OPTIONS = {
 
 await verify('power-loss', OPTIONS, async ({ small, filesystem, ring, ...flags }, report) => {
   const { directory, say, check } = report
-  const { cycles = small ? 16 : 100, seed = Date.now() % 1e6 } = flags
+  const { cycles = small ? Object.keys(TARGETS).length : 100, seed = Date.now() % 1e6 } = flags
   say(`seed ${seed}: ${cycles} power cuts under load, on ${filesystem}`)
   const random = seededFractions(Number(seed))
   const faults = new DiskFaults(directory, join(directory, 'disk'))

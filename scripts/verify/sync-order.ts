@@ -35,7 +35,7 @@ const LOADS = [
 
 await verify('sync-order', {}, async ({ small }, { directory, check }) => {
   requirePrograms('strace')
-  const loads = LOADS.map((load) => ({ ...load, requests: load.requests / (small ? 10 : 1) }))
+  const loads = LOADS.map((load) => ({ ...load, requests: load.requests / (small ? 4 : 1) }))
   let earlyWithAcksOne = 0
   for (const shards of [1, 3]) {
     const path = join(directory, `trace-${shards}`)

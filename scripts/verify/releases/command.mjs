@@ -1,4 +1,4 @@
-// Takes the place of `test/cli/millrace.ts` in a release's tests: the same lines are then typed to this package's command.
+// Replaces `test/cli/millrace.ts` in a release's tests, so that their command lines run this package's command.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { text } from 'node:stream/consumers'
@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url'
 
 const COMMAND = fileURLToPath(new URL('../../dist/cli/millrace.js', import.meta.url))
 
-/** The release of format 1 gave only the code of some errors. They are in words now, with the code behind them. */
+/** The release of format 1 printed only the code of some errors. They now have a message before the code. */
 const WORDS = 'there is no such topic or partition (UNKNOWN_TOPIC_OR_PARTITION)'
 const EXPECTED = process.env.MILLRACE_TESTS_FORMAT === '1' ? 'UNKNOWN_TOPIC_OR_PARTITION' : WORDS
 /** Text for people was reworded after the release of format 2: each phrase and table heading, with its earlier form. */
@@ -35,7 +35,7 @@ function inEarlierWords(output) {
   return lines
 }
 
-/** The exit code, then what was written, line by line. */
+/** Resolves to the exit code, followed by the lines of the output. */
 export async function millrace(line, bootstrap, { interrupt, onOutput } = {}) {
   const remote = bootstrap === undefined ? [] : ['--bootstrap', bootstrap]
   // This topic gets records from 1970, which the first retention check would delete in a run of more than 30 s.

@@ -1,6 +1,6 @@
-// A program that links the engine, for releases.mjs. Prints a line for each partition.
+// A program that embeds the engine, for releases.ts. It prints a line for each partition.
 //
-//   node engine.mjs PACKAGE DIRECTORY write close|kill     appends, and ends in that way
+//   node engine.mjs PACKAGE DIRECTORY write stop|kill     appends, and then ends in that way
 //   node engine.mjs PACKAGE DIRECTORY read
 import { createHash } from 'node:crypto'
 import { writeSync } from 'node:fs'

@@ -1,10 +1,9 @@
-// Does what the test of a service does: a broker in memory, a message, and a group that waits for it. The caller says how the
-// packages are loaded.
+// A typical test of a service: an in-memory broker, a message, and a consumer group that waits for it. The caller loads the packages.
 const FIRST_MESSAGE_MS_MAX = 500
-/** The machine may have other work. What the broker itself waits for comes every time. */
+/** A busy machine delays some attempts, but a delay in the broker would show in all. */
 const ATTEMPTS = 5
 
-/** Throws if a group's first message is late each time, or is another than was sent. */
+/** Throws if the group's first message is late in every attempt, or is not the one that was sent. */
 exports.firstMessage = async (millrace, kafkajs) => {
   let leastMs = Number.POSITIVE_INFINITY
   for (let attempt = 0; attempt < ATTEMPTS && leastMs > FIRST_MESSAGE_MS_MAX; attempt++) {
@@ -32,6 +31,6 @@ async function timeOfOne({ Broker }, { Kafka, logLevel }) {
   const tookMs = Math.round(performance.now() - startedAt)
   await consumer.disconnect()
   await broker.close()
-  if (value !== 'a kettle') throw new Error(`another message came: ${value}`)
+  if (value !== 'a kettle') throw new Error(`the wrong message came: ${value}`)
   return tookMs
 }

@@ -1,14 +1,17 @@
-// A broker with 2,000 topics, work, and two groups of which one lags; and everything that a client can name is full of HTML and controls.
+// The data for the console: 2,000 topics, a steady load, and two groups, one of which lags. Everything that a client can name has HTML and
+// control characters in it.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { assignmentOf, subscriptionTo } from '../../../dist/cli/records/range-assignor.js'
-import { apis, Client, produceRecords } from '../../../dist/client/index.js'
-import { ZERO_UUID } from '../../../dist/model/uuid.js'
+import { assignmentOf, subscriptionTo } from '../../../src/cli/records/range-assignor.ts'
+import { throwIfError } from '../../../src/client/client.ts'
+import { apis, produceRecords } from '../../../src/client/index.ts'
+import { ZERO_UUID } from '../../../src/model/uuid.ts'
+import { connect, createTopics } from '../../../test/kit/admin.ts'
 
 export const MARKUP = '<img src=x onerror="document.title=\'taken\'"><script>alert(1)</script>'
-/** It would turn the text behind it around, clear a terminal and end a line. */
-export const CONTROLS = '\u202eabc\u0000\u0007\u001b[2J\r\n</td>'
+/** These characters would reverse the following text, clear a terminal and end a line. */
+const CONTROLS = '\u202eabc\u0000\u0007\u001b[2J\r\n</td>'
 export const HOSTILE_TOPIC = 'hostile'
-export const HOSTILE_GROUP = `${MARKUP}${CONTROLS}`
+const HOSTILE_GROUP = `${MARKUP}${CONTROLS}`
 export const LAGGING = 'billing'
 export const BUSY_TOPIC = 'shop.orders.created'
 
@@ -22,14 +25,16 @@ const EVENTS = ['created', 'changed', 'deleted', 'checked', 'sent', 'failed', 'r
 const TOPICS = AREAS.flatMap((area) => THINGS.flatMap((thing) => EVENTS.map((event) => `${area}.${thing}.${event}`)))
 const TOWNS = ['Lisbon', 'Oslo', 'Kraków', 'Graz', 'Ghent', 'Turku', 'Bilbao', 'Brno']
 
-export async function fillWorld(port) {
-  const client = await connect(port, 'verify')
-  for (let at = 0; at < TOPICS.length; at += 200) await createTopics(client, TOPICS.slice(at, at + 200), PARTITIONS)
-  await createTopics(client, [HOSTILE_TOPIC], 1, [{ name: 'millrace.retention.hold.groups', value: MARKUP }])
+export async function fillWorld(port: number): Promise<void> {
+  const client = await connect({ port })
+  const topics = TOPICS.map((name) => ({ name, partitions: PARTITIONS }))
+  while (topics.length > 0) await createTopics(client, topics.splice(0, 200))
+  const configs = { 'millrace.retention.hold.groups': MARKUP }
+  await createTopics(client, [{ name: HOSTILE_TOPIC, partitions: 1, configs }])
   for (const [i, topic] of TOPICS.slice(0, 40).entries()) {
     if (topic !== BUSY_TOPIC) await produceRecords(client, topic, 0, ordersFrom(0, 20 + 13 * i))
   }
-  const header = (key, value) => ({ key, value: Buffer.from(value) })
+  const header = (key: string, value: string) => ({ key, value: Buffer.from(value) })
   await produceRecords(client, HOSTILE_TOPIC, 0, [
     { key: MARKUP, value: MARKUP, headers: [header(MARKUP, MARKUP), header(CONTROLS, CONTROLS)] },
     { key: CONTROLS, value: CONTROLS },
@@ -44,9 +49,9 @@ export async function fillWorld(port) {
   client.close()
 }
 
-/** Orders come, `billing` reads half of them, and somebody is a member of a group with a name that is hostile. Ends with the signal. */
-export async function keepBusy(port, signal) {
-  const producer = await connect(port, 'shop')
+/** Until the signal aborts, it produces orders, commits 60 % of them for `billing`, and keeps a member in the group with HTML in its name. */
+export async function keepBusy(port: number, signal: AbortSignal): Promise<void> {
+  const producer = await connect({ port }, { clientId: 'shop' })
   const billing = await join(port, LAGGING, 'billing-7', BUSY_TOPIC)
   const odd = await join(port, HOSTILE_GROUP, MARKUP, HOSTILE_TOPIC)
   await odd.commit(0, 2)
@@ -64,7 +69,7 @@ export async function keepBusy(port, signal) {
   for (const each of [producer, billing, odd]) each.close()
 }
 
-function ordersFrom(first, count) {
+function ordersFrom(first: number, count: number) {
   return Array.from({ length: count }, (_, i) => {
     const number = first + i
     const town = TOWNS[number % TOWNS.length]
@@ -81,35 +86,24 @@ function ordersFrom(first, count) {
   })
 }
 
-export function connect(port, clientId) {
-  return Client.connect({ host: '127.0.0.1', port }, { clientId })
-}
-
-async function createTopics(client, names, numPartitions, configs = []) {
-  const topics = names.map((name) => ({ name, numPartitions, replicationFactor: 1, assignments: [], configs }))
-  const answer = await client.request(apis.createTopics, { topics, timeoutMs: 60_000, validateOnly: false })
-  const refused = answer.topics.find(({ errorCode }) => errorCode !== 0)
-  if (refused !== undefined) throw new Error(`${refused.name}: ${refused.errorMessage}`)
-}
-
-/** The only member of a group, with all partitions of a topic. */
-async function join(port, groupId, clientId, topic) {
-  const client = await connect(port, clientId)
+/** Joins a group as its only member, and takes all partitions of the topic. */
+async function join(port: number, groupId: string, clientId: string, topic: string) {
+  const client = await connect({ port }, { clientId })
   const { coordinators } = await client.request(apis.findCoordinator, {
     key: groupId,
     keyType: 0,
     coordinatorKeys: [groupId],
   })
-  if (coordinators[0].errorCode !== 0) throw new Error(`no coordinator: ${coordinators[0].errorCode}`)
+  throwIfError(coordinators[0]!.errorCode, 'FindCoordinator')
   const self = { groupId, groupInstanceId: null, memberId: '' }
-  const asked = {
+  const joining = {
     ...{ sessionTimeoutMs: 300_000, rebalanceTimeoutMs: 300_000, protocolType: 'consumer', reason: null },
     protocols: [{ name: 'range', metadata: subscriptionTo([topic]) }],
   }
-  const first = await client.request(apis.joinGroup, { ...self, ...asked })
+  const first = await client.request(apis.joinGroup, { ...self, ...joining })
   self.memberId = first.memberId
-  const { generationId, errorCode } = await client.request(apis.joinGroup, { ...self, ...asked })
-  if (errorCode !== 0) throw new Error(`JoinGroup: error ${errorCode}`)
+  const { generationId, errorCode } = await client.request(apis.joinGroup, { ...self, ...joining })
+  throwIfError(errorCode, 'JoinGroup')
   const partitions = topic === HOSTILE_TOPIC ? [0] : Array.from({ length: PARTITIONS }, (_, i) => i)
   const assignments = [{ memberId: self.memberId, assignment: assignmentOf([{ topic, partitions }]) }]
   const member = { ...self, generationId, protocolType: 'consumer', protocolName: 'range' }
@@ -117,14 +111,13 @@ async function join(port, groupId, clientId, topic) {
   return {
     heartbeat: () => client.request(apis.heartbeat, { ...self, generationId }),
     close: () => client.close(),
-    async commit(partitionIndex, committedOffset) {
+    async commit(partitionIndex: number, committedOffset: number) {
       const row = { partitionIndex, committedOffset, committedLeaderEpoch: -1, committedMetadata: '' }
       const { topics } = await client.request(apis.offsetCommit, {
         ...{ ...self, generationIdOrMemberEpoch: generationId, retentionTimeMs: -1 },
         topics: [{ name: topic, topicId: ZERO_UUID, partitions: [row] }],
       })
-      const { errorCode } = topics[0].partitions[0]
-      if (errorCode !== 0) throw new Error(`OffsetCommit: error ${errorCode}`)
+      throwIfError(topics[0]!.partitions[0]!.errorCode, 'OffsetCommit')
     },
   }
 }

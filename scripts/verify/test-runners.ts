@@ -1,0 +1,85 @@
+// Does an in-memory broker work in every common test runner? In each, a consumer group of kafkajs must get its first message promptly, and
+// a test that throws before closing its broker must not keep the runner from exiting.
+//
+//   npm run verify -- test-runners
+//
+// The package is copied into node_modules, as npm installs it, because runners treat a linked package as source code.
+import { cpSync, existsSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { run } from '../../test/kit/run.ts'
+import { npmPackages } from '../clients/lib/node-programs.ts'
+import { ROOT, verify } from './lib/verify.ts'
+
+const IMPORTS = `import * as millrace from 'millrace'
+import kafkajs from 'kafkajs'
+import { firstMessage } from "./first-message.cjs"
+`
+const REQUIRES = `const millrace = require('millrace')
+const kafkajs = require('kafkajs')
+const { firstMessage } = require('./first-message.cjs')
+`
+const PASSING_TEST = `test('a group gets its first message', () => firstMessage(millrace, kafkajs), 30_000)`
+const FAILING_TEST = `test('a test fails before it closes its broker', async () => {
+  await millrace.Broker.start({ memory: true })
+  throw new Error('a deliberate failure')
+})`
+
+const JEST = 'node_modules/jest/bin/jest.js'
+/** Each has a name, the extension and the first lines of its test file, and the arguments for Node.js. */
+const RUNNERS: (readonly [string, string, string, string[]])[] = [
+  ['jest-import', 'mjs', IMPORTS, ['--experimental-vm-modules', JEST]],
+  ['jest-require', 'cjs', REQUIRES, [JEST]],
+  ...['threads', 'forks', 'vmThreads', 'vmForks'].map((pool): [string, string, string, string[]] => [
+    `vitest-${pool}`,
+    'mjs',
+    `import { test } from 'vitest'\n${IMPORTS}`,
+    ['node_modules/vitest/vitest.mjs', 'run', `--pool=${pool}`],
+  ]),
+  ['node-import', 'mjs', `import test from 'node:test'\n${IMPORTS}`, ['--test']],
+  ['node-require', 'cjs', `const test = require('node:test')\n${REQUIRES}`, ['--test']],
+]
+
+await verify('test-runners', {}, async (_, { directory, say, check }) => {
+  createProject(directory)
+  const before = memoryDirectories()
+  for (const [name, extension, head, parameters] of RUNNERS) {
+    const runTest = async (kind: string, test: string) => {
+      const file = `${name}-${kind}.test.${extension}`
+      writeFileSync(join(directory, file), head + test)
+      const { code, stdout, stderr } = await run([process.execPath, ...parameters, file], { cwd: directory })
+      return { code, output: stdout + stderr }
+    }
+    const passing = await runTest('passing', PASSING_TEST)
+    check(passing.code === 0, `${name}: ${/first message: .*/.exec(passing.output)?.[0] ?? 'no message'}`)
+    if (passing.code !== 0) say(passing.output)
+    const failing = await runTest('failing', FAILING_TEST)
+    const hasFailed = failing.code === 1 && failing.output.includes('a deliberate failure')
+    check(hasFailed, `${name}: exits after a test that left its broker open`)
+    if (!hasFailed) say(failing.output)
+  }
+  // Some runners kill their workers, or keep the exit event from tests. The next broker then removes what was left.
+  const left = memoryDirectories().filter(
+    (name) => !before.includes(name) && !existsSync(`/proc/${name.split('-')[2]}`),
+  )
+  check(left.length === 0, `nothing is left in memory ${left}`.trim())
+})
+
+/** The name of an in-memory broker's directory has its pid. */
+function memoryDirectories(): string[] {
+  return readdirSync('/dev/shm').filter((name) => /^millrace-\w+-\d+-/.test(name))
+}
+
+function createProject(directory: string): void {
+  const modules = join(directory, 'node_modules')
+  mkdirSync(modules)
+  for (const part of ['dist', 'package.json', 'build/Release/millrace.node'])
+    cpSync(join(ROOT, part), join(modules, 'millrace', part), { recursive: true })
+  for (const name of readdirSync(join(ROOT, 'node_modules')))
+    if (name !== 'millrace') symlinkSync(join(ROOT, 'node_modules', name), join(modules, name))
+  const packages = npmPackages('test-runners-1', { jest: '30.5.2', kafkajs: '2.2.4' })
+  for (const name of ['jest', 'kafkajs']) symlinkSync(join(packages, 'node_modules', name), join(modules, name))
+  const jest = { testMatch: ['**/*.test.?js'], transform: {}, testEnvironment: 'node' }
+  writeFileSync(join(directory, 'package.json'), JSON.stringify({ private: true, jest }))
+  writeFileSync(join(directory, 'vitest.config.mjs'), "export default { test: { include: ['*.test.mjs'] } }\n")
+  cpSync(new URL('./test-runners/first-message.cjs', import.meta.url), join(directory, 'first-message.cjs'))
+}
