@@ -108,10 +108,7 @@ export class Broker {
     }
   }
 
-  /**
-   * Shuts the broker down cleanly: closes connections and, on disk, moves all acknowledged records into segments. Safe to call
-   * twice.
-   */
+  /** Shuts the broker down cleanly: closes connections and, on disk, moves all acknowledged records into segments. Safe to call twice. */
   close(): Promise<void> {
     this.#closed ??= this.#close()
     return this.#closed

@@ -10,10 +10,7 @@ import { assert } from '../lib/assert.ts'
 /** The shared part of an arena, as it is posted to every thread. */
 export interface ArenaMemory {
   bytes: SharedArrayBuffer
-  /**
-   * One word for each block: the holds that other threads have released (-) or added (+), until the owner folds them into
-   * `holders`.
-   */
+  /** One word for each block: the holds that other threads have released (-) or added (+), until the owner folds them into `holders`. */
   lent: SharedArrayBuffer
   blockBytes: number
 }

@@ -26,10 +26,7 @@ export const COUNTER_NAMES = [
   /** The responses that waited for a disk read, and the bytes read for lagging consumers. */
   'coldReads',
   'coldReadBytes',
-  /**
-   * The bytes of partial frames copied to where the whole frame fits, and those of responses that the socket did not take at
-   * once.
-   */
+  /** The bytes of partial frames copied to where the whole frame fits, and those of responses that the socket did not take at once. */
   'movedInputBytes',
   'copiedOutputBytes',
   'peerProduces',

@@ -1,5 +1,4 @@
-// Counts the error codes in the responses of each API, in shared memory. Each thread has a table, and the control thread's is
-// last.
+// Counts the error codes in the responses of each API, in shared memory. Each thread has a table, and the control thread's is last.
 //
 // Each table has one writer, and readers see each number whole. Hot: an error costs one addition, and a response without errors
 // costs nothing. A response for many partitions counts the error of each.

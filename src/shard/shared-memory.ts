@@ -1,6 +1,5 @@
 // All memory that threads share. The control thread creates it once, and posts it to every shard. The control thread is the
-// last thread, number `shards`. If it runs the engine (engine/calling-peer.ts), it also has an arena, and rings from the
-// shards.
+// last thread, number `shards`. If it runs the engine (engine/calling-peer.ts), it also has an arena, and rings from the shards.
 import { LIMITS, ringSlotsWithin } from '../config/limits.ts'
 import { createDirectoryTurnsMemory } from '../lib/directory-turns.ts'
 import { type ArenaMemory, createArenaMemory } from '../memory/arena.ts'
@@ -14,10 +13,7 @@ import { createSleepMemory } from '../ring/sleep.ts'
 export interface SharedMemory {
   shards: number
   arenas: ArenaMemory[]
-  /**
-   * `rings[from][to]`. Null from a thread to itself, and towards a control thread without the engine, which gets calls on its
-   * ports.
-   */
+  /** `rings[from][to]`. Null from a thread to itself, and towards a control thread without the engine, which gets calls on its ports. */
   rings: (SharedArrayBuffer | null)[][]
   /** The limit on the requests in flight from one thread to another. */
   ringCredits: number

@@ -250,10 +250,7 @@ export class ControlPlane {
     this.#options.onBatch?.(batch, this.image)
   }
 
-  /**
-   * Passes the difference between image and snapshot to the other threads. While clients are served, it passes one part for
-   * each turn.
-   */
+  /** Passes the difference between image and snapshot to the other threads. While clients are served, it passes one part for each turn. */
   #takeSnapshot(snapshot: MetadataSnapshot): Promise<void> | undefined {
     const batches = takeSnapshot(this.image, snapshot)
     const applyInTurns = async () => {

@@ -1,5 +1,4 @@
-// Registers this controller's listeners and supported features in the metadata (KIP-919). Tools find the active controller that
-// way.
+// Registers this controller's listeners and supported features in the metadata (KIP-919). Tools find the active controller that way.
 //
 // Owner: the control thread.
 import type { Clock } from '../../lib/env.ts'

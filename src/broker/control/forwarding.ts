@@ -1,5 +1,4 @@
-// Sends the active controller the work that only it can do: forwarded admin requests (KIP-590), auto-created topics and
-// producer ids.
+// Sends the active controller the work that only it can do: forwarded admin requests (KIP-590), auto-created topics and producer ids.
 //
 // Owner: the control thread.
 

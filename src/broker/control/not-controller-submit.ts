@@ -1,5 +1,4 @@
-// Makes a standby controller respond to requests of other nodes with NOT_CONTROLLER, so that they retry at the active
-// controller.
+// Makes a standby controller respond to requests of other nodes with NOT_CONTROLLER, so that they retry at the active controller.
 import type { CommandType, ResultOf } from '../../controller/commands.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { NotLeaderError } from '../../raft/proposals.ts'

@@ -1,7 +1,6 @@
 // The log directories (log.dirs) of this node, as the control thread sees them. A start opens and locks each, with its log
 // start offset checkpoint. The first holds the broker's own files, and the metadata log unless metadata.log.dir names another
-// directory. The broker cannot run without those. Any other directory may fail, at a start or later, and takes only its
-// partitions offline.
+// directory. The broker cannot run without those. Any other directory may fail, at a start or later, and takes only its partitions offline.
 
 import type { LogDirDescription, LogSize } from '../../api/define-api.ts'
 import { removeOldJournals, syncLastRun } from '../../journal/files.ts'

@@ -29,8 +29,7 @@ export class ProducerIdMark {
     const text = await readSmallFile(disk, path)
     if (text !== null && /^\d{1,15}\n$/.test(text)) return new ProducerIdMark(disk, path, Number(text))
     const mark = new ProducerIdMark(disk, path, 0)
-    // Apache Kafka and earlier releases leave no mark. The broker epoch of their clean shutdown is an offset that the log must
-    // contain.
+    // Apache Kafka and earlier releases leave no mark. The broker epoch of their clean shutdown is an offset that the log must contain.
     if (text !== null || ((await readCleanShutdown(disk, logDirectory)) ?? -1) >= endOffset)
       mark.value = PRODUCER_ID_GAP
     return mark

@@ -1,5 +1,4 @@
-// The console's thread, as the control thread sees it. The first request starts it, and it ends when it has been idle for a
-// while.
+// The console's thread, as the control thread sees it. The first request starts it, and it ends when it has been idle for a while.
 //
 // Thread: control, which passes requests and responses on without reading them. If the console's thread dies, its requests in
 // flight fail, and the next request starts a new thread.

@@ -1,5 +1,4 @@
-// The membership of a single node, which no other node can join. It registers by a command to its own controller, and needs no
-// timer.
+// The membership of a single node, which no other node can join. It registers by a command to its own controller, and needs no timer.
 import { NO_EPOCH } from '../../model/ids.ts'
 import type { Uuid } from '../../model/uuid.ts'
 import type { ControlPlane } from '../control/control-plane.ts'

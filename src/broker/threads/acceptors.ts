@@ -1,5 +1,4 @@
-// Accepts connections on the control thread, applies the connection quotas, and hands each socket to the shard with the fewest
-// connections.
+// Accepts connections on the control thread, applies the connection quotas, and hands each socket to the shard with the fewest connections.
 //
 // Thread: control. Only the file descriptor crosses, in a ring message. The shard's reactor owns it from then on, and may pass
 // it to another shard.

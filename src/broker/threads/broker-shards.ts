@@ -1,5 +1,4 @@
-// All shards of a broker, as the control thread sees them: it starts and stops their threads, and serves their calls
-// (`ControlApi`).
+// All shards of a broker, as the control thread sees them: it starts and stops their threads, and serves their calls (`ControlApi`).
 //
 // Thread: control. All shards finish a step of the start before any begins the next: they recover from the files of every shard
 // of the last run, write a checkpoint, and open their journals.

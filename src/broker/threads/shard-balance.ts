@@ -1,6 +1,5 @@
 // Decides when partitions move between shards. Each shard compiles, warms and caches its own copy of the program, so a light
-// load costs least on one shard. Partitions gather there while the total load is light, and spread when one shard is nearly
-// saturated.
+// load costs least on one shard. Partitions gather there while the total load is light, and spread when one shard is nearly saturated.
 //
 // Pure: measurements in, shifts out. The driver (shard-balancer.ts) reports the outcome of a shift before the next measurement.
 //

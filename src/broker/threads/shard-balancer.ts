@@ -95,10 +95,7 @@ export class ShardBalancer {
     this.#measureIn(Math.min(isIdle ? IDLE_MEASURE_MS : MEASURE_MS, Math.max(1, lightMsMin)))
   }
 
-  /**
-   * Resolves to the number of partitions that moved. If a full shard can give none away, other shards take some of its
-   * connections.
-   */
+  /** Resolves to the number of partitions that moved. If a full shard can give none away, other shards take some of its connections. */
   async #carryOut(shift: Shift): Promise<number> {
     const { clock, shards, move, directTo, storeSpread, log } = this.#options
     const { kind, from } = shift

@@ -1,5 +1,4 @@
-// Reports the durable offset, high watermark, log end offset and follower lags of a shard's partitions, for metrics. Owner: the
-// shard.
+// Reports the durable offset, high watermark, log end offset and follower lags of a shard's partitions, for metrics. Owner: the shard.
 import type { LogSummary } from '../../log/log-summary.ts'
 
 export interface PartitionOffsets {

@@ -4,10 +4,7 @@ import { CANARIES } from './canaries.ts'
 import { World } from './world.ts'
 
 const SEEDS = 12
-/**
- * Every change of the broker changes the histories. More seeds are played, up to this many, until every kind of fault has
- * occurred.
- */
+/** Every change of the broker changes the histories. More seeds are played, up to this many, until every kind of fault has occurred. */
 const SEEDS_MAX = 40
 const FIRST_SEED = 10
 /** A canary's bug is found within this many seeds, usually with the first. */

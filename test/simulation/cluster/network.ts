@@ -59,10 +59,7 @@ export class Network {
     return link.wires[0]
   }
 
-  /**
-   * The process at `place` has died. With `isReset` its host resets the connections at once; otherwise the other ends find out
-   * later.
-   */
+  /** The process at `place` has died. With `isReset` its host resets the connections at once; otherwise the other ends find out later. */
   vanish(place: number, isReset: boolean): void {
     this.#listening.delete(place)
     for (const link of this.#links) {

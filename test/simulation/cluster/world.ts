@@ -203,10 +203,7 @@ export class World {
     return new Promise((resolve) => this.agenda.after(ms, resolve))
   }
 
-  /**
-   * Resolves when a file is open. On a slow disk some opens take as long as an fsync, so that the tasks of a shard overtake
-   * each other.
-   */
+  /** Resolves when a file is open. On a slow disk some opens take as long as an fsync, so that the tasks of a shard overtake each other. */
   async opened(): Promise<void> {
     if (this.#seed % SLOW_OPENS_EVERY === 0 && !this.isOver && this.chance() < 0.3) await this.sleep(this.syncMs())
   }
