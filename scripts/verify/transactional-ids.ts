@@ -85,12 +85,15 @@ await verify(
 
     await restart(EXPIRING)
     const deadlineMs = performance.now() + TIMEOUT_MS
-    for (let round = 0; isInSegments(data) && performance.now() < deadlineMs; round++) {
-      // Only a new record rolls a segment.
-      for (const id of idOfEachPartition(`late-${round}`)) throwIfError((await initProducer(client, id)).errorCode)
+    let left = STATE_PARTITIONS
+    for (let round = 0; left.length > 0 && performance.now() < deadlineMs; round++) {
+      // Only a new record rolls a segment. Partitions that are done get none, since the cleaner would prefer them to the others.
+      const ids = idOfEachPartition(`late-${round}`)
+      for (const partition of left) throwIfError((await initProducer(client, ids[partition]!)).errorCode)
       await sleep(1000)
+      left = left.filter((partition) => hasExpiredIds(data, partition))
     }
-    check(performance.now() < deadlineMs, 'no expired id is left in __transaction_state, not even a tombstone')
+    check(left.length === 0, 'no expired id is left in __transaction_state, not even a tombstone')
     check(!(await idsIn(client, [])).some((id) => id.startsWith(PREFIX)), 'no expired id is left in memory')
     const idBytes = (fullBytes - (await heapBytes())) / count
     check(idBytes < ID_BYTES_MAX, `an id took ${idBytes.toFixed(0)} bytes of memory`)
@@ -153,7 +156,6 @@ function appendIds(data: string, partition: number, count: number): number {
 }
 
 /** A record has its id as plain text. A segment that compaction is just replacing counts as having one. */
-function isInSegments(data: string): boolean {
-  const paths = STATE_PARTITIONS.flatMap((partition) => segmentsOf(data, partition))
-  return paths.some((path) => !existsSync(path) || readFileSync(path).includes(PREFIX))
+function hasExpiredIds(data: string, partition: number): boolean {
+  return segmentsOf(data, partition).some((path) => !existsSync(path) || readFileSync(path).includes(PREFIX))
 }
