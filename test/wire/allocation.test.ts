@@ -1,6 +1,9 @@
 // Hot messages allocate nothing after warm-up, and cold ones no more than they are charged for.
 
 import { expect, test } from 'vitest'
+import { openGate } from '../../src/api/gate.ts'
+import { brokerApis } from '../../src/api/table.ts'
+import { Session } from '../../src/security/session.ts'
 import {
   ProduceRequest,
   ProduceResponse,
@@ -109,6 +112,18 @@ test('reading a request header, whatever the client id', () => {
   const reader = readerOver(writer)
   const into = new RequestHeader()
   expect(allocatedBytesPerRun(() => readRequestHeader(reader(), into))).toBeLessThan(NOTHING)
+})
+
+test('passing the gate, once the session knows the client id', () => {
+  const header = Object.assign(new RequestHeader(), { requestApiVersion: 13, clientId: 'shop' })
+  const writer = new Writer()
+  writeRequestHeader(writer, 2, header)
+  const reader = readerOver(writer)()
+  readRequestHeader(reader, header)
+  const session = new Session('PLAINTEXT', '10.0.0.7')
+  const pass = () => openGate.throttleTimeMs(openGate.authenticate(session, brokerApis, reader, header)!, 0)
+  expect(openGate.authenticate(session, brokerApis, reader, header)?.clientId).toBe('shop')
+  expect(allocatedBytesPerRun(pass)).toBeLessThan(NOTHING)
 })
 
 test('building and writing a produce response', () => {
