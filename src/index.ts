@@ -1,4 +1,4 @@
-// What the package exports.
+// Lists the public exports of the package.
 
 export { Broker, type BrokerOptions } from './broker/embedded-broker.ts'
 export { SettingsError } from './config/settings.ts'

@@ -24,7 +24,7 @@ const lastWords = new Int32Array(4)
 const lastBytes = new Uint8Array(lastWords.buffer)
 let lastUuid = ZERO_UUID
 
-/** Of what `uuidToWords` gave. */
+/** Reverses `uuidToWords`. */
 export function uuidFromWords(words: Int32Array): Uuid {
   let isLast = true
   for (let i = 0; i < 4; i++) {

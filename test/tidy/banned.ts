@@ -1,4 +1,4 @@
-// What some rooms must not use: the clock and chance outside Env, BigInt where it is hot, timers where time is passed in.
+// Finds banned calls: the clock and randomness outside Env, BigInt on hot paths, and timers where time is passed in.
 import { folderOf, isPure } from './imports.ts'
 import { isGenerated, type Source } from './source-files.ts'
 
@@ -45,7 +45,7 @@ const BANS: readonly Ban[] = [
   },
   {
     names: new Set(['setTimeout', 'setInterval', 'setImmediate']),
-    // A thread of the cleaner has no cycle: it waits.
+    // A cleaner thread has no ticks, so it may sleep.
     where: (path) =>
       isPure(path) || (HOT_FOLDERS.has(folderOf(path)) && !/^src\/(?:native\/|cleaner\/cleaner-thread)/.test(path)),
     instead: "deadlines belong to the thread's duty cycle",

@@ -1,4 +1,4 @@
-// Which way imports run: `src/` is layers of folders, each of which knows only those below it.
+// Checks the direction of imports: `src/` is layers of folders, each of which knows only those below it.
 import type { Source } from './source-files.ts'
 
 /** From the bottom up. A folder may import its own layer and those below; a file of src/ itself is at the top. */
@@ -30,7 +30,7 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
   broker: ['directories', 'control', 'threads', 'lifecycle', 'http'],
 }
 
-/** Machines: a step from an event to effects. Their drivers, which carry effects out, are named `…driver.ts`. */
+/** These folders hold machines, which step from an event to effects. Their drivers, which carry effects out, are named `…driver.ts`. */
 const PURE_FOLDERS = new Set(['metadata', 'raft', 'controller', 'coordinator', 'replication'])
 const PURE_MAY_IMPORT =
   /^src\/(model|config|metadata|raft|controller|coordinator|replication|wire)\/|^src\/lib\/(?!real-)/
@@ -76,19 +76,16 @@ export function impureImports(sources: readonly Source[]): string[] {
     )
 }
 
-/** Of what is left when types are gone: two files may speak of each other's types. */
+/** Imports of types count too, so that a reader can always take the files one after the other. */
 export function importCycles(sources: readonly Source[]): string[] {
   return cyclesOf(
     new Map(
-      sources.map(({ path, imports }) => [
-        path,
-        imports.filter(({ isOurs, isTypeOnly }) => isOurs && !isTypeOnly).map(({ target }) => target),
-      ]),
+      sources.map(({ path, imports }) => [path, imports.filter(({ isOurs }) => isOurs).map(({ target }) => target)]),
     ),
   )
 }
 
-/** Two folders may not, not even for types: whoever reads one need not know the other. */
+/** Two folders may not import each other either, so that a reader of one need not know the other. */
 export function folderCycles(sources: readonly Source[]): string[] {
   const targets = new Map<string, string[]>()
   for (const { path, imports } of sources) {

@@ -1,10 +1,10 @@
-// The project's own files, as git sees them, and what their syntax says.
+// Lists the project's files as git sees them, and parses the sources.
 import { execFileSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import ts from 'typescript'
 
-/** Path from the root of the project → text. */
+/** The text of each file, by its path from the root of the project. */
 export type Files = ReadonlyMap<string, string>
 
 export function projectFiles(root: string): Files {
@@ -17,18 +17,16 @@ export function projectFiles(root: string): Files {
 }
 
 export interface Import {
-  /** As it is written; of one of ours, its path from the root of the project. */
+  /** A package's name, or the path of a project's file from the root. */
   readonly target: string
   readonly isOurs: boolean
-  /** Gone when compiled. */
-  readonly isTypeOnly: boolean
 }
 
 export interface Source {
   readonly path: string
   readonly imports: readonly Import[]
   /**
-   * Names and member accesses (`Date.now`), calls without arguments to constructors (`new Date()`), questions for a class
+   * Names and member accesses (`Date.now`), calls without arguments to constructors (`new Date()`), tests for a class
    * (`instanceof Error`), BigInt literals.
    */
   readonly uses: readonly Use[]
@@ -75,18 +73,17 @@ function parseSource(path: string, text: string): Source {
 }
 
 function importOf(from: string, node: ts.Node): Import | undefined {
-  if (ts.isImportDeclaration(node)) return toImport(from, node.moduleSpecifier, node.importClause?.isTypeOnly ?? false)
-  if (ts.isExportDeclaration(node)) return toImport(from, node.moduleSpecifier, node.isTypeOnly)
-  if (ts.isImportTypeNode(node) && ts.isLiteralTypeNode(node.argument))
-    return toImport(from, node.argument.literal, true)
+  if (ts.isImportDeclaration(node)) return toImport(from, node.moduleSpecifier)
+  if (ts.isExportDeclaration(node)) return toImport(from, node.moduleSpecifier)
+  if (ts.isImportTypeNode(node) && ts.isLiteralTypeNode(node.argument)) return toImport(from, node.argument.literal)
   if (ts.isCallExpression(node) && node.expression.kind === ts.SyntaxKind.ImportKeyword) {
-    return toImport(from, node.arguments[0], false)
+    return toImport(from, node.arguments[0])
   }
   return undefined
 }
 
-function toImport(from: string, specifier: ts.Node | undefined, isTypeOnly: boolean): Import | undefined {
+function toImport(from: string, specifier: ts.Node | undefined): Import | undefined {
   if (!specifier || !ts.isStringLiteralLike(specifier)) return undefined
   const isOurs = specifier.text.startsWith('.')
-  return { target: isOurs ? join(from, '..', specifier.text) : specifier.text, isOurs, isTypeOnly }
+  return { target: isOurs ? join(from, '..', specifier.text) : specifier.text, isOurs }
 }

@@ -1,6 +1,6 @@
-// What the project's texts must keep to: length, no trace of a machine, no promise to self, dependencies and references explained.
+// Checks the project's texts: sizes of files and folders, comments, paths of a machine, dependencies, references and figures.
 import { dirname, join } from 'node:path/posix'
-import { type Files, isGenerated } from './source-files.ts'
+import { type Files, isGenerated, isSource } from './source-files.ts'
 
 const LINES_MAX = 600
 
@@ -12,7 +12,27 @@ export function longFiles(files: Files): string[] {
     .map(({ path, lineCount }) => `${path} has ${lineCount} lines: ${LINES_MAX} is two nouns`)
 }
 
-/** Written apart, so that this file does not break its own rules. */
+const FILES_MAX = 32
+/** These folders have a file for each API, schema or utility. */
+const FLAT_FOLDERS = new Set(['src/api', 'src/lib', 'src/wire/generated', 'src/wire/schema'])
+
+export function crowdedFolders(files: Files): string[] {
+  const folders = [...files.keys()].filter(isSource).map(dirname)
+  return [...new Set(folders)]
+    .filter((folder) => !FLAT_FOLDERS.has(folder) && folders.filter((each) => each === folder).length > FILES_MAX)
+    .map((folder) => `${folder} has more than ${FILES_MAX} files: give it subfolders`)
+}
+
+/** A comment that begins with one of these words has left out its subject. */
+export function commentsWithoutSubject(files: Files): string[] {
+  return [...files].flatMap(([path, text]) =>
+    [...text.matchAll(/(?:(?:^|\s)\/\/|\/\*\*\s*\*?|^\s*#) (?:Of|Whose) .*/gm)].map(
+      ([comment]) => `${path}: ${comment.trim()}`,
+    ),
+  )
+}
+
+/** The words are split, so that this file does not break its own rules. */
 const TRACES: readonly RegExp[] = [
   new RegExp(`(?<![\\w.$}])/(${['work', 'root', 'home', 'Users'].join('|')})/\\w`),
   // The name of Maven's XML namespace is no address.
@@ -83,7 +103,7 @@ function manualPages(files: Files): [path: string, text: string][] {
   return [...files].filter(([path]) => /^(README|docs\/[^/]+)\.md$/.test(path))
 }
 
-/** As GitHub makes them of headings. */
+/** Returns the anchors that GitHub makes of the headings. */
 function anchorsOf(text: string): Set<string> {
   const headings = [...text.matchAll(/^#+ (.*)$/gm)].map(([, heading]) => heading!.toLowerCase())
   return new Set(headings.map((heading) => heading.replace(/[^\w\- ]/g, '').replaceAll(' ', '-')))

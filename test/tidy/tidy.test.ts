@@ -3,7 +3,16 @@ import { bannedUses } from './banned.ts'
 import { folderCycles, importCycles, impureImports, upwardImports, upwardImportsOfSubfolders } from './imports.ts'
 import { missingImports } from './script-imports.ts'
 import { type Files, parseSources, projectFiles } from './source-files.ts'
-import { deadLinks, deadReferences, longFiles, looseDependencies, traces, unmeasuredFigures } from './texts.ts'
+import {
+  commentsWithoutSubject,
+  crowdedFolders,
+  deadLinks,
+  deadReferences,
+  longFiles,
+  looseDependencies,
+  traces,
+  unmeasuredFigures,
+} from './texts.ts'
 
 const files = projectFiles(new URL('../..', import.meta.url).pathname)
 const sources = parseSources(files)
@@ -34,6 +43,7 @@ describe('the project', () => {
     expect(importers.map(([path]) => path).filter((path) => !path.startsWith('src/cli/'))).toEqual([])
   })
   test('no file is two nouns', () => expect(longFiles(files)).toEqual([]))
+  test('no folder is crowded', () => expect(crowdedFolders(files)).toEqual([]))
   test('no trace of a machine, nothing left for later', () => expect(traces(files)).toEqual([]))
   test('dependencies are pinned and explained', () => expect(looseDependencies(files)).toEqual([]))
   test('what the pages of the source point to is there', () => expect(deadReferences(files)).toEqual([]))
@@ -85,13 +95,24 @@ describe('each rule bites', () => {
     )
   })
 
-  test('cycles, but not of types', () => {
+  test('crowded folders, and comments without a subject', () => {
+    const filled = (folder: string) =>
+      pieces(Object.fromEntries(Array.from({ length: 33 }, (_, i) => [`${folder}/${i}.ts`, ''])))
+    expect([crowdedFolders(filled('src/log')).length, crowdedFolders(filled('src/api')).length]).toEqual([1, 0])
+    const found = (start: string, rest: string) => commentsWithoutSubject(pieces({ 'a.ts': `${start} ${rest}` })).length
+    expect([found('/**', 'Of the log. */'), found('x() //', 'Whose turn.'), found('//', 'Offsets rise.')]).toEqual([
+      1, 1, 0,
+    ])
+  })
+
+  test('cycles, of types too', () => {
     const cycles = (back: string) =>
       importCycles(
         parsed({ 'src/log/a.ts': `import './b.ts'`, 'src/log/b.ts': `import './c.ts'`, 'src/log/c.ts': back }),
       )
     expect(cycles(`import { a } from './a.ts'`)).toEqual(['src/log/a.ts → src/log/b.ts → src/log/c.ts → src/log/a.ts'])
-    expect(cycles(`import type { A } from './a.ts'`)).toEqual([])
+    expect(cycles(`import type { A } from './a.ts'`)).toHaveLength(1)
+    expect(cycles(`import './d.ts'`)).toEqual([])
   })
 
   test('banned uses, not words in comments and texts', () => {
