@@ -21,9 +21,10 @@ export async function migration(hosts: Hosts): Promise<void> {
   await client.type('millrace topic create orders --config retention.ms=86400000')
   await client.shell('millrace produce orders', { input: hosts.sample(0) })
   await client.type('millrace consume orders --group readers --count 400')
+  // Without -E, kcat exits once it has lost its connection to each broker, even at different times.
   const feed = 'n=0; until [ -e enough ]; do echo $((++n)); sleep 0.05; done | tee sent'
   const producer = client.launch(
-    `bash -c '${feed} | kcat -b "$MILLRACE_BOOTSTRAP" -P -t orders -X enable.idempotence=true'`,
+    `bash -c '${feed} | kcat -b "$MILLRACE_BOOTSTRAP" -E -P -t orders -X enable.idempotence=true'`,
   )
 
   await client.type(status, ...page.lines('Migrate a running cluster', 1))
