@@ -3,16 +3,28 @@
 //   npm run verify -- clone [--small] [--keep]     needs the npm registry, a compiler, and what scripts/prebuild.mjs needs
 //
 // `--small` installs once and without the add-on, and leaves out `npm test` and the prebuilt add-ons.
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { Page } from '../../test/docs/manual.ts'
 import { isServer, Terminal } from '../../test/docs/terminal.ts'
 import { freePort } from '../../test/kit/ports.ts'
 import { runToEnd } from '../../test/kit/run.ts'
+import { until } from '../../test/kit/until.ts'
 import { ROOT, verify } from './lib/verify.ts'
 
 const TIMEOUT_SECONDS = 3600
 const readme = new Page('README.md')
 const install = new Page('docs/install.md')
+
+/** The process group of the broker that is running. npx does not pass a signal on to it. */
+let group: number | null = null
+
+function pressCtrlC(): void {
+  if (group !== null) process.kill(-group, 'SIGINT')
+  group = null
+}
+
+process.once('exit', pressCtrlC)
 
 await verify('clone', {}, async ({ small }, { directory, check, say }) => {
   await runToEnd(['git', 'clone', '--quiet', ROOT, join(directory, 'millrace')])
@@ -35,17 +47,23 @@ await verify('clone', {}, async ({ small }, { directory, check, say }) => {
         continue
       }
       // Only the broker and its client get the address, because `npm test` must not see these variables.
-      if (isServer(command))
-        await terminal.launch(`env KAFKA_LISTENERS=PLAINTEXT://${address} ${command}`).waitForOutput(/listening on/)
-      else
-        await terminal.shell(command.startsWith('npx ') ? `MILLRACE_BOOTSTRAP=${address} ${command}` : command, {
-          timeoutSeconds: TIMEOUT_SECONDS,
-        })
+      if (isServer(command)) {
+        await terminal
+          .launch(`setsid env KAFKA_LISTENERS=PLAINTEXT://${address} ${command}`)
+          .waitForOutput(/listening on/)
+        group = terminal.node.pid
+      } else {
+        const line = command.startsWith('npx ') ? `MILLRACE_BOOTSTRAP=${address} ${command}` : command
+        await terminal.shell(line, { timeoutSeconds: TIMEOUT_SECONDS })
+      }
       if (small && command === 'npm ci') skipped.add(command)
       say(command)
     }
-    if (!lines.some((line) => line.includes(' start'))) return
+    if (group === null) return
     await terminal.shell(`millrace status --bootstrap ${address}`)
-    check((await terminal.node.stop()) === 0, 'the broker is healthy, and exits with 0 on a signal')
+    pressCtrlC()
+    await terminal.node.exited
+    await until(() => existsSync(join(terminal.directory, 'millrace-data/.kafka_cleanshutdown')), 60_000)
+    check(true, 'the broker is healthy, and Ctrl-C shuts it down cleanly')
   }
 })

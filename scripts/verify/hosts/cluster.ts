@@ -165,8 +165,9 @@ async function produceThroughPartition(hosts: Hosts): Promise<void> {
   const isolatedMs = performance.now()
   const elapsed = () => `${((performance.now() - isolatedMs) / 1000).toFixed(1)} s`
   check(!isDone, `node-${leader} is the leader, and is isolated while kcat produces`)
-  const { code, stdout } = await client.attempt(status)
-  check(code === 1 && stdout.includes(`node ${leader} `), `status names it, and has exited after ${elapsed()}`)
+  const { code, stdout, stderr } = await client.attempt(status)
+  const isNamed = code === 1 && stdout.includes(`node ${leader} `)
+  check(isNamed, `status names it, and has exited after ${elapsed()}${isNamed ? '' : `: ${stdout}${stderr}`}`)
   await retry(async () => assert.notEqual((await partition(client, `node-${others[0]}`)).leader, leader), TIMEOUT_MS)
   say(`another node is the leader after ${elapsed()}`)
   await producing
