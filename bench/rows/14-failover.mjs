@@ -4,7 +4,6 @@
 // they were answered must be there afterwards, once and in order, or the row fails. The node that was killed is started again, and is back
 // before the next sample begins.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Producer } from '../../scripts/verify/failover/producer.mjs'
 import { Client, readPartition } from '../../scripts/verify/lib/client.mjs'
 import { ClientHistory } from '../../scripts/verify/lib/client-history.mjs'
 import { seededRandom } from '../../scripts/verify/lib/verify.mjs'
@@ -37,6 +36,9 @@ export default {
   variants: ['a broker', 'the active controller'],
   keepsServer: true,
   async sample(run) {
+    // The producer is TypeScript, so it needs the loader.
+    await import('../../scripts/typescript.mjs')
+    const { Producer } = await import('../../scripts/verify/failover/producer.ts')
     const { server } = run
     const topic = await run.topic({
       partitions: PARTITIONS,
@@ -47,11 +49,11 @@ export default {
     const random = seededRandom(1)
     const cluster = clusterOf(server)
     const producers = Array.from({ length: PARTITIONS }, (_, partition) => {
-      return new Producer(cluster, { topic, partition, history, random, inFlightMax: 1, pauseMs: PAUSE_MS })
+      return new Producer(cluster, { topic, partition, history, random, inFlightMax: 1, intervalMs: PAUSE_MS })
     })
     for (const producer of producers) producer.run()
     await sleep(run.size(WARM_MS, 500))
-    const isWarm = () => producers.every(({ answeredCount }) => answeredCount >= ANSWERS_MIN)
+    const isWarm = () => producers.every(({ acknowledgedCount }) => acknowledgedCount >= ANSWERS_MIN)
     await until(isWarm, GAP_MS_MAX, () => `producers are not answered: ${storiesOf(producers)}`)
     const controller = await activeController(server)
     const victim = run.variant === 'a broker' ? (controller % NODES) + 1 : controller
@@ -59,7 +61,7 @@ export default {
     if (hit.length === 0) throw new Error(`node ${victim} led nothing`)
     for (const producer of hit) producer.beginGap()
     await server.killOne(victim - 1)
-    const isOver = () => hit.every(({ answeredBy }) => answeredBy !== victim)
+    const isOver = () => hit.every(({ acknowledgedBy }) => acknowledgedBy !== victim)
     await until(isOver, GAP_MS_MAX, () => `producers are not answered any more: ${storiesOf(hit)}`)
     const gaps = hit.map(({ gapMs }) => gapMs / 1000)
     for (const producer of producers) {
@@ -92,7 +94,7 @@ async function until(isTrue, msMax, complaint) {
 
 function storiesOf(producers) {
   return producers
-    .map(({ name, answeredCount, story }) => `${name}, answered ${answeredCount} times, ${story}`)
+    .map(({ name, acknowledgedCount, trace }) => `${name}, answered ${acknowledgedCount} times, ${trace}`)
     .join('\n')
 }
 

@@ -1,9 +1,10 @@
 // Idempotent producers that send on while the nodes of their cluster go, as Apache Kafka's Java client would. The full form, with all other
-// faults, is scripts/verify/failover.mjs.
+// faults, is scripts/verify/failover.ts.
 
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { killNodes, World } from '../../scripts/verify/failover/world.mjs'
+import { World } from '../../scripts/verify/failover/world.ts'
 import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
+import { killNodes } from '../kit/node-process.ts'
 import { seededFractions } from '../kit/random.ts'
 
 /** With Kafka's default times nine seconds pass before silence alone has others lead. */
@@ -17,10 +18,11 @@ beforeAll(async () => {
   home = temporaryDirectory('failover')
   const seed = Date.now() % 1_000_000
   const report = {
-    say: (line: string) => broken.push(`${line} (seed ${seed})`),
-    check: (holds: boolean, claim: string) => holds || broken.push(claim),
+    directory: home,
+    say: (line: string) => broken.push(line),
+    check: (holds: boolean, claim: string) => holds || broken.push(`${claim} (seed ${seed})`),
   }
-  world = await World.begin(home, report, seededFractions(seed))
+  world = await World.begin(report, seededFractions(seed))
 })
 
 afterAll(async () => {
@@ -32,7 +34,7 @@ async function gapAfter(id: number, end: () => Promise<void>): Promise<number> {
   const led = world.producers.filter(({ leadership }) => leadership.leaderId === id)
   expect(led.length).toBeGreaterThan(0)
   for (const producer of led) producer.beginGap()
-  await Promise.all([end(), world.untilAnswered(led, id)])
+  await Promise.all([end(), world.untilAcknowledged(led, id)])
   return Math.max(...led.map(({ gapMs }) => gapMs))
 }
 
@@ -40,7 +42,7 @@ test('the active controller is killed, which also leads partitions: others lead 
   const id = await world.controller()
   expect(await gapAfter(id, () => world.cluster.kill(id))).toBeLessThan(SESSION_MS / 2)
   await world.cluster.start(id)
-  await world.untilFull()
+  await world.untilInSync()
 })
 
 test('nothing that was acknowledged is lost, and nothing is there twice or out of order', async () => {

@@ -30,7 +30,7 @@ const RUNNERS: readonly (readonly [runner: string, matches: (block: Block) => bo
   ['scripts/verify/hosts/cluster.ts', ({ page }) => page === 'docs/cluster.md'],
   ['scripts/verify/hosts/listeners.ts', ({ page }) => page === 'docs/listeners.md'],
   ['scripts/verify/hosts/migration.ts', ({ page }) => page === 'docs/migration.md'],
-  ['scripts/verify/controller-changes.mjs', ({ heading }) => heading === 'Add and remove controllers'],
+  ['scripts/verify/controller-changes.ts', ({ heading }) => heading === 'Add and remove controllers'],
   ['test/docs/command.test.ts', ({ page }) => page === 'docs/command.md'],
   ['test/docs/sessions.test.ts', () => true],
 ]

@@ -19,6 +19,10 @@ export function waitFor(description: string, condition: () => boolean | Promise<
   return until(condition, TIMEOUT_MS, description)
 }
 
+export function nameOf(cluster: Cluster, id: number): string {
+  return `${cluster.isKafka(id) ? 'Kafka' : 'millrace'} (node ${id})`
+}
+
 /** Returns assignments in which every broker has every partition, and is the preferred leader of one. */
 export function rotations(ids: readonly number[]): number[][] {
   return ids.map((_, i) => [...ids.slice(i), ...ids.slice(0, i)])

@@ -1,2 +1,0 @@
-/** A broker as these scripts tell of it. */
-export const nameOf = (cluster, id) => `${cluster.isKafka(id) ? 'Kafka' : 'millrace'} (node ${id})`
