@@ -1,13 +1,13 @@
-// Builds the add-on for the machines that most people have, into prebuilds/: `npm pack` puts it into the package.
+// Builds the add-on for the common platforms into prebuilds/, which `npm pack` includes in the package.
 //
-//   node scripts/prebuild.mjs [linux-x64-glibc …]     needs make, Python 3 with pip, and some minutes the first time
+//   npm run build:prebuilt -- [linux-x64-glibc …]     needs make, Python 3 with pip, and some minutes the first time
 //
-// Zig's compiler has the C libraries of all of them, as old as we say. Node-API does for every version of Node.
+// Zig cross-compiles against the C library of each platform, in a chosen version. With Node-API one binary serves every version of Node.js.
 import { spawnSync } from 'node:child_process'
 import { copyFileSync, cpSync, mkdirSync, rmSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { cached, install } from './clients/lib/cache.mjs'
+import { cached, install } from '../test/kit/cache.ts'
 import { nodeGypProgram } from './node-gyp.mjs'
 import { nodeHeaderPrefix } from './node-headers.mjs'
 
@@ -26,7 +26,7 @@ const chosen = process.argv.slice(2)
 for (const name of chosen.length > 0 ? chosen : Object.keys(TARGETS)) build(name)
 
 function build(name) {
-  // Apart from build/, which has the add-on for this machine, and is emptied with each build of that.
+  // The work is done outside build/, which every build of the local add-on empties.
   const work = join(root, 'prebuilds', 'work', name)
   rmSync(work, { recursive: true, force: true })
   cpSync(join(root, 'native'), join(work, 'native'), { recursive: true })

@@ -5,13 +5,14 @@
 // Without `--packed` it packs this clone, and needs what scripts/prebuild.mjs needs. `--small` uses only the newest Node.js, and leaves out
 // arm64 and musl. arm64 is emulated and takes minutes: apt-get install qemu-user-static libstdc++6-arm64-cross. musl needs the package of
 // that name from Debian 13 or later.
+
 import { existsSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { cached, install } from '../../test/kit/cache.ts'
 import { run, runToEnd } from '../../test/kit/run.ts'
 import { nodeProgram, npmPackages } from '../clients/lib/node-programs.ts'
 import { tryOut } from './install/try-out.ts'
-import { ROOT, requirePrograms, verify } from './lib/verify.ts'
+import { ROOT, requirePrograms, typescriptCommand, verify } from './lib/verify.ts'
 
 const INSTALL_SECONDS_MAX = 10
 const NEWEST_NODE = '24.23.0'
@@ -74,7 +75,7 @@ async function pack(npm: string, directory: string, only: string[]): Promise<str
   const needed = ['linux-x64-glibc', ...only.flatMap((name) => PREBUILDS[name] ?? [])]
   const missing = needed.filter((name) => !existsSync(join(ROOT, 'prebuilds', name, 'millrace.node')))
   if (missing.length > 0)
-    await runToEnd([process.execPath, 'scripts/prebuild.mjs', ...missing], { cwd: ROOT, timeoutSeconds: 3000 })
+    await runToEnd(typescriptCommand('scripts/prebuild.mjs', ...missing), { cwd: ROOT, timeoutSeconds: 3000 })
   await runToEnd([process.execPath, npm, 'pack', '--ignore-scripts', '--pack-destination', directory], { cwd: ROOT })
   return join(directory, readdirSync(directory).find((name) => name.endsWith('.tgz'))!)
 }

@@ -1,4 +1,4 @@
-"""aiokafka: asyncio, in Python alone. Eager rebalancing only."""
+"""aiokafka: asyncio, in pure Python. Eager rebalancing only."""
 
 import asyncio
 from itertools import count
@@ -56,7 +56,7 @@ class Aborted(Exception):
 
 
 async def started(client):
-    """Waits for a lone node that is down: the first connection is not tried again by itself."""
+    """Waits for a single node that is down: the client does not retry its bootstrap connection."""
     while True:
         try:
             return await client.start()
@@ -73,7 +73,7 @@ async def transform():
         bootstrap_servers=parameters["bootstrap"], transactional_id=parameters["transactionalId"]
     )
     await started(producer)
-    # Now the last transaction of the process before this one is over.
+    # The previous process's last transaction is now complete.
     async with producer.transaction():
         pass
     consumer = AIOKafkaConsumer(

@@ -1,4 +1,4 @@
-// Kafka's own client as a transformer: see ../lib/program.mjs.
+// Kafka's own client as a transformer: see ../lib/client.ts.
 //
 //   java Transform PARAMETER=VALUE …
 import java.time.Duration;
@@ -71,14 +71,14 @@ public class Transform {
             Map<TopicPartition, OffsetAndMetadata> positions = new HashMap<>();
             for (TopicPartition partition : records.partitions()) positions.put(partition, new OffsetAndMetadata(consumer.position(partition)));
             producer.sendOffsetsToTransaction(positions, consumer.groupMetadata());
-            // As after kill -9: nothing is closed.
+            // As with SIGKILL, nothing is closed.
             if (isDoomed) Runtime.getRuntime().halt(137);
             if (isAborted) {
                 producer.flush();
                 abort();
             } else commit();
         } catch (ApplicationRecoverableException | InvalidConfigurationException fatal) {
-            // The producer has been replaced, or may not go on.
+            // The producer is fenced, or has had a fatal error.
             throw fatal;
         } catch (KafkaException failure) {
             System.err.println("aborts after " + failure);
@@ -86,7 +86,7 @@ public class Transform {
         }
     }
 
-    /** Whether it was committed is not known after a timeout: only to commit again is allowed then. */
+    /** After a timeout the outcome is unknown, and the only allowed call is another commit. */
     static void commit() {
         while (true) {
             try {

@@ -1,4 +1,4 @@
-// @confluentinc/kafka-javascript: librdkafka beneath an interface like kafkajs's. No partitions without a group.
+// @confluentinc/kafka-javascript: librdkafka with the API of kafkajs. It can only consume in a group.
 const { Kafka, ErrorCodes, logLevel } = require('@confluentinc/kafka-javascript').KafkaJS
 
 const BATCH_LINES = 2000

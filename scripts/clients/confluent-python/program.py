@@ -1,4 +1,4 @@
-"""confluent-kafka: librdkafka beneath an interface for Python."""
+"""confluent-kafka: Python bindings for librdkafka."""
 
 import os
 import sys
@@ -135,7 +135,7 @@ def transform():
 
 @contextmanager
 def anew_if_stuck():
-    """librdkafka 2.16 may wait for ever for the coordinator of a group that was another broker before."""
+    """librdkafka 2.16 may wait for ever for a group coordinator that has moved."""
     watch = Timer(SECONDS_MAX, begin_anew)
     watch.start()
     try:
@@ -150,7 +150,7 @@ def begin_anew():
 
 
 def until_told(call, *arguments):
-    """Calls it again as long as its outcome is not known."""
+    """Retries the call while its outcome is unknown."""
     while True:
         try:
             return call(*arguments)

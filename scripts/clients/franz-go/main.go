@@ -1,4 +1,4 @@
-// franz-go: a client in Go alone.
+// franz-go: a client in pure Go.
 package main
 
 import (
@@ -27,7 +27,7 @@ type parameters struct {
 	Strategy   string
 	Commit     string
 	SessionMs  int
-	// For transform.
+	// Only transform uses the following fields.
 	Output          string
 	TransactionalId string
 	RecordsMax      int
@@ -47,8 +47,8 @@ func main() {
 		produce(p)
 	case "feed":
 		feed(p)
-	case "answer":
-		answer(p)
+	case "read":
+		performReads(p)
 	case "transform":
 		transform(p)
 	case "consume":

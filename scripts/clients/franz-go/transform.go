@@ -16,7 +16,7 @@ import (
 
 const txnOffsetCommit = 28
 
-// killer ends the process of a doomed program between the positions and the end of its next transaction.
+// killer kills the process between TxnOffsetCommit and EndTxn of its next transaction, after SIGHUP.
 type killer struct{ isDoomed *atomic.Bool }
 
 func (k killer) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
@@ -25,7 +25,7 @@ func (k killer) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.D
 	}
 }
 
-// transform writes the squares of numbers: see ../lib/program.mjs.
+// transform writes the squares of numbers: see ../lib/client.ts.
 func transform(p parameters) {
 	isDoomed := new(atomic.Bool)
 	hangup := make(chan os.Signal, 1)

@@ -1,4 +1,4 @@
-// kafkajs: the oldest client in JavaScript alone. Eager rebalancing only, and no partitions without a group.
+// kafkajs: the oldest client in pure JavaScript. It supports only eager rebalancing, and can only consume in a group.
 import zlib from 'node:zlib'
 import kafkajs from 'kafkajs'
 import LZ4Codec from 'kafkajs-lz4'
@@ -18,7 +18,7 @@ import {
 const { CompressionCodecs, CompressionTypes, Kafka, logLevel } = kafkajs
 const CODECS = { none: 'None', gzip: 'GZIP', snappy: 'Snappy', lz4: 'LZ4', zstd: 'ZSTD' }
 const BATCH_LINES = 2000
-/** As long as other clients try. Its own five times are over after three seconds. */
+/** The client retries as long as others do. Its default of five retries is used up after three seconds. */
 const RETRY = { initialRetryTime: 100, maxRetryTime: 1000, retries: 60 }
 
 CompressionCodecs[CompressionTypes.Snappy] = SnappyCodec
@@ -104,14 +104,14 @@ async function consume() {
 }
 
 /**
- * kafkajs commits positions without saying who it is, and reads them without waiting for transactions. So there is one process, which begins
- * where the one before it has ended, and knows itself what it has done.
+ * kafkajs commits offsets without its member id, and fetches them without waiting for pending transactions (KIP-447). So there is only one
+ * process, which starts where its predecessor has ended and tracks its own progress.
  */
 async function transform() {
   const { transactionalId, recordsMax, abortEach } = parameters
   const producer = kafka.producer({ transactionalId, maxInFlightRequests: 1, idempotent: true })
   await producer.connect()
-  // From here on the last transaction of the process before this one is over.
+  // From here on the previous process's last transaction is complete.
   await (await producer.transaction()).abort()
   const consumer = kafka.consumer({
     groupId: group,
@@ -135,7 +135,7 @@ async function transform() {
       await heartbeat()
     }
   }
-  // It does not try to end a transaction again when the coordinator has just moved. Then the next process goes on.
+  // kafkajs does not retry EndTxn when the coordinator has just moved. The next process then takes over.
   consumer.on(consumer.events.CRASH, ({ payload }) => {
     if (!payload.restart) process.exit(1)
   })

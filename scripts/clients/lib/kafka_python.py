@@ -1,4 +1,4 @@
-"""What kafka-python and aiokafka, which has its interface, are told alike."""
+"""Settings and calls that kafka-python and aiokafka share."""
 
 from protocol import parameters, say, say_records
 

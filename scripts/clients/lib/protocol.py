@@ -1,4 +1,4 @@
-"""What a client's program in Python says on stdout, and how it is told to end; the same as protocol.mjs beside it."""
+"""The output and the signals of a client's program in Python, as protocol.mjs describes them."""
 
 import json
 import os
@@ -17,19 +17,19 @@ def say(event, **details):
 
 
 def complain(what, failure):
-    """Something that the client told and the program lives with."""
+    """Reports an error that the program survives."""
     print(f"{what} after {failure!r}", file=sys.stderr, flush=True)
 
 
 def say_records(records):
-    """Of (partition, offset, key, value). All of them are out of this process when it returns."""
+    """Writes (partition, offset, key, value) tuples to stdout, and flushes them."""
     for partition, offset, key, value in records:
         sys.stdout.buffer.write(b"%d %d %s%s\n" % (partition, offset, key + b" " if key else b"", value))
     sys.stdout.buffer.flush()
 
 
 def stopping():
-    """Whether the driver wants the program to leave in good order."""
+    """Tells whether the driver has requested a clean shutdown."""
     return is_stopping
 
 
@@ -44,7 +44,7 @@ def doom(*_):
 
 
 def die_if_doomed():
-    """A program calls it between the positions and the end of a transaction: there it kills itself once the driver has sent SIGHUP."""
+    """A program calls this between TxnOffsetCommit and EndTxn. It kills the process once the driver has sent SIGHUP."""
     if is_doomed:
         os.kill(os.getpid(), signal.SIGKILL)
 

@@ -1,4 +1,4 @@
-// @platformatic/kafka: the newest client in JavaScript alone. No partitions without a group.
+// @platformatic/kafka: the newest client in pure JavaScript. It can only consume in a group.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Consumer, Producer } from '@platformatic/kafka'
 import {
@@ -13,10 +13,10 @@ import {
 } from './protocol.mjs'
 
 const BATCH_LINES = 2000
-/** As long as other clients try. Its own three times are over after three seconds. */
+/** The client retries as long as others do. Its default of three retries is used up after three seconds. */
 const PATIENT = { retries: 60, retryDelay: 500 }
 /**
- * If the client tries a fetch until a killed node is back, its stream returns to the fetch's old position. So the consumer gives up soon,
+ * If the client retries a fetch until a killed node is back, its stream returns to the fetch's old position. So the consumer gives up soon,
  * and `drain` begins again.
  */
 const BRIEF = { retries: 2, retryDelay: 250 }
@@ -89,7 +89,7 @@ async function consume() {
   let isStopping = false
   const drained = drain()
 
-  /** A stream ends when a partition gets another leader. The next one goes on from what is committed. */
+  /** A stream ends when a partition gets another leader. The next one resumes from the committed offsets. */
   async function drain() {
     while (!isStopping) {
       try {
@@ -108,7 +108,7 @@ async function consume() {
     for await (const { partition, offset, key, value } of stream) {
       sayRecords([{ partition, offset, key, value }])
       pending.set(partition, offset)
-      // Messages come one by one, but a commit for each would be slow: when the stream has no more, for all of them.
+      // A commit for each message would be slow, so the program commits whenever the stream is drained.
       if (commit === 'manual' && stream.readableLength === 0) await commitPending()
     }
   }

@@ -17,7 +17,7 @@ def produce():
 
 
 def feed():
-    """Without idempotence. One request at a time keeps the order, and a batch may be there twice."""
+    """The client has no idempotence. One request in flight keeps the order, but a batch may be duplicated."""
     producer = KafkaProducer(**producer_settings(), retries=10_000, max_in_flight_requests_per_connection=1)
     futures = [producer.send(TOPIC, key=key, value=value) for key, value in keyed_lines()]
     producer.flush()

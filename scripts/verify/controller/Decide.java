@@ -47,16 +47,16 @@ import org.apache.kafka.storage.internals.log.LogConfig;
 import org.apache.kafka.timeline.SnapshotRegistry;
 
 /**
- * Answers with what Apache Kafka's own classes decide. Each line in is one thing that happens to a controller; the line out has the error
- * or "-", the response, and the records, which have taken effect when the line is printed.
+ * Prints the decisions of Apache Kafka's controller classes. Each line of input is an event. Its line of output has the error or "-", the
+ * response, and the records, which are already replayed.
  *
  *   begin INSYNCMIN UNCLEAN SESSIONMS     a new cluster
  *   time MS                               the clock
- *   replay OFFSET RECORD...               records of before
- *   ask OFFSET KEY VERSION REQUEST ID...  a request; new topics get the ids, not random ones
- *   fence OFFSET                          the first broker whose session has ended is fenced
- *   balance | unclean                     what would be elected; nothing takes effect
- *   place COUNT FACTOR                    where the replicas of so many new partitions would be
+ *   replay OFFSET RECORD...               existing records
+ *   call OFFSET KEY VERSION REQUEST ID... a request; new topics get the ids, not random ones
+ *   fence OFFSET                          the first broker whose session has expired is fenced
+ *   balance | unclean                     the records of these elections, which are not replayed
+ *   place COUNT FACTOR                    the replica placement for that many new partitions
  */
 public class Decide {
     static final int NODE = 100;
@@ -116,7 +116,7 @@ public class Decide {
             setClusterId("the-cluster").
             setTime(clock).
             setSnapshotRegistry(registry).
-            // A session ends with its last millisecond here, and with the next one there.
+            // millrace expires a session at its last millisecond, and Kafka at the next one.
             setSessionTimeoutNs(sessionMs * 1_000_000 - 1).
             setReplicaPlacer(new StripedReplicaPlacer(new Random(1))).
             setFeatureControlManager(features).
@@ -267,7 +267,7 @@ public class Decide {
         }
     }
 
-    /** The broker that the last heartbeat leaves in a controlled shutdown; -1: none. */
+    /** The broker that the last heartbeat leaves in a controlled shutdown, or -1. */
     int stopping = -1;
 
     static List<ApiMessageAndVersion> withIds(List<ApiMessageAndVersion> records, List<Uuid> ids) {
@@ -331,7 +331,7 @@ public class Decide {
                     for (var each : placed.assignments()) lists.add(each.replicas().toString().replace(" ", ""));
                     return "- " + String.join(";", lists);
                 }
-                case "ask": {
+                case "call": {
                     short version = Short.parseShort(words[3]);
                     byte[] request = Base64.getDecoder().decode(words[4]);
                     List<Uuid> ids = Arrays.stream(words).skip(5).map(Uuid::fromString).toList();

@@ -1,4 +1,4 @@
-// What a broker holds, written and read with Apache Kafka's own client, for data-directory.mjs.
+// Writes and describes a broker's contents with Apache Kafka's client, for data-directory.ts.
 //
 //   java Contents.java fill HOST:PORT ROUND [transactions]    topics of several kinds, and records in them
 //   java Contents.java read HOST:PORT                         a line for each thing that is there
@@ -53,7 +53,7 @@ public class Contents {
                 }
             }
         }
-        // Each key again and again, in more than a segment: there is something to compact.
+        // Keys repeat over more than a segment, so that there is something to compact.
         try (var producer = producer(Map.of())) {
             for (int i = 0; i < RECORDS; i++) {
                 byte[] value = i % 97 == 0 ? null : bytes(round + " " + i + " " + "v".repeat(1000));
@@ -61,8 +61,8 @@ public class Contents {
             }
         }
         if (hasTransactions) transactions(round);
-        var cut = new TopicPartition("gzip", 1);
-        admin.deleteRecords(Map.of(cut, RecordsToDelete.beforeOffset(100L * round))).all().get();
+        var trimmed = new TopicPartition("gzip", 1);
+        admin.deleteRecords(Map.of(trimmed, RecordsToDelete.beforeOffset(100L * round))).all().get();
         commit(round);
     }
 
@@ -97,7 +97,7 @@ public class Contents {
         }
     }
 
-    /** As consumers do that assign themselves. */
+    /** Commits offsets as a consumer with a manual assignment does. */
     static void commit(int round) {
         try (var consumer = consumer(Map.of("group.id", GROUP))) {
             Map<TopicPartition, OffsetAndMetadata> offsets = new TreeMap<>(Comparator.comparing(TopicPartition::toString));
@@ -133,7 +133,7 @@ public class Contents {
             System.out.println("committed " + partition + " " + offset.offset() + " '" + offset.metadata() + "'"));
     }
 
-    /** Where it begins and ends, and a digest of its records; of a compacted topic of the latest of each key. */
+    /** Describes the partition's offsets and a digest of its records. For a compacted topic only the latest value of each key counts. */
     static String contentsOf(KafkaConsumer<byte[], byte[]> consumer, TopicPartition partition) throws Exception {
         var one = List.of(partition);
         consumer.assign(one);
@@ -153,7 +153,7 @@ public class Contents {
             }
         }
         latest.values().stream().filter(text -> !text.isEmpty()).forEach(text -> digest.update(bytes(text)));
-        // What is compacted, and when, is the broker's to say.
+        // The broker decides when it compacts, so only the existence of records is compared.
         boolean isInternal = partition.topic().startsWith("__");
         if (isInternal) return "internal " + partition + " " + (end > 0);
         String range = isCompacted ? "to " + end : start + " to " + end + ", " + count + " records";

@@ -2,7 +2,7 @@
 //
 //   java Copy BOOTSTRAP INPUT OUTPUT NAMING RECORDS FAILURES
 //
-// NAMING: how the sink names its transactions, INCREMENTING or POOLING. With the second it asks the broker which ones are open.
+// NAMING is the sink's strategy for transactional ids: INCREMENTING, or POOLING, which calls ListTransactions.
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.flink.api.common.eventtime.WatermarkStrategy;
@@ -17,7 +17,7 @@ import org.apache.flink.connector.kafka.source.enumerator.initializer.OffsetsIni
 import org.apache.flink.streaming.api.environment.StreamExecutionEnvironment;
 
 public class Copy {
-    /** Of all attempts together. */
+    /** The counters span all attempts. */
     static final AtomicLong copied = new AtomicLong();
     static final AtomicLong failures = new AtomicLong();
 
@@ -51,7 +51,7 @@ public class Copy {
             .map(number -> {
                 long now = copied.incrementAndGet();
                 if (now % 100 == 0) Thread.sleep(2);
-                // In the midst of the work, between two checkpoints.
+                // The job fails between two checkpoints.
                 long before = failures.get();
                 boolean isTime = before < failuresMax && now > (before + 1) * records / (failuresMax + 1);
                 if (isTime && failures.compareAndSet(before, before + 1)) throw new IllegalStateException("on purpose");

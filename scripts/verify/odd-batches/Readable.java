@@ -6,7 +6,7 @@ import org.apache.kafka.common.record.internal.MutableRecordBatch;
 import org.apache.kafka.common.record.internal.Record;
 import org.apache.kafka.common.utils.BufferSupplier;
 
-/** Says of each batch in a file, behind its length, whether Apache Kafka's consumer can read it: a line of `true` or `false`. */
+/** Prints `true` or `false` for each length-prefixed batch in a file: whether Apache Kafka's consumer can read it. */
 public class Readable {
     public static void main(String[] arguments) throws Exception {
         try (DataInputStream file = new DataInputStream(new FileInputStream(arguments[0]))) {

@@ -1,9 +1,8 @@
-// Counts how often each word is there, with Kafka Streams: one process of the application.
+// One instance of a Kafka Streams application that counts words.
 //
 //   java Count BOOTSTRAP APPLICATION INPUT OUTPUT STATE-DIRECTORY REPLICATION
 //
-// The input is keyed by its numbers, so that words go through a topic of Streams' own to get to their counter. Every count is written to the
-// output, not only the last.
+// The input is not keyed by word, so the words go through a repartition topic. Every count is written to the output, not only the last.
 import java.time.Duration;
 import java.util.Map;
 import java.util.Properties;

@@ -1,6 +1,6 @@
-// Reads a topic from many first offsets, and tells what the broker remembers of producers.
+// Reads a topic from many offsets, and prints the broker's producer states.
 //
-//   java Read.java HOST:PORT TOPIC    questions on standard input, see ranges.mjs; answers on standard output
+//   java Read.java HOST:PORT TOPIC    takes reads on stdin (see reads.ts), and prints their results
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -25,47 +25,47 @@ public class Read {
     public static void main(String[] arguments) throws Exception {
         address = arguments[0];
         String topic = arguments[1];
-        Map<String, List<long[]>> asked = new TreeMap<>();
+        Map<String, List<long[]>> requested = new TreeMap<>();
         for (String line : new String(System.in.readAllBytes(), StandardCharsets.US_ASCII).split("\n")) {
             String[] words = line.split(" ");
-            asked.computeIfAbsent(words[0] + " " + words[1], _each -> new ArrayList<>())
+            requested.computeIfAbsent(words[0] + " " + words[1], _each -> new ArrayList<>())
                 .add(new long[] {Long.parseLong(words[2]), Long.parseLong(words[3])});
         }
         List<Callable<String>> readers = new ArrayList<>();
-        for (var each : asked.entrySet()) {
+        for (var each : requested.entrySet()) {
             String[] words = each.getKey().split(" ");
             readers.add(() -> read(words[0], new TopicPartition(topic, Integer.parseInt(words[1])), each.getValue()));
         }
         ExecutorService threads = Executors.newFixedThreadPool(6);
-        for (var answers : threads.invokeAll(readers)) System.out.print(answers.get());
+        for (var results : threads.invokeAll(readers)) System.out.print(results.get());
         threads.shutdown();
-        System.out.print(producers(asked.keySet().stream().map(each -> new TopicPartition(topic, Integer.parseInt(each.split(" ")[1]))).distinct().toList()));
+        System.out.print(producers(requested.keySet().stream().map(each -> new TopicPartition(topic, Integer.parseInt(each.split(" ")[1]))).distinct().toList()));
     }
 
-    /** From each first offset, as many records as are asked for, or up to the end. */
-    static String read(String isolation, TopicPartition partition, List<long[]> asked) {
-        var answers = new StringBuilder();
+    /** Each read returns the requested number of records, or stops at the end of the log. */
+    static String read(String isolation, TopicPartition partition, List<long[]> requested) {
+        var results = new StringBuilder();
         try (var consumer = consumer(isolation)) {
             consumer.assign(List.of(partition));
             long end = consumer.endOffsets(List.of(partition)).get(partition);
-            for (long[] question : asked) {
-                consumer.seek(partition, question[0]);
+            for (long[] span : requested) {
+                consumer.seek(partition, span[0]);
                 var checksum = new CRC32();
                 long count = 0;
                 long last = -1;
-                while (count < question[1] && consumer.position(partition) < end) {
+                while (count < span[1] && consumer.position(partition) < end) {
                     for (ConsumerRecord<String, byte[]> record : consumer.poll(Duration.ofSeconds(1))) {
-                        if (count == question[1]) break;
+                        if (count == span[1]) break;
                         count++;
                         last = record.offset();
                         checksum.update((record.offset() + " " + record.key() + " ").getBytes(StandardCharsets.US_ASCII));
                         checksum.update(record.value());
                     }
                 }
-                answers.append(isolation + " " + partition.partition() + " " + question[0] + " " + question[1]
+                results.append(isolation + " " + partition.partition() + " " + span[0] + " " + span[1]
                     + ": " + count + " to " + last + ", " + checksum.getValue() + "\n");
             }
-            return answers + isolation + " " + partition.partition() + " ends: " + end + "\n";
+            return results + isolation + " " + partition.partition() + " ends: " + end + "\n";
         }
     }
 
@@ -88,7 +88,7 @@ public class Read {
     static KafkaConsumer<String, byte[]> consumer(String isolation) {
         return new KafkaConsumer<>(
             Map.of("bootstrap.servers", address, "isolation.level", isolation, "enable.auto.commit", false,
-                // Several answers to a question, and no wait at the end.
+                // A read takes several fetches, and does not wait at the end of the log.
                 "max.partition.fetch.bytes", 20_000, "fetch.max.wait.ms", 5, "max.poll.records", 1000),
             new StringDeserializer(), new ByteArrayDeserializer());
     }

@@ -1,10 +1,10 @@
 // Writes transactions into a topic: 50 producers at once, as many transactions committed as aborted. Among them are some that stay
-// open while two more segments are filled, some whose records a partition refuses, and some that their timeout ends. The last
+// open while two more segments are filled, some whose records a partition rejects, and some that time out. The last
 // one stays open.
 //
 //   java Write.java HOST:PORT TOPIC TRANSACTIONS SEED VERSION [CONFIG=VALUE …]
 //
-// VERSION is that of transactions: with 2 each one has an epoch of its own, with 1 an epoch is its producer's.
+// VERSION is the transaction version. With 2 every transaction bumps the producer epoch (KIP-890).
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -39,7 +39,7 @@ public class Write {
     static String topic;
     static int transactions;
     static long seed;
-    /** Transactions that were begun. */
+    /** The number of transactions begun so far. */
     static final AtomicInteger begun = new AtomicInteger();
 
     public static void main(String[] arguments) throws Exception {
@@ -64,7 +64,7 @@ public class Write {
             for (var done : threads.invokeAll(work)) done.get();
             for (int i = 0; i < EXPIRING; i++) untilAborted(admin, topic + "-expiring-" + i);
         }
-        // A producer that is closed would abort what it has open.
+        // Closing a producer would abort its open transaction.
         Runtime.getRuntime().halt(0);
     }
 
@@ -86,7 +86,7 @@ public class Write {
         int partitions = 1 + random.nextInt(3);
         producer.beginTransaction();
         for (int part = 0; part < (isLong ? 3 : 1); part++) {
-            // Others go on meanwhile.
+            // Other producers continue meanwhile.
             while (isLong && begun.get() < number + part * transactions * 2 / 5) Thread.sleep(5);
             int records = 1 + random.nextInt(RECORDS_MAX);
             for (int i = 0; i < records; i++) send(producer, random, (first + random.nextInt(partitions)) % PARTITIONS, number);
@@ -100,7 +100,7 @@ public class Write {
     static void send(KafkaProducer<String, byte[]> producer, Random random, int partition, int transaction) {
         var value = new StringBuilder(transaction + " ");
         for (int letters = random.nextInt(500); letters > 0; letters--) value.append(LETTERS.charAt(random.nextInt(LETTERS.length())));
-        // Keys of their own in each partition.
+        // Each partition has its own keys.
         String key = partition + "-" + random.nextInt(KEYS);
         producer.send(new ProducerRecord<>(topic, partition, key, value.toString().getBytes(StandardCharsets.US_ASCII)));
     }

@@ -1,25 +1,25 @@
-// Our transaction coordinator responds as Apache Kafka's does. scripts/record-transactions.mjs records answers.jsonl from Kafka 4.3.1.
+// Our transaction coordinator responds as Apache Kafka's does. scripts/record-transactions.ts records responses.jsonl from Kafka 4.3.1.
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { readStateRecord, stateRecord } from '../../../../src/coordinator/transactions/transaction-records.ts'
 import { ErrorCode } from '../../../../src/model/error-codes.ts'
 import { loadCodecs } from '../../../wire/support/messages.ts'
 import { Bench } from '../harness.ts'
-import { type Answer, atLastEpoch, type Coordinator, comparable, type Question, table } from './questions.ts'
+import { atLastEpoch, type Case, type Coordinator, comparable, type Response, table } from './cases.ts'
 import { moves, stories, storiesAtLastEpoch, twoPhaseStories } from './stories.ts'
 
 interface Recorded {
-  readonly question: string
-  readonly answers: Answer[]
+  readonly name: string
+  readonly responses: Response[]
   /** Values of the id's records, in base64. */
   readonly records?: string[]
 }
 
-const lines = readFileSync(new URL('answers.jsonl', import.meta.url), 'utf8')
+const lines = readFileSync(new URL('responses.jsonl', import.meta.url), 'utf8')
   .trim()
   .split('\n')
   .slice(1)
-const recorded = new Map(lines.map((line) => JSON.parse(line) as Recorded).map((each) => [each.question, each]))
+const recorded = new Map(lines.map((line) => JSON.parse(line) as Recorded).map((each) => [each.name, each]))
 const codecs = new Map((await loadCodecs()).map((codec) => [codec.message.name, codec]))
 
 /** Each request and response is encoded and decoded, as between a client and a broker. */
@@ -30,7 +30,7 @@ class OurCoordinator implements Coordinator {
     this.bench = bench
   }
 
-  async ask(message: string, version: number, request: object): Promise<Answer> {
+  async call(message: string, version: number, request: object): Promise<Response> {
     const requestCodec = codecs.get(`${message}Request`)!
     const responseCodec = codecs.get(`${message}Response`)!
     const read = requestCodec.decode(version, requestCodec.encode(version, request as Record<string, unknown>))
@@ -38,16 +38,16 @@ class OurCoordinator implements Coordinator {
     return responseCodec.decode(version, responseCodec.encode(version, response))
   }
 
-  async until(id: string, isThere: (state: string) => boolean): Promise<Answer> {
+  async until(id: string, isThere: (state: string) => boolean): Promise<Response> {
     for (let tries = 0; tries < 10; tries++) {
-      const { transactionStates } = await this.ask('DescribeTransactions', 0, { transactionalIds: [id] })
+      const { transactionStates } = await this.call('DescribeTransactions', 0, { transactionalIds: [id] })
       if (isThere(transactionStates[0].transactionState)) return transactionStates[0]
       this.bench.pass(10_000)
     }
     throw new Error(`${id} does not get there`)
   }
 
-  async refuseMarkers(): Promise<void> {
+  async rejectMarkers(): Promise<void> {
     this.bench.holds.add('mark')
   }
 
@@ -58,18 +58,18 @@ class OurCoordinator implements Coordinator {
   }
 }
 
-async function responsesOf({ name, level, ask, askAfterMove }: Question, settings = {}) {
+async function responsesOf({ name, level, run, runAfterMove }: Case, settings = {}) {
   const bench = new Bench(settings)
   bench.level = level
   const coordinator = new OurCoordinator(bench)
-  const answers = await ask(coordinator, name)
-  if (askAfterMove !== undefined) {
+  const responses = await run(coordinator, name)
+  if (runAfterMove !== undefined) {
     bench.restart()
-    answers.push(...(await askAfterMove(coordinator, name, answers)))
+    responses.push(...(await runAfterMove(coordinator, name, responses)))
   }
   const records = bench.log.map(({ key, value }) => readStateRecord(key, value)!)
   const states = records.filter(({ transactionalId }) => transactionalId === name).map(({ state }) => state)
-  return { answers: comparable(answers), states }
+  return { responses: comparable(responses), states }
 }
 
 const statesOf = ({ records = [] }: Recorded) =>
@@ -82,13 +82,13 @@ const statesOf = ({ records = [] }: Recorded) =>
 const LETS_IN_AGAIN = /Complete.* of version 1: EndTxn 5 .*, epoch before$/
 const FENCED = { errorCode: ErrorCode.ProducerFenced, producerId: -1, producerEpoch: -1 }
 
-async function compare(questions: readonly Question[], settings = {}): Promise<void> {
+async function compare(cases: readonly Case[], settings = {}): Promise<void> {
   const ours: Record<string, unknown> = {}
   const kafkas: Record<string, unknown> = {}
-  for (const question of questions) {
-    ours[question.name] = (await responsesOf(question, settings)).answers
-    const answers = recorded.get(question.name)?.answers
-    kafkas[question.name] = LETS_IN_AGAIN.test(question.name) ? answers?.with(1, FENCED) : answers
+  for (const testCase of cases) {
+    ours[testCase.name] = (await responsesOf(testCase, settings)).responses
+    const responses = recorded.get(testCase.name)?.responses
+    kafkas[testCase.name] = LETS_IN_AGAIN.test(testCase.name) ? responses?.with(1, FENCED) : responses
   }
   expect(ours).toEqual(kafkas)
 }
@@ -104,10 +104,10 @@ test('longer histories of an id get Apache Kafka’s responses', async () => {
 })
 
 test('the log has the same records as Apache Kafka’s', async () => {
-  for (const question of [...stories(1), ...stories(2), ...storiesAtLastEpoch(), ...moves()]) {
-    const kafkas = statesOf(recorded.get(question.name)!)
-    const { states } = await responsesOf(question)
-    expect(comparable(states), question.name).toEqual(comparable(kafkas))
+  for (const testCase of [...stories(1), ...stories(2), ...storiesAtLastEpoch(), ...moves()]) {
+    const kafkas = statesOf(recorded.get(testCase.name)!)
+    const { states } = await responsesOf(testCase)
+    expect(comparable(states), testCase.name).toEqual(comparable(kafkas))
   }
 })
 

@@ -1,24 +1,24 @@
-// Longer histories of one transactional id than those of questions.ts. The records that they leave are compared too.
-import { type Answer, add, type Coordinator, end, init, type Question } from './questions.ts'
+// Longer histories of one transactional id than those of cases.ts. The records that they leave are compared too.
+import { add, type Case, type Coordinator, end, init, type Response } from './cases.ts'
 
-type Story = (coordinator: Coordinator, id: string) => Promise<Answer[]>
+type Story = (coordinator: Coordinator, id: string) => Promise<Response[]>
 
 const isQuiet = (state: string): boolean => !state.startsWith('Prepare')
 
 /** Sends the requests one by one, and waits after each until no transaction is ending. */
-async function inTurn(coordinator: Coordinator, id: string, ...questions: (() => Promise<Answer>)[]) {
-  const answers = []
-  for (const question of questions) {
-    answers.push(await question())
-    answers.push(await coordinator.until(id, isQuiet))
+async function inTurn(coordinator: Coordinator, id: string, ...requests: (() => Promise<Response>)[]) {
+  const responses = []
+  for (const request of requests) {
+    responses.push(await request())
+    responses.push(await coordinator.until(id, isQuiet))
   }
-  return answers
+  return responses
 }
 
 /** The producer's epochs end at 32766. */
 function atLastEpoch(
   isOpen: boolean,
-  ...requests: ((c: Coordinator, id: string, p: Answer) => Promise<Answer>)[]
+  ...requests: ((c: Coordinator, id: string, p: Response) => Promise<Response>)[]
 ): Story {
   return async (coordinator, id) => {
     const last = await coordinator.startAtLastEpoch(id)
@@ -28,7 +28,7 @@ function atLastEpoch(
 }
 
 /** The transaction times out before the request. */
-function afterTimeout(client: number, request: (c: Coordinator, id: string, p: Answer) => Promise<Answer>): Story {
+function afterTimeout(client: number, request: (c: Coordinator, id: string, p: Response) => Promise<Response>): Story {
   return async (coordinator, id) => {
     const producer = await init(coordinator, id, 5, { transactionTimeoutMs: 1 })
     await add(coordinator, id, producer, client === 1 ? 3 : 5)
@@ -60,27 +60,29 @@ const FILTERS: Record<string, unknown>[] = [
 ]
 
 /** Three ids: nobody has written with the first, the second has an open transaction, the third has committed one. */
-async function listAll(coordinator: Coordinator, id: string): Promise<Answer[]> {
+async function listAll(coordinator: Coordinator, id: string): Promise<Response[]> {
   await init(coordinator, `${id}/new`)
   const open = await init(coordinator, `${id}/open`)
   await add(coordinator, `${id}/open`, open)
   await commit(coordinator, `${id}/done`, await init(coordinator, `${id}/done`))
-  const answers = []
+  const responses = []
   for (const filters of [...FILTERS, { producerIdFilters: [open.producerId] }]) {
     const request = { stateFilters: [], producerIdFilters: [], durationFilter: -1, ...filters }
-    const answer = await coordinator.ask('ListTransactions', 2, request)
-    const own = answer.transactionStates.filter(({ transactionalId }: Answer) => transactionalId.startsWith(`${id}/`))
-    const listed = own.map((each: Answer) => `${each.transactionalId.slice(id.length)}: ${each.transactionState}`)
-    answers.push({ ...answer, filters, transactionStates: listed.sort() })
+    const response = await coordinator.call('ListTransactions', 2, request)
+    const own = response.transactionStates.filter(({ transactionalId }: Response) =>
+      transactionalId.startsWith(`${id}/`),
+    )
+    const listed = own.map((each: Response) => `${each.transactionalId.slice(id.length)}: ${each.transactionState}`)
+    responses.push({ ...response, filters, transactionStates: listed.sort() })
   }
-  return answers
+  return responses
 }
 
 const STORIES: Record<string, Story> = {
-  'a producer goes on after an error, and asks twice': async (coordinator, id) => {
+  'a producer reinitializes after an error, and retries': async (coordinator, id) => {
     const producer = await init(coordinator, id)
-    const goOn = () => init(coordinator, id, 5, producer)
-    return inTurn(coordinator, id, goOn, goOn, () => init(coordinator, id), goOn)
+    const reinitialize = () => init(coordinator, id, 5, producer)
+    return inTurn(coordinator, id, reinitialize, reinitialize, () => init(coordinator, id), reinitialize)
   },
   'a new producer finds an open transaction': async (coordinator, id) => {
     const producer = await init(coordinator, id)
@@ -96,7 +98,7 @@ const STORIES: Record<string, Story> = {
   },
   'a client changes from version 1 to 2 and back': async (coordinator, id) => {
     const first = await init(coordinator, id)
-    const answers = await inTurn(
+    const responses = await inTurn(
       coordinator,
       id,
       () => add(coordinator, id, first, 3),
@@ -104,9 +106,9 @@ const STORIES: Record<string, Story> = {
       () => add(coordinator, id, first, 5),
       () => end(coordinator, id, first, true, 5),
     )
-    const second = answers.at(-1)
+    const second = responses.at(-1)
     return [
-      ...answers,
+      ...responses,
       ...(await inTurn(
         coordinator,
         id,
@@ -146,7 +148,7 @@ const STORIES: Record<string, Story> = {
     (c, id) => init(c, id),
     (c, id) => init(c, id),
   ),
-  'the last epoch: a producer goes on, and asks twice': atLastEpoch(
+  'the last epoch: a producer reinitializes, and retries': atLastEpoch(
     false,
     (c, id, last) => init(c, id, 5, last),
     (c, id, last) => init(c, id, 5, last),
@@ -158,7 +160,7 @@ const STORIES: Record<string, Story> = {
   ),
   'only an id, no epoch': withFields({ producerId: 5 }),
   'only an epoch, no id': withFields({ producerEpoch: 5 }),
-  'a stranger goes on': withFields({ producerId: 987_654, producerEpoch: 3 }),
+  'an unknown producer reinitializes': withFields({ producerId: 987_654, producerEpoch: 3 }),
   'an empty transactional id': withFields({ transactionalId: '' }),
   'no timeout': withFields({ transactionTimeoutMs: 0 }),
   'the longest timeout': withFields({ transactionTimeoutMs: 900_000 }),
@@ -178,47 +180,47 @@ for (const [name, version, committed] of [
   STORIES[`after a timeout the producer ${name}`] = afterTimeout(version === 5 ? 2 : 1, (c, id, producer) =>
     end(c, id, producer, committed, version),
   )
-STORIES['after a timeout the producer goes on'] = afterTimeout(1, (c, id, producer) => init(c, id, 5, producer))
+STORIES['after a timeout the producer reinitializes'] = afterTimeout(1, (c, id, producer) => init(c, id, 5, producer))
 
 const AT_LAST_EPOCH = /^the last epoch/
 const AT_LEVEL_2 = /partitions are added|does not know|open transaction|producer (commits|aborts)|every filter/
 /** At level 0 Kafka finds out too late that it can't write a state of version 2, and never uses the id again. */
 const FROM_LEVEL_1 = /from version 1 to 2/
 
-export function stories(level: number): Question[] {
+export function stories(level: number): Case[] {
   return Object.entries(STORIES)
     .filter(([name]) => !AT_LAST_EPOCH.test(name))
     .filter(([name]) => (level === 2 || !AT_LEVEL_2.test(name)) && (level > 0 || !FROM_LEVEL_1.test(name)))
-    .map(([name, ask]) => ({ level, name: `level ${level}: ${name}`, ask }))
+    .map(([name, run]) => ({ level, name: `level ${level}: ${name}`, run }))
 }
 
 /** Returns the cases whose producers a coordinator must load from its log. */
-export function storiesAtLastEpoch(): Question[] {
+export function storiesAtLastEpoch(): Case[] {
   return Object.entries(STORIES)
     .filter(([name]) => AT_LAST_EPOCH.test(name))
-    .map(([name, ask]) => ({ level: 2, name, ask }))
+    .map(([name, run]) => ({ level: 2, name, run }))
 }
 
 /** Returns the cases for a coordinator with two-phase commit enabled. */
-export function twoPhaseStories(): Question[] {
+export function twoPhaseStories(): Case[] {
   return Object.entries(STORIES)
     .filter(([name]) => /two-phase|prepared|both/.test(name))
-    .map(([name, ask]) => ({ level: 2, name: `two-phase commit is on: ${name}`, ask }))
+    .map(([name, run]) => ({ level: 2, name: `two-phase commit is on: ${name}`, run }))
 }
 
 /** The requests before the coordinator moves, and those to the new one. */
 const MOVES: Record<
   string,
-  { before: Story; after: (c: Coordinator, id: string, known: Answer[]) => Promise<Answer[]> }
+  { before: Story; after: (c: Coordinator, id: string, known: Response[]) => Promise<Response[]> }
 > = {
-  'a producer goes on with the epoch before': {
+  'a producer reinitializes with the epoch before': {
     before: async (c, id) => {
       const producer = await init(c, id)
       return [producer, await init(c, id, 5, producer)]
     },
     after: (c, id, [producer]) => inTurn(c, id, () => init(c, id, 5, producer)),
   },
-  'a client asks again whether its commit was done': {
+  'a client retries its commit': {
     before: async (c, id) => commit(c, id, await init(c, id)),
     after: (c, id, [producer]) => inTurn(c, id, () => end(c, id, producer, true)),
   },
@@ -231,16 +233,16 @@ const MOVES: Record<
   },
 }
 
-async function commit(coordinator: Coordinator, id: string, producer: Answer): Promise<Answer[]> {
+async function commit(coordinator: Coordinator, id: string, producer: Response): Promise<Response[]> {
   const open = () => add(coordinator, id, producer)
   return [producer, ...(await inTurn(coordinator, id, open, () => end(coordinator, id, producer, true)))]
 }
 
-export function moves(): Question[] {
+export function moves(): Case[] {
   return Object.entries(MOVES).map(([name, { before, after }]) => ({
     level: 2,
     name: `the coordinator moves: ${name}`,
-    ask: before,
-    askAfterMove: after,
+    run: before,
+    runAfterMove: after,
   }))
 }

@@ -1,0 +1,39 @@
+// Adds the messages that test/wire/golden lacks. Apache Kafka's classes encode each of them, in every version and with random values.
+// Needs a JDK, and Maven once.
+//
+//   node --import ./scripts/typescript.mjs scripts/golden-messages.ts
+
+import { spawnSync } from 'node:child_process'
+import { appendFileSync, readFileSync } from 'node:fs'
+import { fileURLToPath } from 'node:url'
+import { kafkaClassPath } from '../test/kit/kafka.ts'
+import { Random } from '../test/kit/random.ts'
+import { loadCodecs, versionsOf } from '../test/wire/support/messages.ts'
+
+const goldens = fileURLToPath(new URL('../test/wire/golden/messages.jsonl', import.meta.url))
+const encoder = fileURLToPath(new URL('./codecs/GoldenMessages.java', import.meta.url))
+
+const known = new Set(
+  readFileSync(goldens, 'utf8')
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line).message),
+)
+const missing = (await loadCodecs()).filter(({ message }) => !known.has(message.name))
+const lines = missing.flatMap(({ message, randomValue }) =>
+  versionsOf(message).map((version) => {
+    const value = randomValue(version, new Random(version + 1))
+    return `${JSON.stringify({ message: message.name, version, value })}\n`
+  }),
+)
+if (lines.length > 0) {
+  const { stdout, status } = spawnSync('java', ['-cp', kafkaClassPath(), encoder], {
+    input: lines.join(''),
+    stdio: ['pipe', 'pipe', 'inherit'],
+    encoding: 'utf8',
+    maxBuffer: 64 << 20,
+  })
+  if (status !== 0) process.exit(1)
+  appendFileSync(goldens, stdout)
+}
+process.stdout.write(`${lines.length} added, of ${missing.length} messages\n`)

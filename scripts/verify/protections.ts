@@ -1,0 +1,170 @@
+// Checks that millrace honours or rejects the features that protect data in Apache Kafka.
+//
+// First, millrace must know every setting that Kafka has. Then a Kafka node gets a `metadata.log.dir`, an ACL and a KIP-848 consumer group.
+// millrace must refuse to start on it without changing a file, serve when it is told to ignore ACLs, and preserve all three for Kafka.
+// Last, a broker tries to join a Kafka controller that has such groups enabled.
+//
+//   npm run verify -- protections     needs a JDK, and Maven once
+
+import { createHash } from 'node:crypto'
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import * as apis from '../../src/client/apis.ts'
+import { produceRecords } from '../../src/client/records.ts'
+import { KAFKA_KEYS } from '../../src/config/kafka-keys.ts'
+import { topicConfigs } from '../../src/config/topic-configs.ts'
+import { ErrorCode } from '../../src/model/error-codes.ts'
+import { withClient } from '../../test/kit/admin.ts'
+import type { BrokerOptions } from '../../test/kit/broker-process.ts'
+import { BrokerProcess, formatMillrace, startBroker } from '../../test/kit/broker-process.ts'
+import { runKafka } from '../../test/kit/kafka.ts'
+import { startKafkaNode } from '../../test/kit/kafka-process.ts'
+import { freePort } from '../../test/kit/ports.ts'
+import { runToEnd } from '../../test/kit/run.ts'
+import { javaCommand } from '../clients/lib/java.ts'
+import { verify } from './lib/verify.ts'
+
+const NAMES = new URL('./protections/Names.java', import.meta.url)
+const AUTHORIZER = {
+  'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  'super.users': 'User:ANONYMOUS',
+}
+
+const tool = (name: string, words: string) => runKafka(`org.apache.kafka.tools.${name}`, ...words.split(' '))
+
+await verify('protections', {}, async (_, { directory, check }) => {
+  const [port, controllerPort] = [await freePort(), await freePort()]
+  const quorum = {
+    'controller.listener.names': 'CONTROLLER',
+    'controller.quorum.voters': `1@127.0.0.1:${controllerPort}`,
+  }
+  await compareNames()
+  await takeOverAndReturn()
+  await joinController()
+
+  async function compareNames() {
+    const lines = (await runToEnd(javaCommand(NAMES))).trim().split('\n')
+    const known = [
+      ...Object.keys(KAFKA_KEYS).map((name) => `broker ${name}`),
+      // Kafka's tests make small segments with the last one.
+      ...[...topicConfigs.keys(), 'internal.segment.bytes'].map((name) => `topic ${name}`),
+    ]
+    const unknown = lines.filter((line) => !known.includes(line))
+    check(
+      unknown.length === 0,
+      `${lines.length} settings and topic configs of Kafka, and these are unknown: [${unknown}]`,
+    )
+  }
+
+  async function takeOverAndReturn() {
+    const [data, metadata] = [join(directory, 'data'), join(directory, 'metadata')]
+    const settings = {
+      ...quorum,
+      'node.id': 1,
+      'process.roles': 'broker,controller',
+      listeners: `PLAINTEXT://127.0.0.1:${port},CONTROLLER://127.0.0.1:${controllerPort}`,
+      'metadata.log.dir': metadata,
+      'num.partitions': 1,
+      'offsets.topic.num.partitions': 1,
+      'offsets.topic.replication.factor': 1,
+    }
+    const server = `--bootstrap-server 127.0.0.1:${port}`
+    const consume = () =>
+      tool(
+        'consumer.ConsoleConsumer',
+        `${server} --topic orders --group readers --command-property group.protocol=consumer --from-beginning --max-messages 1`,
+      )
+    const forKafka = { directory: data, settings: { ...settings, ...AUTHORIZER } }
+    let kafka = await startKafkaNode(forKafka)
+    await tool('TopicCommand', `${server} --create --topic orders`)
+    await tool('AclCommand', `${server} --add --deny-principal User:mallory --topic orders`)
+    await withClient({ port }, (client) => produceRecords(client, 'orders', 0, [{ value: 'by Kafka' }]))
+    await consume()
+    await kafka.stop()
+
+    const before = hashOf([data, metadata])
+    check(/authorizer\.class\.name=/.test(await startError(forKafka)), "Kafka's settings are rejected")
+    check(
+      /has ACLs \(1\)/.test(await startError({ directory: data, settings })),
+      'so is its ACL, without the authorizer',
+    )
+    const lost = await startError({ directory: data, settings: { ...settings, 'metadata.log.dir': '' } })
+    check(/Is metadata\.log\.dir not set/.test(lost), 'so are its partitions without their metadata')
+    check(hashOf([data, metadata]) === before, 'no file has changed')
+
+    const broker = await startBroker({ directory: data, settings: { ...settings, 'millrace.metadata.ignore': 'acls' } })
+    await withClient({ port }, (client) => produceRecords(client, 'orders', 0, [{ value: 'by millrace' }]))
+    check((await deletionOf('readers')) === ErrorCode.NonEmptyGroup, 'the KIP-848 group is not deleted')
+    await broker.stop()
+
+    kafka = await startKafkaNode(forKafka)
+    check(
+      (await consume()).trim().endsWith('by millrace'),
+      'back with Kafka, the group resumes from its committed offset',
+    )
+    check(/User:mallory/.test(await tool('AclCommand', `${server} --list`)), 'and the ACL is there')
+    await kafka.stop()
+  }
+
+  async function joinController() {
+    const listeners = `CONTROLLER://127.0.0.1:${controllerPort}`
+    const controller = {
+      directory: join(directory, 'controller'),
+      settings: { ...quorum, 'node.id': 1, 'process.roles': 'controller', listeners },
+    }
+    await startKafkaNode(controller)
+    const broker = {
+      directory: join(directory, 'broker'),
+      settings: { ...quorum, 'node.id': 2, 'process.roles': 'broker' },
+    }
+    await formatMillrace({ ...broker.settings, 'log.dirs': broker.directory })
+
+    const [, advice] = /kafka-features\.sh (downgrade[\w .=-]+)/.exec(await startError(broker)) ?? []
+    check(advice !== undefined, `a cluster with Kafka's default features is rejected: ${advice}`)
+    await tool('FeatureCommand', `--bootstrap-controller 127.0.0.1:${controllerPort} ${advice}`)
+    const running = await startBroker(broker)
+    const upgrade = tool(
+      'FeatureCommand',
+      `--bootstrap-controller 127.0.0.1:${controllerPort} upgrade --feature group.version=1`,
+    )
+    const upgradeError = await upgrade.catch((error) => error.message)
+    check(
+      /Broker 2 does not support this feature/.test(upgradeError),
+      'after that command it joins, and the features stay off',
+    )
+    await running.stop()
+  }
+
+  /** Resolves to the error, once the coordinator has loaded its groups. */
+  async function deletionOf(group: string) {
+    for (;;) {
+      const { results } = await withClient({ port }, (client) =>
+        client.request(apis.deleteGroups, { groupsNames: [group] }),
+      )
+      if (results[0]!.errorCode !== ErrorCode.CoordinatorLoadInProgress) return results[0]!.errorCode
+    }
+  }
+})
+
+/** Resolves to the last log line of a start that fails, and to an empty string if the broker serves. */
+async function startError(options: BrokerOptions): Promise<string> {
+  const broker = new BrokerProcess(options)
+  try {
+    await broker.ready()
+    await broker.stop()
+    return ''
+  } catch {
+    return broker.log.trim().split('\n').at(-1)!
+  }
+}
+
+/** Hashes the directories without the lock file, which every start creates. */
+function hashOf(directories: string[]) {
+  const hash = createHash('sha256')
+  const entries = directories.flatMap((path) => readdirSync(path, { recursive: true, withFileTypes: true }))
+  for (const entry of entries.filter(({ name }) => name !== '.lock')) {
+    const path = join(entry.parentPath, entry.name)
+    hash.update(path).update(entry.isFile() ? readFileSync(path) : '')
+  }
+  return hash.digest('hex')
+}
