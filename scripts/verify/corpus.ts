@@ -6,11 +6,12 @@ import { join } from 'node:path'
 import { type BrokerProcess, startBroker } from '../../test/kit/broker-process.ts'
 import { Client } from '../../test/kit/client.ts'
 import { forEachLine, kcat, numberLines, produceParts, readCorpus, splitLines } from './lib/corpus.ts'
-import { CODECS, storedCodecs } from './lib/records.ts'
+import { append, CODECS, createTopic, recordBatch, storedCodecs } from './lib/records.ts'
 import { counterSum, cpuSeconds } from './lib/usage.ts'
 import { megabytes, requirePrograms, verify } from './lib/verify.ts'
 
 const PARTITIONS = 6
+const BATCH_LINES = 1000
 const BYTES_MIN = 50_000_000
 /** The control thread gets less than one batch of all that clients send. */
 const CONTROL_BYTES_MAX = 4096
@@ -26,7 +27,9 @@ await verify('corpus', {}, async ({ small }, { directory, check, say }) => {
 
   const checkTopic = async ({ port }: BrokerProcess, topic: string, codec: string, when: string) => {
     const damage = await consume(port, topic, lines)
-    const stored = await storedCodecs(await Client.connect(port), topic, PARTITIONS)
+    const client = await Client.connect(port)
+    const stored = await storedCodecs(client, topic, PARTITIONS)
+    client.close()
     check(
       damage === null && stored === codec,
       `${codec}, ${when}: ${damage ?? 'every line in order'}, stored as ${stored}`,
@@ -45,8 +48,8 @@ await verify('corpus', {}, async ({ small }, { directory, check, say }) => {
     for (const codec of CODECS) await checkTopic(broker, codec, codec, 'after kill -9')
 
     // Only a clean stop logs the counters, so the second broker takes the corpus once more.
-    await produceParts(broker.port, 'counted', parts, ['-z', 'snappy'])
-    await checkTopic(broker, 'counted', 'snappy', 'produced after the restart')
+    await produceAcrossShards(broker.port, 'counted', lines)
+    await checkTopic(broker, 'counted', 'none', 'produced after the restart')
     const cpu = `${cpuSeconds(broker.pid, broker.pid)} s of the process's ${cpuSeconds(broker.pid)} s of CPU`
     await broker.stop()
     const appended = counterSum(broker, 'appendedRecords')
@@ -65,6 +68,16 @@ await verify('corpus', {}, async ({ small }, { directory, check, say }) => {
     check(controlBytes < CONTROL_BYTES_MAX, `the control thread got ${controlBytes} bytes of requests, and took ${cpu}`)
   }
 })
+
+/** Every connection writes to every partition. With one kcat for each partition, it would be chance whether a batch crosses shards. */
+async function produceAcrossShards(port: number, topic: string, lines: readonly Buffer[]): Promise<void> {
+  const clients = await Promise.all(Array.from({ length: PARTITIONS }, () => Client.connect(port)))
+  await createTopic(clients[0]!, topic, PARTITIONS)
+  for (let i = 0; i * BATCH_LINES < lines.length; i++) {
+    const values = lines.slice(i * BATCH_LINES, (i + 1) * BATCH_LINES).map((line) => line.subarray(0, -1))
+    await append(clients[Math.floor(i / PARTITIONS) % PARTITIONS]!, topic, [[i % PARTITIONS, recordBatch(values)]])
+  }
+}
 
 /** Consumes the whole topic, and resolves to what is wrong with it, or null. Each line begins with its number. */
 async function consume(port: number, topic: string, lines: readonly Buffer[]): Promise<string | null> {

@@ -74,10 +74,10 @@ function createProject(directory: string): void {
   mkdirSync(modules)
   for (const part of ['dist', 'package.json', 'build/Release/millrace.node'])
     cpSync(join(ROOT, part), join(modules, 'millrace', part), { recursive: true })
-  for (const name of readdirSync(join(ROOT, 'node_modules')))
-    if (name !== 'millrace') symlinkSync(join(ROOT, 'node_modules', name), join(modules, name))
   const packages = npmPackages('test-runners-1', { jest: '30.5.2', kafkajs: '2.2.4' })
   for (const name of ['jest', 'kafkajs']) symlinkSync(join(packages, 'node_modules', name), join(modules, name))
+  for (const name of readdirSync(join(ROOT, 'node_modules')))
+    if (!existsSync(join(modules, name))) symlinkSync(join(ROOT, 'node_modules', name), join(modules, name))
   const jest = { testMatch: ['**/*.test.?js'], transform: {}, testEnvironment: 'node' }
   writeFileSync(join(directory, 'package.json'), JSON.stringify({ private: true, jest }))
   writeFileSync(join(directory, 'vitest.config.mjs'), "export default { test: { include: ['*.test.mjs'] } }\n")

@@ -20,7 +20,8 @@ export class EmbeddedBrokers {
 
   constructor(environment: Environment = {}) {
     const env = { ...process.env, ...environment }
-    this.host = fork(new URL('./embedded-host.mjs', import.meta.url), { env, execArgv: [] })
+    // The log of expected faults would bury the script's output. Errors arrive as messages.
+    this.host = fork(new URL('./embedded-host.mjs', import.meta.url), { env, execArgv: [], stdio: 'ignore' })
     this.host.on('message', (message: HostMessage) => {
       if ('failed' in message) this.#last!.onExit(1, message.failed)
       else if ('error' in message) this.#inFlight!.reject(new Error(message.error))
