@@ -25,14 +25,14 @@ const group = `${topic}-group`
 const otherGroup = `${topic}-other-group`
 let directory: string
 let broker: OpenBroker
-let says: ToolRuns['says']
+let expect: ToolRuns['expect']
 
 const options = { broker: { type: 'string', default: 'millrace' }, transcript: { type: 'string' } } as const
 await verify('kafka-tools', options, async (flags, report) => {
   directory = report.directory
   broker = await openBroker(flags.broker, directory, { 'num.partitions': 6 })
   const runs = new ToolRuns(['--bootstrap-server', broker.address], report.check)
-  says = runs.says.bind(runs)
+  expect = runs.expect.bind(runs)
   for (const step of [topics, configs, oneNode, records, groups, resets, recordDeletions, deletions]) await step()
   if (flags.transcript !== undefined)
     writeFileSync(flags.transcript, runs.transcript.join('\n').replaceAll(topic, 'TOPIC'))
@@ -40,49 +40,53 @@ await verify('kafka-tools', options, async (flags, report) => {
 
 async function topics() {
   const named = ['--topic', topic]
-  await says(
+  await expect(
     'topics',
     ['--create', ...named, '--partitions', '2', '--config', 'segment.bytes=1048576'],
     /Created topic/,
   )
-  await says('topics', ['--create', '--topic', other, '--partitions', '1'], /Created topic/)
-  await says('topics', ['--create', ...named], /already exists/, { code: 1 })
-  await says('topics', ['--create', ...named, '--if-not-exists'], /^\s*$/)
-  await says('topics', ['--alter', ...named, '--partitions', `${PARTITIONS}`], /^\s*$/)
-  await says('topics', ['--list'], new RegExp(`^${topic}\n${other}$`, 'm'))
+  await expect('topics', ['--create', '--topic', other, '--partitions', '1'], /Created topic/)
+  await expect('topics', ['--create', ...named], /already exists/, { code: 1 })
+  await expect('topics', ['--create', ...named, '--if-not-exists'], /^\s*$/)
+  await expect('topics', ['--alter', ...named, '--partitions', `${PARTITIONS}`], /^\s*$/)
+  await expect('topics', ['--list'], new RegExp(`^${topic}\n${other}$`, 'm'))
   const described =
     /PartitionCount: 3\s+ReplicationFactor: 1\s+Configs:.*segment.bytes=1048576[\s\S]*Partition: 2\s+Leader: 1/
-  await says('topics', ['--describe', ...named], described)
-  await says('topics', ['--describe', '--unavailable-partitions'], /^\s*$/)
-  await says('topics', ['--describe', '--under-replicated-partitions'], /^\s*$/)
+  await expect('topics', ['--describe', ...named], described)
+  await expect('topics', ['--describe', '--unavailable-partitions'], /^\s*$/)
+  await expect('topics', ['--describe', '--under-replicated-partitions'], /^\s*$/)
   const configured = /segment.bytes=1048576 sensitive=false synonyms=\{DYNAMIC_TOPIC_CONFIG:segment.bytes=1048576/
-  await says('configs', ['--describe', ...named], configured)
-  await says('configs', ['--describe', ...named, '--all'], /retention.ms=604800000 sensitive=false/)
-  await says('configs', ['--describe', '--entity-type', 'brokers', '--entity-name', '1', '--all'], /num.partitions=6 /)
-  await says('configs', ['--describe', '--entity-type', 'brokers', '--entity-default'], /Default configs for brokers/)
-  await says('api-versions', [], /Produce\(0\): [\s\S]*OffsetDelete\(47\)/)
+  await expect('configs', ['--describe', ...named], configured)
+  await expect('configs', ['--describe', ...named, '--all'], /retention.ms=604800000 sensitive=false/)
+  await expect(
+    'configs',
+    ['--describe', '--entity-type', 'brokers', '--entity-name', '1', '--all'],
+    /num.partitions=6 /,
+  )
+  await expect('configs', ['--describe', '--entity-type', 'brokers', '--entity-default'], /Default configs for brokers/)
+  await expect('api-versions', [], /Produce\(0\): [\s\S]*OffsetDelete\(47\)/)
 }
 
 async function configs() {
   const named = ['--topic', topic]
   const added = 'retention.ms=3600000,cleanup.policy=[compact,delete],max.message.bytes=100000'
   const completed = new RegExp(`Completed updating config for topic ${topic}`)
-  await says('configs', ['--alter', ...named, '--add-config', added], completed)
+  await expect('configs', ['--alter', ...named, '--add-config', added], completed)
   const compacted = /cleanup.policy=compact,delete .*synonyms=\{DYNAMIC_TOPIC_CONFIG:cleanup.policy=compact,delete/
-  await says('configs', ['--describe', ...named], compacted)
-  await says('configs', ['--alter', ...named, '--delete-config', 'cleanup.policy,max.message.bytes'], completed)
+  await expect('configs', ['--describe', ...named], compacted)
+  await expect('configs', ['--alter', ...named, '--delete-config', 'cleanup.policy,max.message.bytes'], completed)
   const left = (text: string) => text.includes('retention.ms=3600000') && !/cleanup.policy|max.message.bytes/.test(text)
-  await says('configs', ['--describe', ...named], left)
-  await says('configs', ['--describe', ...named, '--all'], /cleanup.policy=delete sensitive=false/)
-  await says('configs', ['--alter', ...named, '--add-config', 'segment.bytes=1'], /Invalid value 1 for conf/, {
+  await expect('configs', ['--describe', ...named], left)
+  await expect('configs', ['--describe', ...named, '--all'], /cleanup.policy=delete sensitive=false/)
+  await expect('configs', ['--alter', ...named, '--add-config', 'segment.bytes=1'], /Invalid value 1 for conf/, {
     code: 1,
   })
-  await says('configs', ['--alter', ...named, '--add-config', 'color=red'], /Unknown topic config name: color/, {
+  await expect('configs', ['--alter', ...named, '--add-config', 'color=red'], /Unknown topic config name: color/, {
     code: 1,
   })
-  await says('configs', ['--alter', ...named, '--delete-config', 'color'], completed)
+  await expect('configs', ['--alter', ...named, '--delete-config', 'color'], completed)
   const missing = ['--alter', '--topic', `${topic}-missing`, '--add-config', 'retention.ms=1']
-  await says('configs', missing, /does not exist/, { code: 1 })
+  await expect('configs', missing, /does not exist/, { code: 1 })
   const brokerConfig = [
     '--alter',
     '--entity-type',
@@ -92,153 +96,153 @@ async function configs() {
     '--add-config',
     'log.dirs=/nowhere',
   ]
-  await says('configs', brokerConfig, /Cannot update these configs dynamically/, { code: 1 })
+  await expect('configs', brokerConfig, /Cannot update these configs dynamically/, { code: 1 })
 }
 
 /** Runs the tools that have little to report on a single node without an authorizer. */
 async function oneNode() {
-  await says('acls', ['--list'], /SecurityDisabledException: No Authorizer is configured/, { code: 'any' })
-  await says('leader-election', ['--election-type', 'preferred', '--all-topic-partitions'], /^\s*$/)
+  await expect('acls', ['--list'], /SecurityDisabledException: No Authorizer is configured/, { code: 'any' })
+  await expect('leader-election', ['--election-type', 'preferred', '--all-topic-partitions'], /^\s*$/)
   const one = ['--election-type', 'unclean', '--topic', topic, '--partition', '0']
-  await says('leader-election', one, /Valid replica already elected for partitions/)
+  await expect('leader-election', one, /Valid replica already elected for partitions/)
   const empty = (text: string) =>
     text.split(`"partition":"${topic}-`).length === PARTITIONS + 1 && text.includes('"size":0')
-  await says('log-dirs', ['--describe', '--topic-list', topic], empty)
-  await says('metadata-quorum', ['describe', '--status'], /LeaderId:\s+1\n[\s\S]*CurrentVoters:\s+\[.*"id": 1/)
-  await says('metadata-quorum', ['describe', '--replication'], /^1\s.*Leader\s*$/m)
-  await says('transactions', ['list'], /^TransactionalId\s.*\n*$/)
-  await says('transactions', ['find-hanging', '--broker-id', '1'], /^Topic\s.*\n*$/)
-  await says('transactions', ['describe-producers', '--topic', topic, '--partition', '0'], /^ProducerId\s.*\n*$/)
-  await says('client-metrics', ['--list'], /^\s*$/)
-  await says('features', ['describe'], /Feature: metadata.version/)
+  await expect('log-dirs', ['--describe', '--topic-list', topic], empty)
+  await expect('metadata-quorum', ['describe', '--status'], /LeaderId:\s+1\n[\s\S]*CurrentVoters:\s+\[.*"id": 1/)
+  await expect('metadata-quorum', ['describe', '--replication'], /^1\s.*Leader\s*$/m)
+  await expect('transactions', ['list'], /^TransactionalId\s.*\n*$/)
+  await expect('transactions', ['find-hanging', '--broker-id', '1'], /^Topic\s.*\n*$/)
+  await expect('transactions', ['describe-producers', '--topic', topic, '--partition', '0'], /^ProducerId\s.*\n*$/)
+  await expect('client-metrics', ['--list'], /^\s*$/)
+  await expect('features', ['describe'], /Feature: metadata.version/)
   for (const type of ['users', 'clients', 'ips', 'client-metrics']) {
-    await says('configs', ['--describe', '--entity-type', type], /^\s*$/)
+    await expect('configs', ['--describe', '--entity-type', type], /^\s*$/)
   }
   const plan = join(directory, 'reassignment.json')
   writeFileSync(plan, JSON.stringify({ version: 1, partitions: [{ topic, partition: 0, replicas: [1] }] }))
-  await says('reassign-partitions', ['--list'], /No partition reassignments found/)
-  await says('reassign-partitions', ['--execute', '--reassignment-json-file', plan], /Successfully started/)
-  await says('reassign-partitions', ['--verify', '--reassignment-json-file', plan], /is completed/)
+  await expect('reassign-partitions', ['--list'], /No partition reassignments found/)
+  await expect('reassign-partitions', ['--execute', '--reassignment-json-file', plan], /Successfully started/)
+  await expect('reassign-partitions', ['--verify', '--reassignment-json-file', plan], /is completed/)
 }
 
 async function records() {
   const lines = Array.from({ length: LINES }, (_, i) => `${i} line`).join('\n')
   const acknowledged = new RegExp(`"sent":${LINES},"acked":${LINES}`)
-  await says('verifiable-producer', ['--topic', topic, '--max-messages', `${LINES}`, '--acks', '-1'], acknowledged)
-  await says('console-producer', ['--topic', other], /^[>\s]*$/, { input: `${lines}\n` })
+  await expect('verifiable-producer', ['--topic', topic, '--max-messages', `${LINES}`, '--acks', '-1'], acknowledged)
+  await expect('console-producer', ['--topic', other], /^[>\s]*$/, { input: `${lines}\n` })
   const all = ['--from-beginning', '--max-messages', `${LINES}`, '--timeout-ms', '20000']
-  await says('console-consumer', ['--topic', topic, ...all], (text) => linesOf(text) === LINES)
+  await expect('console-consumer', ['--topic', topic, ...all], (text) => linesOf(text) === LINES)
   const some = ['--partition', '0', '--offset', '290', '--timeout-ms', '5000']
-  await says('console-consumer', ['--topic', other, ...some], /^290 line\n[\s\S]*299 line\n/, { code: 'any' })
-  await says('offsets', ['--topic', other], new RegExp(`^${other}:0:${LINES}$`, 'm'))
-  await says(
+  await expect('console-consumer', ['--topic', other, ...some], /^290 line\n[\s\S]*299 line\n/, { code: 'any' })
+  await expect('offsets', ['--topic', other], new RegExp(`^${other}:0:${LINES}$`, 'm'))
+  await expect(
     'offsets',
     ['--topic', topic],
     (text) => offsetsOf(text).length === PARTITIONS && sum(offsetsOf(text)) === LINES,
   )
-  await says('offsets', ['--topic', other, '--time', 'earliest'], new RegExp(`^${other}:0:0$`, 'm'))
-  await says('offsets', ['--topic', other, '--time', 'max-timestamp'], new RegExp(`^${other}:0:\\d+$`, 'm'))
-  await says('offsets', ['--topic', other, '--time', '1'], new RegExp(`^${other}:0:0$`, 'm'))
-  await says('offsets', ['--topic-partitions', `${topic}:0-2`], (text) => offsetsOf(text).length === 2)
+  await expect('offsets', ['--topic', other, '--time', 'earliest'], new RegExp(`^${other}:0:0$`, 'm'))
+  await expect('offsets', ['--topic', other, '--time', 'max-timestamp'], new RegExp(`^${other}:0:\\d+$`, 'm'))
+  await expect('offsets', ['--topic', other, '--time', '1'], new RegExp(`^${other}:0:0$`, 'm'))
+  await expect('offsets', ['--topic-partitions', `${topic}:0-2`], (text) => offsetsOf(text).length === 2)
 }
 
 async function groups() {
   const reading = ['--topic', other, '--group', otherGroup, '--from-beginning', '--max-messages', '100']
-  await says('console-consumer', [...reading, '--timeout-ms', '20000'], (text) => linesOf(text) === 100)
+  await expect('console-consumer', [...reading, '--timeout-ms', '20000'], (text) => linesOf(text) === 100)
   const member = await liveMember()
   const named = ['--describe', '--group', group]
-  await says('groups', ['--list'], new RegExp(`^${group}$`, 'm'))
-  await says('groups', ['--list', '--state'], new RegExp(`^${group}\\s+Stable`, 'm'))
-  await says(
+  await expect('groups', ['--list'], new RegExp(`^${group}$`, 'm'))
+  await expect('groups', ['--list', '--state'], new RegExp(`^${group}\\s+Stable`, 'm'))
+  await expect(
     'groups',
     ['--list', '--state', 'empty'],
     (text) => text.includes(otherGroup) && !text.includes(`${group} `),
   )
-  await says('groups', ['--list', '--type'], new RegExp(`^${group}\\s+Classic`, 'm'))
-  await says('groups', ['--list', '--type', 'classic', '--state', 'stable'], new RegExp(`^${group}\\s`, 'm'))
-  await says('all-groups', ['--list'], new RegExp(`^${group}\\s+Classic\\s+consumer`, 'm'))
-  await says(
+  await expect('groups', ['--list', '--type'], new RegExp(`^${group}\\s+Classic`, 'm'))
+  await expect('groups', ['--list', '--type', 'classic', '--state', 'stable'], new RegExp(`^${group}\\s`, 'm'))
+  await expect('all-groups', ['--list'], new RegExp(`^${group}\\s+Classic\\s+consumer`, 'm'))
+  await expect(
     'groups',
     named,
     new RegExp(`^${group}\\s+${topic}\\s+\\d\\s+\\d+\\s+\\d+\\s+0\\s+consumer-\\S+\\s+/127.0.0.1`, 'm'),
   )
-  await says('groups', [...named, '--offsets', '--verbose'], new RegExp(`^${group}\\s+${topic}\\s+0\\s`, 'm'))
-  await says(
+  await expect('groups', [...named, '--offsets', '--verbose'], new RegExp(`^${group}\\s+${topic}\\s+0\\s`, 'm'))
+  await expect(
     'groups',
     [...named, '--members'],
     new RegExp(`^${group}\\s+consumer-\\S+\\s+/127.0.0.1\\s+\\S+\\s+3`, 'm'),
   )
-  await says('groups', [...named, '--members', '--verbose'], new RegExp(`${topic}[(:]0,\\s?1,\\s?2`))
-  await says(
+  await expect('groups', [...named, '--members', '--verbose'], new RegExp(`${topic}[(:]0,\\s?1,\\s?2`))
+  await expect(
     'groups',
     [...named, '--state'],
     new RegExp(`^${group}\\s+127.0.0.1:\\d+\\s+\\(1\\)\\s+range\\s+Stable\\s+1`, 'm'),
   )
-  await says('groups', [...named, '--state', '--verbose'], /Stable/)
-  await says(
+  await expect('groups', [...named, '--state', '--verbose'], /Stable/)
+  await expect(
     'groups',
     ['--describe', '--all-groups', '--state'],
     (text) => text.includes('Stable') && text.includes('Empty'),
   )
-  await says('groups', ['--describe', '--group', 'nobody'], /Group nobody not found/, {
+  await expect('groups', ['--describe', '--group', 'nobody'], /Group nobody not found/, {
     code: 'any',
   })
   const active = ['--reset-offsets', '--group', group, '--topic', topic, '--to-earliest', '--execute']
-  await says('groups', active, /current state is Stable/, { code: 'any' })
-  await says('groups', ['--delete', '--group', group], /not empty|GroupNotEmptyException/i, { code: 'any' })
+  await expect('groups', active, /current state is Stable/, { code: 'any' })
+  await expect('groups', ['--delete', '--group', group], /not empty|GroupNotEmptyException/i, { code: 'any' })
   const offsets = ['--delete-offsets', '--group', group, '--topic', topic]
-  await says('groups', offsets, /GroupSubscribedToTopic|actively subscribed/i, { code: 'any' })
+  await expect('groups', offsets, /GroupSubscribedToTopic|actively subscribed/i, { code: 'any' })
   await member.leave()
-  await says('groups', [...named, '--state'], /Empty\s+0/)
-  await says('groups', named, (text) => text.includes('no active members') && lagsOf(text).every((lag) => lag === 0))
+  await expect('groups', [...named, '--state'], /Empty\s+0/)
+  await expect('groups', named, (text) => text.includes('no active members') && lagsOf(text).every((lag) => lag === 0))
 }
 
 /** Tries every kind of reset as a dry run, and then executes some. */
 async function resets() {
   const reset = ['--reset-offsets', '--group', otherGroup, '--topic', other]
   const row = (offset: number) => new RegExp(`^${otherGroup}\\s+${other}\\s+0\\s+${offset}\\s*$`, 'm')
-  await says('groups', [...reset, '--to-earliest', '--dry-run'], row(0))
-  await says('groups', [...reset, '--to-latest', '--dry-run'], row(LINES))
-  await says('groups', [...reset, '--to-current', '--dry-run'], row(100))
-  await says('groups', [...reset, '--to-offset', '42', '--dry-run'], row(42))
-  await says('groups', [...reset, '--to-offset', '9999', '--dry-run'], row(LINES))
-  await says('groups', [...reset, '--shift-by', '-30', '--dry-run'], row(70))
-  await says('groups', [...reset, '--by-duration', 'PT1H', '--dry-run'], row(0))
-  await says('groups', [...reset, '--to-datetime', '2020-01-01T00:00:00.000', '--dry-run'], row(0))
-  await says('groups', [...reset, '--to-datetime', '2099-01-01T00:00:00.000', '--dry-run'], row(LINES))
-  await says('groups', [...reset, '--to-offset', '42', '--export', '--dry-run'], /"?0,42/)
-  await says('groups', [...reset, '--to-offset', '42', '--execute'], row(42))
+  await expect('groups', [...reset, '--to-earliest', '--dry-run'], row(0))
+  await expect('groups', [...reset, '--to-latest', '--dry-run'], row(LINES))
+  await expect('groups', [...reset, '--to-current', '--dry-run'], row(100))
+  await expect('groups', [...reset, '--to-offset', '42', '--dry-run'], row(42))
+  await expect('groups', [...reset, '--to-offset', '9999', '--dry-run'], row(LINES))
+  await expect('groups', [...reset, '--shift-by', '-30', '--dry-run'], row(70))
+  await expect('groups', [...reset, '--by-duration', 'PT1H', '--dry-run'], row(0))
+  await expect('groups', [...reset, '--to-datetime', '2020-01-01T00:00:00.000', '--dry-run'], row(0))
+  await expect('groups', [...reset, '--to-datetime', '2099-01-01T00:00:00.000', '--dry-run'], row(LINES))
+  await expect('groups', [...reset, '--to-offset', '42', '--export', '--dry-run'], /"?0,42/)
+  await expect('groups', [...reset, '--to-offset', '42', '--execute'], row(42))
   const described = new RegExp(`^${otherGroup}\\s+${other}\\s+0\\s+42\\s+${LINES}\\s+${LINES - 42}\\s`, 'm')
-  await says('groups', ['--describe', '--group', otherGroup], described)
+  await expect('groups', ['--describe', '--group', otherGroup], described)
   const plan = join(directory, 'plan.csv')
   writeFileSync(plan, `${other},0,7\n`)
-  await says('groups', ['--reset-offsets', '--group', otherGroup, '--from-file', plan, '--execute'], row(7))
-  await says(
+  await expect('groups', ['--reset-offsets', '--group', otherGroup, '--from-file', plan, '--execute'], row(7))
+  await expect(
     'groups',
     ['--reset-offsets', '--group', otherGroup, '--all-topics', '--to-latest', '--execute'],
     row(LINES),
   )
   const partition = ['--reset-offsets', '--group', group, '--topic', `${topic}:0,2`, '--to-earliest', '--execute']
-  await says('groups', partition, (text) => linesOf(text, topic) === 2)
+  await expect('groups', partition, (text) => linesOf(text, topic) === 2)
   const both = ['--reset-offsets', '--all-groups', '--topic', other, '--to-earliest', '--execute']
-  await says('groups', both, row(0))
+  await expect('groups', both, row(0))
   // A reset creates a group.
   const fresh = ['--reset-offsets', '--group', `${group}-fresh`, '--topic', other, '--to-offset', '5', '--execute']
-  await says('groups', fresh, /fresh\s+\S+\s+0\s+5/)
+  await expect('groups', fresh, /fresh\s+\S+\s+0\s+5/)
 }
 
 async function recordDeletions() {
   const deleted = async (partitions: object[], expected: RegExp) => {
     const file = join(directory, 'delete.json')
     writeFileSync(file, JSON.stringify({ version: 1, partitions }))
-    await says('delete-records', ['--offset-json-file', file], expected)
+    await expect('delete-records', ['--offset-json-file', file], expected)
   }
   const earliest = (offset: number) =>
-    says('offsets', ['--topic', other, '--time', 'earliest'], new RegExp(`^${other}:0:${offset}$`, 'm'))
+    expect('offsets', ['--topic', other, '--time', 'earliest'], new RegExp(`^${other}:0:${offset}$`, 'm'))
   await deleted([{ topic: other, partition: 0, offset: 42 }], /partition: \S+-0\s+low_watermark: 42/)
   await earliest(42)
   const rest = ['--from-beginning', '--max-messages', `${LINES - 42}`, '--timeout-ms', '20000']
-  await says('console-consumer', ['--topic', other, ...rest], /^42 line\n[\s\S]*299 line\n/)
+  await expect('console-consumer', ['--topic', other, ...rest], /^42 line\n[\s\S]*299 line\n/)
   await deleted([{ topic: other, partition: 0, offset: 7 }], /partition: \S+-0\s+low_watermark: 42/)
   await deleted([{ topic: other, partition: 0, offset: LINES + 1 }], /partition: \S+-0\s+error: .*OffsetOutOfRange/)
   await deleted(
@@ -250,20 +254,20 @@ async function recordDeletions() {
 
 async function deletions() {
   const offsets = ['--delete-offsets', '--group', otherGroup, '--topic', other]
-  await says('groups', offsets, /Successful/)
-  await says('groups', ['--describe', '--group', otherGroup], (text) => !text.includes(`${other} `), { code: 'any' })
-  await says('groups', ['--delete', '--group', group], /was successful/)
-  await says('groups', ['--delete', '--group', group], /GroupIdNotFound|not exist|not be found/i, { code: 'any' })
-  await says('groups', ['--list'], (text) => !text.split('\n').includes(group))
-  await says(
+  await expect('groups', offsets, /Successful/)
+  await expect('groups', ['--describe', '--group', otherGroup], (text) => !text.includes(`${other} `), { code: 'any' })
+  await expect('groups', ['--delete', '--group', group], /was successful/)
+  await expect('groups', ['--delete', '--group', group], /GroupIdNotFound|not exist|not be found/i, { code: 'any' })
+  await expect('groups', ['--list'], (text) => !text.split('\n').includes(group))
+  await expect(
     'groups',
     ['--delete', '--group', otherGroup, '--group', `${group}-fresh`],
     /successful|GroupIdNotFound/i,
     { code: 'any' },
   )
-  await says('topics', ['--delete', '--topic', topic], /^\s*$/)
-  await says('topics', ['--delete', '--topic', topic], /does not exist/, { code: 1 })
-  await says('topics', ['--list'], (text) => !text.split('\n').includes(topic))
+  await expect('topics', ['--delete', '--topic', topic], /^\s*$/)
+  await expect('topics', ['--delete', '--topic', topic], /does not exist/, { code: 1 })
+  await expect('topics', ['--list'], (text) => !text.split('\n').includes(topic))
 }
 
 /** Starts a Java consumer in the group, which consumes and commits everything. */
@@ -273,12 +277,12 @@ async function liveMember() {
   const consumer = apacheKafka.consume(apacheKafka.installed(), parameters)
   // Only the assignment is checked: the verifiable producer's records are not numbered lines.
   const member = new Member('consumer', consumer, { add() {} }, changes.changed)
-  const story = () => member.story
+  const details = () => member.details
   await changes.until(
     () => member.owned.size === PARTITIONS,
     JOIN_TIMEOUT_MS,
     () => 'no partitions',
-    story,
+    details,
   )
   return {
     async leave() {
@@ -287,7 +291,7 @@ async function liveMember() {
         () => member.ended !== null,
         JOIN_TIMEOUT_MS,
         () => 'did not leave',
-        story,
+        details,
       )
     },
   }

@@ -145,7 +145,7 @@ def anew_if_stuck():
 
 
 def begin_anew():
-    complain("begins anew", TimeoutError(f"no answer for {SECONDS_MAX} s"))
+    complain("restarts", TimeoutError(f"no response for {SECONDS_MAX} s"))
     os.execv(sys.executable, [sys.executable, *sys.argv])
 
 

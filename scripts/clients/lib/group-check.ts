@@ -125,8 +125,8 @@ class Scenario {
       if (this.ledger.damage !== null) throw new Error(this.ledger.damage)
       return condition()
     }
-    const story = () => this.members.map((member) => member.story).join('\n')
-    return this.#changes.until(holds, STEP_TIMEOUT_MS, () => `timed out waiting for: ${name()}`, story)
+    const details = () => this.members.map((member) => member.details).join('\n')
+    return this.#changes.until(holds, STEP_TIMEOUT_MS, () => `timed out waiting for: ${name()}`, details)
   }
 
   /** kcat produces the next stage's lines: only the consumers are under test. */

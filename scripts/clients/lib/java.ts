@@ -1,5 +1,6 @@
 // Compiles Java programs, and downloads the Maven packages that they need.
 
+import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -32,7 +33,7 @@ export function jarsOf(packages: readonly string[]): string {
 export function compiled(source: URL, classPath = kafkaClassPath()): string {
   const path = fileURLToPath(source)
   return cached(`java-${basename(path, '.java')}-${versionOf([path])}-${KAFKA_VERSION}`, (empty) => {
-    install(['javac', '-nowarn', '-cp', classPath, '-d', empty, path])
+    execFileSync('javac', ['-J-XX:TieredStopAtLevel=1', '-nowarn', '-proc:none', '-cp', classPath, '-d', empty, path])
   })
 }
 

@@ -1,4 +1,4 @@
-// A consumer in a child process: the partitions that it owns, and exit it has exited.
+// A consumer in a child process: the partitions that it owns, and how it has exited.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -52,7 +52,7 @@ export class Member {
   }
 
   /** The member's assignments and errors, for the report of a failure. */
-  get story() {
+  get details() {
     const steps = this.history.map(({ event, partitions }) => `${event} ${partitions.join(',')}`).join('; ')
     const output = [...this.errors, this.#stderr.trim().split('\n').slice(-4).join(' | ')].filter((each) => each !== '')
     return `${this.name}: ${steps}${this.ended === null ? '' : `; exited with ${this.ended}`} ${output.join(' | ')}`.trim()

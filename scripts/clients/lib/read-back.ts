@@ -21,19 +21,19 @@ export async function readBack(
   try {
     const isDone = () => ledger.isWhole() || ledger.damage !== null || member.ended !== null
     const failure = () => `${ledger.missing()} of ${lines.length} lines not consumed`
-    await changes.until(isDone, CONSUME_TIMEOUT_MS, failure, () => member.story)
+    await changes.until(isDone, CONSUME_TIMEOUT_MS, failure, () => member.details)
     member.stop()
     await changes.until(
       () => member.ended !== null,
       LEAVE_TIMEOUT_MS,
       () => 'the consumer has not exited',
-      () => member.story,
+      () => member.details,
     )
   } finally {
     member.kill()
   }
   if (ledger.damage !== null) throw new Error(ledger.damage)
   if (!ledger.isWhole())
-    throw new Error(`the consumer exited early: ${ledger.missing()} lines missing\n${member.story}`)
+    throw new Error(`the consumer exited early: ${ledger.missing()} lines missing\n${member.details}`)
   if (ledger.duplicates > 0) throw new Error(`${ledger.duplicates} duplicates`)
 }

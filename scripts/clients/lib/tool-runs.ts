@@ -55,7 +55,7 @@ export class ToolRuns {
   }
 
   /** Runs a tool, checks its output and exit code, and resolves to the output. */
-  async says(
+  async expect(
     tool: Tool,
     parameters: readonly string[],
     expected: Expected,
@@ -67,7 +67,7 @@ export class ToolRuns {
     const text = `${stdout}${withoutLog(stderr)}`
     const matches = typeof expected === 'function' ? expected(text) : expected.test(text)
     const holds = matches && (code === 'any' || exit === code)
-    if (!holds && tries > 1) return this.says(tool, parameters, expected, { ...options, tries: tries - 1 })
+    if (!holds && tries > 1) return this.expect(tool, parameters, expected, { ...options, tries: tries - 1 })
     const shown = `${tool} ${parameters.join(' ')}`
     this.transcript.push(`$ ${shown}`, `exit ${exit}`, text, '')
     this.#check(holds, `${shown}${holds ? '' : `\nexit ${exit}\n${text.slice(0, 2000)}`}`)

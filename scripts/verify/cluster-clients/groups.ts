@@ -54,7 +54,7 @@ export async function groups(scenario: Scenario): Promise<void> {
       await waitFor('the exit of the member', () => member.ended !== null)
     } catch (error) {
       member.kill()
-      throw new Error(`${(error as Error).message}; ${ledger.missing(from, to)} are missing\n${member.story}`)
+      throw new Error(`${(error as Error).message}; ${ledger.missing(from, to)} are missing\n${member.details}`)
     }
     if (ledger.damage !== null) throw new Error(ledger.damage)
     if (ledger.records !== to - from) throw new Error(`${ledger.records - to + from} records too many`)

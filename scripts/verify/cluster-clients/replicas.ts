@@ -179,7 +179,7 @@ async function play(directory: string, isKafka: boolean, onRun: (run: Run) => vo
 
   /** `show` selects the part of the output that is compared. If it finds none, all is compared. */
   async function run(tool: Tool, parameters: string[], show?: (text: string) => string | undefined) {
-    const text = await tools.says(tool, parameters, /^/, { code: 'any' })
+    const text = await tools.expect(tool, parameters, /^/, { code: 'any' })
     const [command, exit] = tools.transcript.slice(-4)
     const shown = neutral(text)
     onRun({ command: `${situation}: ${neutral(command!)}`, output: [exit!, ...linesOf(show?.(shown) ?? shown)] })

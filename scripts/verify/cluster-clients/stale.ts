@@ -147,7 +147,7 @@ class Stream {
     try {
       await this.#feed.end()
       await until(() => this.#isSettled(end), CONSUME_TIMEOUT_MS).catch(() => {
-        throw new Error(`${this.#ledger.missing()} of ${end} records are missing\n${this.#consumer.story}`)
+        throw new Error(`${this.#ledger.missing()} of ${end} records are missing\n${this.#consumer.details}`)
       })
       if (this.#ledger.damage !== null) throw new Error(this.#ledger.damage)
     } finally {

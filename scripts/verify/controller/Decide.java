@@ -167,9 +167,9 @@ public class Decide {
         }
     }
 
-    record Answer(ApiMessage response, List<ApiMessageAndVersion> records) { }
+    record Decision(ApiMessage response, List<ApiMessageAndVersion> records) { }
 
-    Answer ask(long offset, int key, short version, ByteBufferAccessor in, List<Uuid> ids) {
+    Decision call(long offset, int key, short version, ByteBufferAccessor in, List<Uuid> ids) {
         RequestHeaderData header = new RequestHeaderData().setRequestApiKey((short) key).setRequestApiVersion(version);
         ControllerRequestContext context =
             new ControllerRequestContext(header, KafkaPrincipal.ANONYMOUS, OptionalLong.empty());
@@ -177,16 +177,16 @@ public class Decide {
             case 19: {
                 var request = new CreateTopicsRequestData(in, version);
                 var result = replication.createTopics(context, request, Set.of(), true);
-                return new Answer(result.response(), withIds(result.records(), ids));
+                return new Decision(result.response(), withIds(result.records(), ids));
             }
             case 37: {
                 var request = new CreatePartitionsRequestData(in, version);
                 var result = replication.createPartitions(context, request.topics().valuesList());
-                return new Answer(new CreatePartitionsResponseData().setResults(result.response()), result.records());
+                return new Decision(new CreatePartitionsResponseData().setResults(result.response()), result.records());
             }
             case 43: {
                 var result = replication.electLeaders(new ElectLeadersRequestData(in, version));
-                return new Answer(result.response(), result.records());
+                return new Decision(result.response(), result.records());
             }
             case 44: {
                 var request = new IncrementalAlterConfigsRequestData(in, version);
@@ -201,19 +201,19 @@ public class Decide {
                         resource.resourceName()), operations);
                 }
                 var result = configs.incrementalAlterConfigs(changes, false, true);
-                return new Answer(null, result.records());
+                return new Decision(null, result.records());
             }
             case 45: {
                 var result = replication.alterPartitionReassignments(new AlterPartitionReassignmentsRequestData(in, version));
-                return new Answer(result.response(), result.records());
+                return new Decision(result.response(), result.records());
             }
             case 46: {
                 var request = new ListPartitionReassignmentsRequestData(in, version);
-                return new Answer(replication.listPartitionReassignments(request.topics(), Long.MAX_VALUE), List.of());
+                return new Decision(replication.listPartitionReassignments(request.topics(), Long.MAX_VALUE), List.of());
             }
             case 56: {
                 var result = replication.alterPartition(context, new AlterPartitionRequestData(in, version));
-                return new Answer(result.response(), result.records());
+                return new Decision(result.response(), result.records());
             }
             case 57: {
                 var request = new UpdateFeaturesRequestData(in, version);
@@ -225,7 +225,7 @@ public class Decide {
                 }
                 var result = configs.updateFeatures(updates, types, request.validateOnly(), 1);
                 ApiError error = result.response();
-                return new Answer(new UpdateFeaturesResponseData().setErrorCode(error.error().code()).
+                return new Decision(new UpdateFeaturesResponseData().setErrorCode(error.error().code()).
                     setErrorMessage(error.message()), result.records());
             }
             case 62: {
@@ -234,7 +234,7 @@ public class Decide {
                 levels.put(KRaftVersion.FEATURE_NAME, (short) 1);
                 var result = cluster.registerBroker(request, offset, new FinalizedControllerFeatures(levels, Long.MAX_VALUE),
                     version >= 3);
-                return new Answer(new BrokerRegistrationResponseData().setBrokerEpoch(result.response().epoch()),
+                return new Decision(new BrokerRegistrationResponseData().setBrokerEpoch(result.response().epoch()),
                     result.records());
             }
             case 63: {
@@ -244,23 +244,23 @@ public class Decide {
                     cluster.registerBrokerRecordOffset(request.brokerId()).orElse(-1));
                 var reply = result.response();
                 if (reply.inControlledShutdown()) stopping = request.brokerId();
-                return new Answer(new BrokerHeartbeatResponseData().setIsCaughtUp(reply.isCaughtUp()).
+                return new Decision(new BrokerHeartbeatResponseData().setIsCaughtUp(reply.isCaughtUp()).
                     setIsFenced(reply.isFenced()).setShouldShutDown(reply.shouldShutDown()), result.records());
             }
             case 64: {
                 var result = replication.unregisterBroker(new UnregisterBrokerRequestData(in, version).brokerId());
-                return new Answer(new UnregisterBrokerResponseData(), result.records());
+                return new Decision(new UnregisterBrokerResponseData(), result.records());
             }
             case 67: {
                 var request = new AllocateProducerIdsRequestData(in, version);
                 var result = producerIds.generateNextProducerId(request.brokerId(), request.brokerEpoch());
-                return new Answer(new AllocateProducerIdsResponseData().
+                return new Decision(new AllocateProducerIdsResponseData().
                     setProducerIdStart(result.response().firstProducerId()).
                     setProducerIdLen(result.response().size()), result.records());
             }
             case 73: {
                 var result = replication.handleAssignReplicasToDirs(new AssignReplicasToDirsRequestData(in, version));
-                return new Answer(result.response(), result.records());
+                return new Decision(result.response(), result.records());
             }
             default:
                 throw new IllegalArgumentException("no such request here: " + key);
@@ -335,11 +335,11 @@ public class Decide {
                     short version = Short.parseShort(words[3]);
                     byte[] request = Base64.getDecoder().decode(words[4]);
                     List<Uuid> ids = Arrays.stream(words).skip(5).map(Uuid::fromString).toList();
-                    Answer answer = decide.ask(offset, Integer.parseInt(words[2]), version,
+                    Decision decision = decide.call(offset, Integer.parseInt(words[2]), version,
                         new ByteBufferAccessor(ByteBuffer.wrap(request)), ids);
-                    records = answer.records;
-                    if (answer.response != null) {
-                        ByteBufferAccessor bytes = MessageUtil.toByteBufferAccessor(answer.response, version);
+                    records = decision.records;
+                    if (decision.response != null) {
+                        ByteBufferAccessor bytes = MessageUtil.toByteBufferAccessor(decision.response, version);
                         response = Base64.getEncoder().encodeToString(MessageUtil.byteBufferToArray(bytes.buffer()));
                     }
                     break;

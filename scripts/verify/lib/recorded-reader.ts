@@ -76,7 +76,7 @@ export class RecordedReader {
 
   #until(description: string, condition: () => boolean): Promise<void> {
     return until(condition, TIMEOUT_MS, description).catch(({ message }) => {
-      throw new Error(`${message}\npositions: ${[...this.#positions].join(' ')}\n${this.#member.story}`)
+      throw new Error(`${message}\npositions: ${[...this.#positions].join(' ')}\n${this.#member.details}`)
     })
   }
 

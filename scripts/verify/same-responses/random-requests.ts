@@ -21,7 +21,7 @@ export const TOPIC_IDS_FROM = 13
 
 export interface LabelledTopic {
   readonly name: string
-  /** The incarnation of the topic: `a#2` is the second topic label a. */
+  /** The incarnation of the topic: `a#2` is the second topic named a. */
   readonly label: string
 }
 

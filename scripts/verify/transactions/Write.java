@@ -112,8 +112,8 @@ public class Write {
         try {
             producer.send(new ProducerRecord<>(topic, partition, "too large", value)).get();
             throw new IllegalStateException("it was taken");
-        } catch (java.util.concurrent.ExecutionException refused) {
-            if (!(refused.getCause() instanceof RecordTooLargeException)) throw refused;
+        } catch (java.util.concurrent.ExecutionException rejected) {
+            if (!(rejected.getCause() instanceof RecordTooLargeException)) throw rejected;
         }
     }
 
