@@ -1,8 +1,7 @@
-// What single calls take that are as short as a reading of the clock.
+// Times single calls that are as short as a reading of the clock.
 //
-// Every 61st is timed by itself, and the time of an empty pair of readings, the median of many, is taken off. A prime:
-// partitions, readings of the clock and turns of the event loop all have their rhythm, and each moment of it must have its
-// share.
+// Every 61st call is timed, and the median time of two readings alone is subtracted. The interval is a prime, so that
+// it does not fall into step with partitions or turns of the event loop.
 const SAMPLES_MAX = 4 << 20
 const CLOCK_PAIRS = 100_000
 
@@ -12,12 +11,12 @@ export class CallTimes {
   #samples = new Float64Array(SAMPLES_MAX)
   #count = 0
 
-  /** By `performance.now()` before and after. */
+  /** Takes two readings of `performance.now()`. */
   add(before, after) {
     this.#samples[this.#count++ % SAMPLES_MAX] = after - before
   }
 
-  /** Of the times at these shares, 0 to 1, in order. */
+  /** Returns the quantile for each share, 0 to 1. */
   nanoseconds(...shares) {
     const sorted = this.#samples.subarray(0, Math.min(this.#count, SAMPLES_MAX)).sort()
     const clock = clockMs()

@@ -1,42 +1,40 @@
-// A shard whose ticks a benchmark makes: its real loop, requests, partitions and journal, but no sockets and no disk. What
-// a client sends lies in the arena as the reactor leaves it; what the shard sends is counted and is gone; what it writes
-// is durable at once. So its cost is that of our JavaScript, and of the add-on's validation and checksums.
+// A shard whose ticks the benchmark drives. It has the real loop, requests, partitions and journal, but no sockets and
+// no disk. Requests are placed in the arena as the reactor would, responses are counted and dropped, and writes are
+// durable at once. So the cost is that of the JavaScript, and of the add-on's validation and checksums.
+
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fromDist } from './micro.mjs'
+import { openGate } from '../dist/api/gate.js'
+import { requestFrame } from '../dist/client/frames.js'
+import { loadSettings } from '../dist/config/settings.js'
+import { realEnv } from '../dist/lib/real-env.js'
+import { Arena } from '../dist/memory/arena.js'
+import * as native from '../dist/native/contract.js'
+import { loadNative } from '../dist/native/load.js'
+import { ShardRequests } from '../dist/net/cold-requests.js'
+import { connectionLimits } from '../dist/net/connection-limits.js'
+import { FrameLoop } from '../dist/net/frame-loop.js'
+import { Requests } from '../dist/net/requests.js'
+import { Counters } from '../dist/observe/counters.js'
+import { ErrorCounts } from '../dist/observe/error-counts.js'
+import { LimitedLog } from '../dist/observe/limited-log.js'
+import { createLog } from '../dist/observe/log.js'
+import { Shard } from '../dist/shard/shard.js'
+import { createSharedMemory } from '../dist/shard/shared-memory.js'
 import { topicRecords } from './topic-records.mjs'
 
-const { openGate } = await fromDist('api/gate')
-const { requestFrame } = await fromDist('client/frames')
-const { loadSettings } = await fromDist('config/settings')
-const { realEnv } = await fromDist('lib/real-env')
-const { Arena } = await fromDist('memory/arena')
-const { loadNative } = await fromDist('native/load')
-const native = await fromDist('native/contract')
-const { ShardRequests } = await fromDist('net/cold-requests')
-const { connectionLimits } = await fromDist('net/connection-limits')
-const { FrameLoop } = await fromDist('net/frame-loop')
-const { Requests } = await fromDist('net/requests')
-const { Counters } = await fromDist('observe/counters')
-const { ErrorCounts } = await fromDist('observe/error-counts')
-const { LimitedLog } = await fromDist('observe/limited-log')
-const { createLog } = await fromDist('observe/log')
-const { Shard } = await fromDist('shard/shard')
-const { createSharedMemory } = await fromDist('shard/shared-memory')
-
 const ARENA_BYTES = 256 << 20
-/** So that it is seldom full. */
+/** A journal this large is seldom full. */
 const JOURNAL_BYTES = 2 ** 33
 const PREFIX_BYTES = 4
-const TICKS_A_TURN = 64
+const TICKS_PER_TURN = 64
 const TOPIC = 'orders'
 const TOPIC_ID = 'AAECAwQFBgcICQoLDA0ODw'
 
 export class HandDriven {
   static topic = TOPIC
-  /** Frames that were answered. */
-  answers = 0
+  responses = 0
   #directory
   #tables
   #view
@@ -58,7 +56,7 @@ export class HandDriven {
 
   constructor(partitions) {
     this.#directory = mkdtempSync(join(tmpdir(), 'millrace-bench-'))
-    // No record is deleted, however long it takes.
+    // Retention never starts.
     const overrides = ['log.initial.task.delay.ms=86400000']
     const settings = { ...loadSettings({ overrides }).settings, 'millrace.journal.bytes': JOURNAL_BYTES }
     const shared = createSharedMemory(1, ARENA_BYTES)
@@ -66,7 +64,7 @@ export class HandDriven {
     const env = withoutJournal(realEnv())
     const log = createLog({ level: 'fatal', thread: 'bench' })
     const clientLog = new LimitedLog(log, 0, () => 0)
-    const border = {
+    const addon = {
       ...loadNative(),
       createReactor: (tables, onTick) => this.#reactor(tables, onTick),
       createDiskQueue: (_arenas, progress) => nullQueue(progress),
@@ -96,7 +94,7 @@ export class HandDriven {
     this.#loop = new FrameLoop({
       shardIndex: 0,
       listenerNames: ['PLAINTEXT'],
-      native: border,
+      native: addon,
       arena,
       arenas,
       clock,
@@ -110,7 +108,7 @@ export class HandDriven {
     this.#shard = new Shard({
       ...shardSettings,
       env,
-      native: border,
+      native: addon,
       arena,
       arenas,
       doorbell: -1,
@@ -132,8 +130,8 @@ export class HandDriven {
   }
 
   /**
-   * A tick in which `frames` come, each [connection, bytes]. Now and then it returns a promise: what opens files goes on
-   * meanwhile.
+   * Runs a tick that receives `frames`, each [connection, bytes]. It sometimes returns a promise, so that files can be
+   * opened.
    */
   tick(frames) {
     if (this.#failure !== null) throw this.#failure
@@ -144,7 +142,8 @@ export class HandDriven {
       if (window[native.WINDOW_END] - window[native.WINDOW_OFFSET] < bytes.length) this.#nextBlock()
       const offset = window[native.WINDOW_OFFSET]
       arenas[0].set(bytes, offset)
-      // To a word's end: JavaScript copies into shared memory byte by byte where words don't meet, the kernel does not.
+      // Frames are aligned, because JavaScript copies unaligned data into shared memory byte by byte. The kernel does
+      // not.
       window[native.WINDOW_OFFSET] = (offset + bytes.length + 7) & ~7
       blockHolders[Math.floor(offset / blockBytes)]++
       events[row++] = native.EVENT_FRAME
@@ -153,7 +152,7 @@ export class HandDriven {
       events[row++] = bytes.length - PREFIX_BYTES
     }
     this.#onTick(frames.length)
-    return this.#ticks++ % TICKS_A_TURN === 0 ? new Promise((resolve) => setImmediate(resolve)) : undefined
+    return this.#ticks++ % TICKS_PER_TURN === 0 ? new Promise((resolve) => setImmediate(resolve)) : undefined
   }
 
   async close() {
@@ -163,7 +162,7 @@ export class HandDriven {
     rmSync(this.#directory, { recursive: true })
   }
 
-  /** No block for what comes: a reactor would leave it in its sockets. */
+  /** Waits for a free block, as a reactor would while it leaves the bytes in its sockets. */
   async #whenDrained() {
     while (this.#tables.window[native.WINDOW_SPARE_OFFSET] < 0) {
       this.#onTick(0)
@@ -194,7 +193,7 @@ export class HandDriven {
     }
   }
 
-  /** Everything leaves at once. */
+  /** Every send completes at once. */
   #flush(rows) {
     const { sends, events } = this.#tables
     let count = 0
@@ -203,10 +202,10 @@ export class HandDriven {
       const kind = sends[at]
       if (kind === native.SEND_CLOSE) throw new Error('the shard closed a connection')
       if (kind > native.SEND_FILE) continue
-      // An answer's rows stand together, the first with its length.
+      // The rows of a response are adjacent, and the first begins with its length.
       if (bytesLeft === 0) bytesLeft = PREFIX_BYTES + this.#view.getInt32(sends[at + 3])
       bytesLeft -= sends[at + (kind === native.SEND_FILE ? 5 : 4)]
-      if (bytesLeft === 0) this.answers++
+      if (bytesLeft === 0) this.responses++
       const token = sends[at + 7]
       if (kind === native.SEND_BYTES || token < 0) continue
       const event = count++ * native.EVENT_WORDS
@@ -231,12 +230,12 @@ export class HandDriven {
   }
 }
 
-/** A request as bytes; `write` writes its body. */
+/** Returns the bytes of a request. `write` writes its body. */
 export function frameOf(api, version, write) {
   return requestFrame(api.key, version, 7, 'bench', write)
 }
 
-/** What is submitted is done. */
+/** A disk queue whose writes complete at once. */
 function nullQueue(progress) {
   let tickets = 0
   return {
@@ -250,7 +249,7 @@ function nullQueue(progress) {
   }
 }
 
-/** Journals of the machine's disk have nothing to write to: they are as long as they should be. */
+/** Replaces journal files with stubs that already have their full size. */
 function withoutJournal(env) {
   const file = (path) => ({
     path,

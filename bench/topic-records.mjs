@@ -1,6 +1,6 @@
-// Metadata records of one node, as its controller would write them: for benchmarks that drive what is behind it.
+// Metadata records as a controller would write them, for benchmarks that run without one.
 
-/** A topic with so many partitions, all of them on node 1. */
+/** All partitions are on node 1. */
 export function topicRecords(name, topicId, partitions) {
   const records = [{ type: 'TopicRecord', name, topicId }]
   for (let partitionId = 0; partitionId < partitions; partitionId++) {

@@ -1,2 +1,2 @@
 // Declares what tests use of build-load.mjs.
-export function buildLoad(): { readonly load: string; readonly nullBroker: string; readonly syncLoop: string }
+export function buildLoad(): Readonly<Record<'load' | 'nullBroker' | 'syncLoop' | 'writeTwice', string>>

@@ -1,6 +1,6 @@
 // One producer and a group of two consumers, all with their default settings. Prints one line of JSON.
 //
-//   java Clients.java HOST:PORT TOPIC RECORDS_A_SECOND RECORD_BYTES WARM_UP_SECONDS SECONDS
+//   java Clients.java HOST:PORT TOPIC RECORDS_PER_SECOND RECORD_BYTES WARM_UP_SECONDS SECONDS
 //
 // The producer is an open loop, and a record's latency counts from when it was due until a consumer has it. Keys spread the records over
 // all partitions. The program fails unless the group gets every record exactly once.
@@ -24,7 +24,7 @@ public class Clients {
 
     static final AtomicIntegerArray assigned = new AtomicIntegerArray(CONSUMERS);
     static final AtomicInteger received = new AtomicInteger();
-    /** By the record's number; 0 until it has come. */
+    /** The latency of each record, by its number. It is 0 until the record has arrived. */
     static AtomicLongArray latencies;
 
     public static void main(String[] arguments) throws Exception {

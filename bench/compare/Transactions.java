@@ -1,12 +1,12 @@
-// Many producers with transactions, one after the other each; or what of them consumers see. Prints one line of JSON.
+// Runs many transactional producers, or reads what they committed. Prints one line of JSON.
 //
 //   java Transactions.java write HOST:PORT TOPIC PARTITIONS PRODUCERS RECORDS RECORD_BYTES WARM_UP_SECONDS SECONDS
 //   java Transactions.java read HOST:PORT TOPIC PARTITIONS
 //
-// Latencies are those of commitTransaction, which sends what is left of the records and then ends the transaction. They
-// count after the warm-up, for Java compiles itself meanwhile. Transactions count all along, as the broker's work does.
+// Latencies are those of commitTransaction, which sends the remaining records and then ends the transaction. They count
+// only after the JVM's warm-up. Transactions are counted from the start, as the broker's CPU is.
 //
-// Each record begins with a random number. Records and sum of the committed ones are those that a consumer must see.
+// Each record begins with a random number. A consumer must see the count and the sum of the committed ones.
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -27,7 +27,7 @@ import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 public class Transactions {
-    /** Every tenth is aborted. */
+    /** Every tenth transaction is aborted. */
     static final int COMMITS_AN_ABORT = 9;
 
     record Done(long commits, long aborts, long sum, long[] latencies) {}
@@ -68,7 +68,7 @@ public class Transactions {
             done.stream().mapToLong(Done::sum).sum(), latencies[latencies.length / 2], latencies[latencies.length * 99 / 100]);
     }
 
-    /** One transaction after the other until `end`. */
+    /** Runs one transaction after another until `end`. */
     static Done transact(KafkaProducer<byte[], byte[]> producer, String topic, int partitions, int records, int recordBytes,
             SplittableRandom random, long warm, long end) {
         long commits = 0;
@@ -76,7 +76,7 @@ public class Transactions {
         long sum = 0;
         var latencies = new long[1024];
         int measured = 0;
-        // Aborts of different producers do not come together.
+        // Different producers abort at different times.
         for (long number = random.nextInt(COMMITS_AN_ABORT + 1); System.nanoTime() < end; number++) {
             long own = 0;
             producer.beginTransaction();
@@ -86,7 +86,7 @@ public class Transactions {
                 producer.send(new ProducerRecord<>(topic, index % partitions, null, ByteBuffer.allocate(recordBytes).putLong(value).array()));
             }
             if (number % (COMMITS_AN_ABORT + 1) == 0) {
-                // What is not sent yet would not be sent at all.
+                // An abort would drop the records that are still unsent.
                 producer.flush();
                 producer.abortTransaction();
                 aborts++;

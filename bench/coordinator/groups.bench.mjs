@@ -1,12 +1,11 @@
-// What does the group machine take for a heartbeat, a commit of offsets, and a generation of 1,000 members?
+// Measures the group machine: a heartbeat, an offset commit, and a rebalance of 1,000 members.
 //
 //   npm run build:ts && node bench/coordinator/groups.bench.mjs [--small]
 //
-// The machine alone, every append durable at once: requests are decoded already, and records are not written.
-import { fromDist, isSmall, question, row } from '../micro.mjs'
-
-const { GroupMachine } = await fromDist('coordinator/groups/group-machine')
-const { CoordinatorMemory } = await fromDist('coordinator/memory')
+// Only the machine runs: requests are already decoded, and appends are durable at once without being written.
+import { GroupMachine } from '../../dist/coordinator/groups/group-machine.js'
+import { CoordinatorMemory } from '../../dist/coordinator/memory.js'
+import { heading, isSmall, row } from '../micro.mjs'
 
 const JOIN_GROUP = 11
 const HEARTBEAT = 12
@@ -27,7 +26,7 @@ const caller = { clientId: 'client', clientHost: '/10.0.0.1' }
 const metadata = new Uint8Array(60)
 const assignment = new Uint8Array(40)
 
-/** A machine and its clients; what it appends is in the log when its step is over. */
+/** A machine and its clients. An append completes at the end of the step that made it. */
 class World {
   nowMs = 0
   errors = 0
@@ -35,9 +34,9 @@ class World {
   #members = 0
   #tokens = 0
   #tickets = []
-  #answered
+  #onResponse
   #effects = {
-    respond: (token, response) => this.#answered(response, token),
+    respond: (token, response) => this.#onResponse(response, token),
     append: (ticket) => this.#tickets.push(ticket),
   }
 
@@ -48,17 +47,17 @@ class World {
       memory: new CoordinatorMemory(Number.POSITIVE_INFINITY),
       newMemberId: (prefix) => `${prefix}-${++this.#members}`,
     })
-    this.onAnswer((response) => {
+    this.onResponse((response) => {
       this.errors += response.errorCode ?? 0
     })
     this.#machine.loaded(0, 0, this.#effects)
   }
 
-  onAnswer(answered) {
-    this.#answered = answered
+  onResponse(listener) {
+    this.#onResponse = listener
   }
 
-  ask(apiKey, apiVersion, request) {
+  send(apiKey, apiVersion, request) {
     this.step({ type: 'request', token: ++this.#tokens, apiKey, apiVersion, caller, request })
   }
 
@@ -70,16 +69,16 @@ class World {
     }
   }
 
-  /** Ids of `count` members of a group that is stable. In a version of JoinGroup that needs no second step. */
+  /** Forms a stable group, and returns its member ids. JoinGroup v3 needs no second request for the id (KIP-394). */
   generation(count) {
     const ids = []
-    this.onAnswer(({ memberId, errorCode }) => {
+    this.onResponse(({ memberId, errorCode }) => {
       this.errors += errorCode
       if (memberId !== undefined) ids.push(memberId)
     })
     const protocols = [{ name: 'range', metadata }]
     for (let i = 0; i < count; i++) {
-      this.ask(JOIN_GROUP, 3, {
+      this.send(JOIN_GROUP, 3, {
         groupId: 'g',
         sessionTimeoutMs: 45_000,
         rebalanceTimeoutMs: 300_000,
@@ -103,22 +102,22 @@ class World {
     }
     const assignments = ids.map((memberId) => ({ memberId, assignment }))
     for (const memberId of ids) {
-      this.ask(SYNC_GROUP, 5, { ...member, memberId, assignments: memberId === ids[0] ? assignments : [] })
+      this.send(SYNC_GROUP, 5, { ...member, memberId, assignments: memberId === ids[0] ? assignments : [] })
     }
-    this.onAnswer((response) => {
+    this.onResponse((response) => {
       this.errors += response.errorCode ?? 0
     })
     return ids
   }
 }
 
-question('Groups, in one machine')
+heading('Groups, in one machine')
 const members = isSmall ? 100 : 1000
 for (const count of [10, members]) {
   const generation = () => {
     const world = new World()
     world.generation(count)
-    if (world.errors > 0) throw new Error('refused')
+    if (world.errors > 0) throw new Error('a request failed')
   }
   await row(`a member of a generation of ${count}: it joins and syncs`, generation, count)
 }
@@ -129,7 +128,7 @@ for (const count of [1, members]) {
   const heartbeats = ids.map((memberId) => ({ groupId: 'g', generationId: 1, memberId, groupInstanceId: null }))
   await row(`a heartbeat in a group of ${count}`, () => {
     next = (next + 1) % count
-    world.ask(HEARTBEAT, 4, heartbeats[next])
+    world.send(HEARTBEAT, 4, heartbeats[next])
   })
   for (const partitions of [1, 10]) {
     const commit = {
@@ -150,11 +149,11 @@ for (const count of [1, members]) {
         },
       ],
     }
-    await row(`a commit of ${partitions} partitions in a group of ${count}`, () => world.ask(OFFSET_COMMIT, 9, commit))
+    await row(`a commit of ${partitions} partitions in a group of ${count}`, () => world.send(OFFSET_COMMIT, 9, commit))
   }
   const groups = [{ groupId: 'g', memberId: null, memberEpoch: -1, topics: null }]
   await row(`a fetch of 10 committed offsets in a group of ${count}`, () =>
-    world.ask(OFFSET_FETCH, 9, { groups, requireStable: true }),
+    world.send(OFFSET_FETCH, 9, { groups, requireStable: true }),
   )
-  if (world.errors > 0) throw new Error('refused')
+  if (world.errors > 0) throw new Error('a request failed')
 }

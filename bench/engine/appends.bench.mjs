@@ -1,16 +1,16 @@
-// How fast does a program append to the engine in its own process, what does a call cost it, and does memory stay bounded?
-// Rows 18 and 19: 100-byte records from one thread, not durable (what flush waits for is the kernel's copy), and durable
-// with 64 awaiting at a time.
+// Measures appends to the embedded engine: their rate, the time of a call, and whether memory stays bounded. One thread
+// appends records of 100 bytes, with durability `os`, and durably with 64 in flight.
 //
 //   npm run build:ts && node bench/engine/appends.bench.mjs [--small] [--seconds 30] [--directory PATH] [--shards 1]
+
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { Engine } from '../../dist/index.js'
 import { CallTimes, TIMED_EVERY } from '../call-times.mjs'
-import { fromDist, isSmall, question, row } from '../micro.mjs'
+import { heading, isSmall, row } from '../micro.mjs'
 
-const { Engine } = await fromDist('index')
 const { values: given } = parseArgs({
   options: {
     small: { type: 'boolean' },
@@ -21,9 +21,9 @@ const { values: given } = parseArgs({
 })
 const RECORD_BYTES = 100
 const PARTITIONS = 4
-const AWAITERS = 64
+const IN_FLIGHT = 64
 const TURN = 4096
-/** Of turns: asking how much memory is resident takes as long as a hundred records. */
+/** Resident memory is read every so many turns, since that takes as long as a hundred records. */
 const MEASURED_EVERY = 64
 
 const directory = mkdtempSync(join(given.directory, 'millrace-bench-'))
@@ -31,15 +31,15 @@ const engine = await Engine.open({ dir: directory, shards: Number(given.shards) 
 const value = Buffer.alloc(RECORD_BYTES, 'x')
 const view = new DataView(value.buffer, value.byteOffset)
 
-question('A record of 100 bytes, appended by the program that links the engine')
+heading('A record of 100 bytes, appended by the program that links the engine')
 try {
   const log = await engine.topic('rows', { partitions: PARTITIONS, durability: 'os' })
   await row('append, os, with all that follows from it', () => appendTurn(log), TURN, { mayWait: true })
   await log.flush()
   const durable = await engine.topic('durable', { partitions: PARTITIONS })
   const awaited = () =>
-    Promise.all(Array.from({ length: AWAITERS }, (_, i) => durable.appendDurable(i % PARTITIONS, { value })))
-  await row(`appendDurable, ${AWAITERS} awaited at a time`, awaited, AWAITERS)
+    Promise.all(Array.from({ length: IN_FLIGHT }, (_, i) => durable.appendDurable(i % PARTITIONS, { value })))
+  await row(`appendDurable, ${IN_FLIGHT} awaited at a time`, awaited, IN_FLIGHT)
   await sustained()
 } finally {
   await engine.close()
@@ -54,13 +54,16 @@ async function finishTurn(log, from) {
   for (let i = from; i < TURN; i++) while (!log.append(i % PARTITIONS, { value })) await engine.ready()
 }
 
-/** A long run, its calls timed, then read back. Numbers in the values say whether all came, once and in order. */
+/**
+ * Appends for long, times the calls, and reads everything back. Numbers in the values show loss, duplicates and
+ * disorder.
+ */
 async function sustained() {
   const log = await engine.topic('sustained', { partitions: PARTITIONS, durability: 'os' })
   const times = new CallTimes()
   const seconds = Number(given.seconds)
   let appended = 0
-  let refused = 0
+  let rejected = 0
   let turns = 0
   let rssMax = 0
   const rssBefore = process.memoryUsage.rss()
@@ -73,20 +76,20 @@ async function sustained() {
       const partition = appended % PARTITIONS
       if (appended % TIMED_EVERY === 0) {
         const before = performance.now()
-        const isTaken = log.append(partition, { value })
+        const isAccepted = log.append(partition, { value })
         const after = performance.now()
-        if (isTaken) times.add(before, after)
-        else i = await refuse(i)
-        appended += isTaken ? 1 : 0
+        if (isAccepted) times.add(before, after)
+        else i = await waitForRoom(i)
+        appended += isAccepted ? 1 : 0
       } else if (log.append(partition, { value })) appended++
-      else i = await refuse(i)
+      else i = await waitForRoom(i)
     }
-    // As a service does: timers and answers have their turn.
+    // Timers and I/O get their turn, as in a service.
     await new Promise((resolve) => setImmediate(resolve))
     if (turns++ % MEASURED_EVERY === 0) rssMax = Math.max(rssMax, process.memoryUsage.rss())
   }
-  async function refuse(i) {
-    refused++
+  async function waitForRoom(i) {
+    rejected++
     await engine.ready()
     return i - 1
   }
@@ -96,11 +99,11 @@ async function sustained() {
   const [p50, p99, p999] = times.nanoseconds(0.5, 0.99, 0.999).map((nanoseconds) => nanoseconds.toFixed(0))
   const mebibytes = (bytes) => (bytes / (1 << 20)).toFixed(0)
   console.log(
-    `# sustained for ${elapsed.toFixed(1)} s, flush and all: ${(appended / elapsed / 1e6).toFixed(2)} M appends/s`,
+    `# sustained for ${elapsed.toFixed(1)} s, including the flush: ${(appended / elapsed / 1e6).toFixed(2)} M appends/s`,
   )
   console.log(`# a call: p50 ${p50} ns, p99 ${p99} ns, p99.9 ${p999} ns`)
   console.log(
-    `# resident: ${mebibytes(rssBefore)} MiB before, ${mebibytes(rssMax)} MiB at most; ${refused} calls found no room`,
+    `# resident: ${mebibytes(rssBefore)} MiB before, ${mebibytes(rssMax)} MiB at most; ${rejected} calls found no room`,
   )
   console.log(`# CPU: ${(((user + system) / appended) * 1000).toFixed(0)} ns a record, all threads`)
   await readBack(log, appended)

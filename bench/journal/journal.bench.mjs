@@ -1,18 +1,22 @@
-// What does the journal cost for each batch beside the disk: gathering a group, its table and its header, and telling
-// everyone that it is durable?
+// Measures the journal's cost per batch, without the disk: collecting a journal write, encoding its entries and header,
+// and reporting that it is durable.
 //
 //   npm run build:ts && node bench/journal/journal.bench.mjs [--small]
 //
-// The disk is none: a group is durable as soon as it is submitted. The bytes that a real one writes are in
-// bench/native/disk-queue.bench.mjs. The checksum of the table is the add-on's.
-import { fromDist, question, row } from '../micro.mjs'
-
-const { Journal } = await fromDist('journal/journal')
-const { JOURNAL_ENTRY_BYTES, WRITE_HEADER_BYTES, encodeEntry, encodeWriteHeader } = await fromDist('journal/write-format')
-const { Arena, createArenaMemory } = await fromDist('memory/arena')
-const { Batch } = await fromDist('log/batch')
-const { loadNative } = await fromDist('native/load')
-const { PROGRESS_DONE, PROGRESS_WORDS, PROGRESS_WRITTEN } = await fromDist('native/contract')
+// A write is durable as soon as it is submitted; bench/native/disk-queue.bench.mjs measures real ones. The checksum is
+// the add-on's.
+import { Journal } from '../../dist/journal/journal.js'
+import {
+  encodeEntry,
+  encodeWriteHeader,
+  JOURNAL_ENTRY_BYTES,
+  WRITE_HEADER_BYTES,
+} from '../../dist/journal/write-format.js'
+import { Batch } from '../../dist/log/batch.js'
+import { Arena, createArenaMemory } from '../../dist/memory/arena.js'
+import { PROGRESS_DONE, PROGRESS_WORDS, PROGRESS_WRITTEN } from '../../dist/native/contract.js'
+import { loadNative } from '../../dist/native/load.js'
+import { heading, row } from '../micro.mjs'
 
 const BLOCK = 1 << 20
 const { crc32c } = loadNative()
@@ -69,14 +73,14 @@ function journal() {
   return one
 }
 
-question('A journal group: gathered, submitted, durable')
+heading('A journal write: collected, submitted, durable')
 for (const count of [1, 10, 100, 1000]) {
   const one = journal()
-  const group = batches(count, 1000)
+  const pending = batches(count, 1000)
   await row(
-    `a batch in a group of ${count}`,
+    `a batch in a write of ${count}`,
     () => {
-      for (const batch of group) one.enqueue(batch)
+      for (const batch of pending) one.enqueue(batch)
       one.pump()
       one.pump()
     },
@@ -86,7 +90,7 @@ for (const count of [1, 10, 100, 1000]) {
 
 const arena = new Arena(createArenaMemory(BLOCK, BLOCK))
 const [batch] = batches(1, 1000)
-await row('write an entry of the table', () => encodeEntry(arena.words, WRITE_HEADER_BYTES, batch))
+await row('encode a journal entry', () => encodeEntry(arena.words, WRITE_HEADER_BYTES, batch))
 for (const entries of [1, 100, 1000]) {
   const byteLength = WRITE_HEADER_BYTES + entries * JOURNAL_ENTRY_BYTES
   const header = {
@@ -98,7 +102,7 @@ for (const entries of [1, 100, 1000]) {
     byteLength,
     checkpointGeneration: 1,
   }
-  await row(`write a header, with the checksum of ${entries} entries`, () =>
+  await row(`encode a header, with the checksum of ${entries} entries`, () =>
     encodeWriteHeader(arena.bytes, arena.words, 0, header, crc32c),
   )
 }

@@ -1,28 +1,27 @@
-// What does it cost to write a journal's files again, when thousands of partitions hold one small batch each?
+// Measures the cost of reusing journal files, when thousands of partitions hold one small batch each.
 //
 //   npm run build:ts && node bench/journal/wrap.mjs [--partitions 20000] [--files 6] [--directory DIR]
 //
-// One shard on the machine's own disk, without sockets. Each partition gets one batch of 100 B; then one more partition
-// fills journal files with batches of 64 KB. Counted is all that goes to the disk but for the journal itself and that one
-// partition's batches: files made, syncs of files and directories, bytes. Work between two turns of the loop is what a
-// client would wait for.
+// One shard runs on the real disk, without sockets. Each partition gets one batch of 100 B, and then one more partition
+// fills journal files with batches of 64 KB. It counts files, fsyncs and bytes, except those of the journal and of that
+// partition's batches. The longest turn of the loop is how long a client could wait.
+
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { fromDist, question } from '../micro.mjs'
+import { LIMITS } from '../../dist/config/limits.js'
+import { loadSettings } from '../../dist/config/settings.js'
+import { realEnv } from '../../dist/lib/real-env.js'
+import { Arena } from '../../dist/memory/arena.js'
+import { DISK_SYNC } from '../../dist/native/contract.js'
+import { loadNative } from '../../dist/native/load.js'
+import { createLog } from '../../dist/observe/log.js'
+import { Shard } from '../../dist/shard/shard.js'
+import { createSharedMemory } from '../../dist/shard/shared-memory.js'
+import { RecordBatchBuilder } from '../../dist/wire/record-batch-builder.js'
+import { heading } from '../micro.mjs'
 import { topicRecords } from '../topic-records.mjs'
-
-const { loadSettings } = await fromDist('config/settings')
-const { LIMITS } = await fromDist('config/limits')
-const { realEnv } = await fromDist('lib/real-env')
-const { Arena } = await fromDist('memory/arena')
-const { DISK_SYNC } = await fromDist('native/contract')
-const { loadNative } = await fromDist('native/load')
-const { createLog } = await fromDist('observe/log')
-const { Shard } = await fromDist('shard/shard')
-const { createSharedMemory } = await fromDist('shard/shared-memory')
-const { RecordBatchBuilder } = await fromDist('wire/record-batch-builder')
 
 const { values: options } = parseArgs({
   options: {
@@ -39,7 +38,7 @@ const native = loadNative()
 const directory = mkdtempSync(join(options.directory, 'millrace-wrap-'))
 const cost = { files: 0, syncs: 0, bytes: 0 }
 
-/** Counts what goes to the machine's disk by way of promises. */
+/** Counts the operations of the promise-based disk. */
 function countingDisk(disk) {
   const counting = { ...disk }
   counting.syncDirectory = (path) => {
@@ -71,7 +70,7 @@ function countingDisk(disk) {
   return counting
 }
 
-/** Counts what segments are given; the journal's queue is the one with a buffer. */
+/** Counts the writes to segments. The journal's queue is the one with a large buffer. */
 function countingNative() {
   return {
     ...native,
@@ -98,7 +97,7 @@ function batchOf(valueBytes) {
 }
 
 const real = realEnv()
-// No record is deleted, however long it takes.
+// Retention never starts.
 const { settings } = loadSettings({ overrides: ['log.initial.task.delay.ms=86400000'] })
 const shared = createSharedMemory(1, settings['millrace.arena.bytes'])
 const arena = new Arena(shared.arenas[0])
@@ -144,7 +143,6 @@ shard.applyMetadata({
 })
 
 let longestTurnMs = 0
-/** One turn of the loop. */
 async function turn() {
   const startedAt = performance.now()
   shard.beginTick(startedAt)
@@ -166,9 +164,9 @@ async function settle(promise) {
 const counter = (name) => shard.counters.snapshot()[name] ?? 0
 let blockOffset = -1
 let blockEnd = 0
-let unanswered = 0
+let inFlight = 0
 
-/** As a request that came in. */
+/** Appends as a produce request would. */
 async function append(route, batch) {
   if (blockOffset < 0 || blockOffset + batch.length > blockEnd) {
     if (blockOffset >= 0) arena.release(arena.blockOf(blockOffset))
@@ -180,14 +178,14 @@ async function append(route, batch) {
     blockEnd = (arena.blockOf(blockOffset) + 1) * LIMITS.arenaBlockBytes
   }
   arena.bytes.set(batch, blockOffset)
-  unanswered++
+  inFlight++
   const call = {
     block: arena.blockOf(blockOffset),
     acks: -1,
     supportsZstd: true,
     onAppended: (_, error) => {
       if (error !== 0) failure ??= new Error(`append: error ${error}`)
-      unanswered--
+      inFlight--
     },
   }
   shard.produces.append(call, 0, route, blockOffset, batch.length)
@@ -202,9 +200,9 @@ const routes = shard.routes.topicByName('few').partitions
 const small = batchOf(100)
 for (const route of routes) {
   await append(route, small)
-  if (unanswered > 1000) await turn()
+  if (inFlight > 1000) await turn()
 }
-while (unanswered > 0) await turn()
+while (inFlight > 0) await turn()
 const before = { ...cost, drained: counter('drainedBytes'), checkpoints: counter('checkpoints') }
 const journalBefore = counter('journalBytes')
 longestTurnMs = 0
@@ -216,17 +214,17 @@ let appended = 0
 while (appended < bytes) {
   await append(busyRoute, busy)
   appended += busy.length
-  while (unanswered >= BUSY_IN_FLIGHT) await turn()
+  while (inFlight >= BUSY_IN_FLIGHT) await turn()
 }
-while (unanswered > 0) await turn()
+while (inFlight > 0) await turn()
 const ms = performance.now() - startedAt
 const busyDrained = busyRoute.log.drainedOffset * busy.length
-question(`${PARTITIONS} partitions with one batch each, while ${FILES} journal files are filled`)
+heading(`${PARTITIONS} partitions with one batch each, while ${FILES} journal files are filled`)
 const mib = (count) => `${(count / 2 ** 20).toFixed(1)} MiB`
 const lines = [
   `${Math.round(ms)} ms, longest turn ${Math.round(longestTurnMs)} ms`,
-  `${cost.files - before.files} files made, ${cost.syncs - before.syncs} syncs`,
-  `${mib(cost.bytes - before.bytes - busyDrained)} beside the journal and the busy partition`,
+  `${cost.files - before.files} files created, ${cost.syncs - before.syncs} fsyncs`,
+  `${mib(cost.bytes - before.bytes - busyDrained)} besides the journal and the busy partition`,
   `journal ${mib(counter('journalBytes') - journalBefore)} for ${mib(appended)}, of it carried ${mib(counter('carriedBytes'))}`,
   `${counter('checkpoints') - before.checkpoints} checkpoints, ${mib(counter('checkpointBytes'))}`,
 ]

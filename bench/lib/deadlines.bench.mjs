@@ -1,14 +1,14 @@
-// What does a deadline cost: a fetch that waits and is answered early, a session that is prolonged, one that comes?
+// Measures deadlines: one that is cancelled, as for a fetch; one that is extended, as for a session; and one that
+// expires.
 //
 //   npm run build:ts && node bench/lib/deadlines.bench.mjs [--small]
-import { fromDist, question, row } from '../micro.mjs'
+import { Deadlines } from '../../dist/lib/deadlines.js'
+import { heading, row } from '../micro.mjs'
 
-const { Deadlines } = await fromDist('lib/deadlines')
-
-question('A heap of deadlines, by how many wait')
+heading('A heap of deadlines, by how many wait')
 for (const count of [100, 10_000, 100_000]) {
   const heap = new Deadlines()
-  // Whoever waits asked at another time and for another while.
+  // The deadlines are scattered, as those of independent clients are.
   const items = Array.from({ length: count }, (_, i) => ({ deadlineMs: (i * 7919) % count, heapIndex: -1 }))
   for (const item of items) heap.add(item)
   let next = 0
@@ -26,7 +26,7 @@ for (const count of [100, 10_000, 100_000]) {
     item.deadlineMs = ++deadlineMs
     heap.add(item)
   })
-  await row(`the first comes, and waits again, ${count} wait`, () => {
+  await row(`the first expires and is added again, ${count} wait`, () => {
     const item = heap.popDue(Number.POSITIVE_INFINITY)
     item.deadlineMs = ++deadlineMs
     heap.add(item)

@@ -1,8 +1,8 @@
-# Builds the load generator, the null broker and the bare loops of writes and syncs. By make and the system's C++ compiler alone,
-# which the add-on's own build needs as well: nothing has to be fetched for it, as CMake or the headers of Node would.
+# Builds the load generator, the null broker and the bare write loops. It needs only make and the system's C++ compiler, as the
+# add-on does, and downloads nothing.
 #
 #   make -C bench/load
-# Absolute, so that what depends on what is the same from wherever it is made.
+# The path is absolute, so that the dependency files are valid from any working directory.
 OUT := $(abspath ../../build/load)
 CXX ?= g++
 CXXFLAGS ?= -O2
@@ -10,7 +10,7 @@ FLAGS = -std=c++17 -Wall -Wextra -pthread -MMD -MP
 
 SHARED = batch connection crc32c kafka
 LOAD = load client cluster consumer histogram options producer report socket tally verification worker
-NULL_BROKER = null_broker null_answers null_server memory_log page_cache_log sink
+NULL_BROKER = null_broker null_responses null_server memory_log page_cache_log sink
 SYNC_LOOP = sync_loop histogram
 
 all: $(OUT)/load $(OUT)/null-broker $(OUT)/sync-loop $(OUT)/write-twice

@@ -6,7 +6,7 @@
 
 #include "fail.h"
 
-// Four bytes that no letters are.
+// These four bytes cannot occur in a value, which is all letters.
 static constexpr uint32_t STAMP_MAGIC = 0xfe57a3b1;
 
 BatchTemplate BatchTemplate::encode(int records, int value_bytes, bool is_stamped) {
@@ -75,7 +75,7 @@ BatchTemplate BatchTemplate::read(const std::string& path) {
   const uint8_t* end = at + made.bytes_.size();
   BatchView view;
   if (next_batch(at, end, view) != Walk::batch || at != end) fail("batch=" + path + " is not one whole record batch");
-  if (const char* damage = damage_of(view)) fail("batch=" + path + ": " + damage);
+  if (const char* corruption = corruption_of(view)) fail("batch=" + path + ": " + corruption);
   made.records_ = view.records();
   made.crc_ = view.crc();
   return made;
@@ -106,8 +106,8 @@ Walk next_batch(const uint8_t*& at, const uint8_t* end, BatchView& view) {
   return Walk::batch;
 }
 
-const char* damage_of(const BatchView& view) {
-  if (crc32c(view.at + 21, view.length - 21) != view.crc()) return "its checksum is wrong";
+const char* corruption_of(const BatchView& view) {
+  if (crc32c(view.at + 21, view.length - 21) != view.crc()) return "its CRC is wrong";
   if (view.last_offset_delta() != view.records() - 1) return "its number of records and last offset do not agree";
   return nullptr;
 }

@@ -1,8 +1,8 @@
-// A record batch (magic 2): encoded once, stamped for each sending, walked and checked when it comes back.
+// A record batch (magic 2) that is encoded once, stamped for each send, and checked when it is fetched.
 //
-// The stamp lies in the first record's value: which run and lane sent it, its number in the lane and partition, and
-// when it was meant to be sent. Stamping a batch costs the checksum of the stamp alone (see ZerosAfter), whatever its
-// length.
+// The stamp is in the first record's value. It has the run, the lane, the batch's number in that lane and partition,
+// and the time at which it was due. Stamping costs only the checksum of the stamp, whatever the batch's length (see
+// ZerosAfter).
 #pragma once
 
 #include <cstdint>
@@ -22,12 +22,15 @@ struct Stamp {
   int64_t intended_ns = 0;
 };
 
-/** What is sent again and again. */
+/** The batch that every request sends. */
 class BatchTemplate {
  public:
-  /** Uncompressed, without keys; values of random letters. A `stamped` batch needs values of STAMP_BYTES at least. */
+  /**
+   * Builds an uncompressed batch without keys, whose values are random letters. A `stamped` batch needs values of at
+   * least STAMP_BYTES.
+   */
   static BatchTemplate encode(int records, int value_bytes, bool is_stamped);
-  /** A batch as it lies in a file, compressed or not; it is sent as it is. */
+  /** Reads a batch from a file, compressed or not. It is sent unchanged. */
   static BatchTemplate read(const std::string& path);
 
   const Bytes& bytes() const { return bytes_; }
@@ -35,7 +38,7 @@ class BatchTemplate {
   uint32_t crc() const { return crc_; }
   bool is_stamped() const { return zeros_after_ != nullptr; }
 
-  /** Of a copy of bytes() at `at`; returns its CRC. */
+  /** Stamps a copy of bytes() at `at`, and returns its CRC. */
   uint32_t stamp(uint8_t* at, const Stamp& stamp) const;
 
  private:
@@ -46,7 +49,7 @@ class BatchTemplate {
   std::shared_ptr<const ZerosAfter> zeros_after_;
 };
 
-/** A batch somewhere in an answer; only its header is known to be there and well-formed. */
+/** A batch within a response. Only its header has been validated. */
 struct BatchView {
   const uint8_t* at = nullptr;
   size_t length = 0;
@@ -60,11 +63,11 @@ struct BatchView {
 
 enum class Walk { batch, end, malformed };
 
-/** Takes the next batch from `at`; a part of one at the end is no batch and no mistake. */
+/** Takes the next batch from `at`. A partial batch at the end is skipped, and is no error. */
 Walk next_batch(const uint8_t*& at, const uint8_t* end, BatchView& view);
 
-/** Whether the checksum is right, the header agrees with itself. Returns what is wrong, or null. */
-const char* damage_of(const BatchView& view);
+/** Validates the CRC and the header's counts. Returns the error, or null. */
+const char* corruption_of(const BatchView& view);
 
-/** The stamp of an uncompressed batch's first record; false if it carries none. */
+/** Reads the stamp of an uncompressed batch. Returns false if it has none. */
 bool stamp_of(const BatchView& view, Stamp& stamp);

@@ -1,6 +1,6 @@
-// Big-endian bytes as the Kafka protocol has them: written at the end of a buffer, patched in place, read with bounds.
+// Appends, patches and reads the big-endian types of the Kafka protocol.
 //
-// Invariant: a Reader never reads past its end. What would lie there is zero, and is_ok() is false from then on.
+// Invariant: a Reader never reads past its end. It returns zeros instead, and is_ok() is false from then on.
 #pragma once
 
 #include <array>
@@ -67,7 +67,7 @@ class Reader {
   bool is_ok() const { return ok_; }
   size_t left() const { return static_cast<size_t>(end_ - at_); }
 
-  /** Null if so much is not there. */
+  /** Returns null if fewer bytes are left. */
   const uint8_t* take(size_t length) {
     if (length > left()) {
       ok_ = false;
@@ -102,7 +102,10 @@ class Reader {
     const uint64_t value = varint();
     return static_cast<int64_t>(value >> 1) ^ -static_cast<int64_t>(value & 1);
   }
-  /** Of a compact array or compact bytes; null counts as none. At least a byte an element must be there. */
+  /**
+   * Reads the length of a compact array or of compact bytes. Null counts as empty. At least one byte per element must
+   * be left.
+   */
   size_t count() {
     const uint64_t length = varint();
     if (length == 0) return 0;

@@ -1,4 +1,4 @@
-// One connection of the load and what it does: a Producer or a Consumer. Belongs to one thread.
+// One connection of the load: a Producer or a Consumer. It belongs to one thread.
 #pragma once
 
 #include <cstdint>
@@ -9,10 +9,10 @@
 #include "tally.h"
 #include "verification.h"
 
-/** A partition as one connection sees it; a client has them in the order of their numbers. */
+/** A partition of one connection. A client keeps them in the order of their numbers. */
 struct Assignment {
   int32_t partition = 0;
-  /** Which of the connections that share the partition this is. */
+  /** This connection's index among those that share the partition. */
   uint32_t lane = 0;
 };
 
@@ -23,26 +23,26 @@ class Client {
 
   Connection connection;
 
-  /** Begins what may be begun by now. */
+  /** Sends the requests that may be sent by now. */
   virtual void advance(int64_t now) = 0;
-  /** Nothing more will come of it. */
+  /** It will send and receive nothing more. */
   virtual bool is_done(int64_t now) const = 0;
   virtual bool is_waiting() const = 0;
-  /** What is still owed when it is done, or when its connection has ended. */
+  /** Accounts for what is outstanding when it is done or its connection has closed. */
   virtual void settle(int64_t) {}
 
-  /** After an event of epoll. */
+  /** Handles an event of epoll. */
   void handle(uint32_t events, int64_t now);
 
  protected:
   Run& run_;
   Tally& tally_;
 
-  /** `at`: behind the length of a frame. */
-  virtual void answered(const uint8_t* at, size_t length, int64_t now) = 0;
-  /** Sends, or ends the connection. */
+  /** `at` points past the length of a frame. */
+  virtual void on_response(const uint8_t* at, size_t length, int64_t now) = 0;
+  /** Closes the connection if the send fails. */
   void send(const Bytes& bytes);
-  /** Counts it, or fails with words. */
-  void refused(int code, const char* request, int32_t partition);
+  /** Counts the error, or exits with a message. */
+  void rejected(int code, const char* request, int32_t partition);
   void ended();
 };

@@ -24,11 +24,11 @@ static kafka::Broker parse_address(const std::string& text) {
   return broker;
 }
 
-static Reader reader_of(const Bytes& answer) { return Reader(answer.data(), answer.size()); }
+static Reader reader_of(const Bytes& response) { return Reader(response.data(), response.size()); }
 
 static void agree(Socket& socket, kafka::Versions& versions) {
-  const Bytes answer = socket.call(kafka::api_versions_request(0));
-  Reader in = reader_of(answer);
+  const Bytes response = socket.call(kafka::api_versions_request(0));
+  Reader in = reader_of(response);
   kafka::read_api_versions(in, versions);
 }
 
@@ -41,9 +41,9 @@ static void pause_or_fail(int64_t deadline, const std::string& words) {
 static void create(Socket& socket, const Options& options, const kafka::Versions& versions) {
   const int16_t version = versions.at(kafka::CREATE_TOPICS);
   const int partitions = options.partitions == 0 ? 1 : static_cast<int>(options.partitions);
-  const Bytes answer = socket.call(kafka::create_topic_request(options.topic, partitions,
+  const Bytes response = socket.call(kafka::create_topic_request(options.topic, partitions,
                                                                static_cast<int>(options.replication_factor), version));
-  Reader in = reader_of(answer);
+  Reader in = reader_of(response);
   std::string message;
   const int16_t error = kafka::read_create_topic(in, version, message);
   static constexpr int16_t EXISTS = 36;
@@ -63,8 +63,8 @@ static kafka::Metadata find_topic(Socket& socket, const Options& options, const 
   const int64_t deadline = now_ns() + PATIENCE_NS;
   bool is_created = false;
   for (;;) {
-    const Bytes answer = socket.call(kafka::metadata_request(options.topic, version));
-    Reader in = reader_of(answer);
+    const Bytes response = socket.call(kafka::metadata_request(options.topic, version));
+    Reader in = reader_of(response);
     kafka::Metadata metadata = kafka::read_metadata(in, version);
     static constexpr int16_t UNKNOWN = 3;
     if (metadata.error == UNKNOWN && options.create != 0 && !is_created) {
@@ -82,7 +82,7 @@ static kafka::Metadata find_topic(Socket& socket, const Options& options, const 
   }
 }
 
-/** Again and again until each leader knows that it leads: what was made a moment ago may not have reached it. */
+/** Retries until each leader knows that it leads, since a new topic may not have reached it yet. */
 static void list_offsets(Sockets& sockets, Cluster& cluster, int64_t timestamp, int64_t PartitionPlace::*field) {
   const int64_t deadline = now_ns() + PATIENCE_NS;
   for (auto& [id, socket] : sockets) {
@@ -92,16 +92,16 @@ static void list_offsets(Sockets& sockets, Cluster& cluster, int64_t timestamp, 
     }
     while (!led.empty()) {
       const size_t count = std::min(led.size(), LISTED_AT_ONCE);
-      const std::vector<int32_t> asked(led.end() - static_cast<ptrdiff_t>(count), led.end());
-      const Bytes answer = socket->call(kafka::list_offsets_request(cluster.topic.name, asked, timestamp,
+      const std::vector<int32_t> requested(led.end() - static_cast<ptrdiff_t>(count), led.end());
+      const Bytes response = socket->call(kafka::list_offsets_request(cluster.topic.name, requested, timestamp,
                                                                     cluster.versions.at(kafka::LIST_OFFSETS)));
-      Reader in = reader_of(answer);
+      Reader in = reader_of(response);
       const auto listed = kafka::read_list_offsets(in);
       led.resize(led.size() - count);
       int16_t error = 0;
-      for (const int32_t partition : asked) {
+      for (const int32_t partition : requested) {
         const auto found = listed.find(partition);
-        if (found == listed.end()) fail("ListOffsets: an answer without partition " + std::to_string(partition));
+        if (found == listed.end()) fail("ListOffsets: a response without partition " + std::to_string(partition));
         if (found->second.error == 0) {
           cluster.partitions[static_cast<size_t>(partition)].*field = found->second.offset;
         } else {

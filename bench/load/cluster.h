@@ -1,7 +1,8 @@
-// The brokers and the topic as they are when a run begins: who leads which partition, what all of them speak.
+// The brokers and the topic at the start of a run: each partition's leader, and the API versions that all brokers
+// support.
 //
-// Made once, by the main thread, before any load; read by all threads afterwards. Leadership that moves later is an
-// error of the run.
+// The main thread builds it before any load, and all threads then only read it. A leader change during the run is an
+// error.
 #pragma once
 
 #include <cstdint>
@@ -24,5 +25,5 @@ struct Cluster {
   std::vector<PartitionPlace> partitions;
 };
 
-/** Asks, makes the topic if that is wanted, and waits until every partition has a leader that answers for it. */
+/** Requests metadata, creates the topic if the options say so, and waits until every partition's leader serves it. */
 Cluster discover(const Options& options);

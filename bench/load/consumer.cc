@@ -43,7 +43,7 @@ void Consumer::advance(int64_t now) {
   if (!wants_any()) {
     if (run_.options.repeat == 0) return;
     for (Partition& partition : partitions_) partition.next_offset = partition.begin_offset;
-    // An empty topic has nothing to begin anew with.
+    // An empty topic cannot be read again.
     if (!wants_any()) fail("fetch repeat=1: nothing there");
   }
   encode();
@@ -89,19 +89,19 @@ void Consumer::encode() {
 Consumer::Partition& Consumer::partition_of(int32_t index) {
   const auto found = std::lower_bound(partitions_.begin(), partitions_.end(), index,
                                       [](const Partition& each, int32_t wanted) { return each.index < wanted; });
-  if (found == partitions_.end() || found->index != index) fail("fetch: an answer for another partition");
+  if (found == partitions_.end() || found->index != index) fail("fetch: a response for another partition");
   return *found;
 }
 
-void Consumer::answered(const uint8_t* at, size_t length, int64_t now) {
+void Consumer::on_response(const uint8_t* at, size_t length, int64_t now) {
   Reader in(at, length);
-  if (!is_fetching_ || in.int32() != correlation_) fail("fetch: an answer to another request");
+  if (!is_fetching_ || in.int32() != correlation_) fail("fetch: a response to another request");
   is_fetching_ = false;
   correlation_ = (correlation_ + 1) & INT32_MAX;
-  answer_batches_ = answer_records_ = answer_bytes_ = 0;
+  response_batches_ = response_records_ = response_bytes_ = 0;
   in.tags();
   if (in.int32() > 0) tally_.throttled++;
-  if (const int16_t error = in.int16()) refused(error, "fetch", -1);
+  if (const int16_t error = in.int16()) rejected(error, "fetch", -1);
   in.int32();  // session
   for (size_t topics = in.count(); topics > 0 && in.is_ok(); topics--) {
     kafka::skip_topic(in, run_.cluster.versions.at(kafka::FETCH) >= kafka::TOPIC_IDS_FROM);
@@ -121,17 +121,17 @@ void Consumer::answered(const uint8_t* at, size_t length, int64_t now) {
       const uint8_t* here = in.take(bytes);
       in.tags();
       if (!in.is_ok()) break;
-      if (error != 0) refused(error, "fetch", partition);
+      if (error != 0) rejected(error, "fetch", partition);
       else records(partition_of(partition), here, bytes, now);
     }
     in.tags();
   }
-  if (!in.is_ok()) fail("fetch: a malformed answer");
-  if (run_.options.records_max != INT64_MAX) run_.fetched_records += answer_records_;
-  if (run_.options.bytes_max != INT64_MAX) run_.fetched_bytes += answer_bytes_;
+  if (!in.is_ok()) fail("fetch: a malformed response");
+  if (run_.options.records_max != INT64_MAX) run_.fetched_records += response_records_;
+  if (run_.options.bytes_max != INT64_MAX) run_.fetched_bytes += response_bytes_;
   if (begun_ns_ < run_.measure_ns) return;
   tally_.latency.record(now - begun_ns_);
-  tally_.count(now - run_.measure_ns, answer_batches_, answer_records_, answer_bytes_);
+  tally_.count(now - run_.measure_ns, response_batches_, response_records_, response_bytes_);
 }
 
 void Consumer::records(Partition& partition, const uint8_t* at, size_t length, int64_t now) {
@@ -151,9 +151,9 @@ void Consumer::batch(Partition& partition, const BatchView& view, int64_t now) {
   if (run_.options.verify != 0) partition.check.read(view, partition.next_offset, read_);
   if (view.next_offset() <= partition.next_offset) return;
   partition.next_offset = view.next_offset();
-  answer_batches_++;
-  answer_records_ += view.records();
-  answer_bytes_ += static_cast<int64_t>(view.length);
+  response_batches_++;
+  response_records_ += view.records();
+  response_bytes_ += static_cast<int64_t>(view.length);
   if (!follows()) return;
   Stamp stamp;
   if (!stamp_of(view, stamp)) return;
@@ -164,7 +164,7 @@ void Consumer::batch(Partition& partition, const BatchView& view, int64_t now) {
   if (stamp.intended_ns >= run_.measure_ns) end_to_end_.record(now - stamp.intended_ns);
 }
 
-/** A verified catch-up that its time cut short has verified nothing. */
+/** A verified catch-up that ran out of time has verified nothing. */
 void Consumer::settle(int64_t) {
   if (run_.options.verify != 0 && run_.options.mode == Mode::fetch && run_.options.follow == 0 && wants_any()) {
     fail("verify: the time is over before all is read");

@@ -1,9 +1,9 @@
-// A consuming connection: one fetch request under way, for all of its partitions that have more to give.
+// A consuming connection, with one fetch in flight for all of its partitions that are not finished.
 //
-// The answer's latency counts from the sending; a record's end-to-end latency from the time in its batch's stamp, which
-// is when it was meant to be sent, to when the answer with it was received whole.
+// A fetch's latency counts from its send. A record's end-to-end latency runs from the due time in its batch's stamp
+// until its response has been received whole.
 //
-// Invariant: each partition's next offset is behind the last whole batch that was received.
+// Invariant: each partition's next offset is just after the last whole batch that was received.
 #pragma once
 
 #include "client.h"
@@ -18,14 +18,14 @@ class Consumer : public Client {
   void settle(int64_t now) override;
 
  protected:
-  void answered(const uint8_t* at, size_t length, int64_t now) override;
+  void on_response(const uint8_t* at, size_t length, int64_t now) override;
 
  private:
   struct Partition {
     int32_t index;
     int64_t begin_offset;
     int64_t next_offset;
-    /** A catch-up goes so far. */
+    /** The offset at which a catch-up ends. */
     int64_t end_offset;
     PartitionCheck check;
   };
@@ -33,7 +33,7 @@ class Consumer : public Client {
   Histogram& end_to_end_;
   Checksum& read_;
   std::vector<Partition> partitions_;
-  /** The request begins with another partition each time: an answer that is full starves no one. */
+  /** Each request begins with another partition, so that full responses starve none. */
   size_t first_ = 0;
   bool is_fetching_ = false;
   int64_t begun_ns_ = 0;
@@ -49,8 +49,8 @@ class Consumer : public Client {
   void records(Partition& partition, const uint8_t* at, size_t length, int64_t now);
   void batch(Partition& partition, const BatchView& view, int64_t now);
 
-  /** Of the answer in hand. */
-  int64_t answer_batches_ = 0;
-  int64_t answer_records_ = 0;
-  int64_t answer_bytes_ = 0;
+  /** The counts of the response that is being read. */
+  int64_t response_batches_ = 0;
+  int64_t response_records_ = 0;
+  int64_t response_bytes_ = 0;
 };

@@ -40,11 +40,11 @@ static inline uint64_t word_at(const uint8_t* at) {
 __attribute__((target("sse4.2"))) static uint32_t one_stream(uint32_t state, const uint8_t* bytes, size_t length) {
   uint64_t crc = state;
   for (; length >= 8; bytes += 8, length -= 8) crc = __builtin_ia32_crc32di(crc, word_at(bytes));
-  // So both ways are in every checksum, and neither rots.
+  // Every checksum thus uses both code paths, so both stay tested.
   return by_table(static_cast<uint32_t>(crc), bytes, length);
 }
 
-/** The instruction takes three cycles and can start every cycle: three stretches at once. */
+/** The instruction takes three cycles and can start every cycle, so three ranges are processed at once. */
 __attribute__((target("sse4.2"))) static uint32_t by_instruction(uint32_t state, const uint8_t* bytes, size_t length) {
   static constexpr size_t STRETCH = 1024;
   if (length >= 3 * STRETCH) {

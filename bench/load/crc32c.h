@@ -1,4 +1,4 @@
-// CRC-32C of record batches, written anew and not shared with the broker's: a checker must not inherit its mistakes.
+// CRC-32C for record batches. It shares no code with the broker, since a checker must not inherit its bugs.
 #pragma once
 
 #include <array>
@@ -7,12 +7,12 @@
 
 uint32_t crc32c(const uint8_t* bytes, size_t length);
 
-/** Without the inversions at start and end, which makes it linear: crc(a ^ b) = crc(a) ^ raw(b). */
+/** The CRC without the inversions at start and end, which makes it linear: crc(a ^ b) = crc(a) ^ raw(b). */
 uint32_t crc32c_raw(uint32_t state, const uint8_t* bytes, size_t length);
 
 /**
- * What becomes of a raw checksum when so many zero bytes follow: four table lookups. So a change of a few bytes deep in
- * a large batch costs the checksum of those bytes, not of the batch.
+ * Advances a raw checksum over a fixed number of zero bytes, with four table lookups. So a change of a few bytes in a
+ * large batch costs only the checksum of those bytes.
  */
 class ZerosAfter {
  public:

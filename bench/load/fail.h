@@ -1,4 +1,4 @@
-// The one way a program here gives up: words on stderr, exit code 1.
+// Exits with code 1 and a message on stderr.
 #pragma once
 
 #include <cstdio>
@@ -8,6 +8,6 @@
 [[noreturn]] inline void fail(const std::string& words) {
   std::fprintf(stderr, "load: %s\n", words.c_str());
   std::fflush(stderr);
-  // Other threads run on: nothing of theirs is to be torn down under them.
+  // No destructors run, since other threads are still working.
   std::_Exit(1);
 }

@@ -1,5 +1,5 @@
-// Counts of durations in buckets whose width grows with the value: three significant digits from 1 ns to over an hour,
-// as HdrHistogram has them. One thread records; merged when the threads have ended.
+// A histogram of durations with three significant digits from 1 ns to over an hour, as in HdrHistogram. One thread
+// records into it, and histograms are merged after the threads have ended.
 //
 // Up to 2047 each value has its bucket; above, each power of two has 1024. A bucket stands for its greatest value.
 #pragma once
@@ -28,9 +28,9 @@ class Histogram {
   int64_t min() const { return count_ == 0 ? 0 : min_; }
   int64_t max() const { return max_; }
   double mean() const { return count_ == 0 ? 0 : sum_ / static_cast<double>(count_); }
-  /** The least bucket's value that `share` (0 to 1) of all are not greater than. */
+  /** Returns the quantile for `share`, 0 to 1. */
   int64_t percentile(double share) const;
-  /** What was counted: greatest value of a bucket, count. */
+  /** Returns pairs of a bucket's greatest value and its count. */
   std::vector<std::pair<int64_t, int64_t>> buckets() const;
 
  private:

@@ -26,7 +26,7 @@ class Json {
     std::snprintf(text, sizeof text, "%.9g", std::isfinite(value) ? value : 0.0);
     out += text;
   }
-  /** Sixty-four bits, which a JSON number cannot hold. */
+  /** Writes 64 bits as a string, since a JSON number cannot hold them. */
   void hexadecimal(const char* name, uint64_t value) {
     char digits[20];
     std::snprintf(digits, sizeof digits, "%016" PRIx64, value);

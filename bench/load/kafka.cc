@@ -46,7 +46,7 @@ Writer api_versions_request(int32_t correlation) {
 }
 
 void read_api_versions(Reader& in, Versions& versions) {
-  // Its header has no tags: it is read before anything is agreed on.
+  // The ApiVersions response header has no tagged fields, since it is read before versions are agreed on.
   if (const int16_t error = in.int16()) fail("ApiVersions: " + error_name(error));
   std::map<int16_t, Range> offered;
   for (size_t left = in.count(); left > 0 && in.is_ok(); left--) {
@@ -57,7 +57,7 @@ void read_api_versions(Reader& in, Versions& versions) {
     in.tags();
     offered[range.key] = range;
   }
-  if (!in.is_ok()) fail("ApiVersions: a malformed answer");
+  if (!in.is_ok()) fail("ApiVersions: a malformed response");
   for (const Range& spoken : SPOKEN) {
     const auto found = offered.find(spoken.key);
     if (found == offered.end()) fail("the broker has no API " + std::to_string(spoken.key));
@@ -77,7 +77,7 @@ Writer metadata_request(const std::string& topic, int16_t version) {
   if (version >= 10) out.uuid({});
   out.text(topic);
   out.no_tags();
-  out.int8(0);  // no topic is made by asking
+  out.int8(0);  // allowAutoTopicCreation
   if (version <= 10) out.int8(0);
   out.int8(0);
   out.no_tags();
@@ -100,7 +100,7 @@ Metadata read_metadata(Reader& in, int16_t version) {
   }
   in.text();  // cluster id
   in.int32();
-  if (in.count() != 1) fail("Metadata: not the one topic that was asked for");
+  if (in.count() != 1) fail("Metadata: not the one topic that was requested");
   metadata.error = in.int16();
   metadata.topic.name = in.text();
   if (version >= 10) metadata.topic.id = in.uuid();
@@ -117,7 +117,7 @@ Metadata read_metadata(Reader& in, int16_t version) {
     if (index < 0 || static_cast<size_t>(index) >= partitions) fail("Metadata: partitions not numbered from 0");
     if (error == 0) metadata.leaders[static_cast<size_t>(index)] = leader;
   }
-  if (!in.is_ok()) fail("Metadata: a malformed answer");
+  if (!in.is_ok()) fail("Metadata: a malformed response");
   return metadata;
 }
 
@@ -141,12 +141,12 @@ Writer create_topic_request(const std::string& topic, int partitions, int replic
 int16_t read_create_topic(Reader& in, int16_t version, std::string& message) {
   in.tags();
   in.int32();  // throttle
-  if (in.count() != 1) fail("CreateTopics: not the one topic that was asked for");
+  if (in.count() != 1) fail("CreateTopics: not the one topic that was requested");
   in.text();
   if (version >= 7) in.uuid();
   const int16_t error = in.int16();
   message = in.text();
-  if (!in.is_ok()) fail("CreateTopics: a malformed answer");
+  if (!in.is_ok()) fail("CreateTopics: a malformed response");
   return error;
 }
 
@@ -175,7 +175,7 @@ std::map<int32_t, ListedOffset> read_list_offsets(Reader& in) {
   std::map<int32_t, ListedOffset> listed;
   in.tags();
   in.int32();  // throttle
-  if (in.count() != 1) fail("ListOffsets: not the one topic that was asked for");
+  if (in.count() != 1) fail("ListOffsets: not the one topic that was requested");
   in.text();
   for (size_t left = in.count(); left > 0 && in.is_ok(); left--) {
     const int32_t partition = in.int32();
@@ -187,7 +187,7 @@ std::map<int32_t, ListedOffset> read_list_offsets(Reader& in) {
     in.tags();
     listed[partition] = each;
   }
-  if (!in.is_ok()) fail("ListOffsets: a malformed answer");
+  if (!in.is_ok()) fail("ListOffsets: a malformed response");
   return listed;
 }
 

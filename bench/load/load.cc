@@ -1,6 +1,6 @@
 // A load generator for brokers that speak the Kafka protocol; bench/load/README.md says how to use it.
 //
-// Here: which connection serves which partitions, the threads, the clock they start by.
+// This file assigns partitions to connections, and starts the threads on a common clock.
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -22,8 +22,8 @@ struct Plan {
 };
 
 /**
- * Connections are shared out among the brokers by the partitions they lead, one each at least. A broker's connections
- * then take its partitions in turn, or share them if there are more connections.
+ * Brokers get connections in proportion to the partitions that they lead, and at least one each. A broker's connections
+ * take its partitions in turn, or share them if there are more connections.
  */
 static std::vector<Plan> plan_connections(const Cluster& cluster, int64_t connections) {
   std::map<int32_t, std::vector<int32_t>> led;
@@ -33,17 +33,17 @@ static std::vector<Plan> plan_connections(const Cluster& cluster, int64_t connec
   std::vector<Plan> plans;
   const int64_t partitions = static_cast<int64_t>(cluster.partitions.size());
   int64_t seen = 0;
-  for (const auto& [broker, own] : led) {
-    const int64_t count = static_cast<int64_t>(own.size());
+  for (const auto& [broker, indexes] : led) {
+    const int64_t count = static_cast<int64_t>(indexes.size());
     const int64_t share =
         std::max<int64_t>(1, (seen + count) * connections / partitions - seen * connections / partitions);
     seen += count;
     for (int64_t index = 0; index < share; index++) {
       Plan plan{broker, {}};
       if (share >= count) {
-        plan.assignments.push_back({own[static_cast<size_t>(index % count)], static_cast<uint32_t>(index / count)});
+        plan.assignments.push_back({indexes[static_cast<size_t>(index % count)], static_cast<uint32_t>(index / count)});
       } else {
-        for (int64_t at = index; at < count; at += share) plan.assignments.push_back({own[static_cast<size_t>(at)], 0});
+        for (int64_t at = index; at < count; at += share) plan.assignments.push_back({indexes[static_cast<size_t>(at)], 0});
       }
       plans.push_back(std::move(plan));
     }
@@ -127,7 +127,7 @@ static void run_load(const Options& options) {
   std::puts(report(run, workers, connections, cpu).c_str());
 }
 
-/** Percentiles of what stands on stdin, a whole number a line: how the histogram is checked from outside. */
+/** Prints the percentiles of the integers on stdin, one per line, so that tests can check the histogram. */
 static void read_histogram() {
   Histogram histogram;
   for (int64_t value; std::cin >> value;) histogram.record(value);

@@ -1,7 +1,7 @@
-// What a null broker serves to those who fetch: the batches that it was given, or one ready batch without end.
+// The log from which the null broker serves fetches: the produced batches, or one prebuilt batch without end.
 //
-// Kept batches are bounded by `keep_bytes` over all partitions; the oldest of a partition go first. A fault befalls one
-// batch between acknowledging and keeping it, for those who check that a checker checks.
+// `keep_bytes` bounds the batches of all partitions, and a partition's oldest go first. A fault can hit one batch after
+// it is acknowledged, to test the verification.
 #pragma once
 
 #include <cstdint>
@@ -17,10 +17,10 @@ class MemoryLog {
     int64_t partitions = 1;
     bool keeps = false;
     int64_t keep_bytes = 256 << 20;
-    /** none, lose, double, corrupt or swap (with the next), and to which of all batches. */
+    /** The fault is none, lose, double, corrupt or swap (with the next). It hits the batch with the given number. */
     std::string fault = "none";
     int64_t fault_at = 0;
-    /** Of the ready batch. */
+    /** The shape of the prebuilt batch. */
     int64_t records = 1;
     int64_t record_bytes = 100;
   };
@@ -33,14 +33,14 @@ class MemoryLog {
   int64_t end_offset(int32_t partition) const;
   bool has(int32_t partition, int64_t offset) const { return offset < end_offset(partition); }
 
-  /** Its base offset. */
+  /** Returns the batch's base offset. */
   int64_t append(int32_t partition, const BatchView& view);
 
   struct Piece {
     const uint8_t* at;
     size_t length;
   };
-  /** From `offset` on, a batch at least and then no more than `bytes_max`; valid until the next call. */
+  /** Returns batches from `offset` on, up to `bytes_max` but at least one. They are valid until the next call. */
   Piece read(int32_t partition, int64_t offset, size_t bytes_max);
 
  private:

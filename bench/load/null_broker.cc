@@ -1,14 +1,14 @@
-// A broker that does next to nothing, for what a load generator can do at most, and for the least that a broker's work
-// costs. It accepts, acknowledges and forgets; fetches get one ready batch again and again.
+// A broker that does next to nothing. It shows the limit of the load generator, and the least that a broker's work
+// costs. It acknowledges and drops batches, and responds to fetches with one prebuilt batch again and again.
 //
-//   null-broker partitions=4 [port=0] [records=1 recordBytes=100]      the ready batch
-//     sendfile=1                         a floor: the ready batch leaves the page cache by sendfile
-//     keep=1 [keepBytes=N]               what is produced is what is fetched, from memory
-//     store=FILE [fileBytes=N]           a floor: checks what comes, writes it to the page cache, round and round
-//     store=FILE durable=1               a floor for a durable log: a synced journal first, then a file that grows
-//     pause=MS pauseAt=N                 stands still once, at produce request N
-//     leads=even|odd [peer=PORT]         the other partitions are led by the broker there
-//     fault=NAME faultAt=N               refuse, close, garble or ignore request N;
+//   null-broker partitions=4 [port=0] [records=1 recordBytes=100]      the prebuilt batch
+//     sendfile=1                         a floor: the prebuilt batch leaves the page cache by sendfile
+//     keep=1 [keepBytes=N]               fetches get the produced batches, from memory
+//     store=FILE [fileBytes=N]           a floor: validates batches and writes them to a circular file in the page cache
+//     store=FILE durable=1               a floor for a durable log: an fsynced journal first, then a file that grows
+//     pause=MS pauseAt=N                 stalls once, at produce request N
+//     leads=even|odd [peer=PORT]         the other partitions are led by the broker at that port
+//     fault=NAME faultAt=N               reject, close, garble or ignore request N;
 //                                        keep=1: lose, double, corrupt or swap batch N
 //
 // Prints its port, then serves until its standard input ends.
@@ -58,7 +58,7 @@ static NullSettings parse(int argc, char** argv) {
   if (settings.leads != "all" && settings.leads != "even" && settings.leads != "odd") fail("null-broker: leads");
   settings.log.keeps = keep != 0;
   settings.log.fault_at = settings.fault_at;
-  const std::set<std::string> of_wire = {"refuse", "close", "garble", "ignore"};
+  const std::set<std::string> of_wire = {"reject", "close", "garble", "ignore"};
   const std::set<std::string> of_log = {"none", "lose", "double", "corrupt", "swap"};
   if (of_wire.count(fault) > 0) settings.wire_fault = fault;
   else if (of_log.count(fault) > 0) settings.log.fault = fault;
@@ -67,7 +67,7 @@ static NullSettings parse(int argc, char** argv) {
 }
 
 int main(int argc, char** argv) {
-  // sendfile knows no MSG_NOSIGNAL: a client that goes is no reason to end.
+  // sendfile has no MSG_NOSIGNAL, and a client that disconnects must not end the process.
   std::signal(SIGPIPE, SIG_IGN);
   NullServer server(parse(argc, argv));
   std::printf("%d\n", server.port());

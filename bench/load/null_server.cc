@@ -60,7 +60,7 @@ void NullServer::run() {
     sink_.commit();
     flush();
     sink_.drain();
-    answer_waiting();
+    serve_waiting();
   }
 }
 
@@ -69,62 +69,62 @@ void NullServer::accept_one() {
   if (descriptor < 0) return;
   const int on = 1;
   setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  // As a broker of millrace does: over loopback others cost twice as much. Refused: the system's own stays.
+  // millrace does the same, since other congestion controls cost more on loopback. If this fails, the default stays.
   setsockopt(descriptor, IPPROTO_TCP, TCP_CONGESTION, "cubic", 5);
-  peers_.push_back(std::make_unique<Peer>());
-  peers_.back()->connection.open(descriptor, epoll_, peers_.size() - 1, INPUT_BYTES);
+  accepted_.push_back(std::make_unique<Accepted>());
+  accepted_.back()->connection.open(descriptor, epoll_, accepted_.size() - 1, INPUT_BYTES);
 }
 
-/** Peers are numbered for good: a load has as many as it has connections. */
+/** Connection numbers are never reused, since a load has only so many connections. */
 void NullServer::drop(size_t index) {
-  const auto is_its = [&](const Fetch& each) { return each.peer == index; };
+  const auto is_its = [&](const Fetch& each) { return each.client == index; };
   waiting_.erase(std::remove_if(waiting_.begin(), waiting_.end(), is_its), waiting_.end());
-  peers_[index]->connection.close();
+  accepted_[index]->connection.close();
 }
 
 void NullServer::handle(size_t index, uint32_t events) {
-  Peer& peer = *peers_[index];
-  if (!peer.connection.is_open()) return;
-  if ((events & EPOLLOUT) != 0 && !peer.connection.flush()) return drop(index);
+  Accepted& client = *accepted_[index];
+  if (!client.connection.is_open()) return;
+  if ((events & EPOLLOUT) != 0 && !client.connection.flush()) return drop(index);
   if ((events & ~static_cast<uint32_t>(EPOLLOUT)) == 0) return;
-  if (!peer.connection.receive()) return drop(index);
+  if (!client.connection.receive()) return drop(index);
   size_t length;
-  while (const uint8_t* frame = peer.connection.next_frame(length)) {
-    if (!answer(index, frame, length)) return drop(index);
+  while (const uint8_t* frame = client.connection.next_frame(length)) {
+    if (!serve_request(index, frame, length)) return drop(index);
   }
-  if (peer.connection.is_malformed()) return drop(index);
-  if (peer.output.position() > 0 && !peer.is_touched) {
-    peer.is_touched = true;
+  if (client.connection.is_malformed()) return drop(index);
+  if (client.output.position() > 0 && !client.is_touched) {
+    client.is_touched = true;
     touched_.push_back(index);
   }
 }
 
 void NullServer::flush() {
   for (const size_t index : touched_) {
-    Peer& peer = *peers_[index];
-    peer.is_touched = false;
-    Connection& connection = peer.connection;
-    if (connection.is_open() && !connection.send(peer.output.bytes.data(), peer.output.position())) drop(index);
-    peer.output.clear();
+    Accepted& client = *accepted_[index];
+    client.is_touched = false;
+    Connection& connection = client.connection;
+    if (connection.is_open() && !connection.send(client.output.bytes.data(), client.output.position())) drop(index);
+    client.output.clear();
   }
   touched_.clear();
 }
 
-bool NullServer::answer(size_t index, const uint8_t* frame, size_t length) {
+bool NullServer::serve_request(size_t index, const uint8_t* frame, size_t length) {
   Reader in(frame, length);
   Header header{in.int16(), in.int16(), in.int32()};
   const int16_t client_bytes = in.int16();
   if (client_bytes > 0) in.take(static_cast<size_t>(client_bytes));
   in.tags();
   if (!in.is_ok()) return false;
-  Peer& peer = *peers_[index];
+  Accepted& client = *accepted_[index];
   switch (header.key) {
-    case kafka::PRODUCE: return answer_produce(peer, header, in);
-    case kafka::FETCH: return answer_fetch(index, header, in);
-    case kafka::LIST_OFFSETS: return answer_list_offsets(peer, header, in);
-    case kafka::METADATA: return answer_metadata(peer, header, in);
-    case kafka::CREATE_TOPICS: return answer_create_topics(peer, header, in);
-    case kafka::API_VERSIONS: answer_api_versions(peer, header); return true;
+    case kafka::PRODUCE: return serve_produce(client, header, in);
+    case kafka::FETCH: return serve_fetch(index, header, in);
+    case kafka::LIST_OFFSETS: return serve_list_offsets(client, header, in);
+    case kafka::METADATA: return serve_metadata(client, header, in);
+    case kafka::CREATE_TOPICS: return serve_create_topics(client, header, in);
+    case kafka::API_VERSIONS: serve_api_versions(client, header); return true;
     default: return false;
   }
 }

@@ -1,5 +1,5 @@
-// The null broker's sockets and answers. One thread; answers leave at the end of each round of the poll, after the sink
-// has committed what the round brought.
+// The null broker's server, on one thread. Responses are sent at the end of each round of the poll, after the sink has
+// committed that round's batches.
 #pragma once
 
 #include <memory>
@@ -19,13 +19,13 @@ struct NullSettings {
   int64_t file_bytes = 256 << 20;
   int64_t durable = 0;
   int64_t sendfile = 0;
-  /** all, even or odd: which partitions it leads. The others are led by the broker at peer_port. */
+  /** The partitions that it leads: all, even or odd. The broker at peer_port leads the others. */
   std::string leads = "all";
   int64_t peer_port = 0;
-  /** The whole server stands still once, for so long, when it has so many produce requests. */
+  /** The whole server stalls once for this long, at the given produce request. */
   int64_t pause_ms = 0;
   int64_t pause_at = 0;
-  /** none, refuse, close, garble or ignore: what is done to produce request fault_at instead of an answer. */
+  /** The fault for produce request fault_at: none, reject, close, garble or ignore. */
   std::string wire_fault = "none";
   int64_t fault_at = 0;
 };
@@ -35,11 +35,11 @@ class NullServer {
   explicit NullServer(const NullSettings& settings);
 
   int port() const { return port_; }
-  /** Until standard input ends. */
+  /** Serves until standard input ends. */
   void run();
 
  private:
-  struct Peer {
+  struct Accepted {
     Connection connection;
     Writer output;
     bool is_touched = false;
@@ -54,7 +54,7 @@ class NullServer {
     int64_t offset;
   };
   struct Fetch {
-    size_t peer;
+    size_t client;
     Header header;
     int64_t deadline_ns;
     size_t bytes_max;
@@ -71,7 +71,7 @@ class NullServer {
   MemoryLog log_;
   PageCacheLog page_cache_;
   Sink sink_;
-  std::vector<std::unique_ptr<Peer>> peers_;
+  std::vector<std::unique_ptr<Accepted>> accepted_;
   std::vector<size_t> touched_;
   std::vector<Fetch> waiting_;
   int64_t produced_ = 0;
@@ -80,24 +80,24 @@ class NullServer {
   void accept_one();
   void handle(size_t index, uint32_t events);
   void drop(size_t index);
-  /** False if the request is malformed or unknown: its connection ends. */
-  bool answer(size_t index, const uint8_t* frame, size_t length);
-  bool answer_produce(Peer& peer, const Header& header, Reader& in);
-  bool answer_fetch(size_t index, const Header& header, Reader& in);
-  bool answer_list_offsets(Peer& peer, const Header& header, Reader& in);
-  bool answer_metadata(Peer& peer, const Header& header, Reader& in);
-  bool answer_create_topics(Peer& peer, const Header& header, Reader& in);
-  void answer_api_versions(Peer& peer, const Header& header);
+  /** Returns false if the request is malformed or unknown. Its connection is then closed. */
+  bool serve_request(size_t index, const uint8_t* frame, size_t length);
+  bool serve_produce(Accepted& client, const Header& header, Reader& in);
+  bool serve_fetch(size_t index, const Header& header, Reader& in);
+  bool serve_list_offsets(Accepted& client, const Header& header, Reader& in);
+  bool serve_metadata(Accepted& client, const Header& header, Reader& in);
+  bool serve_create_topics(Accepted& client, const Header& header, Reader& in);
+  void serve_api_versions(Accepted& client, const Header& header);
   int16_t append(int32_t partition, const uint8_t* at, size_t length, int64_t& base_offset);
-  bool can_answer(const Fetch& fetch) const;
+  bool can_respond(const Fetch& fetch) const;
   void send_fetched(const Fetch& fetch);
-  void answer_waiting();
+  void serve_waiting();
   void flush();
   void pause_once();
   bool is_partition(int64_t index) const { return index >= 0 && index < log_.partitions(); }
   bool leads(int64_t index) const {
     return settings_.leads == "all" || (index % 2 == 0) == (settings_.leads == "even");
   }
-  /** Why a partition is not served here, 0 if it is. */
+  /** Returns the error code for a partition that is not served here, or 0. */
   int16_t error_of(int32_t index) const;
 };

@@ -1,4 +1,4 @@
-// What the command line asks for: `load MODE name=value …`. `load help` prints them all.
+// The command line: `load MODE name=value …`. `load help` lists all options.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@ class Json;
 enum class Mode { produce, fetch, end_to_end };
 
 struct Options {
-  /** As it was written; `connections` and `partitions` produce, with other defaults. */
+  /** The mode as given. `connections` and `partitions` are `produce` with other defaults. */
   std::string mode_name;
   Mode mode = Mode::produce;
 
@@ -60,11 +60,11 @@ struct Options {
   bool is_open_loop() const { return rate > 0; }
   bool counts_errors() const { return errors == "count"; }
 
-  /** As a member of an object. */
+  /** Writes the options as a member of a JSON object. */
   void write(Json& json) const;
 };
 
-/** Fails, naming the option, on what it does not know or cannot do. */
+/** Exits with a message if an option is unknown or invalid. */
 Options parse_options(int argc, char** argv);
 
 std::string options_help();

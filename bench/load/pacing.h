@@ -1,6 +1,5 @@
-// When each request is meant to be sent, known beforehand: request `turn` of connection `number` goes out at
-// start + (turn * connections + number) * interval. So connections take turns evenly, and a connection that lags knows
-// what it owes without a queue.
+// The schedule of an open loop. Request `turn` of connection `number` is due at start + (turn * connections + number) *
+// interval. So connections take turns evenly, and one that lags needs no queue of overdue requests.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,8 @@
-// The ready batch without end, in the page cache: what is fetched leaves by sendfile, and no byte passes through the process.
+// An endless log of the prebuilt batch in the page cache. It is sent by sendfile, so no byte passes through the
+// process.
 //
-// Each connection has a range of its own, whose batches get the offsets that it asks for: with one fetch under way at a
-// time nobody changes what is on its way.
+// Each connection has its own range, whose batches are patched with the requested offsets. It has one fetch in flight,
+// so bytes never change while they are being sent.
 #pragma once
 
 #include <sys/types.h>
@@ -21,7 +22,7 @@ class PageCacheLog {
   PageCacheLog& operator=(const PageCacheLog&) = delete;
 
   int descriptor() const { return file_; }
-  /** From `offset` on, a batch at least and then no more than `bytes_max`. */
+  /** Returns batches from `offset` on, up to `bytes_max` but at least one. */
   Range read(size_t connection, int64_t offset, size_t bytes_max);
 
  private:

@@ -42,11 +42,11 @@ Producer::Producer(Run& run, Tally& tally, Checksum& written, ProduceFrame& fram
       frame_(frame),
       number_(number),
       assignments_(std::move(assignments)),
-      is_answered_(run.options.acks != 0),
+      has_responses_(run.options.acks != 0),
       intended_ns_(static_cast<size_t>(run.options.inflight)),
       crcs_(static_cast<size_t>(run.options.inflight) * frame.slots.size()) {}
 
-/** Until when requests are begun: an open loop sends later what was due in time. */
+/** The time until which requests are sent. An open loop still sends overdue requests after the end. */
 int64_t Producer::limit_ns() const { return run_.options.is_open_loop() ? run_.drain_end_ns() : run_.end_ns; }
 
 bool Producer::is_exhausted(int64_t now) const {
@@ -56,22 +56,22 @@ bool Producer::is_exhausted(int64_t now) const {
 }
 
 bool Producer::has_next(int64_t now) const {
-  if (connection.is_blocked() || begun_ - answered_ >= run_.options.inflight || is_exhausted(now)) return false;
+  if (connection.is_blocked() || begun_ - completed_ >= run_.options.inflight || is_exhausted(now)) return false;
   return !run_.options.is_open_loop() || run_.pacing.intended_ns(begun_, number_) <= now;
 }
 
 bool Producer::is_done(int64_t now) const {
   if (!connection.is_open()) return true;
-  return is_exhausted(now) && begun_ == answered_ && (is_answered_ || is_flushed_);
+  return is_exhausted(now) && begun_ == completed_ && (has_responses_ || is_flushed_);
 }
 
 void Producer::advance(int64_t now) {
-  if (is_answered_) {
+  if (has_responses_) {
     while (has_next(now)) begin(now);
     return;
   }
-  // Nothing slows these but the socket: others get their turn, and epoll tells when there is room.
-  for (int64_t left = UNANSWERED_AT_ONCE; left > 0 && has_next(now); left--) begin(now);
+  // Only the socket slows these down. Other connections get their turn, and epoll reports when there is room.
+  for (int64_t left = UNACKNOWLEDGED_AT_ONCE; left > 0 && has_next(now); left--) begin(now);
   if (!connection.is_open()) return;
   const bool is_exhausted_now = is_exhausted(now);
   connection.want_room(!is_exhausted_now && has_next(now));
@@ -101,50 +101,53 @@ void Producer::begin(int64_t now) {
   intended_ns_[place] = intended;
   begun_++;
   send(frame_.bytes);
-  if (!is_answered_ && connection.is_open()) {
+  if (!has_responses_ && connection.is_open()) {
     for (int64_t index = 0; index < slots(); index++) acknowledged(-1 - static_cast<int32_t>(index));
-    answered_++;
+    completed_++;
     count(intended, now);
   }
 }
 
-/** A partition's batch of the oldest request under way; of acks=0 the slot is known (-1 - slot), not the partition. */
+/**
+ * Accounts for a partition's batch of the oldest request in flight. With acks=0 the argument is -1 - slot, not a
+ * partition.
+ */
 void Producer::acknowledged(int32_t partition) {
   const int64_t partitions = static_cast<int64_t>(assignments_.size());
-  const int64_t first = answered_ * slots();
+  const int64_t first = completed_ * slots();
   int64_t slot = -1 - partition;
   if (partition >= 0) {
     const auto found = std::lower_bound(
         assignments_.begin(), assignments_.end(), partition,
         [](const Assignment& assignment, int32_t wanted) { return assignment.partition < wanted; });
-    if (found == assignments_.end() || found->partition != partition) fail("produce: an answer for another partition");
+    if (found == assignments_.end() || found->partition != partition) fail("produce: a response for another partition");
     slot = ((found - assignments_.begin()) - first % partitions + partitions) % partitions;
-    if (slot >= slots()) fail("produce: an answer for another partition");
+    if (slot >= slots()) fail("produce: a response for another partition");
   }
   if (run_.options.fetches()) run_.batches_written.fetch_add(1, std::memory_order_relaxed);
   if (run_.options.verify == 0) return;
   const int64_t batch = first + slot;
   const Assignment& assignment = assignments_[static_cast<size_t>(batch % partitions)];
-  const size_t place = static_cast<size_t>(answered_ % run_.options.inflight) * frame_.slots.size();
+  const size_t place = static_cast<size_t>(completed_ % run_.options.inflight) * frame_.slots.size();
   written_.add(assignment.partition, assignment.lane, batch / partitions, crcs_[place + static_cast<size_t>(slot)],
                run_.batch.records());
 }
 
-void Producer::answered(const uint8_t* at, size_t length, int64_t now) {
+void Producer::on_response(const uint8_t* at, size_t length, int64_t now) {
   Reader in(at, length);
   const int32_t correlation = in.int32();
   if (is_flushing_ && correlation == FLUSH_CORRELATION) {
     is_flushed_ = true;
     return;
   }
-  if (begun_ == answered_ || correlation != static_cast<int32_t>(answered_ & INT32_MAX)) {
-    fail("produce: an answer to another request");
+  if (begun_ == completed_ || correlation != static_cast<int32_t>(completed_ & INT32_MAX)) {
+    fail("produce: a response to another request");
   }
   in.tags();
-  if (in.count() != 1) fail("produce: an answer for another topic");
+  if (in.count() != 1) fail("produce: a response for another topic");
   kafka::skip_topic(in, run_.cluster.versions.at(kafka::PRODUCE) >= kafka::TOPIC_IDS_FROM);
   const size_t partitions = in.count();
-  if (partitions != frame_.slots.size()) fail("produce: an answer for other partitions");
+  if (partitions != frame_.slots.size()) fail("produce: a response for other partitions");
   int64_t accepted = 0;
   for (size_t left = partitions; left > 0 && in.is_ok(); left--) {
     const int32_t partition = in.int32();
@@ -161,30 +164,30 @@ void Producer::answered(const uint8_t* at, size_t length, int64_t now) {
     in.tags();
     if (!in.is_ok()) break;
     if (error != 0) {
-      refused(error, "produce", partition);
+      rejected(error, "produce", partition);
     } else {
       acknowledged(partition);
       accepted++;
     }
   }
   if (in.int32() > 0) tally_.throttled++;
-  if (!in.is_ok()) fail("produce: a malformed answer");
-  const int64_t intended = intended_ns_[static_cast<size_t>(answered_ % run_.options.inflight)];
-  answered_++;
+  if (!in.is_ok()) fail("produce: a malformed response");
+  const int64_t intended = intended_ns_[static_cast<size_t>(completed_ % run_.options.inflight)];
+  completed_++;
   if (accepted == slots()) count(intended, now);
 }
 
 void Producer::count(int64_t intended, int64_t now) {
   if (intended < run_.measure_ns) return;
-  // Without answers and without a due time there is nothing to wait for.
-  if (is_answered_ || run_.options.is_open_loop()) tally_.latency.record(now - intended);
+  // Without responses and without a due time there is no latency.
+  if (has_responses_ || run_.options.is_open_loop()) tally_.latency.record(now - intended);
   tally_.count(now - run_.measure_ns, slots(), frame_.records, frame_.batch_bytes);
 }
 
-/** What was due and is not sent must not look as if it had never been wanted: it has waited so long at least. */
+/** Requests that were due and never sent still count, with the time that they have waited. */
 void Producer::settle(int64_t now) {
   if (!run_.options.is_open_loop()) return;
-  // A connection that ended early leaves what is yet to come due.
+  // A connection that closed early does not count requests that are not due yet.
   const int64_t until = std::max(now, run_.end_ns);
   for (int64_t turn = begun_; turn * run_.pacing.connections + number_ < run_.requests_max &&
                               run_.pacing.intended_ns(turn, number_) < run_.end_ns;

@@ -1,16 +1,15 @@
 // A producing connection: request `turn` carries a batch for each of the next `batchesPerRequest` of its partitions.
 //
-// Open loop: what is due is sent as soon as fewer than `inflight` are under way, and its latency counts from when it
-// was due. Closed loop: the next is due when there is room for it.
+// In an open loop, a due request is sent as soon as fewer than `inflight` are in flight, and its latency counts from
+// when it was due. In a closed loop, the next request is due when there is room for it.
 //
-// Invariants: requests are answered in the order they were sent; batch k of a connection goes to partition k modulo
-// their
-//             number, so a batch's number in its lane follows from its request's.
+// Invariants: responses come in the order of the requests. Batch k of a connection goes to its partition k modulo their
+// number, so a batch's number in its lane follows from its request's.
 #pragma once
 
 #include "client.h"
 
-/** A produce request encoded once a thread; what differs is patched for each sending. */
+/** A produce request that each thread encodes once, and patches for each send. */
 struct ProduceFrame {
   struct Slot {
     size_t partition_at;
@@ -18,7 +17,7 @@ struct ProduceFrame {
   };
   Bytes bytes;
   std::vector<Slot> slots;
-  /** Of all its batches. */
+  /** The total of all its batches. */
   int64_t batch_bytes = 0;
   int64_t records = 0;
 
@@ -32,28 +31,28 @@ class Producer : public Client {
 
   void advance(int64_t now) override;
   bool is_done(int64_t now) const override;
-  bool is_waiting() const override { return begun_ > answered_ || is_flushing_; }
+  bool is_waiting() const override { return begun_ > completed_ || is_flushing_; }
   void settle(int64_t now) override;
 
   int64_t number() const { return number_; }
 
  protected:
-  void answered(const uint8_t* at, size_t length, int64_t now) override;
+  void on_response(const uint8_t* at, size_t length, int64_t now) override;
 
  private:
-  static constexpr int64_t UNANSWERED_AT_ONCE = 16;
+  static constexpr int64_t UNACKNOWLEDGED_AT_ONCE = 16;
 
   Checksum& written_;
   ProduceFrame& frame_;
   const int64_t number_;
   const std::vector<Assignment> assignments_;
-  const bool is_answered_;
+  const bool has_responses_;
   int64_t begun_ = 0;
-  int64_t answered_ = 0;
-  /** acks=0: a last request that is answered, so that all before it are known to have been read. */
+  int64_t completed_ = 0;
+  /** With acks=0, a last request gets a response, which shows that the broker has read all before it. */
   bool is_flushing_ = false;
   bool is_flushed_ = false;
-  /** Rings over the requests under way. */
+  /** These rings have an entry for each request in flight. */
   std::vector<int64_t> intended_ns_;
   std::vector<uint32_t> crcs_;
 

@@ -1,4 +1,4 @@
-// What a run found, as one JSON object. All times in nanoseconds.
+// The report of a run, as one JSON object. All times are in nanoseconds.
 #pragma once
 
 #include <memory>
@@ -12,11 +12,11 @@ struct Cpu {
   double system_seconds = 0;
 };
 
-/** Of this process so far. */
+/** Returns the CPU time of this process so far. */
 Cpu cpu_so_far();
 
-/** Fails if what was read is not what was written. `cpu`: while measuring. */
+/** Exits if the records that were read differ from those written. `cpu` covers the measured time. */
 std::string report(const Run& run, const std::vector<std::unique_ptr<Worker>>& workers, int64_t connections, Cpu cpu);
 
-/** A histogram as the report has it: `{"count":…,"p50Ns":…,…,"histogram":[[valueNs,count],…]}`. */
+/** Writes a histogram as `{"count":…,"p50Ns":…,…,"histogram":[[valueNs,count],…]}`. */
 void write_histogram(Json& json, const char* name, const Histogram& histogram);

@@ -1,4 +1,4 @@
-// What all threads of a run share. All but the atomics is made before they begin and then only read.
+// The state that all threads of a run share. Apart from the atomics, it is read-only once they start.
 #pragma once
 
 #include <atomic>
@@ -13,20 +13,20 @@ struct Run {
   Options options;
   Cluster cluster;
   BatchTemplate batch;
-  /** In each stamp: whose batches these are. */
+  /** Every stamp has this id, which tells this run's batches from others. */
   uint32_t id = 0;
   Pacing pacing;
 
   int64_t measure_ns = 0;
   int64_t end_ns = 0;
-  /** Requests over all producers; those numbered below it are sent. */
+  /** The limit on the requests of all producers together. */
   int64_t requests_max = INT64_MAX;
 
-  /** What a fetching load has read, for its bounds; counted only where there are any. */
+  /** The totals that a fetching load has read. They are counted only if it has limits. */
   std::atomic<int64_t> fetched_records{0};
   std::atomic<int64_t> fetched_bytes{0};
 
-  /** End-to-end: the consumers go on until the producers are done and all that they sent is read. */
+  /** In end-to-end mode, consumers continue until the producers are done and all their records are read. */
   std::atomic<int64_t> producers_active{0};
   std::atomic<int64_t> producers_done_ns{0};
   std::atomic<int64_t> batches_written{0};

@@ -29,7 +29,7 @@ void Sink::open_journal(const std::string& file) {
   if (group_ == nullptr) fail("no memory");
   madvise(group_, GROUP_BYTES, MADV_HUGEPAGE);
   std::memset(group_, 0, GROUP_BYTES);
-  // Memory as a disk refuses O_DIRECT on older kernels.
+  // tmpfs rejects O_DIRECT on older kernels.
   journal_ = open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_DIRECT, 0644);
   if (journal_ < 0) journal_ = open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
   if (journal_ < 0) fail("store=" + file + ": " + std::strerror(errno));
@@ -40,7 +40,7 @@ void Sink::open_journal(const std::string& file) {
 void Sink::append(const uint8_t* bytes, size_t length) {
   if (!keeps()) return;
   if (is_durable_) {
-    if (length > GROUP_BYTES) fail("store: a batch larger than a group");
+    if (length > GROUP_BYTES) fail("store: a batch larger than a journal write");
     if (gathered_ + length > GROUP_BYTES) {
       commit();
       drain();

@@ -1,7 +1,8 @@
-// Where a null broker puts what it receives: nowhere, into a file in the page cache, or as a durable log has to.
+// The destination of the null broker's batches: nowhere, a file in the page cache, or a durable log.
 //
-// Durable: what came in one round of the poll is gathered, written past the page cache to a prewritten journal and
-// synced (commit, before the answers), then appended to a file that grows (drain, after them).
+// A durable sink collects the batches of one round of the poll. It writes them to a prewritten journal, bypassing the
+// page cache, and fsyncs that before the responses (commit). After the responses it appends them to a growing file
+// (drain).
 #pragma once
 
 #include <sys/types.h>
@@ -11,7 +12,7 @@
 
 class Sink {
  public:
-  /** No `file`: what is appended is forgotten. Otherwise it is written round and round within `file_bytes`. */
+  /** Without `file`, batches are dropped. Otherwise the file is circular, with `file_bytes`. */
   Sink(const std::string& file, int64_t file_bytes, bool is_durable);
 
   bool keeps() const { return file_ >= 0; }

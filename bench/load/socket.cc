@@ -12,7 +12,7 @@
 #include "fail.h"
 
 static constexpr int TIMEOUT_SECONDS = 10;
-static constexpr size_t ANSWER_BYTES_MAX = 64 << 20;
+static constexpr size_t RESPONSE_BYTES_MAX = 64 << 20;
 
 Socket::Socket(const kafka::Broker& broker) : where_(broker.host + ":" + std::to_string(broker.port)) {
   addrinfo hints{};
@@ -63,18 +63,18 @@ Bytes Socket::call(const Writer& frame) {
   uint8_t head[8];
   exactly(head, sizeof head);
   const int32_t length = load_int32(head);
-  if (length < 4 || static_cast<size_t>(length) > ANSWER_BYTES_MAX) fail(where_ + ": a malformed answer");
-  if (load_int32(head + 4) != load_int32(frame.bytes.data() + 8)) fail(where_ + ": an answer to another request");
-  Bytes answer(static_cast<size_t>(length) - 4);
-  exactly(answer.data(), answer.size());
-  return answer;
+  if (length < 4 || static_cast<size_t>(length) > RESPONSE_BYTES_MAX) fail(where_ + ": a malformed response");
+  if (load_int32(head + 4) != load_int32(frame.bytes.data() + 8)) fail(where_ + ": a response to another request");
+  Bytes response(static_cast<size_t>(length) - 4);
+  exactly(response.data(), response.size());
+  return response;
 }
 
 void Socket::exactly(uint8_t* at, size_t length) {
   while (length > 0) {
     const ssize_t count = recv(descriptor_, at, length, 0);
     if (count == 0) fail(where_ + " closed the connection");
-    if (count < 0) fail(where_ + ": " + (errno == EAGAIN ? "no answer" : std::strerror(errno)));
+    if (count < 0) fail(where_ + ": " + (errno == EAGAIN ? "no response" : std::strerror(errno)));
     at += count;
     length -= static_cast<size_t>(count);
   }

@@ -1,4 +1,4 @@
-// A TCP socket of its own: connected, then asked one thing at a time, or given to a Connection.
+// A blocking TCP socket, for one request at a time or to be handed to a Connection.
 #pragma once
 
 #include <string>
@@ -8,16 +8,16 @@
 
 class Socket {
  public:
-  /** Waits till it is connected; fails with words if it is not within ten seconds. */
+  /** Connects, and exits with a message if that takes more than ten seconds. */
   explicit Socket(const kafka::Broker& broker);
   ~Socket();
   Socket(const Socket&) = delete;
   Socket& operator=(const Socket&) = delete;
 
-  /** Sends a frame and waits for its answer: what follows the correlation id. */
+  /** Sends a frame, and returns the response from after its correlation id. */
   Bytes call(const Writer& frame);
 
-  /** The descriptor, no longer owned here, set not to block. */
+  /** Makes the descriptor non-blocking, and gives up its ownership. */
   int release();
 
  private:

@@ -1,10 +1,10 @@
-// What a disk does for those who sync each write by itself: the bare loop, for what a durable log is measured against.
+// A bare loop that fsyncs every write, as a baseline for a durable log.
 //
 //   sync-loop directory=DIR [files=1] [threads=1] [bytes=4096] [prewritten=1] [ms=5000]
 //
-// Each thread has its share of the files and takes them in turn: write, fdatasync, the next one. prewritten=1: round and round
-// in files that are there in full, as a journal's are; 0: at the end of files that grow, as a log for each partition does.
-// Prints one JSON object; removes its files.
+// Each thread takes its share of the files in turn, with a write and an fdatasync for each. With prewritten=1 the files
+// are circular and fully written, as a journal's are. With 0 they grow, as partition logs do. It prints one JSON object
+// and removes its files.
 #include <fcntl.h>
 #include <unistd.h>
 

@@ -1,4 +1,4 @@
-// What one thread has counted of one half of the load, producing or fetching. Merged when the threads have ended.
+// One thread's counts for producing or for fetching. They are merged after the threads have ended.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@ struct Second {
   int64_t bytes = 0;
 };
 
-/** By error code; CLOSED for a connection that the broker ended. */
+/** The counts by error code. CLOSED stands for a connection that the broker closed. */
 using Errors = std::map<int, int64_t>;
 constexpr int CLOSED = 1 << 20;
 
@@ -22,14 +22,14 @@ struct Tally {
   int64_t records = 0;
   int64_t bytes = 0;
   int64_t throttled = 0;
-  /** Open loop: due before the end and not sent when the drain was over. */
+  /** The requests of an open loop that were due before the end, and still unsent after the drain. */
   int64_t unsent = 0;
   int64_t last_ns = 0;
   Histogram latency;
   std::vector<Second> series;
   Errors errors;
 
-  /** `at_ns` since measuring began. */
+  /** `at_ns` counts from the start of the measurement. */
   void count(int64_t at_ns, int64_t batches_more, int64_t records_more, int64_t bytes_more);
   void merge(const Tally& other);
 };

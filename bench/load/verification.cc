@@ -32,17 +32,17 @@ PartitionCheck::Lane& PartitionCheck::lane_of(const Stamp& stamp) {
 }
 
 void PartitionCheck::read(const BatchView& view, int64_t expected_offset, Checksum& checksum) {
-  const auto refuse = [&](const std::string& words) {
+  const auto reject = [&](const std::string& words) {
     fail("verify: partition " + std::to_string(partition_) + ", offset " + std::to_string(view.base_offset()) + ": " +
          words);
   };
-  if (view.base_offset() != expected_offset) refuse("expected offset " + std::to_string(expected_offset));
-  if (const char* damage = damage_of(view)) refuse(std::string("a corrupted batch: ") + damage);
+  if (view.base_offset() != expected_offset) reject("expected offset " + std::to_string(expected_offset));
+  if (const char* corruption = corruption_of(view)) reject(std::string("a corrupted batch: ") + corruption);
   Stamp stamp;
-  if (!stamp_of(view, stamp)) refuse("a batch that no verify=1 wrote");
+  if (!stamp_of(view, stamp)) reject("a batch that no verify=1 wrote");
   Lane& lane = lane_of(stamp);
   if (stamp.sequence != lane.next) {
-    refuse("batch " + std::to_string(stamp.sequence) + " of lane " + std::to_string(stamp.lane) + ", expected " +
+    reject("batch " + std::to_string(stamp.sequence) + " of lane " + std::to_string(stamp.lane) + ", expected " +
            std::to_string(lane.next) + ": " + (stamp.sequence > lane.next ? "lost" : "doubled or out of order"));
   }
   lane.next++;

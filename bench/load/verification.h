@@ -1,8 +1,9 @@
-// Is what is read what was written? Each lane (a producing connection at a partition) numbers its batches from 0; a
-// reader wants them all, in order, once, at offsets without a gap, undamaged. Both sides sum a hash of each batch.
+// Verifies that the batches read are those written. Each lane (a producing connection at a partition) numbers its
+// batches from 0. A reader must get them all, once, in order, intact and at contiguous offsets. Both sides also sum a
+// hash of each batch.
 //
-// The sum does not depend on the order in which threads add, and covers the content by the batch's own CRC-32C: so the
-// broker must keep batches as they came (CreateTime, compression.type=producer).
+// The sum does not depend on the order in which threads add. It covers the content through the batch's CRC-32C, so the
+// broker must store batches unchanged (CreateTime, compression.type=producer).
 #pragma once
 
 #include <cstdint>
@@ -22,10 +23,10 @@ struct Checksum {
 /** One partition as one reader sees it. */
 class PartitionCheck {
  public:
-  /** `from_beginning`: each lane has to begin with 0. */
+  /** With `from_beginning`, each lane must begin with 0. */
   PartitionCheck(int32_t partition, bool from_beginning) : partition_(partition), from_beginning_(from_beginning) {}
 
-  /** Fails with words on a batch that is lost, doubled, out of order, damaged or not ours. */
+  /** Exits with a message on a batch that is lost, duplicated, out of order, corrupt or not from this load. */
   void read(const BatchView& view, int64_t expected_offset, Checksum& checksum);
 
  private:

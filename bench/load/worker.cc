@@ -33,7 +33,7 @@ void Worker::add_producer(int descriptor, int64_t number, std::vector<Assignment
   if (frame_ == nullptr) frame_ = std::make_unique<ProduceFrame>(run_, slots);
   auto producer = std::make_unique<Producer>(run_, produced, written, *frame_, number, std::move(assignments));
   producers_.push_back(producer.get());
-  // An answer says little about each partition.
+  // A response takes few bytes for each partition.
   add(std::move(producer), descriptor, PRODUCER_INPUT_BYTES);
 }
 
@@ -99,26 +99,26 @@ void Worker::retire_if_done(size_t index, int64_t now) {
   run_.producers_active--;
 }
 
-/** What ends by the time that has passed, or by what other threads have done, has no event of its own. */
+/** Connections may also finish because of the time or of other threads, which causes no event. */
 void Worker::retire_done(int64_t now) {
   for (size_t index = 0; index < clients_.size(); index++) {
     if (is_retired_[index]) continue;
-    // An exhausted connection may still owe its last request.
+    // An exhausted connection may still have to send its last request.
     clients_[index]->advance(now);
     retire_if_done(index, now);
   }
   if (now < run_.drain_end_ns() + run_.timeout_ns()) return;
-  // One may wait for good while others have their answers.
+  // One connection may wait for ever while others get responses.
   for (const Producer* producer : producers_) {
-    if (producer->connection.is_open() && producer->is_waiting()) fail("a request was never answered");
+    if (producer->connection.is_open() && producer->is_waiting()) fail("a request never got a response");
   }
 }
 
 void Worker::fail_if_stalled(int64_t now) {
-  // A fetch may rightly be answered so late.
+  // A fetch may legitimately wait this long.
   const int64_t long_poll_ns = run_.options.fetches() ? run_.options.max_wait_ms * NS_A_MILLISECOND : 0;
   if (now - last_event_ns_ < run_.timeout_ns() + long_poll_ns) return;
   const bool is_waiting =
       std::any_of(clients_.begin(), clients_.end(), [](const auto& each) { return each->is_waiting(); });
-  if (is_waiting) fail("no answer for " + std::to_string((now - last_event_ns_) / NS_A_MILLISECOND) + " ms");
+  if (is_waiting) fail("no response for " + std::to_string((now - last_event_ns_) / NS_A_MILLISECOND) + " ms");
 }

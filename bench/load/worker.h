@@ -1,8 +1,7 @@
 // A thread of the load: its connections, an epoll, and a clock.
 //
-// It sends what is due, waits for answers or for the next due time (to the nanosecond: epoll_pwait2, no timer slack),
-// and gives each answer to its connection. How late it was itself, in `lateness`, says whether the figures are the
-// broker's.
+// It sends the due requests, waits for responses or the next due time (with epoll_pwait2 and no timer slack), and hands
+// each response to its connection. Its own `lateness` shows whether the figures are the broker's.
 #pragma once
 
 #include <memory>
@@ -25,7 +24,7 @@ class Worker {
   Tally produced;
   Tally fetched;
   Histogram end_to_end;
-  /** Of an open loop: from when a request was due to when this thread came to it. */
+  /** In an open loop, the time from when a request was due until this thread got to it. */
   Histogram lateness;
   Checksum written;
   Checksum read;
@@ -37,7 +36,7 @@ class Worker {
   std::vector<std::unique_ptr<Client>> clients_;
   std::vector<bool> is_retired_;
   size_t active_ = 0;
-  /** In the order in which they are due. */
+  /** The connections, in the order in which they are due. */
   std::vector<Producer*> producers_;
   int64_t next_due_ = 0;
 

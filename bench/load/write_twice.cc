@@ -1,9 +1,11 @@
-// What a disk takes from a log with a journal: a bare loop that writes every byte twice, past the page cache.
+// Measures the disk's limit for a log with a journal: a bare loop that writes every byte twice, bypassing the page
+// cache.
 //
 //   write-twice DIRECTORY MILLISECONDS
 //
-// Each round writes 1 MiB to a prewritten file and syncs it, as a journal does. Then it appends the same bytes to a second file, which is
-// synced once, at the end and within the time. Prints one JSON object; removes its files.
+// Each round writes 1 MiB to a prewritten file and fsyncs it, as a journal does. Then it appends the same bytes to a
+// second file, which is fsynced once at the end, within the measured time. It prints one JSON object and removes its
+// files.
 #include <fcntl.h>
 #include <unistd.h>
 

@@ -1,17 +1,17 @@
-// What does a partition log's bookkeeping cost for each batch, and a look-up in it? And what is a new segment?
+// Measures a partition log's bookkeeping for each batch, lookups in it, and a segment roll.
 //
 //   npm run build:ts && node bench/log/log.bench.mjs [--small]
 //
-// No byte of a batch is touched here: validation and copies are in bench/native.
-import { fromDist, question, row } from '../micro.mjs'
+// The bytes of batches are not touched here: bench/native measures validation and copies.
 
-const { PartitionLog } = await fromDist('log/partition-log')
-const { Segment } = await fromDist('log/segment')
-const { LeaderEpochs } = await fromDist('replication/leader-epochs')
-const { OffsetIndex } = await fromDist('log/offset-index')
-const { ProducerState } = await fromDist('log/producer-state')
-const { TimeIndex } = await fromDist('log/time-index')
-const { Batch } = await fromDist('log/batch')
+import { Batch } from '../../dist/log/batch.js'
+import { PartitionLog } from '../../dist/log/partition-log.js'
+import { ProducerState } from '../../dist/log/producers/producer-state.js'
+import { OffsetIndex } from '../../dist/log/segment/offset-index.js'
+import { Segment } from '../../dist/log/segment/segment.js'
+import { TimeIndex } from '../../dist/log/segment/time-index.js'
+import { LeaderEpochs } from '../../dist/replication/leader-epochs.js'
+import { heading, row } from '../micro.mjs'
 
 const IDENTITY = { topic: 't', topicId: 'AAAAAAAAAAAAAAAAAAAAEQ', partition: 0, directory: 'data/t-0' }
 const ROOMY = {
@@ -64,7 +64,7 @@ function appender(config, length) {
   }
 }
 
-question('One partition')
+heading('One partition')
 await row('append a batch, make it durable and drain it', appender({}, BATCH_BYTES))
 await row('the same with an index entry each time', appender({ indexIntervalBytes: 0 }, BATCH_BYTES))
 await row('the same with a new segment each time', appender({ segmentBytes: BATCH_BYTES }, BATCH_BYTES))
@@ -99,7 +99,7 @@ for (const producers of [1, 10_000]) {
   const state = new ProducerState()
   const sequences = new Int32Array(producers)
   let producer = 0
-  await row(`check and note a batch of an idempotent producer, one of ${producers}`, () => {
+  await row(`check and record a batch of an idempotent producer, one of ${producers}`, () => {
     producer = (producer + 7919) % producers
     const sequence = sequences[producer]
     if (state.check(producer, 0, sequence, RECORDS) !== 0) throw new Error('out of order')

@@ -1,18 +1,18 @@
-// What does a block of the arena cost, and does it cost more when most are held? What a small piece, a hold, a copy?
+// Measures the arena: allocating blocks, by how many are held; small pieces, holds and copies.
 //
 //   npm run build:ts && node bench/memory/arena.bench.mjs [--small]
 //
 // An allocation takes the lowest free run, so it looks at every block that is held below it.
-import { fromDist, question, row } from '../micro.mjs'
 
-const { Arena, ArenaView, createArenaMemory } = await fromDist('memory/arena')
-const { Pieces } = await fromDist('memory/pieces')
-const { LIMITS } = await fromDist('config/limits')
+import { LIMITS } from '../../dist/config/limits.js'
+import { Arena, ArenaView, createArenaMemory } from '../../dist/memory/arena.js'
+import { Pieces } from '../../dist/memory/pieces.js'
+import { heading, row } from '../micro.mjs'
 
 const BLOCK = LIMITS.arenaBlockBytes
 const BLOCKS = 1024
 
-question(`An arena of ${BLOCKS} blocks of ${BLOCK >> 10} KiB`)
+heading(`An arena of ${BLOCKS} blocks of ${BLOCK >> 10} KiB`)
 for (const held of [0, 16, 256, 1000]) {
   const arena = new Arena(createArenaMemory(BLOCKS * BLOCK, BLOCK))
   for (let i = 0; i < held; i++) arena.allocate(BLOCK)
@@ -44,7 +44,7 @@ const pieces = new Pieces(arena)
 for (const length of [100, 4001]) {
   const bytes = new Uint8Array(length)
   for (const shift of [0, 1]) {
-    const where = shift === 0 ? 'from word to word' : 'from a word to no word'
+    const where = shift === 0 ? 'aligned' : 'unaligned'
     await row(`copy ${length} bytes into the arena, ${where}`, () => arena.bytes.set(bytes, shift))
   }
   await row(`put a piece of ${length} bytes and release it`, () => arena.release(arena.blockOf(pieces.put(bytes))))

@@ -1,16 +1,15 @@
-// How long is a thread busy with the metadata of 10,000 partitions: applying it, finding a partition in it, and telling a
-// client all of it?
+// Measures the metadata of 10,000 partitions: applying it, looking up a topic, and a Metadata response with all of it.
 //
 //   npm run build:ts && node bench/metadata/image.bench.mjs [--small]
-import { fromDist, isSmall, question, row } from '../micro.mjs'
+import { metadata } from '../../dist/api/03-metadata.js'
+import { MetadataImage } from '../../dist/metadata/image.js'
+import { ANONYMOUS } from '../../dist/model/caller.js'
+import { allowAll } from '../../dist/security/authorizer.js'
+import { Routes } from '../../dist/storage/routes.js'
+import { writeMetadataResponse } from '../../dist/wire/generated/03-metadata.js'
+import { Writer } from '../../dist/wire/writer.js'
+import { heading, isSmall, row } from '../micro.mjs'
 import { topicRecords } from '../topic-records.mjs'
-
-const { metadata } = await fromDist('api/03-metadata')
-const { Routes } = await fromDist('storage/routes')
-const { ANONYMOUS } = await fromDist('model/caller')
-const { allowAll } = await fromDist('security/authorizer')
-const { MetadataImage } = await fromDist('metadata/image')
-const { Writer } = await fromDist('wire/writer')
 
 const PARTITIONS = isSmall ? 100 : 10_000
 const VERSION = 12
@@ -53,7 +52,7 @@ function apply(list) {
   return { image, routes }
 }
 
-question(`${PARTITIONS} partitions; figures are for each partition`)
+heading(`${PARTITIONS} partitions; figures are for each partition`)
 for (const topics of [10, PARTITIONS]) {
   const list = records(topics)
   await row(`apply records, with routes, ${topics} topics`, () => apply(list), PARTITIONS)
@@ -75,17 +74,17 @@ for (const topics of [10, PARTITIONS]) {
     includeTopicAuthorizedOperations: false,
   }
   await row(
-    `answer Metadata for all, ${topics} topics, as objects`,
+    `respond to Metadata for all, ${topics} topics, as objects`,
     () => metadata.handle(request, context),
     PARTITIONS,
   )
-  const answer = await metadata.handle(request, context)
+  const response = await metadata.handle(request, context)
   const writer = new Writer(new Uint8Array(4 << 20))
   await row(
-    `encode that answer, ${topics} topics`,
+    `encode that response, ${topics} topics`,
     () => {
       writer.rewind()
-      metadata.write(writer, VERSION, answer)
+      writeMetadataResponse(writer, VERSION, response)
     },
     PARTITIONS,
   )

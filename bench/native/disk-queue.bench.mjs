@@ -1,13 +1,14 @@
-// How long does a small journal group take to be durable, through the queue's thread or by io_uring, beside a bare loop of
-// pwrite and fdatasync; and what CPU does a GB cost in groups of 1 MiB?
+// Measures how long a small journal write takes to become durable: through the queue's thread, through io_uring, and in
+// a bare loop of pwrite and fdatasync. It also measures CPU per GB for writes of 1 MiB.
 //
-// Latency is from submit until the owner knows: one that sleeps until the reactor's doorbell rings, and one whose event loop
-// turns all the time, as a busy shard's does. CPU is the process's, with the threads that the kernel gives it for io_uring.
+// Latency runs from the submit until the owner sees the result. The owner either sleeps until the reactor's doorbell
+// rings, or keeps its event loop turning, as a busy shard does. CPU is the process's, including the kernel's io_uring
+// workers.
 //
 //   node bench/native/disk-queue.bench.mjs [--small] [--folder path]
 import { closeSync, constants, fdatasyncSync, fsyncSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { isSmall, question } from '../micro.mjs'
+import { heading, isSmall } from '../micro.mjs'
 import { addon, print, quantile } from './measure.mjs'
 
 const { DISK_ALIGNED, DISK_SYNC, PROGRESS_DONE, PROGRESS_FAILED, PROGRESS_ERRNO, PROGRESS_WORDS } = addon.constants
@@ -15,17 +16,17 @@ const { RING_SYNCED, RING_UNDER_WAY, EVENT_WORDS, SEND_WORDS, COUNTER_WORDS, WAI
 const folderFlag = process.argv.indexOf('--folder')
 const folder = mkdtempSync(join(resolve(folderFlag === -1 ? '.' : process.argv[folderFlag + 1]), 'millrace-bench-'))
 const fileBytes = isSmall ? 8 << 20 : 256 << 20
-const groups = isSmall ? 20 : 2000
-const groupBytes = 4096
-const smallGroup = Int32Array.of(0, 100, 3000, 0, 50_000, 1000)
+const writes = isSmall ? 20 : 2000
+const writeBytes = 4096
+const smallWrite = Int32Array.of(0, 100, 3000, 0, 50_000, 1000)
 
-question(`4 KiB write + sync and 1 MiB groups on a prewritten O_DIRECT file of ${fileBytes >> 20} MiB`)
+heading(`4 KiB write + fsync and 1 MiB writes on a prewritten O_DIRECT file of ${fileBytes >> 20} MiB`)
 try {
   const path = join(folder, 'journal')
   prewrite(path)
   const direct = openSync(path, constants.O_RDWR | constants.O_DIRECT)
-  // A WebAssembly memory lies on a page boundary, which O_DIRECT asks of the bare loop too.
-  const page = new Uint8Array(new WebAssembly.Memory({ initial: 1 }).buffer, 0, groupBytes).fill(1)
+  // A WebAssembly memory lies on a page boundary, which O_DIRECT requires of the bare loop too.
+  const page = new Uint8Array(new WebAssembly.Memory({ initial: 1 }).buffer, 0, writeBytes).fill(1)
   const bell = makeBell()
   const ways = { 'bare pwrite + fdatasync': () => bareLoop(direct, page) }
   for (const [name, make] of [
@@ -36,7 +37,7 @@ try {
     ways[`${name}, on a turning loop`] = () => loop(make(), () => new Promise(setImmediate))
   }
   const figures = Object.entries(ways).map(([name, run]) => ({ name, run, latencies: [], cpuMicros: 0 }))
-  // In turn, so that the disk's drift meets all.
+  // They run in turn, so that the disk's drift affects all alike.
   for (let round = 0; round < (isSmall ? 1 : 5); round++) {
     for (const each of figures) {
       const before = process.cpuUsage()
@@ -49,19 +50,19 @@ try {
     const [p50, p99, p999] = [0.5, 0.99, 0.999].map((share) => (quantile(latencies, share) / 1000).toFixed(0))
     const cpu = (cpuMicros / latencies.length).toFixed(0)
     print(
-      `4 KiB, ${name}: p50 ${p50} us, p99 ${p99} us, p99.9 ${p999} us, ${cpu} us of CPU (${latencies.length} groups)`,
+      `4 KiB, ${name}: p50 ${p50} us, p99 ${p99} us, p99.9 ${p999} us, ${cpu} us of CPU (${latencies.length} writes)`,
     )
   }
   bell.close()
   for (const [name, flags] of [
     ['aligned', DISK_ALIGNED],
-    ['aligned, each synced', DISK_ALIGNED | DISK_SYNC],
+    ['aligned, each fsynced', DISK_ALIGNED | DISK_SYNC],
   ]) {
-    print(`1 MiB groups, ${name}: ${await throughput(direct, flags)}`)
+    print(`1 MiB writes, ${name}: ${await throughput(direct, flags)}`)
   }
   closeSync(direct)
   const buffered = openSync(path, constants.O_RDWR)
-  print(`1 MiB groups, plain into the page cache, overwriting: ${await throughput(buffered, 0)}`)
+  print(`1 MiB writes, plain into the page cache, overwriting: ${await throughput(buffered, 0)}`)
   closeSync(buffered)
 } finally {
   rmSync(folder, { recursive: true })
@@ -77,9 +78,9 @@ function prewrite(path) {
 
 async function bareLoop(descriptor, page) {
   const latencies = []
-  for (let group = 0; group < groups; group++) {
+  for (let write = 0; write < writes; write++) {
     const begin = process.hrtime.bigint()
-    writeSync(descriptor, page, 0, groupBytes, (group * groupBytes) % fileBytes)
+    writeSync(descriptor, page, 0, writeBytes, (write * writeBytes) % fileBytes)
     fdatasyncSync(descriptor)
     latencies.push(Number(process.hrtime.bigint() - begin))
   }
@@ -97,7 +98,7 @@ function isDone(progress, ticket) {
   return Atomics.load(progress, PROGRESS_DONE) >= ticket
 }
 
-/** The least reactor, without a socket: its doorbell wakes the event loop. */
+/** Creates a minimal reactor without sockets, whose doorbell wakes the event loop. */
 function makeBell() {
   const blockBytes = 1 << 16
   let onRung = () => undefined
@@ -136,11 +137,11 @@ function makeBell() {
 }
 
 function queueWay(descriptor, { doorbell }) {
-  const { progress, queue } = newQueue(groupBytes, doorbell)
+  const { progress, queue } = newQueue(writeBytes, doorbell)
   let ticket = 0
   return {
     submit(position) {
-      ticket = queue.submit(descriptor, position, smallGroup, 2, DISK_ALIGNED | DISK_SYNC)
+      ticket = queue.submit(descriptor, position, smallWrite, 2, DISK_ALIGNED | DISK_SYNC)
     },
     isDone: () => isDone(progress, ticket),
     close: () => queue.close(),
@@ -150,7 +151,7 @@ function queueWay(descriptor, { doorbell }) {
 function ringWay(descriptor, { doorbell }) {
   const ring = new addon.DiskRing([new Uint8Array(1 << 16).fill(1)], doorbell)
   return {
-    submit: (position) => ring.submit(descriptor, position, smallGroup, 2, 0),
+    submit: (position) => ring.submit(descriptor, position, smallWrite, 2, 0),
     isDone() {
       const status = ring.poll()
       if (status !== RING_UNDER_WAY && status !== RING_SYNCED) throw new Error(`status ${status}`)
@@ -160,12 +161,12 @@ function ringWay(descriptor, { doorbell }) {
   }
 }
 
-/** `turn` resolves when it is time to look. */
+/** `turn` resolves when it is time to poll. */
 async function loop(way, turn) {
   const latencies = []
-  for (let group = 0; group < groups; group++) {
+  for (let write = 0; write < writes; write++) {
     const begin = process.hrtime.bigint()
-    way.submit((group * groupBytes) % fileBytes)
+    way.submit((write * writeBytes) % fileBytes)
     do await turn()
     while (!way.isDone())
     latencies.push(Number(process.hrtime.bigint() - begin))
@@ -174,7 +175,10 @@ async function loop(way, turn) {
   return latencies
 }
 
-/** 1 MiB at a time from eight batches of 128 KiB; the owner sleeps in between, so CPU is the disk thread's and the kernel's. */
+/**
+ * Writes 1 MiB at a time from eight batches. The owner sleeps in between, so the CPU is the disk thread's and the
+ * kernel's.
+ */
 async function throughput(descriptor, flags) {
   const { progress, queue } = newQueue(1 << 20)
   const slices = Int32Array.from(Array.from({ length: 8 }, (_, index) => [0, index << 17, 1 << 17]).flat())
@@ -184,8 +188,8 @@ async function throughput(descriptor, flags) {
   const before = process.cpuUsage()
   const begin = process.hrtime.bigint()
   for (let pass = 0; pass < passes; pass++) {
-    for (let group = 0; group < count; group++) {
-      while (queue.submit(descriptor, group << 20, slices, 8, flags) === 0) Atomics.wait(nobody, 0, 0, 1)
+    for (let write = 0; write < count; write++) {
+      while (queue.submit(descriptor, write << 20, slices, 8, flags) === 0) Atomics.wait(nobody, 0, 0, 1)
     }
   }
   queue.close()

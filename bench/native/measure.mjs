@@ -1,5 +1,4 @@
-// What the benchmarks of the border share: the add-on, and figures as medians over rounds with their spread. They charge
-// CPU time, of all threads: what the add-on's own threads do counts.
+// The harness of the add-on's benchmarks. It charges the CPU time of all threads, including the add-on's own.
 import { createRequire } from 'node:module'
 import { fileURLToPath } from 'node:url'
 import { isSmall } from '../micro.mjs'
@@ -17,7 +16,7 @@ export function quantile(values, share) {
   return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))]
 }
 
-/** Nanoseconds of CPU for one call of `once`: the median of some rounds, with the least and the greatest. */
+/** Returns the CPU nanoseconds of one call of `once`: the median, least and greatest of several rounds. */
 export function cpuNanoseconds(once) {
   const rounds = isSmall ? 2 : 7
   const roundNanoseconds = isSmall ? 1e6 : 150e6

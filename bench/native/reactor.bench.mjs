@@ -1,19 +1,18 @@
-// What does a shard's thread pay for its sockets?
+// Measures what sockets cost a shard's thread.
 //
 //   receive   CPU-seconds per GB received in frames of 128 KiB over 4 connections (nothing is done with them)
-//   echo      CPU-microseconds per small request, 100 connections with one request each under way, and how many
+//   echo      CPU-microseconds per small request, 100 connections with one request each in flight, and how many
 //             requests share a tick
 //   file      CPU-seconds per GB sent from a cached file in responses of 1 MiB
 //
-// The reactor under test runs in a worker and is charged by its thread's own clock (/proc/thread-self/schedstat). The
-// peer is a reactor too, in the main thread, so that it can keep up; its CPU is printed beside.
-// Floors measured in C (compare within one run: they move with the machine's load): receive 0.155-0.18 CPU-s/GB in a Node worker, 5.2 us per small request, sendfile 0.09 CPU-s/GB.
+// The reactor under test runs in a worker, and is charged by its thread's clock (/proc/thread-self/schedstat). The client is a
+// reactor too, in the main thread, so that it can keep up. Its CPU is printed as well.
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
-import { isSmall, question } from '../micro.mjs'
+import { heading, isSmall } from '../micro.mjs'
 import { addon, print } from './measure.mjs'
 
 const {
@@ -29,11 +28,11 @@ const {
 
 const blockBytes = 1024 * 1024
 const blocks = 32
-/** Behind the blocks: what is sent from there stays as it is. */
-const stillOffset = blocks * blockBytes
+/** This area follows the blocks, and nothing is received into it. */
+const staticOffset = blocks * blockBytes
 
 function makeShard(onFrame) {
-  const arena = new Uint8Array(new SharedArrayBuffer(stillOffset + 8 * blockBytes))
+  const arena = new Uint8Array(new SharedArrayBuffer(staticOffset + 8 * blockBytes))
   const tables = {
     arenas: [arena],
     own: 0,
@@ -114,12 +113,12 @@ function serve() {
     receive: () => {},
     echo: (shard, connection, offset, length) => shard.send(SEND_BYTES, connection, 0, offset - 4, length + 4),
     file: (shard, connection) => {
-      shard.send(SEND_BYTES, connection, 0, stillOffset, 4)
+      shard.send(SEND_BYTES, connection, 0, staticOffset, 4)
       shard.send(SEND_FILE, connection, workerData.file, 0, 0, 1024 * 1024, 0)
     },
   }
   const shard = makeShard(responses[workerData.part])
-  new DataView(shard.arena.buffer).setInt32(stillOffset, 1024 * 1024)
+  new DataView(shard.arena.buffer).setInt32(staticOffset, 1024 * 1024)
   parentPort.on('message', (message) => {
     if (message === 'measure') {
       const { frames, frameBytes, counters } = shard
@@ -132,11 +131,11 @@ function serve() {
   })
 }
 
-// --- the peer
+// --- the client
 
 async function main() {
   const seconds = isSmall ? 0.1 : 1.5
-  question('What does a shard pay for its sockets?')
+  heading('The sockets of a shard')
   const folder = mkdtempSync(join(tmpdir(), 'millrace-bench-'))
   const file = openSync(join(folder, 'segment'), 'w+')
   writeSync(file, Buffer.alloc(1024 * 1024, 7))
@@ -162,22 +161,22 @@ function perGb({ cpu, bytes }) {
   return (cpu / (bytes / 1e9)).toFixed(3)
 }
 
-function report(name, { wall, cpu, peerCpu, bytes, frames }, result) {
+function report(name, { wall, cpu, clientCpu, bytes, frames }, result) {
   const rate = name !== 'echo' ? `${(bytes / wall / 1e9).toFixed(2)} GB/s` : `${Math.round(frames / wall / 1000)} k/s`
-  const [own, other] = [cpu, peerCpu].map((seconds) => ((seconds / wall) * 100).toFixed(0))
-  print(`${name.padEnd(8)} ${result}; ${rate}; thread ${own} %, peer ${other} % of a core`)
+  const [own, other] = [cpu, clientCpu].map((seconds) => ((seconds / wall) * 100).toFixed(0))
+  print(`${name.padEnd(8)} ${result}; ${rate}; thread ${own} %, client ${other} % of a core`)
 }
 
 async function measure(part, connectionCount, request, seconds, file) {
   const worker = new Worker(new URL(import.meta.url), { workerData: { part, file } })
   const acceptor = new addon.Acceptor((descriptor) => worker.postMessage(descriptor))
   const port = acceptor.listen(0, '127.0.0.1', 0, 1000)
-  // The peer answers every frame with the next request.
-  const peer = makeShard((shard, connection) => {
-    if (!isOver) shard.send(SEND_BYTES, connection, 0, stillOffset, request.length)
+  // The client responds to every frame with the next request.
+  const client = makeShard((shard, connection) => {
+    if (!isOver) shard.send(SEND_BYTES, connection, 0, staticOffset, request.length)
   })
   let isOver = false
-  peer.arena.set(request, stillOffset)
+  client.arena.set(request, staticOffset)
   const sockets = []
   for (let index = 0; index < connectionCount; index++) {
     const socket = connect({ port, host: '127.0.0.1' }).pause()
@@ -185,7 +184,7 @@ async function measure(part, connectionCount, request, seconds, file) {
     await new Promise((resolve) => socket.on('connect', resolve))
     sockets.push(socket)
   }
-  const ask = () =>
+  const readCounts = () =>
     new Promise((resolve) => {
       worker.once('message', resolve)
       worker.postMessage('measure')
@@ -198,15 +197,15 @@ async function measure(part, connectionCount, request, seconds, file) {
     }
     for (const socket of sockets) feed(socket)
   } else {
-    // The sockets' descriptors are lent to the peer's reactor; Node does not read them.
-    const connections = sockets.map((socket) => peer.reactor.add(socket._handle.fd))
-    for (const connection of connections) peer.send(SEND_BYTES, connection, 0, stillOffset, request.length)
-    peer.flush()
+    // The sockets' descriptors are lent to the client's reactor; Node does not read them.
+    const connections = sockets.map((socket) => client.reactor.add(socket._handle.fd))
+    for (const connection of connections) client.send(SEND_BYTES, connection, 0, staticOffset, request.length)
+    client.flush()
   }
   await new Promise((resolve) => setTimeout(resolve, isSmall ? 50 : 300))
-  const start = { ...(await ask()), wall: performance.now(), peerCpu: threadCpuSeconds() }
+  const start = { ...(await readCounts()), wall: performance.now(), clientCpu: threadCpuSeconds() }
   await new Promise((resolve) => setTimeout(resolve, seconds * 1000))
-  const end = { ...(await ask()), wall: performance.now(), peerCpu: threadCpuSeconds() }
+  const end = { ...(await readCounts()), wall: performance.now(), clientCpu: threadCpuSeconds() }
   isOver = true
   acceptor.close()
   worker.postMessage('close')
@@ -222,6 +221,6 @@ async function measure(part, connectionCount, request, seconds, file) {
     ticks: (end.ticks - start.ticks) >>> 0,
     receives: (end.receives - start.receives) >>> 0,
     wall: (end.wall - start.wall) / 1000,
-    peerCpu: end.peerCpu - start.peerCpu,
+    clientCpu: end.clientCpu - start.clientCpu,
   }
 }

@@ -1,14 +1,13 @@
-// What does it cost to count, and to note how long something took? A request does four of the one and three of the other.
+// Measures counters and histograms. A request adds to four counters and observes three durations.
 //
 //   npm run build:ts && node bench/observe/counters.bench.mjs [--small]
-import { fromDist, question, row } from '../micro.mjs'
-
-const { COUNTER, Counters, createCountersMemory } = await fromDist('observe/counters')
-const { createHistogramsMemory, HISTOGRAM, Histograms, sumOf, TickClock } = await fromDist('observe/histograms')
+import { COUNTER, Counters, createCountersMemory } from '../../dist/observe/counters.js'
+import { createHistogramsMemory, HISTOGRAM, Histograms, sumOf, TickClock } from '../../dist/observe/histograms.js'
+import { heading, row } from '../micro.mjs'
 
 const SHARDS = 4
 
-question('Counters and histograms in shared memory')
+heading('Counters and histograms in shared memory')
 const counters = new Counters(createCountersMemory(1), 0)
 await row('add to a counter', () => counters.add(COUNTER.frames, 1))
 

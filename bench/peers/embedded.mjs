@@ -1,11 +1,9 @@
-// What a program in Node appends its records to, in its own process: our engine, and what else there is, LMDB, SQLite (better-sqlite3), LevelDB
-// (classic-level), and the log writers pino and sonic-boom. All of one shape, so that the rows of the embedded engine
-// (18, 19) can be run beside them:
+// Stores that a Node.js program can append to in its own process, all with one interface:
 //
 //   open(directory, { isDurable }) → { append(record), settled(), close() }
 //
-// `append` hands a record over; what it returns, if anything, is a promise that resolves when the record is as durable as
-// was asked. `settled` resolves when all that was handed over is. A store batches as its own documentation has it:
+// `append` takes a record, and may return a promise that resolves when it is as durable as requested. `settled`
+// resolves when all records are. Each store batches as its documentation recommends:
 //
 //   millrace         one partition; durable: each record awaited; not durable: flushed, so that the kernel has it
 //   lmdb             keys count up; writes of a turn of the event loop are one transaction; durable: `put` resolves when
@@ -16,7 +14,7 @@
 //
 // The packages come from bench/packages; better-sqlite3 is compiled once, the others ship their add-ons.
 import { join } from 'node:path'
-import { importCompiled, importPackage } from '../compare/packages.mjs'
+import { importCompiled, importPackage } from '../compare/packages.ts'
 
 const LOG_BYTES_MIN = 4096
 
@@ -34,10 +32,10 @@ async function millrace(directory, { isDurable }) {
   const engine = await Engine.open({ dir: join(directory, 'millrace') })
   const log = await engine.topic('records', { durability: isDurable ? 'durable' : 'os' })
   const awaited = (value) => log.appendDurable(0, { value })
-  const given = (value) => {
+  const unawaited = (value) => {
     if (!log.append(0, { value })) throw new Error('a burst is more than the engine has memory for')
   }
-  return { append: isDurable ? awaited : given, settled: () => log.flush(), close: () => engine.close() }
+  return { append: isDurable ? awaited : unawaited, settled: () => log.flush(), close: () => engine.close() }
 }
 
 async function lmdb(directory, { isDurable }) {
@@ -100,7 +98,7 @@ function closing(stream) {
   return { settled: async () => undefined, close }
 }
 
-/** Gathers what a turn of the event loop appends, and writes the next gathering when the one before is done. */
+/** Collects the appends of one turn of the event loop, and writes them when the previous write is done. */
 function byTurn(write) {
   let gathered = []
   let done = Promise.resolve()

@@ -1,13 +1,13 @@
-// What does a step of the quorum cost: one for each group of metadata records that is on the disk?
+// Measures a step of the quorum machine, which takes one for each fsynced batch of metadata records.
 //
 //   npm run build:ts && node bench/raft/quorum.bench.mjs [--small]
-import { fromDist, question, row } from '../micro.mjs'
 
-const { LogOutline } = await fromDist('raft/log-outline')
-const { QuorumMachine } = await fromDist('raft/quorum-machine')
-const { ZERO_UUID } = await fromDist('model/uuid')
+import { ZERO_UUID } from '../../dist/model/uuid.js'
+import { LogOutline } from '../../dist/raft/machine/log-outline.js'
+import { QuorumMachine } from '../../dist/raft/machine/quorum-machine.js'
+import { heading, row } from '../micro.mjs'
 
-question('The quorum machine, one voter')
+heading('The quorum machine, one voter')
 const self = { id: 1, directoryId: ZERO_UUID, endpoints: [] }
 const empty = { startOffset: 0, endOffset: 0, epochs: [], snapshot: null, voterSets: [], hasDynamicVoters: false }
 const times = { electionTimeoutMs: 1000, fetchTimeoutMs: 2000, requestTimeoutMs: 2000, retryMs: 20 }
@@ -32,7 +32,7 @@ function leader() {
 const machine = leader()
 const proposed = { type: 'propose', epoch: machine.epoch, recordCount: 1, content: null }
 const synced = { type: 'synced', endOffset: 1 }
-await row('a record is proposed, synced, and committed', () => {
+await row('a record is proposed, fsynced, and committed', () => {
   effects.length = 0
   machine.step(proposed, 0, effects)
   synced.endOffset++

@@ -1,14 +1,14 @@
-// The other thread of ring.bench.mjs: answers each message with one, and publishes them together. It spins, or it sleeps
-// as a shard does: it says so, looks once more, and waits for its bell.
+// The other thread of ring.bench.mjs, which echoes each message and publishes the results together. It spins, or it
+// sleeps as a shard does: it sets its flag, checks once more, and waits for its bell.
 import { workerData } from 'node:worker_threads'
 import { RingReader } from '../../dist/ring/reader.js'
 import { SleepFlags } from '../../dist/ring/sleep.js'
 import { RingWriter } from '../../dist/ring/writer.js'
 
-const { requests, answers, sleep, bell, sleeps } = workerData
+const { requests, results, sleep, bell, sleeps } = workerData
 const flags = new SleepFlags(sleep)
 const word = new Int32Array(bell)
-const writer = new RingWriter(answers)
+const writer = new RingWriter(results)
 let isOver = false
 const reader = new RingReader(requests, (words, at) => {
   if (words[at] < 0) isOver = true

@@ -1,17 +1,17 @@
-// What does a message between two shards cost, alone and among others of its tick, to one that spins and to one that
-// sleeps? A produce for another shard's partition is two of them.
+// Measures a message between two shards: alone or with others of its tick, to a thread that spins or sleeps. A produce
+// for another shard's partition takes two.
 //
 //   npm run build:ts && node bench/ring/ring.bench.mjs [--small]
 //
-// Across threads a message is sent and answered; the asking thread spins until the last answer is there, so the figures
-// need two free cores. The sleeper's bell is Atomics.notify: a doorbell adds a write to an eventfd and a turn of libuv.
-import { Worker } from 'node:worker_threads'
-import { fromDist, question, row } from '../micro.mjs'
+// Across threads the figure is a round trip. The sender spins until the last result arrives, so it needs two free
+// cores. The sleeper's bell is Atomics.notify; a real doorbell adds a write to an eventfd and a turn of libuv.
 
-const { createRingMemory, MESSAGE_WORDS } = await fromDist('ring/descriptor')
-const { RingReader } = await fromDist('ring/reader')
-const { RingWriter } = await fromDist('ring/writer')
-const { createSleepMemory, SleepFlags } = await fromDist('ring/sleep')
+import { Worker } from 'node:worker_threads'
+import { createRingMemory, MESSAGE_WORDS } from '../../dist/ring/descriptor.js'
+import { RingReader } from '../../dist/ring/reader.js'
+import { createSleepMemory, SleepFlags } from '../../dist/ring/sleep.js'
+import { RingWriter } from '../../dist/ring/writer.js'
+import { heading, row } from '../micro.mjs'
 
 const SLOTS = 1024
 const BATCHES = [1, 16, 256]
@@ -24,14 +24,14 @@ class Link {
   #worker
 
   constructor(sleeps) {
-    const [requests, answers] = [createRingMemory(SLOTS), createRingMemory(SLOTS)]
+    const [requests, results] = [createRingMemory(SLOTS), createRingMemory(SLOTS)]
     const sleep = createSleepMemory(1)
     const bell = new SharedArrayBuffer(4)
     this.#writer = new RingWriter(requests)
-    this.#reader = new RingReader(answers, () => undefined)
+    this.#reader = new RingReader(results, () => undefined)
     this.#flags = new SleepFlags(sleep)
     this.#bell = new Int32Array(bell)
-    const workerData = { requests, answers, sleep, bell, sleeps }
+    const workerData = { requests, results, sleep, bell, sleeps }
     this.#worker = new Worker(new URL('./echo-worker.mjs', import.meta.url), { workerData })
   }
 
@@ -55,7 +55,7 @@ class Link {
   }
 }
 
-question('A message of 16 words through a ring')
+heading('A message of 16 words through a ring')
 for (const batch of BATCHES) {
   const memory = createRingMemory(SLOTS)
   const writer = new RingWriter(memory)

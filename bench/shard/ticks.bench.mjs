@@ -1,19 +1,18 @@
-// What does a shard pay for a produce request, from its frame to its answer, by how many share a tick? And for a fetch that
-// waits and is woken by one?
+// Measures a produce request from frame to response, by how many share a tick, and a waiting fetch that a produce
+// wakes.
 //
 //   npm run build:ts && node bench/shard/ticks.bench.mjs [--small]
 //
-// No sockets and no disk (see hand-driven.mjs): a group is durable in the next tick. So the figures are the JavaScript's,
-// with the copy of a frame to where it is received, validation and the journal's checksum. Heap: a batch has an object of
-// 160 bytes until it is drained, which takes a megabyte of its partition; then the object is used again.
+// There are no sockets and no disk (see hand-driven.mjs), so a journal write is durable in the next tick. The figures
+// include the copy of the frame into the arena, validation and the journal's checksum. A batch holds an object of 160
+// bytes until its partition drains, after a megabyte; the object is then reused.
+import { fetchRequest, produceRequest } from '../../dist/client/record-requests.js'
+import { loadNative } from '../../dist/native/load.js'
+import { produceApi, writeProduceRequest } from '../../dist/wire/generated/00-produce.js'
+import { fetchApi, writeFetchRequest } from '../../dist/wire/generated/01-fetch.js'
+import { RecordBatchBuilder } from '../../dist/wire/record-batch-builder.js'
 import { frameOf, HandDriven } from '../hand-driven.mjs'
-import { fromDist, question, row } from '../micro.mjs'
-
-const { fetchRequest, produceRequest } = await fromDist('client/record-requests')
-const { loadNative } = await fromDist('native/load')
-const { produceApi, writeProduceRequest } = await fromDist('wire/generated/00-produce')
-const { fetchApi, writeFetchRequest } = await fromDist('wire/generated/01-fetch')
-const { RecordBatchBuilder } = await fromDist('wire/record-batch-builder')
+import { heading, row } from '../micro.mjs'
 
 const VERSION = 12
 const PARTITIONS = 100
@@ -25,7 +24,7 @@ function batchOf(records, valueBytes) {
   return builder.finish().slice()
 }
 
-/** A batch for each of `partitions`. */
+/** The request has a batch for each of `partitions`. */
 function produceFrame(partitions, batch, acks = ACKS_ALL) {
   const batches = partitions.map((partition) => [partition, batch])
   const request = produceRequest(HandDriven.topic, batches, acks)
@@ -39,11 +38,11 @@ function fetchFrame(partition, offset) {
 
 const WAITING = { mayWait: true }
 
-question('Ticks of a shard')
+heading('Ticks of a shard')
 const small = batchOf(1, 100)
 {
   const shard = await HandDriven.start(PARTITIONS)
-  await row('a tick in which nothing comes', () => shard.tick([]), 1, WAITING)
+  await row('an empty tick', () => shard.tick([]), 1, WAITING)
   const each = (count, frame) => Array.from({ length: count }, (_, i) => [shard.connect(), frame(i)])
   for (const count of [1, 10, 100]) {
     const frames = each(count, (i) => produceFrame([i % PARTITIONS], small))
@@ -62,9 +61,9 @@ const small = batchOf(1, 100)
   await row('a batch in a produce to 100 partitions', () => shard.tick(many), PARTITIONS, WAITING)
   const large = each(8, (i) => produceFrame([i], batchOf(128, 1000)))
   await row('a produce of 128 records of 1 KB, 8 a tick', () => shard.tick(large), 8, WAITING)
-  const before = shard.answers
+  const before = shard.responses
   for (let i = 0; i < 4; i++) await shard.tick([])
-  if (shard.answers - before > 8) throw new Error('answers were behind')
+  if (shard.responses - before > 8) throw new Error('responses were behind')
   await shard.close()
 }
 for (const consumers of [1, 100]) {
@@ -73,9 +72,9 @@ for (const consumers of [1, 100]) {
   const fetches = Array.from({ length: consumers }, (_, i) => [shard.connect(), fetchFrame(i, 0)])
   let offset = 0
   const both = [...fetches, ...producers]
-  // The offset is all that changes: it stands where a fetch from 0 and one from 1 differ.
+  // Only the offset changes. Its position is where fetches from 0 and from 1 differ.
   const place = fetchFrame(0, 0).findIndex((byte, i) => fetchFrame(0, 1)[i] !== byte) - 7
-  let expected = shard.answers
+  let expected = shard.responses
   const round = () => {
     for (const [, frame] of fetches) frame.writeBigInt64BE(BigInt(offset), place)
     offset++
@@ -83,7 +82,7 @@ for (const consumers of [1, 100]) {
     // The fetch waits, the batch is durable a tick later and wakes it.
     const first = shard.tick(both)
     const second = shard.tick([])
-    if (shard.answers !== expected) throw new Error(`${expected - shard.answers} answers are missing`)
+    if (shard.responses !== expected) throw new Error(`${expected - shard.responses} responses are missing`)
     return first ?? second
   }
   await row(`a fetch that waits and the produce that wakes it, ${consumers} a tick`, round, consumers, WAITING)

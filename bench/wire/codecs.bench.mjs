@@ -1,24 +1,30 @@
-// What does it cost to read a request header, a produce or a fetch request, and to answer? (ns a message)
+// Measures the codecs: reading a request header and produce and fetch requests, and writing responses.
 //
 //   npm run build:ts && node bench/wire/codecs.bench.mjs [--small]
-//
-// `--small` does each thing a few times only, to see that it still runs.
 
 import { bench, do_not_optimize, run } from 'mitata'
-
-const wire = new URL('../../dist/wire/', import.meta.url)
-const load = (path) => import(new URL(path, wire).href)
-const { ProduceRequest, ProduceResponse, readProduceRequest, writeProduceRequest, writeProduceResponse } =
-  await load('generated/00-produce.js')
-const { FetchRequest, FetchResponse, readFetchRequest, writeFetchRequest, writeFetchResponse } =
-  await load('generated/01-fetch.js')
-const { readMetadataResponse, writeMetadataResponse } = await load('generated/03-metadata.js')
-const { nameTable, uuidTable } = await load('intern.js')
-const { Reader } = await load('reader.js')
-const { RecordBatchBuilder } = await load('record-batch-builder.js')
-const { RecordCursor } = await load('record-cursor.js')
-const { RequestHeader, readRequestHeader, writeRequestHeader } = await load('request-header.js')
-const { Writer } = await load('writer.js')
+import {
+  ProduceRequest,
+  ProduceResponse,
+  readProduceRequest,
+  writeProduceRequest,
+  writeProduceResponse,
+} from '../../dist/wire/generated/00-produce.js'
+import {
+  FetchRequest,
+  FetchResponse,
+  readFetchRequest,
+  writeFetchRequest,
+  writeFetchResponse,
+} from '../../dist/wire/generated/01-fetch.js'
+import { readMetadataResponse, writeMetadataResponse } from '../../dist/wire/generated/03-metadata.js'
+import { nameTable, uuidTable } from '../../dist/wire/intern.js'
+import { Reader } from '../../dist/wire/reader.js'
+import { RecordBatchBuilder } from '../../dist/wire/record-batch-builder.js'
+import { RecordCursor } from '../../dist/wire/record-cursor.js'
+import { RequestHeader, readRequestHeader, writeRequestHeader } from '../../dist/wire/request-header.js'
+import { Writer } from '../../dist/wire/writer.js'
+import { isSmall } from '../micro.mjs'
 
 const topicId = 'AAECAwQFBgcICQoLDA0ODw'
 const topicName = 'orders-by-customer'
@@ -27,7 +33,7 @@ const uuids = uuidTable(1000)
 names.add(topicName)
 uuids.add(topicId)
 
-/** A frame in the middle of a shared arena, as the reactor leaves it. */
+/** Places a frame in the middle of a shared arena, as the reactor does. */
 function frameOf(write) {
   const writer = new Writer()
   write(writer)
@@ -182,6 +188,5 @@ measure('walk a batch of 100 records', () => {
   return bytes
 })
 
-const isSmall = process.argv.includes('--small') || process.env.MILLRACE_BENCH === 'small'
 if (isSmall) for (let i = 0; i < 10; i++) for (const once of measured) once()
 else await run()

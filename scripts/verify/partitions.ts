@@ -7,7 +7,7 @@
 // which must end before a service manager would time out.
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { runLoad } from '../../bench/load/generator.mjs'
+import { runLoad } from '../../bench/load/generator.ts'
 import * as apis from '../../src/client/apis.ts'
 import { LATEST } from '../../src/model/offset-marks.ts'
 import { createTopics, withClient } from '../../test/kit/admin.ts'

@@ -1,14 +1,10 @@
-import { execFileSync } from 'node:child_process'
-import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
+import { runSmall } from './run-small.ts'
 
-const script = fileURLToPath(new URL('../../bench/compare.mjs', import.meta.url))
-
-/** Once and briefly, beside the null broker, for no Kafka is on a fresh machine; a row for each kind of load and of life. */
-test('bench/compare.mjs', () => {
+/** One row for each kind of load and of server lifetime. The peer is the null broker, since a fresh machine has no Kafka. */
+test('bench/compare.ts', async () => {
   const rows = [1, 6, 8, 10, 17]
-  const options = ['--rows', rows.join(), '--peers', 'null', '--pairs', '1', '--small']
-  const output = execFileSync(process.execPath, [script, ...options], { encoding: 'utf8' })
+  const output = await runSmall('compare.ts', '--rows', rows.join(), '--peers', 'null', '--pairs', '1')
   for (const row of rows) expect(output).toMatch(new RegExp(`^## ${row}: .* — null broker`, 'm'))
   expect(output).toMatch(/^\| throughput, MB\/s \| [\d.,]+ \| [\d.,]+ \| [\d.,]+ /m)
   expect(output).toMatch(/^\| p99\.9, ms \| [\d.,]+ \| [\d.,]+ \| /m)

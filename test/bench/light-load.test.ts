@@ -1,16 +1,8 @@
-import { execFileSync } from 'node:child_process'
-import { fileURLToPath } from 'node:url'
-import { beforeAll, expect, test } from 'vitest'
-import { buildLoad } from '../../scripts/build-load.mjs'
+import { expect, test } from 'vitest'
+import { runSmall } from './run-small.ts'
 
-beforeAll(() => {
-  buildLoad()
-}, 300_000)
-
-/** Once and briefly: that it still runs, not what it measures. */
-test('bench/light-load.mjs', () => {
-  const script = fileURLToPath(new URL('../../bench/light-load.mjs', import.meta.url))
-  const output = execFileSync(process.execPath, [script, '--small'], { encoding: 'utf8' })
+test('bench/light-load.ts', async () => {
+  const output = await runSmall('light-load.ts')
   const rows = output.match(/^\| [^|]+( \| [\d.,]+){4} \|$/gm)
   expect(rows).toHaveLength(11)
-})
+}, 300_000)

@@ -1,25 +1,26 @@
-// The load generator measures and verifies what it says it does: shown against null brokers that stand still, lose and
-// damage, and against a millrace broker.
+// Checks the load generator's measurements and verification, against null brokers that stall, lose or corrupt batches,
+// and against a millrace broker.
 
 import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { afterEach, beforeAll, describe, expect, test } from 'vitest'
+import type { CeilingRun } from '../../bench/load/ceiling.ts'
 import {
   type Latency,
   type LoadOptions,
   type LoadResult,
   runLoad,
   startNullBroker,
-} from '../../bench/load/generator.mjs'
+} from '../../bench/load/generator.ts'
 import { buildLoad } from '../../scripts/build-load.mjs'
 import { batchOf } from '../kit/batches.ts'
 import { startBroker } from '../kit/broker-process.ts'
 import { Client, fetch } from '../kit/client.ts'
 import { temporaryDirectory } from '../kit/directories.ts'
 import { seededIntegers } from '../kit/random.ts'
+import { runSmall } from './run-small.ts'
 
 const MS = 1e6
 const atEnd: (() => Promise<unknown>)[] = []
@@ -42,7 +43,7 @@ function countFrom(latency: Latency, leastNs: number): number {
   return latency.histogram.reduce((sum, [value, count]) => sum + (value >= leastNs ? count : 0), 0)
 }
 
-/** Reads everything back and holds it against what the producing run says. */
+/** Reads everything back, and compares it with the producing run's report. */
 function readBack(written: LoadResult, options: LoadOptions): Promise<LoadResult> {
   const { records, checksum } = written.verify!.written!
   return runLoad({ ...options, mode: 'fetch', verify: 1, expectRecords: records, expectChecksum: checksum })
@@ -66,14 +67,14 @@ describe('the histogram', () => {
   })
 })
 
-describe('a broker that stands still for 200 ms', () => {
+describe('a broker that stalls for 200 ms', () => {
   const pause = { pause: 200, pauseAt: 500 }
 
   test('costs each request that was due meanwhile, in an open loop', async () => {
     const { produced } = await runLoad({ mode: 'produce', port: await nullBroker(pause), rate: 1000, seconds: 2 })
     expect(produced!.requests).toBe(2000)
     expect(produced!.latency.p99Ns).toBeGreaterThan(150 * MS)
-    // Due evenly over the 200 ms, so three quarters of them waited for more than 50.
+    // Requests are due evenly over the 200 ms, so three quarters of them waited for more than 50 ms.
     expect(countFrom(produced!.latency, 50 * MS)).toBeGreaterThan(140)
   })
 
@@ -85,7 +86,7 @@ describe('a broker that stands still for 200 ms', () => {
   })
 })
 
-test('what was due and could not be sent is told, and counts in the latency', async () => {
+test('unsent requests are reported, and count in the latency', async () => {
   const port = await nullBroker({ pause: 1000 })
   const { produced } = await runLoad({ mode: 'produce', port, rate: 100, seconds: 0.5, drain: 0.1 })
   expect([produced!.requests, produced!.unsent, produced!.latency.count]).toEqual([1, 49, 50])
@@ -114,45 +115,45 @@ describe('verification', () => {
   test.each([
     ['lose', /batch 26 of lane 0, expected 25: lost/],
     ['double', /batch 25 of lane 0, expected 26: doubled/],
-    ['corrupt', /a corrupted batch: its checksum is wrong/],
+    ['corrupt', /a corrupted batch: its CRC is wrong/],
     ['swap', /batch 26 of lane 0, expected 25: lost/],
-  ])('sees a broker %s a batch', async (fault, words) => {
+  ])('detects the fault `%s`', async (fault, message) => {
     const port = await nullBroker({ keep: 1, partitions: 2, fault, faultAt: 50 })
     const written = await runLoad({ mode: 'produce', port, requestsMax: 100, records: 3, verify: 1 })
-    await expect(readBack(written, { mode: 'fetch', port })).rejects.toThrow(words)
+    await expect(readBack(written, { mode: 'fetch', port })).rejects.toThrow(message)
   })
 
-  test('sees the last batch lost, though nothing comes after it', async () => {
+  test('detects the loss of the last batch', async () => {
     const port = await nullBroker({ keep: 1, fault: 'lose', faultAt: 99 })
     const written = await runLoad({ mode: 'produce', port, requestsMax: 100, records: 3, verify: 1 })
     await expect(readBack(written, { mode: 'fetch', port })).rejects.toThrow(/300 records were acknowledged, 297 read/)
   })
 
-  test('sees a batch lost between the halves of an end-to-end load', async () => {
+  test('detects a lost batch in an end-to-end load', async () => {
     const port = await nullBroker({ keep: 1, fault: 'lose', faultAt: 99 })
     const load = { mode: 'end-to-end', port, requestsMax: 100, rate: 0, timeout: 0.5 }
     await expect(runLoad(load)).rejects.toThrow(/1 batches that were acknowledged did not come/)
   })
 
-  test('refuses batches that carry no number', async () => {
+  test('rejects batches that carry no number', async () => {
     const port = await nullBroker({ keep: 1 })
     await runLoad({ mode: 'produce', port, requestsMax: 10 })
     await expect(runLoad({ mode: 'fetch', port, verify: 1 })).rejects.toThrow(/a batch that no verify=1 wrote/)
   })
 })
 
-describe('an answer that is not well', () => {
+describe('a faulty response', () => {
   test.each([
-    ['refuse', /produce, partition 0: error 6 \(not leader or follower\)/],
+    ['reject', /produce, partition 0: error 6 \(not leader or follower\)/],
     ['close', /the broker closed a connection/],
-    ['garble', /produce: a malformed answer/],
-  ])('ends the run: %s', async (fault, words) => {
+    ['garble', /produce: a malformed response/],
+  ])('ends the run: %s', async (fault, message) => {
     const port = await nullBroker({ fault, faultAt: 3 })
-    await expect(runLoad({ mode: 'produce', port, requestsMax: 10 })).rejects.toThrow(words)
+    await expect(runLoad({ mode: 'produce', port, requestsMax: 10 })).rejects.toThrow(message)
   })
 
-  test('is counted if that is wanted', async () => {
-    const port = await nullBroker({ fault: 'refuse', faultAt: 3 })
+  test('is counted with errors=count', async () => {
+    const port = await nullBroker({ fault: 'reject', faultAt: 3 })
     const { produced, errors } = await runLoad({ mode: 'produce', port, requestsMax: 10, errors: 'count' })
     expect(errors).toEqual({ 6: 1 })
     expect(produced!.requests).toBe(9)
@@ -161,10 +162,10 @@ describe('an answer that is not well', () => {
   test('that never comes ends the run, though other connections have theirs', async () => {
     const port = await nullBroker({ keep: 1, fault: 'ignore', faultAt: 3 })
     const load = { mode: 'end-to-end', port, seconds: 0.3, drain: 0.1, timeout: 0.3, maxWaitMs: 20 }
-    await expect(runLoad(load)).rejects.toThrow(/a request was never answered/)
+    await expect(runLoad(load)).rejects.toThrow(/a request never got a response/)
   })
 
-  test('of a connection that is closed early: what it still owed is told', async () => {
+  test('that closes the connection leaves its due requests reported as unsent', async () => {
     const port = await nullBroker({ fault: 'close', faultAt: 3 })
     const load = { mode: 'produce', port, rate: 100, seconds: 0.2, errors: 'count' }
     const { produced, errors } = await runLoad(load)
@@ -174,11 +175,11 @@ describe('an answer that is not well', () => {
 
   test('that does not come is waited for no longer than `timeout`', async () => {
     const port = await nullBroker({ pause: 1500, pauseAt: 3 })
-    await expect(runLoad({ mode: 'produce', port, timeout: 0.3 })).rejects.toThrow(/no answer for \d+ ms/)
+    await expect(runLoad({ mode: 'produce', port, timeout: 0.3 })).rejects.toThrow(/no response for \d+ ms/)
   })
 })
 
-test('each partition is asked of its leader', async () => {
+test('requests go to the leader of each partition', async () => {
   const other = await nullBroker({ keep: 1, partitions: 5, leads: 'odd' })
   const port = await nullBroker({ keep: 1, partitions: 5, leads: 'even', peer: other })
   const written = await runLoad({ mode: 'produce', port, requestsMax: 200, connections: 3, threads: 2, verify: 1 })
@@ -187,7 +188,7 @@ test('each partition is asked of its leader', async () => {
   expect(read.verify!.read).toEqual(written.verify!.written)
 })
 
-test('a null broker that sends files outlives a client that goes in the middle of one', async () => {
+test('a null broker that sends files outlives a client that disconnects in the middle of one', async () => {
   const port = await nullBroker({ sendfile: 1, records: 1000, recordBytes: 1000 })
   const client = await Client.connect(port)
   const fetches = Promise.allSettled(Array.from({ length: 50 }, () => fetch(client, 'load', 0, 0)))
@@ -200,19 +201,19 @@ test('a null broker that sends files outlives a client that goes in the middle o
   expect((await runLoad({ mode: 'fetch', port, bytesMax: 1e6 })).fetched!.bytes).toBeGreaterThanOrEqual(1e6)
 })
 
-test('what it cannot do is refused with words', async () => {
-  const refused = (options: LoadOptions) => expect(runLoad(options)).rejects
-  await refused({ mode: 'sing' }).toThrow(/the first argument is produce/)
-  await refused({ mode: 'produce', recrods: 1 }).toThrow(/unknown argument recrods=1/)
-  await refused({ mode: 'produce', connections: 'many' }).toThrow(/connections=many is not a number/)
-  await refused({ mode: 'produce', acks: 2 }).toThrow(/acks=2 is out of range/)
-  await refused({ mode: 'produce', compression: 'lz4' }).toThrow(/give a ready batch with batch=FILE/)
-  await refused({ mode: 'fetch', rate: 5 }).toThrow(/rate is for what produces/)
+test('invalid options are rejected with a message', async () => {
+  const rejected = (options: LoadOptions) => expect(runLoad(options)).rejects
+  await rejected({ mode: 'sing' }).toThrow(/the first argument is produce/)
+  await rejected({ mode: 'produce', recrods: 1 }).toThrow(/unknown argument recrods=1/)
+  await rejected({ mode: 'produce', connections: 'many' }).toThrow(/connections=many is not a number/)
+  await rejected({ mode: 'produce', acks: 2 }).toThrow(/acks=2 is out of range/)
+  await rejected({ mode: 'produce', compression: 'lz4' }).toThrow(/give a prebuilt batch with batch=FILE/)
+  await rejected({ mode: 'fetch', rate: 5 }).toThrow(/rate applies only to modes that produce/)
   const directory = temporaryDirectory('load')
   atEnd.push(async () => rmSync(directory, { recursive: true }))
   const batch = join(directory, 'batch')
   writeFileSync(batch, Buffer.alloc(100))
-  await refused({ mode: 'produce', port: await nullBroker(), batch }).toThrow(/is not one whole record batch/)
+  await rejected({ mode: 'produce', port: await nullBroker(), batch }).toThrow(/is not one whole record batch/)
 })
 
 describe('against millrace', () => {
@@ -246,7 +247,7 @@ describe('against millrace', () => {
     expect(read.fetched!.bytes).toBe(written.produced!.bytes)
   })
 
-  test('end-to-end: all that is acknowledged comes, and takes no less time than its acknowledgement', async () => {
+  test('end-to-end: every acknowledged record is fetched', async () => {
     const options = { partitions: 3, connections: 2, threads: 2, rate: 1000, seconds: 0.3, create: 1, verify: 1 }
     const { produced, endToEnd, verify } = await runLoad({ mode: 'end-to-end', port, topic: 'through', ...options })
     expect(produced!.requests).toBe(300)
@@ -254,7 +255,7 @@ describe('against millrace', () => {
     expect(verify!.read).toEqual(verify!.written)
   })
 
-  test('a ready batch of a file is sent as it is', async () => {
+  test('a batch from a file is sent unchanged', async () => {
     const directory = temporaryDirectory('load')
     atEnd.push(async () => rmSync(directory, { recursive: true }))
     const batch = join(directory, 'batch')
@@ -265,7 +266,7 @@ describe('against millrace', () => {
     expect([produced!.records, fetched!.records, fetched!.bytes]).toEqual([30, 30, produced!.bytes])
   })
 
-  test('fetch follow=1 goes on with what comes', async () => {
+  test('fetch follow=1 continues with new records', async () => {
     const topic = 'followed'
     const first = await runLoad({ mode: 'produce', port, topic, create: 1, verify: 1, requestsMax: 50 })
     const following = runLoad({ mode: 'fetch', port, topic, follow: 1, recordsMax: 150, seconds: 20 })
@@ -274,11 +275,8 @@ describe('against millrace', () => {
   })
 })
 
-test('bench/load/ceiling.mjs', () => {
-  const script = fileURLToPath(new URL('../../bench/load/ceiling.mjs', import.meta.url))
-  const { stdout, stderr } = spawnSync(process.execPath, [script, '--small', '--json'], { encoding: 'utf8' })
-  expect(stderr).toBe('')
-  const { rows } = JSON.parse(stdout) as { rows: { name: string; requestsPerSecond: number }[] }
-  expect(rows).toHaveLength(18)
-  for (const { name, requestsPerSecond } of rows) expect(requestsPerSecond, name).toBeGreaterThan(0)
+test('bench/load/ceiling.ts', async () => {
+  const { runs }: { runs: CeilingRun[] } = JSON.parse(await runSmall('load/ceiling.ts', '--json'))
+  expect(runs).toHaveLength(18)
+  for (const { name, requestsPerSecond } of runs) expect(requestsPerSecond, name).toBeGreaterThan(0)
 })

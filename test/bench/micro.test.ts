@@ -1,12 +1,11 @@
-import { execFile } from 'node:child_process'
 import { readdirSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
+import { runSmall } from './run-small.ts'
 
 const bench = fileURLToPath(new URL('../../bench/', import.meta.url))
 
-/** Each benchmark of a part of src/, and how many figures it must print. Those of bench/native are in test/native. */
+/** The number of figures that each micro-benchmark must print. Those of bench/native are tested in test/native. */
 const FIGURES: Record<string, number> = {
   'coordinator/groups': 10,
   'engine/appends': 2,
@@ -29,18 +28,12 @@ test('every benchmark is in a test', () => {
   expect(found.sort()).toEqual(named.sort())
 })
 
-/** Small: that it still runs against the built code, not what it measures. */
-async function runSmall(name: string): Promise<string> {
-  const { stdout } = await promisify(execFile)(process.execPath, [`${bench}${name}.bench.mjs`, '--small'])
-  return stdout
-}
-
 test.each(Object.entries(FIGURES))('bench/%s.bench.mjs prints %i figures', async (name, count) => {
-  const lines = (await runSmall(name)).split('\n').filter((line) => line !== '' && !line.startsWith('#'))
+  const lines = (await runSmall(`${name}.bench.mjs`)).split('\n').filter((line) => line !== '' && !line.startsWith('#'))
   for (const line of lines) expect(line).toMatch(/^\S.* +[\d. ]+ ns {2}\([\d. ]+ to [\d. ]+\) +[\d. ]+ B$/)
   expect(lines).toHaveLength(count)
 })
 
 test('bench/wire/codecs.bench.mjs', async () => {
-  await expect(runSmall('wire/codecs')).resolves.toBeDefined()
+  await expect(runSmall('wire/codecs.bench.mjs')).resolves.toBeDefined()
 })

@@ -1,0 +1,104 @@
+// Everyday traffic: the loads of untuned clients, all with acks=all. Row 23 sends them to one node, and row 24 to
+// three.
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { compressedBatch } from '../../src/compression/record-batches.ts'
+import { crc32c } from '../../src/native/stand-in/crc32c.ts'
+import { batchOf } from '../../test/kit/batches.ts'
+import { seededFractions } from '../../test/kit/random.ts'
+import type { Run, Workload } from './run.ts'
+import {
+  BYTE_MEASURES,
+  byteValues,
+  chargedCpu,
+  latencyValues,
+  p50,
+  p99,
+  REQUEST_MEASURES,
+  requestValues,
+} from './values.ts'
+
+/** The index is the codec's id in a batch. */
+export const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
+const EVENTS_PER_BATCH = 200
+const EVENT_BYTES = 200
+
+const { throughput, cpuPerGb } = BYTE_MEASURES
+const { requests, cpuPerRequest } = REQUEST_MEASURES
+const BYTES = { pace: 'throughput', measures: { throughput, cpuPerGb, p99 }, valuesOf: byteValues }
+const REQUESTS = { pace: 'requests', measures: { requests, cpuPerRequest, p99 }, valuesOf: requestValues }
+/** An open loop has no pace: a broker that falls behind shows it in its latencies. */
+const LATENCY = { measures: { p50, p99, cores: chargedCpu('cores') }, valuesOf: latencyValues, writesLittle: true }
+
+type Traffic = { partitions: number; compression?: string } & {
+  [key in 'records' | 'recordBytes' | 'batchesPerRequest' | 'rate' | 'verify']?: number
+}
+
+function variant(
+  { valuesOf, ...kind }: typeof BYTES | typeof REQUESTS | typeof LATENCY,
+  connections: number,
+  inflight: number,
+  load: Traffic,
+) {
+  const sample = async (run: Run) => valuesOf(await send(run, load))
+  return { ...kind, shapes: [{ connections, inflight }], load, sample } satisfies Workload & { load: Traffic }
+}
+
+/** The loads by name, for a row's `byVariant`. */
+export const EVERYDAY = {
+  java: variant(BYTES, 12, 5, { partitions: 12, records: 16, recordBytes: 1000 }),
+  'java-48': variant(BYTES, 48, 5, { partitions: 48, records: 16, recordBytes: 1000 }),
+  wide: variant(BYTES, 12, 2, { partitions: 600, records: 4, recordBytes: 500, batchesPerRequest: 20 }),
+  large: variant(BYTES, 6, 4, { partitions: 6, records: 128, recordBytes: 1000 }),
+  lz4: variant(BYTES, 12, 5, { partitions: 12, compression: 'lz4' }),
+  zstd: variant(BYTES, 12, 5, { partitions: 12, compression: 'zstd' }),
+  single: variant(REQUESTS, 100, 1, { partitions: 12, records: 1, recordBytes: 200 }),
+  light: variant(LATENCY, 6, 5, { partitions: 6, records: 1, recordBytes: 200, rate: 1000, verify: 1 }),
+}
+
+async function send(run: Run, load: Traffic) {
+  const { nodes = 1 } = run.options.row
+  const configs = nodes > 1 ? { 'min.insync.replicas': 2 } : {}
+  return run.charged(load.rate === undefined ? 'produce' : 'end-to-end', {
+    topic: await run.topic({ partitions: load.partitions, replicationFactor: nodes, configs }),
+    ...load,
+    ...run.shape,
+    acks: -1,
+    batch: load.compression && writeEvents(run.options.directory, load.compression),
+    seconds: run.size(6, 0.5),
+    ...(load.rate === undefined && { warmUpSeconds: run.size(3, 0.1) }),
+  })
+}
+
+/** Builds a batch with the present time, which retention leaves alone. */
+export function batchNow(values: readonly (string | Uint8Array)[]): Buffer {
+  const timestampMs = Date.now()
+  return batchOf(values.map((value) => ({ value, timestampMs })))
+}
+
+export function compressed(batch: Uint8Array, codec: string): Uint8Array {
+  return compressedBatch(batch, CODECS.indexOf(codec), crc32c)
+}
+
+/** Writes one compressed batch of JSON events, the same each time, and returns the file's path. */
+function writeEvents(directory: string, compression: string): string {
+  const random = seededFractions(1)
+  const pick = (count: number) => Math.floor(random() * count)
+  const words = Array.from({ length: 100 }, () => pick(36 ** 6).toString(36))
+  const word = () => words[Math.floor(random() ** 2 * words.length)]
+  const events = Array.from({ length: EVENTS_PER_BATCH }, (_, index) => {
+    const event = {
+      time: 1.8e12 + index * 7,
+      id: pick(2 ** 48).toString(16),
+      user: pick(1e6),
+      type: ['view', 'click', 'order'][pick(3)],
+      path: `/${word()}/${word()}`,
+      text: '',
+    }
+    const text = Array.from({ length: EVENT_BYTES }, word).join(' ')
+    return Buffer.from(JSON.stringify({ ...event, text: text.slice(0, EVENT_BYTES - JSON.stringify(event).length) }))
+  })
+  const path = join(directory, `events.${compression}`)
+  writeFileSync(path, compressed(batchNow(events), compression))
+  return path
+}

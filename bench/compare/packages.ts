@@ -1,0 +1,36 @@
+// Installs the packages of bench/packages into the cache. None is a dependency of the project. Install scripts do not
+// run, since some would download binaries; add-ons are compiled here instead.
+import { copyFileSync, existsSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { nodeHeaderPrefix } from '../../scripts/node-headers.mjs'
+import { cached, install, versionOf } from '../../test/kit/cache.ts'
+
+const FILES = ['package.json', 'package-lock.json']
+
+function packagesFolder(): string {
+  const name = `bench-${versionOf([new URL('../packages/package-lock.json', import.meta.url)])}`
+  return cached(name, (folder) => {
+    for (const file of FILES) copyFileSync(new URL(`../packages/${file}`, import.meta.url), join(folder, file))
+    install(['npm', 'ci', '--ignore-scripts', '--no-audit', '--no-fund'], { cwd: folder })
+  })
+}
+
+/** The caller declares the part of the package that it uses. */
+export async function importPackage<Package>(name: string): Promise<Package> {
+  const path = createRequire(join(packagesFolder(), 'package.json')).resolve(name)
+  return await import(pathToFileURL(path).href)
+}
+
+/** Imports a package that ships its add-on as source. It is compiled once, against the headers of this Node.js. */
+export async function importCompiled(name: string): Promise<unknown> {
+  const folder = join(packagesFolder(), 'node_modules', name)
+  if (!existsSync(join(folder, 'build', 'Release'))) {
+    const compile = ['rebuild', '--release', `--nodedir=${nodeHeaderPrefix()}`, '--loglevel=error']
+    install([process.execPath, createRequire(import.meta.url).resolve('node-gyp/bin/node-gyp.js'), ...compile], {
+      cwd: folder,
+    })
+  }
+  return await importPackage(name)
+}

@@ -1,0 +1,47 @@
+// The contracts between the driver and the peers.
+import type { NodeSettings } from '../../test/kit/settings.ts'
+import type { Load, LoadSummary } from './load.ts'
+import type { Server } from './server.ts'
+
+export type Shape = { connections: number; inflight: number }
+/** A closed loop of requests with one record each, which every peer can take. */
+export type SimpleLoad = Load & Shape & { recordBytes: number; seconds: number }
+
+export interface StartOptions {
+  /** A server that finds data here starts on it. */
+  directory: string
+  /** A key of the peer's `settings`. */
+  settings: string
+  nodes?: number | undefined
+  isSmall?: boolean
+}
+
+/** A module of bench/peers. A peer that does not speak Kafka's protocol has `load`, `createTopic` and `deleteTopic`. */
+export interface Peer {
+  name: string
+  title: string
+  settings: Record<string, unknown>
+  warmUpSeconds: number
+  /** The rows that it can run. The default is all. */
+  rows?: number[]
+  /** It drops records, so nothing can be read back. */
+  forgets?: boolean
+  /** The topic configs that make it fsync before it acknowledges. */
+  syncedTopic?: NodeSettings
+  durability?: string
+  /** Installs the peer into the cache if it is missing, and returns its version. */
+  install(): string
+  start(options: StartOptions): Promise<Server>
+  load?(server: Server, load: SimpleLoad): Promise<LoadSummary>
+  createTopic?(server: Server, name: string, isSynced: boolean): Promise<void>
+  deleteTopic?(server: Server, name: string): Promise<void>
+}
+
+export interface Side {
+  peer: Peer
+  settings: string
+  /** It is missing if the row starts a server for each sample. */
+  server?: Server
+  /** The settings that the last server reported. */
+  shown?: NodeSettings
+}

@@ -1,0 +1,47 @@
+// The measures that several rows share, and their values for a load and its CPU time.
+import type { LoadSummary } from './load.ts'
+import type { Cpu } from './machine.ts'
+
+export const GB = 1e9
+
+export const more = (title: string, unit = '') => ({ title, unit, better: 'more' }) as const
+export const less = (title: string, unit = '') => ({ title, unit, better: 'less' }) as const
+export const chargedCpu = (unit: string) => less('CPU with write-back', unit)
+export const processCpu = (unit: string) => less('CPU of the brokers alone', unit)
+
+export const p50 = less('p50', 'ms')
+export const p99 = less('p99', 'ms')
+export const BYTE_MEASURES = {
+  throughput: more('throughput', 'MB/s'),
+  cpuPerGb: chargedCpu('s/GB'),
+  processCpuPerGb: processCpu('s/GB'),
+}
+export const REQUEST_MEASURES = {
+  requests: more('requests', '/s'),
+  cpuPerRequest: chargedCpu('µs per request'),
+  processCpuPerRequest: processCpu('µs per request'),
+  p50,
+  p99,
+}
+
+interface Charged {
+  load: LoadSummary
+  cpu: Cpu
+}
+
+export function byteValues({ load, cpu }: Charged) {
+  const gigabytes = load.bytes / GB
+  const costs = { cpuPerGb: cpu.charged / gigabytes, processCpuPerGb: cpu.process / gigabytes }
+  return { load, cpu, values: { throughput: load.bytes / 1e6 / load.seconds, ...costs, p99: load.latencyMs.p99 } }
+}
+
+export function requestValues({ load, cpu }: Charged) {
+  const { requests, seconds, latencyMs } = load
+  const costs = { cpuPerRequest: (cpu.charged * 1e6) / requests, processCpuPerRequest: (cpu.process * 1e6) / requests }
+  return { load, cpu, values: { requests: requests / seconds, ...costs, p50: latencyMs.p50, p99: latencyMs.p99 } }
+}
+
+export function latencyValues({ load, cpu }: Charged) {
+  const { p50, p99, p999 } = load.latencyMs
+  return { load, cpu, values: { p50, p99, p999, cores: cpu.charged / cpu.seconds, rate: load.records / load.seconds } }
+}

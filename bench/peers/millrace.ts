@@ -1,0 +1,59 @@
+// millrace with the interface of a peer: one node or three, each of them broker and controller.
+//
+//   default     no settings
+//   two-shards  the default on three cores
+//   tuned       one shard, since the load generator takes the other core, and a journal four times as large
+//   os          tuned, with Apache Kafka's guarantee: batches are acknowledged from the page cache
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { formatMillrace, millraceCommand } from '../../test/kit/broker-process.ts'
+import { Cluster } from '../../test/kit/cluster.ts'
+import { isReady } from '../compare/admin.ts'
+import type { StartOptions } from '../compare/peer.ts'
+import { ServerProcesses } from '../compare/server.ts'
+
+const READY_TIMEOUT_MS = 120_000
+const ROOT = fileURLToPath(new URL('../..', import.meta.url))
+
+/** A tuned cluster has the same sessions as in kafka.ts. */
+const TUNED_SESSIONS = { 'broker.heartbeat.interval.ms': 500, 'broker.session.timeout.ms': 3000 }
+
+const tuned = { 'millrace.shards': 1, 'millrace.journal.bytes': 268_435_456 }
+
+export const settings = {
+  default: {},
+  'two-shards': { 'millrace.shards': 2 },
+  tuned,
+  os: { ...tuned, 'millrace.durability': 'os' },
+}
+
+export const name = 'millrace'
+export const title = 'millrace'
+/** It gets as long as Kafka, since both have a JIT compiler. */
+export const warmUpSeconds = 60
+export const syncedTopic = { 'millrace.durability': 'durable' }
+
+export function install(release = ROOT): string {
+  return `millrace ${JSON.parse(readFileSync(join(release, 'package.json'), 'utf8')).version} on Node ${process.version}`
+}
+
+/** `release` is the folder of the built millrace that runs. */
+export async function start({ directory, settings: chosen, nodes = 1 }: StartOptions, release = ROOT) {
+  const all = { ...settings[chosen as keyof typeof settings], ...(nodes > 1 && chosen !== 'default' && TUNED_SESSIONS) }
+  const ids = Array.from({ length: nodes }, (_, index) => index + 1)
+  // The kit only plans the cluster: its own launcher would change settings.
+  const plan = new Cluster(directory, { ids, settings: all })
+  await plan.assignPorts()
+  // A single node has no quorum settings, and formats its directory itself.
+  const single = { listeners: `PLAINTEXT://${plan.addressOf(1)}`, 'log.dirs': plan.dataOf(1), ...all }
+  const members = nodes === 1 ? [single] : ids.map((id) => plan.settingsOf(id))
+  if (nodes > 1) for (const member of members) await formatMillrace(member, { release })
+  return new ServerProcesses({
+    name: `${title} (${chosen})`,
+    directory,
+    ports: ids.map(plan.portOf),
+    settings: { version: install(release), nodes, ...all },
+    commands: members.map((member) => millraceCommand(['start'], member, { release })),
+  }).ready(isReady, READY_TIMEOUT_MS)
+}
