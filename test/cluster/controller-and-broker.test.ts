@@ -1,4 +1,4 @@
-// A controller and a broker in processes of their own: what clients need of the controller, and how the broker goes and comes back.
+// A controller and a broker in separate processes: the requests that need the controller, and the restarts of both.
 
 import { readdir } from 'node:fs/promises'
 import { extname, join } from 'node:path'
@@ -22,7 +22,7 @@ let broker: BrokerProcess
 let client: Client
 let brokerSettings: NodeSettings
 let httpPort: number
-/** A snapshot is made after a few topics, and no session ends within a test. */
+/** A snapshot is taken after a few topics, and no session expires within a test. */
 const CONTROLLER = {
   'process.roles': 'controller',
   'metadata.log.max.record.bytes.between.snapshots': 1000,
@@ -55,25 +55,25 @@ afterAll(async () => {
   await removeDirectory(base)
 })
 
-test('a topic that a client asks for is made by the controller, with the broker’s defaults', async () => {
-  const asked = {
-    topics: [{ topicId: ZERO_UUID, name: 'asked-for' }],
+test('the controller auto-creates a requested topic, with the broker’s defaults', async () => {
+  const request = {
+    topics: [{ topicId: ZERO_UUID, name: 'requested' }],
     allowAutoTopicCreation: true,
     includeClusterAuthorizedOperations: false,
     includeTopicAuthorizedOperations: false,
   }
-  await client.request(metadata, asked)
-  await until(async () => (await leadersOf(client, 'asked-for')).join() === '2,2,2,2,2,2')
-  await produceRecords(client, 'asked-for', 0, [{ value: 'kept' }])
+  await client.request(metadata, request)
+  await until(async () => (await leadersOf(client, 'requested')).join() === '2,2,2,2,2,2')
+  await produceRecords(client, 'requested', 0, [{ value: 'kept' }])
 })
 
-test('producers get ids of their own, and groups their offsets', async () => {
+test('producers get distinct ids, and groups commit offsets', async () => {
   const request = { transactionalId: null, transactionTimeoutMs: 0, producerId: -1, producerEpoch: -1 }
   const ids = new Set<number>()
   for (let i = 0; i < 3; i++) {
-    const answer = await client.request(initProducerIdApi, { ...request, enable2Pc: false, keepPreparedTxn: false })
-    expect(answer.errorCode).toBe(0)
-    ids.add(answer.producerId)
+    const response = await client.request(initProducerIdApi, { ...request, enable2Pc: false, keepPreparedTxn: false })
+    expect(response.errorCode).toBe(0)
+    ids.add(response.producerId)
   }
   expect(ids.size).toBe(3)
 
@@ -92,15 +92,15 @@ test('producers get ids of their own, and groups their offsets', async () => {
     memberId: '',
     groupInstanceId: null,
     retentionTimeMs: -1,
-    topics: [{ name: 'asked-for', topicId: ZERO_UUID, partitions: [partition] }],
+    topics: [{ name: 'requested', topicId: ZERO_UUID, partitions: [partition] }],
   }
   await until(async () => (await client.request(offsetCommit, commit)).topics[0]!.partitions[0]!.errorCode === 0)
 })
 
-test('a controller shows the quorum and the brokers, and that it is well', async () => {
-  const ask = async (path: string) => (await fetch(`http://127.0.0.1:${httpPort}${path}`)).text()
-  expect(await ask('/healthz')).toBe('ok\n')
-  const values = Object.fromEntries((await ask('/metrics')).split('\n').map((line) => line.split(' ')))
+test('a controller reports its health, the quorum and the brokers', async () => {
+  const get = async (path: string) => (await fetch(`http://127.0.0.1:${httpPort}${path}`)).text()
+  expect(await get('/healthz')).toBe('ok\n')
+  const values = Object.fromEntries((await get('/metrics')).split('\n').map((line) => line.split(' ')))
   expect(values).toMatchObject({
     millrace_quorum_leader: '1',
     millrace_quorum_elections_total: '1',
@@ -110,37 +110,37 @@ test('a controller shows the quorum and the brokers, and that it is well', async
   })
 })
 
-test('a broker that was killed is let in again at once, with all that it had', async () => {
+test('a killed broker registers again at once, and has all its data', async () => {
   client.close()
   await broker.kill()
   await startBroker()
-  await until(async () => (await leadersOf(client, 'asked-for')).join() === '2,2,2,2,2,2')
-  expect(await valuesIn(client, 'asked-for', 0)).toEqual(['kept'])
-  const topics = [{ name: 'asked-for', topicId: ZERO_UUID, partitionIndexes: [0] }]
+  await until(async () => (await leadersOf(client, 'requested')).join() === '2,2,2,2,2,2')
+  expect(await valuesIn(client, 'requested', 0)).toEqual(['kept'])
+  const topics = [{ name: 'requested', topicId: ZERO_UUID, partitionIndexes: [0] }]
   const groups = [{ groupId: 'readers', memberId: null, memberEpoch: -1, topics }]
   await until(async () => {
-    const answer = await client.request(offsetFetch, { groupId: '', topics: null, groups, requireStable: false })
-    return answer.groups[0]!.topics[0]?.partitions[0]?.committedOffset === 1
+    const response = await client.request(offsetFetch, { groupId: '', topics: null, groups, requireStable: false })
+    return response.groups[0]!.topics[0]?.partitions[0]?.committedOffset === 1
   })
 })
 
-test('the controller comes back with the cluster’s metadata, reaches the broker which served meanwhile, and notices its death', async () => {
+test('a restarted controller has the metadata, reconnects to the broker that served meanwhile, and detects its death', async () => {
   const snapshots = async () =>
     (await readdir(join(base, 'node-1', '__cluster_metadata-0'))).map((name) => extname(name))
   await until(async () => (await snapshots()).includes('.checkpoint'))
   const committedEnd = (await describeQuorum(client)).highWatermark
   await controller.kill()
-  await produceRecords(client, 'asked-for', 0, [{ value: 'meanwhile' }])
+  await produceRecords(client, 'requested', 0, [{ value: 'meanwhile' }])
   const port = Number(/@127\.0\.0\.1:(\d+)/.exec(`${brokerSettings['controller.quorum.voters']}`)![1])
   const settings = { ...CONTROLLER, listeners: `CONTROLLER://127.0.0.1:${port}` }
   controller = await startNode(base, nodeSettings(base, 1, `1@127.0.0.1:${port}`, settings))
-  // Its own registration is the second record of the new term.
+  // The controller's own registration is the second record of the new epoch.
   await until(async () => (await describeQuorum(client)).highWatermark > committedEnd + 1)
   client.close()
   await broker.kill()
   await startBroker()
-  await until(async () => (await leadersOf(client, 'asked-for')).join() === '2,2,2,2,2,2')
-  expect(await valuesIn(client, 'asked-for', 0)).toEqual(['kept', 'meanwhile'])
+  await until(async () => (await leadersOf(client, 'requested')).join() === '2,2,2,2,2,2')
+  expect(await valuesIn(client, 'requested', 0)).toEqual(['kept', 'meanwhile'])
   client.close()
   const startedMs = performance.now()
   await broker.stop()

@@ -1,4 +1,4 @@
-// A leader that sends what no leader may: nothing of it reaches the log, and the node goes on asking.
+// A quorum leader sends invalid data. None of it reaches the log, and the node keeps fetching.
 import { expect, test } from 'vitest'
 import { apiVersions } from '../../src/api/18-api-versions.ts'
 import { openGate } from '../../src/api/gate.ts'
@@ -16,10 +16,10 @@ import { TestQuorum, topics } from './quorum-nodes.ts'
 
 type Reply = (request: QuorumRequest) => object
 
-/** Node 9, which says to everybody that it leads in epoch 1, and gives these answers one after the other. */
+/** Starts node 9, which claims to lead in epoch 1 and sends these responses in order. */
 async function startLeader(quorum: TestQuorum, replies: Reply[]) {
   const leaderEndpoints: { name: string; host: string; port: number }[] = []
-  const standing = { error: ErrorCode.None, epoch: 1, leaderId: 9, leaderEndpoints }
+  const state = { error: ErrorCode.None, epoch: 1, leaderId: 9, leaderEndpoints }
   const nothing = {
     highWatermark: 0,
     diverging: null,
@@ -35,13 +35,13 @@ async function startLeader(quorum: TestQuorum, replies: Reply[]) {
       quorum: {
         async ask(request) {
           if (request.epoch === 0) {
-            return { type: 'fetch', ...standing, ...nothing, error: ErrorCode.FencedLeaderEpoch } as QuorumResponse
+            return { type: 'fetch', ...state, ...nothing, error: ErrorCode.FencedLeaderEpoch } as QuorumResponse
           }
           const reply = replies.shift()
-          quorum.look()
-          // Nobody answers any more.
+          quorum.notify()
+          // Further requests get no response.
           if (reply === undefined) return new Promise(() => undefined)
-          return { type: request.type, ...standing, ...nothing, ...reply(request) } as QuorumResponse
+          return { type: request.type, ...state, ...nothing, ...reply(request) } as QuorumResponse
         },
       },
       apis: new ApiTable('controller', [], [apiVersions], quorumApis()),
@@ -63,13 +63,13 @@ function batch(baseOffset: number, name: string, epoch = 1): Uint8Array {
   return encoder.finish().slice()
 }
 
-function damaged(bytes: Uint8Array, at: number): Uint8Array {
+function corrupted(bytes: Uint8Array, at: number): Uint8Array {
   const copy = bytes.slice()
   copy[at]! ^= 1
   return copy
 }
 
-test('damaged, compressed, misplaced and cut batches are not written; whole ones are', async () => {
+test('corrupt, misplaced and truncated batches are not written, and intact ones are', async () => {
   await using quorum = await TestQuorum.of(0)
   const records = (...batches: Uint8Array[]): Reply => {
     const records = Buffer.concat(batches)
@@ -77,20 +77,20 @@ test('damaged, compressed, misplaced and cut batches are not written; whole ones
   }
   const whole = batch(0, 'a')
   const replies = [
-    records(damaged(whole, whole.length - 1)),
-    // Its length, its count of records.
-    records(damaged(whole, 11)),
-    records(damaged(whole, 60)),
+    records(corrupted(whole, whole.length - 1)),
+    // These corrupt the length and the record count.
+    records(corrupted(whole, 11)),
+    records(corrupted(whole, 60)),
     records(batch(5, 'misplaced')),
     records(batch(0, 'of a later leader', 7)),
     records(Buffer.alloc(500)),
   ]
   const honest: Reply = (request) => {
     if ((request as FetchRequest).offset === 0)
-      return records(whole, batch(1, 'b'), batch(2, 'cut').subarray(0, 70))(request)
+      return records(whole, batch(1, 'b'), batch(2, 'truncated').subarray(0, 70))(request)
     return records(batch(2, 'c'))(request)
   }
-  // While the leader does not please it, the node asks others, too: that is the same one here.
+  // After a bad response the node also tries the bootstrap servers, which are the same leader here.
   const { port, endpoints } = await startLeader(quorum, [...replies, ...Array(20).fill(honest)])
   const node = quorum.add(2)
   await node.start({ cluster: { staticVoters: null, bootstrap: endpoints, endpoints: [], isVoter: false } })
@@ -101,7 +101,7 @@ test('damaged, compressed, misplaced and cut batches are not written; whole ones
   await port.close()
 })
 
-test('a damaged snapshot is asked for again, and the log stays until there is a whole one', async () => {
+test('a corrupt snapshot is fetched again, and the log stays until one is intact', async () => {
   await using quorum = await TestQuorum.of(0)
   const id = { endOffset: 50, epoch: 1 }
   await writeSnapshot(realDisk, quorum.folder, id, { records: topics('x', 'y'), voters: null }, crc32c, 0)
@@ -116,7 +116,7 @@ test('a damaged snapshot is asked for again, and the log stays until there is a 
   const replies = [
     () => ({ records: batch(0, 'a'), highWatermark: 1 }),
     snapshot,
-    piece(0, bytes.length, damaged(bytes, bytes.length >> 1)),
+    piece(0, bytes.length, corrupted(bytes, bytes.length >> 1)),
     snapshot,
     piece(0, 100),
     piece(100, bytes.length),

@@ -27,7 +27,7 @@ test('an eligible replica leads, and the new disk gets its records', async () =>
   expect(await cluster.valuesIn('replicated', 2)).toEqual(['before', 'after'])
 })
 
-test('a partition that had no other replica begins empty once its topic allows an unclean election', async () => {
+test('a partition without another replica starts empty once its topic allows an unclean election', async () => {
   expect((await cluster.stateOf('single')).leader).toBe(-1)
   const allowed = [{ name: 'unclean.leader.election.enable', value: 'true' }]
   expect((await setConfigs(cluster.clients.get(1)!, { topic: 'single' }, allowed)).errors).toEqual([])

@@ -1,4 +1,4 @@
-// Leaders and followers go from shard to shard all the time, on three nodes, while producers write with acks=all.
+// Leaders and followers move between shards all the time, on three nodes, while producers write with acks=all.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
@@ -15,7 +15,7 @@ import { CLUSTER_ID, nodeSettings } from '../kit/settings.ts'
 import { until } from '../kit/until.ts'
 
 const IDS = [1, 2, 3]
-/** Each node moves so many replicas at least. */
+/** Each node moves at least this many replicas. */
 const MOVES = 6
 
 const script = fileURLToPath(new URL('../scenarios/restless-broker.mjs', import.meta.url))
@@ -49,7 +49,7 @@ async function start(index: number, ports: readonly number[]): Promise<Client> {
   throw new Error(`node ${IDS[index]} has ended`)
 }
 
-test('no producer is refused, though it needs all three replicas, and every record is there once', async () => {
+test('no produce is rejected, although it needs all three replicas, and every record is there once', async () => {
   const ports = await Promise.all(IDS.map(() => freePort()))
   const clients = await Promise.all(IDS.map((_, index) => start(index, ports)))
   const configs = [{ name: 'min.insync.replicas', value: '3' }]

@@ -11,7 +11,7 @@ import { brokerRecord, uuid } from '../metadata/records.ts'
 import { crc32c } from '../raft/crc32c.ts'
 import { type QuorumNode, TestQuorum } from './quorum-nodes.ts'
 
-/** As with `controller.quorum.bootstrap.servers` and `controller.quorum.auto.join.enable`. */
+/** Returns the options that `controller.quorum.bootstrap.servers` and `controller.quorum.auto.join.enable` give. */
 const among = (quorum: TestQuorum, node: QuorumNode) => ({
   cluster: {
     staticVoters: null,
@@ -22,23 +22,23 @@ const among = (quorum: TestQuorum, node: QuorumNode) => ({
   },
 })
 
-/** A node that serves has its own broker in its metadata. */
-async function beAlone(node: QuorumNode): Promise<void> {
+/** Runs the node alone. As on a real node, its own broker is in its metadata. */
+async function runAlone(node: QuorumNode): Promise<void> {
   await node.start({ cluster: null })
   await node.driver!.append(node.driver!.epoch, [brokerRecord(node.id)])
 }
 
 const votersOf = (node: QuorumNode) => node.driver!.describe().voters.map(({ id }) => id)
 
-/** Somebody says something whenever the log grows, so that `until` looks again. */
+/** Appends records meanwhile, so that every node keeps learning of the log. */
 async function untilVotersAre(quorum: TestQuorum, leader: QuorumNode, ids: readonly number[]): Promise<void> {
   while (quorum.nodes.some((node) => `${votersOf(node).toSorted()}` !== `${ids}`)) await leader.append('x')
 }
 
-test('a node that was alone is the first controller, and others get a vote by themselves', async () => {
+test('a single node becomes the first controller, and others join the voters automatically', async () => {
   await using quorum = await TestQuorum.of(3)
   const [first, second, third] = quorum.nodes as [QuorumNode, QuorumNode, QuorumNode]
-  await beAlone(first)
+  await runAlone(first)
   await first.append('a')
   await first.stop()
   await first.listen()
@@ -52,17 +52,17 @@ test('a node that was alone is the first controller, and others get a vote by th
   await Promise.all([second, third].map((node) => node.start(among(quorum, node))))
   await untilVotersAre(quorum, first, [1, 2, 3])
 
-  // The first one is not needed any more.
+  // The quorum no longer needs the first node.
   await first.stop()
   await quorum.until(() => second.leads || third.leads)
   await (second.leads ? second : third).append('b')
   await quorum.until(() => [second, third].every(({ names }) => names[0] === 'a' && names.at(-1) === 'b'))
 })
 
-test('a controller whose disk was replaced takes its own place; one that an operator removes stays without a vote', async () => {
+test('a controller with a replaced disk replaces itself as a voter, and one that an operator removes stays out', async () => {
   await using quorum = await TestQuorum.of(3)
   const [first, second, third] = quorum.nodes as [QuorumNode, QuorumNode, QuorumNode]
-  await beAlone(first)
+  await runAlone(first)
   await first.stop()
   await first.listen()
   await first.start(among(quorum, first))
@@ -77,47 +77,47 @@ test('a controller whose disk was replaced takes its own place; one that an oper
   while (directory() !== uuid(33)) await first.append('x')
 
   const request = { type: 'change-voters', change: 'remove', voter: second.voter, isAnsweredAtOnce: false } as const
-  // The change before it may not be committed yet.
+  // The previous change may not be committed yet.
   while ((await first.driver!.ask(request)).error !== ErrorCode.None) await first.append('x')
   await untilVotersAre(quorum, first, [1, 3])
 })
 
-test('a node that was alone does not start among controllers that the settings name: they could begin without it', async () => {
+test('a node that ran alone does not start in a static quorum, which could begin without its metadata', async () => {
   await using quorum = await TestQuorum.of(3)
   const [first] = quorum.nodes as [QuorumNode]
-  await beAlone(first)
+  await runAlone(first)
   await first.append('a')
   await first.stop()
   await expect(first.start()).rejects.toThrow(/controller\.quorum\.bootstrap\.servers instead, and they join this one/)
 })
 
-/** The other hosts have the node's own port. */
+/** Returns bootstrap servers on other hosts that have the node's own port. */
 const onEqualPorts = (quorum: TestQuorum, node: QuorumNode) => {
   const bootstrap = [1, 2, 3].map((host) => ({ ...node.voter.endpoints[0]!, host: `127.0.0.${host}` }))
   return { cluster: { ...among(quorum, node).cluster, bootstrap } }
 }
 
-async function beFormattedAndAlone(node: QuorumNode): Promise<void> {
+async function formatAndRunAlone(node: QuorumNode): Promise<void> {
   mkdirSync(node.directory, { recursive: true })
   await writeBootstrapCheckpoint(realEnv().disk, node.directory, [], crc32c, 0)
-  await beAlone(node)
+  await runAlone(node)
   await node.append('a')
   await node.stop()
 }
 
-test('a formatted node that was alone by its settings is the first controller', async () => {
+test('a formatted node that ran alone by its settings becomes the first controller', async () => {
   await using quorum = await TestQuorum.of(1)
   const [node] = quorum.nodes as [QuorumNode]
-  await beFormattedAndAlone(node)
+  await formatAndRunAlone(node)
   await node.start(onEqualPorts(quorum, node))
   await quorum.until(() => node.leads)
   expect(node.names).toEqual(['a'])
 })
 
-test('a node that an earlier release ran alone by its ports is refused, and keeps its topics for a rescue', async () => {
+test('a node that an earlier release ran alone because of its ports is rejected, and keeps its topics for a rescue', async () => {
   await using quorum = await TestQuorum.of(1)
   const [node] = quorum.nodes as [QuorumNode]
-  await beFormattedAndAlone(node)
+  await formatAndRunAlone(node)
   rmSync(join(node.directory, '__cluster_metadata-0', 'single-node'))
   await expect(node.start(onEqualPorts(quorum, node))).rejects.toThrow(
     /has run alone.*cluster rescue.*To join the others/,
@@ -128,10 +128,10 @@ test('a node that an earlier release ran alone by its ports is refused, and keep
   expect(node.names).toEqual(['a'])
 })
 
-test('a node that was alone does not follow other controllers as a mere broker', async () => {
+test('a node that ran alone does not follow other controllers as a plain broker', async () => {
   await using quorum = await TestQuorum.of(1)
   const [node] = quorum.nodes as [QuorumNode]
-  await beFormattedAndAlone(node)
+  await formatAndRunAlone(node)
   const cluster = { ...among(quorum, node).cluster, isVoter: false }
   await expect(node.start({ cluster })).rejects.toThrow(
     /was the only controller, so no other controller knows its topics/,
@@ -141,10 +141,10 @@ test('a node that was alone does not follow other controllers as a mere broker',
 test.each([
   ['new addresses', () => [0, 0, 0]],
   ["each other's addresses", (ports: number[]) => [...ports.slice(1), ports[0]!]],
-])('voters that all get %s at once elect a leader, and the log names where they are', async (_, move) => {
+])('voters that all get %s at once elect a leader, and the log records their endpoints', async (_, move) => {
   await using quorum = await TestQuorum.of(3)
   const { nodes } = quorum
-  await beAlone(nodes[0]!)
+  await runAlone(nodes[0]!)
   await nodes[0]!.stop()
   await Promise.all(nodes.map((node) => node.start(among(quorum, node))))
   await quorum.until(() => nodes[0]!.leads)
@@ -162,7 +162,7 @@ test.each([
   await quorum.until(() => nodes.every(({ names }) => names.includes('a')))
 })
 
-test('one of several controllers was not alone, though it has voted for itself and only its snapshot is left', async () => {
+test('a voter of a larger quorum does not count as having run alone, even with only its own vote and a snapshot left', async () => {
   await using quorum = await TestQuorum.of(3)
   await Promise.all(quorum.nodes.map((node) => node.start({ snapshotLogBytes: 1 })))
   const leader = await quorum.leader()
@@ -174,7 +174,7 @@ test('one of several controllers was not alone, though it has voted for itself a
   await (await quorum.leader()).append('b')
 })
 
-test('one of three controllers goes on alone when the others are lost, and new ones join it', async () => {
+test('one of three controllers continues alone when the others are lost, and new ones join it', async () => {
   await using quorum = await TestQuorum.of(3)
   await Promise.all(quorum.nodes.map((node) => node.start()))
   await (await quorum.leader()).append('a')

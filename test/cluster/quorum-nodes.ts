@@ -1,4 +1,5 @@
-// Nodes of a quorum in one process: real directories, real sockets on loopback, and no sleeping. A test waits for what nodes say.
+// The nodes of a quorum in one process, with real directories and sockets on loopback. Tests wait for events of the
+// nodes, and never sleep.
 
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -19,7 +20,7 @@ import { topicRecord, uuid } from '../metadata/records.ts'
 import { crc32c } from '../raft/crc32c.ts'
 
 const LISTENER = 'CONTROLLER'
-/** Shorter than Kafka's, where nothing depends on the machine being fast. */
+/** The election timeout is shorter than Kafka's. No test depends on the machine's speed. */
 const TIMES = { ...QUORUM_TIMES, electionTimeoutMs: 200 }
 
 export const topics = (...names: string[]): MetadataRecord[] =>
@@ -32,10 +33,10 @@ export class QuorumNode {
   driver: QuorumDriver | null = null
   portNumber = 0
   leader: QuorumLeader | null = null
-  /** Names of the topics that were handed over, in order; a snapshot puts others in their place. */
+  /** The names of the committed topics, in order. A snapshot replaces them. */
   names: string[] = []
   snapshotsTaken = 0
-  /** That it supports. */
+  /** The features that the node supports. */
   features = [{ name: 'kraft.version', minVersion: 0, maxVersion: 1 }]
   readonly problems: string[] = []
   readonly #quorum: TestQuorum
@@ -46,7 +47,7 @@ export class QuorumNode {
     this.directory = directory
   }
 
-  /** Others can connect, also before there is a driver: they get no answer then. */
+  /** Opens the port. Requests get no response until the driver has started. */
   async listen(): Promise<void> {
     this.port = await ControllerPort.listen(
       { host: '127.0.0.1', port: this.portNumber },
@@ -79,7 +80,7 @@ export class QuorumNode {
     const { voters } = this.#quorum
     const take = ({ records }: MetadataBatch) => {
       for (const record of records) if (record.type === 'TopicRecord') this.names.push(record.name)
-      this.#quorum.look()
+      this.#quorum.notify()
     }
     this.driver = await QuorumDriver.start({
       env: realEnv(),
@@ -101,7 +102,7 @@ export class QuorumNode {
       },
       onLeader: (leader) => {
         this.leader = leader
-        this.#quorum.look()
+        this.#quorum.notify()
       },
       onProblem: (what) => this.problems.push(what),
       times: TIMES,
@@ -117,7 +118,7 @@ export class QuorumNode {
     return this.driver!.append(this.driver!.epoch, topics(...names))
   }
 
-  /** As a killed process would: nobody hears of it, and its port is closed. */
+  /** Stops as a killed process would: no other node is notified, and the port closes. */
   async kill(): Promise<void> {
     const { driver, port } = this
     this.driver = null
@@ -139,7 +140,7 @@ export class TestQuorum {
   voters: Voter[] = []
   #waiting: { isDone: () => boolean; resolve: () => void }[] = []
 
-  /** Their ports are open, and they have not started. */
+  /** Creates voters that listen, and have not started. */
   static async of(voterCount: number): Promise<TestQuorum> {
     const quorum = new TestQuorum()
     for (let id = 1; id <= voterCount; id++) await quorum.add(id).listen()
@@ -153,13 +154,13 @@ export class TestQuorum {
     return node
   }
 
-  /** Resolves when it holds; it is looked at whenever a node says something. */
+  /** Resolves when the condition holds. It is checked at each event of a node. */
   until(isDone: () => boolean): Promise<void> {
     if (isDone()) return Promise.resolve()
     return new Promise((resolve) => this.#waiting.push({ isDone, resolve }))
   }
 
-  look(): void {
+  notify(): void {
     const done = this.#waiting.filter(({ isDone }) => isDone())
     this.#waiting = this.#waiting.filter((each) => !done.includes(each))
     for (const { resolve } of done) resolve()

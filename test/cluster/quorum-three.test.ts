@@ -11,7 +11,7 @@ const filesOf = (node: QuorumNode, ending: string) => {
     .map((name) => readFileSync(join(folder, name)))
 }
 
-test('three nodes elect a leader; all have what it commits, byte for byte, and when it stops another leads at once', async () => {
+test('three nodes elect a leader and replicate its log byte for byte, and another leads at once when it stops', async () => {
   await using quorum = await TestQuorum.of(3)
   await Promise.all(quorum.nodes.map((node) => node.start()))
   const first = await quorum.leader()
@@ -35,7 +35,7 @@ test('three nodes elect a leader; all have what it commits, byte for byte, and w
   await quorum.until(() => others.every(({ names }) => names.join('') === 'abcde'))
 })
 
-test('a killed leader comes back and cuts what only it had', async () => {
+test('a killed leader comes back and truncates its uncommitted records', async () => {
   await using quorum = await TestQuorum.of(3)
   await Promise.all(quorum.nodes.map((node) => node.start()))
   const old = await quorum.leader()
@@ -55,7 +55,7 @@ test('a killed leader comes back and cuts what only it had', async () => {
   expect(Buffer.concat(filesOf(old, '.log')).includes('lost')).toBe(false)
 })
 
-test('a node without a log takes the leader’s snapshot while it runs, and starts from it', async () => {
+test('a node without a log fetches the leader’s snapshot, and restarts from it', async () => {
   await using quorum = await TestQuorum.of(3)
   await Promise.all(quorum.nodes.slice(0, 2).map((node) => node.start({ snapshotLogBytes: 500 })))
   const leader = await quorum.leader()

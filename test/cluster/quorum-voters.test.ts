@@ -7,7 +7,7 @@ import { writeSnapshot } from '../../src/raft/store/snapshot.ts'
 import { crc32c } from '../raft/crc32c.ts'
 import { type QuorumNode, TestQuorum } from './quorum-nodes.ts'
 
-/** The voters are named in the node's directory, as Kafka's formatting does it, not in its settings. */
+/** Writes the voters to the node's directory, as `kafka-storage format` does for a dynamic quorum (KIP-853). */
 async function format(node: QuorumNode, voters = [node.voter]): Promise<void> {
   const folder = join(node.directory, '__cluster_metadata-0')
   await realDisk.makeDirectory(folder)
@@ -32,7 +32,7 @@ async function change(leader: QuorumNode, change: ChangeVotersRequest['change'],
 
 const votersOf = (node: QuorumNode) => node.driver!.describe().voters.map(({ id }) => id)
 
-test('one controller becomes three while it works, and then the first one goes', async () => {
+test('a running quorum grows from one voter to three, and then the first is removed', async () => {
   await using quorum = await TestQuorum.of(3)
   const [first, second, third] = quorum.nodes as [QuorumNode, QuorumNode, QuorumNode]
   await format(first)
@@ -41,10 +41,10 @@ test('one controller becomes three while it works, and then the first one goes',
   await first.append('a')
 
   for (const node of [second, third]) {
-    expect(await change(first, 'add', node), 'it has nothing of the log').toBe(ErrorCode.RequestTimedOut)
+    expect(await change(first, 'add', node), 'it has not fetched the log').toBe(ErrorCode.RequestTimedOut)
     await start(node, first)
     await quorum.until(() => node.names.includes('a'))
-    // It may not have said yet that it has all there is.
+    // The leader may not know yet that the node has caught up.
     let error = await change(first, 'add', node)
     for (; error === ErrorCode.RequestTimedOut; error = await change(first, 'add', node)) await first.append('b')
     expect(error).toBe(ErrorCode.None)
@@ -68,7 +68,7 @@ test('one controller becomes three while it works, and then the first one goes',
   expect(votersOf(next)).toEqual([2, 3])
 })
 
-test('a voter that listens elsewhere after its restart tells the leader', async () => {
+test('a voter that restarts with another endpoint reports it to the leader', async () => {
   await using quorum = await TestQuorum.of(3)
   for (const node of quorum.nodes) await format(node, quorum.voters)
   await Promise.all(quorum.nodes.map((node) => start(node, quorum.nodes[0]!)))
@@ -88,7 +88,7 @@ test('a voter that listens elsewhere after its restart tells the leader', async 
   await quorum.until(() => quorum.nodes.every((node) => knownPort(node) === moved.portNumber))
 })
 
-test('the settings have named the voters; then the log does, and others can come', async () => {
+test('a static quorum is upgraded to a dynamic one, and then accepts new voters', async () => {
   await using quorum = await TestQuorum.of(3)
   const voters = quorum.nodes.slice()
   await Promise.all(voters.map((node) => node.start()))
@@ -98,7 +98,7 @@ test('the settings have named the voters; then the log does, and others can come
   await newcomer.listen()
   expect(await change(leader, 'add', newcomer)).toBe(ErrorCode.UnsupportedVersion)
 
-  // Each voter tells the leader of itself.
+  // The upgrade waits until each voter has reported its directory id to the leader.
   const named = async (isTrial: boolean) => (await leader.driver!.nameVoters(isTrial)).error
   for (let error = await named(true); error !== ErrorCode.None; error = await named(true)) await leader.append('b')
   expect(leader.driver!.kraftVersion).toBe(0)
@@ -107,7 +107,7 @@ test('the settings have named the voters; then the log does, and others can come
   expect(leader.driver!.describe().voters).toMatchObject(voters.map(({ voter }) => voter))
 
   newcomer.features = []
-  expect(await change(leader, 'add', newcomer), 'it does not know how voters change').toBe(ErrorCode.InvalidRequest)
+  expect(await change(leader, 'add', newcomer), 'it does not support kraft.version 1').toBe(ErrorCode.InvalidRequest)
   newcomer.features = [{ name: 'kraft.version', minVersion: 0, maxVersion: 1 }]
   await start(newcomer, leader)
   await quorum.until(() => newcomer.names.includes('a'))
@@ -115,7 +115,7 @@ test('the settings have named the voters; then the log does, and others can come
   for (; error === ErrorCode.RequestTimedOut; error = await change(leader, 'add', newcomer)) await leader.append('c')
   expect(error).toBe(ErrorCode.None)
 
-  // The settings of the first three are as they were.
+  // The first three nodes still have their static settings.
   await Promise.all(quorum.nodes.map((node) => node.kill()))
   await Promise.all(voters.map((node) => node.start()))
   const next = await quorum.leader()

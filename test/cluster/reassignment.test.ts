@@ -1,4 +1,4 @@
-// Partitions that move between nodes while they are written and read.
+// Reassigns partitions while clients write and read them.
 
 import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
@@ -21,7 +21,7 @@ beforeAll(async () => {
 
 afterAll(() => cluster.close())
 
-/** Writes one value after the other while `during` runs. Resolves to all of them. */
+/** Produces one value after another while `during` runs, and resolves to all of them. */
 async function writing(topic: string, during: () => Promise<void>): Promise<string[]> {
   const written: string[] = []
   let isOver = false
@@ -41,27 +41,27 @@ async function writing(topic: string, during: () => Promise<void>): Promise<stri
   return written
 }
 
-async function expectMoved(topic: string, replicas: readonly number[]): Promise<void> {
+async function expectReassigned(topic: string, replicas: readonly number[]): Promise<void> {
   expect(await reassign(cluster.anyClient, topic, replicas)).toBe(ErrorCode.None)
   await cluster.untilReplicas(topic, replicas)
 }
 
 const hasFiles = (id: number, topic: string) => existsSync(join(cluster.dataOf(id), `${topic}-0`))
 
-test('a partition moves to two other nodes, to all three, and back to the first, while it is written', async () => {
+test('a partition is reassigned to two other nodes, to all three, and back to the first, while it is written', async () => {
   await cluster.create('moving', [1])
   const written = await writing('moving', async () => {
-    await expectMoved('moving', [2, 3])
+    await expectReassigned('moving', [2, 3])
     await until(() => !hasFiles(1, 'moving'))
-    await expectMoved('moving', [3, 1, 2])
-    await expectMoved('moving', [1])
+    await expectReassigned('moving', [3, 1, 2])
+    await expectReassigned('moving', [1])
     await until(() => !hasFiles(2, 'moving') && !hasFiles(3, 'moving'))
   })
   expect(await cluster.valuesIn('moving', written.length)).toEqual(written)
   expect(await listReassignments(cluster.anyClient)).toEqual([])
 })
 
-test('a move to a node that is down waits for it; another one takes its place, or it is called off', async () => {
+test('a reassignment to a dead node waits for it, and can be replaced or cancelled', async () => {
   await cluster.create('waiting', [1])
   await cluster.write('waiting', 'a')
   await cluster.kill(3)
@@ -71,7 +71,7 @@ test('a move to a node that is down waits for it; another one takes its place, o
   expect(await listReassignments(cluster.anyClient)).toEqual([])
   expect(await reassign(cluster.anyClient, 'waiting', null)).toBe(ErrorCode.NoReassignmentInProgress)
   expect(await reassign(cluster.anyClient, 'waiting', [3])).toBe(ErrorCode.None)
-  await expectMoved('waiting', [2])
+  await expectReassigned('waiting', [2])
   expect(await cluster.valuesIn('waiting', 1)).toEqual(['a'])
   expect(await reassign(cluster.anyClient, 'waiting', [3])).toBe(ErrorCode.None)
   await cluster.start(3)
@@ -79,7 +79,7 @@ test('a move to a node that is down waits for it; another one takes its place, o
   expect(await cluster.valuesIn('waiting', 1)).toEqual(['a'])
 })
 
-test('the active controller is killed in the middle of a move: the next one ends it', async () => {
+test('the active controller is killed during a reassignment, and the next one completes it', async () => {
   const active = await cluster.activeController()
   const [from, to] = [1, 2, 3].filter((id) => id !== active) as [number, number]
   await cluster.create('orphaned', [from])
@@ -92,7 +92,7 @@ test('the active controller is killed in the middle of a move: the next one ends
   await cluster.start(active)
 })
 
-test.runIf(hasKafka)("Apache Kafka's tool moves a partition at a rate, and takes the rate back", async () => {
+test.runIf(hasKafka)("Apache Kafka's tool reassigns a partition with a throttle, and clears the throttle", async () => {
   await cluster.create('slow', [1])
   const written = await writing('slow', async () => {
     const plan = join(cluster.directory, 'plan.json')
@@ -115,7 +115,7 @@ test.runIf(hasKafka)("Apache Kafka's tool moves a partition at a rate, and takes
   expect(await cluster.valuesIn('slow', written.length)).toEqual(written)
 })
 
-test('the offsets of groups get three replicas, and survive the node that had them', async () => {
+test('committed offsets get three replicas, and survive the node that had them', async () => {
   const group = 'g'
   await cluster.create('read', [1])
   await cluster.anyClient.request(findCoordinator, { key: '', keyType: 0, coordinatorKeys: [group] })
@@ -129,19 +129,19 @@ test('the offsets of groups get three replicas, and survive the node that had th
   const offset = { partitionIndex: 0, committedOffset: 7, committedLeaderEpoch: -1, committedMetadata: '' }
   const topics = [{ name: 'read', topicId: ZERO_UUID, partitions: [offset] }]
   await cluster.atLeader(OFFSETS, async (client) => {
-    const answer = await client.request(offsetCommit, { ...member, topics })
-    return answer.topics[0]!.partitions[0]!.errorCode === ErrorCode.None
+    const response = await client.request(offsetCommit, { ...member, topics })
+    return response.topics[0]!.partitions[0]!.errorCode === ErrorCode.None
   })
   const { leader } = await cluster.stateOf(OFFSETS)
-  await expectMoved(OFFSETS, [leader, ...[1, 2, 3].filter((id) => id !== leader)])
+  await expectReassigned(OFFSETS, [leader, ...[1, 2, 3].filter((id) => id !== leader)])
   await cluster.kill(leader)
   let committed = -1
   await cluster.atLeader(OFFSETS, async (client) => {
-    const asked = [{ name: 'read', topicId: ZERO_UUID, partitionIndexes: [0] }]
-    const groups = [{ groupId: group, memberId: null, memberEpoch: -1, topics: asked }]
-    const answer = await client.request(offsetFetch, { groupId: '', topics: null, groups, requireStable: false })
-    committed = answer.groups[0]!.topics[0]?.partitions[0]?.committedOffset ?? -1
-    return answer.groups[0]!.errorCode === ErrorCode.None
+    const requested = [{ name: 'read', topicId: ZERO_UUID, partitionIndexes: [0] }]
+    const groups = [{ groupId: group, memberId: null, memberEpoch: -1, topics: requested }]
+    const response = await client.request(offsetFetch, { groupId: '', topics: null, groups, requireStable: false })
+    committed = response.groups[0]!.topics[0]?.partitions[0]?.committedOffset ?? -1
+    return response.groups[0]!.errorCode === ErrorCode.None
   })
   expect(committed).toBe(7)
 })

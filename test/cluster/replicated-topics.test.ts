@@ -1,4 +1,5 @@
-// Topics with three replicas on three nodes: whoever leads, what was acknowledged is there, and producers and groups go on.
+// Topics with replication factor 3 on three nodes. Acknowledged records survive every change of leader, and clients
+// continue.
 
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { findCoordinator, offsetCommit, offsetFetch } from '../../src/client/apis.ts'
@@ -61,20 +62,20 @@ async function committed(): Promise<number> {
   const topics = [{ name: TOPIC, topicId: ZERO_UUID, partitionIndexes: [0] }]
   await cluster.atLeader(OFFSETS, async (client) => {
     const groups = [{ groupId: 'g', memberId: null, memberEpoch: -1, topics }]
-    const answer = await client.request(offsetFetch, { groupId: '', topics: null, groups, requireStable: false })
-    offset = answer.groups[0]!.topics[0]?.partitions[0]?.committedOffset ?? -1
-    return answer.groups[0]!.errorCode === 0
+    const response = await client.request(offsetFetch, { groupId: '', topics: null, groups, requireStable: false })
+    offset = response.groups[0]!.topics[0]?.partitions[0]?.committedOffset ?? -1
+    return response.groups[0]!.errorCode === 0
   })
   return offset
 }
 
-test('all three are in sync, and a record that was acknowledged is read', async () => {
+test('all three replicas are in the ISR, and acknowledged records are read', async () => {
   for (const value of ['a', 'b', 'c']) await write(value)
   await until(async () => (await cluster.stateOf(TOPIC)).isr === '1,2,3')
   expect(await readAll()).toEqual(written)
 })
 
-test('the leader is shut down: another leads before it ends, and it is in sync again when it is back', async () => {
+test('a controlled shutdown moves the leadership first, and the node rejoins the ISR after its restart', async () => {
   const { leader, replicas } = await cluster.stateOf(TOPIC)
   expect(leader).toBe(Number.parseInt(replicas, 10))
   const stopping = cluster.stop(leader)
@@ -84,13 +85,13 @@ test('the leader is shut down: another leads before it ends, and it is in sync a
   expect(await readAll()).toEqual(written)
   await cluster.start(leader)
   await until(async () => (await cluster.stateOf(TOPIC)).isr === '1,2,3')
-  // The first replica gets the leadership back.
+  // The preferred leader gets the leadership back.
   await until(async () => (await cluster.stateOf(TOPIC)).leader === leader)
   await write('g')
   expect(await readAll()).toEqual(written)
 })
 
-test('the leader is killed: nothing that was acknowledged is lost, of groups neither', async () => {
+test('the leader is killed, and no acknowledged record or committed offset is lost', async () => {
   await cluster.anyClient.request(findCoordinator, { key: '', keyType: 0, coordinatorKeys: ['g'] })
   await until(async () => (await cluster.stateOf(OFFSETS)).isr === '1,2,3')
   await commit(4)

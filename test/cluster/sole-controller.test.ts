@@ -66,7 +66,7 @@ test('another broker joins it, and gets replicas', async () => {
   expect(await run('produce orders', ['twice\n'])).toMatch(/^exit 0/)
 })
 
-test('a broker that wakes up after a copy of it has registered ends, and says why', async () => {
+test('a suspended broker exits with the reason when a copy of it has registered meanwhile', async () => {
   process.kill(second.pid, 'SIGSTOP')
   cpSync(join(base, 'second'), join(base, 'successor'), { recursive: true })
   await until(async () => (await cluster()).brokers.length === 1)

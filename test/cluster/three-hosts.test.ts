@@ -1,5 +1,5 @@
-// The file and the commands of docs/cluster.md on three hosts with names and equal ports: 127.0.0.1, .2 and .3, with two shards each.
-// scripts/verify/hosts.mjs runs all of that page, in network namespaces.
+// Runs the file and the commands of docs/cluster.md on three named hosts with equal ports: 127.0.0.1, .2 and .3, with
+// two shards each. scripts/verify/hosts.ts runs the whole page, in network namespaces.
 
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -20,7 +20,7 @@ import { until } from '../kit/until.ts'
 
 const PROGRAM = fileURLToPath(new URL('../../dist/cli/millrace.js', import.meta.url))
 const OVERRIDES = ['millrace.shards=2', 'broker.heartbeat.interval.ms=500', 'broker.session.timeout.ms=3000']
-const PATIENCE_MS = 90_000
+const TIMEOUT_MS = 90_000
 const base = temporaryDirectory('hosts')
 const page = new ClusterPage()
 const names = new Names(base)
@@ -66,7 +66,8 @@ async function orders(id: number) {
   return response.topics[0]!.partitions[0]!
 }
 
-const eventually = (isSo: () => Promise<unknown>) => until(() => isSo().then(Boolean, () => false), PATIENCE_MS)
+const eventually = (condition: () => Promise<unknown>) =>
+  until(() => condition().then(Boolean, () => false), TIMEOUT_MS)
 const write = (id: number, value: string) =>
   eventually(async () =>
     at((await orders(id)).leaderId, (client) => produceRecords(client, 'orders', 0, [{ value }]).then(() => true)),
@@ -81,7 +82,7 @@ afterAll(async () => {
   rmSync(base, { recursive: true, force: true })
 })
 
-test('the page makes one cluster, also if the name of a node resolves only after its start', async () => {
+test('the page forms one cluster, even if the name of a node resolves only after its start', async () => {
   for (const id of [1, 2]) setAddress(id, `127.0.0.${id}`)
   for (const id of [1, 2, 3]) await format(id, page.commandsOf(id)[0]!)
   for (const id of [1, 2, 3]) launch(id)
@@ -93,7 +94,7 @@ test('the page makes one cluster, also if the name of a node resolves only after
   expect((await orders(2)).isrNodes.toSorted()).toEqual([1, 2, 3])
 })
 
-test('two nodes serve while the name of the dead third hangs, and none has two look-ups in flight for it', async () => {
+test('two nodes serve while the look-up of the dead third hangs, and neither has two in flight for it', async () => {
   names.set('node-1', 'silent')
   await nodes.get(1)!.kill()
   await eventually(async () => [2, 3].includes((await at(2, describeQuorum)).leaderId))
@@ -114,7 +115,7 @@ test('a node is found at the new address of its name', async () => {
   expect((await orders(2)).isrNodes.toSorted()).toEqual([2, 3])
 })
 
-test('a node that is formatted with --standalone beside its cluster is refused, and says how to go on', async () => {
+test('a member that is reformatted with --standalone is rejected, and says how to proceed', async () => {
   setAddress(1, '127.0.0.1')
   rmSync(join(base, 'host-1', 'data'), { recursive: true })
   await format(1, page.commandsOf(1)[0]!)

@@ -1,4 +1,4 @@
-// Three nodes, each broker and controller, without a stranger among them.
+// Three millrace nodes, each of them broker and controller.
 
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { createTopics } from '../../src/client/apis.ts'
@@ -19,10 +19,10 @@ beforeAll(async () => {
 
 afterAll(() => cluster.close())
 
-test('a topic made through any node is spread over all, and each serves its partitions', async () => {
+test('a topic created through any node is spread over all, and each serves its partitions', async () => {
   const topic = { name: 'orders', numPartitions: 6, replicationFactor: 1, assignments: [], configs: [] }
-  const answer = await clients[1]!.request(createTopics, { topics: [topic], timeoutMs: 20_000, validateOnly: false })
-  expect(answer.topics.map(({ errorCode }) => errorCode)).toEqual([0])
+  const response = await clients[1]!.request(createTopics, { topics: [topic], timeoutMs: 20_000, validateOnly: false })
+  expect(response.topics.map(({ errorCode }) => errorCode)).toEqual([0])
   for (const client of clients) await until(async () => (await leadersOf(client, 'orders')).length === 6)
   const leaders = await leadersOf(clients[0]!, 'orders')
   expect(leaders.toSorted()).toEqual([1, 1, 2, 2, 3, 3])
@@ -33,7 +33,7 @@ test('a topic made through any node is spread over all, and each serves its part
   }
 })
 
-test('the node that has answered an admin request knows the change at once', async () => {
+test('the node that responded to an admin request knows the change at once', async () => {
   for (let round = 0; round < 10; round++) {
     for (const [i, client] of clients.entries()) {
       const name = `at-once-${round}-${i}`
@@ -44,7 +44,7 @@ test('the node that has answered an admin request knows the change at once', asy
   }
 })
 
-test('a controller names the others, and the active one', async () => {
+test('a controller lists all controllers, and the active one', async () => {
   const client = await connect({ port: cluster.controllerPortOf(1) })
   const { leaderId } = await describeQuorum(clients[0]!)
   await until(async () => {
@@ -54,7 +54,7 @@ test('a controller names the others, and the active one', async () => {
   client.close()
 })
 
-test('the node of the active controller is killed: the others go on, make topics, and let it in again', async () => {
+test('after the active controller is killed, the others create topics, and it can rejoin', async () => {
   const description = await describeQuorum(clients[0]!)
   expect(description.currentVoters.map(({ replicaId }) => replicaId)).toEqual(IDS)
   const active = description.leaderId - 1
@@ -65,7 +65,7 @@ test('the node of the active controller is killed: the others go on, make topics
     const request = { topics: [topic], timeoutMs: 20_000, validateOnly: false }
     await until(async () => {
       const { topics } = await clients[i]!.request(createTopics, request)
-      // Until its session ends the dead broker gets replicas, too.
+      // The dead broker gets replicas too, until its session expires.
       return topics[0]!.errorCode === 0 || topics[0]!.errorCode === 36
     })
   }

@@ -1,4 +1,4 @@
-// Transactions in a cluster: their coordinator is killed while one is open, and while another one ends.
+// Transactions in a cluster, whose coordinator is killed while one is open and while one is ending.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { TRANSACTIONS_TOPIC } from '../../src/model/ids.ts'
@@ -13,7 +13,7 @@ import {
   write as writeTo,
 } from '../kit/transaction-client.ts'
 
-/** Led by another node each. */
+/** Each topic has another leader. */
 const TOPICS = { tea: [1, 2, 3], milk: [2, 3, 1], salt: [3, 1, 2] }
 const names = Object.keys(TOPICS)
 const SETTINGS = {
@@ -31,18 +31,18 @@ beforeAll(async () => {
 
 afterAll(() => cluster.close())
 
-/** Asks the topic's leader as long as it takes: another node may just have become it. */
-async function atLeader<Answer>(topic: string, ask: (client: Client) => Promise<Answer>): Promise<Answer> {
-  let answer: Answer | undefined
+/** Retries the request at the topic's leader, which may just have changed. */
+async function atLeader<Result>(topic: string, send: (client: Client) => Promise<Result>): Promise<Result> {
+  let result: Result | undefined
   await cluster.atLeader(topic, async () => {
     const client = await Client.connect(cluster.portOf((await cluster.stateOf(topic)).leader))
-    answer = await ask(client).finally(() => client.close())
+    result = await send(client).finally(() => client.close())
     return true
   })
-  return answer!
+  return result!
 }
 
-const atCoordinator = <Answer>(ask: (client: Client) => Promise<Answer>) => atLeader(TRANSACTIONS_TOPIC, ask)
+const atCoordinator = <Result>(send: (client: Client) => Promise<Result>) => atLeader(TRANSACTIONS_TOPIC, send)
 
 async function killCoordinator(): Promise<void> {
   const { leader } = await cluster.stateOf(TRANSACTIONS_TOPIC)
@@ -54,7 +54,7 @@ const write = (producer: Producer, value: string) =>
   Promise.all(names.map((topic) => atLeader(topic, (client) => writeTo(client, producer, topic, [[0, value]]))))
 const committed = () => Promise.all(names.map((topic) => atLeader(topic, (client) => readCommitted(client, topic, 0))))
 
-test('a transaction outlives its coordinator, while it is open and when its end is certain', async () => {
+test('a transaction survives its coordinator, both while it is open and after its outcome is decided', async () => {
   const client = await Client.connect(cluster.portOf(1))
   await initProducer(client, 'first').catch(() => undefined)
   client.close()

@@ -1,10 +1,10 @@
-// The checker that says whether a cluster kept its promises: it must not be satisfied too easily.
+// Tests the checker of client histories, which must miss no anomaly.
 import { expect, test } from 'vitest'
 import { ClientHistory } from '../kit/client-history.ts'
 
 type Found = [number, string][]
 
-/** One producer sends a, b and c; a and b were acknowledged, of c nobody knows. */
+/** One producer sends a, b and c. The first two are acknowledged, and the outcome of c is unknown. */
 function historyOfThree(): ClientHistory {
   const history = new ClientHistory()
   for (const value of ['a', 'b', 'c']) history.sending('one', 'p', value)
@@ -17,7 +17,7 @@ const anomaliesOf = (history: ClientHistory, found: Found) => history.anomalies(
 
 test.each<[string, Found, string[]]>([
   [
-    'what has no answer may be there',
+    'a record without a response may be there',
     [
       [0, 'a'],
       [1, 'b'],
@@ -26,7 +26,7 @@ test.each<[string, Found, string[]]>([
     [],
   ],
   [
-    'what has no answer may be missing',
+    'a record without a response may be missing',
     [
       [0, 'a'],
       [1, 'b'],
@@ -60,7 +60,7 @@ test.each<[string, Found, string[]]>([
     ['p: a was acknowledged, and is lost', 'p: c at 0 was sent after b, which is at 1'],
   ],
   [
-    'a record of nobody',
+    'a record that was never sent',
     [
       [0, 'a'],
       [1, 'b'],
@@ -72,18 +72,18 @@ test.each<[string, Found, string[]]>([
   expect(anomaliesOf(historyOfThree(), found)).toEqual(anomalies)
 })
 
-test('a refused record must not be there, and a producer without a sequence may send twice', () => {
+test('a rejected record must be absent, and a producer without idempotence may duplicate', () => {
   const history = new ClientHistory()
   history.sending(null, 'p', 'a')
   history.sending(null, 'p', 'b')
-  history.refused('p', 'b')
+  history.rejected('p', 'b')
   expect(
     anomaliesOf(history, [
       [0, 'a'],
       [1, 'a'],
     ]),
   ).toEqual([])
-  expect(anomaliesOf(history, [[0, 'b']])).toEqual(['p: b was refused, and is at 0'])
+  expect(anomaliesOf(history, [[0, 'b']])).toEqual(['p: b was rejected, and is at 0'])
 })
 
 test('a record that may be lost is no anomaly, and everything else still is', () => {
@@ -99,12 +99,12 @@ test('a record that may be lost is no anomaly, and everything else still is', ()
   expect(anomaliesOf(history, found.slice(0, 2))).toEqual([])
   expect(anomaliesOf(history, found)).toEqual(['p: c is there twice, at 1 and 2'])
   expect(anomaliesOf(history, [])).toEqual(['p: a was acknowledged, and is lost', 'p: r read a at 0, where nothing is'])
-  // It was sent again, and promised anew.
+  // The record was sent again, and acknowledged at a new offset.
   history.acknowledged('p', 'b', 2)
   expect(anomaliesOf(history, found.slice(0, 2))).toEqual(['p: b was acknowledged, and is lost'])
 })
 
-test('a reader sees every record once, in order, and nothing that is gone later', () => {
+test('a reader must see every record once and in order, and none that is lost later', () => {
   const history = historyOfThree()
   const found: Found = [
     [0, 'a'],

@@ -12,7 +12,7 @@ type Report = (anomaly: string) => void
 interface Send {
   readonly producer: string | null
   offset: number
-  fate: 'open' | 'acknowledged' | 'refused'
+  fate: 'open' | 'acknowledged' | 'rejected'
 }
 
 export class ClientHistory {
@@ -37,8 +37,8 @@ export class ClientHistory {
   }
 
   /** The error says for certain that the value was not appended. */
-  refused(partition: string, value: Value): void {
-    this.#sent.get(partition)!.get(value)!.fate = 'refused'
+  rejected(partition: string, value: Value): void {
+    this.#sent.get(partition)!.get(value)!.fate = 'rejected'
   }
 
   /** The record was lost as the settings of its partition allow: it is no anomaly that it was acknowledged there, or read. */
@@ -105,7 +105,7 @@ export class ClientHistory {
         if (fate === 'acknowledged' && !isLost) report(`${partition}: ${value} was acknowledged, and is lost`)
         continue
       }
-      if (fate === 'refused') report(`${partition}: ${value} was refused, and is at ${found}`)
+      if (fate === 'rejected') report(`${partition}: ${value} was rejected, and is at ${found}`)
       if (offset >= 0 && offset !== found && !isLost)
         report(`${partition}: ${value} was acknowledged at ${offset}, and is at ${found}`)
       if (producer === null) continue

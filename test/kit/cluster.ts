@@ -179,7 +179,7 @@ export class Cluster {
     return { leaderId, leaderEpoch }
   }
 
-  /** Asks the running brokers until one names it. */
+  /** Retries at the running brokers until one names it. */
   async activeController(timeoutMs = 60_000): Promise<number> {
     let attempts = 0
     return retry(async () => {

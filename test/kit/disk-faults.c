@@ -1,11 +1,11 @@
-// What a disk can do to a process, at a chosen system call: LD_PRELOAD this library into a program, and the calls by which
-// it changes files below one directory are counted; at the n-th the call fails, the process is killed or stopped, or the
-// directory's filesystem loses its power. The other side is disk-faults.mjs.
+// Injects disk faults at a chosen system call. Preloaded into a program, it counts the calls that change files below
+// one directory. At the n-th, the call fails, the process is killed or suspended, or the file system has a power cut.
+// disk-faults.ts controls it.
 //
-//   MILLRACE_FAULTS        a file that both sides map: what to do (struct Plan)
+//   MILLRACE_FAULTS        a file with struct Plan, which both sides map
 //   MILLRACE_FAULTS_ROOT   the directory; paths in the plan are relative to it
-//   MILLRACE_FAULTS_NOW    if it is set, the power goes before the program has begun
-//   MILLRACE_FAULTS_RING   if it is set, the program may use io_uring, whose writes and syncs are no calls and never counted
+//   MILLRACE_FAULTS_NOW    if it is set, the power is cut before the program begins
+//   MILLRACE_FAULTS_RING   if it is set, the program may use io_uring, whose writes and fsyncs are never counted
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
@@ -34,31 +34,36 @@ enum { KILL = -1, CUT_POWER = -2, STOP = -3 };
 enum { HALF = 1, LASTING = 2, FIRST = 4 };
 
 struct Plan {
-  /** Which calls count; 0 for none. Written last. */
+  /** The kinds of call that count, or 0 for none. The controlling side writes this last. */
   _Atomic uint32_t calls;
-  /** The fault falls on the call that finds 1 here. */
+  /** The fault hits the call that finds 1 here. */
   _Atomic int32_t countdown;
-  /** An errno, KILL, CUT_POWER, or STOP: the whole process, until it gets SIGCONT; then the call is carried out. */
+  /**
+   * An errno, KILL, CUT_POWER or STOP. STOP suspends the whole process until SIGCONT, and then the call is carried out.
+   */
   int32_t action;
   uint32_t flags;
-  /** The power goes so long after the call has begun. */
+  /** The power is cut this long after the call has begun. */
   uint32_t delay_micros;
-  /** From here on written by this side. The call that it fell on; 0 until then. */
+  /** This library writes the remaining fields. The first is the call that was hit, or 0. */
   _Atomic uint32_t fallen;
-  /** Syncs of a file after one of them had failed. */
+  /** The number of fsyncs of a file after one of them had failed. */
   _Atomic uint32_t retried_syncs;
-  /** Calls that counted. */
+  /** The number of matching calls. */
   _Atomic uint32_t counted;
-  /** As for fnmatch, `@(one|other)` included; its * takes slashes too. */
+  /** A pattern for fnmatch, including `@(one|other)`. Its * also matches slashes. */
   char pattern[224];
   char fallen_path[256];
 };
 _Static_assert(sizeof(struct Plan) == 512, "disk-faults.mjs knows this layout");
 
 static struct Plan* plan;
-/** Held from where a stop falls on a call until the process goes on: each call has a stop of its own. */
+/** It is held from when STOP hits a call until the process resumes, so that each call gets its own stop. */
 static pthread_mutex_t stops = PTHREAD_MUTEX_INITIALIZER;
-/** The time of the last failed sync. Two threads may sync one directory, and a sync that begins within a moment was on its way already. */
+/**
+ * The time of the last failed fsync. Two threads may fsync one directory, and one that begins just afterwards was
+ * already in flight.
+ */
 static _Atomic int64_t sync_failed_at_ns;
 #define MOMENT_NS 2000000
 static const char* root;
@@ -86,7 +91,7 @@ __attribute__((constructor)) static void map_plan(void) {
   plan = mapped;
 }
 
-/** Below the root, or null. */
+/** Returns the path relative to the root, or null if it is outside. */
 static const char* relative(const char* path) {
   if (path == NULL || strncmp(path, root, root_length) != 0 || path[root_length] != '/') return NULL;
   return path + root_length + 1;
@@ -107,7 +112,7 @@ static int64_t monotonic_ns(void) {
   return (int64_t)now.tv_sec * 1000000000 + now.tv_nsec;
 }
 
-/** Whether the fault falls on this call. */
+/** Returns whether the fault hits this call. */
 static int falls(uint32_t call, const char* path, int64_t position) {
   if (plan == NULL) return 0;
   const char* name = relative(path);
@@ -130,10 +135,10 @@ static int falls(uint32_t call, const char* path, int64_t position) {
 
 static void cut_power(void) {
   const int directory = open(root, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  // FS_IOC_SHUTDOWN, with NOLOGFLUSH: what was not synced is gone.
+  // FS_IOC_SHUTDOWN with NOLOGFLUSH drops everything that was not fsynced.
   uint32_t how = 2;
   const int is_cut = directory >= 0 && ioctl(directory, _IOR('X', 125, uint32_t), &how) == 0;
-  // EIO: somebody was here before.
+  // EIO means that the file system is already shut down.
   if (!is_cut && errno != EIO) {
     perror("FS_IOC_SHUTDOWN");
     _exit(1);
@@ -148,7 +153,7 @@ static void* cut_power_later(void* call) {
   return NULL;
 }
 
-/** Returns the errno that the call fails with; 0 if it is to go on. */
+/** Returns the errno that the call fails with, or 0 if it proceeds. */
 static int strike(uint32_t call) {
   if (plan->action == CUT_POWER && plan->delay_micros > 0) {
     pthread_t thread;
@@ -163,7 +168,7 @@ static int strike(uint32_t call) {
     for (;;) pause();
   }
   if (plan->action == STOP) {
-    // To this thread, so that it does nothing more before all of them stand.
+    // The signal goes to this thread, so that it does nothing more before all threads are suspended.
     pthread_kill(pthread_self(), SIGSTOP);
     pthread_mutex_unlock(&stops);
   }
@@ -185,7 +190,7 @@ static int fails_on(uint32_t call, int descriptor) {
 
 // --- writes --------------------------------------------------------------------------------------------------------
 
-/** Half of the first buffer, in whole sectors as O_DIRECT wants it. */
+/** Writes half of the first buffer, in whole sectors as O_DIRECT requires. */
 static ssize_t write_half(int descriptor, const struct iovec* slices, int64_t position) {
   const size_t bytes = slices[0].iov_len / 2 & ~(size_t)511;
   if (bytes == 0) return 0;
@@ -197,13 +202,13 @@ static ssize_t write_half(int descriptor, const struct iovec* slices, int64_t po
   return next(descriptor, slices[0].iov_base, bytes, position);
 }
 
-/** The write's result if it does not go on, else -2. */
+/** Returns the write's result if the fault ends it, or -2 if it proceeds. */
 static ssize_t struck(int descriptor, const struct iovec* slices, int count, int64_t position) {
   char path[PATH_MAX];
   if (plan == NULL || count == 0 || !falls(WRITE, path_of(descriptor, path), position)) return -2;
   const ssize_t half = (plan->flags & HALF) != 0 && plan->fallen == 0 ? write_half(descriptor, slices, position) : 0;
   const int error = strike(WRITE);
-  // After a stop it is carried out from its beginning.
+  // After a stop, the write is carried out from its beginning.
   if (error == 0) return -2;
   if (half > 0) return half;
   errno = error;
@@ -225,7 +230,7 @@ ssize_t pwrite64(int descriptor, const void* bytes, size_t length, off64_t posit
 
 ssize_t write(int descriptor, const void* bytes, size_t length) {
   NEXT(write);
-  // Doorbells: not worth a look at their names.
+  // Writes to doorbells skip the look-up of their path.
   if (length == 8) return next(descriptor, bytes, length);
   const struct iovec slice = {(void*)bytes, length};
   const ssize_t result = struck(descriptor, &slice, 1, -1);

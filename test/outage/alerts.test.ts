@@ -1,4 +1,5 @@
-// Every alert rule fires on the metrics that a node renders. outages.test.ts has real nodes; here the rarer faults are staged.
+// Checks that every alert rule fires on metrics that a node renders. The rarer faults are staged here; outages.test.ts
+// has real nodes.
 import { readFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import type { ControlPlane } from '../../src/broker/control/control-plane.ts'
@@ -22,13 +23,13 @@ function quorumOf(image: MetadataImage, described: object, uncleanCount = 0) {
   return () => quorumMetrics({ ...plane, electionCount: 1 } as unknown as ControlPlane, true)
 }
 
-function wellNode(described = {}): Promise<string> {
+function healthyNode(described = {}): Promise<string> {
   const state = { ...STATE, heldPartitions: [], refusedMarkers: [] }
   const shards = [shardWith({ state: async () => state })]
   return stage({ shards, quorum: quorumOf(new MetadataImage(), described) }).metrics.text()
 }
 
-function illNode(): Promise<string> {
+function faultyNode(): Promise<string> {
   const image = new MetadataImage()
   const offline = partitionRecord(1, 0, { replicas: [1, 2], directories: [], isr: [2], leader: -1 })
   const brokers = [brokerRecord(1), { ...brokerRecord(2), fenced: true }]
@@ -56,15 +57,15 @@ function illNode(): Promise<string> {
   return metrics.text()
 }
 
-test.runIf(hasPromtool)('every rule fires, and none on a node that is well', async () => {
-  const well = await wellNode()
-  expect(await firingAlerts({ one: well }, { one: well })).toEqual([])
+test.runIf(hasPromtool)('every rule fires, and none on a healthy node', async () => {
+  const healthy = await healthyNode()
+  expect(await firingAlerts({ one: healthy }, { one: healthy })).toEqual([])
   const fired = [
-    ...(await firingAlerts({ one: well, two: well }, { one: await illNode(), two: null })),
-    ...(await firingAlerts({ one: well }, { one: await wellNode({ isLeaderHeard: false }) })),
+    ...(await firingAlerts({ one: healthy, two: healthy }, { one: await faultyNode(), two: null })),
+    ...(await firingAlerts({ one: healthy }, { one: await healthyNode({ isLeaderHeard: false }) })),
   ]
   expect(fired.map((alert) => alert.split(':')[0]).sort()).toEqual(ALERTS.toSorted())
-  // A label that a summary names, and the series lacks, leaves a gap.
+  // A label that a summary uses and the series lacks would leave a gap in the text.
   expect(fired.filter((alert) => /: [ -]| {2}| [.-]|-[ .]|<no value>/.test(alert))).toEqual([])
 })
 

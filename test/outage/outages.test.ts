@@ -1,7 +1,8 @@
-// Kinds of outage × `status`, the console, metrics and alerts, on real nodes: none says that all is well, and each names the cause.
+// Checks each kind of outage on real nodes, in `status`, the console, metrics and alerts. None may report health, and
+// each must name the cause.
 //
-// Nodes 1 and 2 are brokers and controllers, 3 is a controller, 4 a broker. Node 5 is a controller that nobody gives a vote. Node 9 runs
-// alone, on two disks that can fail.
+// Nodes 1 and 2 are brokers and controllers, 3 is a controller, and 4 a broker. Node 5 is a controller that is never
+// added to the voters. Node 9 runs alone, on two disks that can fail.
 
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
@@ -29,9 +30,9 @@ let base: string
 let faults: DiskFaults
 const ports = new Map<number, { client: number; controller: number; http: number }>()
 const nodes = new Map<number, BrokerProcess>()
-const paused = new Set<number>()
-/** Prometheus has scraped these while each node was well. */
-const lastWell: Record<string, string | null> = {}
+const suspended = new Set<number>()
+/** The last scrape of each node while it was healthy. */
+const lastHealthy: Record<string, string | null> = {}
 
 beforeAll(async () => {
   base = temporaryDirectory('outages')
@@ -83,24 +84,24 @@ async function start(...ids: number[]): Promise<void> {
 
 const kill = (...ids: number[]) => Promise.all(ids.map((id) => nodes.get(id)!.kill()))
 
-function pause(...ids: number[]): void {
+function suspend(...ids: number[]): void {
   for (const id of ids) {
     process.kill(nodes.get(id)!.pid, 'SIGSTOP')
-    paused.add(id)
+    suspended.add(id)
   }
 }
 
 function resume(): void {
-  for (const id of paused) process.kill(nodes.get(id)!.pid, 'SIGCONT')
-  paused.clear()
+  for (const id of suspended) process.kill(nodes.get(id)!.pid, 'SIGCONT')
+  suspended.clear()
 }
 
 const command = async (line: string, id = 1, input: string[] = []) =>
   (await millrace(line, `127.0.0.1:${ports.get(id)!.client}`, { input })).join('\n')
 
-/** Resolves to null if nobody listens. Prometheus would wait for a paused node until its timeout. */
+/** Resolves to null if the node is dead or suspended. Prometheus would wait for a suspended one until its timeout. */
 async function get(id: number, path: string): Promise<string | null> {
-  if (paused.has(id)) return null
+  if (suspended.has(id)) return null
   const url = `http://127.0.0.1:${ports.get(id)!.http}${path}`
   return fetch(url)
     .then((response) => response.text())
@@ -118,29 +119,29 @@ async function scrape(at: number): Promise<Scrapes> {
 const withClient = <Result>(id: number, action: (client: Client) => Promise<Result>) =>
   admin.withClient({ port: ports.get(id)!.client }, action)
 
-async function createTopic(name: string, assignments: number[][], inSyncMin = 1, id = 1): Promise<void> {
-  const topic = { name, assignments, configs: { 'min.insync.replicas': inSyncMin } }
+async function createTopic(name: string, assignments: number[][], minIsr = 1, id = 1): Promise<void> {
+  const topic = { name, assignments, configs: { 'min.insync.replicas': minIsr } }
   await withClient(id, (client) => admin.createTopics(client, [topic], 30_000))
 }
 
-/** The rolling upgrade of the manual waits like this. */
-async function untilWell(at: number): Promise<void> {
-  await vi.waitFor(async () => expect(await command('status', at)).toMatch(/^exit 0\n.*: all is well\n/), SOON)
-  Object.assign(lastWell, await scrape(at))
+/** Waits as the rolling upgrade in the manual does. */
+async function untilHealthy(at: number): Promise<void> {
+  await vi.waitFor(async () => expect(await command('status', at)).toMatch(/^exit 0\n.*: all is healthy\n/), SOON)
+  Object.assign(lastHealthy, await scrape(at))
 }
 
 interface Outage {
   readonly kind: string
-  /** The node that is asked. */
+  /** The node that gets the requests. */
   readonly at?: number
   begin(): unknown
   /** `status` and the console name the cause in the same words. */
   readonly cause: RegExp
   readonly metric: RegExp
   readonly alert: RegExp
-  /** Other views are checked during the outage. */
+  /** Checks further views during the outage. */
   also?(): Promise<void>
-  /** Not given: this is the last outage of its cluster. */
+  /** It is missing for the last outage of a cluster. */
   end?(): unknown
 }
 
@@ -166,7 +167,7 @@ const OUTAGES: readonly Outage[] = [
   },
   {
     kind: 'a broker hangs',
-    begin: () => pause(4),
+    begin: () => suspend(4),
     cause: /node 4 \(broker\) .*does not respond \(no response from 127.0.0.1:\d+ in 2000 ms\)/,
     metric: /^millrace_node_up\{node="4"\} 0$/m,
     alert: /^MillraceNodeSilent: Node 4 does not fetch/m,
@@ -188,7 +189,7 @@ const OUTAGES: readonly Outage[] = [
       for (const partition of [0, 1])
         await command(`produce logs --partition ${partition}`, 1, ['a line\n'.repeat(100)])
       await command('group reset-offsets shipper --topic logs --to-offset 10')
-      // Other brokers than the group's coordinator lead both partitions.
+      // Neither partition is led by the group's coordinator.
       await vi.waitFor(
         async () => expect((await get(1, '/metrics'))!.match(/^millrace_group_lag\{.* 90$/gm)).toHaveLength(2),
         SOON,
@@ -221,7 +222,7 @@ const OUTAGES: readonly Outage[] = [
   },
   {
     kind: 'no quorum: two controllers hang',
-    begin: () => pause(2, 3),
+    begin: () => suspend(2, 3),
     cause: /no active controller responds .*\n.*node 2 \(broker.*does not respond/,
     metric: /^millrace_offline_partitions NaN$[\s\S]*^millrace_quorum_leader -1$/m,
     alert: /^MillraceNoController/m,
@@ -251,7 +252,7 @@ const OUTAGES: readonly Outage[] = [
       await write(client, await initProducer(client, 'till'), 'orders', [[0, 'lost']])
       client.close()
       // An open transaction is no fault while its coordinator knows it.
-      await untilWell(LONE)
+      await untilHealthy(LONE)
       await command('topic delete __transaction_state', LONE)
     },
     cause: /a transaction hangs in orders-0.* millrace transaction abort --topic orders:0 --start-offset 0/,
@@ -297,7 +298,7 @@ function afterFirstOutput() {
 
 test.each(OUTAGES)('$kind', async ({ at = 1, begin, cause, metric, alert, also, end }) => {
   await begin()
-  // The cause may take a moment to show, but from the first request on nobody may say that all is well.
+  // The cause may take a moment to show, but no view may report health from the first request on.
   const verdicts = new Set<unknown>()
   await Promise.all([
     vi.waitFor(async () => {
@@ -314,7 +315,7 @@ test.each(OUTAGES)('$kind', async ({ at = 1, begin, cause, metric, alert, also, 
       const scraped = await scrape(at)
       expect(Object.values(scraped).join('\n')).toMatch(metric)
       if (!hasPromtool) return
-      const before = Object.keys(scraped).map((instance) => [instance, lastWell[instance] ?? null])
+      const before = Object.keys(scraped).map((instance) => [instance, lastHealthy[instance] ?? null])
       expect((await firingAlerts(Object.fromEntries(before), scraped)).join('\n')).toMatch(alert)
     }, SOON),
   ])
@@ -322,20 +323,20 @@ test.each(OUTAGES)('$kind', async ({ at = 1, begin, cause, metric, alert, also, 
   await also?.()
   if (end === undefined) return
   await end()
-  await untilWell(at)
+  await untilHealthy(at)
 })
 
-test.runIf(hasPromtool)('a node that is alone is dead', async () => {
-  const well = await scrape(LONE)
+test.runIf(hasPromtool)('the death of a single node shows', async () => {
+  const healthy = await scrape(LONE)
   expect(await consoleOf('status', LONE)).toMatchObject({ isWell: true, problems: [] })
-  expect(await firingAlerts(well, well)).toEqual([])
+  expect(await firingAlerts(healthy, healthy)).toEqual([])
   await kill(LONE)
   expect(await command('status', LONE)).toMatch(/^exit 1\n! millrace: cannot connect to .* connection refused$/)
-  expect(await firingAlerts(well, await scrape(LONE))).toEqual(['MillraceNodeDown: node-9 cannot be scraped.'])
+  expect(await firingAlerts(healthy, await scrape(LONE))).toEqual(['MillraceNodeDown: node-9 cannot be scraped.'])
 })
 
-test('a first broker that hangs does not hold up the next', async () => {
-  pause(4)
+test('a bootstrap broker that hangs does not hold up the next', async () => {
+  suspend(4)
   const bootstrap = [4, 1].map((id) => `127.0.0.1:${ports.get(id)!.client}`).join()
   expect(await millrace('topic list', bootstrap)).toContain('exit 0')
 })

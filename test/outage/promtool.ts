@@ -1,4 +1,4 @@
-// Has Prometheus' own tool evaluate the rules of examples/prometheus/alerts.yml over scraped metrics.
+// Evaluates the rules of examples/prometheus/alerts.yml over scraped metrics, with Prometheus' promtool.
 
 import { execFile, spawnSync } from 'node:child_process'
 import { readFile, rm, writeFile } from 'node:fs/promises'
@@ -24,15 +24,15 @@ export async function firingAlerts(before: Scrapes, after: Scrapes): Promise<str
     const rest = value === undefined ? ['stale'] : Array.from({ length: MINUTES }, () => value)
     return { series, values: [first.get(series) ?? '_', ...rest].join(' ') }
   })
-  // The tool has no other way to list alerts: it is told to expect none, and reports those that it got.
+  // promtool cannot list alerts. So the test expects none, and its failure reports those that fired.
   const expected = ALERTS.map((alertname) => ({ alertname, eval_time: `${MINUTES}m`, exp_alerts: [] }))
   const tests = [{ interval: '1m', input_series: input, alert_rule_test: expected }]
   const directory = temporaryDirectory('alerts')
   try {
     const file = join(directory, 'test.yml')
     await writeFile(file, JSON.stringify({ rule_files: [RULES], tests }))
-    const { error, said } = await promtool('test', 'rules', file)
-    const fired = Array.from(said.matchAll(/alertname="(\w+)".*\s+Annotations:\{summary="(.*)"\}/g))
+    const { error, output } = await promtool('test', 'rules', file)
+    const fired = Array.from(output.matchAll(/alertname="(\w+)".*\s+Annotations:\{summary="(.*)"\}/g))
     if (error !== null && fired.length === 0) throw error
     return fired.map(([, name, summary]) => `${name}: ${summary}`)
   } finally {
@@ -40,9 +40,9 @@ export async function firingAlerts(before: Scrapes, after: Scrapes): Promise<str
   }
 }
 
-function promtool(...words: string[]): Promise<{ error: Error | null; said: string }> {
+function promtool(...words: string[]): Promise<{ error: Error | null; output: string }> {
   return new Promise((resolve) => {
-    execFile('promtool', words, (error, stdout, stderr) => resolve({ error, said: stdout + stderr }))
+    execFile('promtool', words, (error, stdout, stderr) => resolve({ error, output: stdout + stderr }))
   })
 }
 

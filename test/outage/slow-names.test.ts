@@ -1,4 +1,5 @@
-// The names of dead nodes may take long to fail. A command neither waits for them, nor lets them hold up the name of a living node.
+// Look-ups of dead nodes may take long to fail. A command neither waits for them, nor lets them delay the look-up of a
+// live node.
 
 import { execFile } from 'node:child_process'
 import { rm } from 'node:fs/promises'
@@ -13,7 +14,7 @@ import { killNodes } from '../kit/node-process.ts'
 
 const PROGRAM = fileURLToPath(new URL('../../dist/cli/millrace.js', import.meta.url))
 
-test('status answers and exits while a name server is silent about two nodes', async () => {
+test('status reports and exits while the look-ups of two nodes hang', async () => {
   const base = temporaryDirectory('names')
   onTestFinished(() => killNodes().then(() => rm(base, { recursive: true })))
   const names = new Names(base)

@@ -1,4 +1,4 @@
-// What tools ask a broker now and then, over sockets, in every world.
+// The requests of admin tools, over sockets, in every world.
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import {
@@ -17,7 +17,7 @@ import { commit, describeGroups, findCoordinators } from '../kit/group-client.ts
 import { inEveryWorld } from './worlds.ts'
 
 inEveryWorld({}, (broker) => {
-  test('the sizes of all partitions are told, and are 0 where no record is', async () => {
+  test('DescribeLogDirs reports the size of every partition, and 0 for an empty one', async () => {
     const client = await broker().connect()
     await createTopic(client, 'sizes', 4)
     expect(await sizesOf(client, 'sizes')).toEqual([0, 0, 0, 0])
@@ -29,20 +29,20 @@ inEveryWorld({}, (broker) => {
     client.close()
   })
 
-  test('producers are told with how far they are, wherever their partition lives', async () => {
+  test('DescribeProducers reports each producer with its last sequence, on every shard', async () => {
     const client = await broker().connect()
     await createTopic(client, 'followed', 3)
     const of = (producerId: number, baseSequence: number) => ({ producerId, producerEpoch: 2, baseSequence })
     await produce(client, 'followed', 0, batchOf(['a', 'b'], of(7, 0)))
     await produce(client, 'followed', 0, batchOf(['c'], of(7, 2)))
     await produce(client, 'followed', 1, batchOf(['a'], of(8, 0)))
-    const asked = [
+    const requested = [
       { name: 'followed', partitionIndexes: [0, 1, 2] },
       { name: 'followed', partitionIndexes: [0, 9] },
     ]
     const version = describeProducersApi.maxVersion
     const reader = await client.request(describeProducersApi.key, version, (writer) =>
-      writeDescribeProducersRequest(writer, version, { topics: asked }),
+      writeDescribeProducersRequest(writer, version, { topics: requested }),
     )
     const { topics } = readDescribeProducersResponse(reader, version)
     const producer = (producerId: number, lastSequence: number) => ({
@@ -63,7 +63,7 @@ inEveryWorld({}, (broker) => {
     client.close()
   })
 
-  test('who may do all with a group is told so when asking, if there is such a group', async () => {
+  test('DescribeGroups reports authorized operations on request, for groups that exist', async () => {
     const client = await broker().connect()
     await createTopic(client, 'allowed', 1)
     await findCoordinators(client, ['any'])
@@ -72,7 +72,7 @@ inEveryWorld({}, (broker) => {
       const groups = await describeGroups(client, ['there', 'missing'], includeAuthorizedOperations)
       return groups.map(({ authorizedOperations }) => authorizedOperations)
     }
-    // Read, delete, describe, and describe and alter configs.
+    // The bits are Read, Delete, Describe, DescribeConfigs and AlterConfigs.
     expect(await operations(true)).toEqual([0xd48, -2147483648])
     expect(await operations(false)).toEqual([-2147483648, -2147483648])
     client.close()

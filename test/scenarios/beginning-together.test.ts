@@ -1,4 +1,4 @@
-// With nothing set, a light load is on one shard from the first request on.
+// With default settings, a light load is on one shard from the first request on.
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
@@ -12,7 +12,7 @@ const SETTINGS = { 'millrace.shards': 3, 'millrace.shards.gather.ms': 60_000 }
 let broker: TestBroker
 afterEach(() => broker.destroy())
 
-/** Each partition gets a record by a connection of its own. Resolves to what the shards have done since the start. */
+/** Produces to each partition on its own connection. Resolves to the work of each shard since the start. */
 async function writeToAll(value: string) {
   const clients = await broker.connectMany(PARTITIONS)
   for (const [partition, client] of clients.entries()) {

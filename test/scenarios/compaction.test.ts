@@ -1,4 +1,4 @@
-// Compaction in a running broker: a topic's old values go while consumers read it, and committed offsets outlive it.
+// Compaction in a running broker: old values are removed while consumers read, and committed offsets survive it.
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { crc32c } from '../../src/native/stand-in/crc32c.ts'
@@ -9,7 +9,7 @@ import { commit, committed, findCoordinators } from '../kit/group-client.ts'
 import { TestBroker } from '../kit/test-broker.ts'
 
 const OPTIONS = { 'millrace.shards': 2, 'log.cleaner.backoff.ms': 50, 'millrace.http.listener': '127.0.0.1:0' }
-/** Of the topic whose offsets are committed; and how often: some megabytes. */
+/** Offsets are committed for this many partitions and rounds, which makes a few megabytes. */
 const PARTITIONS = 90
 const ROUNDS = 100
 const PADDING = 'x'.repeat(20_000)
@@ -26,7 +26,10 @@ function keyed(records: readonly (readonly [key: string | null, value: string | 
   return Buffer.from(builder.finish())
 }
 
-/** What a consumer that begins at `from` ends up with, by key; where it was then, how many records it saw, and which keys go. */
+/**
+ * Reads from `from` to the end. Resolves to the last value by key, the next offset, the record count and the
+ * tombstones' keys.
+ */
 async function readTable(client: Client, topic: string, from = 0) {
   const table = new Map<string, string>()
   const tombstones: string[] = []
@@ -54,7 +57,7 @@ async function readTable(client: Client, topic: string, from = 0) {
 }
 
 test.each(['durable', 'os'])(
-  'a %s topic keeps the last value of each key, and who reads it sees all of them',
+  'a %s topic keeps the last value of each key, and a consumer sees all of them',
   async (durability) => {
     const broker = await TestBroker.start(OPTIONS)
     try {
@@ -67,11 +70,11 @@ test.each(['durable', 'os'])(
       const expected = new Map<string, string>()
       let isDone = false
       const reader = (async () => {
-        const own = await broker.connect()
+        const consumer = await broker.connect()
         const table = new Map<string, string>()
         for (let next = 0; ; ) {
           const wasDone = isDone
-          const read = await readTable(own, 'table', next)
+          const read = await readTable(consumer, 'table', next)
           for (const [key, value] of read.table) table.set(key, value)
           next = read.next
           if (wasDone) return table
@@ -93,7 +96,7 @@ test.each(['durable', 'os'])(
       client = await broker.connect()
       const read = await readTable(client, 'table')
       expect([read.table, read.next]).toEqual([expected, 400])
-      // Of what is no longer compacted the gaps stay.
+      // The gaps stay when the topic is no longer compacted.
       await alterTopic(client, 'table', { 'cleanup.policy': 'delete', 'retention.ms': -1 })
       await broker.restart(OPTIONS)
       client = await broker.connect()
@@ -105,7 +108,7 @@ test.each(['durable', 'os'])(
   },
 )
 
-test('committed offsets outlive the compaction of their topic, and restarts', async () => {
+test('committed offsets survive the compaction of their topic, and restarts', async () => {
   const options = { ...OPTIONS, 'offsets.topic.num.partitions': 1, 'offsets.topic.segment.bytes': 1 << 20 }
   const broker = await TestBroker.start(options)
   try {
@@ -161,7 +164,7 @@ test('a tombstone waits for the group that has not read it', async () => {
       await produce(client, topic, 0, keyed([['gone', null]]))
     }
     await expect.poll(() => commit(client, 'slow', 'held', { 0: 1 })).toEqual([ErrorCode.None])
-    /** Enough for another pass over each; then the tombstones that are left. */
+    /** Produces enough for another pass over both topics, and resolves to the remaining tombstones. */
     const tombstonesOf = async (read: string) => {
       for (const topic of ['free', 'held']) {
         for (let i = 0; i < 60; i++) await produce(client, topic, 0, keyed([['other', `${i} ${PADDING}`]]))

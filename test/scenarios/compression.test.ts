@@ -1,4 +1,5 @@
-// Compressed batches over sockets, the same in every world: kept in the topic's codec, searched by time, their keys looked at.
+// Compressed batches over sockets, in every world: recompression to the topic's codec, look-ups by time, and
+// validation.
 import { expect, test } from 'vitest'
 import { compressedBatch, decompressedBatch } from '../../src/compression/record-batches.ts'
 import { Codec } from '../../src/model/codec.ts'
@@ -19,13 +20,13 @@ import { inEveryWorld } from './worlds.ts'
 
 const CODECS = Object.values(Codec)
 const PARTITIONS = [0, 1, 2]
-const OPENED_MAX = 64 << 20
+const DECOMPRESSED_MAX = 64 << 20
 const LONG = 'a value that repeats itself, '.repeat(2000)
 
 const compressed = (records: readonly (string | TestRecord)[], codec: number) =>
   compressedBatch(batchOf(records), codec, crc32c)
 
-/** The batch after `change`, with the right CRC. */
+/** Returns a copy of the batch after `change`, with a correct CRC. */
 function changed(batch: Uint8Array, change: (batch: Buffer) => void): Buffer {
   const result = Buffer.from(batch)
   change(result)
@@ -33,7 +34,7 @@ function changed(batch: Uint8Array, change: (batch: Buffer) => void): Buffer {
   return result
 }
 
-/** The codecs and the values of a partition, from its beginning. */
+/** Resolves to the codecs and the values of a partition, from its beginning. */
 async function stored(client: Client, topic: string, partition: number): Promise<[codecs: number[], values: string[]]> {
   const { bytes } = await fetch(client, topic, partition, 0)
   const codecs: number[] = []
@@ -41,14 +42,14 @@ async function stored(client: Client, topic: string, partition: number): Promise
   for (let at = 0; at < bytes.length; at += bytes.readInt32BE(at + 8) + 12) {
     const batch = bytes.subarray(at, at + bytes.readInt32BE(at + 8) + 12)
     codecs.push(batch.readInt16BE(21) & 7)
-    const plain = compressedBatch(decompressedBatch(batch, OPENED_MAX), Codec.None, crc32c)
+    const plain = compressedBatch(decompressedBatch(batch, DECOMPRESSED_MAX), Codec.None, crc32c)
     values.push(...recordsIn(Buffer.from(plain)).map(({ value }) => value))
   }
   return [codecs, values]
 }
 
 inEveryWorld({}, (broker) => {
-  test('a topic keeps every batch in its own codec, and in order', async () => {
+  test('a topic stores every batch in its configured codec, and in order', async () => {
     const [altering, ...producing] = await broker().connectMany(3)
     await createTopic(altering!, 'own-codec', PARTITIONS.length)
     const types = ['gzip', 'uncompressed', 'zstd', 'snappy', 'producer', 'lz4']
@@ -58,17 +59,17 @@ inEveryWorld({}, (broker) => {
       for (const partition of PARTITIONS) {
         const client = producing[partition % producing.length]!
         const batches = CODECS.map((codec) => compressed([`${type} ${codec}`, LONG], codec))
-        const answers = await Promise.all(batches.map((batch) => produce(client, 'own-codec', partition, batch)))
-        expect(answers.map(({ errorCode }) => errorCode)).toEqual(CODECS.map(() => ErrorCode.None))
+        const responses = await Promise.all(batches.map((batch) => produce(client, 'own-codec', partition, batch)))
+        expect(responses.map(({ errorCode }) => errorCode)).toEqual(CODECS.map(() => ErrorCode.None))
       }
-      const own = ['uncompressed', 'gzip', 'snappy', 'lz4', 'zstd'].indexOf(type)
-      expected[0].push(...CODECS.map((codec) => (own < 0 ? codec : own)))
+      const configured = ['uncompressed', 'gzip', 'snappy', 'lz4', 'zstd'].indexOf(type)
+      expected[0].push(...CODECS.map((codec) => (configured < 0 ? codec : configured)))
       expected[1].push(...CODECS.flatMap((codec) => [`${type} ${codec}`, LONG]))
     }
     for (const partition of PARTITIONS) expect(await stored(altering!, 'own-codec', partition)).toEqual(expected)
   })
 
-  test('a search by time ends at the record in a compressed batch', async () => {
+  test('a look-up by time finds the record within a compressed batch', async () => {
     const client = await broker().connect()
     await createTopic(client, 'timed', PARTITIONS.length)
     for (const partition of PARTITIONS) {
@@ -86,37 +87,37 @@ inEveryWorld({}, (broker) => {
       }
       expect(await at(-3)).toEqual([14, 1420])
       expect(await at(1421)).toEqual([-1, -1])
-      // What was deleted is not found, though it lies in the same batch.
+      // A deleted record is not found, although it is in the same batch.
       await deleteRecords(client, 'timed', [[partition, 5]])
       expect(await at(1000)).toEqual([5, 1120])
     }
   })
 
-  test('a header without the largest timestamp gets that of the records', async () => {
+  test('a batch without a max timestamp gets that of its records', async () => {
     const client = await broker().connect()
-    await createTopic(client, 'untold', PARTITIONS.length, { 'message.timestamp.before.max.ms': 3_600_000 })
+    await createTopic(client, 'unset', PARTITIONS.length, { 'message.timestamp.before.max.ms': 3_600_000 })
     const now = Date.now()
     for (const partition of PARTITIONS) {
       for (const [i, codec] of CODECS.entries()) {
         const records = [0, 1, 2].map((j) => ({ value: i === 0 ? 'v' : LONG, timestampMs: now + i * 100 + j * 10 }))
-        const untold = changed(compressed(records, codec), (batch) => batch.writeBigInt64BE(-1n, 35))
-        expect(await produce(client, 'untold', partition, untold)).toMatchObject({ errorCode: 0, baseOffset: 3 * i })
-        const { offset, timestamp } = await offsetAt(client, 'untold', partition, now + i * 100 + 15)
+        const unset = changed(compressed(records, codec), (batch) => batch.writeBigInt64BE(-1n, 35))
+        expect(await produce(client, 'unset', partition, unset)).toMatchObject({ errorCode: 0, baseOffset: 3 * i })
+        const { offset, timestamp } = await offsetAt(client, 'unset', partition, now + i * 100 + 15)
         expect([offset, timestamp]).toEqual([3 * i + 2, now + i * 100 + 20])
-        const { bytes } = await fetch(client, 'untold', partition, 3 * i)
+        const { bytes } = await fetch(client, 'unset', partition, 3 * i)
         expect(bytes.readBigInt64BE(35)).toBe(BigInt(now + i * 100 + 20))
       }
     }
   })
 
-  test('what consumers would stop at is refused, and the next batch follows the last good one', async () => {
+  test('a batch that would stop consumers is rejected, and the next follows the last good one', async () => {
     const client = await broker().connect()
     await createTopic(client, 'odd', PARTITIONS.length)
     const old = { value: 'x', timestampMs: Date.now() + 7_200_000 }
     for (const [i, codec] of CODECS.entries()) {
       if (codec === Codec.None) continue
       for (const value of ['short', LONG]) {
-        const refused = [
+        const invalid = [
           changed(compressed([value], codec), (batch) => batch.fill(7, 61)),
           changed(compressed([value, 'b'], codec), (batch) => {
             batch.writeInt32BE(0, 23)
@@ -127,7 +128,7 @@ inEveryWorld({}, (broker) => {
             batch.writeInt32BE(3, 57)
           }),
         ]
-        for (const batch of refused) {
+        for (const batch of invalid) {
           expect((await produce(client, 'odd', 0, batch)).errorCode).toBe(ErrorCode.InvalidRecord)
         }
         const dated = changed(compressed([{ value, timestampMs: Date.now() }, old], codec), (batch) =>
@@ -139,20 +140,20 @@ inEveryWorld({}, (broker) => {
     }
   })
 
-  test('a producer with many requests under way keeps its order, however long each batch takes to open', async () => {
+  test('a producer with many requests in flight keeps its order, however long each batch takes to decompress', async () => {
     const client = await broker().connect()
     await createTopic(client, 'ordered', PARTITIONS.length)
     const producer = { producerId: 77, producerEpoch: 0 }
-    const answers = Array.from({ length: 60 }, (_, baseSequence) => {
+    const responses = Array.from({ length: 60 }, (_, baseSequence) => {
       const value = `${baseSequence}${baseSequence % 3 === 0 ? LONG : ''}`
       const batch = batchOf([value], { ...producer, baseSequence })
       return produce(client, 'ordered', 1, compressedBatch(batch, CODECS[baseSequence % CODECS.length]!, crc32c))
     })
-    const offsets = (await Promise.all(answers)).map(({ errorCode, baseOffset }) => [errorCode, baseOffset])
+    const offsets = (await Promise.all(responses)).map(({ errorCode, baseOffset }) => [errorCode, baseOffset])
     expect(offsets).toEqual(offsets.map((_, i) => [ErrorCode.None, i]))
   })
 
-  test('records without a key are named in a compressed batch of a compacted topic too', async () => {
+  test('records without a key are reported in a compressed batch of a compacted topic too', async () => {
     const client = await broker().connect()
     await createTopic(client, 'keyed', PARTITIONS.length, { 'cleanup.policy': 'compact' })
     for (const partition of PARTITIONS) {

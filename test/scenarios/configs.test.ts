@@ -1,5 +1,4 @@
-// What is altered of a topic's configs counts for every partition from the answer on, wherever it lives, and outlives a
-// restart.
+// An altered topic config applies to every partition on every shard from the response on, and survives a restart.
 import { expect, onTestFinished, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { crc32c } from '../../src/native/stand-in/crc32c.ts'
@@ -27,7 +26,7 @@ function errorsOf(client: Client, topic: string, batch: Uint8Array): Promise<num
 const all = (errorCode: number) => PARTITIONS.map(() => errorCode)
 
 inEveryWorld({}, (broker) => {
-  test('what is altered counts from the answer on, and is the default again once it is deleted', async () => {
+  test('an altered config applies from the response on, and returns to the default when it is deleted', async () => {
     const [altering, producing] = await broker().connectMany(2)
     await createTopic(altering!, 'altered', PARTITIONS.length)
     const large = batchOf(['x'.repeat(2000)])
@@ -39,7 +38,7 @@ inEveryWorld({}, (broker) => {
 
     expect(await alterTopic(altering!, 'altered', { 'cleanup.policy': 'compact' })).toBe(0)
     expect(await errorsOf(producing!, 'altered', large)).toEqual(all(ErrorCode.InvalidRecord))
-    // One replica is all that there are.
+    // The minimum is capped at the replication factor, which is 1.
     expect(await alterTopic(altering!, 'altered', { 'cleanup.policy': null, 'min.insync.replicas': 2 })).toBe(0)
     expect((await produce(producing!, 'altered', 0, large, { acks: -1 })).errorCode).toBe(ErrorCode.None)
 
@@ -54,7 +53,7 @@ inEveryWorld({}, (broker) => {
 })
 
 inEveryWorld({}, (broker) => {
-  test('another default of all brokers counts at once for topics that have no value of their own', async () => {
+  test('an altered cluster default applies at once to topics without an override', async () => {
     const [altering, producing] = await broker().connectMany(2)
     await createTopic(altering!, 'by-default', PARTITIONS.length)
     await createTopic(altering!, 'by-itself', PARTITIONS.length, { 'max.message.bytes': 3000 })
@@ -69,14 +68,14 @@ inEveryWorld({}, (broker) => {
 
   const DAY_MS = 86_400_000
 
-  test('records whose time the topic does not take are refused, and named', async () => {
+  test('records with a timestamp out of range are rejected and reported', async () => {
     const [altering, producing] = await broker().connectMany(2)
     await createTopic(altering!, 'dated', PARTITIONS.length)
     const nowMs = Date.now()
     const dated = (...times: number[]) => batchOf(times.map((timestampMs) => ({ value: 'v', timestampMs })))
     const expectAll = async (batch: Uint8Array, errorCode: number) =>
       expect(await errorsOf(producing!, 'dated', batch)).toEqual(all(errorCode))
-    // By default the past is open, the future for an hour.
+    // By default any past time is accepted, and up to an hour in the future.
     await expectAll(dated(nowMs, 0, -1), ErrorCode.None)
     await expectAll(dated(nowMs, nowMs + DAY_MS), ErrorCode.InvalidTimestamp)
     await alterTopic(altering!, 'dated', {
@@ -84,7 +83,7 @@ inEveryWorld({}, (broker) => {
       'message.timestamp.before.max.ms': DAY_MS,
     })
     await expectAll(dated(nowMs, nowMs + DAY_MS, -1), ErrorCode.None)
-    // The latest of a batch may be fine where another is not.
+    // The max timestamp of a batch may be valid while another is not.
     const batch = dated(nowMs, nowMs - 2 * DAY_MS, nowMs, 0)
     for (const partition of PARTITIONS) {
       const { errorCode, errorMessage, recordErrors } = await produceErrors(producing!, 'dated', partition, batch)
@@ -97,10 +96,10 @@ inEveryWorld({}, (broker) => {
         expect.stringContaining('The timestamp 0 is earlier than'),
       ])
     }
-    // Under LogAppendTime it does not matter.
+    // With LogAppendTime the timestamps are not validated.
     await alterTopic(altering!, 'dated', { 'message.timestamp.type': 'LogAppendTime' })
     await expectAll(batch, ErrorCode.None)
-    // That is not for producers to say: here it is refused, under CreateTime undone.
+    // Producers must not set the LogAppendTime flag. Such a topic rejects it, and one with CreateTime clears it.
     const stamped = batchOf([{ value: 'v', timestampMs: nowMs }])
     stamped.writeInt16BE(8, 21)
     stamped.writeUInt32BE(crc32c(stamped, 21, stamped.length - 21, 0), 17)
@@ -114,7 +113,7 @@ inEveryWorld({}, (broker) => {
     }
   })
 
-  test('a producer that leaves out the largest timestamp of its batches is found by time all the same', async () => {
+  test('a batch that its producer sent without a max timestamp is still found by time', async () => {
     const client = await broker().connect()
     await createTopic(client, 'undated', 1)
     const batch = batchOf([5000, 9000, 7000].map((timestampMs) => ({ value: 'v', timestampMs })))
@@ -125,7 +124,7 @@ inEveryWorld({}, (broker) => {
     expect((await fetch(client, 'undated', 0, 0)).bytes.readBigInt64BE(35)).toBe(9000n)
   })
 
-  test('a batch larger than a segment is refused by its code', async () => {
+  test('a batch larger than a segment is rejected with RECORD_LIST_TOO_LARGE', async () => {
     const client = await broker().connect()
     await createTopic(client, 'small-segments', PARTITIONS.length, {
       'segment.bytes': 1 << 20,
@@ -133,7 +132,7 @@ inEveryWorld({}, (broker) => {
     })
     const large = batchOf(['x'.repeat(1 << 20)])
     expect(await errorsOf(client, 'small-segments', large)).toEqual(all(ErrorCode.RecordListTooLarge))
-    // Both by the whole batch, to the byte.
+    // The limit applies to the whole batch, to the byte.
     const batch = batchOf(['x'.repeat(1000)])
     await alterTopic(client, 'small-segments', { 'max.message.bytes': batch.length })
     expect(await errorsOf(client, 'small-segments', batch)).toEqual(all(ErrorCode.None))
@@ -142,7 +141,7 @@ inEveryWorld({}, (broker) => {
   })
 })
 
-test('what was altered is there after a clean stop and after a crash', async () => {
+test('altered configs survive a clean stop and a crash', async () => {
   const broker = await TestBroker.start()
   try {
     let client = await broker.connect()
@@ -176,6 +175,6 @@ test('a stored producer.id.expiration.ms wins over the file while the broker run
   const send = async () => (await produce(client, 'once', 0, batch)).baseOffset
   expect([await send(), await send()]).toEqual([0, 0])
   expect(await alterDefaults(client, { 'producer.id.expiration.ms': 1 })).toBe(0)
-  // A producer that is forgotten has its retry stored as new.
+  // Once the producer has expired, its retry is appended as a new batch.
   await until(async () => (await send()) > 0)
 })

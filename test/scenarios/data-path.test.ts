@@ -19,7 +19,7 @@ import {
 import { inEveryWorld } from './worlds.ts'
 
 inEveryWorld({ 'num.partitions': 2 }, (broker) => {
-  test('what several connections produce is read back from the beginning, in order', async () => {
+  test('the records of several connections are read back from the beginning, in order', async () => {
     const [first, second, third] = await broker().connectMany(3)
     expect((await createTopic(first!, 'several', 6)).errorCode).toBe(0)
     const partitions = [0, 1, 2, 3, 4, 5]
@@ -30,8 +30,8 @@ inEveryWorld({ 'num.partitions': 2 }, (broker) => {
             client,
             'several',
             partitions.map((partition) => [partition, batchOf([`${number}.${round}.a`, `${number}.${round}.b`])]),
-          ).then((answers) => {
-            expect(answers.map(({ index, errorCode }) => [index, errorCode])).toEqual(partitions.map((p) => [p, 0]))
+          ).then((responses) => {
+            expect(responses.map(({ index, errorCode }) => [index, errorCode])).toEqual(partitions.map((p) => [p, 0]))
           }),
         ),
       )
@@ -49,7 +49,7 @@ inEveryWorld({ 'num.partitions': 2 }, (broker) => {
     }
   })
 
-  test('a fetch at the tail waits for what comes, wherever the partition lives', async () => {
+  test('a fetch at the log end waits for new records, on every shard', async () => {
     const [reader, writer] = await broker().connectMany(2)
     await createTopic(writer!, 'waited', 3)
     for (const partition of [0, 1, 2]) {
@@ -70,20 +70,20 @@ inEveryWorld({ 'num.partitions': 2 }, (broker) => {
     await createTopic(writer!, 'counted', 3)
     const batch = batchOf(['x'.repeat(100)])
     const offsets = [0, 1, 2].map((partition) => [partition, 0] as const)
-    let isAnswered = false
+    let hasResponse = false
     const waiting = fetchAll(reader!, 'counted', offsets, { maxWaitMs: 20_000, minBytes: batch.length * 3 })
     waiting.then(() => {
-      isAnswered = true
+      hasResponse = true
     })
     await produce(writer!, 'counted', 0, batch)
     await produce(writer!, 'counted', 1, batch)
     await metadata(writer!, ['counted'])
-    expect(isAnswered).toBe(false)
+    expect(hasResponse).toBe(false)
     await produce(writer!, 'counted', 2, batch)
     expect((await waiting).partitions.map(({ bytes }) => bytes.length)).toEqual([1, 1, 1].map(() => batch.length))
   })
 
-  test('who is behind waits for no more than one read brings, be it less than min bytes', async () => {
+  test('a lagging consumer gets one read at once, even if that is less than min bytes', async () => {
     const client = await broker().connect()
     await createTopic(client, 'lagging', 3, { 'segment.bytes': 1 << 20 })
     const batch = batchOf(['x'.repeat(30_000)])
@@ -98,10 +98,10 @@ inEveryWorld({ 'num.partitions': 2 }, (broker) => {
     }
   })
 
-  test('requests of one connection are answered in their order', async () => {
+  test('the responses of one connection come in the order of its requests', async () => {
     const [client, other] = await broker().connectMany(2)
     await createTopic(client!, 'ordered', 3)
-    // The client itself checks that answers come in the order of requests.
+    // The client itself checks the order of the responses.
     const waiting = fetch(client!, 'ordered', 0, 0, { maxWaitMs: 20_000 })
     const produced = [0, 1, 2, 0, 1, 2].map((partition, i) =>
       produce(client!, 'ordered', partition, batchOf([`p${i}`])),
@@ -112,13 +112,13 @@ inEveryWorld({ 'num.partitions': 2 }, (broker) => {
     await metadata(other!, ['ordered'])
     expect(recordsIn((await waiting).bytes)[0]!.value).toBe('p0')
     expect((await Promise.all(produced)).map(({ baseOffset }) => baseOffset)).toEqual([0, 0, 0, 1, 1, 1])
-    // What is neither produce nor fetch sees all that stands before it.
+    // A request other than Produce and Fetch sees the effects of all earlier ones.
     expect((await end).offset).toBe(2)
     expect((await described).topics[0]!.errorCode).toBe(0)
     expect((await last).baseOffset).toBe(2)
   })
 
-  test('a topic is there for what is pipelined behind its creation', async () => {
+  test('a topic exists for requests that are pipelined after its creation', async () => {
     const client = await broker().connect()
     await createTopic(client, 'before', 1)
     const earlier = produce(client, 'before', 0, batchOf(['a']))
@@ -127,20 +127,20 @@ inEveryWorld({ 'num.partitions': 2 }, (broker) => {
     expect([(await earlier).errorCode, (await created).errorCode, (await produced).errorCode]).toEqual([0, 0, 0])
   })
 
-  test('more requests than may be in flight are answered, and so is what stands before a goodbye', async () => {
+  test('requests beyond the in-flight limit get responses, and so do those before a half-close', async () => {
     const client = await broker().connect()
     await createTopic(client, 'goodbye', 3)
-    const answers = [
+    const responses = [
       ...Array.from({ length: 200 }, (_, i) => produce(client, 'goodbye', i % 3, batchOf([`${i}`]))),
       ...Array.from({ length: 20 }, () => metadata(client, ['goodbye'])),
     ]
     client.socket.end()
-    const settled = await Promise.all(answers)
+    const settled = await Promise.all(responses)
     expect(settled).toHaveLength(220)
     await client.closed
   })
 
-  test('a goodbye behind a waiting fetch ends the connection, and what was produced behind it is kept', async () => {
+  test('a half-close after a waiting fetch ends the connection, and a produce after that fetch is kept', async () => {
     const client = await broker().connect()
     await createTopic(client, 'leaving', 3)
     const ended = () => broker().counters.reduce((sum, { connectionsEnded }) => sum + connectionsEnded!, 0)
@@ -156,7 +156,7 @@ inEveryWorld({ 'num.partitions': 2 }, (broker) => {
     client.close()
   })
 
-  test('acks=0 is not answered, and what came before the close is kept', async () => {
+  test('acks=0 gets no response, and batches before the close are kept', async () => {
     const client = await broker().connect()
     await createTopic(client, 'silent', 3)
     for (let i = 0; i < 30; i++) produceSilently(client, 'silent', i % 3, batchOf([`${i}`]))
@@ -175,7 +175,7 @@ inEveryWorld({ 'num.partitions': 2 }, (broker) => {
     await client.closed
   })
 
-  test('a retry of an idempotent producer is recognised, a gap and an old epoch are refused', async () => {
+  test('a retry of an idempotent producer is deduplicated, and a gap and an old epoch are rejected', async () => {
     const [client, other] = await broker().connectMany(2)
     await createTopic(client!, 'once', 3)
     for (const partition of [0, 1, 2]) {
@@ -194,14 +194,14 @@ inEveryWorld({ 'num.partitions': 2 }, (broker) => {
       expect(await send(at(4))).toBe(4)
       expect(await readAll(client!, 'once', partition)).toEqual(['s0', 's1', 's2', 's3', 's4', 's5'])
     }
-    // Pipelined with its own retry: both are answered with the one place.
+    // A batch is pipelined with its own retry, and both get the same offset.
     const retried = [1, 2].map(() =>
       produce(client!, 'once', 0, batchOf(['x'], { producerId: 78, producerEpoch: 0, baseSequence: 0 })),
     )
     expect((await Promise.all(retried)).map(({ baseOffset }) => baseOffset)).toEqual([6, 6])
   })
 
-  test('LogAppendTime stamps the batch and says so', async () => {
+  test('LogAppendTime stamps the batch, and the response has the time', async () => {
     const client = await broker().connect()
     await createTopic(client, 'stamped', 3, { 'message.timestamp.type': 'LogAppendTime' })
     for (const partition of [0, 1, 2]) {
@@ -214,17 +214,17 @@ inEveryWorld({ 'num.partitions': 2 }, (broker) => {
     }
   })
 
-  test('each refusal by its code, beside partitions that are well', async () => {
+  test('each error has its code, and leaves the other partitions of the request alone', async () => {
     const client = await broker().connect()
-    const { topicId } = await createTopic(client, 'refusing', 4, { 'max.message.bytes': 1000 })
+    const { topicId } = await createTopic(client, 'rejecting', 4, { 'max.message.bytes': 1000 })
     const good = batchOf(['good'])
-    const damaged = Buffer.from(good)
-    damaged[damaged.length - 1]! ^= 1
+    const corrupt = Buffer.from(good)
+    corrupt[corrupt.length - 1]! ^= 1
     const two = Buffer.concat([good, good])
     const large = batchOf(['x'.repeat(2000)])
     const codes = async (...batches: [number, Uint8Array][]) =>
-      (await produceAll(client, 'refusing', batches)).map(({ errorCode }) => errorCode)
-    expect(await codes([0, good], [1, damaged], [2, large], [3, two], [4, good], [1, good])).toEqual([
+      (await produceAll(client, 'rejecting', batches)).map(({ errorCode }) => errorCode)
+    expect(await codes([0, good], [1, corrupt], [2, large], [3, two], [4, good], [1, good])).toEqual([
       ErrorCode.None,
       ErrorCode.CorruptMessage,
       ErrorCode.MessageTooLarge,
@@ -233,21 +233,21 @@ inEveryWorld({ 'num.partitions': 2 }, (broker) => {
       ErrorCode.None,
     ])
     expect((await produce(client, 'unknown', 0, good)).errorCode).toBe(ErrorCode.UnknownTopicOrPartition)
-    expect((await produce(client, 'refusing', 0, good, { acks: 2 })).errorCode).toBe(ErrorCode.InvalidRequiredAcks)
+    expect((await produce(client, 'rejecting', 0, good, { acks: 2 })).errorCode).toBe(ErrorCode.InvalidRequiredAcks)
     const unknownId = 'AAAAAAAAAAAAAAAAAAAAEQ'
     const byId = (id: string) => produce(client, '', 0, good, { version: 13, topicId: id })
     expect((await byId(topicId)).errorCode).toBe(ErrorCode.None)
     expect((await byId(unknownId)).errorCode).toBe(ErrorCode.UnknownTopicId)
-    expect((await fetch(client, 'refusing', 0, 0, { version: 13, topicId: unknownId })).errorCode).toBe(
+    expect((await fetch(client, 'rejecting', 0, 0, { version: 13, topicId: unknownId })).errorCode).toBe(
       ErrorCode.UnknownTopicId,
     )
     expect((await fetch(client, 'unknown', 0, 0)).errorCode).toBe(ErrorCode.UnknownTopicOrPartition)
-    expect((await fetch(client, 'refusing', 9, 0)).errorCode).toBe(ErrorCode.UnknownTopicOrPartition)
-    expect((await fetch(client, 'refusing', 0, 99)).errorCode).toBe(ErrorCode.OffsetOutOfRange)
-    expect((await fetch(client, 'refusing', 0, -5)).errorCode).toBe(ErrorCode.OffsetOutOfRange)
+    expect((await fetch(client, 'rejecting', 9, 0)).errorCode).toBe(ErrorCode.UnknownTopicOrPartition)
+    expect((await fetch(client, 'rejecting', 0, 99)).errorCode).toBe(ErrorCode.OffsetOutOfRange)
+    expect((await fetch(client, 'rejecting', 0, -5)).errorCode).toBe(ErrorCode.OffsetOutOfRange)
   })
 
-  test('offsets by mark and by time, and the end of an epoch', async () => {
+  test('offsets are listed by special timestamp and by time, and so is the end of an epoch', async () => {
     const [client, other] = await broker().connectMany(2)
     await createTopic(client!, 'timed', 3)
     for (const partition of [0, 1, 2]) {
@@ -278,22 +278,22 @@ inEveryWorld({ 'num.partitions': 2 }, (broker) => {
     expect((await offsetAt(client!, 'timed', 7, -1)).errorCode).toBe(ErrorCode.UnknownTopicOrPartition)
   })
 
-  test('a topic that a client asks for is made, if it allows that', async () => {
+  test('a requested topic is auto-created if the client allows it', async () => {
     const client = await broker().connect()
-    expect((await metadata(client, ['asked-for'])).topics[0]!.errorCode).toBe(ErrorCode.UnknownTopicOrPartition)
-    const { topics } = await metadata(client, ['asked-for'], true)
+    expect((await metadata(client, ['requested'])).topics[0]!.errorCode).toBe(ErrorCode.UnknownTopicOrPartition)
+    const { topics } = await metadata(client, ['requested'], true)
     expect([topics[0]!.errorCode, topics[0]!.partitions.length]).toEqual([0, 2])
-    expect((await produce(client, 'asked-for', 1, batchOf(['at once']))).errorCode).toBe(0)
+    expect((await produce(client, 'requested', 1, batchOf(['at once']))).errorCode).toBe(0)
   })
 
-  test('a frame of 20 MB over many partitions, and an answer of the same size', async () => {
+  test('a request and a response of 20 MB each, over many partitions', async () => {
     const client = await broker().connect()
     await createTopic(client, 'large', 25)
     const batches = Array.from({ length: 25 }, (_, partition) => {
       return [partition, batchOf([`${partition}:${'z'.repeat(800_000)}`])] as const
     })
-    const answers = await produceAll(client, 'large', batches)
-    expect(answers.map(({ errorCode }) => errorCode)).toEqual(batches.map(() => 0))
+    const responses = await produceAll(client, 'large', batches)
+    expect(responses.map(({ errorCode }) => errorCode)).toEqual(batches.map(() => 0))
     const { partitions } = await fetchAll(
       client,
       'large',
@@ -305,7 +305,7 @@ inEveryWorld({ 'num.partitions': 2 }, (broker) => {
     }
   })
 
-  test('a topic is there on every connection once its creation is answered, and gone once its deletion is', async () => {
+  test('every connection sees a creation or a deletion of a topic once it has a response', async () => {
     const clients = await broker().connectMany(4)
     for (let round = 0; round < 20; round++) {
       await createTopic(clients[round % 4]!, `everywhere-${round}`, 4)
@@ -323,7 +323,7 @@ inEveryWorld({ 'num.partitions': 2 }, (broker) => {
     }
   })
 
-  test('a connection that goes while its fetches wait leaves nothing behind', async () => {
+  test('a connection that closes while its fetches wait leaves nothing behind', async () => {
     const clients = await broker().connectMany(4)
     await createTopic(clients[0]!, 'left', 6)
     const offsets = [0, 1, 2, 3, 4, 5].map((partition) => [partition, 0] as const)
@@ -342,7 +342,7 @@ inEveryWorld({ 'num.partitions': 2 }, (broker) => {
     expect(broker().failure).toBeNull()
   })
 
-  test('bytes that are no request end their connection only', async () => {
+  test('a malformed request closes only its own connection', async () => {
     const [good, bad] = await broker().connectMany(2)
     bad!.socket.write(Buffer.from([0, 0, 0, 20, 0, 0, 0, 12, 9, 9, 9, 9, 127, 255, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10]))
     await bad!.closed

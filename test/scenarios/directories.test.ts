@@ -1,4 +1,4 @@
-// Several log directories: where partitions go, what a restart makes of it, and what one that fails takes with it.
+// Several log directories: the placement of partitions, restarts, and the failure of one directory.
 
 import { mkdir, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -40,21 +40,21 @@ async function begin(options: Record<string, string | number>): Promise<TestBrok
   return broker
 }
 
-/** The error of each partition. */
+/** Resolves to the error code of each partition. */
 async function append(client: Client, topic: string, value: string): Promise<number[]> {
-  const answers = await produceAll(
+  const responses = await produceAll(
     client,
     topic,
     PARTITIONS.map((partition) => [partition, batchOf([value])] as const),
   )
-  return answers.map(({ errorCode }) => errorCode)
+  return responses.map(({ errorCode }) => errorCode)
 }
 
 async function partitionsIn(name: string): Promise<string[]> {
   return (await readdir(join(root, name))).filter((entry) => /^[a-z]+-\d+$/.test(entry))
 }
 
-test('partitions go where the fewest are, and stay there with other numbers of shards', async () => {
+test('partitions go to the directory with the fewest, and stay there when the number of shards changes', async () => {
   const broker = await begin({ ...settingsOf(NAMES), 'millrace.shards': 4 })
   let client = await broker.connect()
   await createTopic(client, 'one', 2)
@@ -75,7 +75,7 @@ test('partitions go where the fewest are, and stay there with other numbers of s
   expect(await readAll(client, 'all', 3)).toEqual(['a', 'b', 'b', 'b'])
   await broker.stop()
   places.push(await Promise.all(NAMES.map(partitionsIn)))
-  // Two of `one` were there before.
+  // The two partitions of `one` were placed first.
   expect(places.at(-1)!.map((names) => names.filter((name) => name.startsWith('all')).length)).toEqual([2, 2, 2])
   expect(places.at(-1)).toEqual(places[0])
 })
@@ -87,7 +87,7 @@ test('the directory with the metadata log stays the first', async () => {
   await broker.start(settingsOf(NAMES))
 })
 
-test('partitions of a directory that is not there are offline, and come back with it', async () => {
+test('the partitions of a missing directory are offline, and come back with it', async () => {
   const broker = await begin(settingsOf(NAMES))
   let client = await broker.connect()
   await createTopic(client, 'all', PARTITIONS.length)
@@ -102,7 +102,7 @@ test('partitions of a directory that is not there are offline, and come back wit
   expect(errors.filter((error) => error === None)).toHaveLength(4)
   const lost = errors.indexOf(KafkaStorageError)
   expect((await fetch(client, 'all', lost, 0)).errorCode).toBe(KafkaStorageError)
-  // Who is told that there is a leader asks it again and again.
+  // Metadata must name no leader, or clients would retry there for ever.
   const { topics } = await metadata(client, ['all'])
   const offline = topics[0]!.partitions.filter(({ leaderId }) => leaderId < 0)
   expect(offline.map(({ errorCode, offlineReplicas }) => [errorCode, offlineReplicas])).toEqual([
@@ -116,7 +116,7 @@ test('partitions of a directory that is not there are offline, and come back wit
   expect(await readAll(await broker.connect(), 'all', lost)).toEqual(['kept'])
 })
 
-test('a directory that fails takes its partitions with it, and the first one the broker', async () => {
+test('a failed directory takes its partitions offline, and a failed first directory stops the broker', async () => {
   const faults = new DiskFaults(root, root)
   const start = async (): Promise<[BrokerProcess, Client]> => {
     const options = { directory: join(root, 'broker'), shards: 3, settings: settingsOf(NAMES) }
@@ -132,7 +132,7 @@ test('a directory that fails takes its partitions with it, and the first one the
   expect(errors.filter((error) => error === KafkaStorageError)).toHaveLength(2)
   expect(await append(client, 'all', 'more')).toEqual(errors)
   expect(broker.log).toContain('second has failed: its partitions are offline')
-  // New ones go elsewhere.
+  // New partitions go to the other directories.
   await createTopic(client, 'later', PARTITIONS.length)
   expect(await append(client, 'later', 'a')).toEqual(PARTITIONS.map(() => None))
   faults.disarm()

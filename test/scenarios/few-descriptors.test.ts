@@ -1,4 +1,4 @@
-// More partitions with a file of their own than the process may have open.
+// A broker with more segment files than it may have file descriptors.
 import { mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
@@ -7,7 +7,7 @@ import { type BrokerProcess, startBroker } from '../kit/broker-process.ts'
 import { Client, createTopic, fetchAll, produceAll } from '../kit/client.ts'
 
 const PARTITIONS = 120
-// In memory: each partition's first record takes several syncs.
+// The data is on tmpfs, because each partition's first record takes several fsyncs.
 const directory = mkdtempSync('/dev/shm/millrace-descriptors-')
 let broker: BrokerProcess
 afterAll(async () => {

@@ -1,4 +1,4 @@
-// Groups and their offsets over sockets, the same in every world: the coordinator may be on any shard.
+// Groups and committed offsets over sockets, in every world. The coordinator may be on any shard.
 import { open } from 'node:fs/promises'
 import { join as pathOf } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
@@ -24,35 +24,35 @@ import { TestBroker } from '../kit/test-broker.ts'
 import { inEveryWorld } from './worlds.ts'
 
 const FAST = { 'group.initial.rebalance.delay.ms': 200, 'offsets.topic.num.partitions': 7 }
-/** Enough for each shard to coordinate some. */
+/** There are enough groups for each shard to coordinate some. */
 const GROUPS = ['g0', 'g1', 'g2', 'g3', 'g4', 'g5', 'g6', 'g7', 'g8']
 
 inEveryWorld(FAST, (broker) => {
-  test('the first to ask for a coordinator has the topic of offsets made', async () => {
+  test('the first FindCoordinator creates the offsets topic', async () => {
     const client = await broker().connect()
-    const answer = await findCoordinators(client, ['one', 'other'])
+    const response = await findCoordinators(client, ['one', 'other'])
     const port = client.socket.remotePort
-    expect(answer.coordinators.map(({ key, nodeId, errorCode, port: at }) => [key, nodeId, errorCode, at])).toEqual([
+    expect(response.coordinators.map(({ key, nodeId, errorCode, port: at }) => [key, nodeId, errorCode, at])).toEqual([
       ['one', 1, 0, port],
       ['other', 1, 0, port],
     ])
     expect((await findCoordinators(client, ['one'], 0, 2)).nodeId).toBe(1)
     const [topic] = (await metadata(client, ['__consumer_offsets'])).topics
     expect([topic!.isInternal, topic!.partitions.length]).toEqual([true, 7])
-    // There are no share groups.
+    // An unknown key type is rejected.
     expect((await findCoordinators(client, ['t'], 9)).coordinators[0]!.errorCode).toBe(ErrorCode.InvalidRequest)
   })
 
-  test('clients may not write to it', async () => {
+  test('clients may not produce to the offsets topic', async () => {
     const client = await broker().connect()
     await findCoordinators(client, ['one'])
     const { errorCode } = await produce(client, '__consumer_offsets', 0, batchOf(['x']))
     expect(errorCode).toBe(ErrorCode.InvalidTopicException)
   })
 
-  test('three members come together, are assigned, stay, and one leaves', async () => {
+  test('three members join, get their assignments and heartbeat, and one leaves', async () => {
     const clients = await broker().connectMany(3)
-    await allKnow(clients)
+    await untilKnownToAll(clients)
     const joined = await Promise.all(clients.map((client) => join(client, 'trio')))
     const { leader, generationId } = joined[0]!
     expect(joined.map((each) => [each.errorCode, each.generationId, each.leader, each.protocolName])).toEqual(
@@ -84,7 +84,7 @@ inEveryWorld(FAST, (broker) => {
   test('offsets are committed and fetched by connections on every shard', async () => {
     const clients = await broker().connectMany(3)
     await createTopic(clients[0]!, 'read', 4)
-    await allKnow(clients, 'read')
+    await untilKnownToAll(clients, 'read')
     for (const [number, group] of GROUPS.entries()) {
       for (const [i, client] of clients.entries()) {
         const offset = number * 100 + i
@@ -97,13 +97,13 @@ inEveryWorld(FAST, (broker) => {
         expect(texts).toEqual([`at ${last}`, `at ${number * 100}`])
       }
     }
-    // Of groups on different shards, in one request.
+    // One request covers groups on different shards.
     for (const client of clients) {
-      const answer = await committedOf(client, [...GROUPS, 'nobody'])
-      expect(answer.map(({ groupId, errorCode }) => [groupId, errorCode])).toEqual(
+      const response = await committedOf(client, [...GROUPS, 'nobody'])
+      expect(response.map(({ groupId, errorCode }) => [groupId, errorCode])).toEqual(
         [...GROUPS, 'nobody'].map((group) => [group, 0]),
       )
-      expect(answer.map(({ offsets }) => offsets.find(([, partition]) => partition === 1)?.[2])).toEqual([
+      expect(response.map(({ offsets }) => offsets.find(([, partition]) => partition === 1)?.[2])).toEqual([
         ...GROUPS.map((_, number) => number * 100 + 1),
         undefined,
       ])
@@ -119,7 +119,7 @@ inEveryWorld(FAST, (broker) => {
     expect((await committed(clients[2]!, 'g1', 'read', [3])).offsets).toEqual({ 3: -1 })
   })
 
-  test('positions in partitions that do not exist are refused, the others kept', async () => {
+  test('commits for unknown partitions are rejected, and the others are kept', async () => {
     const client = await broker().connect()
     await createTopic(client, 'small', 1)
     await findCoordinators(client, ['picky'])
@@ -128,10 +128,10 @@ inEveryWorld(FAST, (broker) => {
     expect((await committed(client, 'picky', 'small', null)).offsets).toEqual({ 0: 5 })
   })
 
-  test('offsets go with their topic', async () => {
+  test('committed offsets are deleted with their topic', async () => {
     const [client, other] = await broker().connectMany(2)
     await createTopic(client!, 'mortal', 2)
-    await allKnow([client!, other!], 'mortal')
+    await untilKnownToAll([client!, other!], 'mortal')
     for (const group of GROUPS) await commit(other!, group, 'mortal', { 0: 1, 1: 2 })
     await deleteTopic(client!, 'mortal')
     const { topicId } = await createTopic(client!, 'mortal', 2)
@@ -141,46 +141,46 @@ inEveryWorld(FAST, (broker) => {
     }
   })
 
-  test('a connection that goes while its member waits is forgotten at once', async () => {
-    const [stays, goes, looks] = await broker().connectMany(3)
-    await allKnow([stays!, goes!, looks!])
+  test('a connection that closes while its join waits is released at once', async () => {
+    const [stays, goes, observer] = await broker().connectMany(3)
+    await untilKnownToAll([stays!, goes!, observer!])
     const first = await join(stays!, 'left')
     await sync(stays!, 'left', first, { [first.memberId]: 'all' })
-    // Waits until the first has joined again.
+    // This join waits until the first member has joined again.
     const waiting = join(goes!, 'left').catch((error: Error) => error)
-    const state = async () => (await describeGroups(looks!, ['left']))[0]!.groupState
+    const state = async () => (await describeGroups(observer!, ['left']))[0]!.groupState
     while ((await state()) !== 'PreparingRebalance');
     const ended = () => broker().counters.reduce((sum, { connectionsEnded }) => sum + connectionsEnded, 0)
     const before = ended()
     goes!.close()
     expect(await waiting).toBeInstanceOf(Error)
     while (ended() === before) await state()
-    // It is a member until its session ends.
+    // It remains a member until its session expires.
     expect((await join(stays!, 'left', first.memberId)).members.length).toBe(2)
     expect(broker().failure).toBeNull()
   })
 
-  test('what stands behind a waiting join on its connection waits too', async () => {
-    const [stays, waits, looks] = await broker().connectMany(3)
-    await allKnow([stays!, waits!, looks!])
+  test('requests after a waiting join on its connection wait too', async () => {
+    const [stays, waits, observer] = await broker().connectMany(3)
+    await untilKnownToAll([stays!, waits!, observer!])
     const first = await join(stays!, 'queue')
     await sync(stays!, 'queue', first, { [first.memberId]: 'all' })
     const joining = join(waits!, 'queue')
-    const state = async () => (await describeGroups(looks!, ['queue']))[0]!.groupState
+    const state = async () => (await describeGroups(observer!, ['queue']))[0]!.groupState
     while ((await state()) !== 'PreparingRebalance');
-    let isAnswered = false
+    let hasResponse = false
     const behind = metadata(waits!, []).then(() => {
-      isAnswered = true
+      hasResponse = true
     })
     for (let i = 0; i < 20; i++) await state()
-    expect(isAnswered).toBe(false)
+    expect(hasResponse).toBe(false)
     await join(stays!, 'queue', first.memberId)
     expect((await joining).generationId).toBe(first.generationId + 1)
     await behind
   })
 })
 
-describe('what outlives', () => {
+describe('across restarts and failures', () => {
   let broker: TestBroker
   afterEach(() => broker.destroy())
 
@@ -198,7 +198,7 @@ describe('what outlives', () => {
     expect(await heartbeat(client, 'stays', member)).toBe(0)
   }
 
-  test('a crash and a stop, with 3, then 1, then 2 shards: offsets and members', async () => {
+  test('offsets and members survive a crash and a stop, with 3, then 1, then 2 shards', async () => {
     broker = await TestBroker.start({ 'millrace.shards': 3, ...FAST })
     let client = await broker.connect()
     await createTopic(client, 'kept', 2)
@@ -220,10 +220,10 @@ describe('what outlives', () => {
     }
   })
 
-  test('a stop does not wait for a member that waits', async () => {
+  test('a stop does not wait for a pending join', async () => {
     broker = await TestBroker.start({ 'millrace.shards': 2, ...FAST })
     const clients = await broker.connectMany(2)
-    await allKnow(clients)
+    await untilKnownToAll(clients)
     const first = await join(clients[0]!, 'half')
     await sync(clients[0]!, 'half', first, { [first.memberId]: 'all' })
     const waiting = join(clients[1]!, 'half').catch((error: Error) => error)
@@ -232,17 +232,17 @@ describe('what outlives', () => {
     expect(await waiting).toBeInstanceOf(Error)
     const again = await broker.connect()
     await untilLoaded(again)
-    // Who had only asked was no member of what the log holds.
+    // The pending member was never written to the log.
     expect((await describeGroups(again, ['half']))[0]!.members.map(({ memberId }) => memberId)).toEqual([
       first.memberId,
     ])
   })
 
-  test('damage in one partition of offsets: its groups are not served, all others are', async () => {
+  test('a corrupt partition of the offsets topic affects only its own groups', async () => {
     broker = await TestBroker.start({ 'millrace.shards': 2, ...FAST })
     let client = await broker.connect()
     await createTopic(client, 'kept', 2)
-    await allKnow([client], 'kept')
+    await untilKnownToAll([client], 'kept')
     for (let i = 0; i < 5; i++) for (const group of GROUPS) await commit(client, group, 'kept', { 0: i })
     await broker.stop()
     const partition = coordinatorPartition('g3', 7)
@@ -253,9 +253,9 @@ describe('what outlives', () => {
     client = await broker.connect()
     await untilLoaded(client)
     for (const group of GROUPS) {
-      const isDamaged = coordinatorPartition(group, 7) === partition
+      const isCorrupt = coordinatorPartition(group, 7) === partition
       const { errorCode, offsets } = await committed(client, group, 'kept', [0])
-      if (isDamaged) expect(errorCode).toBe(ErrorCode.NotCoordinator)
+      if (isCorrupt) expect(errorCode).toBe(ErrorCode.NotCoordinator)
       else expect(offsets).toEqual({ 0: 4 })
     }
     const served = GROUPS.filter((group) => coordinatorPartition(group, 7) !== partition)
@@ -263,7 +263,7 @@ describe('what outlives', () => {
     expect(broker.failure).toBeNull()
   })
 
-  test('deleting the topic of offsets takes them all, and groups begin anew', async () => {
+  test('deleting the offsets topic deletes all offsets, and groups start again', async () => {
     broker = await TestBroker.start({ 'millrace.shards': 2, ...FAST })
     const client = await broker.connect()
     await createTopic(client, 'kept', 2)
@@ -271,22 +271,22 @@ describe('what outlives', () => {
     for (const group of GROUPS) await commit(client, group, 'kept', { 0: 7 })
     expect(await deleteTopic(client, '__consumer_offsets')).toBe(0)
     expect(await commit(client, 'g0', 'kept', { 0: 8 })).toEqual([ErrorCode.NotCoordinator])
-    // A client that names it has it made the same.
+    // A Metadata request auto-creates it with the same settings.
     expect((await metadata(client, ['__consumer_offsets'], true)).topics[0]!.partitions).toHaveLength(7)
     for (const group of GROUPS) expect((await committed(client, group, 'kept', [0])).offsets).toEqual({ 0: -1 })
     expect(await commit(client, 'g0', 'kept', { 0: 8 })).toEqual([0])
   })
 })
 
-/** The first to ask has the topic of offsets made; other shards than its own hear of it, and of others, a moment later. */
-async function allKnow(clients: readonly Client[], topic?: string): Promise<void> {
+/** The first FindCoordinator creates the offsets topic. Other shards learn of new topics a moment later. */
+async function untilKnownToAll(clients: readonly Client[], topic?: string): Promise<void> {
   for (const client of clients) {
     await findCoordinators(client, ['any'])
     if (topic !== undefined) while ((await metadata(client, [topic])).topics[0]!.errorCode !== 0);
   }
 }
 
-/** Coordinators are loaded behind the first connections' backs. */
+/** Coordinators load in the background while connections are already served. */
 async function untilLoaded(client: Client): Promise<void> {
   while ((await listGroups(client)).errorCode === ErrorCode.CoordinatorLoadInProgress) await metadata(client, [])
 }

@@ -1,5 +1,6 @@
-// A partition gets its files of before back. If it loses the marker of a transaction so, no coordinator will end that there, and consumers
-// of committed records wait until an operator does. If the coordinators lose what they know, a partition may refuse the end of a transaction.
+// A partition is restored from older files. If it loses a marker that way, the transaction hangs, and read_committed
+// consumers wait until an operator aborts it (KIP-664). If the transaction log is restored instead, a partition may
+// reject a marker.
 import { cp, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
@@ -17,9 +18,9 @@ let broker: TestBroker
 
 afterEach(() => broker.destroy())
 
-const ask = (line: string) => millrace(`transaction ${line}`, `127.0.0.1:${broker.port}`)
+const command = (line: string) => millrace(`transaction ${line}`, `127.0.0.1:${broker.port}`)
 
-/** Restarts the broker, and has the partition forget what happens meanwhile. */
+/** Runs `happen` between two restarts, and then restores the partition's earlier files. */
 async function forgetting(partition: string, happen: () => Promise<void>): Promise<void> {
   const folder = join(broker.directory, partition)
   const copy = `${broker.directory}.before`
@@ -30,7 +31,7 @@ async function forgetting(partition: string, happen: () => Promise<void>): Promi
   await broker.stop()
   await rm(folder, { recursive: true })
   await rename(copy, folder)
-  // All that journals had is in segments.
+  // The journals can go, since a clean stop has drained them into segments.
   for (const name of await readdir(broker.directory)) {
     if (name.startsWith('millrace-shard-')) await rm(join(broker.directory, name))
   }
@@ -56,8 +57,8 @@ async function loseMarker() {
   return producer
 }
 
-/** Waits for what comes after the record that is committed, while `end` ends the transaction. */
-async function expectOn(end: () => Promise<void>): Promise<void> {
+/** Checks that a waiting read_committed consumer gets further once `end` has ended the transaction. */
+async function expectUnblockedBy(end: () => Promise<void>): Promise<void> {
   const client = await broker.connect()
   expect(await readCommitted(client, 'orders', 0)).toEqual(['before'])
   const waiting = fetch(client, 'orders', 0, 1, { isolationLevel: 1, maxWaitMs: 30_000 })
@@ -68,10 +69,10 @@ async function expectOn(end: () => Promise<void>): Promise<void> {
   expect(await readCommitted(writer, 'orders', 0)).toEqual(['before', 'after'])
 }
 
-test('it is listed as hanging, and aborted', async () => {
+test('a hanging transaction is listed, and aborted', async () => {
   const { producerId } = await loseMarker()
-  await expectOn(async () => {
-    const [, , row] = await ask('list --topic orders')
+  await expectUnblockedBy(async () => {
+    const [, , row] = await command('list --topic orders')
     expect(row!.split(/ +/)).toEqual([
       'orders',
       '0',
@@ -82,25 +83,28 @@ test('it is listed as hanging, and aborted', async () => {
       '-',
       'Hanging',
     ])
-    expect(await ask('abort --topic orders:0 --start-offset 1')).toEqual(['exit 0', 'aborted orders-0 from offset 1'])
+    expect(await command('abort --topic orders:0 --start-offset 1')).toEqual([
+      'exit 0',
+      'aborted orders-0 from offset 1',
+    ])
   })
 })
 
-test.runIf(hasKafka)("Apache Kafka's tool finds it, and aborts it", async () => {
+test.runIf(hasKafka)("Apache Kafka's tool finds a hanging transaction, and aborts it", async () => {
   const { producerId } = await loseMarker()
-  const askTool = async (...parameters: string[]) =>
+  const runTool = async (...parameters: string[]) =>
     (await runKafka(TOOL, '--bootstrap-server', `127.0.0.1:${broker.port}`, ...parameters)).trim().split('\n')
-  await expectOn(async () => {
-    const found = (await askTool('find-hanging', '--broker-id', '1')).map((line) => line.trim().split(/\s+/))
+  await expectUnblockedBy(async () => {
+    const found = (await runTool('find-hanging', '--broker-id', '1')).map((line) => line.trim().split(/\s+/))
     expect(found.filter(([topic]) => topic === 'orders')).toEqual([
       ['orders', '0', `${producerId}`, '0', '-1', '1', '1700000000000', expect.any(String)],
     ])
-    await askTool('abort', '--topic', 'orders', '--partition', '0', '--start-offset', '1')
-    expect((await askTool('find-hanging', '--broker-id', '1')).join('\n')).not.toContain('orders')
+    await runTool('abort', '--topic', 'orders', '--partition', '0', '--start-offset', '1')
+    expect((await runTool('find-hanging', '--broker-id', '1')).join('\n')).not.toContain('orders')
   })
 })
 
-test('an end that a partition refuses is named, and when an operator has ended it there its id goes on', async () => {
+test('a rejected marker is reported, and the transactional id continues once an operator has ended the transaction', async () => {
   broker = await TestBroker.start(SETTINGS)
   let client = await broker.connect()
   await createTopic(client, 'orders', 1)
@@ -114,14 +118,14 @@ test('an end that a partition refuses is named, and when an operator has ended i
     await write(client, third, 'orders', [[0, 'three']])
   })
   client = await broker.connect()
-  // As the coordinator knows it, the first transaction is open. The partition has a later one.
+  // For the coordinator the first transaction is still open. The partition has seen a later one.
   await endTransaction(client, first, true)
   while ((await broker.metrics('millrace_transaction_marker_refused')).length === 0);
-  expect((await ask('describe till')).at(-1)).toMatch(/^till +PrepareCommit .* orders +0 +4 +producer epoch 2$/)
+  expect((await command('describe till')).at(-1)).toMatch(/^till +PrepareCommit .* orders +0 +4 +producer epoch 2$/)
   expect((await millrace('status', `127.0.0.1:${broker.port}`)).join('\n')).toMatch(
     /^exit 1\n.*\n.*orders-0 rejects the marker of transaction "till".* --topic orders:0 --start-offset 4\n/,
   )
-  expect(await ask('abort till')).toEqual(['exit 0', 'committed till'])
+  expect(await command('abort till')).toEqual(['exit 0', 'committed till'])
   expect(await whenComplete(client, 'till')).toBe('CompleteCommit')
   expect(await broker.metrics('millrace_transaction_marker_refused')).toEqual([])
   expect(await readCommitted(client, 'orders', 0)).toEqual(['one', 'two', 'three'])

@@ -1,5 +1,5 @@
-// What no honest client does, against a broker in a process of its own: the connection ends (or gets its error), the log
-// says so and names the peer, and a healthy client beside is served. Afterwards the process is still there.
+// Malformed and excessive requests against a broker in a child process. The connection closes or gets an error, the log
+// names the cause and the client's address, and a healthy client is still served. The process survives.
 
 import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
@@ -28,13 +28,13 @@ async function end(): Promise<void> {
   await removeDirectory(directory)
 }
 
-interface Stranger {
+interface RawConnection {
   socket: Socket
-  /** Resolves when the broker has closed it. */
+  /** Resolves when the broker has closed the connection. */
   closed: Promise<void>
 }
 
-async function dial(localAddress = '127.0.0.1'): Promise<Stranger> {
+async function dial(localAddress = '127.0.0.1'): Promise<RawConnection> {
   const socket = connect({ port: broker.port, host: '127.0.0.1', localAddress, noDelay: true })
   socket.on('error', () => undefined)
   sockets.push(socket)
@@ -44,8 +44,8 @@ async function dial(localAddress = '127.0.0.1'): Promise<Stranger> {
   return { socket, closed }
 }
 
-/** Sends the bytes over a connection of their own, which the broker closes. */
-async function isClosedFor(bytes: Uint8Array): Promise<Stranger> {
+/** Sends the bytes on a new connection, and waits until the broker closes it. */
+async function untilClosedFor(bytes: Uint8Array): Promise<RawConnection> {
   const stranger = await dial()
   stranger.socket.write(bytes)
   await stranger.closed
@@ -70,20 +70,23 @@ function lines(): Line[] {
     .map((line) => JSON.parse(line))
 }
 
-async function isServed(): Promise<void> {
+async function expectServed(): Promise<void> {
   const { errorCode, baseOffset } = await produce(healthy, 'well', 0, batchOf(['still here']))
   expect(errorCode).toBe(0)
   expect(await readAll(healthy, 'well', 0, { from: baseOffset })).toEqual(['still here'])
 }
 
-/** Resolves to the lines that say so. They may come after the connection is closed; a client is served meanwhile. */
-async function isTold(after: number, words: RegExp, times = 1): Promise<Line[]> {
+/**
+ * Resolves to the log lines that match. They may come after the connection has closed. A healthy client is served
+ * meanwhile.
+ */
+async function untilLogged(after: number, pattern: RegExp, times = 1): Promise<Line[]> {
   for (;;) {
-    await isServed()
-    const said = lines()
+    await expectServed()
+    const logged = lines()
       .slice(after)
-      .filter(({ msg }) => words.test(msg))
-    if (said.length >= times) return said
+      .filter(({ msg }) => pattern.test(msg))
+    if (logged.length >= times) return logged
   }
 }
 
@@ -108,7 +111,7 @@ afterEach(() => {
   sockets = []
 })
 
-describe('bytes that are no request', () => {
+describe('malformed requests', () => {
   beforeAll(() => begin({ 'millrace.log.client.lines.max': 1000 }))
   afterAll(end)
 
@@ -118,13 +121,13 @@ describe('bytes that are no request', () => {
     return bytes
   }
   const flexible = '00'
-  const cases: [name: string, bytes: Buffer, words: RegExp][] = [
+  const cases: [name: string, bytes: Buffer, pattern: RegExp][] = [
     ['a negative length', Buffer.concat([int32(-1), Buffer.alloc(64)]), /impossible length/],
     ['a length that no header fits', Buffer.concat([int32(7), Buffer.alloc(64)]), /impossible length/],
     ['an unknown API', framed(header(999, 0), Buffer.alloc(30)), /API key 999 version 0 is not served/],
     ['a version from the future', framed(header(0, 99), Buffer.alloc(30)), /API key 0 version 99 is not served/],
     ['a version from the past', framed(header(0, 2), Buffer.alloc(30)), /API key 0 version 2 is not served/],
-    ['a body that is cut', framed(header(3, 12, 'stranger', flexible), Buffer.of(5)), /closed/],
+    ['a truncated body', framed(header(3, 12, 'stranger', flexible), Buffer.of(5)), /closed/],
     ['a body without bytes', framed(header(1, 4)), /truncated/],
     ['a count of 2^31 - 1 topics', framed(header(3, 1), int32(2 ** 31 - 1)), /count beyond the bytes/],
     ['a negative count', framed(header(3, 1), int32(-2)), /negative length/],
@@ -136,94 +139,94 @@ describe('bytes that are no request', () => {
     ['a bad request for the control thread', framed(header(19, 2), int32(2 ** 30)), /count beyond the bytes/],
   ]
 
-  test.each(cases)('%s', async (_name, bytes, words) => {
+  test.each(cases)('%s', async (_name, bytes, pattern) => {
     const before = lines().length
-    const { socket } = await isClosedFor(bytes)
-    await isTold(before, words)
+    const { socket } = await untilClosedFor(bytes)
+    await untilLogged(before, pattern)
     expect(socket.destroyed).toBe(true)
-    await isServed()
+    await expectServed()
   })
 
-  test('a length beyond the limit is told with both and the peer, and only once of those who try again', async () => {
+  test('an excessive length is logged with the limit and the address, and only once for a client that retries', async () => {
     const before = lines().length
     const { socket, closed } = await dial()
     const peer = `127.0.0.1:${socket.localPort}`
     socket.write(Buffer.concat([int32(2 ** 31 - 1), Buffer.alloc(64)]))
     await closed
-    await isClosedFor(Buffer.from('GET / HTTP/1.1\r\nHost: a\r\n\r\n'))
-    await isClosedFor(Buffer.concat([int32(-1), Buffer.alloc(64)]))
-    await isTold(before, /impossible length/)
+    await untilClosedFor(Buffer.from('GET / HTTP/1.1\r\nHost: a\r\n\r\n'))
+    await untilClosedFor(Buffer.concat([int32(-1), Buffer.alloc(64)]))
+    await untilLogged(before, /impossible length/)
     const limit = 'is longer than socket.request.max.bytes (104857600): the connection is closed'
-    const said = lines()
+    const logged = lines()
       .slice(before)
       .filter(({ msg }) => msg.includes('longer'))
-    expect(said).toMatchObject([{ level: 'warn', msg: `a request of 2147483647 bytes ${limit}`, peer }])
+    expect(logged).toMatchObject([{ level: 'warn', msg: `a request of 2147483647 bytes ${limit}`, peer }])
   })
 
-  test('an unsupported version is told with client id, key, version and peer', async () => {
+  test('an unsupported version is logged with client id, key, version and address', async () => {
     const before = lines().length
     const stranger = await dial()
     const peer = `127.0.0.1:${stranger.socket.localPort}`
     stranger.socket.write(framed(header(1, 3, 'old client'), Buffer.alloc(60)))
     await stranger.closed
-    const said = await isTold(before, /./)
-    expect(said).toMatchObject([{ apiKey: 1, apiVersion: 3, clientId: 'old client', peer }])
+    const logged = await untilLogged(before, /./)
+    expect(logged).toMatchObject([{ apiKey: 1, apiVersion: 3, clientId: 'old client', peer }])
   })
 
-  test('a request that would take more than its budget, with a name to be told in the log', async () => {
+  test('a request over its memory budget is logged with its client id', async () => {
     const count = 700_000
     const produceOf = framed(header(0, 3, 'greedy'), Buffer.alloc(8, 0xff), int32(count), Buffer.alloc(count * 8))
     const before = lines().length
-    await isClosedFor(produceOf)
-    // Again, as one whose first request was well: its budget is larger.
+    await untilClosedFor(produceOf)
+    // The same happens after a valid first request, which raises the budget.
     const { socket, closed } = await dial()
     socket.write(framed(header(18, 0)))
     await new Promise((resolve) => socket.once('data', resolve))
     socket.write(produceOf)
     await closed
-    const said = await isTold(before, /over budget/, 2)
-    expect(said.map(({ clientId }) => clientId)).toEqual(['greedy', 'greedy'])
+    const logged = await untilLogged(before, /over budget/, 2)
+    expect(logged.map(({ clientId }) => clientId)).toEqual(['greedy', 'greedy'])
   })
 
-  test('thousands of tags are passed over, or are too many', async () => {
+  test('thousands of tagged fields are skipped', async () => {
     const tags = Buffer.alloc(60_000)
     for (let i = 0; i < tags.length; i += 2) tags[i] = (i >> 1) & 0x7f
     const count = Buffer.from([0xb0, 0xea, 0x01])
     const { socket } = await dial()
-    const answered = new Promise((resolve) => socket.once('data', resolve))
-    // DescribeCluster v0 behind a header of 30,000 tags.
+    const received = new Promise((resolve) => socket.once('data', resolve))
+    // This is DescribeCluster v0 with 30,000 tagged fields in its header.
     socket.write(framed(header(60, 0), count, tags, Buffer.of(0, 0)))
-    expect(Buffer.isBuffer(await answered)).toBe(true)
-    await isServed()
+    expect(Buffer.isBuffer(await received)).toBe(true)
+    await expectServed()
   })
 
-  test('numbers beyond 2^53 are errors in the answer', async () => {
+  test('offsets beyond 2^53 get an error code', async () => {
     for (const offset of [2 ** 63 - 1024, -(2 ** 63), 2 ** 53 + 2, -5]) {
       const { partitions } = await fetchAll(healthy, 'well', [[0, offset]])
       expect(partitions[0]!.errorCode).toBe(1)
     }
-    await isServed()
+    await expectServed()
   })
 
-  test('a first fetch of 16,384 partitions that are not there is answered', async () => {
+  test('a first fetch of 16,384 unknown partitions gets a response', async () => {
     const count = 16_384
     const partitions = Buffer.alloc(count * 16)
     for (let i = 0; i < count; i++) partitions.writeInt32BE(i, i * 16)
     const bounds = Buffer.concat([int32(-1), int32(0), int32(0), int32(1 << 20), Buffer.of(0)])
     const { socket } = await dial()
-    let answered = 0
-    const isAnswered = new Promise<void>((resolve) => {
+    let received = 0
+    const hasResponse = new Promise<void>((resolve) => {
       socket.on('data', (bytes) => {
-        answered += bytes.length
-        if (answered > count * 16) resolve()
+        received += bytes.length
+        if (received > count * 16) resolve()
       })
     })
     socket.write(framed(header(1, 4), bounds, int32(1), int16(4), Buffer.from('none'), int32(count), partitions))
-    await isAnswered
-    await isServed()
+    await hasResponse
+    await expectServed()
   })
 
-  test('who says goodbye in the middle of a frame, and who hangs up', async () => {
+  test('a half-close or a reset in the middle of a frame does no harm', async () => {
     const frame = framed(header(0, 9, 'half', flexible), Buffer.alloc(30_000))
     for (const part of [2, 20, 20_000]) {
       const goodbye = await dial()
@@ -234,11 +237,11 @@ describe('bytes that are no request', () => {
       reset.socket.resetAndDestroy()
       await reset.closed
     }
-    await isServed()
+    await expectServed()
   })
 })
 
-describe('texts that would be longer when they are told back', () => {
+describe('strings that would be too long when they are echoed', () => {
   beforeAll(() => begin({ 'millrace.log.client.lines.max': 1000 }))
   afterAll(end)
 
@@ -262,17 +265,17 @@ describe('texts that would be longer when they are told back', () => {
   test.each(cases)('%s', async (_name, bytes) => {
     const before = lines().length
     await findCoordinators(healthy, ['a'])
-    await isClosedFor(bytes)
-    await isTold(before, /text too long/)
+    await untilClosedFor(bytes)
+    await untilLogged(before, /text too long/)
   })
 
   test('a client id that leaves no room for a member id', async () => {
     await findCoordinators(healthy, ['a'])
     const { socket } = await dial()
-    const answered = new Promise<Buffer>((resolve) => socket.once('data', resolve))
+    const received = new Promise<Buffer>((resolve) => socket.once('data', resolve))
     socket.write(framed(header(11, 4, 'x'.repeat(longest)), joinOf('a')))
-    expect((await answered).readInt16BE(12)).toBe(79)
-    await isServed()
+    expect((await received).readInt16BE(12)).toBe(79)
+    await expectServed()
   })
 })
 
@@ -291,29 +294,29 @@ describe('limits', () => {
   )
   afterAll(end)
 
-  test('an address has so many connections, and again when they have ended', async () => {
+  test('max.connections.per.ip limits an address, until its connections close', async () => {
     const first = await Promise.all([dial('127.0.0.9'), dial('127.0.0.9')])
     const third = await dial('127.0.0.9')
     await third.closed
-    expect(await isTold(0, /max.connections.per.ip \(2\) are open/)).toMatchObject([{ peer: '127.0.0.9' }])
+    expect(await untilLogged(0, /max.connections.per.ip \(2\) are open/)).toMatchObject([{ peer: '127.0.0.9' }])
     for (const { socket } of first) socket.destroy()
-    // The shard sees that they have ended at some time; then there is room again.
+    // There is room again once the shard has seen them close.
     for (;;) {
       const again = await dial('127.0.0.9')
       again.socket.write(framed(header(18, 0)))
-      const answer = new Promise((resolve) => again.socket.once('data', () => resolve('answered')))
-      if ((await Promise.race([answer, again.closed])) === 'answered') break
+      const response = new Promise((resolve) => again.socket.once('data', () => resolve('responded')))
+      if ((await Promise.race([response, again.closed])) === 'responded') break
     }
-    await isServed()
+    await expectServed()
   })
 
-  test('all addresses together have so many', async () => {
+  test('max.connections limits all addresses together', async () => {
     const strangers = await Promise.all(Array.from({ length: 60 }, (_, i) => dial(`127.0.0.${20 + (i % 10)}`)))
     await Promise.all(strangers.map(({ closed }) => closed))
-    await isTold(0, /max.connections \(40\) are open/)
+    await untilLogged(0, /max.connections \(40\) are open/)
   })
 
-  test('who says nothing, a part of a header, or a part of a frame, is closed in time; who is well is not', async () => {
+  test('a client that sends nothing, part of a header or part of a frame times out, and a healthy one does not', async () => {
     const silent = await dial('127.0.0.3')
     const header4 = await dial('127.0.0.3')
     header4.socket.write(Buffer.of(0, 0, 1))
@@ -322,17 +325,17 @@ describe('limits', () => {
     await new Promise((resolve) => trusted.socket.once('data', resolve))
     trusted.socket.write(framed(Buffer.alloc(50_000)).subarray(0, 20_000))
     await Promise.all([silent.closed, header4.closed, trusted.closed])
-    await isTold(0, /millrace.first.request.timeout.ms/, 2)
-    await isTold(0, /millrace.request.progress.timeout.ms/)
+    await untilLogged(0, /millrace.first.request.timeout.ms/, 2)
+    await untilLogged(0, /millrace.request.progress.timeout.ms/)
   })
 
-  test('a first request that is long must be of an API that is served', async () => {
+  test('a long first request must be for a supported API', async () => {
     const before = lines().length
     const claim = Buffer.alloc(10_000)
     claim.writeInt32BE(50_000_000)
     claim.writeInt16BE(555, 4)
-    await isClosedFor(claim)
-    await isTold(before, /a first request of 50000000 bytes/)
+    await untilClosedFor(claim)
+    await untilLogged(before, /a first request of 50000000 bytes/)
     const long = await dial('127.0.0.4')
     const name = Buffer.alloc(90_000, 'x')
     const frame = framed(
@@ -345,22 +348,22 @@ describe('limits', () => {
       name.subarray(0, 30_000),
     )
     long.socket.write(frame.subarray(0, 8000))
-    await isServed()
+    await expectServed()
     long.socket.write(frame.subarray(8000))
-    expect(await new Promise((resolve) => long.socket.once('data', () => resolve('answered')))).toBe('answered')
+    expect(await new Promise((resolve) => long.socket.once('data', () => resolve('responded')))).toBe('responded')
   })
 
-  test('who sends thousands of requests and reads no answer is closed, the others are served', async () => {
+  test('a client that sends thousands of requests and reads no response is closed, and others are served', async () => {
     const { socket } = await Client.connect(broker.port)
     sockets.push(socket)
     socket.pause()
     const many = Buffer.concat(new Array(500).fill(framed(header(18, 0))))
     const before = lines().length
     for (let i = 0; i < 400; i++) socket.write(many)
-    await isTold(before, /does not read its responses|has not read its responses/)
+    await untilLogged(before, /does not read its responses|has not read its responses/)
   })
 
-  test('an idle connection is closed, one with a fetch that waits is not', async () => {
+  test('an idle connection is closed, and one with a waiting fetch is not', async () => {
     const idle = await Client.connect(broker.port)
     const waiting = await Client.connect(broker.port)
     sockets.push(idle.socket, waiting.socket)
@@ -370,12 +373,12 @@ describe('limits', () => {
     await idle.closed
     healthy.close()
     healthy = await Client.connect(broker.port)
-    await isServed()
+    await expectServed()
     expect((await fetched).partitions[0]!.bytes.length).toBeGreaterThan(0)
   })
 })
 
-describe.each([1, 2])('memory that answers hold, with %d shards', (shards) => {
+describe.each([1, 2])('memory held by responses, with %d shards', (shards) => {
   beforeAll(() =>
     begin({
       'millrace.shards': shards,
@@ -387,21 +390,21 @@ describe.each([1, 2])('memory that answers hold, with %d shards', (shards) => {
   )
   afterAll(end)
 
-  test('who reads nothing of answers from memory loses its connection before others lack memory', async () => {
+  test('a client that does not read responses from memory is closed before others run out of it', async () => {
     await createTopic(healthy, 'long', 2)
     const long = batchOf(['v'.repeat(1_000_000)])
     for (let i = 0; i < 8; i++) expect((await produce(healthy, 'long', 0, long)).errorCode).toBe(0)
-    // More of it would go past the journal, and be answered from a file.
+    // A larger batch would bypass the journal, and be served from a file.
     const batch = batchOf(['v'.repeat(60_000)])
-    const words = /memory is short, and the client does not read the responses that hold it/
+    const pattern = /memory is short, and the client does not read the responses that hold it/
     const after = lines().length
-    while (!lines().some(({ msg }, line) => line >= after && words.test(msg))) {
+    while (!lines().some(({ msg }, line) => line >= after && pattern.test(msg))) {
       const slow = await Client.connect(broker.port)
       sockets.push(slow.socket)
       slow.socket.pause()
       const { errorCode, baseOffset } = await produce(healthy, 'long', 1, batch)
       expect(errorCode).toBe(0)
-      // The kernel keeps some megabytes for a client. They are full with what comes from files, and the rest waits in memory.
+      // The kernel buffers a few megabytes for a client. The bytes from files fill that, and the rest waits in memory.
       const offsets = [
         [0, 0],
         [1, baseOffset],
@@ -411,7 +414,7 @@ describe.each([1, 2])('memory that answers hold, with %d shards', (shards) => {
     await produceRounds(4, batch)
   })
 
-  /** Ten at a time share a sync. */
+  /** Ten batches at a time share an fsync. */
   async function produceRounds(count: number, batch: Buffer): Promise<void> {
     for (let round = 0; round < count; round++) {
       const produced = await Promise.all(Array.from({ length: 10 }, () => produce(healthy, 'well', 0, batch)))
@@ -421,7 +424,7 @@ describe.each([1, 2])('memory that answers hold, with %d shards', (shards) => {
 
   const fetchForEver = (client: Client, end: number) =>
     fetchAll(client, 'well', [[0, end]], { maxWaitMs: 60_000, minBytes: 1 << 30 })
-  /** The group waits for others (group.initial.rebalance.delay.ms). */
+  /** The join waits for group.initial.rebalance.delay.ms. */
   const joinForEver = (client: Client) => joinGroup(client, `group of ${client.socket.localPort}`)
 
   test.each([
@@ -434,7 +437,7 @@ describe.each([1, 2])('memory that answers hold, with %d shards', (shards) => {
     for (let i = 0; i < 40; i++) {
       const greedy = await Client.connect(broker.port)
       sockets.push(greedy.socket)
-      // Of whom nothing is known nothing long is begun.
+      // A long request is only accepted after a valid first one.
       await metadata(greedy, [])
       wait(greedy, highWatermark).catch(() => undefined)
       metadata(greedy, []).catch(() => undefined)
@@ -449,16 +452,16 @@ describe('the log', () => {
   beforeAll(() => begin({}))
   afterAll(end)
 
-  test('a flood of bad frames writes few lines, and how many were left out', async () => {
+  test('a flood of bad frames logs few lines, and the number that were left out', async () => {
     const before = lines().length
     for (let round = 0; round < 10; round++) {
-      await Promise.all(Array.from({ length: 30 }, () => isClosedFor(framed(header(777, 1), Buffer.alloc(9)))))
+      await Promise.all(Array.from({ length: 30 }, () => untilClosedFor(framed(header(777, 1), Buffer.alloc(9)))))
     }
-    // The count is told with the next line, or once the second is over and something comes.
-    while (!lines().some(({ leftOut }) => leftOut !== undefined)) await isServed()
-    const said = lines().slice(before)
-    expect(said.length).toBeLessThan(150)
-    const leftOut = said.reduce((sum, line) => sum + (line.leftOut ?? 0), 0)
+    // The count is logged with the next line, or at the next event after the second is over.
+    while (!lines().some(({ leftOut }) => leftOut !== undefined)) await expectServed()
+    const logged = lines().slice(before)
+    expect(logged.length).toBeLessThan(150)
+    const leftOut = logged.reduce((sum, line) => sum + (line.leftOut ?? 0), 0)
     expect(leftOut).toBeGreaterThan(0)
   })
 
@@ -466,9 +469,9 @@ describe('the log', () => {
     await findCoordinators(healthy, ['a'])
     const before = lines().length
     for (let i = 0; i < 150; i++) (await dial()).socket.write(framed(header(11, 3), joinOf(`group-${i}`)))
-    while ((await listGroups(healthy)).groups.length < 150) await isServed()
-    const said = lines().slice(before)
-    expect(said.filter(({ msg }) => /^group group-/.test(msg)).length).toBeLessThan(100)
+    while ((await listGroups(healthy)).groups.length < 150) await expectServed()
+    const logged = lines().slice(before)
+    expect(logged.filter(({ msg }) => /^group group-/.test(msg)).length).toBeLessThan(100)
   })
 })
 

@@ -1,4 +1,5 @@
-// More than there is room for: partitions than slots in a ring or credits between two shards, bytes than memory.
+// Loads that exceed a bound: more partitions than a ring has slots or two shards have credits, and more bytes than the
+// arena holds.
 import { afterEach, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { batchOf, recordsIn } from '../kit/batches.ts'
@@ -8,13 +9,13 @@ import { TestBroker } from '../kit/test-broker.ts'
 let broker: TestBroker
 afterEach(() => broker.destroy())
 
-test('a consumer of thousands of idle partitions of other shards stops nobody', async () => {
+test('a consumer of thousands of idle partitions on other shards blocks no one', async () => {
   broker = await TestBroker.start({ 'millrace.shards': 2 })
   const [reader, second, writer] = await broker.connectMany(3)
   const count = 10_000
   expect((await createTopic(writer!, 'idle', count)).errorCode).toBe(0)
   const offsets = Array.from({ length: count }, (_, partition) => [partition, 0] as const)
-  // Both wait on shards that differ; one is woken by growth, one by its deadline.
+  // The two fetches wait on different shards. New records wake one, and the other times out.
   const woken = fetchAll(reader!, 'idle', offsets, { maxWaitMs: 20_000 })
   const expired = fetchAll(second!, 'idle', offsets.slice(0, count - 2), { maxWaitMs: 50 })
   expect((await expired).partitions).toHaveLength(count - 2)
@@ -30,7 +31,7 @@ test('a consumer of thousands of idle partitions of other shards stops nobody', 
   expect(broker.failure).toBeNull()
 })
 
-test('small batches of other shards that lie among large refused ones do not use up the memory', async () => {
+test('small batches for other shards that share blocks with large rejected ones do not exhaust the arena', async () => {
   const options = {
     'millrace.shards': 2,
     'millrace.arena.bytes': 16 << 20,
@@ -42,13 +43,13 @@ test('small batches of other shards that lie among large refused ones do not use
   const clients = await broker.connectMany(2)
   await createTopic(clients[0]!, 'pinned', 2)
   const junk = batchOf(['j'.repeat(850_000)])
-  // Each of them holds a block of 1 MiB of the connection's shard: twice what there is.
+  // Each small batch holds a block of 1 MiB on the connection's shard, which adds up to twice the arena.
   for (let round = 0; round < 32; round++) {
     for (const client of clients) {
       const small = [0, 1].map((partition) => produce(client, 'pinned', partition, batchOf([`${round}`])))
-      const refused = produce(client, 'no such topic', 0, junk)
+      const rejected = produce(client, 'no such topic', 0, junk)
       expect((await Promise.all(small)).map(({ errorCode }) => errorCode)).toEqual([0, 0])
-      expect((await refused).errorCode).toBe(ErrorCode.UnknownTopicOrPartition)
+      expect((await rejected).errorCode).toBe(ErrorCode.UnknownTopicOrPartition)
     }
   }
   expect((await offsetAt(clients[0]!, 'pinned', 0, -1)).offset).toBe(64)

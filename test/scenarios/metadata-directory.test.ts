@@ -1,4 +1,4 @@
-// metadata.log.dir: the metadata log lies apart from the partitions, and every command finds it there.
+// With metadata.log.dir, the metadata log is separate from the partitions, and every command finds it there.
 
 import { cp, readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -42,7 +42,7 @@ async function expectRecord(broker: TestBroker, options: Options): Promise<void>
   await broker.stop()
 }
 
-test('a lone node keeps its metadata there, and does not begin without it', async () => {
+test('a single node keeps its metadata there, and does not start without it', async () => {
   const options = { 'log.dirs': data, 'metadata.log.dir': apart }
   const broker = await stoppedWithRecord(options)
   expect((await readdir(apart)).filter((name) => name !== '.lock').sort()).toEqual([LOG, 'meta.properties'])
@@ -64,7 +64,7 @@ test('a lone node keeps its metadata there, and does not begin without it', asyn
   await expectRecord(broker, options)
 })
 
-test('the log of a version that ignored the setting stays in use, and two logs are refused', async () => {
+test('the log of a version that ignored the setting stays in use, and two logs are rejected', async () => {
   const broker = await stoppedWithRecord({ 'log.dirs': data })
   const options = { 'log.dirs': data, 'metadata.log.dir': apart }
   await expectRecord(broker, options)

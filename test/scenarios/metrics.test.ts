@@ -6,7 +6,7 @@ import { createTopic, deleteTopic, fetch as fetchFrom, produce, produceAll } fro
 import { commit, findCoordinators } from '../kit/group-client.ts'
 import { inEveryWorld } from './worlds.ts'
 
-/** A sample's value, summed over its shards. */
+/** Returns the value of a series, summed over the shards. */
 function sampled(text: string, series: string): number {
   const lines = text.split('\n').filter((line) => line.startsWith(`${series} `) || line.startsWith(`${series}{`))
   if (lines.length === 0) throw new Error(`no ${series}`)
@@ -19,7 +19,7 @@ inEveryWorld({ 'millrace.http.listener': '127.0.0.1:0' }, (broker, shards) => {
     return { status: response.status, text: await response.text() }
   }
 
-  test('what is produced and fetched is counted and timed', async () => {
+  test('produce and fetch requests are counted and timed', async () => {
     const client = await broker().connect()
     const batch = batchOf(['a', 'b', 'c'])
     await createTopic(client, 'measured', 4)
@@ -28,7 +28,7 @@ inEveryWorld({ 'millrace.http.listener': '127.0.0.1:0' }, (broker, shards) => {
     expect(sampled(before, 'millrace_partitions')).toBe(4)
     for (let i = 0; i < 8; i++) await produce(client, 'measured', i % 4, batch)
     for (let i = 0; i < 4; i++) await fetchFrom(client, 'measured', i, 0)
-    // An answer may be here before the broker knows that its last byte has left.
+    // A response may arrive before the broker knows that its last byte has left.
     await expect.poll(async () => sampled((await get('/metrics')).text, 'millrace_requests_in_flight')).toBe(0)
     const { text } = await get('/metrics')
     expect(sampled(text, 'millrace_appended_records_total')).toBe(24)
@@ -36,7 +36,7 @@ inEveryWorld({ 'millrace.http.listener': '127.0.0.1:0' }, (broker, shards) => {
     expect(sampled(text, 'millrace_request_seconds_count{api="Fetch"}')).toBe(4)
     expect(sampled(text, 'millrace_request_stage_seconds_count{api="Produce",stage="sync"}')).toBe(8)
     expect(sampled(text, 'millrace_journal_sync_seconds_count')).toBe(sampled(text, 'millrace_journal_groups_total'))
-    // A sync takes its time, and a request that waits for it no less.
+    // A request that waits for an fsync takes at least as long as that.
     const syncSeconds = sampled(text, 'millrace_request_stage_seconds_sum{api="Produce",stage="sync"}')
     expect(syncSeconds).toBeGreaterThan(0)
     expect(sampled(text, 'millrace_request_seconds_sum{api="Produce"}')).toBeGreaterThan(syncSeconds * 0.9)
@@ -46,7 +46,7 @@ inEveryWorld({ 'millrace.http.listener': '127.0.0.1:0' }, (broker, shards) => {
     client.close()
   })
 
-  test('errors are counted, whoever answers with them', async () => {
+  test('errors are counted for every kind of handler', async () => {
     const client = await broker().connect()
     await produce(client, 'nowhere', 0, batchOf(['a']))
     await fetchFrom(client, 'nowhere', 0, 0)
@@ -58,32 +58,32 @@ inEveryWorld({ 'millrace.http.listener': '127.0.0.1:0' }, (broker, shards) => {
     client.close()
   })
 
-  test('the memory of a batch that is refused comes back, whichever shard refused it', async () => {
+  test('the memory of a rejected batch is released, whichever shard rejected it', async () => {
     const clients = await broker().connectMany(3)
-    await createTopic(clients[0]!, 'refused', 6, { 'cleanup.policy': 'compact' })
+    await createTopic(clients[0]!, 'rejected', 6, { 'cleanup.policy': 'compact' })
     const heldBytes = async () => sampled((await get('/metrics')).text, 'millrace_arena_held_bytes')
     const before = await heldBytes()
     const batch = batchOf(['no key', 'x'.repeat(900_000)])
     for (const client of clients) {
-      const answers = await produceAll(
+      const responses = await produceAll(
         client,
-        'refused',
+        'rejected',
         [0, 1, 2, 3, 4, 5].map((partition) => [partition, batch]),
       )
-      expect(answers.map(({ errorCode }) => errorCode)).toEqual(new Array(6).fill(ErrorCode.InvalidRecord))
+      expect(responses.map(({ errorCode }) => errorCode)).toEqual(new Array(6).fill(ErrorCode.InvalidRecord))
     }
     await expect.poll(heldBytes).toBe(before)
     for (const client of clients) client.close()
   })
 
-  test('groups are as far behind as they have not read', async () => {
+  test('the lag of a group is the number of records after its committed offset', async () => {
     const client = await broker().connect()
     await createTopic(client, 'followed', 3)
     await findCoordinators(client, ['any'])
     for (const partition of [0, 1, 2]) {
       for (let i = 0; i <= partition; i++) await produce(client, 'followed', partition, batchOf(['a', 'b']))
     }
-    // Enough of them that every shard coordinates some.
+    // There are enough groups for each shard to coordinate some.
     const groups = Array.from({ length: 8 }, (_, n) => `follower-${n}`)
     for (const group of groups) expect(await commit(client, group, 'followed', { 0: 2, 1: 1, 2: 0 })).toEqual([0, 0, 0])
     const { text } = await get('/metrics')
@@ -108,7 +108,7 @@ inEveryWorld({ 'millrace.http.listener': '127.0.0.1:0' }, (broker, shards) => {
     client.close()
   })
 
-  test('it is well, and has nothing else to say', async () => {
+  test('/healthz responds, and other paths and methods are rejected', async () => {
     expect(await get('/healthz')).toEqual({ status: 200, text: 'ok\n' })
     expect((await get('/')).status).toBe(404)
     expect((await get('/metrics', { method: 'POST' })).status).toBe(405)

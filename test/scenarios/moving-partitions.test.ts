@@ -1,4 +1,4 @@
-// Partitions go from shard to shard while clients write to them and read them, and the process is killed meanwhile, as by kill -9.
+// Partitions move between shards while clients write and read them, and the process gets SIGKILL meanwhile.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -11,11 +11,11 @@ import { Client, ConnectionEnded, createTopic, fetchAll, produce, readAll } from
 import { temporaryDirectory } from '../kit/directories.ts'
 
 const PARTITIONS = 3
-/** `cached` is written to the page cache only, and past the journal. */
+/** `cached` is written only to the page cache, and bypasses the journal. */
 const TOPICS = ['kept', 'cached']
 const ALL = TOPICS.flatMap((topic) => Array.from({ length: PARTITIONS }, (_, partition) => ({ topic, partition })))
-const LIVES = 2
-/** Rounds of moves before the process is killed. */
+const KILLS = 2
+/** The process is killed after this many rounds of moves. */
 const ROUNDS = 2
 const IN_FLIGHT = 4
 
@@ -27,7 +27,7 @@ afterEach(() => {
   rmSync(directory, { recursive: true })
 })
 
-/** Resolves to its port, and to the moment in which partitions have moved `ROUNDS` times. */
+/** Resolves to the port, and to a promise that resolves when partitions have moved `ROUNDS` times. */
 async function start(): Promise<{ port: number; moved: Promise<unknown> }> {
   const settings = ['millrace.shards=3', 'millrace.journal.bytes=16777216', 'log.initial.task.delay.ms=86400000']
   broker = spawn(process.execPath, [script, directory, ...settings], { stdio: ['ignore', 'pipe', 'pipe'] })
@@ -45,17 +45,17 @@ async function start(): Promise<{ port: number; moved: Promise<unknown> }> {
   return { port, moved }
 }
 
-/** What was acknowledged of each partition: offset → value. */
+/** The acknowledged values of each partition, by offset. */
 const acknowledged = ALL.map(() => new Map<number, string>())
 
-/** Several requests at a time, until the connection ends. No request is refused. */
-async function write(port: number, index: number, life: number): Promise<void> {
+/** Produces with several requests in flight until the connection ends. None may be rejected. */
+async function write(port: number, index: number, incarnation: number): Promise<void> {
   const { topic, partition } = ALL[index]!
   const client = await Client.connect(port)
   let sent = 0
   const send = async () => {
     for (;;) {
-      const value = `${life}.${sent++}`
+      const value = `${incarnation}.${sent++}`
       const { errorCode, baseOffset } = await produce(client, topic, partition, batchOf([value]))
       expect(errorCode).toBe(0)
       acknowledged[index]!.set(baseOffset, value)
@@ -73,7 +73,7 @@ async function read(port: number, index: number, from: number): Promise<void> {
   const follow = async () => {
     for (;;) {
       const { errorCode, sessionId, partitions } = await fetchAll(client, topic, [[partition, next]], session)
-      // The session was left behind when the connection went after its partition.
+      // The session stayed behind when the connection followed its partition.
       if (errorCode === 70) session = { sessionId: 0, sessionEpoch: 0 }
       else session = { sessionId, sessionEpoch: session.sessionEpoch + 1 }
       expect([0, 70]).toContain(errorCode)
@@ -93,16 +93,16 @@ async function untilEnded(work: Promise<unknown>): Promise<void> {
 }
 
 test('no client sees an error, and every acknowledged record is there once, in order', async () => {
-  for (let life = 0; life <= LIVES; life++) {
+  for (let incarnation = 0; incarnation <= KILLS; incarnation++) {
     const { port, moved } = await start()
     const client = await Client.connect(port)
-    if (life === 0) {
+    if (incarnation === 0) {
       await createTopic(client, 'kept', PARTITIONS)
       await createTopic(client, 'cached', PARTITIONS, { 'millrace.durability': 'os' })
     }
     const ends = await Promise.all(
       ALL.map(async ({ topic, partition }, index) => {
-        const values = life === 0 ? [] : await readAll(client, topic, partition)
+        const values = incarnation === 0 ? [] : await readAll(client, topic, partition)
         for (const [offset, value] of acknowledged[index]!) expect(values[offset], `${topic}-${partition}`).toBe(value)
         expect(new Set(values).size).toBe(values.length)
         // One producer's requests are appended in the order in which it sent them.
@@ -111,8 +111,8 @@ test('no client sees an error, and every acknowledged record is there once, in o
         return values.length
       }),
     )
-    if (life === LIVES) return
-    const work = ALL.flatMap((_, index) => [write(port, index, life), read(port, index, ends[index]!)])
+    if (incarnation === KILLS) return
+    const work = ALL.flatMap((_, index) => [write(port, index, incarnation), read(port, index, ends[index]!)])
     await Promise.race([moved, Promise.all(work)])
     broker.kill('SIGKILL')
     await Promise.all([...work, once(broker, 'exit')])

@@ -1,4 +1,4 @@
-// What outlives a stop, a crash, another number of shards, and what a deletion takes with it.
+// Data survives a stop, a crash and another number of shards. A deleted topic leaves none behind.
 import { readdir } from 'node:fs/promises'
 import { afterEach, describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
@@ -22,17 +22,17 @@ afterEach(() => broker.destroy())
 
 const SMALL_JOURNAL = { 'millrace.journal.bytes': 8 << 20, 'message.max.bytes': 900_000 }
 const PARTITIONS = [0, 1, 2, 3, 4]
-/** Of a topic that is deleted and made again. */
-const LIVES = 3
+/** A topic is created this many times under one name. */
+const INCARNATIONS = 3
 
-/** Batches with times that rise over all rounds, from an idempotent producer. */
+/** Produces batches of an idempotent producer, with timestamps that rise over all rounds. */
 async function produceRound(client: Client, topic: string, round: number): Promise<void> {
-  const answers = await produceAll(
+  const responses = await produceAll(
     client,
     topic,
     PARTITIONS.map((partition) => [partition, batchOfRound(partition, round)] as const),
   )
-  expect(answers.map(({ errorCode, baseOffset }) => [errorCode, baseOffset])).toEqual(
+  expect(responses.map(({ errorCode, baseOffset }) => [errorCode, baseOffset])).toEqual(
     PARTITIONS.map(() => [0, round * 3]),
   )
 }
@@ -56,7 +56,7 @@ async function checkRounds(client: Client, topic: string, rounds: number): Promi
       expect([found.offset, found.timestamp]).toEqual([round * 3 + 1, 1_000_000 + round * 1000 + 1])
     }
     expect((await offsetAt(client, topic, partition, -3)).offset).toBe(rounds * 3 - 1)
-    // A retry of the last batch is still known.
+    // A retry of the last batch is still deduplicated.
     const retried = await produce(client, topic, partition, batchOfRound(partition, rounds - 1))
     expect([retried.errorCode, retried.baseOffset]).toEqual([0, (rounds - 1) * 3])
   }
@@ -66,7 +66,7 @@ describe.each(['stop', 'crash'] as const)('after a %s', (ending) => {
   test('with 3, then 1, then 2 shards, everything is there', async () => {
     broker = await TestBroker.start({ 'millrace.shards': 3 })
     let client = await broker.connect()
-    // Several segments a partition, and several index entries a segment.
+    // Each partition gets several segments, and each segment several index entries.
     const configs = { 'segment.ms': 5000, 'index.interval.bytes': 1000 }
     expect((await createTopic(client, 'kept', PARTITIONS.length, configs)).errorCode).toBe(0)
     let rounds = 0
@@ -82,7 +82,7 @@ describe.each(['stop', 'crash'] as const)('after a %s', (ending) => {
   })
 })
 
-test.each(['stop', 'crash'] as const)('batches that are too long for the journal outlive a %s', async (ending) => {
+test.each(['stop', 'crash'] as const)('batches that are too long for the journal survive a %s', async (ending) => {
   const settings = { 'millrace.shards': 2, ...SMALL_JOURNAL }
   broker = await TestBroker.start(settings)
   let client = await broker.connect()
@@ -98,7 +98,7 @@ test.each(['stop', 'crash'] as const)('batches that are too long for the journal
   expect((await produce(client, 'long', 0, batchOf([values[1]!]))).errorCode).toBe(0)
 })
 
-test('of very many partitions a stop leaves what is little in the journals, if it may', async () => {
+test('with many partitions, a stop leaves the small ones in the journals if millrace.stop.drains.max allows it', async () => {
   broker = await TestBroker.start({ 'millrace.shards': 2, 'millrace.stop.drains.max': 4 })
   let client = await broker.connect()
   await createTopic(client, 'many', 20)
@@ -115,7 +115,7 @@ test('of very many partitions a stop leaves what is little in the journals, if i
   await broker.stop()
   const first = await readdir(broker.directory)
   expect(first.filter((name) => name.startsWith('many-'))).toEqual(['many-7'])
-  // Apache Kafka would take it for a directory that is whole.
+  // With this file, Apache Kafka would take the directory for complete.
   expect(first).not.toContain('.kafka_cleanshutdown')
 
   await broker.start({ 'millrace.shards': 3, 'millrace.stop.drains.max': -1 })
@@ -133,7 +133,7 @@ test('of very many partitions a stop leaves what is little in the journals, if i
   expect(last).toContain('.kafka_cleanshutdown')
 })
 
-test('a crash while the journal has gone round several times loses nothing', async () => {
+test('a crash after the journal has wrapped several times loses nothing', async () => {
   broker = await TestBroker.start({ 'millrace.shards': 2, ...SMALL_JOURNAL })
   let client = await broker.connect()
   await createTopic(client, 'around', 2)
@@ -159,48 +159,53 @@ test('a crash while the journal has gone round several times loses nothing', asy
 })
 
 describe.each([1, 3])('deletion with %i shards', (shards) => {
-  test('a fetch that waits is told, and the name is free for another topic', async () => {
+  test('a waiting fetch gets an error, and the name is free for another topic', async () => {
     broker = await TestBroker.start({ 'millrace.shards': shards })
     const [client, reader] = await broker.connectMany(2)
     const large = 'l'.repeat(700_000)
-    for (let life = 0; life < LIVES; life++) {
+    for (let incarnation = 0; incarnation < INCARNATIONS; incarnation++) {
       const { errorCode } = await createTopic(client!, 'phoenix', 3)
       expect(errorCode).toBe(0)
-      // Enough to be drained to a file, in the life before too.
+      // This is enough to be drained to a file, in each incarnation.
       for (const i of [0, 1, 2]) {
         const produced = [0, 1, 2].map((partition) =>
-          produce(client!, 'phoenix', partition, batchOf([`${life}.${i}`, large])),
+          produce(client!, 'phoenix', partition, batchOf([`${incarnation}.${i}`, large])),
         )
         expect((await Promise.all(produced)).map((each) => each.baseOffset)).toEqual([2 * i, 2 * i, 2 * i])
       }
       for (const partition of [0, 1, 2]) {
         const values = await readAll(client!, 'phoenix', partition)
-        expect(values.filter((value) => value !== large)).toEqual([`${life}.0`, `${life}.1`, `${life}.2`])
+        expect(values.filter((value) => value !== large)).toEqual([
+          `${incarnation}.0`,
+          `${incarnation}.1`,
+          `${incarnation}.2`,
+        ])
       }
-      if (life === LIVES - 1) break
+      if (incarnation === INCARNATIONS - 1) break
       const offsets = [0, 1, 2].map((partition) => [partition, 6] as const)
       const waiting = fetchAll(reader!, 'phoenix', offsets, { maxWaitMs: 25_000 })
       expect(await deleteTopic(client!, 'phoenix')).toBe(0)
-      // The shards hear of it one after the other. One that still knows the topic can only say that its leader is gone.
-      const told = (await waiting).partitions.map(({ errorCode: error }) => error).filter((error) => error !== 0)
-      expect(told).not.toEqual([])
-      expect([ErrorCode.UnknownTopicOrPartition, ErrorCode.NotLeaderOrFollower]).toEqual(expect.arrayContaining(told))
+      // The shards learn of the deletion one after another. One that still knows the topic can only report that it has
+      // no leader.
+      const errors = (await waiting).partitions.map(({ errorCode: error }) => error).filter((error) => error !== 0)
+      expect(errors).not.toEqual([])
+      expect([ErrorCode.UnknownTopicOrPartition, ErrorCode.NotLeaderOrFollower]).toEqual(expect.arrayContaining(errors))
     }
     await broker.restart({ 'millrace.shards': shards })
     const again = await broker.connect()
     for (const partition of [0, 1, 2]) {
       const values = await readAll(again, 'phoenix', partition)
-      expect(values.filter((value) => value !== large)).toEqual([0, 1, 2].map((i) => `${LIVES - 1}.${i}`))
+      expect(values.filter((value) => value !== large)).toEqual([0, 1, 2].map((i) => `${INCARNATIONS - 1}.${i}`))
     }
     expect((await readdir(broker.directory)).filter((name) => name.startsWith('phoenix'))).toHaveLength(3)
   })
 
-  test('topics with names as long as they may be come and go while others are drained', async () => {
+  test('topics with names of the greatest length are created and deleted while others are drained', async () => {
     broker = await TestBroker.start({ 'millrace.shards': shards, ...SMALL_JOURNAL })
     const [client, other] = await broker.connectMany(2)
     await createTopic(client!, 'steady', 3)
     const value = 's'.repeat(250_000)
-    // Checkpoints go on all the time.
+    // This load keeps checkpoints going.
     const steady = (async () => {
       for (let i = 0; i < 60; i++) await produce(other!, 'steady', i % 3, batchOf([value]))
     })()

@@ -1,5 +1,5 @@
-// A broker in a process of its own, whose partitions move from shard to shard all the time, whatever the load is.
-// Arguments: its directory, and settings.
+// Runs a broker whose partitions move between shards all the time, whatever the load is. The arguments are its
+// directory and settings.
 
 import { startBroker } from '../../dist/broker/broker.js'
 import { ShardBalance } from '../../dist/broker/threads/shard-balance.js'

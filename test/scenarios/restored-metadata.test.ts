@@ -1,4 +1,5 @@
-// An older copy of the metadata log is put back, as from a backup: what it does not know was acknowledged all the same.
+// An older copy of the metadata log is restored, as from a backup. Partitions that it does not know still hold
+// acknowledged records.
 
 import { cp, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -40,7 +41,7 @@ async function write(topic: string, partition: number, ...values: string[]): Pro
   for (const value of values) expect((await produce(client, topic, partition, batchOf([{ value }]))).errorCode).toBe(0)
 }
 
-/** By partition; a topic of which there are no segments has its id for a name. */
+/** Lists the stray partitions. One without segments is named by its topic id. */
 async function strays(): Promise<string[]> {
   const names = (await Promise.all(['first', 'second'].map((each) => readdir(join(root, each))))).flat()
   return names
@@ -49,7 +50,7 @@ async function strays(): Promise<string[]> {
     .sort()
 }
 
-test('partitions that it does not know are kept, from segments and journals, and return with the later copy', async () => {
+test('unknown partitions are kept, from segments and journals, and return with the later copy', async () => {
   broker = await TestBroker.start(settings())
   let client = await broker.connect()
   await createTopic(client, 'known', 1)
@@ -71,7 +72,7 @@ test('partitions that it does not know are kept, from segments and journals, and
   await broker.start(settings())
   client = await broker.connect()
   expect(await readAll(client, 'known', 0)).toEqual(['a', 'b'])
-  // Of the deleted one this metadata knows no more than of the others.
+  // This metadata does not know of the deletion either, so that topic is a stray too.
   expect(await strays()).toEqual(['id-0', 'id-3', 'lost-0', 'lost-1', 'lost-2'])
   await createTopic(client, 'lost', 1)
   await write('lost', 0, 'another topic')

@@ -1,4 +1,5 @@
-// Retention of a running broker: segments go by size and by time, consumers are told so, and the disk has room again.
+// Retention in a running broker: segments are deleted by size and by time, consumers get errors for them, and the space
+// is freed.
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -22,7 +23,7 @@ async function startOf(client: Client, topic: string, partition: number): Promis
   return (await offsetAt(client, topic, partition, EARLIEST)).offset
 }
 
-test('what is too large loses its oldest segments, from the alteration on', async () => {
+test('a partition above retention.bytes loses its oldest segments, once the config is altered', async () => {
   const broker = await TestBroker.start(OPTIONS)
   try {
     let client = await broker.connect()
@@ -30,14 +31,14 @@ test('what is too large loses its oldest segments, from the alteration on', asyn
     for (const partition of [0, 1]) {
       for (let i = 0; i < 60; i++) await produce(client, 'large', partition, batchOf([`${i}${LARGE}`]))
     }
-    // Into segments: a start drains what it finds in the journal. Their ages are known again only from their files.
+    // A start drains the journal into segments. Their ages are then known only from their files.
     await broker.restart(OPTIONS)
     client = await broker.connect()
     expect(await broker.logBytes('large-0')).toBeGreaterThan(6_000_000)
     expect(await startOf(client, 'large', 0)).toBe(0)
     await alterTopic(client, 'large', { 'retention.bytes': 2_500_000 })
     for (const partition of [0, 1]) {
-      // Ten to a segment, of which three are kept: without the oldest there would not be enough.
+      // A segment has ten batches. Three segments stay, since two would be below retention.bytes.
       await expect.poll(() => startOf(client, 'large', partition)).toBe(30)
       await expect.poll(() => broker.logBytes(`large-${partition}`)).toBeLessThan(3_100_000)
       const below = await fetch(client, 'large', partition, 29)
@@ -79,7 +80,7 @@ test('a segment whose age was looked up after a start is read from its first rec
   }
 })
 
-test('what is old goes, be it all there is; what is of now stays', async () => {
+test('old records are deleted, even if they are the whole log, and recent ones stay', async () => {
   const broker = await TestBroker.start(OPTIONS)
   try {
     const client = await broker.connect()
@@ -90,7 +91,7 @@ test('what is old goes, be it all there is; what is of now stays', async () => {
     for (let i = 0; i < 10; i++) await send(0, `old ${i}`, nowMs - 2 * HOUR_MS)
     for (let i = 0; i < 5; i++) await send(0, `new ${i}`, nowMs)
     for (let i = 0; i < 5; i++) await send(1, `old ${i}`, nowMs - 2 * HOUR_MS)
-    // Of a segment it is the latest record that decides, whichever came last.
+    // A segment's greatest timestamp decides, not its last.
     await send(2, 'new', nowMs - HOUR_MS + 60_000)
     await send(2, 'old', nowMs - HOUR_MS - 60_000)
     await expect.poll(() => startOf(client, 'timed', 0)).toBe(10)
@@ -110,7 +111,7 @@ test('what is old goes, be it all there is; what is of now stays', async () => {
   }
 })
 
-test('a clock that was years ahead at the last stop, or is now, makes nothing old', async () => {
+test('a clock that was years ahead at the last stop, or is now, expires nothing', async () => {
   const broker = await TestBroker.start(OPTIONS)
   try {
     let client = await broker.connect()
@@ -118,18 +119,18 @@ test('a clock that was years ahead at the last stop, or is now, makes nothing ol
     await produce(client, 'dated', 0, batchOf([{ value: 'a', timestampMs: Date.now() - 100 * 24 * HOUR_MS }]))
     await expect.poll(() => startOf(client, 'dated', 0)).toBe(1)
     await broker.stop()
-    // As if the last clock that was trusted had been two years behind this one.
+    // The last trusted time is set to two years before the present clock.
     await writeFile(join(broker.directory, 'millrace-trusted-time'), `${Date.now() - 730 * 24 * HOUR_MS}\n`)
     await broker.start(OPTIONS)
     client = await broker.connect()
     await produce(client, 'dated', 0, batchOf([{ value: 'b', timestampMs: Date.now() - 100 * 24 * HOUR_MS }]))
     await expect.poll(() => broker.metric('millrace_retention_held')).toBe(2)
-    // By size it goes all the same.
+    // Retention by size still applies.
     await createTopic(client, 'sized', 1, { 'retention.bytes': 0, 'retention.ms': -1 })
     await produce(client, 'sized', 0, batchOf(['c']))
     await expect.poll(() => startOf(client, 'sized', 0)).toBe(1)
     expect(await startOf(client, 'dated', 0)).toBe(1)
-    // The operator knows better.
+    // The operator overrides the guard.
     await broker.restart({ ...OPTIONS, 'millrace.retention.clock.jump.max.ms': '9223372036854775807' })
     client = await broker.connect()
     await expect.poll(() => startOf(client, 'dated', 0)).toBe(2)
@@ -138,7 +139,7 @@ test('a clock that was years ahead at the last stop, or is now, makes nothing ol
   }
 })
 
-test('a slow group that is waited for misses nothing, until more is due than is kept for it', async () => {
+test('a slow group with a hold misses nothing, until its backlog exceeds millrace.retention.hold.bytes', async () => {
   const options = { ...OPTIONS, 'offsets.topic.num.partitions': 1 }
   const broker = await TestBroker.start(options)
   try {
@@ -161,26 +162,26 @@ test('a slow group that is waited for misses nothing, until more is due than is 
       Promise.all([0, 1].map(async (partition) => (await fetch(client, 'held', partition, offset)).errorCode))
     const isThere = [ErrorCode.None, ErrorCode.None]
     await expect.poll(() => commit(client, 'slow', 'held', { 0: 0, 1: 0 })).toEqual(isThere)
-    // It reads half as fast as records come.
+    // The group reads half as fast as records arrive.
     let next = 0
     for (; next < 60; next++) {
       await send(2)
       expect(await errorsAt(next)).toEqual(isThere)
       expect(await commit(client, 'slow', 'held', { 0: next + 1, 1: next + 1 })).toEqual(isThere)
     }
-    // What it has read goes, and nothing else; of the topic that nobody is waited for all but the last.
+    // Only the records that the group has read are deleted. The topic without a hold keeps only its last segments.
     for (const partition of [0, 1]) await expect.poll(() => startOf(client, 'held', partition)).toBe(60)
     await expect.poll(() => startOf(client, 'free', 0)).toBe(100)
     await expect.poll(() => broker.metric('millrace_held_for_groups_bytes')).toBeGreaterThan(8_000_000)
     const used = async () => Math.max(...(await broker.metrics('millrace_held_for_groups_used_ratio_max')))
     expect(await used()).toBeLessThan(0.5)
-    // Coordinators that read their offsets first don't hurry it.
+    // Retention waits while the coordinators load their offsets.
     await broker.crash()
     await broker.start(options)
     client = await broker.connect()
     await expect.poll(() => broker.metric('millrace_held_for_groups_bytes')).toBeGreaterThan(8_000_000)
     expect(await errorsAt(next)).toEqual(isThere)
-    // It stands still: it is to be seen that it will lose records, then it does.
+    // The group stops. The metric warns first, and then the group loses records.
     await send(50)
     await expect.poll(used).toBeGreaterThan(0.8)
     expect(await used()).toBeLessThanOrEqual(1)
@@ -188,7 +189,7 @@ test('a slow group that is waited for misses nothing, until more is due than is 
     await send(30)
     await expect.poll(() => errorsAt(next)).toEqual([ErrorCode.OffsetOutOfRange, ErrorCode.OffsetOutOfRange])
     await expect.poll(() => broker.metric('millrace_unread_deleted_bytes_total')).toBeGreaterThan(2_000_000)
-    // Nobody is waited for any more.
+    // The hold is removed.
     await alterTopic(client, 'held', { 'millrace.retention.hold.groups': '' })
     for (const partition of [0, 1]) await expect.poll(() => startOf(client, 'held', partition)).toBe(180)
     expect(await broker.metric('millrace_held_for_groups_bytes')).toBe(0)

@@ -1,4 +1,4 @@
-// A segment that the disk has changed: clients are told, and read all the rest.
+// The disk corrupts a segment. Clients get an error for that range, and read the rest.
 import { closeSync, futimesSync, openSync, writeSync } from 'node:fs'
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -11,7 +11,7 @@ import { TestBroker } from '../kit/test-broker.ts'
 let broker: TestBroker
 afterEach(() => broker.destroy())
 
-test('a damaged range is refused, what is before and behind it is served', async () => {
+test('a corrupt range gets an error, and the records before and after it are served', async () => {
   broker = await TestBroker.start({ 'millrace.scrub.interval.ms': 50 })
   const client = await broker.connect()
   await createTopic(client, 'rotten', 1, { 'segment.bytes': 1 << 20 })
@@ -31,8 +31,8 @@ test('a damaged range is refused, what is before and behind it is served', async
   const bytes = await readFile(path)
   let position = 0
   for (let batch = 0; batch < 50; batch++) position += bytes.readInt32BE(position + 8) + 12
-  // The base offset of a batch, which no CRC covers. As a disk does it: the time stays, in milliseconds. At once, since the
-  // scrubber may look between the two.
+  // This flips a bit in a base offset, which no CRC covers. As with a real disk, the modification time stays. The calls
+  // are synchronous, since the scrubber could look between them.
   const file = openSync(path, 'r+')
   writeSync(file, Uint8Array.of(bytes[position + 7]! ^ 1), 0, 1, position + 7)
   futimesSync(file, atime, (Math.floor(mtimeMs) + 0.5) / 1000)

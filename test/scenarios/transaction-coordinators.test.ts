@@ -1,4 +1,4 @@
-// Transactions from their producer to their partitions, on one node.
+// Transactions on one node, from the producer through the coordinator to the partitions.
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
@@ -51,7 +51,7 @@ test('a transaction begins with its first partition, and ends with a marker in e
   expect(transactionStates.map(({ transactionalId }) => transactionalId)).toEqual(['shop'])
 })
 
-test('consumers of committed records get a transaction when it has ended, and nothing of an aborted one', async () => {
+test('read_committed consumers get a transaction once it is committed, and nothing of an aborted one', async () => {
   await createTopic(client, 'orders', 2)
   const committed = async () => (await Promise.all([0, 1].map((i) => readCommitted(client, 'orders', i)))).flat()
   const first = await initProducer(client, 'till')
@@ -65,7 +65,7 @@ test('consumers of committed records get a transaction when it has ended, and no
   const second = await endTransaction(client, first, true)
   await whenComplete(client, 'till')
   expect(await committed()).toEqual(['tea', 'milk'])
-  // The next transaction begins at once, with an epoch of its own.
+  // The next transaction begins at once, with a new epoch (KIP-890).
   expect(
     await write(client, second, 'orders', [
       [0, 'salt'],
@@ -79,7 +79,7 @@ test('consumers of committed records get a transaction when it has ended, and no
   expect(await committed()).toEqual(['tea', 'milk', 'bread'])
 })
 
-test('after a power cut, what wrote to a topic that is not synced can only be aborted', async () => {
+test('after a power cut, a transaction that wrote to a topic without fsync can only be aborted', async () => {
   await createTopic(client, 'fast', 1, { 'millrace.durability': 'os' })
   const file = join(broker.directory, 'millrace.last-run')
   const known = await vi.waitFor(() => readFile(file, 'utf8'))
@@ -94,10 +94,10 @@ test('after a power cut, what wrote to a topic that is not synced can only be ab
     client = await broker.connect()
   }
   await broker.crash()
-  // As if the machine had stopped, too.
+  // Another boot id means that the machine has stopped too.
   await writeFile(file, known.replace(/"bootId":"[^"]*"/, '"bootId":"another"'))
   await broker.start(SETTINGS)
-  // The next run knows it as well.
+  // The next incarnation must know that as well.
   await crash()
   expect((await endTransaction(client, safe, true)).errorCode).toBe(ErrorCode.None)
   expect((await endTransaction(client, old, true, 3)).errorCode).toBe(ErrorCode.UnknownProducerId)

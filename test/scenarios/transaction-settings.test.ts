@@ -1,4 +1,4 @@
-// What the settings about transactions do, and the feature transaction.version.
+// The settings for transactions, and the feature transaction.version.
 import { afterEach, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import {
@@ -42,7 +42,7 @@ async function finalize(client: Client, maxVersionLevel: number, upgradeType: nu
   return readUpdateFeaturesResponse(reader, version).errorCode
 }
 
-test('a transaction that takes too long is aborted, and its producer is shut out', async () => {
+test('a transaction that times out is aborted, and its producer is fenced', async () => {
   const client = await start({
     'transaction.max.timeout.ms': 5000,
     'transaction.abort.timed.out.transaction.cleanup.interval.ms': 10,
@@ -55,7 +55,7 @@ test('a transaction that takes too long is aborted, and its producer is shut out
   expect(await readCommitted(client, 't', 0)).toEqual([])
 })
 
-test('a transactional id that nobody uses is forgotten', async () => {
+test('an unused transactional id expires', async () => {
   const client = await start({
     'transactional.id.expiration.ms': 1,
     'transaction.remove.expired.transaction.cleanup.interval.ms': 10,
@@ -72,7 +72,7 @@ test('a cluster keeps its transaction.version until an operator raises it', asyn
   const again = await broker.connect()
   const producer = await initProducer(again, 'till')
   expect(await addPartitions(again, producer, 't', [0])).toEqual([ErrorCode.None])
-  // Its state can't be written at level 0. The transaction goes on.
+  // The state for this version of EndTxn cannot be written at level 0. The transaction stays open.
   expect((await endTransaction(again, producer, true)).errorCode).toBe(ErrorCode.UnsupportedVersion)
   expect((await endTransaction(again, producer, true, OLD_END_TXN)).errorCode).toBe(ErrorCode.None)
   await whenComplete(again, 'till')

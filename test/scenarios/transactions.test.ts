@@ -1,4 +1,4 @@
-// Transactions that Apache Kafka has left in a log, as clients see them: here, and on the other shard.
+// Clients read transactions that Apache Kafka has left in a log, on the connection's shard and on another.
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -28,7 +28,7 @@ import { transactionalBatches } from '../log/transactional-batches.ts'
 const SETTINGS = { 'millrace.shards': 2 }
 /** Whichever shard the connection is on, one of these is on the other. */
 const PARTITIONS = [0, 1]
-/** Producer 9 has a transaction open from offset 8 on. Records have their offset plus a second as their time. */
+/** Producer 9 has a transaction open from offset 8 on. A record's timestamp is its offset plus 1000. */
 const SEGMENTS = ['r p1 p2 p1- r', 'p2- p1 p1+ p9 r', 'p3 p3-']
 const BASES = [0, 5, 10]
 const END = 12
@@ -82,21 +82,21 @@ async function fetchFrom(partition: number, offset: number, isolationLevel: numb
 async function offsetAt(partition: number, timestamp: number, isolationLevel: number): Promise<number> {
   const version = 8
   const partitions = [{ partitionIndex: partition, currentLeaderEpoch: -1, timestamp }]
-  const asked = { replicaId: -1, isolationLevel, topics: [{ name: 'left', partitions }], timeoutMs: 0 }
+  const request = { replicaId: -1, isolationLevel, topics: [{ name: 'left', partitions }], timeoutMs: 0 }
   const write = (writer: Parameters<typeof writeListOffsetsRequest>[0]) =>
-    writeListOffsetsRequest(writer, version, asked)
+    writeListOffsetsRequest(writer, version, request)
   const reader = await client.request(listOffsetsApi.key, version, write)
   return readListOffsetsResponse(reader, version).topics[0]!.partitions[0]!.offset
 }
 
 async function endTransaction(partition: number, producerId: number, coordinatorEpoch: number) {
   const version = 2
-  const asked = {
+  const request = {
     ...{ producerId, producerEpoch: 0, transactionResult: false, coordinatorEpoch, transactionVersion: 0 },
     topics: [{ name: 'left', partitionIndexes: [partition] }],
   }
   const reader = await client.request(writeTxnMarkersApi.key, version, (writer) =>
-    writeWriteTxnMarkersRequest(writer, version, { markers: [asked] }),
+    writeWriteTxnMarkersRequest(writer, version, { markers: [request] }),
   )
   return readWriteTxnMarkersResponse(reader, version).markers[0]!.topics[0]!.partitions[0]!.errorCode
 }
@@ -109,45 +109,48 @@ async function producersOf(partition: number) {
   return new Map(activeProducers.map((each) => [each.producerId, [each.coordinatorEpoch, each.currentTxnStartOffset]]))
 }
 
+test.each(PARTITIONS)('partition %i: read_committed consumers stop at the open transaction', async (partition) => {
+  expect(await fetchFrom(partition, 0, 1)).toEqual({
+    ...{ errorCode: 0, highWatermark: END, lastStableOffset: 8 },
+    offsets: [0, 1, 2, 3, 4],
+    aborted: [
+      [1, 1],
+      [2, 2],
+    ],
+  })
+  const second = await fetchFrom(partition, 5, 1)
+  expect([second.offsets, second.aborted]).toEqual([[5, 6, 7], [[2, 2]]])
+  const third = await fetchFrom(partition, 6, 1)
+  expect([third.offsets, third.aborted]).toEqual([[6, 7], []])
+  const stopped = await fetchFrom(partition, 8, 1)
+  expect([stopped.errorCode, stopped.offsets, stopped.aborted]).toEqual([0, [], []])
+})
+
 test.each(PARTITIONS)(
-  'partition %i: consumers of committed records stop at the open transaction',
+  'partition %i: read_uncommitted consumers get all records, and no aborted transactions',
   async (partition) => {
-    expect(await fetchFrom(partition, 0, 1)).toEqual({
-      ...{ errorCode: 0, highWatermark: END, lastStableOffset: 8 },
-      offsets: [0, 1, 2, 3, 4],
-      aborted: [
-        [1, 1],
-        [2, 2],
-      ],
-    })
-    const second = await fetchFrom(partition, 5, 1)
-    expect([second.offsets, second.aborted]).toEqual([[5, 6, 7], [[2, 2]]])
-    const third = await fetchFrom(partition, 6, 1)
-    expect([third.offsets, third.aborted]).toEqual([[6, 7], []])
-    const stopped = await fetchFrom(partition, 8, 1)
-    expect([stopped.errorCode, stopped.offsets, stopped.aborted]).toEqual([0, [], []])
+    const { offsets, aborted, lastStableOffset } = await fetchFrom(partition, 5, 0)
+    expect([offsets, aborted, lastStableOffset]).toEqual([[5, 6, 7, 8, 9], null, 8])
   },
 )
 
-test.each(PARTITIONS)('partition %i: consumers of all records get all, and no list', async (partition) => {
-  const { offsets, aborted, lastStableOffset } = await fetchFrom(partition, 5, 0)
-  expect([offsets, aborted, lastStableOffset]).toEqual([[5, 6, 7, 8, 9], null, 8])
-})
-
-test.each(PARTITIONS)('partition %i: a committed log ends at the open transaction, also by time', async (partition) => {
-  const found = [-1, 1007, 1009].flatMap((timestamp) => [
-    offsetAt(partition, timestamp, 0),
-    offsetAt(partition, timestamp, 1),
-  ])
-  expect(await Promise.all(found)).toEqual([END, 8, 7, 7, 9, -1])
-})
+test.each(PARTITIONS)(
+  'partition %i: with read_committed, ListOffsets ends at the last stable offset, also by time',
+  async (partition) => {
+    const found = [-1, 1007, 1009].flatMap((timestamp) => [
+      offsetAt(partition, timestamp, 0),
+      offsetAt(partition, timestamp, 1),
+    ])
+    expect(await Promise.all(found)).toEqual([END, 8, 7, 7, 9, -1])
+  },
+)
 
 test.each(PARTITIONS)(
-  'partition %i: a marker by hand ends the transaction, and outlives a crash',
+  'partition %i: a marker from an operator ends the transaction, and survives a crash',
   async (partition) => {
     expect((await producersOf(partition)).get(9)).toEqual([-1, 8])
     expect((await producersOf(partition)).get(1)).toEqual([3, -1])
-    // No coordinator has that epoch: it would lock out those that come.
+    // No coordinator has that epoch, so the marker would fence later ones.
     expect(await endTransaction(partition, 9, 1)).toBe(ErrorCode.InvalidRequest)
     expect(await endTransaction(partition, 9, 0)).toBe(ErrorCode.None)
     expect((await producersOf(partition)).get(9)).toEqual([0, -1])
@@ -158,13 +161,13 @@ test.each(PARTITIONS)(
     await broker.start(SETTINGS)
     client = await broker.connect()
     expect(await fetchFrom(partition, 8, 1)).toMatchObject(expected)
-    // From memory, where the marker is.
+    // This fetch is served from memory, where the marker is.
     expect(await fetchFrom(partition, END, 1)).toMatchObject({ offsets: [END, END + 1], aborted: [[9, 8]] })
     expect(recordsIn((await fetch(client, 'left', partition, END + 1)).bytes)[0]!.value).toBe('after')
   },
 )
 
-test('a marker is taken for a producer that the partition does not know, and not for a partition that is not there', async () => {
+test('a marker is accepted for an unknown producer, and rejected for an unknown partition', async () => {
   const [partition] = PARTITIONS as [number]
   expect(await endTransaction(partition, 77, 0)).toBe(ErrorCode.None)
   expect((await producersOf(partition)).get(77)).toEqual([0, -1])

@@ -1,5 +1,5 @@
-// What breaks real clients though the protocol's description allows it: each test names one such trap. What concerns a
-// single handler is in test/api; here it is seen from the socket.
+// Each test covers one behaviour that the protocol's description leaves open and real clients depend on. They run over
+// a socket; tests of a single handler are in test/api.
 import { expect, test } from 'vitest'
 import { addBatches, fetchRequest, produceRequest } from '../../src/client/record-requests.ts'
 import { compressedBatch } from '../../src/compression/record-batches.ts'
@@ -36,9 +36,9 @@ function zstdBatch(): Uint8Array {
 }
 
 inEveryWorld({}, (broker) => {
-  test('a handshake in a version from the future is answered in v0, and the connection goes on', async () => {
+  test('ApiVersions in an unknown version gets a v0 response, and the connection stays open', async () => {
     const client = await broker().connect()
-    // Not parsed: whatever the body of that version may be.
+    // The body is not parsed, since its format is unknown.
     const future = await apiVersions(client, 99, Buffer.from('ff00ff00ff00ff', 'hex'))
     const { minVersion, maxVersion } = apiVersionsApi
     expect(future.read(0)).toMatchObject({
@@ -50,7 +50,7 @@ inEveryWorld({}, (broker) => {
     expect(known.apiKeys.length).toBeGreaterThan(5)
   })
 
-  test('a producer finds Produce from version 0 on, or it would stop compressing; 0 to 2 end its connection', async () => {
+  test('Produce is advertised from v0, or clients would stop compressing, and v0 to v2 close the connection', async () => {
     const client = await broker().connect()
     const { apiKeys } = (await apiVersions(client, 0, new Uint8Array(0))).read(0)
     expect(apiKeys.find(({ apiKey }) => apiKey === produceApi.key)).toMatchObject({ minVersion: 0 })
@@ -58,18 +58,18 @@ inEveryWorld({}, (broker) => {
     await client.closed
   })
 
-  test('each partition asked for is in the answer, in order, also one that is named twice or unknown', async () => {
+  test('every requested partition is in the response, in order, even if it is duplicated or unknown', async () => {
     const client = await broker().connect()
     await createTopic(client, 'order-b', 2)
     await createTopic(client, 'order-a', 2)
-    const asked = [
+    const requested = [
       ['order-b', [1, 0]],
       ['nowhere', [3]],
       ['order-a', [1, 9, 1]],
     ] as const
     const request = new ProduceRequest()
     request.acks = 1
-    for (const [name, partitions] of asked) {
+    for (const [name, partitions] of requested) {
       addBatches(
         request,
         name,
@@ -78,13 +78,13 @@ inEveryWorld({}, (broker) => {
     }
     const produced = await client.request(produceApi.key, 9, (writer) => writeProduceRequest(writer, 9, request))
     const { responses } = readProduceResponse(produced, 9, new ProduceResponse())
-    const answered = rows(responses).map(({ name, partitionResponses }) => [
+    const returned = rows(responses).map(({ name, partitionResponses }) => [
       name,
       rows(partitionResponses).map(({ index }) => index),
     ])
-    expect(answered).toEqual(asked)
+    expect(returned).toEqual(requested)
 
-    const topics = asked.map(([name, partitions]) => ({
+    const topics = requested.map(([name, partitions]) => ({
       name,
       partitions: partitions.map((partitionIndex) => ({ partitionIndex, currentLeaderEpoch: -1, timestamp: -1 })),
     }))
@@ -95,14 +95,14 @@ inEveryWorld({}, (broker) => {
       name,
       partitions.map(({ partitionIndex }) => partitionIndex),
     ])
-    // Here one that is named twice has one answer, as in Kafka.
-    expect(offsets).toEqual([...asked.slice(0, 2), ['order-a', [1, 9]]])
+    // ListOffsets has one entry for a duplicated partition, as in Kafka.
+    expect(offsets).toEqual([...requested.slice(0, 2), ['order-a', [1, 9]]])
   })
 
   test('no topics means all in Metadata v0, none from v1 on, where null means all', async () => {
     const client = await broker().connect()
     await createTopic(client, 'there', 1)
-    const ask = async (version: number, topics: [] | null) => {
+    const listsTopic = async (version: number, topics: [] | null) => {
       const reader = await client.request(metadataApi.key, version, (writer) =>
         writeMetadataRequest(writer, version, {
           topics,
@@ -113,19 +113,19 @@ inEveryWorld({}, (broker) => {
       )
       return readMetadataResponse(reader, version).topics.some(({ name }) => name === 'there')
     }
-    expect([await ask(0, []), await ask(1, []), await ask(1, null), await ask(12, null)]).toEqual([
-      true,
-      false,
-      true,
-      true,
-    ])
+    expect([
+      await listsTopic(0, []),
+      await listsTopic(1, []),
+      await listsTopic(1, null),
+      await listsTopic(12, null),
+    ]).toEqual([true, false, true, true])
   })
 
-  test('a fetch from within a batch brings the whole batch, one with no room for it too, from memory and from files', async () => {
+  test('a fetch from within a batch returns the whole batch, even above max bytes, from memory and from files', async () => {
     const client = await broker().connect()
     await createTopic(client, 'whole', 1)
     const size = batchOf(['a', 'b', 'c']).length
-    // Enough to be drained to its segment file.
+    // This is enough to be drained to a segment file.
     const fill = batchOf(['x'.repeat(200_000)])
     await produce(client, 'whole', 0, batchOf(['a', 'b', 'c']))
     for (let i = 0; i < 12; i++) await produce(client, 'whole', 0, fill)
@@ -142,7 +142,7 @@ inEveryWorld({}, (broker) => {
   })
 
   test.each([12, 13])(
-    'a session (v%i) is not stalled by a topic that was made anew under its name',
+    'a session (v%i) is not stalled by a topic that was recreated under its name',
     async (version) => {
       const client = await broker().connect()
       const name = `anew-${version}`
@@ -161,7 +161,7 @@ inEveryWorld({}, (broker) => {
         sessionEpoch: 2,
         maxWaitMs: 5000,
       })
-      // By id it is another topic; by name it is the one that was asked for, and ends before the offset.
+      // By id it is another topic. By name it is the requested one, and ends before the offset.
       const expected = version >= 13 ? ErrorCode.InconsistentTopicId : ErrorCode.OffsetOutOfRange
       expect(next.partitions.map(({ errorCode }) => errorCode)).toEqual([expected])
     },
@@ -182,7 +182,7 @@ inEveryWorld({}, (broker) => {
     }
   })
 
-  test('leader epochs are told as soon as a version has them', async () => {
+  test('leader epochs are reported in the first versions that have them', async () => {
     const client = await broker().connect()
     await createTopic(client, 'epochs', 1)
     await produce(client, 'epochs', 0, batchOf(['a']))
@@ -204,7 +204,7 @@ inEveryWorld({}, (broker) => {
     )
   })
 
-  test('a record without a key is refused by a compacted topic, and by no other', async () => {
+  test('only a compacted topic rejects a record without a key', async () => {
     const client = await broker().connect()
     await createTopic(client, 'compacted', 1, { 'cleanup.policy': 'compact' })
     await createTopic(client, 'deleted', 1)
@@ -215,7 +215,7 @@ inEveryWorld({}, (broker) => {
     expect((await produce(client, 'deleted', 0, batchOf(['no key']))).errorCode).toBe(ErrorCode.None)
   })
 
-  test('a batch with records without a key is refused with their places, and nothing of it is kept', async () => {
+  test('a batch with records without a key is rejected whole, with their indexes', async () => {
     const [client, ...others] = await broker().connectMany(3)
     await createTopic(client!, 'places', 6, { 'cleanup.policy': 'compact' })
     const builder = new RecordBatchBuilder(crc32c).begin()
@@ -235,15 +235,15 @@ inEveryWorld({}, (broker) => {
       for (const partition of partitions) {
         const { errorCode, baseOffset, errorMessage, recordErrors } = partitionResponses.at(partition)
         expect([errorCode, baseOffset, errorMessage]).toEqual([ErrorCode.InvalidRecord, -1, expect.any(String)])
-        const places = rows(recordErrors).map(({ batchIndex }) => batchIndex)
-        expect(places).toEqual([1, 3])
+        const indexes = rows(recordErrors).map(({ batchIndex }) => batchIndex)
+        expect(indexes).toEqual([1, 3])
       }
     }
     for (const partition of partitions) expect((await fetch(client!, 'places', partition, 0)).highWatermark).toBe(0)
     expect(broker().failure).toBe(null)
   })
 
-  test('a topic of zstd is fetched from v10 on, and refused before', async () => {
+  test('a zstd topic is fetched from v10 on, and earlier versions get an error', async () => {
     const [client, ...others] = await broker().connectMany(3)
     await createTopic(client!, 'of-zstd', 6, { 'compression.type': 'zstd' })
     const partitions = [0, 1, 2, 3, 4, 5]
@@ -256,14 +256,14 @@ inEveryWorld({}, (broker) => {
         [12, ErrorCode.None],
       ] as const) {
         const offsets = partitions.map((partition) => [partition, 0] as const)
-        const answer = await fetchAll(each, 'of-zstd', offsets, { version })
-        const told = answer.partitions.map(({ errorCode, bytes }) => [errorCode, bytes.length > 0])
-        expect(told).toEqual(partitions.map(() => [expected, expected === ErrorCode.None]))
+        const response = await fetchAll(each, 'of-zstd', offsets, { version })
+        const results = response.partitions.map(({ errorCode, bytes }) => [errorCode, bytes.length > 0])
+        expect(results).toEqual(partitions.map(() => [expected, expected === ErrorCode.None]))
       }
     }
   })
 
-  test('zstd is taken from Produce v7 on, and refused before', async () => {
+  test('zstd is accepted from Produce v7 on, and rejected before', async () => {
     const client = await broker().connect()
     await createTopic(client, 'zstd', 1)
     const at = async (version: number) => (await produce(client, 'zstd', 0, zstdBatch(), { version })).errorCode
@@ -275,7 +275,7 @@ inEveryWorld({}, (broker) => {
     ])
   })
 
-  test('a producer that a partition knows nothing of may begin with any sequence', async () => {
+  test('a producer that is unknown to a partition may begin with any sequence', async () => {
     const client = await broker().connect()
     await createTopic(client, 'stranger', 1)
     const batch = (baseSequence: number) => batchOf(['x'], { producerId: 4711, producerEpoch: 0, baseSequence })
@@ -284,7 +284,7 @@ inEveryWorld({}, (broker) => {
     expect((await produce(client, 'stranger', 0, batch(503))).errorCode).toBe(ErrorCode.OutOfOrderSequenceNumber)
   })
 
-  test('five batches of a producer are known again, a sixth is not', async () => {
+  test('the last five batches of a producer are deduplicated, and an earlier one is not', async () => {
     const client = await broker().connect()
     await createTopic(client, 'window', 1)
     const send = (baseSequence: number) =>
@@ -296,7 +296,7 @@ inEveryWorld({}, (broker) => {
     expect((await fetch(client, 'window', 0, 0)).highWatermark).toBe(6)
   })
 
-  test('a time of append changes flag, time and CRC of the batch, and nothing of its records', async () => {
+  test('LogAppendTime changes the flag, timestamp and CRC of a batch, and none of its records', async () => {
     const client = await broker().connect()
     await createTopic(client, 'restamped', 1, { 'message.timestamp.type': 'LogAppendTime' })
     const sent = batchOf(['a', 'b'])

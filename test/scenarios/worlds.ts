@@ -1,5 +1,4 @@
-// The worlds that every scenario runs in: one shard, several, one without a thread of its own, and the stand-in for the
-// add-on.
+// The worlds that scenarios run in: one shard, several, one on the calling thread, and the stand-in for the add-on.
 import { afterAll, beforeAll, describe } from 'vitest'
 import { TestBroker } from '../kit/test-broker.ts'
 
@@ -10,7 +9,7 @@ export const WORLDS = [
   { world: 'the stand-in', shards: 1, native: 'off', where: 'workers' },
 ] as const
 
-/** Declares the scenarios once for each world; `broker()` is running while they do. */
+/** Declares the scenarios once for each world. `broker()` is running during them. */
 export function inEveryWorld(
   options: Record<string, string | number>,
   declare: (broker: () => TestBroker, shards: number) => void,

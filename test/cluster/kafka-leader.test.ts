@@ -1,4 +1,5 @@
-// One partition, two makers: Apache Kafka's broker leads it, millrace follows, takes over, and is followed. The controller is Kafka's.
+// One partition in a mixed cluster: an Apache Kafka broker leads, and millrace follows, takes over and is followed. The
+// controller is Kafka's.
 
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
@@ -20,7 +21,7 @@ const KAFKA = 2
 const MILLRACE = 3
 const TOPIC = 'orders'
 const COUNT = 50
-/** Of millrace. */
+/** The log directories of the millrace broker. */
 const DIRECTORIES = ['first', 'second']
 
 let base: string
@@ -35,7 +36,7 @@ async function clientOf({ port }: { readonly port: number }): Promise<Client> {
   return client
 }
 
-/** [leader, replicas in sync], as the broker knows them. */
+/** Resolves to the leader and the ISR, as the broker knows them. */
 async function stateOf(client: Client): Promise<[number, number[]]> {
   const [partition] = await partitionsOf(client, TOPIC)
   return partition === undefined ? [-1, []] : [partition.leaderId, partition.isrNodes.toSorted((a, b) => a - b)]
@@ -43,7 +44,7 @@ async function stateOf(client: Client): Promise<[number, number[]]> {
 
 const valuesFrom = (first: number) => Array.from({ length: COUNT }, (_, i) => `${first + i}`)
 
-/** One batch each, with acks=all. */
+/** Produces one batch for each value, with acks=all. */
 async function write(client: Client, first: number): Promise<void> {
   for (const value of valuesFrom(first)) await produceRecords(client, TOPIC, 0, [{ value }])
 }
@@ -74,7 +75,7 @@ afterAll(async () => {
 
 const options = { skip: !hasKafka }
 
-test('millrace is in sync with a leader of the other make, and acknowledges each record', options, async () => {
+test('millrace stays in the ISR of a Kafka leader, so every record is acknowledged', options, async () => {
   const assignments = [{ partitionIndex: 0, brokerIds: [KAFKA, MILLRACE] }]
   const topic = { name: TOPIC, numPartitions: -1, replicationFactor: -1, assignments, configs: [] }
   const client = await clientOf(kafka)
@@ -86,7 +87,7 @@ test('millrace is in sync with a leader of the other make, and acknowledges each
   expect(await valuesIn(client, TOPIC, 0)).toEqual(valuesFrom(0))
 })
 
-test('a partition moves from one make to the other, and back', options, async () => {
+test('a partition is reassigned from Kafka to millrace, and back', options, async () => {
   const topic = 'moving'
   const wanted = { name: topic, numPartitions: -1, replicationFactor: -1, configs: [] }
   const assignments = [{ partitionIndex: 0, brokerIds: [KAFKA] }]
@@ -106,7 +107,7 @@ test('a partition moves from one make to the other, and back', options, async ()
   await until(() => !DIRECTORIES.some((name) => existsSync(join(base, name, `${topic}-0`))))
 })
 
-test('when the leader is killed, millrace leads, and has all that was acknowledged', options, async () => {
+test('when the leader is killed, millrace leads and has every acknowledged record', options, async () => {
   await kafka.kill()
   const client = await clientOf(millrace)
   await until(async () => (await stateOf(client))[0] === MILLRACE)
@@ -116,7 +117,7 @@ test('when the leader is killed, millrace leads, and has all that was acknowledg
   expect(await valuesIn(client, TOPIC, 0)).toEqual([...valuesFrom(0), ...valuesFrom(COUNT)])
 })
 
-test('the other broker comes back as a follower, and can lead again', options, async () => {
+test('the Kafka broker comes back as a follower, and can lead again', options, async () => {
   kafka = await kafka.restart()
   const client = await clientOf(kafka)
   await until(async () => (await stateOf(client))[1].length === 2, 40_000)

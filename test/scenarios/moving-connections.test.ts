@@ -1,11 +1,11 @@
-// Connections that move to the shard of their partition, which their clients must not notice.
+// A connection moves to the shard of its partitions, which its client must not notice.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { batchOf, recordsIn } from '../kit/batches.ts'
 import { type Client, createTopic, fetchAll, metadata, produce, readAll } from '../kit/client.ts'
 import { seededRandom } from '../kit/random.ts'
 import { TestBroker } from '../kit/test-broker.ts'
 
-/** More than it takes for a connection to move. */
+/** This is more than it takes for a connection to move. */
 const REQUESTS = 40
 let broker: TestBroker
 beforeAll(async () => {
@@ -16,14 +16,14 @@ afterAll(() => broker.destroy())
 const counted = (name: 'connectionsMoved' | 'openConnections' | 'peerProduces') =>
   broker.counters.reduce((sum, counters) => sum + counters[name], 0)
 
-/** One after the other. */
+/** Produces with one request in flight. */
 async function produceEach(client: Client, topic: string, partition: number, name: string): Promise<void> {
   for (let i = 0; i < REQUESTS; i++) {
     expect((await produce(client, topic, partition, batchOf([`${name}${i}`]))).errorCode).toBe(0)
   }
 }
 
-test('of two producers to one partition, one on each shard, the one that is elsewhere moves', async () => {
+test('of two producers to one partition, the one on the other shard moves', async () => {
   const [first, second] = await broker.connectMany(2)
   await createTopic(first!, 'one', 1)
   const moved = counted('connectionsMoved')
@@ -38,7 +38,7 @@ test('of two producers to one partition, one on each shard, the one that is else
       Array.from({ length: REQUESTS }, (_, i) => `${name}${i}`),
     )
   }
-  // Both end where they are now.
+  // Both connections close on their present shard.
   const open = counted('openConnections')
   first!.close()
   second!.close()
@@ -46,7 +46,7 @@ test('of two producers to one partition, one on each shard, the one that is else
   while (counted('openConnections') !== open - 1) await metadata(other, ['one'])
 })
 
-/** Follows a partition till it has everything: with a session if `epoch` is 0, as Java's client does. */
+/** Reads a partition to its end. With `epoch` 0 it uses a fetch session (KIP-227), as Java's client does. */
 async function follow(client: Client, topic: string, partition: number, epoch: number): Promise<string[]> {
   let session = { sessionId: 0, sessionEpoch: epoch }
   const values: string[] = []
@@ -67,10 +67,10 @@ test.each([
   const [writer, ...readers] = await broker.connectMany(5)
   const topic = `read${epoch}`
   await createTopic(writer!, topic, 2)
-  // So it stays itself.
+  // A fetch session keeps the writer's connection from moving.
   await fetchAll(writer!, topic, [[0, 0]], { sessionEpoch: 0, maxWaitMs: 0 })
   const moved = counted('connectionsMoved')
-  // Of each partition one on each shard.
+  // Each partition has one reader on each shard.
   const reading = readers.map((reader, number) => follow(reader, topic, number >> 1, epoch))
   for (let i = 0; i < REQUESTS; i++) {
     for (const partition of [0, 1]) await produce(writer!, topic, partition, batchOf([`${i}`]))
@@ -80,24 +80,24 @@ test.each([
   expect(counted('connectionsMoved') > moved).toBe(epoch !== 0)
 })
 
-test('requests that come in pieces are all served, wherever the connection is by then', async () => {
+test('fragmented requests are all served, wherever the connection is by then', async () => {
   const random = seededRandom(7)
   const clients = await broker.connectMany(24)
   await createTopic(clients[0]!, 'pieces', 2)
   const moved = counted('connectionsMoved')
-  // From each shard half of them to each partition.
+  // Half of each shard's clients produce to each partition.
   const partitionOf = (number: number) => (number >> 1) % 2
   await Promise.all(
     clients.map(async (client, number) => {
       const partition = partitionOf(number)
       const write = client.socket.write.bind(client.socket)
       let rest: Buffer = Buffer.alloc(0)
-      // The end of a request comes with the beginning of the next, or a little later.
+      // The end of a request arrives with the beginning of the next, or a little later.
       client.socket.write = ((bytes: Uint8Array) => {
         const all = Buffer.concat([rest, bytes])
-        const cut = random() % 2 === 0 ? all.length : all.length - (random() % 20)
-        write(all.subarray(0, cut))
-        rest = all.subarray(cut)
+        const split = random() % 2 === 0 ? all.length : all.length - (random() % 20)
+        write(all.subarray(0, split))
+        rest = all.subarray(split)
         if (rest.length > 0) setImmediate(() => client.socket.write(Buffer.alloc(0)))
         return true
       }) as typeof client.socket.write
@@ -113,8 +113,8 @@ test('requests that come in pieces are all served, wherever the connection is by
     const values = await readAll(reader, 'pieces', partition)
     for (const number of clients.keys()) {
       if (partitionOf(number) !== partition) continue
-      const own = values.filter((value) => value.startsWith(`${number}.`))
-      expect(own).toEqual(Array.from({ length: REQUESTS }, (_, i) => `${number}.${i}`))
+      const sent = values.filter((value) => value.startsWith(`${number}.`))
+      expect(sent).toEqual(Array.from({ length: REQUESTS }, (_, i) => `${number}.${i}`))
     }
   }
 })

@@ -1,5 +1,5 @@
-// A producer with acks=1 is answered before the sync that lets readers have its records. Whoever asks for the end of the log
-// after that answer finds them all the same.
+// With acks=1, a batch is acknowledged before the fsync that makes it readable. A request for the log end after that
+// acknowledgement still finds it.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { apis, Client, fetchRecords } from '../../src/client/index.ts'
 import { produceRequest } from '../../src/client/record-requests.ts'
@@ -14,7 +14,7 @@ const PARTITIONS = 3
 let broker: TestBroker
 let client: Client
 let other: TestClient
-/** Of the partitions, by what producers were told. */
+/** The end offset of each partition, by the acknowledgements. */
 const ends = new Array<number>(PARTITIONS).fill(0)
 
 beforeAll(async () => {
@@ -29,7 +29,7 @@ afterAll(async () => {
   await broker.destroy()
 })
 
-/** Resolves to the record's offset and time, when the broker has answered. */
+/** Resolves to the record's offset and timestamp once it is acknowledged. */
 async function produceOne(partition: number): Promise<{ offset: number; timestampMs: number }> {
   const timestampMs = 1_700_000_000_000 + ends[partition]!
   const batch = batchOf([{ value: 'a kettle', timestampMs }])
@@ -42,54 +42,54 @@ async function produceOne(partition: number): Promise<{ offset: number; timestam
 async function offsetFor(partition: number, timestamp: number): Promise<number> {
   const partitions = [{ partitionIndex: partition, currentLeaderEpoch: -1, timestamp }]
   const topics = [{ name: TOPIC, partitions }]
-  const answer = await client.request(apis.listOffsets, { replicaId: -1, isolationLevel: 0, topics, timeoutMs: 0 })
-  return answer.topics[0]!.partitions[0]!.offset
+  const response = await client.request(apis.listOffsets, { replicaId: -1, isolationLevel: 0, topics, timeoutMs: 0 })
+  return response.topics[0]!.partitions[0]!.offset
 }
 
-/** Asks after each of `count` records; says how often the answer was not `expected`. */
+/** Sends a request after each of `count` records, and counts the responses that differ from `expected`. */
 async function countMisses(
   count: number,
-  ask: (partition: number, record: { offset: number; timestampMs: number }) => Promise<number>,
+  send: (partition: number, record: { offset: number; timestampMs: number }) => Promise<number>,
   expected: (offset: number) => number,
 ): Promise<number> {
   let misses = 0
   for (let i = 0; i < count; i++) {
     const partition = i % PARTITIONS
     const record = await produceOne(partition)
-    if ((await ask(partition, record)) !== expected(record.offset)) misses++
+    if ((await send(partition, record)) !== expected(record.offset)) misses++
   }
   return misses
 }
 
-const behind = (offset: number) => offset + 1
+const after = (offset: number) => offset + 1
 const itself = (offset: number) => offset
 
-test('"latest" is never behind an answered record', async () => {
-  expect(await countMisses(500, (partition) => offsetFor(partition, LATEST), behind)).toBe(0)
+test('the latest offset includes every acknowledged record', async () => {
+  expect(await countMisses(500, (partition) => offsetFor(partition, LATEST), after)).toBe(0)
 })
 
-test('the record is found by its time, and as the newest', async () => {
+test('the record is found by its timestamp, and as the max timestamp', async () => {
   expect(await countMisses(50, (partition, { timestampMs }) => offsetFor(partition, timestampMs), itself)).toBe(0)
   expect(await countMisses(50, (partition) => offsetFor(partition, MAX_TIMESTAMP), itself)).toBe(0)
 })
 
-test('the end of the leader epoch is behind the record', async () => {
+test('the end offset of the leader epoch includes the record', async () => {
   const endOf = async (partition: number) => (await epochEnd(other, TOPIC, partition, 0)).endOffset
-  expect(await countMisses(50, endOf, behind)).toBe(0)
+  expect(await countMisses(50, endOf, after)).toBe(0)
 })
 
-test('a fetch that waits for nothing brings the record', async () => {
+test('a fetch without a wait returns the record', async () => {
   const fetchOne = async (partition: number, { offset }: { offset: number }) =>
     (await fetchRecords(client, TOPIC, partition, offset))[0]?.offset ?? -1
   expect(await countMisses(50, fetchOne, itself)).toBe(0)
 })
 
-test('all records are deleted, up to the last that was answered', async () => {
+test('DeleteRecords reaches the last acknowledged record', async () => {
   const deleteTo = async (partition: number, offset: number) => {
     const topics = [{ name: TOPIC, partitions: [{ partitionIndex: partition, offset }] }]
-    const answer = await client.request(apis.deleteRecords, { topics, timeoutMs: 10_000 })
-    return answer.topics[0]!.partitions[0]!.lowWatermark
+    const response = await client.request(apis.deleteRecords, { topics, timeoutMs: 10_000 })
+    return response.topics[0]!.partitions[0]!.lowWatermark
   }
-  expect(await countMisses(10, (partition) => deleteTo(partition, -1), behind)).toBe(0)
-  expect(await countMisses(10, (partition, { offset }) => deleteTo(partition, offset + 1), behind)).toBe(0)
+  expect(await countMisses(10, (partition) => deleteTo(partition, -1), after)).toBe(0)
+  expect(await countMisses(10, (partition, { offset }) => deleteTo(partition, offset + 1), after)).toBe(0)
 })

@@ -1,4 +1,5 @@
-// A node that its cluster refuses says why in its last line. A cluster that lacks eligible leader replicas is told so.
+// A node that its cluster rejects gives the reason in its last line. A cluster without eligible leader replicas
+// (KIP-966) gets advice.
 
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
@@ -22,7 +23,7 @@ const brokerSettings = (id: number, more: NodeSettings = {}) =>
   nodeSettings(base, id, voters, { 'process.roles': 'broker', listeners: 'PLAINTEXT://127.0.0.1:0', ...more })
 
 beforeAll(async () => {
-  base = temporaryDirectory('refused')
+  base = temporaryDirectory('rejected')
   const port = await freePort()
   voters = `1@127.0.0.1:${port}`
   const controller = nodeSettings(base, 1, voters, {
@@ -42,7 +43,7 @@ afterAll(async () => {
   await removeDirectory(base)
 })
 
-/** The node gets a home of its own, since it may have the id of another. */
+/** The node gets its own directory, since it may have the id of another. */
 async function lastLineOf(name: string, id: number, clusterId?: string): Promise<string | undefined> {
   const home = join(base, name)
   const settings = brokerSettings(id, {
@@ -56,7 +57,7 @@ async function lastLineOf(name: string, id: number, clusterId?: string): Promise
   )
 }
 
-test('a broker of another cluster, and one with the id of a running broker, end with the reason', async () => {
+test('a broker of another cluster, and one with the id of a running broker, exit with the reason', async () => {
   const [stranger, twin] = await Promise.all([lastLineOf('stranger', 4, OTHER_CLUSTER), lastLineOf('twin', 2)])
   expect(stranger).toContain(
     `belongs to another cluster, and this node is formatted with the cluster id ${OTHER_CLUSTER}`,
@@ -64,7 +65,7 @@ test('a broker of another cluster, and one with the id of a running broker, end 
   expect(twin).toContain('another running broker has this node.id (DUPLICATE_BROKER_REGISTRATION)')
 })
 
-test('status and doctor advise eligible leader replicas until they are on, and exit as before', async () => {
+test('status and doctor advise eligible leader replicas until they are on, with unchanged exit codes', async () => {
   const bootstrap = `127.0.0.1:${brokers[0]!.port}`
   const overrides = Object.entries(brokerSettings(2)).map(([key, value]) => `-o ${key}=${value}`)
   const status = async () => (await millrace('status', bootstrap)).join('\n')

@@ -1,4 +1,4 @@
-// One controller of Apache Kafka, one millrace broker: it follows the metadata of somebody else's cluster, and serves its topics.
+// A millrace broker under an Apache Kafka controller: it follows that cluster's metadata and serves its topics.
 
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -52,35 +52,39 @@ afterAll(async () => {
 
 const options = { skip: !hasKafka }
 
-test('a topic that kafka-topics makes is served, its partitions spread over the log directories', options, async () => {
-  const server = `127.0.0.1:${broker.port}`
-  const create = ['--create', '--topic', 'orders', '--partitions', '4']
-  await runKafka('org.apache.kafka.tools.TopicCommand', '--bootstrap-server', server, ...create)
-  await until(async () => (await leadersOf(client, 'orders')).join() === '2,2,2,2')
-  for (const partition of [0, 1, 2, 3]) {
-    await until(() =>
-      produceRecords(client, 'orders', partition, [{ value: `${partition}` }]).then(
-        () => true,
-        () => false,
-      ),
-    )
-    expect(await valuesIn(client, 'orders', partition)).toEqual([`${partition}`])
-  }
-})
+test(
+  'a topic created by kafka-topics is served, with its partitions spread over the log directories',
+  options,
+  async () => {
+    const server = `127.0.0.1:${broker.port}`
+    const create = ['--create', '--topic', 'orders', '--partitions', '4']
+    await runKafka('org.apache.kafka.tools.TopicCommand', '--bootstrap-server', server, ...create)
+    await until(async () => (await leadersOf(client, 'orders')).join() === '2,2,2,2')
+    for (const partition of [0, 1, 2, 3]) {
+      await until(() =>
+        produceRecords(client, 'orders', partition, [{ value: `${partition}` }]).then(
+          () => true,
+          () => false,
+        ),
+      )
+      expect(await valuesIn(client, 'orders', partition)).toEqual([`${partition}`])
+    }
+  },
+)
 
-test('the restart of the controller costs clients nothing, and then topics are made again', options, async () => {
+test('clients are served during a restart of the controller, and can create topics afterwards', options, async () => {
   await controller.stop()
   await produceRecords(client, 'orders', 0, [{ value: 'without a controller' }])
   controller = await controller.restart()
   const topic = { name: 'later', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }
-  const answer = await client.request(createTopics, { topics: [topic], timeoutMs: 20_000, validateOnly: false })
-  expect(answer.topics.map(({ errorCode }) => errorCode)).toEqual([0])
+  const response = await client.request(createTopics, { topics: [topic], timeoutMs: 20_000, validateOnly: false })
+  expect(response.topics.map(({ errorCode }) => errorCode)).toEqual([0])
   await until(async () => (await leadersOf(client, 'later')).join() === '2')
   expect(await valuesIn(client, 'orders', 0)).toEqual(['0', 'without a controller'])
 })
 
 test(
-  'topics take millrace.* from the file of the broker: Kafka refuses it as a config of a topic',
+  'topics take millrace.* from the settings of the broker, since Kafka rejects it as a topic config',
   options,
   async () => {
     const [name, value] = ['millrace.durability', 'os']
@@ -103,7 +107,7 @@ test(
   },
 )
 
-test('a setting that would end the broker does not reach the controller, which would store it', options, async () => {
+test('a setting that would stop the broker does not reach the controller, which would store it', options, async () => {
   const configs = [{ name: 'cordoned.log.dirs', configOperation: 0, value: '*' }]
   const resources = [{ resourceType: RESOURCE_BROKER, resourceName: `${ID}`, configs }]
   const { responses } = await client.request(incrementalAlterConfigs, { resources, validateOnly: false })
@@ -112,7 +116,7 @@ test('a setting that would end the broker does not reach the controller, which w
   ])
 })
 
-test('an ACL ends the broker in words, and it starts again when the ACL is gone', options, async () => {
+test('an ACL stops the broker with a message, and it starts again when the ACL is deleted', options, async () => {
   const admin = await Client.connect({ host: '127.0.0.1', port: controller.port })
   // Mallory may do nothing with the topic `orders`.
   const denied = { operation: 2, permissionType: 2 }
@@ -133,12 +137,13 @@ test('an ACL ends the broker in words, and it starts again when the ACL is gone'
 })
 
 test(
-  'a stop asks the controller first, and each partition has its files where the metadata says',
+  'a stop requests a controlled shutdown, and each partition has its files where the metadata says',
   options,
   async () => {
     client.close()
     await broker.stop()
-    // It writes its log a moment after its answer. Where the broker leads nothing any more, the shutdown is an immediate one.
+    // The controller logs a moment after its response. A broker that leads no partition is granted an immediate
+    // shutdown.
     await until(async () =>
       /has requested and been granted an? (controlled|immediate) shutdown/.test(controller.output),
     )
