@@ -17,7 +17,7 @@ test.skipIf(!isPossible)(
     const { status, stdout, stderr } = withOwnMemory(`exec ${process.execPath} ${program}`)
     expect(status, stderr).toBe(0)
     expect(JSON.parse(stdout)).toEqual({
-      refusal: expect.stringMatching(/^\/dev\/shm has 64 MB, of which 0 MB are free, .* needs 15 MB: .*--shm-size/),
+      error: expect.stringMatching(/^\/dev\/shm has 64 MB, of which 0 MB are free, .* needs 15 MB: .*--shm-size/),
       closed: ['memory', 'disk'],
       recordsAfterwards: 3,
     })

@@ -12,7 +12,7 @@
 // only for the write, must appear before their fsyncs.
 import { join } from 'node:path'
 import { throwIfError } from '../../src/client/client.ts'
-import { answerReader, Frames } from '../../src/client/frames.ts'
+import { Frames, responseReader } from '../../src/client/frames.ts'
 import { JOURNAL_ENTRY_BYTES, WRITE_HEADER_BYTES, WRITE_MAGIC } from '../../src/journal/write-format.ts'
 import { ProduceResponse, produceApi, readProduceResponse } from '../../src/wire/generated/00-produce.ts'
 import { startBroker } from '../../test/kit/broker-process.ts'
@@ -134,7 +134,7 @@ function acknowledgedBatches(sendmsg: Call): string[] {
   let framedBytes = 0
   new Frames().take(bytes, (frame) => {
     framedBytes += 4 + frame.length
-    const reader = answerReader(frame, produceApi.key, PRODUCE_BY_NAME, frame.readInt32BE(0))
+    const reader = responseReader(frame, produceApi.key, PRODUCE_BY_NAME, frame.readInt32BE(0))
     const { responses } = readProduceResponse(reader, PRODUCE_BY_NAME, new ProduceResponse())
     for (const { index, errorCode, baseOffset } of rows(responses.at(0).partitionResponses)) {
       throwIfError(errorCode)

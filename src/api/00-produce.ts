@@ -28,7 +28,7 @@ import { Call } from './call.ts'
 import type { CallPool } from './call-pool.ts'
 import { setCurrentLeader } from './current-leader.ts'
 import type { Gate } from './gate.ts'
-import { addRecordErrors, errorOfRecords, isOfRecords } from './record-errors.ts'
+import { addRecordErrors, errorOnWire, isRecordError } from './record-errors.ts'
 
 const TOPIC_IDS_FROM = 13
 const RECORD_ERRORS_FROM = 8
@@ -100,8 +100,8 @@ export class ProduceCall extends Call {
 
   onAppended(rowIndex: number, error: number, baseOffset: number, appendTimeMs: number, logStartOffset: number): void {
     const row = this.#rows.at(rowIndex)
-    row.errorCode = errorOfRecords(error)
-    if (isOfRecords(error) && this.apiVersion >= RECORD_ERRORS_FROM)
+    row.errorCode = errorOnWire(error)
+    if (isRecordError(error) && this.apiVersion >= RECORD_ERRORS_FROM)
       this.#addRecordErrors(rowIndex, error, appendTimeMs)
     if (error === ErrorCode.NotLeaderOrFollower && this.apiVersion >= CURRENT_LEADER_FROM)
       this.#setCurrentLeader(rowIndex)

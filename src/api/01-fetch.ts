@@ -235,10 +235,10 @@ export class FetchCall extends Call implements Timed, PartOwner {
     let hasRead = false
     for (let i = 0; i < this.#parts.count; i++) {
       const part = this.#parts.at(i)
-      part.clearAnswer()
+      part.clearResult()
       const error = this.#route(part)
       if (error !== ErrorCode.None) {
-        part.refuse(error)
+        part.fail(error)
         continue
       }
       this.#pendingReads++

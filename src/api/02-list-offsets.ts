@@ -3,7 +3,13 @@
 //
 //   v2  isolation level   v4  leader epochs   v5  OFFSET_NOT_AVAILABLE   v6  flexible   v7  -3 the largest timestamp   v8  -4 earliest local
 //   v9  -5 latest tiered (nothing is tiered: -1)            v10  timeout                  v11  -6 earliest not uploaded
-import { type FetchIsolation, HIGH_WATERMARK, isAnyReplicas, LOG_END, TXN_COMMITTED } from '../log/read/commit-limit.ts'
+import {
+  type FetchIsolation,
+  HIGH_WATERMARK,
+  isServedByFollowers,
+  LOG_END,
+  TXN_COMMITTED,
+} from '../log/read/commit-limit.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import {
   DURABLE,
@@ -90,7 +96,7 @@ async function listOffset(
   const { partitionIndex, timestamp, currentLeaderEpoch } = requested
   const none = { partitionIndex, timestamp: -1, offset: -1, leaderEpoch: -1 }
   const error = await validate(topic, requested, context)
-  const isServedByFollower = error === ErrorCode.NotLeaderOrFollower && isAnyReplicas(timestamp, isolation)
+  const isServedByFollower = error === ErrorCode.NotLeaderOrFollower && isServedByFollowers(timestamp, isolation)
   if (error !== ErrorCode.None && !isServedByFollower) return { ...none, errorCode: error }
   const route = context.routes.topicByName(topic)!.partitions[partitionIndex]!
   const result = await context.queries.offsetFor(route, timestamp, currentLeaderEpoch, isolation)

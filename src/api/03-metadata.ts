@@ -6,7 +6,7 @@
 //   v0   empty topics mean all       v1   null means all, empty none       v4  the client may forbid auto-creation
 //   v10  topic ids in the response   v12  topics by id                     v13 error of the whole request
 
-import { isInternalTopic, topicNameRefusal } from '../controller/topic-names.ts'
+import { isInternalTopic, validateTopicName } from '../controller/topic-names.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { ZERO_UUID } from '../model/uuid.ts'
@@ -81,7 +81,7 @@ async function createMissing(
   const mayCreateAll = isClusterAllowed(context, Operation.Create)
   for (const { name, topicId } of requested) {
     if (name === null || topicId !== ZERO_UUID || context.image.topics.byName(name) !== undefined) continue
-    if (topicNameRefusal(name) !== null || !isTopicAllowed(context, Operation.Describe, name)) continue
+    if (validateTopicName(name) !== null || !isTopicAllowed(context, Operation.Describe, name)) continue
     if (mayCreateAll || isTopicAllowed(context, Operation.Create, name)) missing.add(name)
     else denied.set(name, ErrorCode.TopicAuthorizationFailed)
   }
@@ -113,7 +113,7 @@ function describeTopic(
   }
   const topic = context.image.topics.byName(name)
   if (topic !== undefined) return found(topic, request, context)
-  const invalid = topicNameRefusal(name) !== null
+  const invalid = validateTopicName(name) !== null
   const error = invalid
     ? ErrorCode.InvalidTopicException
     : (createErrors.get(name) ?? ErrorCode.UnknownTopicOrPartition)

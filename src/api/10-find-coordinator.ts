@@ -51,7 +51,7 @@ function authorize(keyType: number, key: string, context: ShardContext): ApiErro
 function coordinatorOf(keyType: number, key: string, context: ShardContext): Coordinator {
   const { image, caller } = context
   const error = authorize(keyType, key, context)
-  if (error !== null) return noCoordinator(key, error.error, error.message)
+  if (error !== null) return noCoordinator(key, error.code, error.message)
   const topic = topics.get(keyType)
   if (topic === undefined) return noCoordinator(key, ErrorCode.InvalidRequest)
   const partitions = image.topics.byName(topic)?.partitions ?? []

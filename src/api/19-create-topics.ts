@@ -29,8 +29,8 @@ export const createTopics = defineControlApi(createTopicsCodec, async (request, 
   const created =
     timeoutMs > 0
       ? await context.submit('create-topics', { topics, validateOnly })
-      : topics.map((topic) => ({ ...topic, refusal: noTimeLeft }))
-  const results = [...created, ...denied.map(({ name }) => ({ name, refusal: topicDenied }))]
+      : topics.map((topic) => ({ ...topic, error: noTimeLeft }))
+  const results = [...created, ...denied.map(({ name }) => ({ name, error: topicDenied }))]
   const brokerConfigs = effectiveConfigs(context)
   return { topics: results.map((topic) => result(topic, validateOnly, brokerConfigs, context)) }
 })
@@ -52,9 +52,9 @@ function result(
   brokerConfigs: ReadonlyMap<string, BrokerConfig>,
   context: ControlContext,
 ): CreatableTopicResult {
-  const { name, refusal } = topic
+  const { name, error } = topic
   const withoutDetails = { topicConfigErrorCode: ErrorCode.None, numPartitions: -1, replicationFactor: -1, configs: [] }
-  if (refusal !== null) return { name, topicId: ZERO_UUID, ...errorFields(refusal), ...withoutDetails }
+  if (error !== null) return { name, topicId: ZERO_UUID, ...errorFields(error), ...withoutDetails }
   // With validateOnly no topic is created, so there is no id.
   const topicId = validateOnly ? ZERO_UUID : topic.topicId
   if (!isTopicAllowed(context, Operation.DescribeConfigs, name)) {

@@ -22,12 +22,12 @@ export const deleteTopics = defineControlApi(deleteTopicsCodec, async (request, 
   const deleted =
     request.timeoutMs > 0
       ? await context.submit('delete-topics', { topics })
-      : topics.map((topic) => ({ ...topic, refusal: noTimeLeft }))
+      : topics.map((topic) => ({ ...topic, error: noTimeLeft }))
   const results = [...deleted, ...denials.filter((denial) => denial !== null)]
-  const responses = results.map(({ name, topicId, refusal }) => ({
+  const responses = results.map(({ name, topicId, error }) => ({
     name,
     topicId: topicId ?? ZERO_UUID,
-    ...errorFields(refusal),
+    ...errorFields(error),
   }))
   if (context.apiVersion < DELETION_DISABLED_VERSION) {
     for (const each of responses) {
@@ -49,7 +49,7 @@ function authorize(topic: TopicReference, context: ControlContext): DeletedTopic
   if (isDescribed && (topics.byName(name) === undefined || isTopicAllowed(context, Operation.Delete, name))) return null
   // Only a caller that may describe the topic is told which name an id has.
   const isNamed = isDescribed || topic.name !== null
-  return { name: isNamed ? name : null, topicId, refusal: topicDenied }
+  return { name: isNamed ? name : null, topicId, error: topicDenied }
 }
 
 function references(request: DeleteTopicsRequest, apiVersion: number): TopicReference[] {

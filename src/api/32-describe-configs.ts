@@ -9,7 +9,7 @@ import { KAFKA_KEYS } from '../config/kafka-keys.ts'
 import { replicationRates } from '../config/replication-rates.ts'
 import { canonicalText, type KeyFacts, type ValueType } from '../config/values.ts'
 import type { ApiError } from '../controller/commands.ts'
-import { topicNameRefusal } from '../controller/topic-names.ts'
+import { validateTopicName } from '../controller/topic-names.ts'
 import { RESOURCE_BROKER, RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, RESOURCE_TOPIC } from '../metadata/configs.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
@@ -45,7 +45,7 @@ export const describeConfigs = defineControlApi(describeConfigsCodec, (request, 
     results: firstOfEach(request.resources).map((resource): DescribeConfigsResult => {
       const described = describe(resource, context, brokerConfigs)
       const { resourceType, resourceName } = resource
-      if ('error' in described) return { ...errorFields(described), resourceType, resourceName, configs: [] }
+      if ('code' in described) return { ...errorFields(described), resourceType, resourceName, configs: [] }
       const configs = described.filter(isWanted(resource)).map((config) => withOptions(config, request))
       return { ...errorFields(null), resourceType, resourceName, configs }
     }),
@@ -81,7 +81,7 @@ function describe(
     case RESOURCE_GROUP:
       return noConfigs('Group', resourceName)
     default:
-      return { error: ErrorCode.InvalidRequest, message: `Unsupported resource type: ${resourceType}` }
+      return { code: ErrorCode.InvalidRequest, message: `Unsupported resource type: ${resourceType}` }
   }
 }
 
@@ -90,11 +90,11 @@ function describeTopic(
   { image }: ControlContext,
   brokerConfigs: BrokerConfigs,
 ): DescribeConfigsResourceResult[] | ApiError {
-  const invalid = topicNameRefusal(name)
-  if (invalid !== null) return { error: ErrorCode.InvalidTopicException, message: invalid }
+  const invalid = validateTopicName(name)
+  if (invalid !== null) return { code: ErrorCode.InvalidTopicException, message: invalid }
   if (image.topics.byName(name) === undefined) {
     const message = 'This server does not host this topic-partition.'
-    return { error: ErrorCode.UnknownTopicOrPartition, message }
+    return { code: ErrorCode.UnknownTopicOrPartition, message }
   }
   const overrides = image.configs.ofTopic(name)
   return topicConfigEntries(overrides, brokerConfigs).map(({ definition, value, source }) => ({
@@ -110,7 +110,7 @@ function describeTopic(
 }
 
 function noConfigs(kind: string, name: string): DescribeConfigsResourceResult[] | ApiError {
-  return name === '' ? { error: ErrorCode.InvalidRequest, message: `${kind} name must not be empty` } : []
+  return name === '' ? { code: ErrorCode.InvalidRequest, message: `${kind} name must not be empty` } : []
 }
 
 /**
@@ -124,7 +124,7 @@ function describeBroker(
 ): DescribeConfigsResourceResult[] | ApiError {
   const stored = [...(context.image.configs.of(RESOURCE_BROKER, name) ?? [])]
   if (name === '') return stored.map((each) => storedConfig(each, ConfigSource.brokersDefault))
-  const invalidRequest = (message: string): ApiError => ({ error: ErrorCode.InvalidRequest, message })
+  const invalidRequest = (message: string): ApiError => ({ code: ErrorCode.InvalidRequest, message })
   if (!/^-?\d{1,10}$/.test(name)) return invalidRequest(`Broker id must be an integer, but it is: ${name}`)
   if (Number(name) !== context.nodeId) {
     return invalidRequest(`Unexpected broker id, expected ${context.nodeId} or empty string, but received ${name}`)

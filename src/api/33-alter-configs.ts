@@ -1,7 +1,7 @@
 // AlterConfigs (key 33), versions 0-2: replaces all configs of a resource. Runs on the control thread, and responds
 // when the change is committed.
 import { alterConfigsCodec } from '../wire/generated/33-alter-configs.ts'
-import { alterConfigs as alter, refuseProtective, SET } from './alter-configs.ts'
+import { alterConfigs as alter, rejectProtective, SET } from './alter-configs.ts'
 import { defineControlApi } from './define-api.ts'
 
 export const alterConfigs = defineControlApi(
@@ -13,5 +13,5 @@ export const alterConfigs = defineControlApi(
     }))
     return { responses: await alter(altered, true, validateOnly, context) }
   },
-  { rejectForwarding: refuseProtective },
+  { rejectForwarding: rejectProtective },
 )

@@ -25,7 +25,7 @@ export const describeLogDirs = defineControlApi(
     }))
     return { errorCode: ErrorCode.None, results }
   },
-  { clusterOperation: Operation.Describe, errorResponse: ({ error }) => ({ errorCode: error, results: [] }) },
+  { clusterOperation: Operation.Describe, errorResponse: ({ code }) => ({ errorCode: code, results: [] }) },
 )
 
 function filterOf({ topics }: DescribeLogDirsRequest): (log: LogSize) => boolean {

@@ -16,7 +16,7 @@ export const createPartitions = defineControlApi(createPartitionsCodec, async (r
   const created =
     timeoutMs > 0
       ? await context.submit('create-partitions', { topics, validateOnly })
-      : topics.map(({ name }) => ({ name, refusal: noTimeLeft }))
-  const results = [...created, ...denied.map(({ name }) => ({ name, refusal: topicDenied }))]
-  return { results: results.map(({ name, refusal }) => ({ name, ...errorFields(refusal) })) }
+      : topics.map(({ name }) => ({ name, error: noTimeLeft }))
+  const results = [...created, ...denied.map(({ name }) => ({ name, error: topicDenied }))]
+  return { results: results.map(({ name, error }) => ({ name, ...errorFields(error) })) }
 })

@@ -24,16 +24,16 @@ export const electLeaders = defineControlApi(
     const election = ELECTIONS[electionType]
     if (election === undefined) {
       return errorResponse(
-        { error: ErrorCode.InvalidRequest, message: `Unknown election type ${electionType}` },
+        { code: ErrorCode.InvalidRequest, message: `Unknown election type ${electionType}` },
         request,
       )
     }
     const results = await context.submit('elect-leaders', { election, partitions })
     const replicaElectionResults = results.map(({ topic, partitions }) => ({
       topic,
-      partitionResult: partitions.map(({ partition, refusal }) => ({
+      partitionResult: partitions.map(({ partition, error }) => ({
         partitionId: partition,
-        ...errorFields(refusal),
+        ...errorFields(error),
       })),
     }))
     return { errorCode: ErrorCode.None, replicaElectionResults }
@@ -46,5 +46,5 @@ function errorResponse(error: ApiError, { topicPartitions }: ElectLeadersRequest
     topic,
     partitionResult: partitions.map((partitionId) => ({ partitionId, ...errorFields(error) })),
   }))
-  return { errorCode: error.error, replicaElectionResults }
+  return { errorCode: error.code, replicaElectionResults }
 }

@@ -1,7 +1,7 @@
 // IncrementalAlterConfigs (key 44), versions 0-1: changes single configs of a resource (KIP-339). Runs on the control
 // thread, and responds when the change is committed.
 import { incrementalAlterConfigsCodec } from '../wire/generated/44-incremental-alter-configs.ts'
-import { alterConfigs, refuseProtective } from './alter-configs.ts'
+import { alterConfigs, rejectProtective } from './alter-configs.ts'
 import { defineControlApi } from './define-api.ts'
 
 export const incrementalAlterConfigs = defineControlApi(
@@ -9,5 +9,5 @@ export const incrementalAlterConfigs = defineControlApi(
   async ({ resources, validateOnly }, context) => {
     return { responses: await alterConfigs(resources, false, validateOnly, context) }
   },
-  { rejectForwarding: refuseProtective },
+  { rejectForwarding: rejectProtective },
 )

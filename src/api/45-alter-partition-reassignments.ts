@@ -22,7 +22,7 @@ export const alterPartitionReassignments = defineControlApi(
     const results = await context.submit('alter-reassignments', { topics: requested, allowReplicationFactorChange })
     const responses = results.map(({ name, partitions }) => ({
       name,
-      partitions: partitions.map(({ partition, refusal }) => ({ partitionIndex: partition, ...errorFields(refusal) })),
+      partitions: partitions.map(({ partition, error }) => ({ partitionIndex: partition, ...errorFields(error) })),
     }))
     return { allowReplicationFactorChange, ...errorFields(null), responses }
   },

@@ -38,5 +38,5 @@ function errorResponse(error: ApiError, { users }: DescribeUserScramCredentialsR
 
 function unknownUser(user: string): ApiError {
   const message = `Attempt to describe a user credential that does not exist: ${user}`
-  return { error: ErrorCode.ResourceNotFound, message }
+  return { code: ErrorCode.ResourceNotFound, message }
 }

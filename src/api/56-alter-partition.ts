@@ -16,14 +16,14 @@ export const alterPartition = defineControlApi(
   async (request, context) => {
     if (context.apiVersion < BROKER_EPOCHS_VERSION) addEpochs(request)
     const result = await context.submit('alter-partition', request)
-    if (result.refusal !== null) return errorResponse(result.refusal)
+    if (result.error !== null) return errorResponse(result.error)
     return { errorCode: ErrorCode.None, topics: result.topics }
   },
   { clusterOperation: Operation.ClusterAction, errorResponse },
 )
 
-function errorResponse({ error }: ApiError) {
-  return { errorCode: error, topics: [] }
+function errorResponse({ code }: ApiError) {
+  return { errorCode: code, topics: [] }
 }
 
 function addEpochs({ topics }: AlterPartitionRequest): void {

@@ -22,10 +22,10 @@ export const updateFeatures = defineControlApi(
     }))
     // A single node's controller has no listeners and does not register.
     const voterIds = context.quorum().voters.flatMap(({ id, endpoints }) => (endpoints.length === 0 ? [] : id))
-    const { refusal } = await update({ updates, validateOnly, voterIds }, context)
-    if (refusal !== null) {
-      const message = `The update failed for all features since the following feature had an error: ${refusal.message}`
-      return { ...errorFields({ error: refusal.error, message }), results: [] }
+    const { error } = await update({ updates, validateOnly, voterIds }, context)
+    if (error !== null) {
+      const message = `The update failed for all features since the following feature had an error: ${error.message}`
+      return { ...errorFields({ code: error.code, message }), results: [] }
     }
     const hasResults = context.apiVersion <= RESULTS_VERSION_MAX
     const results = hasResults ? updates.map(({ name }) => ({ feature: name, ...errorFields(null) })) : []
@@ -45,8 +45,8 @@ async function update(
   const { updates, validateOnly } = command
   if (updates.some(({ name, level }) => name === 'kraft.version' && level === 1)) {
     const trial = await submit('update-features', { ...command, validateOnly: true })
-    const refusal = trial.refusal ?? (await nameVoters(validateOnly))
-    if (refusal !== null) return { refusal }
+    const error = trial.error ?? (await nameVoters(validateOnly))
+    if (error !== null) return { error }
   }
   return submit('update-features', command)
 }

@@ -9,7 +9,7 @@ import { Operation } from '../security/authorizer.ts'
 import { DecodeError } from '../wire/errors.ts'
 import { type EnvelopeRequest, type EnvelopeResponse, envelopeCodec } from '../wire/generated/58-envelope.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
-import { isForwarded, readClientHost, readPrincipal, unwrapRequest, wrapAnswer } from './envelope.ts'
+import { isForwarded, readClientHost, readPrincipal, unwrapRequest, wrapResponse } from './envelope.ts'
 
 export const envelope = defineControlApi(
   envelopeCodec,
@@ -21,9 +21,9 @@ export const envelope = defineControlApi(
     if (!isForwarded(wrapped.apiKey)) return errorResponse(ErrorCode.InvalidRequest)
     const body = await context.serveForwarded(wrapped)
     if (typeof body === 'number') return errorResponse(body)
-    return { responseData: wrapAnswer(wrapped, body), errorCode: ErrorCode.None }
+    return { responseData: wrapResponse(wrapped, body), errorCode: ErrorCode.None }
   },
-  { clusterOperation: Operation.ClusterAction, errorResponse: ({ error }) => errorResponse(error) },
+  { clusterOperation: Operation.ClusterAction, errorResponse: ({ code }) => errorResponse(code) },
 )
 
 /** Returns the client behind the broker, or an error if the envelope does not identify it. */

@@ -69,11 +69,11 @@ function validateEndpointType(requested: number, served: number): ApiError | nul
   const nameOf = (type: number) => (type === BROKERS ? 'BROKER' : 'CONTROLLER')
   if (requested === BROKERS || requested === CONTROLLERS) {
     return {
-      error: ErrorCode.MismatchedEndpointType,
+      code: ErrorCode.MismatchedEndpointType,
       message:
         `The request was sent to an endpoint of type ${nameOf(served)}, ` +
         `but we wanted an endpoint of type ${nameOf(requested)}`,
     }
   }
-  return { error: ErrorCode.UnsupportedEndpointType, message: `Unsupported endpoint type ${requested}` }
+  return { code: ErrorCode.UnsupportedEndpointType, message: `Unsupported endpoint type ${requested}` }
 }

@@ -2,7 +2,7 @@
 // on the control thread, which queries the shards. Duplicate partitions are dropped, or a small request could demand a
 // huge response.
 import type { ApiError } from '../controller/commands.ts'
-import { topicNameRefusal } from '../controller/topic-names.ts'
+import { validateTopicName } from '../controller/topic-names.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { Operation } from '../security/authorizer.ts'
 import { type DescribeProducersRequest, describeProducersCodec } from '../wire/generated/61-describe-producers.ts'
@@ -40,10 +40,10 @@ function partitionsOf({ topics }: DescribeProducersRequest): Map<string, Set<num
 }
 
 function validate(name: string, partition: number, context: ControlContext): ApiError | null {
-  const invalid = topicNameRefusal(name)
-  if (invalid !== null) return { error: ErrorCode.InvalidTopicException, message: invalid }
+  const invalid = validateTopicName(name)
+  if (invalid !== null) return { code: ErrorCode.InvalidTopicException, message: invalid }
   if (!isTopicAllowed(context, Operation.Read, name)) return topicDenied
   if (context.image.topics.byName(name)?.partitions[partition] !== undefined) return null
   const message = 'This server does not host this topic-partition.'
-  return { error: ErrorCode.UnknownTopicOrPartition, message }
+  return { code: ErrorCode.UnknownTopicOrPartition, message }
 }

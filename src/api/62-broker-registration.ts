@@ -16,12 +16,12 @@ export const brokerRegistration = defineControlApi(
   async ({ listeners, ...request }, context) => {
     const previousBrokerEpoch = context.apiVersion < PREVIOUS_EPOCH_VERSION ? null : request.previousBrokerEpoch
     const result = await context.submit('register-broker', { ...request, endPoints: listeners, previousBrokerEpoch })
-    if (result.refusal !== null) return errorResponse(result.refusal)
+    if (result.error !== null) return errorResponse(result.error)
     return { errorCode: ErrorCode.None, brokerEpoch: result.brokerEpoch }
   },
   { clusterOperation: Operation.ClusterAction, errorResponse },
 )
 
-function errorResponse({ error }: ApiError) {
-  return { errorCode: error, brokerEpoch: NO_EPOCH }
+function errorResponse({ code }: ApiError) {
+  return { errorCode: code, brokerEpoch: NO_EPOCH }
 }

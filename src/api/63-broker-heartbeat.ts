@@ -13,13 +13,13 @@ export const brokerHeartbeat = defineControlApi(
   brokerHeartbeatCodec,
   async (request, context) => {
     const result = await context.submit('heartbeat', request)
-    if (result.refusal !== null) return errorResponse(result.refusal)
+    if (result.error !== null) return errorResponse(result.error)
     const { isCaughtUp, isFenced, shouldShutDown } = result
     return { errorCode: ErrorCode.None, isCaughtUp, isFenced, shouldShutDown }
   },
   { clusterOperation: Operation.ClusterAction, errorResponse },
 )
 
-function errorResponse({ error }: ApiError) {
-  return { errorCode: error, isCaughtUp: false, isFenced: true, shouldShutDown: false }
+function errorResponse({ code }: ApiError) {
+  return { errorCode: code, isCaughtUp: false, isFenced: true, shouldShutDown: false }
 }

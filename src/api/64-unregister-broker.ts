@@ -7,6 +7,6 @@ import { errorFields } from './errors.ts'
 
 export const unregisterBroker = defineControlApi(
   unregisterBrokerCodec,
-  async (request, context) => errorFields((await context.submit('unregister-broker', request)).refusal),
+  async (request, context) => errorFields((await context.submit('unregister-broker', request)).error),
   { clusterOperation: Operation.Alter, errorResponse: errorFields },
 )

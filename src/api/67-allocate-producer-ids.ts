@@ -10,13 +10,13 @@ export const allocateProducerIds = defineControlApi(
   allocateProducerIdsCodec,
   async (request, context) => {
     const result = await context.submit('allocate-producer-ids', request)
-    if (result.refusal !== null) return errorResponse(result.refusal)
+    if (result.error !== null) return errorResponse(result.error)
     const { first, count } = result
     return { errorCode: ErrorCode.None, producerIdStart: first, producerIdLen: count }
   },
   { clusterOperation: Operation.ClusterAction, errorResponse },
 )
 
-function errorResponse({ error }: ApiError) {
-  return { errorCode: error, producerIdStart: 0, producerIdLen: 0 }
+function errorResponse({ code }: ApiError) {
+  return { errorCode: code, producerIdStart: 0, producerIdLen: 0 }
 }

@@ -7,6 +7,6 @@ import { errorFields } from './errors.ts'
 
 export const controllerRegistration = defineControlApi(
   controllerRegistrationCodec,
-  async (request, context) => errorFields((await context.submit('register-controller', request)).refusal),
+  async (request, context) => errorFields((await context.submit('register-controller', request)).error),
   { clusterOperation: Operation.ClusterAction, errorResponse: errorFields },
 )

@@ -11,12 +11,12 @@ export const assignReplicasToDirs = defineControlApi(
   assignReplicasToDirsCodec,
   async (request, context) => {
     const result = await context.submit('assign-directories', request)
-    if (result.refusal !== null) return errorResponse(result.refusal)
+    if (result.error !== null) return errorResponse(result.error)
     return { errorCode: ErrorCode.None, directories: result.directories }
   },
   { clusterOperation: Operation.ClusterAction, errorResponse },
 )
 
-function errorResponse({ error }: ApiError) {
-  return { errorCode: error, directories: [] }
+function errorResponse({ code }: ApiError) {
+  return { errorCode: code, directories: [] }
 }

@@ -42,6 +42,6 @@ export const listConfigResources = defineShardApi(
   },
   {
     clusterOperation: Operation.DescribeConfigs,
-    errorResponse: ({ error }) => ({ errorCode: error, configResources: [] }),
+    errorResponse: ({ code }) => ({ errorCode: code, configResources: [] }),
   },
 )

@@ -1,6 +1,6 @@
 // DescribeTopicPartitions (key 75), version 0: topic metadata with ELR, in pages of a limited number of partitions
 // (KIP-966). Runs on the connection's shard, from its image. It never creates a topic.
-import { isInternalTopic, topicNameRefusal } from '../controller/topic-names.ts'
+import { isInternalTopic, validateTopicName } from '../controller/topic-names.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { ZERO_UUID } from '../model/uuid.ts'
@@ -62,7 +62,7 @@ function page(
     }
     const topic = context.image.topics.byName(name)
     if (topic === undefined) {
-      const isInvalid = topicNameRefusal(name) !== null
+      const isInvalid = validateTopicName(name) !== null
       const error = isInvalid ? ErrorCode.InvalidTopicException : ErrorCode.UnknownTopicOrPartition
       const topicAuthorizedOperations = authorizedOperations(context, ResourceType.Topic, name)
       topics.push({ ...withoutPartitions(name, error), topicAuthorizedOperations })

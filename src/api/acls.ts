@@ -12,7 +12,7 @@ import { type DeleteAclsRequest, deleteAclsCodec } from '../wire/generated/31-de
 import { defineShardApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
 
-const disabled: ApiError = { error: ErrorCode.SecurityDisabled, message: 'No Authorizer is configured.' }
+const disabled: ApiError = { code: ErrorCode.SecurityDisabled, message: 'No Authorizer is configured.' }
 
 const describeError = (error: ApiError) => ({ ...errorFields(error), resources: [] })
 const createError = (error: ApiError, { creations }: CreateAclsRequest) => ({

@@ -5,7 +5,7 @@
 // reads all others at startup. Groups and client metrics subscriptions have no configs (see 32-describe-configs.ts), so
 // there are none to set or delete.
 import { changeableDefaults } from '../config/changeable-defaults.ts'
-import { storedSettingRefusal } from '../config/protective-settings.ts'
+import { validateStoredSetting } from '../config/protective-settings.ts'
 import type { ApiError, ConfigChange } from '../controller/commands.ts'
 import { RESOURCE_BROKER, RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, RESOURCE_TOPIC } from '../metadata/configs.ts'
 import { ErrorCode } from '../model/error-codes.ts'
@@ -65,7 +65,7 @@ export async function alterConfigs(
   if (topics.length > 0) {
     const changed = topics.map(({ resourceName, configs }) => ({ name: resourceName, changes: configs.map(changeOf) }))
     const results = await context.submit('alter-topic-configs', { topics: changed, isWhole, validateOnly })
-    for (const [index, { refusal }] of results.entries()) errors.set(keyOf(topics[index]!), refusal)
+    for (const [index, { error }] of results.entries()) errors.set(keyOf(topics[index]!), error)
   }
   const brokers = [...byKey.values()].filter((each) => {
     return each.resourceType === RESOURCE_BROKER && errors.get(keyOf(each)) === null
@@ -73,7 +73,7 @@ export async function alterConfigs(
   if (brokers.length > 0) {
     const changed = brokers.map(({ resourceName, configs }) => ({ name: resourceName, changes: configs.map(changeOf) }))
     const results = await context.submit('alter-broker-configs', { brokers: changed, isWhole, validateOnly })
-    for (const [index, { refusal }] of results.entries()) errors.set(keyOf(brokers[index]!), refusal)
+    for (const [index, { error }] of results.entries()) errors.set(keyOf(brokers[index]!), error)
   }
   return Array.from(byKey, ([key, { resourceType, resourceName }]) => {
     return { ...errorFields(errors.get(key)!), resourceType, resourceName }
@@ -84,7 +84,7 @@ export async function alterConfigs(
  * Kafka's controllers store any broker config, and leave its validation to the forwarding broker. So a config that
  * would stop this broker is rejected here, together with the rest of its request. Returns null if there is none.
  */
-export function refuseProtective(
+export function rejectProtective(
   { resources }: { resources: readonly NamedConfigs[] },
   { nodeId, brokerConfigs }: ForwardingContext,
 ): { responses: AlteredResourceResult[] } | null {
@@ -96,7 +96,7 @@ export function refuseProtective(
     .filter(appliesHere)
     .flatMap(({ configs }) => configs)) {
     if (value === null || OPERATIONS[configOperation] === 'delete') continue
-    const reason = storedSettingRefusal(name, value, inFile(name))
+    const reason = validateStoredSetting(name, value, inFile(name))
     if (reason === null) continue
     const error = errorFields(invalid(`Nothing was altered: ${name} ${reason}`))
     const responses = resources.map(({ resourceType, resourceName }) => ({ ...error, resourceType, resourceName }))
@@ -139,7 +139,7 @@ function validateResource(
     case RESOURCE_GROUP:
       if (resourceName === '') return invalid('Default group resources are not allowed.')
       if (given.length === 0) return null
-      return { error: ErrorCode.InvalidConfig, message: `Unknown group config name: ${namesOf(given)}` }
+      return { code: ErrorCode.InvalidConfig, message: `Unknown group config name: ${namesOf(given)}` }
     default:
       return invalid(`Unknown resource type ${resourceType}`)
   }
@@ -164,5 +164,5 @@ function namesOf(configs: readonly AlteredConfig[]): string {
 }
 
 function invalid(message: string): ApiError {
-  return { error: ErrorCode.InvalidRequest, message }
+  return { code: ErrorCode.InvalidRequest, message }
 }

@@ -20,8 +20,8 @@ export async function autoCreateTopics(
     ...(internalTopics.get(name) ?? defaults),
   }))
   const errors = new Map<string, ErrorCode>()
-  for (const { name, refusal } of await submit('create-topics', { topics, validateOnly: false })) {
-    if (refusal !== null && refusal.error !== ErrorCode.TopicAlreadyExists) errors.set(name, refusal.error)
+  for (const { name, error } of await submit('create-topics', { topics, validateOnly: false })) {
+    if (error !== null && error.code !== ErrorCode.TopicAlreadyExists) errors.set(name, error.code)
   }
   return errors
 }

@@ -28,8 +28,11 @@ export function effectiveConfigs({ brokerConfigs, image, nodeId }: ConfigSources
     brokerConfigs.map((config) => {
       const stored = storedTopicDefault(image.configs, nodeId, config.name)
       if (stored === undefined) return [config.name, config]
-      const { value, isOwn } = stored
-      return [config.name, { ...config, value, isDefault: false, storedFor: isOwn ? 'broker' : 'brokersDefault' }]
+      const { value, isForThisBroker } = stored
+      return [
+        config.name,
+        { ...config, value, isDefault: false, storedFor: isForThisBroker ? 'broker' : 'brokersDefault' },
+      ]
     }),
   )
 }

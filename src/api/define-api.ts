@@ -52,7 +52,7 @@ export interface ShardContext extends RequestContext {
    * Deletes the records before `offset` (-1: the high watermark) on the shard that owns the partition, and waits up to
    * `timeoutMs` for the other replicas to do the same. Never rejects.
    */
-  deleteRecords(route: PartitionRoute, offset: number, timeoutMs: number): Promise<DeletionAnswer>
+  deleteRecords(route: PartitionRoute, offset: number, timeoutMs: number): Promise<DeletionResult>
   /** Writes a transaction marker on the shard that owns the partition. Never rejects. */
   writeMarker(route: PartitionRoute, marker: MarkerRequest): Promise<ErrorCode>
   /** This is a single node, so its metadata is never behind another node's. */
@@ -84,11 +84,11 @@ export interface PartitionQueries {
     timestamp: number,
     currentLeaderEpoch: number,
     isolation?: FetchIsolation,
-  ): Promise<OffsetAnswer>
-  epochEnd(route: PartitionRoute, leaderEpoch: number, currentLeaderEpoch: number): Promise<EpochEndAnswer>
+  ): Promise<OffsetResult>
+  epochEnd(route: PartitionRoute, leaderEpoch: number, currentLeaderEpoch: number): Promise<EpochEndResult>
 }
 
-export interface OffsetAnswer {
+export interface OffsetResult {
   readonly error: ErrorCode
   /** -1 if there is none. */
   readonly offset: number
@@ -106,13 +106,13 @@ export interface MarkerRequest {
   readonly transactionVersion: number
 }
 
-export interface DeletionAnswer {
+export interface DeletionResult {
   readonly error: ErrorCode
   /** -1 if there is none. */
   readonly logStartOffset: number
 }
 
-export interface EpochEndAnswer {
+export interface EpochEndResult {
   readonly error: ErrorCode
   /** -1 if unknown. */
   readonly leaderEpoch: number

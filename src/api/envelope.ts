@@ -62,7 +62,7 @@ export function wrapRequest({ apiKey, apiVersion, caller, body }: BareRequest): 
 }
 
 /** Returns the response body. Throws a DecodeError. */
-export function unwrapAnswer(response: Uint8Array, apiKey: number, apiVersion: number): Uint8Array {
+export function unwrapResponse(response: Uint8Array, apiKey: number, apiVersion: number): Uint8Array {
   const reader = readerOf(response)
   readResponseHeader(reader, responseHeaderVersion(apiKey, apiVersion), new ResponseHeader())
   return reader.bytes.subarray(reader.position, reader.end)
@@ -84,7 +84,7 @@ export function unwrapRequest(requestData: Uint8Array, caller: Omit<Caller, 'cli
   return { apiKey, apiVersion, correlationId, caller: { ...caller, clientId }, body }
 }
 
-export function wrapAnswer({ apiKey, apiVersion, correlationId }: WrappedRequest, body: Uint8Array): Uint8Array {
+export function wrapResponse({ apiKey, apiVersion, correlationId }: WrappedRequest, body: Uint8Array): Uint8Array {
   const writer = new Writer()
   const header = new ResponseHeader()
   header.correlationId = correlationId

@@ -7,12 +7,12 @@ const MESSAGE_CHARACTERS_MAX = 4096
 
 export function errorFields(error: ApiError | null): { errorCode: ErrorCode; errorMessage: string | null } {
   if (error === null) return { errorCode: ErrorCode.None, errorMessage: null }
-  return { errorCode: error.error, errorMessage: shortened(error.message) }
+  return { errorCode: error.code, errorMessage: shortened(error.message) }
 }
 
 /** The error for each topic of a request whose timeout is not positive. As in Kafka, nothing of the request is carried out. */
 export const noTimeLeft: ApiError = {
-  error: ErrorCode.RequestTimedOut,
+  code: ErrorCode.RequestTimedOut,
   message: 'The request timed out before it began: its timeoutMs must be above 0.',
 }
 

@@ -89,7 +89,7 @@ export class FetchPart extends PartitionWatcher implements RecordsSource {
     return isWithin && this.error === ErrorCode.None && this.divergingEpoch < 0 ? this.nearestReplica : LEADER
   }
 
-  clearAnswer(): void {
+  clearResult(): void {
     this.nearestReplica = LEADER
     this.error = ErrorCode.None
     this.highWatermark = -1
@@ -107,7 +107,7 @@ export class FetchPart extends PartitionWatcher implements RecordsSource {
     this.isThrottled = false
   }
 
-  refuse(error: number): void {
+  fail(error: number): void {
     this.error = error
     this.highWatermark = -1
     this.lastStableOffset = -1

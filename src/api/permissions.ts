@@ -8,19 +8,19 @@ import type { RequestContext } from './define-api.ts'
 export type AuthorizationContext = Pick<RequestContext, 'authorizer' | 'caller'>
 
 export const topicDenied: ApiError = {
-  error: ErrorCode.TopicAuthorizationFailed,
+  code: ErrorCode.TopicAuthorizationFailed,
   message: 'Topic authorization failed.',
 }
 export const groupDenied: ApiError = {
-  error: ErrorCode.GroupAuthorizationFailed,
+  code: ErrorCode.GroupAuthorizationFailed,
   message: 'Group authorization failed.',
 }
 export const clusterDenied: ApiError = {
-  error: ErrorCode.ClusterAuthorizationFailed,
+  code: ErrorCode.ClusterAuthorizationFailed,
   message: 'Cluster authorization failed.',
 }
 export const transactionalIdDenied: ApiError = {
-  error: ErrorCode.TransactionalIdAuthorizationFailed,
+  code: ErrorCode.TransactionalIdAuthorizationFailed,
   message: 'Transactional Id authorization failed.',
 }
 

@@ -19,19 +19,19 @@ import { RecordCursor } from '../wire/record-cursor.ts'
 /** INVALID_RECORD: the topic is compacted. */
 export const RECORDS_WITHOUT_KEY = -100
 /** INVALID_TIMESTAMP: a timestamp is outside the allowed range. */
-export const RECORDS_UNTIMELY = -101
+export const RECORDS_WITH_INVALID_TIMESTAMP = -101
 
 /** The limit on decompressing a batch to find its invalid records, which blocks the shard. */
 const DECOMPRESSED_BYTES_MAX = 1 << 20
 
-export function isOfRecords(error: number): boolean {
-  return error === RECORDS_WITHOUT_KEY || error === RECORDS_UNTIMELY
+export function isRecordError(error: number): boolean {
+  return error === RECORDS_WITHOUT_KEY || error === RECORDS_WITH_INVALID_TIMESTAMP
 }
 
 /** Maps an internal code to the one that the client gets. */
-export function errorOfRecords(error: number): number {
+export function errorOnWire(error: number): number {
   if (error === RECORDS_WITHOUT_KEY) return ErrorCode.InvalidRecord
-  return error === RECORDS_UNTIMELY ? ErrorCode.InvalidTimestamp : error
+  return error === RECORDS_WITH_INVALID_TIMESTAMP ? ErrorCode.InvalidTimestamp : error
 }
 
 /** The location of a batch. */

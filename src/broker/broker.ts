@@ -58,7 +58,7 @@ export interface CallingThread {
 }
 
 /** The parts of the broker that the engine needs. */
-export interface PeerBroker extends RunningNode {
+export interface EngineBroker extends RunningNode {
   readonly shared: SharedMemory
   /** Submits a command to the controller. The metadata of every thread follows. */
   readonly submit: ControlPlane['submit']
@@ -71,12 +71,12 @@ export function startBroker(settings: Settings, log: Log, where: ShardsPlace = '
 }
 
 /** Starts a broker without listeners, for the engine on the calling thread. */
-export function startForPeer(
+export function startForEngine(
   settings: Settings,
   log: Log,
   where: 'workers' | 'here',
   engine: CallingThread,
-): Promise<PeerBroker> {
+): Promise<EngineBroker> {
   return start(new LocalBroker(settings, log, where, engine))
 }
 
@@ -90,7 +90,7 @@ async function start(broker: LocalBroker): Promise<LocalBroker> {
   }
 }
 
-class LocalBroker implements PeerBroker {
+class LocalBroker implements EngineBroker {
   readonly #settings: Settings
   readonly #log: Log
   readonly #engine: CallingThread | null
@@ -209,7 +209,7 @@ class LocalBroker implements PeerBroker {
     const plane = await this.#startPlane(directories)
     await directories.storeKnown()
     const runEpoch = await nextRunEpoch(this.#env.disk, directories.firstPath)
-    run.look(plane.image)
+    run.onMetadata(plane.image)
     await run.announce()
     if (this.#settings.cluster !== null) await this.#bindListeners()
     // A partition counts as a stray only once this node has all committed metadata.
@@ -381,7 +381,7 @@ class LocalBroker implements PeerBroker {
   #onBatch(batch: MetadataBatch, image: MetadataImage): void {
     // Shards take the broker epoch and leaderships from their images, so they must never see those of a successor (KIP-903).
     if (this.#membership.endIfReplaced()) return
-    this.#run!.look(image, batch.records)
+    this.#run!.onMetadata(image, batch.records)
     if (needsValidation(batch)) this.#warnOfStored?.()
     this.#shards.applyMetadata(batch)
     // Earlier batches are in the image that the engine starts with.

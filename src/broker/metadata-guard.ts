@@ -3,15 +3,15 @@
 // Owner: the control thread. A cluster node replays history while it catches up, and its local copy may be outdated. So its
 // metadata is validated from the moment at which it is current. The only voter of a quorum validates the metadata on its disk,
 // before it writes there.
-import { featuresRefusal } from '../controller/features.ts'
+import { validateFeatureLevels } from '../controller/features.ts'
 import { type MetadataBatch, MetadataImage } from '../metadata/image.ts'
-import { type JudgedSettings, mayProtect, protectionsRefusal } from '../metadata/protections.ts'
+import { type JudgedSettings, mayProtect, validateProtections } from '../metadata/protections.ts'
 import type { RecoveredMetadata } from '../raft/store/recovery.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 
 /** Throws if the metadata is unsupported. If `settings` is null, only the features are validated. */
 export function requireSupported(image: MetadataImage, settings: JudgedSettings | null): void {
-  const problem = featuresRefusal(image.features) ?? (settings && protectionsRefusal(image, settings))
+  const problem = validateFeatureLevels(image.features) ?? (settings && validateProtections(image, settings))
   if (problem !== null) throw new Error(problem)
 }
 

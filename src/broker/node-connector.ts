@@ -10,7 +10,7 @@ import { formatAddress } from '../config/listeners.ts'
 import type { Clock } from '../lib/env.ts'
 import { clearTimeout, setTimeout } from '../lib/timers.ts'
 import type { ResolveName } from '../native/contract.ts'
-import { MoveWatch } from '../net/move-watch.ts'
+import { AddressWatch } from '../net/address-watch.ts'
 
 /** Beyond this many addresses, the oldest is forgotten. */
 const REACHED_MAX = 16_384
@@ -31,11 +31,11 @@ export class NodeConnector {
   }
 
   /** This node reaches its own listener where it is bound, because its advertised name may work only on other hosts. */
-  addOwn(advertised: Address, bound: Address): void {
+  addLocal(advertised: Address, bound: Address): void {
     this.#local.set(formatAddress(advertised), bound)
   }
 
-  isOwn(address: Address): boolean {
+  isLocal(address: Address): boolean {
     return this.#local.has(formatAddress(address))
   }
 
@@ -89,7 +89,7 @@ export class NodeConnector {
 
   #closeWhenMoved(socket: Socket, host: string, address: string): void {
     const clock = this.#clock
-    const watch = new MoveWatch(this.resolveName, host, address, clock.nowMs())
+    const watch = new AddressWatch(this.resolveName, host, address, clock.nowMs())
     let timer: NodeJS.Timeout | undefined
     const check = () => {
       if (watch.hasMoved(clock.nowMs())) socket.destroy(new Error('the name has another address now'))

@@ -107,7 +107,7 @@ export class BatchCleaner {
       return this.#mustRetain(view) ? this.#emptied(batch) : null
     }
     const codec = batchCompression(view, 0)
-    const decompressed = codec === 0 ? batch : decompressedBatch(batch, LIMITS.openedBatchBytesMax)
+    const decompressed = codec === 0 ? batch : decompressedBatch(batch, LIMITS.decompressedBatchBytesMax)
     const decompressedView = codec === 0 ? view : viewOf(decompressed)
     this.#selectRecords(decompressed, decompressedView, isControl, isExpired)
     if (this.#recordCount === 0) return this.#mustRetain(view) ? this.#emptied(batch) : null

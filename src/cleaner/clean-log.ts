@@ -9,7 +9,7 @@ import { decompressedBatch } from '../compression/record-batches.ts'
 import { LIMITS } from '../config/limits.ts'
 import type { Crc32c } from '../lib/crc32c.ts'
 import type { Disk, DiskFile } from '../lib/env.ts'
-import { readBatchRun } from '../log/read/batch-run.ts'
+import { readWholeBatches } from '../log/read/whole-batches.ts'
 import { TombstoneHold, type TombstoneReport } from '../log/retention-hold.ts'
 import { segmentPath } from '../log/segment/segment.ts'
 import {
@@ -167,7 +167,8 @@ class CleaningPass {
    * Maps the batch's keys and returns null. If the map fills up, returns the offset after the last record that fitted.
    */
   #mapBatch(batch: Uint8Array, view: DataView): number | null {
-    const decompressed = batchCompression(view, 0) === 0 ? batch : decompressedBatch(batch, LIMITS.openedBatchBytesMax)
+    const decompressed =
+      batchCompression(view, 0) === 0 ? batch : decompressedBatch(batch, LIMITS.decompressedBatchBytesMax)
     const cursor = this.#cursor
     const baseOffset = batchBaseOffset(view, 0)
     let mappedOffset = 0
@@ -290,7 +291,7 @@ class CleaningPass {
     const buffer = new Uint8Array(Math.min(this.#bufferBytes, segment.bytes))
     try {
       for (let position = 0; position < segment.bytes; ) {
-        const run = await readBatchRun(file, position, segment.bytes, buffer)
+        const run = await readWholeBatches(file, position, segment.bytes, buffer)
         const runView = viewOf(run)
         this.#readBytes += run.length
         await this.#world.throttle(run.length)

@@ -4,7 +4,7 @@
 // requests. A broker's responses are bounded and validated like a client's requests.
 import { connect, type Socket } from 'node:net'
 import type { Reader } from '../wire/reader.ts'
-import { answerReader, Frames, requestFrame, type WriteBody } from './frames.ts'
+import { Frames, requestFrame, responseReader, type WriteBody } from './frames.ts'
 
 /** The broker can't be reached, or the connection has ended. */
 export class ConnectionError extends Error {
@@ -111,7 +111,7 @@ export class Connection {
   #onFrame(frame: Buffer): void {
     const inFlight = this.#inFlight[0]
     if (inFlight === undefined) throw new Error('no request is in flight')
-    const reader = answerReader(frame, inFlight.apiKey, inFlight.apiVersion, inFlight.correlationId)
+    const reader = responseReader(frame, inFlight.apiKey, inFlight.apiVersion, inFlight.correlationId)
     this.#inFlight.shift()
     clearTimeout(inFlight.timer)
     inFlight.resolve(reader)

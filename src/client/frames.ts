@@ -68,7 +68,7 @@ export class Frames {
 }
 
 /** Returns a reader positioned at the body of a response. Throws if the correlation id is not the expected one. */
-export function answerReader(frame: Buffer, apiKey: number, apiVersion: number, expected: number): Reader {
+export function responseReader(frame: Buffer, apiKey: number, apiVersion: number, expected: number): Reader {
   const reader = new Reader()
   reader.reset(frame, new DataView(frame.buffer, frame.byteOffset, frame.length), 0, frame.length, RESPONSE_BYTES_MAX)
   const { correlationId } = readResponseHeader(reader, responseHeaderVersion(apiKey, apiVersion), new ResponseHeader())

@@ -9,7 +9,12 @@ export type Rule = (value: string) => string | null
 const BOUNDS = { INT: 2n ** 31n, LONG: 2n ** 63n }
 
 /** Returns null if `value` is valid for `name`, and otherwise the error message for the client. */
-export function refusalOf(name: string, type: ConfigType, rule: Rule | null, value: string | null): string | null {
+export function validateConfigValue(
+  name: string,
+  type: ConfigType,
+  rule: Rule | null,
+  value: string | null,
+): string | null {
   const text = value?.trim() ?? null
   const invalid = (why: string): string => `Invalid value ${text} for configuration ${name}: ${why}`
   if (text === null) return invalid('null is not a value')

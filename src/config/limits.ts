@@ -122,7 +122,7 @@ export const LIMITS = {
   /** When a journal file is cleared, a log with more in memory is drained. One with less may be carried forward. */
   stragglerBytesMax: 64 * KIB,
   /** The carried bytes in one journal write, which bound the delay for the appends beside them. */
-  carryGroupBytes: 256 * KIB,
+  carryWriteBytes: 256 * KIB,
   /**
    * A log is drained after it was carried this often, so that nothing is carried for ever. A checkpoint drains a
    * bounded number of those.
@@ -137,21 +137,21 @@ export const LIMITS = {
   /** A checkpoint begins when this many segments are not fsynced. */
   checkpointSegmentsMax: 1024,
   /** A compressed batch whose uncompressed records are larger is decompressed off the shard's thread. */
-  openedHereBytesMax: 16 * KIB,
+  decompressedInlineBytesMax: 16 * KIB,
   /** The largest uncompressed size of a batch that the broker decompresses. */
-  openedBatchBytesMax: 128 * MIB,
+  decompressedBatchBytesMax: 128 * MIB,
   /** The bounds of recompression: jobs in flight, batches in a job, and the output after which a job returns. */
-  recodingJobsMax: 2,
-  recodingBatchesMax: 256,
-  recodedBytesMax: 4 * MIB,
+  recompressionJobsMax: 2,
+  recompressionBatchesMax: 256,
+  recompressedBytesMax: 4 * MIB,
   /** The number of idle transaction verifications, which keep later batches behind one that got a retriable error. */
-  transactionChecksRestingMax: 10_000,
+  idleVerificationsMax: 10_000,
   /** The threads of a shard that fsync segments in parallel. */
   segmentSyncThreads: 4,
   /** The rows of a checkpoint are encoded and written in pieces of this size. */
   checkpointPieceBytes: 64 * KIB,
   /** The most that a journal write takes besides its batches: its header and one entry. */
-  journalGroupOverheadBytes: 112,
+  journalWriteOverheadBytes: 112,
   /** The writes and fsyncs in flight in one disk queue. */
   diskTicketsMax: 64,
 } as const
@@ -210,7 +210,7 @@ export function journalFileBytes(journalBytes: number): number {
 }
 
 /** Two journal writes fit into a file. */
-export function journalGroupBytesMax(journalBytes: number): number {
+export function journalWriteBytesMax(journalBytes: number): number {
   return journalFileBytes(journalBytes) / 2
 }
 
@@ -219,12 +219,12 @@ export function journalGroupBytesMax(journalBytes: number): number {
  * storage/write/direct-writes.ts.
  */
 export function journalBatchBytesMax(journalBytes: number): number {
-  return journalGroupBytesMax(journalBytes) - LIMITS.journalGroupOverheadBytes
+  return journalWriteBytesMax(journalBytes) - LIMITS.journalWriteOverheadBytes
 }
 
 /** Returns the smallest journal that takes such a batch. */
 export function journalBytesFor(batchBytes: number): number {
-  const bytes = 2 * LIMITS.journalFiles * (batchBytes + LIMITS.journalGroupOverheadBytes)
+  const bytes = 2 * LIMITS.journalFiles * (batchBytes + LIMITS.journalWriteOverheadBytes)
   return roundUp(bytes, LIMITS.journalFiles * LIMITS.arenaBlockBytes)
 }
 
@@ -286,14 +286,14 @@ export interface CarryBounds {
   /** The limit for one file is a quarter of it, so that carrying never fills what it frees. */
   bytesMax: number
   /** The limit for one journal write, and therefore for one log. */
-  groupBytesMax: number
+  writeBytesMax: number
   logBytesMax: number
 }
 
 export function carryBounds(journalBytes: number): CarryBounds {
   const bytesMax = journalFileBytes(journalBytes) / 4
-  const groupBytesMax = Math.min(LIMITS.carryGroupBytes, bytesMax)
-  return { bytesMax, groupBytesMax, logBytesMax: Math.min(LIMITS.stragglerBytesMax, groupBytesMax) }
+  const groupBytesMax = Math.min(LIMITS.carryWriteBytes, bytesMax)
+  return { bytesMax, writeBytesMax: groupBytesMax, logBytesMax: Math.min(LIMITS.stragglerBytesMax, groupBytesMax) }
 }
 
 /** The bounds that decide when and how batches are drained from memory to their segment. See `LIMITS`. */
@@ -323,13 +323,13 @@ export interface StreamBounds {
   /** With this many unsynced bytes, a log's writes wait. */
   unsyncedBytesMax: number
   /** After this many fsynced bytes of a log, a journal entry records its offset. */
-  untoldBytesMax: number
+  unrecordedBytesMax: number
 }
 
 export function streamBounds(journalBytes: number): StreamBounds {
   return {
     pausedBytesMax: journalBytes / 64,
     unsyncedBytesMax: journalBytes,
-    untoldBytesMax: journalBytes / 16,
+    unrecordedBytesMax: journalBytes / 16,
   }
 }

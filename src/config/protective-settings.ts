@@ -27,7 +27,7 @@ const VARIABLE = /\$\{[^}:]+:[^}]*\}/
 const UNRESOLVED = 'names a variable of config.providers, which millrace cannot resolve: write the value itself'
 
 /** Validates a setting of Kafka's that millrace does not act on, from a file, an option or the environment. */
-export function ignoredSettingRefusal(key: string, text: string): string | null {
+export function validateIgnoredSetting(key: string, text: string): string | null {
   if (blocksClients(key, text))
     return 'keeps clients out of one listener, and millrace has limits only for all listeners'
   const reason = PROTECTIVE_SETTINGS.get(key)
@@ -40,7 +40,7 @@ export function ignoredSettingRefusal(key: string, text: string): string | null 
  * Rejects a variable in a setting that millrace acts on. Taken literally, `log.dirs=${env:DATA}` would start an empty
  * cluster.
  */
-export function variableRefusal(text: string, given: ReadonlyMap<string, Given>): string | null {
+export function validateNoVariable(text: string, given: ReadonlyMap<string, Given>): string | null {
   const hasProviders = (given.get('config.providers')?.text.trim() ?? '') !== ''
   return hasProviders && VARIABLE.test(text) ? UNRESOLVED : null
 }
@@ -49,7 +49,7 @@ export function variableRefusal(text: string, given: ReadonlyMap<string, Given>)
  * Validates a broker setting that is stored in the metadata, or is about to be. In Kafka it overrides the file, but in
  * millrace only `changeableDefaults` do. `inFile` is the value in the node's file.
  */
-export function storedSettingRefusal(key: string, text: string, inFile: string | undefined): string | null {
+export function validateStoredSetting(key: string, text: string, inFile: string | undefined): string | null {
   if (changeableDefaults.has(key)) return VARIABLE.test(text) ? UNRESOLVED : null
   const facts = factsOf(key)
   // Kafka ignores these too.
@@ -59,7 +59,7 @@ export function storedSettingRefusal(key: string, text: string, inFile: string |
   if (decidesAccess && key === withoutListener(key)) {
     return "decides who may connect, and millrace reads it only from a node's file, which does not say the same"
   }
-  return ignoredSettingRefusal(key, text)
+  return validateIgnoredSetting(key, text)
 }
 
 function blocksClients(key: string, text: string): boolean {

@@ -10,7 +10,7 @@ import { addEnvironment, type Environment } from './environment.ts'
 import { factsOf, type Given, KNOWN_NAMES, quote } from './given.ts'
 import { assertLimits } from './limits.ts'
 import type { Listener } from './listeners.ts'
-import { ignoredSettingRefusal, variableRefusal } from './protective-settings.ts'
+import { validateIgnoredSetting, validateNoVariable } from './protective-settings.ts'
 import type { Report } from './report.ts'
 import type { Derived, Resolved } from './resolve.ts'
 import { resolveSettings } from './resolve.ts'
@@ -77,7 +77,7 @@ export function loadSettings(
   }
   for (const entry of given.values()) {
     const definition = DEFINITIONS.get(entry.key)
-    const unresolved = definition || TOPIC_DEFAULTS.has(entry.key) ? variableRefusal(entry.text, given) : null
+    const unresolved = definition || TOPIC_DEFAULTS.has(entry.key) ? validateNoVariable(entry.text, given) : null
     if (unresolved !== null) problems.push(`${quote(entry)} ${unresolved}`)
     else if (definition) take(entry, definition, written, problems)
     else validateOther(entry, problems, warnings, ignored)
@@ -148,7 +148,7 @@ function validateOther(entry: Given, problems: string[], warnings: string[], ign
   const facts = factsOf(entry.key)
   if (facts) {
     const parsed = entry.text.trim() === '' && facts.default === null ? undefined : parseValue(entry.text, facts)
-    const problem = parsed && 'problem' in parsed ? parsed.problem : ignoredSettingRefusal(entry.key, entry.text)
+    const problem = parsed && 'problem' in parsed ? parsed.problem : validateIgnoredSetting(entry.key, entry.text)
     if (problem !== null) problems.push(`${quote(entry)} ${problem}`)
     else if (!TOPIC_DEFAULTS.has(entry.key)) ignored.push(entry.key)
     return

@@ -2,7 +2,16 @@
 // default (`log.retention.ms` for `retention.ms`). millrace's own begin with `millrace.`. Pure data; the controller
 // validates by it, DescribeConfigs reports it, and a partition's log reads it through `topicSettings`.
 import { codecNamed } from '../model/codec.ts'
-import { atLeast, between, type ConfigType, eachOf, listOf, oneOf, type Rule, refusalOf } from './config-value.ts'
+import {
+  atLeast,
+  between,
+  type ConfigType,
+  eachOf,
+  listOf,
+  oneOf,
+  type Rule,
+  validateConfigValue,
+} from './config-value.ts'
 import { canonicalText } from './values.ts'
 
 export interface TopicConfig {
@@ -325,7 +334,7 @@ function define(name: string, type: ConfigType, value: string, rule: Rule | null
  * Returns why these topic configs are invalid: an unknown name, a bad value, or two that conflict. It is null if they
  * are valid.
  */
-export function topicConfigsRefusal(configs: ReadonlyMap<string, string | null>): string | null {
+export function validateTopicConfigs(configs: ReadonlyMap<string, string | null>): string | null {
   for (const [name, value] of configs) {
     const definition = topicConfigs.get(name)
     if (definition === undefined) return `Unknown topic config name: ${name}`
@@ -333,7 +342,7 @@ export function topicConfigsRefusal(configs: ReadonlyMap<string, string | null>)
     if (Buffer.byteLength(value) > VALUE_BYTES_MAX) {
       return `The configuration value cannot be added because it exceeds the maximum value size of ${VALUE_BYTES_MAX} bytes.`
     }
-    const error = refusalOf(name, definition.type, definition.rule, value)
+    const error = validateConfigValue(name, definition.type, definition.rule, value)
     if (error !== null) return error
   }
   // This is Kafka's message for a cluster without tiered storage.

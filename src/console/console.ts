@@ -7,7 +7,7 @@ import type { ConsoleNode } from '../broker/http/console-thread.ts'
 import { statusOf } from '../client/admin/health/health.ts'
 import { RefusedError } from '../client/client.ts'
 import { ConnectionError } from '../client/connection.ts'
-import type { ConsoleAnswer, ConsoleRequest } from '../observe/http.ts'
+import type { ConsoleRequest, ConsoleResponse } from '../observe/http.ts'
 import { BrokerLink, type Link } from './broker-link.ts'
 import { CHANGES } from './changes.ts'
 import { groupOf, groupsOf } from './groups.ts'
@@ -47,7 +47,7 @@ export class ConsolePages {
     this.#link = new BrokerLink(node.broker)
   }
 
-  async respond(request: ConsoleRequest): Promise<ConsoleAnswer> {
+  async respond(request: ConsoleRequest): Promise<ConsoleResponse> {
     const { method, path, headers, body } = request
     const { pathname, searchParams } = new URL(path, 'http://console')
     const name = pathname.slice('/console/'.length)
@@ -73,7 +73,7 @@ export class ConsolePages {
     }
   }
 
-  async #show(name: string, query: Query, isOpen: boolean, mayChange: boolean): Promise<ConsoleAnswer> {
+  async #show(name: string, query: Query, isOpen: boolean, mayChange: boolean): Promise<ConsoleResponse> {
     const { nodeId, token } = this.#node
     if (!isOpen && !mayChange) {
       const message =
@@ -94,7 +94,7 @@ export class ConsolePages {
     return { ...status, lacking: status.lacking.slice(0, UNHEALTHY_MAX), lackingCount: status.lacking.length }
   }
 
-  async #change(name: string, body: string, mayChange: boolean): Promise<ConsoleAnswer> {
+  async #change(name: string, body: string, mayChange: boolean): Promise<ConsoleResponse> {
     if (!mayChange) {
       const isSet = this.#node.token !== null
       return errorResponse(
@@ -113,22 +113,22 @@ export class ConsolePages {
   }
 }
 
-function responseToError(error: unknown): ConsoleAnswer {
+function responseToError(error: unknown): ConsoleResponse {
   if (error instanceof BadRequest) return errorResponse(400, error.message)
   if (error instanceof RefusedError) return errorResponse(409, error.message)
   if (error instanceof ConnectionError) return errorResponse(502, error.message)
   throw error
 }
 
-function errorResponse(status: number, error: string): ConsoleAnswer {
+function errorResponse(status: number, error: string): ConsoleResponse {
   return json(status, { error } satisfies ErrorResponse)
 }
 
-function json(status: number, value: unknown): ConsoleAnswer {
+function json(status: number, value: unknown): ConsoleResponse {
   return responseOf(status, 'application/json; charset=utf-8', JSON.stringify(value))
 }
 
-function responseOf(status: number, type: string, body: string): ConsoleAnswer {
+function responseOf(status: number, type: string, body: string): ConsoleResponse {
   const headers = { ...SAFE_HEADERS, 'content-type': type, 'cache-control': 'no-store' }
   return { status, headers: status === 401 ? { ...headers, 'www-authenticate': 'Bearer' } : headers, body }
 }

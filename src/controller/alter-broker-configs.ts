@@ -16,8 +16,8 @@ export function alterBrokerConfigs(
   { brokers, isWhole, validateOnly }: CommandOf<'alter-broker-configs'>,
 ): Outcome<ResultOf<'alter-broker-configs'>> {
   const records: MetadataRecord[] = []
-  const answer = brokers.map((broker) => ({ name: broker.name, refusal: alter(state, broker, isWhole, records) }))
-  return { records: validateOnly ? [] : [...records, ...clearedBy(state, records)], answer }
+  const result = brokers.map((broker) => ({ name: broker.name, error: alter(state, broker, isWhole, records) }))
+  return { records: validateOnly ? [] : [...records, ...clearedBy(state, records)], result }
 }
 
 /** Adds the records of the changes, or returns the error. */
@@ -30,13 +30,13 @@ function alter(
   const before: ResourceConfigs = state.image.configs.of(RESOURCE_BROKER, resourceName) ?? new Map()
   const after = new Map(isWhole ? [] : before)
   for (const change of changes) {
-    const refusal = applyChange(change, after, changeableDefaults.get(change.name))
-    if (refusal !== null) return refusal
+    const error = applyChange(change, after, changeableDefaults.get(change.name))
+    if (error !== null) return error
   }
   const changed = [...configRecords(RESOURCE_BROKER, resourceName, before, after)]
   for (const { name, value } of changed) {
-    const refusal = validateValue(name, value) ?? validateMinIsr(state, resourceName, name, value)
-    if (refusal !== null) return refusal
+    const error = validateValue(name, value) ?? validateMinIsr(state, resourceName, name, value)
+    if (error !== null) return error
   }
   records.push(...changed)
   return null
@@ -49,7 +49,7 @@ function validateValue(name: string, value: string | null): ApiError | null {
   const parsed = parseValue(value, facts)
   if (!('problem' in parsed)) return null
   const message = `Invalid value ${value} for configuration ${name}: it ${parsed.problem}`
-  return { error: ErrorCode.InvalidConfig, message }
+  return { code: ErrorCode.InvalidConfig, message }
 }
 
 /** With eligible leader replicas (KIP-966), all brokers must use one `min.insync.replicas`. */
@@ -60,7 +60,7 @@ function validateMinIsr(
   value: string | null,
 ): ApiError | null {
   if (name !== IN_SYNC_MIN || !isElrEnabled(state) || (state.settings.cluster ?? null) === null) return null
-  const invalid = (message: string): ApiError => ({ error: ErrorCode.InvalidConfig, message })
+  const invalid = (message: string): ApiError => ({ code: ErrorCode.InvalidConfig, message })
   if (resourceName !== '') return invalid(`Broker-level ${IN_SYNC_MIN} cannot be altered while ELR is enabled.`)
   return value === null ? invalid(`Cluster-level ${IN_SYNC_MIN} cannot be removed while ELR is enabled.`) : null
 }

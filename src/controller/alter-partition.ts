@@ -6,7 +6,7 @@ import type { PartitionImage, TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { RequestPartition, ResponsePartition, ResponseTopic } from '../wire/generated/56-alter-partition.ts'
 import type { PartitionChangeRecord } from '../wire/generated/metadata-records.ts'
-import { brokerEpochRefusal } from './broker-epoch.ts'
+import { validateBrokerEpoch } from './broker-epoch.ts'
 import type { CommandOf, ResultOf } from './commands.ts'
 import { changePartition, RECOVERED, RECOVERING } from './partition-change.ts'
 import { circumstancesOf, onlineElection } from './partition-updates.ts'
@@ -19,8 +19,8 @@ export function alterPartition(
   state: ControllerState,
   { brokerId, brokerEpoch, topics }: CommandOf<'alter-partition'>,
 ): Outcome<ResultOf<'alter-partition'>> {
-  const refusal = brokerEpochRefusal(state, brokerId, brokerEpoch)
-  if (refusal !== null) return { records: [], answer: { refusal } }
+  const error = validateBrokerEpoch(state, brokerId, brokerEpoch)
+  if (error !== null) return { records: [], result: { error } }
   const responses: ResponseTopic[] = []
   function* changes(): Generator<readonly PartitionChangeRecord[], void> {
     for (const { topicId, partitions } of topics) {
@@ -34,7 +34,7 @@ export function alterPartition(
       yield records
     }
   }
-  return { records: changes(), answer: { refusal: null, topics: responses } }
+  return { records: changes(), result: { error: null, topics: responses } }
 }
 
 function alter(

@@ -1,6 +1,6 @@
 // Decides AlterConfigs and IncrementalAlterConfigs for topics. A topic's resulting configs are validated as a whole. An
 // error leaves that topic unchanged, and does not affect the others. Pure.
-import { topicConfigs, topicConfigsRefusal } from '../config/topic-configs.ts'
+import { topicConfigs, validateTopicConfigs } from '../config/topic-configs.ts'
 import { RESOURCE_TOPIC, type ResourceConfigs } from '../metadata/configs.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
@@ -8,15 +8,15 @@ import type { ApiError, CommandOf, ConfigChanges, ResultOf } from './commands.ts
 import { applyChange, configRecords } from './config-changes.ts'
 import { clearedBy } from './eligible-replicas.ts'
 import type { ControllerState, Outcome } from './state.ts'
-import { isInternalTopic, topicNameRefusal } from './topic-names.ts'
+import { isInternalTopic, validateTopicName } from './topic-names.ts'
 
 export function alterTopicConfigs(
   state: ControllerState,
   { topics, isWhole, validateOnly }: CommandOf<'alter-topic-configs'>,
 ): Outcome<ResultOf<'alter-topic-configs'>> {
   const records: MetadataRecord[] = []
-  const answer = topics.map((topic) => ({ name: topic.name, refusal: alter(state, topic, isWhole, records) }))
-  return { records: validateOnly ? [] : [...records, ...clearedBy(state, records)], answer }
+  const result = topics.map((topic) => ({ name: topic.name, error: alter(state, topic, isWhole, records) }))
+  return { records: validateOnly ? [] : [...records, ...clearedBy(state, records)], result }
 }
 
 /** Adds the records of the changes, or returns the error. */
@@ -29,32 +29,32 @@ function alter(
   const before: ResourceConfigs = state.image.configs.ofTopic(name) ?? new Map()
   const after = new Map(isWhole ? [] : before)
   for (const change of changes) {
-    const refusal = applyChange(change, after, topicConfigs.get(change.name))
-    if (refusal !== null) return refusal
+    const error = applyChange(change, after, topicConfigs.get(change.name))
+    if (error !== null) return error
   }
-  const refusal =
+  const error =
     validateName(name) ?? validateConfigs(after) ?? validateInternalTopic(name, after) ?? validateExistence(state, name)
-  if (refusal !== null) return refusal
+  if (error !== null) return error
   records.push(...configRecords(RESOURCE_TOPIC, name, before, after))
   return null
 }
 
 function validateName(name: string): ApiError | null {
-  if (name === '') return { error: ErrorCode.InvalidRequest, message: 'Default topic resources are not allowed.' }
-  const message = topicNameRefusal(name)
-  return message === null ? null : { error: ErrorCode.InvalidTopicException, message }
+  if (name === '') return { code: ErrorCode.InvalidRequest, message: 'Default topic resources are not allowed.' }
+  const message = validateTopicName(name)
+  return message === null ? null : { code: ErrorCode.InvalidTopicException, message }
 }
 
 function validateConfigs(configs: ResourceConfigs): ApiError | null {
-  const message = topicConfigsRefusal(configs)
-  return message === null ? null : { error: ErrorCode.InvalidConfig, message }
+  const message = validateTopicConfigs(configs)
+  return message === null ? null : { code: ErrorCode.InvalidConfig, message }
 }
 
 /** An internal topic must survive a power cut, and no consumer group may hold back its retention. */
 function validateInternalTopic(name: string, configs: ResourceConfigs): ApiError | null {
   if (!isInternalTopic(name)) return null
   const invalid = (why: string): ApiError => ({
-    error: ErrorCode.InvalidConfig,
+    code: ErrorCode.InvalidConfig,
     message: `The internal topic '${name}' ${why}.`,
   })
   if (configs.get('millrace.durability')?.trim() === 'os') return invalid('is durable')
@@ -63,5 +63,5 @@ function validateInternalTopic(name: string, configs: ResourceConfigs): ApiError
 
 function validateExistence(state: ControllerState, name: string): ApiError | null {
   if (state.image.topics.byName(name) !== undefined) return null
-  return { error: ErrorCode.UnknownTopicOrPartition, message: `The topic '${name}' does not exist.` }
+  return { code: ErrorCode.UnknownTopicOrPartition, message: `The topic '${name}' does not exist.` }
 }

@@ -14,8 +14,8 @@ import type { ControllerState } from './state.ts'
 /** The replicas of each new partition, or the error. */
 export type Assignment = readonly (readonly number[])[] | ApiError
 
-export function isRefusal(value: Assignment | ApiError | object): value is ApiError {
-  return 'error' in value
+export function isApiError(value: Assignment | ApiError | object): value is ApiError {
+  return 'code' in value
 }
 
 export function automaticAssignment(
@@ -32,7 +32,7 @@ export function automaticAssignment(
       ? `The target replication factor of ${replicationFactor} cannot be reached because only ${usable.length} broker(s) are registered.`
       : 'All brokers are currently fenced.'
     return {
-      error: ErrorCode.InvalidReplicationFactor,
+      code: ErrorCode.InvalidReplicationFactor,
       message: `Unable to replicate the partition ${replicationFactor} time(s): ${why}`,
     }
   }
@@ -45,16 +45,16 @@ function isOpen({ logDirs, cordonedLogDirs }: BrokerImage): boolean {
 }
 
 /** Validates the replicas of `partition`. `replicationFactor` is that of the partitions before it, if there are any. */
-export function manualAssignmentRefusal(
+export function validateManualAssignment(
   state: ControllerState,
   partition: number,
   replicas: readonly number[],
   replicationFactor: number | undefined,
 ): ApiError | null {
-  const refusal = replicasRefusal(state, replicas, replicationFactor)
-  if (refusal !== null || replicas.some((id) => isActiveBroker(state, id))) return refusal
+  const error = validateReplicas(state, replicas, replicationFactor)
+  if (error !== null || replicas.some((id) => isActiveBroker(state, id))) return error
   return {
-    error: ErrorCode.InvalidReplicaAssignment,
+    code: ErrorCode.InvalidReplicaAssignment,
     message:
       `All brokers specified in the manual partition assignment for partition ${partition} are fenced or in ` +
       'controlled shutdown.',
@@ -62,12 +62,12 @@ export function manualAssignmentRefusal(
 }
 
 /** Validates a replica list, for any partition. */
-export function replicasRefusal(
+export function validateReplicas(
   state: ControllerState,
   replicas: readonly number[],
   replicationFactor?: number,
 ): ApiError | null {
-  const invalid = (message: string): ApiError => ({ error: ErrorCode.InvalidReplicaAssignment, message })
+  const invalid = (message: string): ApiError => ({ code: ErrorCode.InvalidReplicaAssignment, message })
   const given = 'The manual partition assignment includes'
   if (replicas.length === 0) return invalid(`${given} an empty replica list.`)
   const seen = new Set<number>()

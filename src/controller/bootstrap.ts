@@ -22,7 +22,7 @@ export function bootstrap(state: ControllerState, command: CommandOf<'bootstrap'
   }
   // On a lone node, a separate command elects the leaders.
   const isLone = (state.settings.cluster ?? null) === null
-  return { records: isLone ? firstRecords(state, command) : changes(), answer: null }
+  return { records: isLone ? firstRecords(state, command) : changes(), result: null }
 }
 
 /**

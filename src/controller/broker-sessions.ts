@@ -6,7 +6,7 @@ interface Session {
   /** A later incarnation has another epoch, and so another session. */
   readonly brokerEpoch: number
   /** The time of the last heartbeat; null before the first. */
-  heardMs: number | null
+  heartbeatMs: number | null
   /** The last metadata offset that the broker has applied; -1 before its first heartbeat. */
   metadataOffset: number
   /** The broker may be unfenced when it has applied this offset, which has its registration. */
@@ -34,16 +34,16 @@ export class BrokerSessions {
   /** Notes the registration at `offset`. The broker has no session yet, so another incarnation may register at once. */
   register(brokerId: number, brokerEpoch: number, offset: number): void {
     const before = this.#sessions.get(brokerId)
-    this.#begin(brokerId, brokerEpoch, offset, before?.brokerEpoch === brokerEpoch ? before.heardMs : null)
+    this.#begin(brokerId, brokerEpoch, offset, before?.brokerEpoch === brokerEpoch ? before.heartbeatMs : null)
   }
 
   remove(brokerId: number): void {
     this.#sessions.delete(brokerId)
   }
 
-  hear(brokerId: number, metadataOffset: number, nowMs: number): void {
+  onHeartbeat(brokerId: number, metadataOffset: number, nowMs: number): void {
     const session = this.#sessions.get(brokerId)!
-    session.heardMs = nowMs
+    session.heartbeatMs = nowMs
     session.metadataOffset = metadataOffset
   }
 
@@ -56,32 +56,32 @@ export class BrokerSessions {
   }
 
   isValid(brokerId: number, nowMs: number): boolean {
-    const heardMs = this.#sessions.get(brokerId)?.heardMs ?? null
-    return heardMs !== null && nowMs < heardMs + this.#timeoutMs
+    const heartbeatMs = this.#sessions.get(brokerId)?.heartbeatMs ?? null
+    return heartbeatMs !== null && nowMs < heartbeatMs + this.#timeoutMs
   }
 
   /**
    * Extends all sessions after the controller stalled for `ms`, since heartbeats of that time may still be unread. All
    * other time counts: a controller that is always late must still detect a dead broker.
    */
-  prolong(ms: number, nowMs: number): void {
+  extend(ms: number, nowMs: number): void {
     for (const session of this.#sessions.values())
-      if (session.heardMs !== null) session.heardMs = Math.min(session.heardMs + ms, nowMs)
+      if (session.heartbeatMs !== null) session.heartbeatMs = Math.min(session.heartbeatMs + ms, nowMs)
   }
 
   /** Returns when the next session expires, whether its broker is fenced or not. */
   nextEndMs(): number {
     let nextMs = Infinity
-    for (const { heardMs } of this.#sessions.values()) {
-      if (heardMs !== null) nextMs = Math.min(nextMs, heardMs + this.#timeoutMs)
+    for (const { heartbeatMs } of this.#sessions.values()) {
+      if (heartbeatMs !== null) nextMs = Math.min(nextMs, heartbeatMs + this.#timeoutMs)
     }
     return nextMs
   }
 
   /** Ends one expired session. Returns its broker, or null if there is none. */
   endOne(nowMs: number): number | null {
-    for (const [brokerId, { heardMs }] of this.#sessions) {
-      if (heardMs === null || this.isValid(brokerId, nowMs)) continue
+    for (const [brokerId, { heartbeatMs }] of this.#sessions) {
+      if (heartbeatMs === null || this.isValid(brokerId, nowMs)) continue
       this.end(brokerId)
       return brokerId
     }
@@ -90,7 +90,7 @@ export class BrokerSessions {
 
   end(brokerId: number): void {
     const session = this.#sessions.get(brokerId)!
-    session.heardMs = null
+    session.heartbeatMs = null
     session.shutdownOffset = null
   }
 
@@ -105,10 +105,10 @@ export class BrokerSessions {
     return lowest
   }
 
-  #begin(brokerId: number, brokerEpoch: number, registeredOffset: number, heardMs: number | null): void {
+  #begin(brokerId: number, brokerEpoch: number, registeredOffset: number, heartbeatMs: number | null): void {
     this.#sessions.set(brokerId, {
       brokerEpoch,
-      heardMs,
+      heartbeatMs,
       metadataOffset: -1,
       registeredOffset,
       shutdownOffset: null,

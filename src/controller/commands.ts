@@ -10,7 +10,7 @@ import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 
 /** An error is a value: Kafka's error code and a message. In a result, null means success. */
 export interface ApiError {
-  readonly error: ErrorCode
+  readonly code: ErrorCode
   readonly message: string
 }
 
@@ -29,14 +29,14 @@ export interface NewTopic {
 export type CreatedTopic =
   | {
       readonly name: string
-      readonly refusal: null
+      readonly error: null
       readonly topicId: Uuid
       readonly partitionCount: number
       readonly replicationFactor: number
       /** The configs that are set on the topic itself. */
       readonly configs: ReadonlyMap<string, string>
     }
-  | { readonly name: string; readonly refusal: ApiError }
+  | { readonly name: string; readonly error: ApiError }
 
 /** Names a topic by name or by id. The other field is null. */
 export interface TopicReference {
@@ -45,7 +45,7 @@ export interface TopicReference {
 }
 
 export interface DeletedTopic extends TopicReference {
-  readonly refusal: ApiError | null
+  readonly error: ApiError | null
 }
 
 export interface MorePartitions {
@@ -88,7 +88,7 @@ export interface Registration {
   readonly idleRuns?: readonly Uuid[]
 }
 
-type ResultOrError<Done> = (Done & { readonly refusal: null }) | { readonly refusal: ApiError }
+type ResultOrError<Done> = (Done & { readonly error: null }) | { readonly error: ApiError }
 
 export interface Commands {
   /** This is the first command of each controller epoch. */
@@ -101,12 +101,12 @@ export interface Commands {
       /** The other controllers are lost for good, and with them the end of the metadata log. */
       readonly isRescued?: boolean
     }
-    answer: null
+    result: null
   }
-  'register-broker': { command: Registration; answer: ResultOrError<{ readonly brokerEpoch: number }> }
+  'register-broker': { command: Registration; result: ResultOrError<{ readonly brokerEpoch: number }> }
   heartbeat: {
     command: BrokerHeartbeatRequest
-    answer: ResultOrError<{
+    result: ResultOrError<{
       readonly isCaughtUp: boolean
       readonly isFenced: boolean
       readonly shouldShutDown: boolean
@@ -115,34 +115,34 @@ export interface Commands {
   /** The broker's host has refused a connection, so the process is gone. Another incarnation may register at once. */
   'broker-died': {
     command: { readonly brokerId: number; readonly brokerEpoch: number }
-    answer: { readonly refusal: ApiError | null }
+    result: { readonly error: ApiError | null }
   }
-  'unregister-broker': { command: { readonly brokerId: number }; answer: { readonly refusal: ApiError | null } }
+  'unregister-broker': { command: { readonly brokerId: number }; result: { readonly error: ApiError | null } }
   'register-controller': {
     command: ControllerRegistrationRequest
-    answer: { readonly refusal: ApiError | null }
+    result: { readonly error: ApiError | null }
   }
-  'alter-partition': { command: AlterPartitionRequest; answer: ResultOrError<{ readonly topics: ResponseTopic[] }> }
+  'alter-partition': { command: AlterPartitionRequest; result: ResultOrError<{ readonly topics: ResponseTopic[] }> }
   /** A lone broker becomes the leader wherever it can. Each partition that it leads gets a new leader epoch. */
-  'renew-leaderships': { command: { readonly brokerId: number }; answer: null }
+  'renew-leaderships': { command: { readonly brokerId: number }; result: null }
   /** Unfences a lone broker, so that clients are sent to it. */
   'unfence-broker': {
     command: { readonly brokerId: number; readonly brokerEpoch: number }
-    answer: { readonly refusal: ApiError | null }
+    result: { readonly error: ApiError | null }
   }
   /** Only these log directories of the broker still work, so new partitions go there. */
   'change-log-dirs': {
     command: { readonly brokerId: number; readonly brokerEpoch: number; readonly logDirs: readonly Uuid[] }
-    answer: { readonly refusal: ApiError | null }
+    result: { readonly error: ApiError | null }
   }
   'create-topics': {
     command: { readonly topics: readonly NewTopic[]; readonly validateOnly: boolean }
-    answer: readonly CreatedTopic[]
+    result: readonly CreatedTopic[]
   }
-  'delete-topics': { command: { readonly topics: readonly TopicReference[] }; answer: readonly DeletedTopic[] }
+  'delete-topics': { command: { readonly topics: readonly TopicReference[] }; result: readonly DeletedTopic[] }
   'create-partitions': {
     command: { readonly topics: readonly MorePartitions[]; readonly validateOnly: boolean }
-    answer: readonly { readonly name: string; readonly refusal: ApiError | null }[]
+    result: readonly { readonly name: string; readonly error: ApiError | null }[]
   }
   'alter-topic-configs': {
     command: {
@@ -151,7 +151,7 @@ export interface Commands {
       readonly isWhole: boolean
       readonly validateOnly: boolean
     }
-    answer: readonly { readonly name: string; readonly refusal: ApiError | null }[]
+    result: readonly { readonly name: string; readonly error: ApiError | null }[]
   }
   'alter-broker-configs': {
     command: {
@@ -161,11 +161,11 @@ export interface Commands {
       readonly isWhole: boolean
       readonly validateOnly: boolean
     }
-    answer: readonly { readonly name: string; readonly refusal: ApiError | null }[]
+    result: readonly { readonly name: string; readonly error: ApiError | null }[]
   }
   'allocate-producer-ids': {
     command: { readonly brokerId: number; readonly brokerEpoch: number }
-    answer: ResultOrError<{ readonly first: number; readonly count: number }>
+    result: ResultOrError<{ readonly first: number; readonly count: number }>
   }
   'elect-leaders': {
     command: {
@@ -173,9 +173,9 @@ export interface Commands {
       /** Null stands for all partitions. */
       readonly partitions: readonly { readonly topic: string; readonly partitions: readonly number[] }[] | null
     }
-    answer: readonly {
+    result: readonly {
       readonly topic: string
-      readonly partitions: readonly { readonly partition: number; readonly refusal: ApiError | null }[]
+      readonly partitions: readonly { readonly partition: number; readonly error: ApiError | null }[]
     }[]
   }
   'alter-reassignments': {
@@ -187,14 +187,14 @@ export interface Commands {
       }[]
       readonly allowReplicationFactorChange: boolean
     }
-    answer: readonly {
+    result: readonly {
       readonly name: string
-      readonly partitions: readonly { readonly partition: number; readonly refusal: ApiError | null }[]
+      readonly partitions: readonly { readonly partition: number; readonly error: ApiError | null }[]
     }[]
   }
   'assign-directories': {
     command: AssignReplicasToDirsRequest
-    answer: ResultOrError<{ readonly directories: ResponseDirectory[] }>
+    result: ResultOrError<{ readonly directories: ResponseDirectory[] }>
   }
   'update-features': {
     command: {
@@ -203,7 +203,7 @@ export interface Commands {
       /** These controllers must support the new levels too. */
       readonly voterIds: readonly number[]
     }
-    answer: { readonly refusal: ApiError | null }
+    result: { readonly error: ApiError | null }
   }
 }
 
@@ -216,4 +216,4 @@ export interface FeatureUpdate {
 
 export type CommandType = keyof Commands
 export type CommandOf<Type extends CommandType> = Commands[Type]['command']
-export type ResultOf<Type extends CommandType> = Commands[Type]['answer']
+export type ResultOf<Type extends CommandType> = Commands[Type]['result']

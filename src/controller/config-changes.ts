@@ -27,7 +27,7 @@ export function applyChange(
     case 'subtract': {
       if (definition?.type !== 'LIST') {
         const message = `Can't ${operation.toUpperCase()} to key ${name} because its type is not LIST.`
-        return { error: ErrorCode.InvalidConfig, message }
+        return { code: ErrorCode.InvalidConfig, message }
       }
       const items = listOf(configs.get(name) ?? definition.default ?? '')
       const changed = new Set(listOf(value))

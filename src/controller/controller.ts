@@ -116,11 +116,11 @@ export class Controller implements ControllerState {
   /** Returns the records of the first part, if the command is done in parts. */
   execute<Type extends CommandType>(type: Type, command: CommandOf<Type>, nowMs: number): Decision<ResultOf<Type>> {
     const outcome = handlers[type](this, command, nowMs)
-    return { records: this.#begin(outcome), answer: outcome.answer }
+    return { records: this.#begin(outcome), result: outcome.result }
   }
 
   /** Makes the next part of the unfinished command. */
-  goOn(): readonly AnyMetadataRecord[] {
+  nextPart(): readonly AnyMetadataRecord[] {
     const unfinished = this.#unfinished!
     const { parts, onDecided } = unfinished
     // A rule that throws is not called again.
@@ -143,7 +143,7 @@ export class Controller implements ControllerState {
   expire(nowMs: number): readonly AnyMetadataRecord[] {
     // Brokers are fenced one at a time, since each fencing changes the partitions that the next one sees.
     for (let id = this.sessions.endOne(nowMs); id !== null; id = this.sessions.endOne(nowMs)) {
-      const records = this.#begin({ records: fence(this, id), answer: null })
+      const records = this.#begin({ records: fence(this, id), result: null })
       if (records.length > 0 || this.isUnfinished) return records
     }
     if (nowMs >= this.#balanceMs) {
@@ -167,7 +167,7 @@ export class Controller implements ControllerState {
     const { records, onDecided } = outcome
     if (!('next' in records)) return this.#finish(records, onDecided)
     this.#unfinished = { parts: records, onDecided }
-    return this.goOn()
+    return this.nextPart()
   }
 
   #finish(

@@ -3,7 +3,13 @@
 import type { TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
-import { type Assignment, automaticAssignment, isRefusal, manualAssignmentRefusal, newPartition } from './assignment.ts'
+import {
+  type Assignment,
+  automaticAssignment,
+  isApiError,
+  newPartition,
+  validateManualAssignment,
+} from './assignment.ts'
 import type { ApiError, CommandOf, MorePartitions, ResultOf } from './commands.ts'
 import { DirectoryChoice } from './directory-choice.ts'
 import type { ControllerState, Outcome } from './state.ts'
@@ -16,22 +22,22 @@ export function createPartitions(
   const byName = new Map<string, MorePartitions | 'repeated'>()
   for (const topic of topics) byName.set(topic.name, byName.has(topic.name) ? 'repeated' : topic)
   const directories = new DirectoryChoice(state)
-  const answer: { name: string; refusal: ApiError | null }[] = []
+  const result: { name: string; error: ApiError | null }[] = []
   /** A topic gets all of its new partitions at once. */
   function* changes(): Generator<readonly MetadataRecord[], void> {
     let countBefore = 0
     for (const [name, topic] of byName) {
       const records: MetadataRecord[] = []
-      const refusal = topic === 'repeated' ? repeated : grow(state, topic, countBefore, records, directories)
-      answer.push({ name, refusal })
+      const error = topic === 'repeated' ? repeated : grow(state, topic, countBefore, records, directories)
+      result.push({ name, error })
       countBefore += records.length
       if (!validateOnly) yield records
     }
   }
-  return { records: changes(), answer }
+  return { records: changes(), result }
 }
 
-const repeated: ApiError = { error: ErrorCode.InvalidRequest, message: 'Duplicate topic name.' }
+const repeated: ApiError = { code: ErrorCode.InvalidRequest, message: 'Duplicate topic name.' }
 
 /**
  * Adds the new partitions' records, or returns the error. `countBefore` is the number that earlier topics of the
@@ -47,16 +53,16 @@ function grow(
   const topic = state.image.topics.byName(request.name)
   if (topic === undefined) {
     return {
-      error: ErrorCode.UnknownTopicOrPartition,
+      code: ErrorCode.UnknownTopicOrPartition,
       message: 'This server does not host this topic-partition.',
     }
   }
   // Groups and transactional ids are hashed to these partitions, so their number must not change.
   if (isInternalTopic(request.name)) {
-    return { error: ErrorCode.InvalidTopicException, message: `The partitions of ${request.name} stay as they are.` }
+    return { code: ErrorCode.InvalidTopicException, message: `The partitions of ${request.name} stay as they are.` }
   }
   const existing = topic.partitions.length
-  const invalid = (message: string): ApiError => ({ error: ErrorCode.InvalidPartitions, message })
+  const invalid = (message: string): ApiError => ({ code: ErrorCode.InvalidPartitions, message })
   if (request.count === existing) return invalid(`Topic already has ${existing} partition(s).`)
   if (request.count < existing) {
     return invalid(
@@ -64,10 +70,10 @@ function grow(
     )
   }
   if (countBefore + request.count - existing > state.settings.partitionsPerCommandMax) {
-    return { error: ErrorCode.PolicyViolation, message: 'Excessively large number of partitions per request.' }
+    return { code: ErrorCode.PolicyViolation, message: 'Excessively large number of partitions per request.' }
   }
   const assignment = assignmentOf(state, topic, request)
-  if (isRefusal(assignment)) return assignment
+  if (isApiError(assignment)) return assignment
   for (const [index, replicas] of assignment.entries()) {
     records.push(newPartition(state, topic.topicId, existing + index, replicas, directories))
   }
@@ -81,15 +87,15 @@ function assignmentOf(state: ControllerState, topic: TopicImage, { count, assign
   if (assignments === null) return automaticAssignment(state, existing, added, replicationFactor)
   if (assignments.length !== added) {
     return {
-      error: ErrorCode.InvalidReplicaAssignment,
+      code: ErrorCode.InvalidReplicaAssignment,
       message:
         `Attempted to add ${added} additional partition(s), ` +
         `but only ${assignments.length} assignment(s) were specified.`,
     }
   }
   for (const [index, replicas] of assignments.entries()) {
-    const refusal = manualAssignmentRefusal(state, existing + index, replicas, replicationFactor)
-    if (refusal !== null) return refusal
+    const error = validateManualAssignment(state, existing + index, replicas, replicationFactor)
+    if (error !== null) return error
   }
   return assignments
 }

@@ -1,16 +1,22 @@
 // Decides CreateTopics: names, partition counts, assignments and configs. One topic's error does not affect the others.
 // Pure.
-import { topicConfigsRefusal } from '../config/topic-configs.ts'
+import { validateTopicConfigs } from '../config/topic-configs.ts'
 import { RESOURCE_TOPIC } from '../metadata/configs.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { METADATA_TOPIC } from '../model/ids.ts'
 import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
-import { type Assignment, automaticAssignment, isRefusal, manualAssignmentRefusal, newPartition } from './assignment.ts'
+import {
+  type Assignment,
+  automaticAssignment,
+  isApiError,
+  newPartition,
+  validateManualAssignment,
+} from './assignment.ts'
 import type { ApiError, CommandOf, CreatedTopic, NewTopic, ResultOf } from './commands.ts'
 import { DirectoryChoice } from './directory-choice.ts'
 import { clearedBy } from './eligible-replicas.ts'
 import type { ControllerState, Outcome } from './state.ts'
-import { collisionKey, topicNameRefusal } from './topic-names.ts'
+import { collisionKey, validateTopicName } from './topic-names.ts'
 
 /** A request asks for the broker's default with this value. */
 const DEFAULT = -1
@@ -24,20 +30,20 @@ export function createTopics(
   const firstPosition = state.image.topics.partitionCount
   const directories = new DirectoryChoice(state)
   const plan: Plan = { records: [], created: new Map(), firstPosition, partitionCount: 0, directories }
-  const answer: CreatedTopic[] = []
+  const result: CreatedTopic[] = []
   /** Each topic is one part, so a topic that is visible is complete. */
   function* changes(): Generator<readonly MetadataRecord[], void> {
     for (const topic of topics) {
       const times = occurrences.get(topic.name)
-      if (times === 1) answer.push(createTopic(state, topic, plan))
-      else if (times !== undefined) answer.push(repeated(topic.name))
+      if (times === 1) result.push(createTopic(state, topic, plan))
+      else if (times !== undefined) result.push(repeated(topic.name))
       // A name that the request repeats gets one response.
       if (times !== 1) occurrences.delete(topic.name)
       const records = plan.records.splice(0)
       if (!validateOnly) yield records
     }
   }
-  return { records: changes(), answer }
+  return { records: changes(), result }
 }
 
 /** Accumulates what the earlier topics of this command have added. */
@@ -55,10 +61,10 @@ interface Plan {
 function createTopic(state: ControllerState, topic: NewTopic, plan: Plan): CreatedTopic {
   const { name, topicId } = topic
   const configs = new Map(topic.configs.map((each) => [each.name, each.value]))
-  const refusal = validateName(state, name, plan) ?? validateConfigs(configs)
-  if (refusal !== null) return { name, refusal }
+  const error = validateName(state, name, plan) ?? validateConfigs(configs)
+  if (error !== null) return { name, error }
   const assignment = assignmentOf(state, topic, plan)
-  if (isRefusal(assignment)) return { name, refusal: assignment }
+  if (isApiError(assignment)) return { name, error: assignment }
 
   plan.created.set(collisionKey(name), name)
   plan.partitionCount += assignment.length
@@ -72,7 +78,7 @@ function createTopic(state: ControllerState, topic: NewTopic, plan: Plan): Creat
   }
   return {
     name,
-    refusal: null,
+    error: null,
     topicId,
     partitionCount: assignment.length,
     replicationFactor: assignment[0]!.length,
@@ -81,39 +87,39 @@ function createTopic(state: ControllerState, topic: NewTopic, plan: Plan): Creat
 }
 
 function validateName(state: ControllerState, name: string, plan: Plan): ApiError | null {
-  const message = topicNameRefusal(name)
-  if (message !== null) return { error: ErrorCode.InvalidTopicException, message }
+  const message = validateTopicName(name)
+  if (message !== null) return { code: ErrorCode.InvalidTopicException, message }
   if (name === METADATA_TOPIC) {
     return {
-      error: ErrorCode.TopicAuthorizationFailed,
+      code: ErrorCode.TopicAuthorizationFailed,
       message: `Topic '${name}' is reserved for the cluster's metadata.`,
     }
   }
   if (state.image.topics.byName(name) !== undefined) {
-    return { error: ErrorCode.TopicAlreadyExists, message: `Topic '${name}' already exists.` }
+    return { code: ErrorCode.TopicAlreadyExists, message: `Topic '${name}' already exists.` }
   }
   const existing = state.collidingTopic(name) ?? plan.created.get(collisionKey(name))
   if (existing === undefined) return null
   const collision = `Topic '${name}' collides with existing topic: ${existing}`
-  return { error: ErrorCode.InvalidTopicException, message: collision }
+  return { code: ErrorCode.InvalidTopicException, message: collision }
 }
 
 function validateConfigs(configs: ReadonlyMap<string, string | null>): ApiError | null {
-  const message = topicConfigsRefusal(configs)
-  return message === null ? null : { error: ErrorCode.InvalidConfig, message }
+  const message = validateTopicConfigs(configs)
+  return message === null ? null : { code: ErrorCode.InvalidConfig, message }
 }
 
 function assignmentOf(state: ControllerState, topic: NewTopic, plan: Plan): Assignment {
   if (topic.assignments.length > 0) return manualAssignment(state, topic)
   if (topic.replicationFactor < DEFAULT || topic.replicationFactor === 0) {
     return {
-      error: ErrorCode.InvalidReplicationFactor,
+      code: ErrorCode.InvalidReplicationFactor,
       message: 'Replication factor must be larger than 0, or -1 to use the default value.',
     }
   }
   if (topic.partitionCount < DEFAULT || topic.partitionCount === 0) {
     return {
-      error: ErrorCode.InvalidPartitions,
+      code: ErrorCode.InvalidPartitions,
       message: 'Number of partitions was set to an invalid non-positive value.',
     }
   }
@@ -121,7 +127,7 @@ function assignmentOf(state: ControllerState, topic: NewTopic, plan: Plan): Assi
   const count = topic.partitionCount === DEFAULT ? partitionCountDefault : topic.partitionCount
   const factor = topic.replicationFactor === DEFAULT ? replicationFactorDefault : topic.replicationFactor
   if (plan.partitionCount + count > partitionsPerCommandMax) {
-    return { error: ErrorCode.PolicyViolation, message: 'Excessively large number of partitions per request.' }
+    return { code: ErrorCode.PolicyViolation, message: 'Excessively large number of partitions per request.' }
   }
   return automaticAssignment(state, plan.firstPosition + plan.partitionCount, count, factor)
 }
@@ -129,27 +135,27 @@ function assignmentOf(state: ControllerState, topic: NewTopic, plan: Plan): Assi
 function manualAssignment(state: ControllerState, topic: NewTopic): Assignment {
   const given = 'A manual partition assignment was specified, but'
   if (topic.replicationFactor !== DEFAULT) {
-    return { error: ErrorCode.InvalidRequest, message: `${given} replication factor was not set to -1.` }
+    return { code: ErrorCode.InvalidRequest, message: `${given} replication factor was not set to -1.` }
   }
   if (topic.partitionCount !== DEFAULT) {
-    return { error: ErrorCode.InvalidRequest, message: `${given} numPartitions was not set to -1.` }
+    return { code: ErrorCode.InvalidRequest, message: `${given} numPartitions was not set to -1.` }
   }
   const sorted = [...topic.assignments].sort((a, b) => a.partition - b.partition)
   for (const [index, { partition, replicas }] of sorted.entries()) {
     if (partition === sorted[index - 1]?.partition) {
       const message = `Found multiple manual partition assignments for partition ${partition}`
-      return { error: ErrorCode.InvalidReplicaAssignment, message }
+      return { code: ErrorCode.InvalidReplicaAssignment, message }
     }
     if (partition !== index) {
       const message = 'partitions should be a consecutive 0-based integer sequence'
-      return { error: ErrorCode.InvalidReplicaAssignment, message }
+      return { code: ErrorCode.InvalidReplicaAssignment, message }
     }
-    const refusal = manualAssignmentRefusal(state, partition, replicas, sorted[0]!.replicas.length)
-    if (refusal !== null) return refusal
+    const error = validateManualAssignment(state, partition, replicas, sorted[0]!.replicas.length)
+    if (error !== null) return error
   }
   return sorted.map(({ replicas }) => replicas)
 }
 
 function repeated(name: string): CreatedTopic {
-  return { name, refusal: { error: ErrorCode.InvalidRequest, message: 'Duplicate topic name.' } }
+  return { name, error: { code: ErrorCode.InvalidRequest, message: 'Duplicate topic name.' } }
 }

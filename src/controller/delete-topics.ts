@@ -22,19 +22,19 @@ export function deleteTopics(
     if (topic !== undefined) references.set(topic, (references.get(topic) ?? 0) + 1)
   }
   const records: MetadataRecord[] = []
-  const answer = Array.from(distinct.values(), ({ reference, isRepeated }): DeletedTopic => {
-    const refusal = validateReference(state, reference, isRepeated)
-    if (refusal !== null) return { ...reference, refusal }
+  const result = Array.from(distinct.values(), ({ reference, isRepeated }): DeletedTopic => {
+    const error = validateReference(state, reference, isRepeated)
+    if (error !== null) return { ...reference, error }
     const topic = topicOf(state, reference)
-    if (topic === undefined) return { ...reference, refusal: unknownTopic(reference) }
+    if (topic === undefined) return { ...reference, error: unknownTopic(reference) }
     const { name, topicId } = topic
     if (references.get(topic)! > 1) {
-      return { name, topicId, refusal: invalid('The provided topic name maps to an ID that was already supplied.') }
+      return { name, topicId, error: invalid('The provided topic name maps to an ID that was already supplied.') }
     }
     records.push({ type: 'RemoveTopicRecord', topicId })
-    return { name, topicId, refusal: null }
+    return { name, topicId, error: null }
   })
-  return { records, answer }
+  return { records, result }
 }
 
 /** Rejects a reference that is invalid whichever topics exist. */
@@ -44,7 +44,7 @@ function validateReference(
   isRepeated: boolean,
 ): ApiError | null {
   if (!state.settings.deleteTopicEnable) {
-    return { error: ErrorCode.TopicDeletionDisabled, message: 'Topic deletion is disabled.' }
+    return { code: ErrorCode.TopicDeletionDisabled, message: 'Topic deletion is disabled.' }
   }
   if (name !== null && topicId !== null) return invalid('You may not specify both topic name and topic id.')
   if (name === null && topicId === null) return invalid('Neither topic name nor id were specified.')
@@ -58,10 +58,10 @@ function topicOf({ image: { topics } }: ControllerState, { name, topicId }: Topi
 
 function unknownTopic({ name }: TopicReference): ApiError {
   return name === null
-    ? { error: ErrorCode.UnknownTopicId, message: 'This server does not host this topic ID.' }
-    : { error: ErrorCode.UnknownTopicOrPartition, message: 'This server does not host this topic-partition.' }
+    ? { code: ErrorCode.UnknownTopicId, message: 'This server does not host this topic ID.' }
+    : { code: ErrorCode.UnknownTopicOrPartition, message: 'This server does not host this topic-partition.' }
 }
 
 function invalid(message: string): ApiError {
-  return { error: ErrorCode.InvalidRequest, message }
+  return { code: ErrorCode.InvalidRequest, message }
 }

@@ -3,7 +3,7 @@ import type { PartitionImage, TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { Uuid } from '../model/uuid.ts'
 import type { PartitionChangeRecord } from '../wire/generated/metadata-records.ts'
-import { brokerEpochRefusal } from './broker-epoch.ts'
+import { validateBrokerEpoch } from './broker-epoch.ts'
 import type { CommandOf, ResultOf } from './commands.ts'
 import { changePartition } from './partition-change.ts'
 import { circumstancesOf, updatePartitions } from './partition-updates.ts'
@@ -13,8 +13,8 @@ export function assignDirectories(
   state: ControllerState,
   { brokerId, brokerEpoch, directories }: CommandOf<'assign-directories'>,
 ): Outcome<ResultOf<'assign-directories'>> {
-  const refusal = brokerEpochRefusal(state, brokerId, brokerEpoch)
-  if (refusal !== null) return { records: [], answer: { refusal } }
+  const error = validateBrokerEpoch(state, brokerId, brokerEpoch)
+  if (error !== null) return { records: [], result: { error } }
   const { brokers, topics } = state.image
   const records: PartitionChangeRecord[] = []
   /** The partitions in a failed directory, by topic. */
@@ -49,5 +49,5 @@ export function assignDirectories(
   const isLost = (_: PartitionImage, topic: TopicImage, partitionId: number) =>
     lost.get(topic)?.has(partitionId) === true
   if (lost.size > 0) for (const part of updatePartitions(state, { leaving: brokerId }, isLost)) records.push(...part)
-  return { records, answer: { refusal: null, directories: responses } }
+  return { records, result: { error: null, directories: responses } }
 }

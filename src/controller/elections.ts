@@ -16,7 +16,7 @@ export function electLeaders(
   state: ControllerState,
   { election, partitions }: CommandOf<'elect-leaders'>,
 ): Outcome<ResultOf<'elect-leaders'>> {
-  const answer: ResultOf<'elect-leaders'>[number][] = []
+  const result: ResultOf<'elect-leaders'>[number][] = []
   const all = () =>
     Array.from(state.image.topics.all(), ({ name, partitions }) => ({
       topic: name,
@@ -27,20 +27,20 @@ export function electLeaders(
       const records: PartitionChangeRecord[] = []
       const results = electIn(state, topic, ids, election, records)
       // A request for all partitions reports only those that needed an election.
-      answer.push({ topic, partitions: partitions === null ? results.filter(isNeeded) : results })
+      result.push({ topic, partitions: partitions === null ? results.filter(isNeeded) : results })
       yield records
     }
   }
-  return { records: changes(), answer }
+  return { records: changes(), result }
 }
 
 const notNeeded: ApiError = {
-  error: ErrorCode.ElectionNotNeeded,
+  code: ErrorCode.ElectionNotNeeded,
   message: 'Leader election not needed for topic partition.',
 }
 
-function isNeeded({ refusal }: { readonly refusal: ApiError | null }): boolean {
-  return refusal !== notNeeded
+function isNeeded({ error }: { readonly error: ApiError | null }): boolean {
+  return error !== notNeeded
 }
 
 function electIn(
@@ -49,19 +49,19 @@ function electIn(
   ids: readonly number[],
   election: Election,
   records: PartitionChangeRecord[],
-): { readonly partition: number; readonly refusal: ApiError | null }[] {
-  const missing = (message: string): ApiError => ({ error: ErrorCode.UnknownTopicOrPartition, message })
+): { readonly partition: number; readonly error: ApiError | null }[] {
+  const missing = (message: string): ApiError => ({ code: ErrorCode.UnknownTopicOrPartition, message })
   const topic = state.image.topics.byName(name)
   if (topic === undefined) {
-    return ids.map((partition) => ({ partition, refusal: missing(`No such topic as ${name}`) }))
+    return ids.map((partition) => ({ partition, error: missing(`No such topic as ${name}`) }))
   }
   const elect = alike((partition) => elected(state, topic, partition, election))
   return ids.map((id) => {
     const partition = topic.partitions[id]
-    if (partition === undefined) return { partition: id, refusal: missing(`No such partition as ${name}-${id}`) }
+    if (partition === undefined) return { partition: id, error: missing(`No such partition as ${name}-${id}`) }
     const result = electOne(state, partition, election, () => elect(partition, id))
     if ('type' in result) records.push(result)
-    return { partition: id, refusal: 'type' in result ? null : result }
+    return { partition: id, error: 'type' in result ? null : result }
   })
 }
 
@@ -79,8 +79,8 @@ function electOne(
   const isLone = (state.settings.cluster ?? null) === null
   if (record === null || (isLone && record.leader === NO_BROKER)) {
     return election === 'preferred'
-      ? { error: ErrorCode.PreferredLeaderNotAvailable, message: 'The preferred leader was not available.' }
-      : { error: ErrorCode.EligibleLeadersNotAvailable, message: 'Eligible topic partition leaders are not available.' }
+      ? { code: ErrorCode.PreferredLeaderNotAvailable, message: 'The preferred leader was not available.' }
+      : { code: ErrorCode.EligibleLeadersNotAvailable, message: 'Eligible topic partition leaders are not available.' }
   }
   return record
 }

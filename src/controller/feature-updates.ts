@@ -19,15 +19,15 @@ export function updateFeatures(
 ): Outcome<ResultOf<'update-features'>> {
   const records: MetadataRecord[] = []
   for (const update of updates) {
-    const refusal = validateUpdate(state, update, voterIds)
-    if (refusal !== null) return { records: [], answer: { refusal } }
+    const error = validateUpdate(state, update, voterIds)
+    if (error !== null) return { records: [], result: { error } }
     const { name, level } = update
     // The quorum keeps this level in its own control records: see api/57-update-features.ts.
     if (name === 'kraft.version') continue
     if (name === ELR_FEATURE && level > 0) records.unshift(...commonInSyncMin(state))
     records.push({ type: 'FeatureLevelRecord', name, featureLevel: level })
   }
-  return { records: validateOnly ? [] : records, answer: { refusal: null } }
+  return { records: validateOnly ? [] : records, result: { error: null } }
 }
 
 function validateUpdate(
@@ -36,7 +36,7 @@ function validateUpdate(
   voterIds: readonly number[],
 ): ApiError | null {
   const invalid = (why: string): ApiError => ({
-    error: ErrorCode.InvalidUpdateVersion,
+    code: ErrorCode.InvalidUpdateVersion,
     message: `Invalid update version ${level} for feature ${name}. ${why}`,
   })
   if (direction === 'unknown') return invalid('The controller does not support the given upgrade type.')
@@ -59,7 +59,7 @@ function validateUpdate(
       ? 'Unsafe metadata downgrade is not supported in this version.'
       : 'Refusing to perform the requested downgrade because it might delete metadata information.'
   const message = `Unsupported metadata.version downgrade from ${current} to ${level}. ${why}`
-  return { error: ErrorCode.InvalidUpdateVersion, message }
+  return { code: ErrorCode.InvalidUpdateVersion, message }
 }
 
 interface Range {

@@ -58,7 +58,7 @@ export function servedFeatures(features: ReadonlyMap<string, number>): [name: st
 }
 
 /** Returns why this node must not start with the log's feature levels, or null if it supports them all. */
-export function featuresRefusal(features: ReadonlyMap<string, number>): string | null {
+export function validateFeatureLevels(features: ReadonlyMap<string, number>): string | null {
   for (const [name, level] of features) {
     if (level <= (keptFeatures.get(name) ?? -1)) continue
     const supported = supportedFeatures.find((each) => each.name === name)

@@ -1,7 +1,7 @@
 // Decides BrokerHeartbeat and the expiry of sessions: brokers are unfenced, fenced, and led through a controlled
 // shutdown. Pure.
 import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
-import { brokerEpochRefusal } from './broker-epoch.ts'
+import { validateBrokerEpoch } from './broker-epoch.ts'
 import type { CommandOf, ResultOf } from './commands.ts'
 import { isLeaderless, updatePartitions } from './partition-updates.ts'
 import type { ControllerState, Outcome } from './state.ts'
@@ -20,23 +20,23 @@ const CORDONED_DIRECTORIES_VERSION = 30
 
 export function heartbeat(state: ControllerState, request: Heartbeat, nowMs: number): Outcome<ResultOf<'heartbeat'>> {
   const { brokerId, brokerEpoch, currentMetadataOffset } = request
-  const refusal = brokerEpochRefusal(state, brokerId, brokerEpoch)
-  if (refusal !== null) return { records: [], answer: { refusal } }
+  const error = validateBrokerEpoch(state, brokerId, brokerEpoch)
+  if (error !== null) return { records: [], result: { error } }
   const { sessions } = state
   const before = phaseOf(state, brokerId)
   const lost = lostDirectories(state, request)
   // The partitions of a failed directory move first. The state that the broker wants waits for its next heartbeat.
   const after = lost.length > 0 ? before : nextPhase(state, request, before)
-  sessions.hear(brokerId, currentMetadataOffset, nowMs)
-  const answer = {
-    refusal: null,
+  sessions.onHeartbeat(brokerId, currentMetadataOffset, nowMs)
+  const result = {
+    error: null,
     isCaughtUp: currentMetadataOffset >= sessions.get(brokerId)!.registeredOffset,
     isFenced: after === 'fenced' || after === 'stopped',
     shouldShutDown: after === 'stopped',
   }
   return {
     records: changesBy(state, request, before, after, lost),
-    answer,
+    result,
     onDecided: (lastOffset) => sessions.setShutdown(brokerId, after === 'stopping' ? lastOffset : null),
   }
 }
@@ -114,10 +114,10 @@ export function brokerDied(
   state: ControllerState,
   { brokerId, brokerEpoch }: CommandOf<'broker-died'>,
 ): Outcome<ResultOf<'broker-died'>> {
-  const refusal = brokerEpochRefusal(state, brokerId, brokerEpoch)
-  if (refusal !== null) return { records: [], answer: { refusal } }
+  const error = validateBrokerEpoch(state, brokerId, brokerEpoch)
+  if (error !== null) return { records: [], result: { error } }
   state.sessions.end(brokerId)
-  return { records: fence(state, brokerId), answer: { refusal: null } }
+  return { records: fence(state, brokerId), result: { error: null } }
 }
 
 /**

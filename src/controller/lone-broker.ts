@@ -5,7 +5,7 @@
 import type { TopicImage } from '../metadata/topics.ts'
 import { NO_BROKER } from '../model/ids.ts'
 import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
-import { brokerEpochRefusal } from './broker-epoch.ts'
+import { validateBrokerEpoch } from './broker-epoch.ts'
 import type { CommandOf, ResultOf } from './commands.ts'
 import { noChange } from './partition-change.ts'
 import type { ControllerState, Outcome, Parts } from './state.ts'
@@ -19,7 +19,7 @@ export function registerLoneBroker(
 ): Outcome<ResultOf<'register-broker'>> {
   const before = state.image.brokers.get(registration.brokerId)
   if (before?.incarnationId === registration.incarnationId) {
-    return { records: [], answer: { refusal: null, brokerEpoch: before.epoch } }
+    return { records: [], result: { error: null, brokerEpoch: before.epoch } }
   }
   const brokerEpoch = state.nextOffset
   state.sessions.register(registration.brokerId, brokerEpoch, brokerEpoch)
@@ -40,7 +40,7 @@ export function registerLoneBroker(
         cordonedLogDirs: null,
       },
     ],
-    answer: { refusal: null, brokerEpoch },
+    result: { error: null, brokerEpoch },
   }
 }
 
@@ -48,23 +48,23 @@ export function unfenceBroker(
   state: ControllerState,
   { brokerId, brokerEpoch }: CommandOf<'unfence-broker'>,
 ): Outcome<ResultOf<'unfence-broker'>> {
-  const refusal = brokerEpochRefusal(state, brokerId, brokerEpoch)
-  if (refusal !== null) return { records: [], answer: { refusal } }
-  if (state.image.brokers.isAlive(brokerId)) return { records: [], answer: { refusal: null } }
+  const error = validateBrokerEpoch(state, brokerId, brokerEpoch)
+  if (error !== null) return { records: [], result: { error } }
+  if (state.image.brokers.isAlive(brokerId)) return { records: [], result: { error: null } }
   const change = { type: 'BrokerRegistrationChangeRecord', brokerId, brokerEpoch } as const
   const record = { ...change, fenced: UNFENCED, inControlledShutdown: 0, logDirs: [], cordonedLogDirs: null }
-  return { records: [record], answer: { refusal: null } }
+  return { records: [record], result: { error: null } }
 }
 
 export function changeLogDirs(
   state: ControllerState,
   { brokerId, brokerEpoch, logDirs }: CommandOf<'change-log-dirs'>,
 ): Outcome<ResultOf<'change-log-dirs'>> {
-  const refusal = brokerEpochRefusal(state, brokerId, brokerEpoch)
-  if (refusal !== null) return { records: [], answer: { refusal } }
+  const error = validateBrokerEpoch(state, brokerId, brokerEpoch)
+  if (error !== null) return { records: [], result: { error } }
   const change = { type: 'BrokerRegistrationChangeRecord', brokerId, brokerEpoch } as const
   const record = { ...change, fenced: 0, inControlledShutdown: 0, logDirs: [...logDirs], cordonedLogDirs: null }
-  return { records: [record], answer: { refusal: null } }
+  return { records: [record], result: { error: null } }
 }
 
 /**
@@ -79,7 +79,7 @@ export function renewLeaderships(
   function* parts(): Parts {
     for (const topic of image.topics.all()) yield electLeader(topic, brokerId)
   }
-  return { records: parts(), answer: null }
+  return { records: parts(), result: null }
 }
 
 function electLeader(topic: TopicImage, brokerId: number): MetadataRecord[] {

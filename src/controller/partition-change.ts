@@ -12,7 +12,7 @@ import type { PartitionChangeRecord } from '../wire/generated/metadata-records.t
 export type Election = 'online' | 'preferred' | 'unclean'
 
 /** The requested change. A field that is left out stays as it is. */
-export interface Wish {
+export interface RequestedChange {
   readonly isr?: readonly number[]
   readonly replicas?: readonly number[]
   readonly adding?: readonly number[]
@@ -63,7 +63,7 @@ export function changePartition(
   topicId: Uuid,
   partitionId: number,
   before: PartitionImage,
-  change: Wish,
+  change: RequestedChange,
   circumstances: Circumstances,
 ): PartitionChangeRecord | null {
   const { isElrEnabled, inSyncMin } = circumstances
@@ -103,7 +103,7 @@ export function changePartition(
  * A reassignment completes when every added replica is in the ISR, and the removed ones leave in the same step. One
  * that lowers the replication factor waits for all remaining replicas, so that the ISR does not shrink needlessly.
  */
-function assignmentAfter(before: PartitionImage, change: Wish): Assignment {
+function assignmentAfter(before: PartitionImage, change: RequestedChange): Assignment {
   const requested: Assignment = {
     replicas: change.replicas ?? before.replicas,
     addingReplicas: change.adding ?? before.addingReplicas,
@@ -127,7 +127,7 @@ function assignmentAfter(before: PartitionImage, change: Wish): Assignment {
 function eligibleAfter(
   before: PartitionImage,
   { replicas, isr }: Assignment,
-  { uncleanBroker }: Wish,
+  { uncleanBroker }: RequestedChange,
   { isElrEnabled, inSyncMin }: Circumstances,
 ): readonly number[] {
   if (isElrEnabled && isr.length >= inSyncMin) return []
@@ -157,7 +157,7 @@ function elect(
   return any === undefined ? { leader: NO_BROKER, isUnclean: false } : { leader: any, isUnclean: true }
 }
 
-function recoveryStateAfter(before: PartitionImage, change: Wish, isUnclean: boolean): number {
+function recoveryStateAfter(before: PartitionImage, change: RequestedChange, isUnclean: boolean): number {
   const state = change.leaderRecoveryState ?? before.leaderRecoveryState
   return isUnclean && state === before.leaderRecoveryState ? RECOVERING : state
 }
@@ -171,7 +171,7 @@ function lastKnownAfter(before: PartitionImage, leader: number): readonly number
 function directoriesAfter(
   before: PartitionImage,
   replicas: readonly number[],
-  { placed }: Wish,
+  { placed }: RequestedChange,
   { directoryFor }: Circumstances,
 ): readonly Uuid[] {
   const known = directoriesOf(before)

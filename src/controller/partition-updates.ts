@@ -6,14 +6,14 @@ import { sameChange } from '../wire/alike-records.ts'
 import type { PartitionChangeRecord } from '../wire/generated/metadata-records.ts'
 import { DirectoryChoice } from './directory-choice.ts'
 import { IN_SYNC_MIN, isElrEnabled } from './eligible-replicas.ts'
-import { type Circumstances, changePartition, type Election, type Wish } from './partition-change.ts'
+import { type Circumstances, changePartition, type Election, type RequestedChange } from './partition-change.ts'
 import { type ControllerState, PART_RECORDS, PAUSE } from './state.ts'
 
 /** A scan yields the thread after this many partitions. */
 const SCANNED_PER_TURN = 10_000
 
 /** A change of a broker's state whose records the image does not have yet. */
-export interface BrokerMove {
+export interface BrokerTransition {
   /** This broker leaves every ISR, and gives up its leaderships. */
   readonly leaving?: number
   /** This broker may lead again. */
@@ -33,7 +33,7 @@ type Choice = (partition: PartitionImage, topic: TopicImage, partitionId: number
  */
 export function* updatePartitions(
   state: ControllerState,
-  transition: BrokerMove,
+  transition: BrokerTransition,
   concerns: Choice,
 ): Generator<readonly PartitionChangeRecord[], void> {
   const { leaving, returning } = transition
@@ -43,7 +43,7 @@ export function* updatePartitions(
   for (const topic of state.image.topics.all()) {
     const isUnclean = leaving !== undefined && transition.lacksRecords?.(topic) === true
     const update = alike((partition) => {
-      const change: Wish = {
+      const change: RequestedChange = {
         isr: partition.isr.filter((id) => id !== leaving),
         election: onlineElection(state, topic),
         ...(isUnclean && { uncleanBroker: leaving }),

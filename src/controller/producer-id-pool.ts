@@ -19,18 +19,18 @@ export class ProducerIdPool {
   async take(): Promise<number | ApiError> {
     while (this.next === this.end) {
       this.allocating ??= this.refill()
-      const refusal = await this.allocating
-      if (refusal !== null) return refusal
+      const error = await this.allocating
+      if (error !== null) return error
     }
     return this.next++
   }
 
   private async refill(): Promise<ApiError | null> {
     try {
-      const answer = await this.allocate()
-      if (answer.refusal !== null) return answer.refusal
-      this.next = answer.first
-      this.end = answer.first + answer.count
+      const result = await this.allocate()
+      if (result.error !== null) return result.error
+      this.next = result.first
+      this.end = result.first + result.count
       return null
     } finally {
       this.allocating = null

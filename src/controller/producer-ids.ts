@@ -1,7 +1,7 @@
 // Allocates producer ids in blocks, so that handing one out seldom costs a write (KIP-730). Pure.
 import { assert } from '../lib/assert.ts'
 import type { ProducerIdsRecord } from '../wire/generated/metadata-records.ts'
-import { brokerEpochRefusal } from './broker-epoch.ts'
+import { validateBrokerEpoch } from './broker-epoch.ts'
 import type { CommandOf, ResultOf } from './commands.ts'
 import type { ControllerState, Outcome } from './state.ts'
 
@@ -26,13 +26,13 @@ export function allocateProducerIds(
   state: ControllerState,
   { brokerId, brokerEpoch }: CommandOf<'allocate-producer-ids'>,
 ): Outcome<ResultOf<'allocate-producer-ids'>> {
-  const refusal = brokerEpochRefusal(state, brokerId, brokerEpoch)
-  if (refusal !== null) return { records: [], answer: { refusal } }
+  const error = validateBrokerEpoch(state, brokerId, brokerEpoch)
+  if (error !== null) return { records: [], result: { error } }
   const first = state.image.nextProducerId
   const nextProducerId = first + PRODUCER_ID_BLOCK_SIZE
   assert(Number.isSafeInteger(nextProducerId), 'producer ids do not run out')
   return {
     records: [{ type: 'ProducerIdsRecord', brokerId, brokerEpoch, nextProducerId }],
-    answer: { refusal: null, first, count: PRODUCER_ID_BLOCK_SIZE },
+    result: { error: null, first, count: PRODUCER_ID_BLOCK_SIZE },
   }
 }

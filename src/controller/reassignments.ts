@@ -6,10 +6,10 @@
 import type { PartitionImage, TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { PartitionChangeRecord } from '../wire/generated/metadata-records.ts'
-import { replicasRefusal } from './assignment.ts'
+import { validateReplicas } from './assignment.ts'
 import type { ApiError, CommandOf, ResultOf } from './commands.ts'
 import { DirectoryChoice } from './directory-choice.ts'
-import { changePartition, type Wish } from './partition-change.ts'
+import { changePartition, type RequestedChange } from './partition-change.ts'
 import { circumstancesOf, onlineElection } from './partition-updates.ts'
 import type { ControllerState, Outcome } from './state.ts'
 
@@ -25,41 +25,41 @@ export function alterReassignments(
     records: PartitionChangeRecord[],
   ): ApiError | null => {
     const topic = state.image.topics.byName(name)
-    const missing = (message: string): ApiError => ({ error: ErrorCode.UnknownTopicOrPartition, message })
+    const missing = (message: string): ApiError => ({ code: ErrorCode.UnknownTopicOrPartition, message })
     if (topic === undefined) return missing(`Unable to find a topic named ${name}.`)
     const partition = topic.partitions[partitionId]
     if (partition === undefined) return missing(`Unable to find partition ${name}:${partitionId}.`)
     const change =
       replicas === null
         ? cancellation(state, topic, partitionId, partition)
-        : (replicasRefusal(state, replicas) ??
+        : (validateReplicas(state, replicas) ??
           (allowReplicationFactorChange ? null : validateReplicationFactor(partition, replicas)) ??
           reassignment(partition, replicas))
-    if ('error' in change) return change
+    if ('code' in change) return change
     const circumstances = circumstancesOf(state, topic, partition, undefined, directories)
     const record = changePartition(topic.topicId, partitionId, partition, change, circumstances)
     if (record !== null) records.push(record)
     return null
   }
-  const answer: ResultOf<'alter-reassignments'>[number][] = []
+  const result: ResultOf<'alter-reassignments'>[number][] = []
   function* changes(): Generator<readonly PartitionChangeRecord[], void> {
     for (const { name, partitions } of topics) {
       const records: PartitionChangeRecord[] = []
       const reassignOne = ({ partition, replicas }: (typeof partitions)[number]) => {
-        return { partition, refusal: reassign(name, partition, replicas, records) }
+        return { partition, error: reassign(name, partition, replicas, records) }
       }
-      answer.push({ name, partitions: partitions.map(reassignOne) })
+      result.push({ name, partitions: partitions.map(reassignOne) })
       yield records
     }
   }
-  return { records: changes(), answer }
+  return { records: changes(), result }
 }
 
 export function isReassigned({ addingReplicas, removingReplicas }: PartitionImage): boolean {
   return addingReplicas.length + removingReplicas.length > 0
 }
 
-function reassignment({ replicas, addingReplicas }: PartitionImage, target: readonly number[]): Wish {
+function reassignment({ replicas, addingReplicas }: PartitionImage, target: readonly number[]): RequestedChange {
   const removing = replicas.filter((id) => !target.includes(id)).sort((a, b) => a - b)
   const adding = target.filter((id) => !replicas.includes(id)).sort((a, b) => a - b)
   return {
@@ -75,9 +75,9 @@ function cancellation(
   topic: TopicImage,
   partitionId: number,
   partition: PartitionImage,
-): Wish | ApiError {
+): RequestedChange | ApiError {
   if (!isReassigned(partition)) {
-    return { error: ErrorCode.NoReassignmentInProgress, message: 'No partition reassignment is in progress.' }
+    return { code: ErrorCode.NoReassignmentInProgress, message: 'No partition reassignment is in progress.' }
   }
   const isOld = (id: number) => !partition.addingReplicas.includes(id)
   const replicas = partition.replicas.filter(isOld)
@@ -85,7 +85,7 @@ function cancellation(
   const election = onlineElection(state, topic)
   const back = { replicas, adding: [], removing: [], election }
   if (isr.length > 0) return { ...back, isr }
-  const invalid = (message: string): ApiError => ({ error: ErrorCode.InvalidReplicaAssignment, message })
+  const invalid = (message: string): ApiError => ({ code: ErrorCode.InvalidReplicaAssignment, message })
   const [first] = replicas
   if (first === undefined) return invalid('Invalid replica assignment: addingReplicas contains all replicas.')
   if (election === 'unclean') return { ...back, isr: [first] }
@@ -102,5 +102,5 @@ function validateReplicationFactor(
   const factor = replicas.filter((id) => !removingReplicas.includes(id)).length
   if (factor === target.length) return null
   const message = `The replication factor is changed from ${factor} to ${target.length}`
-  return { error: ErrorCode.InvalidReplicationFactor, message }
+  return { code: ErrorCode.InvalidReplicationFactor, message }
 }

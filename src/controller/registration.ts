@@ -20,8 +20,8 @@ export function registerBroker(
 ): Outcome<ResultOf<'register-broker'>> {
   const cluster = state.settings.cluster ?? null
   if (cluster === null) return registerLoneBroker(state, registration)
-  const refusal = validateRegistration(state, registration, cluster, nowMs)
-  if (refusal !== null) return { records: [], answer: { refusal } }
+  const error = validateRegistration(state, registration, cluster, nowMs)
+  if (error !== null) return { records: [], result: { error } }
   const { brokerId, incarnationId } = registration
   const before = state.image.brokers.get(brokerId)
   const isAmended = before?.incarnationId === incarnationId
@@ -47,7 +47,7 @@ export function registerBroker(
   }
   return {
     records: changes(),
-    answer: { refusal: null, brokerEpoch },
+    result: { error: null, brokerEpoch },
     onDecided: (lastOffset) => state.sessions.register(brokerId, brokerEpoch, lastOffset),
   }
 }
@@ -101,17 +101,17 @@ function validateRegistration(
   const { brokerId, clusterId, incarnationId } = registration
   if (clusterId !== cluster.clusterId) {
     const message = `Expected cluster ID ${cluster.clusterId}, but got cluster ID ${clusterId}`
-    return { error: ErrorCode.InconsistentClusterId, message }
+    return { code: ErrorCode.InconsistentClusterId, message }
   }
   const before = state.image.brokers.get(brokerId)
   const isSuccessor = before !== undefined && before.incarnationId !== incarnationId
   if (isSuccessor && incarnationId !== cluster.incarnationId && state.sessions.isValid(brokerId, nowMs)) {
     const message = `Another broker is registered as ${brokerId}. After a restart, try again until the session of the last run ends.`
-    return { error: ErrorCode.DuplicateBrokerRegistration, message }
+    return { code: ErrorCode.DuplicateBrokerRegistration, message }
   }
   if (registration.isMigratingZkBroker) {
     const message = 'A broker that migrates from ZooKeeper cannot register.'
-    return { error: ErrorCode.BrokerIdNotRegistered, message }
+    return { code: ErrorCode.BrokerIdNotRegistered, message }
   }
   return (
     validateDirectories(state, registration) ??
@@ -121,7 +121,7 @@ function validateRegistration(
 }
 
 function validateDirectories({ image }: ControllerState, { brokerId, logDirs }: Registration): ApiError | null {
-  const invalid = (message: string): ApiError => ({ error: ErrorCode.InvalidRegistration, message })
+  const invalid = (message: string): ApiError => ({ code: ErrorCode.InvalidRegistration, message })
   if (logDirs.length === 0) return invalid('No directories specified in request')
   if (logDirs.some(isReserved)) return invalid('Reserved directory ID in request')
   if (new Set(logDirs).size !== logDirs.length) return invalid('Duplicate directory ID in request')
@@ -136,7 +136,7 @@ function validateDirectories({ image }: ControllerState, { brokerId, logDirs }: 
 function validateFeatures({ image, settings }: ControllerState, { features }: Registration): ApiError | null {
   if (!features.some(({ name }) => name === 'metadata.version')) {
     const message = "Request features do not contain 'metadata.version'"
-    return { error: ErrorCode.InvalidRegistration, message }
+    return { code: ErrorCode.InvalidRegistration, message }
   }
   const levels = new Map([...image.features, ['kraft.version', settings.kraftVersion ?? 0]])
   for (const name of new Set([...features.map((each) => each.name), ...levels.keys()])) {
@@ -149,7 +149,7 @@ function validateFeatures({ image, settings }: ControllerState, { features }: Re
     const message =
       `Unable to register because the broker does not support finalized version ${level} of ${name}. ` +
       `The broker wants a version between ${min} and ${max}, inclusive.`
-    return { error: ErrorCode.UnsupportedVersion, message }
+    return { code: ErrorCode.UnsupportedVersion, message }
   }
   return null
 }
@@ -171,7 +171,7 @@ function validateGroupFeatures({ image }: ControllerState, registration: Registr
     const other = others.find(conflicts)
     if (other === undefined) continue
     const message = `Only one of the brokers ${other.id} and ${registration.brokerId} supports ${name}. Lower it to 0 first.`
-    return { error: ErrorCode.UnsupportedVersion, message }
+    return { code: ErrorCode.UnsupportedVersion, message }
   }
   return null
 }
@@ -183,11 +183,11 @@ export function unregisterBroker(
   const broker = state.image.brokers.get(brokerId)
   if (broker === undefined) {
     const message = `Broker ID ${brokerId} is not currently registered`
-    return { records: [], answer: { refusal: { error: ErrorCode.BrokerIdNotRegistered, message } } }
+    return { records: [], result: { error: { code: ErrorCode.BrokerIdNotRegistered, message } } }
   }
   if ((state.settings.cluster ?? null) === null && !broker.fenced) {
     const message = `Broker ${brokerId} is this node, and it is running`
-    return { records: [], answer: { refusal: { error: ErrorCode.InvalidRequest, message } } }
+    return { records: [], result: { error: { code: ErrorCode.InvalidRequest, message } } }
   }
   function* changes(): Generator<readonly MetadataRecord[], void> {
     yield* updatePartitions(state, { leaving: brokerId }, isEligible(brokerId))
@@ -195,7 +195,7 @@ export function unregisterBroker(
   }
   return {
     records: changes(),
-    answer: { refusal: null },
+    result: { error: null },
     onDecided: () => state.sessions.remove(brokerId),
   }
 }
@@ -212,5 +212,5 @@ export function registerController(
     endPoints: [...listeners],
     features: [...features],
   }
-  return { records: [record], answer: { refusal: null } }
+  return { records: [record], result: { error: null } }
 }

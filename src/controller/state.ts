@@ -63,12 +63,12 @@ export interface Outcome<Result> {
   /** The records of an array become visible together or not at all. */
   readonly records: readonly AnyMetadataRecord[] | Parts
   /** The result is complete once all parts are made. */
-  readonly answer: Result
+  readonly result: Result
   /** This is called with the offset of the last record, once all records are made. */
   readonly onDecided?: (lastOffset: number) => void
 }
 
 /** An outcome whose records have been made. */
-export interface Decision<Result> extends Pick<Outcome<Result>, 'answer'> {
+export interface Decision<Result> extends Pick<Outcome<Result>, 'result'> {
   readonly records: readonly AnyMetadataRecord[]
 }

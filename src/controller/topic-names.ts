@@ -12,7 +12,7 @@ export function isInternalTopic(name: string): boolean {
 }
 
 /** Returns null if the name is legal, and otherwise the error message for the client. */
-export function topicNameRefusal(name: string): string | null {
+export function validateTopicName(name: string): string | null {
   if (name === '') return 'Topic name is invalid: the empty string is not allowed'
   if (name === '.' || name === '..') return `Topic name is invalid: '${name}' is not allowed`
   if (name.length > NAME_LENGTH_MAX) {

@@ -8,19 +8,19 @@
 //
 // Memory: the arena, and up to OPEN_BATCHES_MAX open batches of about `batchBytes`.
 
-import { errorOfRecords, isOfRecords } from '../api/record-errors.ts'
+import { errorOnWire, isRecordError } from '../api/record-errors.ts'
 import type { Crc32c } from '../lib/crc32c.ts'
 import { Pool } from '../lib/pool.ts'
 import { clearTimeout, nextTick, setImmediate, setTimeout } from '../lib/timers.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { ProduceAnswer, ProduceMessage } from '../shard/cross-shard/messages/produce.ts'
-import type { Asker } from '../shard/cross-shard/shard-channels.ts'
+import { ProduceMessage, ProduceResponseMessage } from '../shard/cross-shard/messages/produce.ts'
+import type { Requester } from '../shard/cross-shard/shard-channels.ts'
 import type { PartitionRoute } from '../storage/routes.ts'
 import { produceApi } from '../wire/generated/00-produce.ts'
 import type { AwaitedAppend } from './awaited-append.ts'
 import { AwaitedRecords } from './awaited-records.ts'
 import { BatchWriter } from './batch-writer.ts'
-import type { CallingPeer } from './calling-peer.ts'
+import type { CallerChannels } from './caller-channels.ts'
 import { appendError, type EngineError, RecordTooLargeError } from './errors.ts'
 import { FlushGroup } from './flush-group.ts'
 import type { RecordInput } from './records.ts'
@@ -68,7 +68,7 @@ export interface OpenBatch {
 }
 
 export interface AppendsOptions {
-  peer: CallingPeer
+  caller: CallerChannels
   crc32c: Crc32c
   /** A batch is sealed at this size. */
   batchBytes: number
@@ -80,7 +80,7 @@ export interface AppendsOptions {
 export class Appends {
   readonly #options: AppendsOptions
   readonly #request = new ProduceMessage()
-  readonly answer = new ProduceAnswer()
+  readonly response = new ProduceResponseMessage()
   // These are arrays because batches come and go all the time. A Set would keep allocating new tables, each referenced
   // by the old one, which keeps finished batches alive until the next full collection. `#open` has the oldest first.
   readonly #open: OpenBatch[] = []
@@ -143,7 +143,7 @@ export class Appends {
    */
   sealAll(log: AppendLog | null): void {
     for (const batch of this.#open.slice()) if (log === null || batch.target.log === log) this.seal(batch)
-    this.#options.peer.publish()
+    this.#options.caller.publish()
   }
 
   /** Resolves when all records given to the log are as durable as it promises. Rejects if one of them was rejected. */
@@ -184,11 +184,11 @@ export class Appends {
 
   /** Queues the batch for `publish`. Returns false if there is no room for it now; it is then sent when there is. */
   seal(batch: OpenBatch): boolean {
-    const { peer, metadataVersion } = this.#options
+    const { caller, metadataVersion } = this.#options
     const { target, writer } = batch
     batch.isFull = true
     const bytes = writer.finish()
-    const offset = peer.place(bytes)
+    const offset = caller.place(bytes)
     if (offset < 0) {
       this.#isShortOfRoom = true
       this.#lookForRoom()
@@ -199,21 +199,21 @@ export class Appends {
     sent.group = batch.group
     sent.awaited = batch.awaited
     sent.recordCount = writer.recordCount
-    sent.block = peer.arena.blockOf(offset)
+    sent.block = caller.arena.blockOf(offset)
     sent.index = this.#sent.push(sent) - 1
     this.#forget(batch)
     const request = this.#request
-    request.ticket = peer.channels.issueTicket(sent)
+    request.ticket = caller.channels.issueTicket(sent)
     request.handle = target.route.handle
     request.metadataVersion = metadataVersion()
-    request.arena = peer.own
+    request.arena = caller.own
     request.block = sent.block
     request.offset = offset
     request.length = bytes.length
     request.acks = target.log.acks
     request.timeoutMs = TIMEOUT_MS_MAX
     request.apiVersion = produceApi.maxVersion
-    peer.send(target.route.shard, request)
+    caller.send(target.route.shard, request)
     return true
   }
 
@@ -230,8 +230,8 @@ export class Appends {
       awaited?.resolve(baseOffset)
     } else {
       // The shard has not released a batch that it rejected for its records.
-      if (isOfRecords(error)) this.#options.peer.arena.release(sent.block)
-      const failure = appendError(isOfRecords(error) ? errorOfRecords(error) : error, target.name)
+      if (isRecordError(error)) this.#options.caller.arena.release(sent.block)
+      const failure = appendError(isRecordError(error) ? errorOnWire(error) : error, target.name)
       group!.leave(failure)
       awaited?.reject(failure)
     }
@@ -261,7 +261,7 @@ export class Appends {
   /** The batch is published with the others that fill up in this turn of the event loop. */
   #sealSoon(batch: OpenBatch): boolean {
     if (!this.seal(batch)) return false
-    this.#options.peer.publishSoon()
+    this.#options.caller.publishSoon()
     return true
   }
 
@@ -324,7 +324,7 @@ export class Appends {
   readonly #sealAwaited = (): void => {
     this.#isSealingAwaited = false
     for (const open of this.#open.slice()) if (open.awaited !== null) this.seal(open)
-    this.#options.peer.publish()
+    this.#options.caller.publish()
   }
 
   #linger(): void {
@@ -340,8 +340,8 @@ export class Appends {
   #lookForRoom(): void {
     if (this.#isLookingForRoom) return
     this.#isLookingForRoom = true
-    this.#options.peer.publish()
-    if (this.#roomRetries++ % RELIEVE_RETRIES === 0) this.#options.peer.relieve()
+    this.#options.caller.publish()
+    if (this.#roomRetries++ % RELIEVE_RETRIES === 0) this.#options.caller.relieve()
     setTimeout(() => {
       this.#isLookingForRoom = false
       this.#retry()
@@ -350,7 +350,7 @@ export class Appends {
 
   #retry(): void {
     for (const batch of this.#open.slice()) if (batch.isFull && !this.seal(batch)) return
-    this.#options.peer.publish()
+    this.#options.caller.publish()
     this.#endRoom()
   }
 
@@ -364,7 +364,7 @@ export class Appends {
 }
 
 /** A batch in flight, which is lent to the shard until its response. The objects are pooled. */
-class SentBatch implements Asker {
+class SentBatch implements Requester {
   readonly #owner: Appends
   target!: AppendTarget
   group: FlushGroup | null = null
@@ -378,8 +378,8 @@ class SentBatch implements Asker {
     this.#owner = owner
   }
 
-  onAnswer(words: Int32Array, at: number): void {
-    const { error, baseOffset } = this.#owner.answer.read(words, at)
+  onResponse(words: Int32Array, at: number): void {
+    const { error, baseOffset } = this.#owner.response.read(words, at)
     this.#owner.onResponded(this, error, baseOffset)
   }
 }

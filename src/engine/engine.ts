@@ -1,12 +1,12 @@
 // The engine is the log without sockets, embedded in another program.
 //
-// The caller's thread is the control thread, and exchanges messages with the shards (calling-peer.ts). Shards are
+// The caller's thread is the control thread, and exchanges messages with the shards (caller-channels.ts). Shards are
 // worker threads, as a broker's are, unless everything runs on the caller's thread. The engine never ends its host
 // process.
 
 import { EventEmitter } from 'node:events'
 import { resolve } from 'node:path'
-import { type PeerBroker, startForPeer } from '../broker/broker.ts'
+import { type EngineBroker, startForEngine } from '../broker/broker.ts'
 import { LIMITS } from '../config/limits.ts'
 import { checkOptions, type OptionKind } from '../config/options.ts'
 import { loadSettings, requireLoneNode, type Settings } from '../config/settings.ts'
@@ -24,7 +24,7 @@ import { loadNative } from '../native/load.ts'
 import { createLog } from '../observe/log.ts'
 import { Routes, type TopicRoute } from '../storage/routes.ts'
 import { Appends } from './appends.ts'
-import { CallingPeer } from './calling-peer.ts'
+import { CallerChannels } from './caller-channels.ts'
 import {
   DirectoryInUseError,
   EngineClosedError,
@@ -130,8 +130,8 @@ export class Engine extends EventEmitter<EngineEvents> {
   readonly #logs = new WeakMap<TopicRoute, TopicLog>()
   #routes = new Routes(1)
   #memoryBytes = 0
-  #broker!: PeerBroker
-  #peer!: CallingPeer
+  #broker!: EngineBroker
+  #caller!: CallerChannels
   #context!: LogContext
   #failure: EngineError | null = null
   #hasFailed = false
@@ -197,9 +197,9 @@ export class Engine extends EventEmitter<EngineEvents> {
   async deleteTopic(name: string): Promise<void> {
     this.#check()
     const [deleted] = await this.#submit('delete-topics', { topics: [{ name, topicId: null }] })
-    const refusal = deleted?.refusal ?? null
-    if (refusal?.error === ErrorCode.UnknownTopicOrPartition) throw new TopicNotFoundError(`there is no topic ${name}`)
-    if (refusal !== null) throw new InvalidTopicError(refusal.message)
+    const error = deleted?.error ?? null
+    if (error?.code === ErrorCode.UnknownTopicOrPartition) throw new TopicNotFoundError(`there is no topic ${name}`)
+    if (error !== null) throw new InvalidTopicError(error.message)
   }
 
   /** Resolves when there is room for records again, after `append` has returned false. */
@@ -237,12 +237,12 @@ export class Engine extends EventEmitter<EngineEvents> {
     const onImage = (copy: ImageCopy) => this.#image.begin(copy)
     const onMetadata = (batch: MetadataBatch) => this.#image.apply(batch)
     try {
-      this.#broker = await startForPeer(this.#settings, log, where, { arenaBytes, onImage, onMetadata })
+      this.#broker = await startForEngine(this.#settings, log, where, { arenaBytes, onImage, onMetadata })
     } catch (error) {
       throw asOpenError(error as Error)
     }
     const metadataVersion = () => this.#image.version
-    this.#peer = new CallingPeer({
+    this.#caller = new CallerChannels({
       native: this.#native,
       shared: this.#broker.shared,
       metadataVersion,
@@ -250,7 +250,7 @@ export class Engine extends EventEmitter<EngineEvents> {
       onFailure: (error) => this.#fail(error),
     })
     const appends = new Appends({
-      peer: this.#peer,
+      caller: this.#caller,
       crc32c: this.#native.crc32c,
       batchBytes,
       lingerMs,
@@ -258,7 +258,7 @@ export class Engine extends EventEmitter<EngineEvents> {
       wallMs: this.#env.clock.wallMs,
     })
     const check = () => this.#check()
-    this.#context = { appends, reads: new Reads(this.#peer), crc32c: this.#native.crc32c, check }
+    this.#context = { appends, reads: new Reads(this.#caller), crc32c: this.#native.crc32c, check }
     this.#broker.failed.then((error) => this.#fail(error))
   }
 
@@ -289,11 +289,11 @@ export class Engine extends EventEmitter<EngineEvents> {
       configs: configs.map(([key, value]) => ({ name: key, value: `${value}` })),
     }
     const [created] = await this.#submit('create-topics', { topics: [topic], validateOnly: false })
-    const refusal = created?.refusal ?? null
-    if (refusal !== null && refusal.error !== ErrorCode.TopicAlreadyExists) throw new InvalidTopicError(refusal.message)
+    const error = created?.error ?? null
+    if (error !== null && error.code !== ErrorCode.TopicAlreadyExists) throw new InvalidTopicError(error.message)
   }
 
-  #submit: PeerBroker['submit'] = async (type, command) => {
+  #submit: EngineBroker['submit'] = async (type, command) => {
     try {
       return await this.#broker.submit(type, command)
     } catch (error) {
@@ -309,14 +309,14 @@ export class Engine extends EventEmitter<EngineEvents> {
     if (!this.#hasFailed) await Promise.race([appends.settle(closing), this.#broker.failed])
     await reads.settle(closing)
     appends.fail(closing)
-    this.#peer.fail(closing)
+    this.#caller.fail(closing)
     try {
       if (this.#hasFailed) await this.#broker.abandon()
       else await this.#broker.shutDown()
     } catch (error) {
       throw asDirectoryError(error as Error)
     } finally {
-      this.#peer.close()
+      this.#caller.close()
     }
   }
 
@@ -330,7 +330,7 @@ export class Engine extends EventEmitter<EngineEvents> {
     const failure = asDirectoryError(error)
     this.#failure ??= failure
     this.#context.appends.fail(failure)
-    this.#peer.fail(failure)
+    this.#caller.fail(failure)
     // The event is emitted outside the tick. Without a listener, an `error` event would end the host process.
     setImmediate(() => {
       if (this.listenerCount('error') > 0) this.emit('error', failure)

@@ -8,10 +8,10 @@ import { fromWords } from '../lib/int64.ts'
 import { releaseSlices, SLICE_MEMORY, SLICE_ROW_WORDS } from '../memory/slices.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { EARLIEST, LATEST } from '../model/offset-marks.ts'
-import { FetchAnswer, FetchMessage } from '../shard/cross-shard/messages/fetch.ts'
-import { ListOffsetsAnswer, ListOffsetsMessage } from '../shard/cross-shard/messages/list-offsets.ts'
+import { FetchMessage, FetchResponseMessage } from '../shard/cross-shard/messages/fetch.ts'
+import { ListOffsetsMessage, ListOffsetsResponseMessage } from '../shard/cross-shard/messages/list-offsets.ts'
 import type { PartitionRoute } from '../storage/routes.ts'
-import type { CallingPeer } from './calling-peer.ts'
+import type { CallerChannels } from './caller-channels.ts'
 import { type EngineError, LogReadError, readError } from './errors.ts'
 
 const NO_EPOCH = -1
@@ -32,12 +32,12 @@ export interface Fetched {
 }
 
 export class Reads {
-  readonly #peer: CallingPeer
+  readonly #caller: CallerChannels
   readonly #inFlight = new Set<Promise<unknown>>()
   #failure: EngineError | null = null
 
-  constructor(peer: CallingPeer) {
-    this.#peer = peer
+  constructor(caller: CallerChannels) {
+    this.#caller = caller
   }
 
   /** Fetches about `bytesMax` bytes from the batch that holds `offset` on. A single batch may be longer. */
@@ -64,7 +64,7 @@ export class Reads {
   async grown({ route }: ReadTarget, highWatermark: number, signal: AbortSignal | undefined): Promise<void> {
     if (signal?.aborted) return
     if (this.#failure !== null) throw this.#failure
-    const { changed, cancel } = this.#peer.watch(route.shard, route.handle, highWatermark)
+    const { changed, cancel } = this.#caller.watch(route.shard, route.handle, highWatermark)
     signal?.addEventListener('abort', cancel)
     try {
       await changed
@@ -86,13 +86,13 @@ export class Reads {
     request.bytesMax = bytesMax
     request.currentLeaderEpoch = request.lastFetchedEpoch = NO_EPOCH
     request.supportsZstd = true
-    const response = await this.#peer.request(route.shard, request, new FetchAnswer())
+    const response = await this.#caller.request(route.shard, request, new FetchResponseMessage())
     if (response.error !== ErrorCode.None) throw readError(response.error, name, offset)
     const { highWatermark, tableOffset, rows, byteLength } = response
     // The bytes get memory of their own, since the caller may keep them.
     const bytes = Buffer.allocUnsafeSlow(byteLength)
     if (rows === 0) return { bytes, highWatermark }
-    const { arenas, holds } = this.#peer
+    const { arenas, holds } = this.#caller
     try {
       await this.#copy(bytes, route.shard, tableOffset, rows)
     } catch (cause) {
@@ -104,7 +104,7 @@ export class Reads {
   }
 
   async #copy(into: Buffer, shard: number, tableOffset: number, rows: number): Promise<void> {
-    const { arenas } = this.#peer
+    const { arenas } = this.#caller
     const words = arenas[shard]!.words
     let position = 0
     for (let i = 0, row = tableOffset >> 2; i < rows; i++, row += SLICE_ROW_WORDS) {
@@ -126,7 +126,9 @@ export class Reads {
     request.handle = route.handle
     request.timestamp = timestamp
     request.currentLeaderEpoch = NO_EPOCH
-    const response = await this.#track(() => this.#peer.request(route.shard, request, new ListOffsetsAnswer()))
+    const response = await this.#track(() =>
+      this.#caller.request(route.shard, request, new ListOffsetsResponseMessage()),
+    )
     if (response.error !== ErrorCode.None) throw readError(response.error, name, timestamp)
     return response.offset
   }

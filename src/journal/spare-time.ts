@@ -84,7 +84,7 @@ export class SpareTime {
   }
 
   /** Refunds the last wait, because nothing arrived during it. */
-  giveBack(): void {
+  refundWait(): void {
     this.#savedMs += this.#paidMs
     this.#paidMs = 0
   }

@@ -7,7 +7,7 @@ import { type Disk, DiskError, type DiskFile, type OpenMode } from './env.ts'
 import { dirname } from './paths.ts'
 
 /** A truncation of a file. */
-export interface Cut {
+export interface Truncation {
   readonly path: string
   /** The file's size before. */
   readonly from: number
@@ -16,7 +16,7 @@ export interface Cut {
 
 export class DryRunDisk implements Disk {
   readonly #disk: Disk
-  readonly #truncations = new Map<string, Cut>()
+  readonly #truncations = new Map<string, Truncation>()
   readonly #made = new Set<string>()
   readonly #removed = new Set<string>()
 
@@ -25,7 +25,7 @@ export class DryRunDisk implements Disk {
   }
 
   /** Returns the latest truncation of each file in the directory. */
-  cutsIn(directory: string): Cut[] {
+  truncationsIn(directory: string): Truncation[] {
     return [...this.#truncations.values()].filter(({ path }) => dirname(path) === directory)
   }
 
@@ -89,9 +89,9 @@ class DryRunFile implements DiskFile {
   readonly path: string
   /** This is null for a file that exists only in the dry run. */
   readonly #file: DiskFile | null
-  readonly #truncations: Map<string, Cut>
+  readonly #truncations: Map<string, Truncation>
 
-  constructor(path: string, file: DiskFile | null, truncations: Map<string, Cut>) {
+  constructor(path: string, file: DiskFile | null, truncations: Map<string, Truncation>) {
     this.path = path
     this.#file = file
     this.#truncations = truncations

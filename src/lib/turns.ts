@@ -6,7 +6,7 @@ export class Turns<Key extends object> {
   /** The last task of each key that has any. */
   readonly #last = new WeakMap<Key, Promise<void>>()
 
-  isUnderWay(key: Key): boolean {
+  isBusy(key: Key): boolean {
     return this.#last.has(key)
   }
 

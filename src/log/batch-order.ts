@@ -15,7 +15,7 @@ export class BatchOrder {
   }
 
   /** Returns why the batch cannot come next, or null if it can. */
-  refusal(view: DataView, at: number): string | null {
+  validate(view: DataView, at: number): string | null {
     const baseOffset = batchBaseOffset(view, at)
     if (baseOffset !== this.nextOffset && !(this.#hasGaps && baseOffset > this.nextOffset)) {
       return `a batch has offset ${baseOffset} instead of ${this.nextOffset}`

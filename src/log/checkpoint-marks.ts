@@ -32,7 +32,7 @@ export class CheckpointMarks {
   }
 
   /** The last row predates the latest truncation. Recovery from it truncates again, and replays later batches from the journal. */
-  get isBeforeCut(): boolean {
+  get isBeforeTruncation(): boolean {
     return this.#snapshot === this.#snapshotBeforeTruncation
   }
 

@@ -11,8 +11,8 @@ export const ENTRY_APPEND_SPARSE = 5
 /** A leader epoch begins at the offset, whether or not records follow. */
 export const ENTRY_LEADER_EPOCH = 6
 /** The log is truncated fully: all earlier entries are void, and it begins empty at the offset. */
-export const ENTRY_RESTART = 7
-export const ENTRY_KIND_MAX = ENTRY_RESTART
+export const ENTRY_TRUNCATE_FULLY = 7
+export const ENTRY_KIND_MAX = ENTRY_TRUNCATE_FULLY
 
 export function isBatchEntry(kind: number): boolean {
   return kind === ENTRY_APPEND || kind === ENTRY_APPEND_SPARSE

@@ -43,7 +43,7 @@ export class LogWaits {
   }
 
   /** Some producers wait for an fsync, and none only for the write before it. */
-  get areForSync(): boolean {
+  get awaitOnlyFsync(): boolean {
     return !this.commits.isEmpty && (this.#writes === null || this.#writes.isEmpty)
   }
 

@@ -165,7 +165,7 @@ export class PartitionLog extends LogProgress {
     batch.gap = baseOffset - this.endOffset
     if (batch.gap > 0 || recordCount < nextOffset - baseOffset) {
       batch.kind = ENTRY_APPEND_SPARSE
-      this.beSparse()
+      this.markSparse()
     }
     this.leaderEpochs.endAt(this.endOffset, leaderEpoch)
     if (batch.gap > SEGMENT_GAP_MAX) this.#beginSegmentAt(baseOffset)
@@ -191,7 +191,7 @@ export class PartitionLog extends LogProgress {
   }
 
   /** Marks the log as one in which offsets may be missing. Its next checkpoint row records that. */
-  beSparse(): void {
+  markSparse(): void {
     if (this.isSparse) return
     this.beforeRowChange()
     this.isSparse = true
@@ -205,7 +205,7 @@ export class PartitionLog extends LogProgress {
   }
 
   /** Updates the transactions with the transactional batch that was just appended. */
-  followTransaction(bytes: Uint8Array, view: DataView, at: number): void {
+  trackTransaction(bytes: Uint8Array, view: DataView, at: number): void {
     this.transactions ??= new Transactions()
     const aborted = this.transactions.add(bytes, view, at)
     if (aborted !== null) this.active.addAborted(aborted)
@@ -363,7 +363,7 @@ export class PartitionLog extends LogProgress {
   }
 
   /** Resolves when the log is neither being truncated nor moving to another shard. */
-  whole(): Promise<void> {
+  whenStable(): Promise<void> {
     if (!this.isTruncating && !this.isMoving) return Promise.resolve()
     this.#onStable ??= []
     const waiting = this.#onStable
@@ -395,7 +395,7 @@ export class PartitionLog extends LogProgress {
    * As `truncateTo`, when only memory and the journal have the records from `offset` on. A batch begins there, at `position` of the active
    * segment. `times` has the segment's timestamps before it. Returns the removed batches; the caller owns their memory.
    */
-  cutTail(offset: number, position: number, times: Segment): Batch[] {
+  truncateTail(offset: number, position: number, times: Segment): Batch[] {
     this.beforeRowChange()
     this.checkpoint.onTruncated(this.active.baseOffset)
     const gone = this.tail!.truncateFrom(offset)
@@ -409,7 +409,7 @@ export class PartitionLog extends LogProgress {
   }
 
   /** Truncates a fully drained log fully, and starts it at `offset`. Returns the old segments; the caller owns their files. */
-  restartAt(offset: number): Segment[] {
+  truncateFullyAt(offset: number): Segment[] {
     const { drainedOffset, endOffset } = this
     assert(drainedOffset === endOffset, 'only a drained log is truncated fully', { drainedOffset, endOffset })
     this.beforeRowChange()

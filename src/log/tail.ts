@@ -8,7 +8,7 @@ import { SLICE_WORDS } from '../native/contract.ts'
 import type { AppendedBatch } from './appended-batch.ts'
 
 /** The limits of one write to a segment. */
-export const SLICES_A_WRITE = 1024
+export const SLICES_PER_WRITE = 1024
 const BYTES_PER_WRITE = 4 << 20
 
 type Ring = (AppendedBatch<unknown> | undefined)[]
@@ -83,7 +83,7 @@ export class Tail<Batch extends AppendedBatch<unknown> = AppendedBatch<unknown>>
     const { segment, position } = this.at(0)
     assert(position === segment.drainedBytes, 'a segment is written where the previous write ended')
     let count = 0
-    for (; count < this.#count && count < SLICES_A_WRITE; count++) {
+    for (; count < this.#count && count < SLICES_PER_WRITE; count++) {
       const batch = this.at(count)
       const isNext = batch.segment === segment && batch.position - position < BYTES_PER_WRITE
       if (!isNext || batch.baseOffset - batch.gap >= endOffset) break

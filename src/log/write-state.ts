@@ -52,7 +52,7 @@ export class WriteState {
   }
 
   /** The log's bytes in the journal write whose fsync is being reported. */
-  get groupBytes(): number {
+  get journalBytes(): number {
     return this.#journalBytes
   }
 
@@ -116,11 +116,11 @@ export class WriteState {
     this.#syncedEnd = null
   }
 
-  addGroupBytes(bytes: number): void {
+  addJournalBytes(bytes: number): void {
     this.#journalBytes += bytes
   }
 
-  clearGroupBytes(): void {
+  clearJournalBytes(): void {
     this.#journalBytes = 0
   }
 

@@ -1,7 +1,7 @@
 // Finds metadata from Apache Kafka that protects data in a way that millrace cannot enforce: ACLs, tiered topics, and
 // some stored broker settings. A node refuses to run on such metadata. Pure.
 import { quote } from '../config/given.ts'
-import { storedSettingRefusal } from '../config/protective-settings.ts'
+import { validateStoredSetting } from '../config/protective-settings.ts'
 import type { Settings } from '../config/settings.ts'
 import { type AnyMetadataRecord, aclCount } from '../wire/metadata-record.ts'
 import { RESOURCE_BROKER, RESOURCE_TOPIC } from './configs.ts'
@@ -22,7 +22,7 @@ export function mayProtect(record: AnyMetadataRecord): boolean {
 }
 
 /** Returns why the node must not run on this metadata, and what to do about it; null if it may run. */
-export function protectionsRefusal(image: MetadataImage, settings: JudgedSettings): string | null {
+export function validateProtections(image: MetadataImage, settings: JudgedSettings): string | null {
   const ignored = settings['millrace.metadata.ignore']
   const errors = [
     ...(ignored.includes('acls') ? [] : aclErrors(image)),
@@ -65,7 +65,7 @@ function tieringErrors(image: MetadataImage): string[] {
 
 function storedSettingErrors(image: MetadataImage, { given, 'node.id': nodeId }: JudgedSettings): string[] {
   return [...storedSettingsOf(image, nodeId)].flatMap(([key, text]) => {
-    const message = storedSettingRefusal(key, text, given[key])
+    const message = validateStoredSetting(key, text, given[key])
     if (message === null) return []
     return `${quote({ key, text, source: 'stored in the metadata' })} ${message}. kafka-configs.sh --delete-config removes it`
   })

@@ -28,7 +28,7 @@ const COMPARED_RECORDS = 5000
  * Replaces the contents of the image with `snapshot`. Yields the batches that do the same to the images of the other
  * threads. Each is applied to `image` before it is yielded, and nothing else may change the image before the last.
  */
-export function* takeSnapshot(image: MetadataImage, snapshot: MetadataSnapshot): Generator<MetadataBatch, void> {
+export function* loadSnapshot(image: MetadataImage, snapshot: MetadataSnapshot): Generator<MetadataBatch, void> {
   const { offset, epoch } = snapshot
   let records: AnyMetadataRecord[] = []
   for (const record of differences(image, snapshot)) {

@@ -9,7 +9,7 @@ export interface StoredDefault {
   /** The value in its canonical form. */
   readonly value: string
   /** The value is set for this broker, not for all. */
-  readonly isOwn: boolean
+  readonly isForThisBroker: boolean
 }
 
 /** Returns undefined if the metadata has no value for this broker. */
@@ -21,7 +21,9 @@ export function storedTopicDefault(configs: ConfigsImage, nodeId: number, name: 
     text !== undefined && 'value' in parseValue(text, facts) ? text : undefined
   const ofBroker = valid(configs.of(RESOURCE_BROKER, `${nodeId}`)?.get(name))
   const value = ofBroker ?? valid(configs.of(RESOURCE_BROKER, '')?.get(name))
-  return value === undefined ? undefined : { value: canonicalText(value, facts.type), isOwn: ofBroker !== undefined }
+  return value === undefined
+    ? undefined
+    : { value: canonicalText(value, facts.type), isForThisBroker: ofBroker !== undefined }
 }
 
 /** Returns the effective topic defaults of a broker. `file` has those of its properties file. */

@@ -7,14 +7,14 @@ import { LIMITS } from '../config/limits.ts'
 import type { Arena } from '../memory/arena.ts'
 import { ErrorCode, errorName } from '../model/error-codes.ts'
 import type { ResolveName } from '../native/contract.ts'
-import type { BrokerLink, LinkUser, SpokenApi } from '../shard/inter-broker/broker-links.ts'
+import type { ApiVersionRange, BrokerLink, LinkUser } from '../shard/inter-broker/broker-links.ts'
 import { DecodeError } from '../wire/errors.ts'
 import { apiVersionsApi, readApiVersionsResponse, writeApiVersionsRequest } from '../wire/generated/18-api-versions.ts'
 import { requestHeaderVersion, responseHeaderVersion } from '../wire/generated/apis.ts'
 import type { Reader } from '../wire/reader.ts'
 import { RequestHeader, ResponseHeader, readResponseHeader, writeRequestHeader } from '../wire/request-header.ts'
 import type { Writer } from '../wire/writer.ts'
-import { MoveWatch } from './move-watch.ts'
+import { AddressWatch } from './address-watch.ts'
 import { NoMemoryError, type Output } from './output.ts'
 
 /** Every broker that can be followed supports this version. */
@@ -66,7 +66,7 @@ export class BrokerConnection implements BrokerLink {
   /** Counts the connections that never became ready, so that a host's addresses are tried one after the other. */
   #failedCount = 0
   /** Null while there is no socket, and for a host that is an IP address. */
-  #addressWatch: MoveWatch | null = null
+  #addressWatch: AddressWatch | null = null
   /** The API key and version of each request in flight, oldest first. */
   readonly #inFlight: number[] = []
   #nextRequest = 0
@@ -87,7 +87,7 @@ export class BrokerConnection implements BrokerLink {
     return this.#state === 'ready'
   }
 
-  versionOf({ key, minVersion, maxVersion }: SpokenApi): number {
+  versionOf({ key, minVersion, maxVersion }: ApiVersionRange): number {
     const served = this.#versions.get(key)
     if (served === undefined) return -1
     const version = Math.min(maxVersion, served.maxVersion)
@@ -159,7 +159,7 @@ export class BrokerConnection implements BrokerLink {
       if (this.#state === 'opening') this.#onVersions(reader)
       else {
         this.#backoffMs = BACKOFF_MS_MIN
-        this.#user.onAnswer(reader, arena.blockOf(offset))
+        this.#user.onResponse(reader, arena.blockOf(offset))
       }
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error
@@ -215,7 +215,7 @@ export class BrokerConnection implements BrokerLink {
       return null
     }
     const address = addresses[this.#failedCount % addresses.length]!
-    this.#addressWatch = new MoveWatch(resolveName, this.#host, address, nowMs)
+    this.#addressWatch = new AddressWatch(resolveName, this.#host, address, nowMs)
     return address
   }
 

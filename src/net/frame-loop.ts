@@ -44,10 +44,10 @@ import { BrokerConnections } from './broker-connections.ts'
 import { logClosed } from './closed-reason.ts'
 import type { Connection } from './connection.ts'
 import type { ConnectionLimits } from './connection-limits.ts'
+import { ConnectionMoves } from './connection-moves.ts'
 import { Connections } from './connections.ts'
 import { Leases } from './leases.ts'
 import { LongFrames } from './long-frames.ts'
-import { ConnectionMoves } from './moves.ts'
 import { NoMemoryError, Output } from './output.ts'
 import { ReceiveWindow } from './receive-window.ts'
 import type { Requests } from './requests.ts'
@@ -77,7 +77,7 @@ export interface FrameLoopOptions {
   isRingWanted?: boolean
   /** The client id and the request timeout of this shard's requests to other brokers. */
   clientId: string
-  answerMsMax: number
+  requestTimeoutMs: number
   log: LimitedLog
   /** Returns a shard's number of connections. Absent if there is only one shard. */
   openCountOf?: (shard: number) => number
@@ -138,7 +138,7 @@ export class FrameLoop {
     })
     this.links = new BrokerConnections({
       clientId: options.clientId,
-      requestTimeoutMs: options.answerMsMax,
+      requestTimeoutMs: options.requestTimeoutMs,
       arena,
       output: this.#output,
       resolveName: options.native.resolveName,
@@ -235,7 +235,7 @@ export class FrameLoop {
       heldForGroups: reports?.heldForGroups ?? { bytes: 0, usedShareMax: 0 },
       isDiskFull: reports?.isDiskFull ?? false,
       cleaning: reports?.cleaning ?? { dirtyBytes: 0, dirtyRatioMax: 0, idleMs: 0, logsSetAside: 0 },
-      refusedMarkers: reports?.refusedMarkers ?? [],
+      rejectedMarkers: reports?.rejectedMarkers ?? [],
       heldPartitions: reports?.heldPartitions ?? [],
     }
   }
@@ -282,7 +282,7 @@ export class FrameLoop {
       this.#isShort = !this.#window.refill() || !isServed || !isLinkServed
       if (this.#isShort) this.#relieve(shard, nowMs)
       this.#count()
-      if (this.#options.log.hasLeftOut) this.#options.log.tellLeftOut(nowMs)
+      if (this.#options.log.hasLeftOut) this.#options.log.logLeftOut(nowMs)
       this.#flush()
       if (this.#moves !== null) this.#moveOne(shard, this.#moves)
       if (this.#onSettled !== null && shard.isQuiet) this.#onSettled()
@@ -480,7 +480,7 @@ export class FrameLoop {
   #moveOne({ channels, metadataVersion }: Shard, moves: ConnectionMoves): void {
     const to = moves.carryOut(metadataVersion)
     if (to < 0) return
-    channels.tell(to, moves.message)
+    channels.send(to, moves.message)
     channels.publish()
   }
 

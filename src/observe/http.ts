@@ -26,14 +26,14 @@ export interface ConsoleRequest {
   readonly body: string
 }
 
-export interface ConsoleAnswer {
+export interface ConsoleResponse {
   readonly status: number
   readonly headers: Readonly<Record<string, string>>
   readonly body: string
 }
 
 export interface Console {
-  respond(request: ConsoleRequest): Promise<ConsoleAnswer>
+  respond(request: ConsoleRequest): Promise<ConsoleResponse>
   close(): void
 }
 

@@ -53,7 +53,7 @@ export class LimitedLog {
   write(level: Level, fields: () => Fields, message: string): void {
     if (!this.#log.isLevelEnabled(level)) return
     const nowMs = this.#nowMs()
-    this.tellLeftOut(nowMs)
+    this.logLeftOut(nowMs)
     if (nowMs >= this.#secondEndsMs) this.#beginSecond(nowMs)
     const written = this.#written[level]
     if (written.lines < this.#linesMax) {
@@ -84,7 +84,7 @@ export class LimitedLog {
   }
 
   /** Logs the number of lines dropped in a second that is over. */
-  tellLeftOut(nowMs: number): void {
+  logLeftOut(nowMs: number): void {
     if (!this.#hasLeftOut || nowMs < this.#secondEndsMs) return
     this.#hasLeftOut = false
     for (const written of Object.values(this.#written)) {

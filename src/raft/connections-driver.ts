@@ -10,7 +10,7 @@ import type { Crc32c } from '../lib/crc32c.ts'
 import { ErrorCode, errorName } from '../model/error-codes.ts'
 import { NO_BROKER } from '../model/ids.ts'
 import type { QuorumRequest, QuorumResponse } from './machine/quorum-messages.ts'
-import { type Endpoint, type KraftVersions, type Peer, STATIC_VOTERS, type Voter } from './machine/replicas.ts'
+import { type Destination, type Endpoint, type KraftVersions, STATIC_VOTERS, type Voter } from './machine/replicas.ts'
 import type { FetchedRecords } from './messages/fetch.ts'
 import type { Cluster } from './messages/quorum-api.ts'
 import { sentApiOf } from './messages/quorum-apis.ts'
@@ -29,9 +29,9 @@ const ORDINARY_ERRORS: ReadonlySet<ErrorCode> = new Set([
 ])
 
 /** A connection to another node. */
-export type PeerClient = Pick<Client, 'request' | 'versionOf' | 'levelsOf' | 'close'>
+export type QuorumClient = Pick<Client, 'request' | 'versionOf' | 'levelsOf' | 'close'>
 
-export type ConnectToPeer = (address: Address, clientId: string, timeoutMs: number) => Promise<PeerClient>
+export type ConnectToNode = (address: Address, clientId: string, timeoutMs: number) => Promise<QuorumClient>
 
 export interface QuorumConnectionsOptions {
   readonly cluster: Cluster
@@ -39,7 +39,7 @@ export interface QuorumConnectionsOptions {
   /** The timeout for connecting, and for each response. */
   readonly timeoutMs: number
   readonly crc32c: Crc32c
-  readonly connect: ConnectToPeer
+  readonly connect: ConnectToNode
   /**
    * Reports a line for the node's log, and may be called often. `isMissing` means that the other node is unreachable or
    * too slow.
@@ -49,12 +49,12 @@ export interface QuorumConnectionsOptions {
 
 interface Link {
   readonly address: Endpoint
-  readonly client: Promise<PeerClient>
+  readonly client: Promise<QuorumClient>
 }
 
-export interface PeerAnswer {
+export interface SendResult {
   /** Null if no response came, or if it has batches that no leader may send. */
-  readonly answer: QuorumResponse | null
+  readonly response: QuorumResponse | null
   /** The connection was refused, so no process listens at the node's address. */
   readonly isDead: boolean
 }
@@ -80,28 +80,36 @@ export class QuorumConnections {
   }
 
   /** The promise never rejects. */
-  async ask(peer: Peer, request: QuorumRequest): Promise<PeerAnswer> {
+  async send(destination: Destination, request: QuorumRequest): Promise<SendResult> {
     this.#inFlightCount++
-    const link = this.#linkTo(peer)
+    const link = this.#linkTo(destination)
     try {
-      if (link === null) throw new ConnectionError(`the address of node ${peer.id} is unknown`)
-      const answer = await this.#request(await link.client, request)
+      if (link === null) throw new ConnectionError(`the address of node ${destination.id} is unknown`)
+      const response = await this.#request(await link.client, request)
       // A voter that is searched for at a bootstrap server is usually not there.
-      const isSearched = peer.id < 0 && answer.error === ErrorCode.InvalidVoterKey
-      if (ORDINARY_ERRORS.has(answer.error) || isSearched) this.#problems.delete(peer.id)
-      else this.#onProblem(peer, `${nameOf(peer, link)} rejects a quorum request: ${this.#errorText(answer)}`, false)
-      return { answer: answer.type === 'fetch' ? this.#withBatches(answer as FetchedRecords) : answer, isDead: false }
+      const isSearched = destination.id < 0 && response.error === ErrorCode.InvalidVoterKey
+      if (ORDINARY_ERRORS.has(response.error) || isSearched) this.#problems.delete(destination.id)
+      else
+        this.#onProblem(
+          destination,
+          `${nameOf(destination, link)} rejects a quorum request: ${this.#errorText(response)}`,
+          false,
+        )
+      return {
+        response: response.type === 'fetch' ? this.#withBatches(response as FetchedRecords) : response,
+        isDead: false,
+      }
     } catch (error) {
-      if (link !== null) this.#drop(peer.id, link)
+      if (link !== null) this.#drop(destination.id, link)
       if (!this.#isClosed) {
         const why = (error as Error).message
         this.#onProblem(
-          peer,
-          `${nameOf(peer, link)} does not respond to quorum requests: ${why}`,
+          destination,
+          `${nameOf(destination, link)} does not respond to quorum requests: ${why}`,
           error instanceof ConnectionError,
         )
       }
-      return { answer: null, isDead: error instanceof ConnectionError && error.isRefused }
+      return { response: null, isDead: error instanceof ConnectionError && error.isRefused }
     } finally {
       if (--this.#inFlightCount === 0) for (const resolve of this.#onIdle.splice(0)) resolve()
     }
@@ -135,25 +143,25 @@ export class QuorumConnections {
     for (const [id, link] of this.#links) this.#drop(id, link)
   }
 
-  #onProblem({ id }: Peer, problem: string, isMissing: boolean): void {
+  #onProblem({ id }: Destination, problem: string, isMissing: boolean): void {
     this.#problems.set(id, problem)
     this.#options.onProblem(problem, isMissing)
   }
 
-  #errorText(answer: QuorumResponse): string {
-    const name = errorName(answer.error)
-    if (answer.error !== ErrorCode.InconsistentClusterId)
-      return (answer.type === 'change-voters' ? answer.message : null) ?? name
+  #errorText(response: QuorumResponse): string {
+    const name = errorName(response.error)
+    if (response.error !== ErrorCode.InconsistentClusterId)
+      return (response.type === 'change-voters' ? response.message : null) ?? name
     return `it belongs to another cluster, and this node is formatted with the cluster id ${this.#options.cluster.clusterId} (${name})`
   }
 
-  #request(client: PeerClient, request: QuorumRequest): Promise<QuorumResponse> {
+  #request(client: QuorumClient, request: QuorumRequest): Promise<QuorumResponse> {
     const { cluster } = this.#options
-    const { api, writeRequest, readAnswer } = sentApiOf(request)
+    const { api, writeRequest, readResponse } = sentApiOf(request)
     const codec: ClientApi<QuorumRequest, QuorumResponse> = {
       ...api,
       write: (writer, version, body) => writeRequest(writer, version, body, cluster),
-      read: (reader, version) => readAnswer(reader, version, cluster),
+      read: (reader, version) => readResponse(reader, version, cluster),
     }
     if (request.type === 'vote' && request.isPreVote && client.versionOf(codec) < PRE_VOTE_VERSION) {
       return Promise.resolve(preVoteUnsupported(request.epoch))
@@ -162,11 +170,11 @@ export class QuorumConnections {
   }
 
   /** Throws if a batch is corrupt. */
-  #withBatches(answer: FetchedRecords): QuorumResponse {
-    return { ...answer, batches: batchesIn(answer.records, this.#options.crc32c, this.#decoder) }
+  #withBatches(response: FetchedRecords): QuorumResponse {
+    return { ...response, batches: batchesIn(response.records, this.#options.crc32c, this.#decoder) }
   }
 
-  #linkTo({ id, endpoints }: Peer): Link | null {
+  #linkTo({ id, endpoints }: Destination): Link | null {
     const { cluster, nodeId, timeoutMs, connect } = this.#options
     const address = endpoints.find(({ name }) => name === cluster.listenerName) ?? endpoints[0]
     if (address === undefined) return null
@@ -191,12 +199,12 @@ export class QuorumConnections {
 }
 
 /** A bootstrap server has a negative id, which means nothing to an operator. */
-function nameOf({ id }: Peer, link: Link | null): string {
+function nameOf({ id }: Destination, link: Link | null): string {
   return id >= 0 || link === null ? `node ${id}` : `the controller at ${formatAddress(link.address)}`
 }
 
 /** A node too old for pre-vote counts as granting it, and is then asked for its real vote. */
 function preVoteUnsupported(epoch: number): QuorumResponse {
-  const standing = { error: ErrorCode.UnsupportedVersion, epoch, leaderId: NO_BROKER, leaderEndpoints: [] }
-  return { type: 'vote', ...standing, isGranted: false }
+  const base = { error: ErrorCode.UnsupportedVersion, epoch, leaderId: NO_BROKER, leaderEndpoints: [] }
+  return { type: 'vote', ...base, isGranted: false }
 }

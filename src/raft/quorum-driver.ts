@@ -22,32 +22,32 @@ import { NO_BROKER } from '../model/ids.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 import { Alarm } from './alarm-driver.ts'
 import type { ClusterPlace } from './cluster-place.ts'
-import { type ConnectToPeer, QuorumConnections } from './connections-driver.ts'
+import { type ConnectToNode, QuorumConnections } from './connections-driver.ts'
 import { markSingleNode } from './first-controller.ts'
 import type { QuorumEffect, QuorumEvent } from './machine/quorum-border.ts'
 import { describeQuorum, type QuorumDescription } from './machine/quorum-description.ts'
 import type { QuorumMachine } from './machine/quorum-machine.ts'
 import type {
-  ChangeVotersAnswer,
   ChangeVotersRequest,
+  ChangeVotersResponse,
   QuorumRequest,
   QuorumResponse,
 } from './machine/quorum-messages.ts'
 import type { QuorumTimes } from './machine/quorum-node.ts'
 import {
+  type Destination,
   DYNAMIC_VOTERS,
   type Endpoint,
-  OWN_KRAFT_VERSIONS,
-  type Peer,
   type ReplicaKey,
   STATIC_VOTERS,
+  SUPPORTED_KRAFT_VERSIONS,
   withKraftVersions,
 } from './machine/replicas.ts'
 import type { SnapshotId } from './machine/snapshot-id.ts'
 import { VoterSearch } from './machine/voter-search.ts'
 import type { FetchedRecords } from './messages/fetch.ts'
 import { BATCH_RECORDS_MAX, NotLeaderError, Proposals } from './proposals.ts'
-import { bootstrapPeers, controllerListener, machineAt, QUORUM_TIMES } from './quorum-start.ts'
+import { bootstrapServers, controllerListener, machineAt, QUORUM_TIMES } from './quorum-start.ts'
 import { LocalSnapshots } from './store/local-snapshots.ts'
 import { makeSnapshot, type SnapshotTask } from './store/make-snapshot.ts'
 import { QuorumStore } from './store/quorum-store.ts'
@@ -102,7 +102,7 @@ export interface QuorumDriverOptions {
   /** Reports a line for the node's log, and may be called often. */
   onProblem?(what: string): void
   /** The default opens a socket. */
-  readonly connect?: ConnectToPeer
+  readonly connect?: ConnectToNode
   readonly times?: QuorumTimes
   readonly segmentBytesMax?: number
   /** A snapshot is made after this many bytes of log. */
@@ -112,7 +112,7 @@ export interface QuorumDriverOptions {
 }
 
 interface PendingResponse {
-  resolve(answer: QuorumResponse): void
+  resolve(response: QuorumResponse): void
   reject(error: Error): void
 }
 
@@ -183,7 +183,7 @@ export class QuorumDriver {
     })
     const patientUntilMs = env.clock.nowMs() + START_MS
     this.#alarm = new Alarm(env.clock, () => this.#push({ type: 'time' }))
-    this.#search = new VoterSearch(self, cluster?.endpoints ?? [], bootstrapPeers(cluster?.bootstrap ?? []))
+    this.#search = new VoterSearch(self, cluster?.endpoints ?? [], bootstrapServers(cluster?.bootstrap ?? []))
     this.#connections = new QuorumConnections({
       cluster: { clusterId, listenerName: controllerListener(cluster) },
       nodeId: self.id,
@@ -256,7 +256,7 @@ export class QuorumDriver {
   }
 
   /** Handles another node's request. Rejects if this node stops before it has a response. */
-  ask(request: QuorumRequest): Promise<QuorumResponse> {
+  handle(request: QuorumRequest): Promise<QuorumResponse> {
     const { role, hasDynamicVoters } = this.#machine
     const isNewVoter = request.type === 'change-voters' && request.change === 'add' && role === 'leader'
     // A static quorum takes no new voters, so it does not connect to them.
@@ -266,8 +266,8 @@ export class QuorumDriver {
   }
 
   /** Upgrades to a dynamic quorum, kraft.version 1. `isTrial` only validates. */
-  async nameVoters(isTrial: boolean): Promise<ChangeVotersAnswer> {
-    return (await this.#handle((ticket) => ({ type: 'name-voters', ticket, isTrial }))) as ChangeVotersAnswer
+  async nameVoters(isTrial: boolean): Promise<ChangeVotersResponse> {
+    return (await this.#handle((ticket) => ({ type: 'name-voters', ticket, isTrial }))) as ChangeVotersResponse
   }
 
   /** Appends to `message` why this node hears no leader, if it hears none and knows why. */
@@ -316,12 +316,12 @@ export class QuorumDriver {
   async #handleAddVoter(request: ChangeVotersRequest): Promise<QuorumResponse> {
     const { voter } = request
     const isKnown = this.#machine.voters.some(({ id }) => id === voter.id)
-    const versions = isKnown ? OWN_KRAFT_VERSIONS : await this.#connections.kraftVersionsOf(voter)
+    const versions = isKnown ? SUPPORTED_KRAFT_VERSIONS : await this.#connections.kraftVersionsOf(voter)
     if (versions === null) {
       const { epoch, leaderId } = this.#machine
       const message = `New voter ${voter.id} is not ready to receive requests`
-      const standing = { error: ErrorCode.RequestTimedOut, epoch, leaderId, leaderEndpoints: [] }
-      return { type: 'change-voters', ...standing, message }
+      const base = { error: ErrorCode.RequestTimedOut, epoch, leaderId, leaderEndpoints: [] }
+      return { type: 'change-voters', ...base, message }
     }
     const checked = { ...request, voter: withKraftVersions(voter, versions) }
     return this.#handle((ticket) => ({ type: 'request', ticket, request: checked }))
@@ -426,10 +426,10 @@ export class QuorumDriver {
       case 'send':
         this.#send(effect.to, effect.ticket, effect.request)
         return undefined
-      case 'answer':
-        return this.#respond(effect.ticket, effect.answer)
-      case 'answer-snapshot':
-        return store.readSnapshot(effect).then((answer) => this.#resolve(effect.ticket, answer))
+      case 'response':
+        return this.#respond(effect.ticket, effect.response)
+      case 'respond-with-snapshot':
+        return store.readSnapshot(effect).then((response) => this.#resolve(effect.ticket, response))
       case 'append':
         store.append(effect.batch)
         return undefined
@@ -446,7 +446,7 @@ export class QuorumDriver {
         return store.beginSnapshot(effect.id)
       case 'write-snapshot':
         return store.writeSnapshot(effect.position, effect.bytes)
-      case 'take-snapshot':
+      case 'load-snapshot':
         return this.#takeSnapshot(effect.id)
       case 'commit':
         return this.#commit(effect.to)
@@ -479,39 +479,39 @@ export class QuorumDriver {
     onLeader({ epoch, leaderId: isSelf ? NO_BROKER : leaderId, endpoints: isSelf ? [] : endpoints })
   }
 
-  async #send(peer: Peer, ticket: number, request: QuorumRequest): Promise<void> {
-    const target = this.#search.targetOf(peer, request)
-    const { answer, isDead } = await this.#connections.ask(target, request)
-    this.#search.onAnswer(peer, target, request, answer, this.#machine.voters)
-    if (!this.#isStopped) this.#push({ type: 'answer', from: peer.id, ticket, answer, isDead })
+  async #send(destination: Destination, ticket: number, request: QuorumRequest): Promise<void> {
+    const target = this.#search.targetOf(destination, request)
+    const { response, isDead } = await this.#connections.send(target, request)
+    this.#search.onResponse(destination, target, request, response, this.#machine.voters)
+    if (!this.#isStopped) this.#push({ type: 'response', from: destination.id, ticket, response, isDead })
   }
 
-  #respond(ticket: number, answer: QuorumResponse): Promise<void> | undefined {
-    if (answer.type !== 'fetch' || answer.recordsFrom < 0) {
+  #respond(ticket: number, response: QuorumResponse): Promise<void> | undefined {
+    if (response.type !== 'fetch' || response.recordsFrom < 0) {
       const records = new Uint8Array()
-      this.#resolve(ticket, answer.type === 'fetch' ? { ...answer, records } : answer)
+      this.#resolve(ticket, response.type === 'fetch' ? { ...response, records } : response)
       return undefined
     }
-    return this.#store.read(answer.recordsFrom).then((records) => this.#resolve(ticket, { ...answer, records }))
+    return this.#store.read(response.recordsFrom).then((records) => this.#resolve(ticket, { ...response, records }))
   }
 
-  #resolve(ticket: number, answer: QuorumResponse | FetchedRecords): void {
-    this.#pending.get(ticket)?.resolve(answer)
+  #resolve(ticket: number, response: QuorumResponse | FetchedRecords): void {
+    this.#pending.get(ticket)?.resolve(response)
     this.#pending.delete(ticket)
   }
 
   // ---- Snapshots
 
   async #takeSnapshot(id: SnapshotId): Promise<void> {
-    const { refusal, voters } = await this.#store.takeSnapshot(id)
-    if (refusal !== null) {
-      this.#options.onProblem?.(`the leader's snapshot cannot be loaded: ${refusal}`)
-      this.#events.unshift({ type: 'snapshot-refused' })
+    const { failure, voters } = await this.#store.takeSnapshot(id)
+    if (failure !== null) {
+      this.#options.onProblem?.(`the leader's snapshot cannot be loaded: ${failure}`)
+      this.#events.unshift({ type: 'snapshot-rejected' })
       return
     }
     this.#snapshots.restartAt(id.endOffset)
     // This event goes first, because the machine must not continue with a log that is gone.
-    this.#events.unshift({ type: 'snapshot-taken', id, voters })
+    this.#events.unshift({ type: 'snapshot-loaded', id, voters })
   }
 
   async #makeSnapshot(endOffset: number): Promise<void> {
@@ -551,7 +551,7 @@ export class QuorumDriver {
   }
 }
 
-const connectTo: ConnectToPeer = (address, clientId, timeoutMs) => Client.connect(address, { clientId, timeoutMs })
+const connectTo: ConnectToNode = (address, clientId, timeoutMs) => Client.connect(address, { clientId, timeoutMs })
 
 function notLeading(epoch: number): NotLeaderError {
   return new NotLeaderError(`this node does not lead the quorum in epoch ${epoch}`)

@@ -6,7 +6,7 @@ import { becomesFirstVoter } from './first-controller.ts'
 import { LogOutline } from './machine/log-outline.ts'
 import { QuorumMachine } from './machine/quorum-machine.ts'
 import type { QuorumTimes } from './machine/quorum-node.ts'
-import { type Endpoint, isSameReplica, type Peer, type ReplicaKey } from './machine/replicas.ts'
+import { type Destination, type Endpoint, isSameReplica, type ReplicaKey } from './machine/replicas.ts'
 import { LogDirectoryError } from './store/log-directory.ts'
 import { namesVoters, type RecoveredMetadata } from './store/recovery.ts'
 
@@ -30,7 +30,7 @@ export function controllerListener(cluster: ClusterPlace | null): string {
 /** The ids of bootstrap servers count down from here. */
 const BOOTSTRAP_ID = -2
 
-export function bootstrapPeers(servers: readonly Endpoint[]): Peer[] {
+export function bootstrapServers(servers: readonly Endpoint[]): Destination[] {
   return servers.map((endpoint, i) => ({ id: BOOTSTRAP_ID - i, endpoints: [endpoint] }))
 }
 
@@ -70,7 +70,7 @@ export function machineAt(
       isUnnamed: becomesFirst,
     }),
     persisted,
-    bootstrap: bootstrapPeers([...(cluster?.bootstrap ?? []), ...known]),
+    bootstrap: bootstrapServers([...(cluster?.bootstrap ?? []), ...known]),
     times,
     chance: () => env.random.uint32() / 2 ** 32,
   })

@@ -54,7 +54,7 @@ export interface IsrChange {
 }
 
 /** One partition of an AlterPartition response. The state is valid only without an error. */
-export interface IsrAnswer {
+export interface IsrChangeResponse {
   readonly change: IsrChange
   readonly error: number
   readonly leaderEpoch: number

@@ -104,7 +104,7 @@ export class LocalLogs {
       log,
       wake,
     })
-    const { files, drainer, directWrites, directories, records, rows, fileChanges, batches, sleeping } = this.storage
+    const { files, drainer, directWrites, directories, entries, rows, fileChanges, batches, sleeping } = this.storage
     this.rolls = { wallMs: env.clock.wallMs(), chance: () => env.random.uint32() / 2 ** 32 }
     this.manager = new LogManager({
       shardIndex,
@@ -156,7 +156,7 @@ export class LocalLogs {
       holds,
       drainer,
       fileChanges,
-      entries: records,
+      entries,
       journaled: (log) => this.storage.journaled(log),
       onRouteChanged: () => this.storage.onRouteChanged(),
       onFailure,
@@ -173,7 +173,7 @@ export class LocalLogs {
       files,
       directWrites,
       fileChanges,
-      records,
+      entries,
       checkpoint: () => this.storage.checkpointAgain(),
       nowMs: () => env.clock.nowMs(),
       wallMs: () => env.clock.wallMs(),
@@ -181,7 +181,7 @@ export class LocalLogs {
     this.starts = new LogStarts({
       manager: this.manager,
       drainer,
-      entries: records,
+      entries,
       truncateFully: (log, offset) => this.truncations.truncateFully(log, offset),
     })
     this.upkeep = new Upkeep({

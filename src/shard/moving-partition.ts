@@ -71,7 +71,7 @@ export class MovingPartition {
     const moving = this.#moving
     if (moving === null || moving.onQuiet === null) return
     const { route, quietByMs, onQuiet } = moving
-    const isQuiet = route.appendsAsked === 0 && (route.log === null || isSettled(route.log))
+    const isQuiet = route.appendsInFlight === 0 && (route.log === null || isSettled(route.log))
     if (!isQuiet && nowMs < quietByMs) return
     moving.onQuiet = null
     onQuiet(isQuiet)

@@ -49,11 +49,11 @@ export class ShardMessages {
       case kind.EPOCH_END_RESPONSE:
         channels.deliver(thread, words, at)
         return
-      case kind.WATCH_ANSWER:
+      case kind.WATCH_RESPONSE:
       case kind.COORDINATOR_RESPONSE:
       case kind.DELETE_RECORDS_RESPONSE:
       case kind.WRITE_MARKER_RESPONSE:
-        channels.deliverTold(words, at)
+        channels.deliverUncredited(words, at)
         return
       case kind.RELIEVE:
         this.#shard.relieve()
@@ -68,7 +68,7 @@ export class ShardMessages {
         this.#accept(this.#accepted.read(words, at))
         return
       case kind.PRODUCE:
-        produces.onPeerProduce(thread, words, at)
+        produces.onShardProduce(thread, words, at)
         return
       case kind.FETCH:
         crossShardFetches.onFetch(thread, words, at)
@@ -80,22 +80,22 @@ export class ShardMessages {
         crossShardFetches.onCancel(thread, words, at)
         return
       case kind.LIST_OFFSETS:
-        queries.onPeerListOffsets(thread, words, at)
+        queries.onShardListOffsets(thread, words, at)
         return
       case kind.EPOCH_END:
-        queries.onPeerEpochEnd(thread, words, at)
+        queries.onShardEpochEnd(thread, words, at)
         return
       case kind.DELETE_RECORDS:
-        deletions.onPeerRequest(thread, words, at)
+        deletions.onShardRequest(thread, words, at)
         return
       case kind.WRITE_MARKER:
-        markers.onPeerRequest(thread, words, at)
+        markers.onShardRequest(thread, words, at)
         return
       case kind.COORDINATOR_REQUEST:
-        coordinatorRequests.onPeerRequest(thread, words, at)
+        coordinatorRequests.onShardRequest(thread, words, at)
         return
       case kind.COORDINATOR_CANCEL:
-        coordinatorRequests.onPeerGone(thread, words, at)
+        coordinatorRequests.onShardGone(thread, words, at)
     }
   }
 

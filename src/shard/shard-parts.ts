@@ -118,7 +118,7 @@ export abstract class ShardParts {
     this.histograms = new Histograms(shared.histograms, shardIndex)
     this.sleep = new SleepFlags(shared.sleep)
     this.channels = new ShardChannels({
-      own: shardIndex,
+      thread: shardIndex,
       writers: shared.rings[shardIndex]!,
       readers: shared.rings.map((ringsFrom) => ringsFrom[shardIndex]!),
       credits: shared.ringCredits,

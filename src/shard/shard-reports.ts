@@ -2,7 +2,7 @@
 //
 // Owner: the shard.
 import type { LogSize } from '../api/define-api.ts'
-import type { RefusedMarker } from '../coordinator/transactions/contract.ts'
+import type { RejectedMarker } from '../coordinator/transactions/contract.ts'
 import type { Clock } from '../lib/env.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import type { PartitionOffset } from '../storage/disk/offset-checkpoint.ts'
@@ -70,7 +70,7 @@ export class ShardReports {
   }
 
   /** The rejected markers of the transactions that this shard coordinates. */
-  get refusedMarkers(): RefusedMarker[] {
+  get rejectedMarkers(): RejectedMarker[] {
     return this.#options.transactions.coordinators.rejectedMarkers(PROBLEMS_MAX)
   }
 

@@ -45,7 +45,7 @@ export class Shard extends ShardParts {
       this.logs.manager.removeLeaving()
       this.coordinators.open()
       this.logs.upkeep.open(this.options.env.clock.nowMs())
-      this.followers?.open(this.logs.manager.ownRoutes())
+      this.followers?.open(this.logs.manager.localRoutes())
     })
   }
 
@@ -110,7 +110,7 @@ export class Shard extends ShardParts {
     channels.poll()
     this.produces.run()
     logs.storage.work(nowMs)
-    if (this.options.hasOnlyRings && !channels.hasMessages()) logs.storage.spareTime.giveBack()
+    if (this.options.hasOnlyRings && !channels.hasMessages()) logs.storage.spareTime.refundWait()
     // Other threads can act on the completed writes while this one runs its other parts.
     channels.publish()
     const runs = this.#runs
@@ -147,7 +147,7 @@ export class Shard extends ShardParts {
   relieveMemory(): void {
     this.logs.storage.drainer.startAll()
     const { shardIndex, shared } = this.options
-    for (let shard = 0; shard < shared.shards; shard++) if (shard !== shardIndex) this.channels.tell(shard, relieve)
+    for (let shard = 0; shard < shared.shards; shard++) if (shard !== shardIndex) this.channels.send(shard, relieve)
   }
 
   /** Another shard is short of memory, and this one may hold some of its blocks. */

@@ -1,5 +1,5 @@
 // All memory that threads share. The control thread creates it once, and posts it to every shard. The control thread is the
-// last thread, number `shards`. If it runs the engine (engine/calling-peer.ts), it also has an arena, and rings from the shards.
+// last thread, number `shards`. If it runs the engine (engine/caller-channels.ts), it also has an arena, and rings from the shards.
 import { LIMITS, ringSlotsWithin } from '../config/limits.ts'
 import { createDirectoryTurnsMemory } from '../lib/directory-turns.ts'
 import { type ArenaMemory, createArenaMemory } from '../memory/arena.ts'

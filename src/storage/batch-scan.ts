@@ -5,7 +5,7 @@
 // scan ends.
 
 import type { PartitionLog } from '../log/partition-log.ts'
-import { readBatchRun } from '../log/read/batch-run.ts'
+import { readWholeBatches } from '../log/read/whole-batches.ts'
 import type { Segment } from '../log/segment/segment.ts'
 import type { SegmentFiles } from '../log/segment/segment-files.ts'
 import type { DescriptorHolds } from '../memory/descriptor-holds.ts'
@@ -30,7 +30,7 @@ export class BatchScan {
    * Yields everything that is durable now, as whole batches in new arrays of about `bytesMax`, or more if one batch is longer. Rejects if a
    * segment holds an invalid batch, or if the log cannot be drained any more.
    */
-  async *runs(log: PartitionLog, bytesMax: number): AsyncGenerator<Uint8Array<ArrayBuffer>> {
+  async *batches(log: PartitionLog, bytesMax: number): AsyncGenerator<Uint8Array<ArrayBuffer>> {
     await this.#drainer.drainTo(log, log.durableOffset)
     const end = await this.#fileChanges.begin(log)
     try {
@@ -57,7 +57,7 @@ export class BatchScan {
     try {
       const left = segment.drainedBytes - position
       const buffer = new Uint8Array(Math.min(left, Math.max(bytesMax, BATCH_HEADER_BYTES)))
-      return await readBatchRun(file, position, segment.drainedBytes, buffer)
+      return await readWholeBatches(file, position, segment.drainedBytes, buffer)
     } finally {
       this.#holds.release(holder)
     }

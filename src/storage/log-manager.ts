@@ -231,7 +231,7 @@ export class LogManager implements ImageListener {
   }
 
   /** Returns the partitions of this shard that are online. */
-  ownRoutes(): PartitionRoute[] {
+  localRoutes(): PartitionRoute[] {
     const found: PartitionRoute[] = []
     for (const topic of this.#options.routes.topics()) {
       for (const route of topic.partitions) if (this.#isLocal(route)) found.push(route)
@@ -240,7 +240,7 @@ export class LogManager implements ImageListener {
   }
 
   /** Whether the partition is on this shard, and online. */
-  isOwn(topicId: string, partition: number): boolean {
+  isLocal(topicId: string, partition: number): boolean {
     const route = this.#options.routes.topicById(topicId)?.partitions[partition]
     if (route === undefined) this.#noteUnknown(topicId, partition)
     return this.#isLocal(route)

@@ -49,7 +49,7 @@ export interface LogMovesOptions {
   files: SegmentFiles
   directWrites: DirectWrites
   fileChanges: FileChanges
-  records: JournalEntryWriter
+  entries: JournalEntryWriter
   /** Resolves when a checkpoint is durable that began after this call. */
   checkpoint: () => Promise<void>
   /** Resolves when recovery needs none of the journal writes that are fsynced by now. */
@@ -83,17 +83,17 @@ export class LogMoves {
 
   /** Gives the partition's log to `shard`, which has it once `take` resolves. Resolves to false, with no effect, if the log must stay. */
   async give(route: PartitionRoute, shard: number, take: (log: MovedLog) => Promise<void>): Promise<boolean> {
-    const { arenas, manager, drainer, files, fileChanges, records, checkpoint } = this.#options
+    const { arenas, manager, drainer, files, fileChanges, entries, checkpoint } = this.#options
     const { hasFollowers, passJournal, endCleaning } = this.#options
     const { log } = route
     // A change of its files may take long, because the scrubber reads them slowly.
-    if (log === null || !this.#mayMove(route, log) || fileChanges.isUnderWay(log)) return false
+    if (log === null || !this.#mayMove(route, log) || fileChanges.isBusy(log)) return false
     log.beginMove()
     await endCleaning(log)
     const end = await fileChanges.begin(log)
     try {
       // This journal entry follows those of earlier deletions, so the log start offset is final once it is durable.
-      const startIsFinal = records.write(log, ENTRY_LOG_START, log.logStartOffset, () => undefined)
+      const startIsFinal = entries.write(log, ENTRY_LOG_START, log.logStartOffset, () => undefined)
       await Promise.all([this.#quiesce(log), startIsFinal])
       if (hasFollowers || log.checkpoint.wasTruncated) await passJournal()
       await take({ checkpointRow: rowOf(log, arenas), cleanOffset: log.cleanOffset })

@@ -69,7 +69,7 @@ export class ReplicaRoles {
     const { partition, identity } = log
     const { leaderEpoch } = partition
     partition.makeFollower()
-    await log.whole()
+    await log.whenStable()
     // Metadata may have changed meanwhile.
     if (log.isClosed || log.isTruncating || partition.isLeader || partition.leaderEpoch !== leaderEpoch) return
     const { image } = this.#options.routes.topicById(identity.topicId)!

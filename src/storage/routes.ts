@@ -25,7 +25,7 @@ export interface PartitionRoute {
   /** Resolves when a moving partition has reached its new shard. Null unless it is moving. */
   moved: Promise<void> | null
   /** The number of batches in flight from this shard to the owning shard. */
-  appendsAsked: number
+  appendsInFlight: number
   /** The log, on the owning shard and from its first use on: see `logOf`. */
   log: PartitionLog | null
 }
@@ -146,7 +146,7 @@ export class Routes {
       shard: 0,
       placement: 'elsewhere',
       moved: null,
-      appendsAsked: 0,
+      appendsInFlight: 0,
       log: null,
     }
     this.#place(route, image)

@@ -9,7 +9,7 @@ import {
   drainBounds,
   journalBatchBytesMax,
   journalFileBytes,
-  journalGroupBytesMax,
+  journalWriteBytesMax,
   LIMITS,
   streamBounds,
 } from '../config/limits.ts'
@@ -21,7 +21,7 @@ import { forEachLimited } from '../lib/limited.ts'
 import { MORE_MEMORY_FILES } from '../lib/memory-files.ts'
 import { Pool } from '../lib/pool.ts'
 import { Batch } from '../log/batch.ts'
-import { ENTRY_LEADER_EPOCH, ENTRY_RESTART } from '../log/entry-kinds.ts'
+import { ENTRY_LEADER_EPOCH, ENTRY_TRUNCATE_FULLY } from '../log/entry-kinds.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import { LoadedIndexes } from '../log/segment/loaded-indexes.ts'
 import { storeProducerSnapshot } from '../log/segment/producer-snapshot.ts'
@@ -64,7 +64,7 @@ export class Storage {
   readonly drainer: Drainer
   readonly directWrites: DirectWrites
   readonly batches = new Pool(() => new Batch())
-  readonly records: JournalEntryWriter
+  readonly entries: JournalEntryWriter
   readonly rows: RowChanges
   readonly sleeping: SleepingLogs
   readonly spareTime: SpareTime
@@ -134,7 +134,7 @@ export class Storage {
       arena,
       arenas,
       drainer: this.drainer,
-      writeBytesMax: carryBounds(options.journalBytes).groupBytesMax,
+      writeBytesMax: carryBounds(options.journalBytes).writeBytesMax,
       onCarried: (batches, bytes) => {
         counters.add(COUNTER.carriedBatches, batches)
         counters.add(COUNTER.carriedBytes, bytes)
@@ -150,12 +150,12 @@ export class Storage {
       logBytesMax: carryBounds(options.journalBytes).logBytesMax,
       bytesMax: journalFileBytes(options.journalBytes),
     })
-    this.records = new JournalEntryWriter({ journal: () => this.journal, batches: this.batches, wake })
+    this.entries = new JournalEntryWriter({ journal: () => this.journal, batches: this.batches, wake })
     this.#bypass = new JournalBypass(() => this.onRouteChanged())
     const streamSyncs = new StreamSyncs({
       syncs,
       bypass: this.#bypass,
-      entries: this.records,
+      entries: this.entries,
       bounds: streamBounds(options.journalBytes),
       onSynced: () => counters.add(COUNTER.streamSyncs, 1),
       onResumed: (log) => this.directWrites.onResumed(log),
@@ -293,12 +293,12 @@ export class Storage {
     const { shardIndex, env, native, directory, journalBytes, runEpoch, arena, logs } = this.#options
     const { counters, histograms, tick, onWriteDurable, wake } = this.#options
     const fileBytes = journalFileBytes(journalBytes)
-    const writeBytesMax = journalGroupBytesMax(journalBytes)
+    const writeBytesMax = journalWriteBytesMax(journalBytes)
     this.#journal = new Journal({
       shard: shardIndex,
       runEpoch,
       fileBytes,
-      writeBytesMax: writeBytesMax,
+      writeBytesMax,
       arena,
       queue: this.#queues.openJournalQueue(writeBytesMax),
       progress: this.#queues.progress[0]!,
@@ -393,7 +393,7 @@ export class Storage {
     const isNew = log.beginEpoch()
     // Before there is a journal, the first checkpoint has the epoch.
     if (!isNew || endOffset === 0 || this.#journal === null || this.#isLost) return
-    this.records
+    this.entries
       .write(log, ENTRY_LEADER_EPOCH, endOffset, () => undefined, leaderEpoch)
       .catch((error) => this.onFailure(error))
   }
@@ -403,7 +403,7 @@ export class Storage {
    * durable.
    */
   forget(log: PartitionLog): Promise<void> {
-    return this.records.write(log, ENTRY_RESTART, 0, () => undefined)
+    return this.entries.write(log, ENTRY_TRUNCATE_FULLY, 0, () => undefined)
   }
 
   /** Resolves when a log that is about to be truncated is journaled. Nothing is appended to it meanwhile. */

@@ -35,7 +35,7 @@ const RETRY_MS = 30_000
 const UNCLEANABLE_MS = 3_600_000
 
 /** The shard's side of a running pass. */
-export interface CleaningGuide {
+export interface CleaningHooks {
   /** Swaps the segment in. False means that the log has changed and the pass must end. */
   swapIn(change: SegmentChange): Promise<boolean>
   /** Aborts the pass. */
@@ -45,7 +45,7 @@ export interface CleaningGuide {
 /**
  * Runs a pass on a cleaner thread. Resolves to null if it was aborted, and rejects if the pass or its thread failed.
  */
-export type RunCleaning = (job: CleaningJob, guide: CleaningGuide) => Promise<CleaningReport | null>
+export type RunCleaning = (job: CleaningJob, guide: CleaningHooks) => Promise<CleaningReport | null>
 
 export interface CleaningOptions {
   disk: Disk

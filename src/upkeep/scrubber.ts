@@ -8,7 +8,7 @@ import type { Disk, DiskFile } from '../lib/env.ts'
 import { BatchOrder } from '../log/batch-order.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import { forEachBatch } from '../log/read/segment-walk.ts'
-import type { Damage, Segment } from '../log/segment/segment.ts'
+import type { CorruptRange, Segment } from '../log/segment/segment.ts'
 import {
   BlockSums,
   checksumsBytes,
@@ -175,7 +175,7 @@ export class Scrubber {
     read: DiskFile['read'],
     sums: BlockSums,
     known: SegmentChecksums,
-  ): Promise<Damage[]> {
+  ): Promise<CorruptRange[]> {
     const piece = new Uint8Array(PIECE_BYTES)
     for (let position = 0; position < segment.appendedBytes && !this.#isClosed; position += PIECE_BYTES) {
       await read(piece, position)
@@ -184,13 +184,13 @@ export class Scrubber {
   }
 
   /** Validates batch by batch, for a segment without block checksums. */
-  async #walk({ partition, hasGaps }: PartitionLog, segment: Segment, read: DiskFile['read']): Promise<Damage[]> {
+  async #walk({ partition, hasGaps }: PartitionLog, segment: Segment, read: DiskFile['read']): Promise<CorruptRange[]> {
     const { crc32c } = this.#options
     const order = new BatchOrder(segment.baseOffset, partition.leaderEpoch, hasGaps)
-    const corruptions: Damage[] = []
+    const corruptions: CorruptRange[] = []
     let position = 0
     const end = await forEachBatch({ read }, 0, segment.appendedBytes, {
-      mayFollow: (view, at) => !this.#isClosed && order.refusal(view, at) === null,
+      mayFollow: (view, at) => !this.#isClosed && order.validate(view, at) === null,
       onBatch: (bytes, view, at) => {
         if (!isBatchIntact(bytes, crc32c)) corruptions.push({ from: position, to: position + bytes.length })
         order.take(view, at)
@@ -203,10 +203,10 @@ export class Scrubber {
     return corruptions
   }
 
-  #report(segment: Segment, corruptions: readonly Damage[]): void {
+  #report(segment: Segment, corruptions: readonly CorruptRange[]): void {
     const { log, counters } = this.#options
-    if (segment.damages === null) counters.add(COUNTER.damagedSegments, 1)
-    segment.damages = corruptions
+    if (segment.corruptRanges === null) counters.add(COUNTER.damagedSegments, 1)
+    segment.corruptRanges = corruptions
     const ranges = corruptions.map(({ from, to }) => `${from}-${to}`).join(', ')
     log.error({ path: segment.path, ranges }, 'a segment is corrupt on disk: these bytes differ from what was written')
   }
@@ -215,7 +215,7 @@ export class Scrubber {
   async #repair(
     partition: PartitionLog,
     segment: Segment,
-    corruptions: readonly Damage[],
+    corruptions: readonly CorruptRange[],
     known: SegmentChecksums | null,
   ): Promise<void> {
     const { repairs, counters, log, wallMs, intervalMs } = this.#options
@@ -227,7 +227,7 @@ export class Scrubber {
       log.error({ path: segment.path }, 'no other replica could repair a corrupt segment: will retry')
       return
     }
-    segment.damages = null
+    segment.corruptRanges = null
     // It is read once more soon, and gets new checksums.
     segment.checkedMs = 0
     counters.add(COUNTER.repairedSegments, 1)

@@ -7,7 +7,7 @@ import type { Crc32c } from '../lib/crc32c.ts'
 import type { Disk, DiskFile } from '../lib/env.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import { batchHeaders } from '../log/segment/index-files.ts'
-import type { Damage, Segment } from '../log/segment/segment.ts'
+import type { CorruptRange, Segment } from '../log/segment/segment.ts'
 import { BLOCK_BYTES, type SegmentChecksums } from '../log/segment/segment-checksums.ts'
 import type { FileChanges } from '../storage/disk/file-changes.ts'
 import { batchBytes, batchLastOffset, isBatchIntact } from '../wire/record-batch.ts'
@@ -50,7 +50,7 @@ export class SegmentRepairs {
   async repair(
     log: PartitionLog,
     segment: Segment,
-    corruptions: readonly Damage[],
+    corruptions: readonly CorruptRange[],
     checksums: SegmentChecksums | null,
   ): Promise<number | null> {
     // Valid batches of the same length could still be other records.
@@ -71,7 +71,7 @@ export class SegmentRepairs {
     log: PartitionLog,
     segment: Segment,
     file: DiskFile,
-    corruptions: readonly Damage[],
+    corruptions: readonly CorruptRange[],
     checksums: SegmentChecksums | null,
   ): Promise<boolean> {
     for (const corruption of checksums === null ? corruptions : corruptions.flatMap(inPieces)) {
@@ -104,7 +104,7 @@ export class SegmentRepairs {
     log: PartitionLog,
     { baseOffset }: Segment,
     file: DiskFile,
-    { from, to }: Damage,
+    { from, to }: CorruptRange,
     areBatches: boolean,
   ): Promise<Uint8Array | null> {
     const start = await batchAt(file, baseOffset, from)
@@ -129,7 +129,7 @@ export class SegmentRepairs {
     return bytes.subarray(from - start.position, to - start.position)
   }
 
-  #fits(patch: Uint8Array, { from, to }: Damage, checksums: SegmentChecksums | null): boolean {
+  #fits(patch: Uint8Array, { from, to }: CorruptRange, checksums: SegmentChecksums | null): boolean {
     if (patch.length !== to - from) return false
     for (let at = 0; checksums !== null && at < patch.length; at += BLOCK_BYTES) {
       const length = Math.min(BLOCK_BYTES, patch.length - at)
@@ -158,8 +158,8 @@ async function batchAt(
 }
 
 /** `from` must be the start of a block. */
-function inPieces({ from, to }: Damage): Damage[] {
-  const pieces: Damage[] = []
+function inPieces({ from, to }: CorruptRange): CorruptRange[] {
+  const pieces: CorruptRange[] = []
   for (let at = from; at < to; at += PATCH_BYTES_MAX) pieces.push({ from: at, to: Math.min(to, at + PATCH_BYTES_MAX) })
   return pieces
 }

@@ -7,11 +7,11 @@ const update = client(updateFeatures)
 
 test('kraft.version is upgraded together with the other features, or none is', async () => {
   const trials: boolean[] = []
-  let refusal: { error: ErrorCode; message: string } | null = null
+  let error: { code: ErrorCode; message: string } | null = null
   const context = await controlContext({
     nameVoters: async (isTrial) => {
       trials.push(isTrial)
-      return refusal
+      return error
     },
   })
   const raise = async (validateOnly: boolean, levels: Record<string, number>) => {
@@ -25,9 +25,9 @@ test('kraft.version is upgraded together with the other features, or none is', a
   expect(await raise(false, { ...both, 'unheard.of': 1 })).toEqual([ErrorCode.InvalidUpdateVersion, 0])
   expect(trials).toEqual([])
   expect(await raise(true, both)).toEqual([ErrorCode.None, 0])
-  refusal = { error: ErrorCode.InvalidUpdateVersion, message: 'a voter is too old' }
+  error = { code: ErrorCode.InvalidUpdateVersion, message: 'a voter is too old' }
   expect(await raise(false, both)).toEqual([ErrorCode.InvalidUpdateVersion, 0])
-  refusal = null
+  error = null
   expect(await raise(false, both)).toEqual([ErrorCode.None, 1])
   expect(trials).toEqual([true, false, false])
 })

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { envelope } from '../../src/api/58-envelope.ts'
 import type { ControlContext } from '../../src/api/define-api.ts'
-import { isForwarded, unwrapAnswer, unwrapRequest, wrapAnswer, wrapRequest } from '../../src/api/envelope.ts'
+import { isForwarded, unwrapRequest, unwrapResponse, wrapRequest, wrapResponse } from '../../src/api/envelope.ts'
 import { Gate } from '../../src/api/gate.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { allowAll } from '../../src/security/authorizer.ts'
@@ -42,14 +42,14 @@ test('the controller sees the client and its bytes, and the response is unwrappe
     caller: { ...caller, listenerName: 'CONTROLLER' },
     body: Uint8Array.of(1, 2, 3),
   })
-  expect([...unwrapAnswer(responseData!, 19, 7)]).toEqual([9, 8])
+  expect([...unwrapResponse(responseData!, 19, 7)]).toEqual([9, 8])
 })
 
 test('headers are those of the request inside, with and without tags', () => {
   for (const apiVersion of [2, 7]) {
     const wrapped = unwrapRequest(wrapRequest({ ...CREATE_TOPICS, apiVersion }).requestData, caller)!
     expect([...wrapped.body]).toEqual([1, 2, 3])
-    expect([...unwrapAnswer(wrapAnswer(wrapped, Uint8Array.of(4)), 19, apiVersion)]).toEqual([4])
+    expect([...unwrapResponse(wrapResponse(wrapped, Uint8Array.of(4)), 19, apiVersion)]).toEqual([4])
   }
 })
 

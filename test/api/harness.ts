@@ -102,9 +102,9 @@ export function controlOf(
   const controller = new Controller(settings, 1, image.copy(), image.offset + 1, 0)
   return {
     submit: async (type, command) => {
-      const { answer } = controller.execute(type, command, 0)
-      while (controller.isUnfinished) controller.goOn()
-      return answer
+      const { result } = controller.execute(type, command, 0)
+      while (controller.isUnfinished) controller.nextPart()
+      return result
     },
   }
 }
@@ -138,7 +138,7 @@ export async function controlContext(
     logDirs: [uuid(1)],
   }
   const registered = await plane.submit('register-broker', registration)
-  if (registered.refusal !== null) throw new Error(registered.refusal.message)
+  if (registered.error !== null) throw new Error(registered.error.message)
   const { brokerEpoch } = registered
   await plane.submit('renew-leaderships', { brokerId: 1 })
   await plane.submit('unfence-broker', { brokerId: 1, brokerEpoch })

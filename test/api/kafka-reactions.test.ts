@@ -18,7 +18,7 @@ test.each(REACTIONS)('$request: each grave error that we can send has a stated r
 
 test.each(CONTROLLER_COMMANDS)('%s: a controller that is not active says NOT_CONTROLLER', async (type) => {
   const submit = notControllerSubmit(() => Promise.reject(new NotLeaderError('another one leads')))
-  expect(await submit(type, {} as never)).toMatchObject({ refusal: { error: ErrorCode.NotController } })
+  expect(await submit(type, {} as never)).toMatchObject({ error: { code: ErrorCode.NotController } })
 })
 
 const mark = client(writeTxnMarkers)

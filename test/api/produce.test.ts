@@ -5,7 +5,7 @@ import { ProduceCall, type ProduceContext } from '../../src/api/00-produce.ts'
 import type { Call } from '../../src/api/call.ts'
 import { CallPool } from '../../src/api/call-pool.ts'
 import { Gate } from '../../src/api/gate.ts'
-import { RECORDS_UNTIMELY, RECORDS_WITHOUT_KEY } from '../../src/api/record-errors.ts'
+import { RECORDS_WITH_INVALID_TIMESTAMP, RECORDS_WITHOUT_KEY } from '../../src/api/record-errors.ts'
 import { compressedBatch } from '../../src/compression/record-batches.ts'
 import { type TopicSettings, topicSettings } from '../../src/config/topic-configs.ts'
 import type { BrokersImage } from '../../src/metadata/brokers.ts'
@@ -309,7 +309,7 @@ describe('a produce request', () => {
       world.arena = arenaOf(batch)
       world.appends.length = 0
       const call = world.start(['t1-0'], { bytes: batch.length })
-      world.complete(world.appends[0]!, -1, RECORDS_UNTIMELY, NOW)
+      world.complete(world.appends[0]!, -1, RECORDS_WITH_INVALID_TIMESTAMP, NOW)
       expect(responseOf(call).responses.at(0).partitionResponses.at(0).logAppendTimeMs).toBe(-1)
       return recordErrorsOf(call)
     }

@@ -2,11 +2,11 @@
 import { expect, test } from 'vitest'
 import type { ControllerChannel } from '../../src/broker/control/controller-channel.ts'
 import { NoControllerError } from '../../src/broker/control/controller-channel.ts'
-import { AlterPartitionManager, type IsrAsker } from '../../src/broker/lifecycle/alter-partition-manager.ts'
+import { AlterPartitionManager, type IsrRequester } from '../../src/broker/lifecycle/alter-partition-manager.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { createLog } from '../../src/observe/log.ts'
-import type { IsrAnswer, IsrChange } from '../../src/replication/isr-tracker.ts'
+import type { IsrChange, IsrChangeResponse } from '../../src/replication/isr-tracker.ts'
 import type { AlterPartitionRequest, AlterPartitionResponse } from '../../src/wire/generated/56-alter-partition.ts'
 import { partitionChange, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
 
@@ -72,10 +72,10 @@ function sentOf(
   }
 }
 
-class Shard implements IsrAsker {
-  readonly responses: IsrAnswer[] = []
+class Shard implements IsrRequester {
+  readonly responses: IsrChangeResponse[] = []
 
-  onIsrAltered(responses: readonly IsrAnswer[]): void {
+  onIsrAltered(responses: readonly IsrChangeResponse[]): void {
     this.responses.push(...responses)
   }
 }
@@ -93,9 +93,9 @@ const decided = ({ responses }: Shard) => responses.map(({ change, error, isr })
 test('one request is in flight, and the next has the changes that all shards have requested meanwhile', async () => {
   const { changes, sent } = new Play()
   const shards = [new Shard(), new Shard()] as const
-  changes.ask([change(0)], shards[0])
-  changes.ask([change(1)], shards[1])
-  changes.ask([change(2)], shards[0])
+  changes.submit([change(0)], shards[0])
+  changes.submit([change(1)], shards[1])
+  changes.submit([change(2)], shards[0])
   expect(sent.map(({ partitions }) => partitions)).toEqual([[0]])
   expect(sent[0]!.request).toMatchObject({
     brokerId: 1,
@@ -121,7 +121,7 @@ test('one request is in flight, and the next has the changes that all shards hav
 test('an undecided change is retried after a backoff', async () => {
   const { changes, sent, pausesMs } = new Play()
   const shard = new Shard()
-  changes.ask([change(0)], shard)
+  changes.submit([change(0)], shard)
   for (const [i, error] of [new NoControllerError('none'), ErrorCode.NotController, ErrorCode.None].entries()) {
     expect(shard.responses).toEqual([])
     await sent[i]!.respond(error)
@@ -132,12 +132,12 @@ test('an undecided change is retried after a backoff', async () => {
 test('newer metadata ends the retries, because the shard learns the outcome from it', async () => {
   const { changes, sent, image } = new Play()
   const shard = new Shard()
-  changes.ask([change(0), change(1)], shard)
+  changes.submit([change(0), change(1)], shard)
   image.apply({ offset: 11, epoch: 1, records: [partitionChange(1, 0, { isr: [1, 2] })] })
   await sent[0]!.respond(new NoControllerError('none'))
   expect(sent[1]!.partitions).toEqual([1])
   // The shard has the new metadata, and requests another change.
-  changes.ask([change(0, 1)], shard)
+  changes.submit([change(0, 1)], shard)
   await sent[1]!.respond(ErrorCode.None)
   expect(sent[2]!.request.topics[0]!.partitions).toMatchObject([{ partitionIndex: 0, partitionEpoch: 1 }])
   changes.close()

@@ -185,7 +185,7 @@ test('offline, under-min-ISR and under-replicated partitions are counted', async
   ]
   const records = partitions.map((each, i) => partitionRecord(1, i, { replicas: [1, 2, 3], directories: [], ...each }))
   image.apply({ offset: 10, epoch: 1, records: [brokerRecord(1), topicRecord('t', 1), ...records] })
-  const text = await stage({ image, inSyncMinOf: () => 2 }).metrics.text()
+  const text = await stage({ image, minIsrOf: () => 2 }).metrics.text()
   expect(linesOf(text, 'millrace_offline_partitions ')).toEqual(['millrace_offline_partitions 1'])
   expect(linesOf(text, 'millrace_under_replicated_partitions ')).toEqual(['millrace_under_replicated_partitions 3'])
   expect(linesOf(text, 'millrace_moving_partitions ')).toEqual(['millrace_moving_partitions 1'])

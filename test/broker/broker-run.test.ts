@@ -45,7 +45,7 @@ async function run(brokerEpoch: number, logsLeft: number | null, ...meanwhile: M
   latest = one
   const apply = (...records: MetadataRecord[]) => {
     image.apply({ offset: image.offset + records.length, epoch: 1, records })
-    one.look(image, records)
+    one.onMetadata(image, records)
   }
   await one.announce()
   apply(brokerRecord(1, { brokerEpoch, incarnationId: one.incarnationId }))

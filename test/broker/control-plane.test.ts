@@ -46,7 +46,7 @@ async function joinCluster(plane: ControlPlane, incarnation = 1): Promise<number
     logDirs: [],
   }
   const registered = await plane.submit('register-broker', registration)
-  if (registered.refusal !== null) throw new Error(registered.refusal.message)
+  if (registered.error !== null) throw new Error(registered.error.message)
   await plane.submit('renew-leaderships', { brokerId: 1 })
   await plane.submit('unfence-broker', { brokerId: 1, brokerEpoch: registered.brokerEpoch })
   return registered.brokerEpoch
@@ -69,7 +69,7 @@ test('a caller finds the effect of its command in the image, and another thread 
   const plane = await start(new FakeDisk(), '/data', (batch) => other.apply(structuredClone(batch)))
   other.apply({ offset: plane.image.offset, epoch: plane.image.epoch, records: [...imageRecords(plane.image)] })
   await joinCluster(plane)
-  expect((await create(plane, topic('a', 1, 3)))[0]!.refusal).toBeNull()
+  expect((await create(plane, topic('a', 1, 3)))[0]!.error).toBeNull()
   expect(plane.image.topics.byName('a')?.partitions).toHaveLength(3)
   expect([...imageRecords(other)]).toEqual([...imageRecords(plane.image)])
   expect(other.offset).toBe(plane.image.offset)
@@ -83,7 +83,7 @@ test('an error waits for the commit of the records that it depends on', async ()
   const first = create(plane, topic('a', 1)).then(() => order.push('created'))
   const second = create(plane, topic('a', 2)).then(([result]) => {
     order.push('rejected')
-    expect(result!.refusal?.error).toBe(ErrorCode.TopicAlreadyExists)
+    expect(result!.error?.code).toBe(ErrorCode.TopicAlreadyExists)
   })
   await Promise.all([second, first])
   expect(order).toEqual(['created', 'rejected'])
@@ -204,10 +204,7 @@ test('after a power cut within a large command, all of it is there or nothing', 
     outcomes.add(`${partitions}`)
     await joinCluster(next, 2)
     const again = await create(next, topic('large', 3, 1), topic('other', 4, 1))
-    expect(again.map(({ refusal }) => refusal?.error ?? 0)).toEqual([
-      partitions > 0 ? ErrorCode.TopicAlreadyExists : 0,
-      0,
-    ])
+    expect(again.map(({ error }) => error?.code ?? 0)).toEqual([partitions > 0 ? ErrorCode.TopicAlreadyExists : 0, 0])
   }
   expect(outcomes.has('0')).toBe(true)
 })
@@ -237,7 +234,7 @@ test('the topics of one command become batches that every thread applies quickly
   const plane = await start(new FakeDisk(), '/data', ({ records }) => sizes.push(records.length))
   await joinCluster(plane)
   const created = await create(plane, ...Array.from({ length: 30 }, (_, index) => topic(`t-${index}`, index + 10, 500)))
-  expect(created.filter(({ refusal }) => refusal === null)).toHaveLength(30)
+  expect(created.filter(({ error }) => error === null)).toHaveLength(30)
   expect(plane.image.topics.partitionCount).toBe(15_000)
   expect(Math.max(...sizes)).toBeLessThanOrEqual(1002)
   await plane.close()

@@ -1,6 +1,6 @@
 // Requests reach the active controller, also during a failover. The sockets are real, on loopback.
 import { afterEach, expect, test } from 'vitest'
-import { wrapAnswer } from '../../src/api/envelope.ts'
+import { wrapResponse } from '../../src/api/envelope.ts'
 import { ActiveController } from '../../src/broker/active-controller.ts'
 import { ControllerChannel, NoControllerError } from '../../src/broker/control/controller-channel.ts'
 import { NodeConnector } from '../../src/broker/node-connector.ts'
@@ -25,9 +25,16 @@ async function start(respond: Respond): Promise<FakeController> {
   return controller
 }
 
-function channelTo(controller: ActiveController, triesMs = 20_000): ControllerChannel {
+function channelTo(controller: ActiveController, retryTimeoutMs = 20_000): ControllerChannel {
   const { connect } = new NodeConnector(loadNative().resolveName, realClock)
-  const channel = new ControllerChannel({ clock: realClock, controller, connect, nodeId: 7, answerMs: 60_000, triesMs })
+  const channel = new ControllerChannel({
+    clock: realClock,
+    controller,
+    connect,
+    nodeId: 7,
+    requestTimeoutMs: 60_000,
+    retryTimeoutMs,
+  })
   closing.push(channel)
   return channel
 }
@@ -87,7 +94,7 @@ test("a forwarded request gets the bytes of the controller's response", async ()
     const { requestData } = readEnvelopeRequest(reader, apiVersion)
     const errorCode = errors.shift()!
     const body = requestData.subarray(-3)
-    const responseData = errorCode === ErrorCode.None ? wrapAnswer({ ...request, correlationId: 0 }, body) : null
+    const responseData = errorCode === ErrorCode.None ? wrapResponse({ ...request, correlationId: 0 }, body) : null
     writeEnvelopeResponse(writer, apiVersion, { responseData, errorCode })
     return undefined
   })

@@ -38,7 +38,7 @@ async function listen(options: Partial<ControllerPortOptions> = {}): Promise<{ h
     {
       cluster,
       quorum: {
-        ask: (request) =>
+        handle: (request) =>
           new Promise<QuorumResponse>((resolve) => {
             const standing = { error: ErrorCode.None, epoch: 4, leaderId: -1, leaderEndpoints: [] }
             asked.push({ request, answer: (isGranted) => resolve({ type: 'vote', ...standing, isGranted }) })
@@ -91,7 +91,8 @@ const voteApi = {
   ...vote.api,
   write: (writer: Parameters<typeof vote.writeRequest>[0], version: number, asked: VoteRequest) =>
     vote.writeRequest(writer, version, asked, cluster),
-  read: (reader: Parameters<typeof vote.readAnswer>[0], version: number) => vote.readAnswer(reader, version, cluster),
+  read: (reader: Parameters<typeof vote.readResponse>[0], version: number) =>
+    vote.readResponse(reader, version, cluster),
 }
 
 test('ApiVersions lists the APIs of the quorum and of the handlers', async () => {
@@ -142,7 +143,7 @@ test('a request from another cluster is rejected before it reaches the quorum', 
 const replica = { id: 2, directoryId: uuid(2) }
 const leader = { epoch: 4, leaderId: 2, leaderEndpoints: [] }
 const voter = { ...replica, endpoints: [{ name: LISTENER, host: 'host2', port: 9093 }] }
-const change = { type: 'change-voters', voter, isAnsweredAtOnce: false } as const
+const change = { type: 'change-voters', voter, respondsAtOnce: false } as const
 
 test.each<[string, string, QuorumRequest]>([
   ['Vote', 'ClusterAction', request],
@@ -173,7 +174,7 @@ test.each<[string, string, QuorumRequest]>([
   const { key, maxVersion } = messages.api
   const send = () =>
     connection.request(key, maxVersion, (writer) => messages.writeRequest(writer, maxVersion, sent, cluster))
-  expect(messages.readAnswer(await send(), maxVersion, cluster).error).toBe(ErrorCode.ClusterAuthorizationFailed)
+  expect(messages.readResponse(await send(), maxVersion, cluster).error).toBe(ErrorCode.ClusterAuthorizationFailed)
   expect([authorizer.asked, asked]).toEqual([[`${operation} Cluster kafka-cluster`], []])
   allowed.add('node-2')
   const waiting = send()

@@ -40,7 +40,7 @@ class Watched {
         get isActive() {
           return watched.isActive
         },
-        submit: async (type, command) => play.do(type, command).answer,
+        submit: async (type, command) => play.do(type, command).result,
       }),
       reachedAt: ({ endPoints }) => endPoints.filter(({ port }) => !this.firewalled.has(port)),
       isRefused: async ({ port }) => this.refusing.has(port),
@@ -70,7 +70,7 @@ test('a broker whose process is gone is fenced at once, and its next incarnation
   watched.refusing.add(10).add(11)
   await watched.disconnect(1)
   expect(watched.leaders).toEqual([2, 2])
-  expect(watched.play.register(1, { incarnationId: uuid(7) }).refusal).toBeNull()
+  expect(watched.play.register(1, { incarnationId: uuid(7) }).error).toBeNull()
 })
 
 test('a broker whose listeners close after its connections is fenced a moment later', async () => {
@@ -146,7 +146,7 @@ test('a new controller probes the brokers that have not connected to it', async 
   watched.isActive = true
   // Both refuse connections, as they would behind a proxy that is down. But the second is connected.
   watched.refusing.add(10).add(11).add(20).add(21)
-  watched.deadBrokers.takeOffice(NO_BROKER)
+  watched.deadBrokers.onActivated(NO_BROKER)
   watched.connect(2)
   await settled()
   expect(watched.leaders).toEqual([1, 2])
@@ -161,7 +161,7 @@ test('a new controller probes its predecessor at once', async () => {
   await watched.disconnect(1)
   watched.refusing.add(10).add(11)
   // The controller becomes active a moment after its election.
-  watched.deadBrokers.takeOffice(1)
+  watched.deadBrokers.onActivated(1)
   watched.isActive = true
   await settled()
   await settled()

@@ -17,7 +17,7 @@ test('a broker that cannot reach the controller fails InitProducerId fast, so th
   const channel = { request: () => new Promise(() => undefined) } as unknown as ControllerChannel
   const { settings } = loadSettings({ overrides: [] })
   const forwarding = new Forwarding({ clock, channel, settings, internalTopics: new Map(), brokerEpoch: () => 7 })
-  const { refusal } = await forwarding.allocateProducerIds()
-  expect(refusal?.error).toBe(ErrorCode.CoordinatorNotAvailable)
+  const { error } = await forwarding.allocateProducerIds()
+  expect(error?.code).toBe(ErrorCode.CoordinatorNotAvailable)
   expect(Math.max(...slept)).toBeLessThanOrEqual(5000)
 })

@@ -18,7 +18,7 @@ const lowerAll = (play: ClusterPlay) => setLevels(play, 0, 'safe-downgrade')
 
 function setLevels(play: ClusterPlay, level: number, direction: 'upgrade' | 'safe-downgrade') {
   const updates = ['group', 'share', 'streams'].map((kind) => ({ name: `${kind}.version`, level, direction }))
-  return play.do('update-features', { updates, validateOnly: false, voterIds: [] }).answer.refusal
+  return play.do('update-features', { updates, validateOnly: false, voterIds: [] }).result.error
 }
 
 test('a broker registers only for the features that it serves', () => {
@@ -35,16 +35,16 @@ test.each([
   ['millrace', millrace, kafka],
 ])('while the levels are on, a broker of %s keeps the other kind out; then they stay off', (_, first, second) => {
   const play = new ClusterPlay()
-  expect(play.register(1, first).refusal).toBeNull()
-  expect(play.register(2, second).refusal?.error).toBe(ErrorCode.UnsupportedVersion)
+  expect(play.register(1, first).error).toBeNull()
+  expect(play.register(2, second).error?.code).toBe(ErrorCode.UnsupportedVersion)
   expect(lowerAll(play)).toBeNull()
-  expect(play.register(2, second).refusal).toBeNull()
+  expect(play.register(2, second).error).toBeNull()
   expect(setLevels(play, 1, 'upgrade')?.message).toMatch(/Broker \d does not support this feature/)
 })
 
 test('an upgraded broker keeps the levels of its earlier release until they are lowered', () => {
   const play = new ClusterPlay()
-  expect([play.register(1, earlier).refusal, play.register(2, millrace).refusal]).toEqual([null, null])
+  expect([play.register(1, earlier).error, play.register(2, millrace).error]).toEqual([null, null])
   const namesOf = (id: number) => inheritedFeatures(play.committed, id).map(({ name }) => name)
   expect([1, 2, 3].map(namesOf)).toEqual([['group.version', 'share.version', 'streams.version'], [], []])
   lowerAll(play)

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import { readdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { refuseProtective } from '../../src/api/alter-configs.ts'
+import { rejectProtective } from '../../src/api/alter-configs.ts'
 import { ControlPlane } from '../../src/broker/control/control-plane.ts'
 import { planeOptions } from '../../src/broker/control/plane-options.ts'
 import { outlineOf } from '../../src/broker/metadata-guard.ts'
@@ -12,7 +12,7 @@ import { loadSettings } from '../../src/config/settings.ts'
 import { realEnv } from '../../src/lib/real-env.ts'
 import { RESOURCE_BROKER } from '../../src/metadata/configs.ts'
 import type { MetadataBatch } from '../../src/metadata/image.ts'
-import { protectionsRefusal } from '../../src/metadata/protections.ts'
+import { validateProtections } from '../../src/metadata/protections.ts'
 import { readLogDirectory } from '../../src/raft/store/log-directory.ts'
 import { METADATA_RECORD_VERSIONS } from '../../src/wire/generated/metadata-records.ts'
 import { type AnyMetadataRecord, type KeptRecord, kindOfKept } from '../../src/wire/metadata-record.ts'
@@ -40,7 +40,7 @@ const stored = (resourceName: string, name: string, value: string): AnyMetadataR
 
 function errorOf(records: readonly AnyMetadataRecord[], ...overrides: string[]): string | null {
   const image = outlineOf({ snapshot: null, batches: [{ baseOffset: 0, batch: { offset: 0, epoch: 1, records } }] })
-  return protectionsRefusal(image, settingsOf(...overrides))
+  return validateProtections(image, settingsOf(...overrides))
 }
 
 test('every record type of Kafka 4.3.1 is applied or kept, and of the kept ones only an ACL is rejected', () => {
@@ -141,7 +141,7 @@ test('a broker forwards no setting that would stop it', () => {
     const resources = [
       { resourceType: RESOURCE_BROKER, resourceName, configs: [{ name, value: '0', configOperation }] },
     ]
-    return refuseProtective({ resources }, context)?.responses[0]?.errorMessage ?? null
+    return rejectProtective({ resources }, context)?.responses[0]?.errorMessage ?? null
   }
   expect(errorOf('', 'max.connections')).toMatch(/^Nothing was altered: max.connections decides who may connect/)
   const forwarded = [

@@ -60,6 +60,6 @@ test('a connection closes when its name gets another address, even if the old on
 test('a node reaches its own listener where it is bound, whatever it advertises', async () => {
   const { connector } = connectorWith({ addresses: [], error: 'Name or service not known' })
   const { port } = await listen('127.0.0.1')
-  connector.addOwn({ host: 'outside', port: 19_093 }, { host: '127.0.0.1', port })
+  connector.addLocal({ host: 'outside', port: 19_093 }, { host: '127.0.0.1', port })
   expect(await connector.reach({ host: 'outside', port: 19_093 })).toEqual({ host: '127.0.0.1', port })
 })

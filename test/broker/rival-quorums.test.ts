@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { RivalQuorums } from '../../src/broker/control/rival-quorums.ts'
 import { describeCluster } from '../../src/client/apis.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import type { PeerClient } from '../../src/raft/connections-driver.ts'
+import type { QuorumClient } from '../../src/raft/connections-driver.ts'
 import { uuid } from '../metadata/records.ts'
 
 const self = { id: 2, directoryId: uuid(2) }
@@ -27,7 +27,7 @@ async function meet({ voters, clusterId = 'ours', errorCode = ErrorCode.None }: 
     clusterId: 'ours',
     servers: [{ host: 'other', port: 9093 }],
     voters: () => [self],
-    connect: async () => (wake === null ? Promise.reject(new Error('down')) : (client as unknown as PeerClient)),
+    connect: async () => (wake === null ? Promise.reject(new Error('down')) : (client as unknown as QuorumClient)),
     onProblem: () => (outcome = 'warns'),
     onFatal: () => (outcome = 'ends'),
   })

@@ -25,7 +25,7 @@ export const STATE = {
       ...{ transactionalId: null, state: 'Hanging', ms: 31_500 },
     },
   ],
-  refusedMarkers: [
+  rejectedMarkers: [
     { transactionalId: 'till', at: { topic: 'orders', partition: 3 }, error: ErrorCode.InvalidProducerEpoch },
   ],
 }
@@ -59,7 +59,7 @@ export function stage(options: Partial<BrokerMetricsOptions> = {}) {
     arenaBytes: 16 << 20,
     listenerNames: ['PLAINTEXT', 'INSIDE'],
     logDirectories: [{ path: tmpdir(), failure: null }],
-    inSyncMinOf: () => 1,
+    minIsrOf: () => 1,
     stateTimeoutMs: 10,
     failure: () => null,
     ...options,

@@ -33,7 +33,7 @@ async function startLeader(quorum: TestQuorum, replies: Reply[]) {
     {
       cluster: { clusterId: CLUSTER_ID, listenerName: 'CONTROLLER' },
       quorum: {
-        async ask(request) {
+        async handle(request) {
           if (request.epoch === 0) {
             return { type: 'fetch', ...state, ...nothing, error: ErrorCode.FencedLeaderEpoch } as QuorumResponse
           }

@@ -76,9 +76,9 @@ test('a controller with a replaced disk replaces itself as a voter, and one that
   const directory = () => first.driver!.describe().voters.find(({ id }) => id === 3)?.directoryId
   while (directory() !== uuid(33)) await first.append('x')
 
-  const request = { type: 'change-voters', change: 'remove', voter: second.voter, isAnsweredAtOnce: false } as const
+  const request = { type: 'change-voters', change: 'remove', voter: second.voter, respondsAtOnce: false } as const
   // The previous change may not be committed yet.
-  while ((await first.driver!.ask(request)).error !== ErrorCode.None) await first.append('x')
+  while ((await first.driver!.handle(request)).error !== ErrorCode.None) await first.append('x')
   await untilVotersAre(quorum, first, [1, 3])
 })
 

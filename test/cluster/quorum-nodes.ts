@@ -53,7 +53,9 @@ export class QuorumNode {
       { host: '127.0.0.1', port: this.portNumber },
       {
         cluster: { clusterId: CLUSTER_ID, listenerName: LISTENER },
-        quorum: { ask: (request) => this.driver?.ask(request) ?? Promise.reject(new Error('it has not started')) },
+        quorum: {
+          handle: (request) => this.driver?.handle(request) ?? Promise.reject(new Error('it has not started')),
+        },
         apis: new ApiTable('controller', [], [apiVersions], quorumApis()),
         gate: openGate,
         features: () => ({ supportedFeatures: this.features, finalizedFeaturesEpoch: -1, finalizedFeatures: [] }),

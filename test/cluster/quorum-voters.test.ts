@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { realDisk } from '../../src/lib/real-env.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import type { ChangeVotersAnswer, ChangeVotersRequest } from '../../src/raft/machine/quorum-messages.ts'
+import type { ChangeVotersRequest, ChangeVotersResponse } from '../../src/raft/machine/quorum-messages.ts'
 import { writeSnapshot } from '../../src/raft/store/snapshot.ts'
 import { crc32c } from '../raft/crc32c.ts'
 import { type QuorumNode, TestQuorum } from './quorum-nodes.ts'
@@ -25,9 +25,9 @@ async function change(leader: QuorumNode, change: ChangeVotersRequest['change'],
     type: 'change-voters',
     change,
     voter: node.voter,
-    isAnsweredAtOnce: false,
+    respondsAtOnce: false,
   }
-  return ((await leader.driver!.ask(request)) as ChangeVotersAnswer).error
+  return ((await leader.driver!.handle(request)) as ChangeVotersResponse).error
 }
 
 const votersOf = (node: QuorumNode) => node.driver!.describe().voters.map(({ id }) => id)

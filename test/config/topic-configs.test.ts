@@ -2,8 +2,8 @@ import { expect, test } from 'vitest'
 import {
   effectiveTopicConfig,
   topicConfigs,
-  topicConfigsRefusal,
   topicSettings,
+  validateTopicConfigs,
 } from '../../src/config/topic-configs.ts'
 
 // Apache Kafka 4.3.1's validation gives these results for the same pairs.
@@ -78,8 +78,8 @@ test.each([
     Array.from({ length: 17 }, (_, i) => i).join(),
     'Invalid value 0,1,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16 for configuration millrace.retention.hold.groups: There may be no more than 16 groups',
   ],
-])('%s=%s', (name, value, refusal) => {
-  expect(topicConfigsRefusal(new Map([[name, value]]))).toBe(refusal)
+])('%s=%s', (name, value, error) => {
+  expect(validateTopicConfigs(new Map([[name, value]]))).toBe(error)
 })
 
 test('lags that contradict each other are rejected', () => {
@@ -87,14 +87,14 @@ test('lags that contradict each other are rejected', () => {
     ['min.compaction.lag.ms', '100'],
     ['max.compaction.lag.ms', '10'],
   ])
-  expect(topicConfigsRefusal(configs)).toBe(
+  expect(validateTopicConfigs(configs)).toBe(
     'conflict topic config setting min.compaction.lag.ms (100) > max.compaction.lag.ms (10)',
   )
 })
 
 test('every default is valid', () => {
   const defaults = new Map([...topicConfigs.values()].map((each) => [each.name, each.default]))
-  expect(topicConfigsRefusal(defaults)).toBeNull()
+  expect(validateTopicConfigs(defaults)).toBeNull()
 })
 
 test("a topic's own value goes before the server's, and that before the default", () => {
@@ -136,7 +136,7 @@ test.each([
   ['compression.type', ' gzip ', 'gzip'],
 ])('%s typed as %j is %j', (name, typed, value) => {
   const own = new Map([[name, typed]])
-  expect(topicConfigsRefusal(own)).toBeNull()
+  expect(validateTopicConfigs(own)).toBeNull()
   expect(effectiveTopicConfig(topicConfigs.get(name)!, own, () => undefined)).toEqual({ value, source: 'topic' })
 })
 

@@ -15,8 +15,8 @@ function playWith(...records: ReturnType<typeof stored>[]): ClusterPlay {
 
 function alter(play: ClusterPlay, changes: readonly ConfigChange[], { broker = '', isWhole = false } = {}) {
   const brokers = [{ name: broker, changes }]
-  const { answer } = play.do('alter-broker-configs', { brokers, isWhole, validateOnly: false })
-  return answer[0]!.refusal?.error ?? Object.fromEntries(play.controller.image.configs.of(4, broker) ?? [])
+  const { result } = play.do('alter-broker-configs', { brokers, isWhole, validateOnly: false })
+  return result[0]!.error?.code ?? Object.fromEntries(play.controller.image.configs.of(4, broker) ?? [])
 }
 
 const change = (operation: ConfigChange['operation'], name: string, value = '') => ({ name, operation, value })
@@ -54,11 +54,11 @@ test('a replication throttle is set for a broker, and deleted again', () => {
 
 test("a change of the cluster's min.insync.replicas affects the ELR at once", () => {
   const play = new ClusterPlay({ elr: true }).join(1, 2, 3).topic(1, [1, 2, 3])
-  play.askForIsr([1])
+  play.alterIsr([1])
   expect(play.state()).toBe('1@0 [1] []')
   alter(play, [change('set', 'min.insync.replicas', '2')])
-  play.askForIsr([1, 2])
-  play.askForIsr([1])
+  play.alterIsr([1, 2])
+  play.alterIsr([1])
   expect(play.state()).toBe('1@0 [1] [2]')
   expect(alter(play, [change('delete', 'min.insync.replicas')])).toBe(ErrorCode.InvalidConfig)
   expect(alter(play, [change('set', 'min.insync.replicas', '1')], { broker: '1' })).toBe(ErrorCode.InvalidConfig)

@@ -22,9 +22,9 @@ function play(configs: Record<string, string> = {}) {
   const controller = new Controller(settings, 1, committed.copy(), earlier.length, 0)
   const alter = (changes: readonly ConfigChange[], { name = 't', isWhole = false, validateOnly = false } = {}) => {
     const command = { topics: [{ name, changes }], isWhole, validateOnly }
-    const { records, answer } = controller.execute('alter-topic-configs', command, 0)
-    const { refusal } = answer[0]!
-    if (refusal !== null) return `${errorName(refusal.error)} ${refusal.message}`
+    const { records, result } = controller.execute('alter-topic-configs', command, 0)
+    const { error } = result[0]!
+    if (error !== null) return `${errorName(error.code)} ${error.message}`
     return records.map((each) => each.type === 'ConfigRecord' && `${each.name}=${each.value}`)
   }
   const ownConfigs = () => Object.fromEntries(controller.image.configs.ofTopic('t') ?? [])
@@ -89,9 +89,9 @@ test.each([
     {},
     /^INVALID_CONFIG .*maximum value size/,
   ],
-])('%s is refused, and nothing is changed', (_, changes, options, refusal) => {
+])('%s is refused, and nothing is changed', (_, changes, options, error) => {
   const { alter, own } = play()
-  expect(alter([set('segment.ms', '7'), ...changes], options)).toMatch(refusal)
+  expect(alter([set('segment.ms', '7'), ...changes], options)).toMatch(error)
   expect(own()).toEqual({})
 })
 
@@ -114,8 +114,8 @@ test("one topic's error does not affect the others, and a snapshot has what was 
     { name: 'u', changes: [set('retention.ms', '5')] },
     { name: 't', changes: [set('retention.ms', '6')] },
   ]
-  const { answer } = controller.execute('alter-topic-configs', { topics, isWhole: false, validateOnly: false }, 0)
-  expect(answer.map(({ refusal }) => refusal === null)).toEqual([false, true])
+  const { result } = controller.execute('alter-topic-configs', { topics, isWhole: false, validateOnly: false }, 0)
+  expect(result.map(({ error }) => error === null)).toEqual([false, true])
   expect(own()).toEqual({ 'retention.ms': '6' })
   expect([...imageRecords(controller.image)]).toContainEqual(configRecord('t', 'retention.ms', '6'))
 })

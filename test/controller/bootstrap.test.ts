@@ -60,7 +60,7 @@ test.each<[string, Start, number, string | undefined]>([
 
 test('producer ids are skipped only if the metadata knows of fewer than were allocated', () => {
   const play = new ClusterPlay().join(1)
-  const allocate = () => play.do('allocate-producer-ids', { brokerId: 1, brokerEpoch: play.epochOf(1) }).answer
+  const allocate = () => play.do('allocate-producer-ids', { brokerId: 1, brokerEpoch: play.epochOf(1) }).result
   allocate()
   play.do('bootstrap', { producerIdMark: 1000 })
   expect(allocate()).toMatchObject({ first: 1000 })

@@ -19,14 +19,14 @@ describe('registration', () => {
     ['a feature that it leaves out', { features: [feature('metadata.version', 30)] }, 'UNSUPPORTED_VERSION'],
     ['a level that it does not know', { features: [feature('metadata.version', 29)] }, 'UNSUPPORTED_VERSION'],
   ])('is refused for %s', (_, change, expected) => {
-    const { refusal } = new ClusterPlay().join(1).register(2, change)
-    expect(errorName(refusal!.error)).toBe(expected)
+    const { error } = new ClusterPlay().join(1).register(2, change)
+    expect(errorName(error!.code)).toBe(expected)
   })
 
   test('gives an epoch, which the same incarnation keeps when it registers again', () => {
     const play = new ClusterPlay().join(1)
     const epoch = play.epochOf(1)
-    expect(play.register(1, { rack: 'r' })).toEqual({ refusal: null, brokerEpoch: epoch })
+    expect(play.register(1, { rack: 'r' })).toEqual({ error: null, brokerEpoch: epoch })
     expect(play.controller.image.brokers.get(1)).toMatchObject({ rack: 'r', fenced: false })
     expect(play.controller.image.brokers.isAlive(1)).toBe(true)
   })
@@ -38,22 +38,22 @@ describe('registration', () => {
     play.beat(2)
     const next = { incarnationId: uuid(7) }
     play.pass(8999)
-    expect(play.register(1, next).refusal?.error).toBe(ErrorCode.DuplicateBrokerRegistration)
+    expect(play.register(1, next).error?.code).toBe(ErrorCode.DuplicateBrokerRegistration)
     play.pass(1)
-    expect(play.register(1, next).refusal).toBeNull()
+    expect(play.register(1, next).error).toBeNull()
     // It has sent no heartbeat, so another one may come at once.
-    expect(play.register(1, { incarnationId: uuid(8) }).refusal).toBeNull()
+    expect(play.register(1, { incarnationId: uuid(8) }).error).toBeNull()
   })
 
   test("of the broker in the controller's own process waits for no session: the run before it has ended", () => {
     const play = new ClusterPlay({ incarnationId: uuid(7) }).join(1, 2)
-    expect(play.register(2, { incarnationId: uuid(8) }).refusal?.error).toBe(ErrorCode.DuplicateBrokerRegistration)
-    expect(play.register(1, { incarnationId: uuid(7) }).refusal).toBeNull()
+    expect(play.register(2, { incarnationId: uuid(8) }).error?.code).toBe(ErrorCode.DuplicateBrokerRegistration)
+    expect(play.register(1, { incarnationId: uuid(7) }).error).toBeNull()
   })
 
   test('of a new incarnation ends its leaderships with a new epoch', () => {
     const play = new ClusterPlay({ sessionTimeoutMs: 0 }).join(1, 2).topic(1, [1, 2])
-    expect(play.register(1, { incarnationId: uuid(7) }).refusal).toBeNull()
+    expect(play.register(1, { incarnationId: uuid(7) }).error).toBeNull()
     expect(play.state()).toBe('2@1 [2] []')
     expect(play.controller.image.brokers.isAlive(1)).toBe(false)
   })
@@ -125,8 +125,8 @@ describe('heartbeats', () => {
     play.beat(3)
     play.nowMs = 9000
     expect(play.controller.expire(9000)).toEqual([])
-    expect(play.controller.goOn()).toEqual([])
-    play.commit(play.controller.goOn())
+    expect(play.controller.nextPart()).toEqual([])
+    play.commit(play.controller.nextPart())
     expect(play.controller.isUnfinished).toBe(false)
     expect(play.state()).toBe('2@1 [2,3] []')
   })
@@ -163,7 +163,7 @@ describe('heartbeats', () => {
     play.pass(1)
     expect(play.controller.image.brokers.isAlive(1)).toBe(false)
     play.failOver()
-    expect(play.register(1, { incarnationId: uuid(7) }).refusal).toBeNull()
+    expect(play.register(1, { incarnationId: uuid(7) }).error).toBeNull()
   })
 
   test('let a broker shut down once it leads nothing and all brokers know that', () => {
@@ -207,19 +207,19 @@ describe('heartbeats', () => {
 
 test('a broker whose process is gone is fenced at once, and its next incarnation need not wait', () => {
   const play = new ClusterPlay().join(1, 2).topic(1, [1, 2])
-  const died = (brokerEpoch: number) => play.do('broker-died', { brokerId: 1, brokerEpoch }).answer.refusal
-  expect(died(0)?.error).toBe(ErrorCode.StaleBrokerEpoch)
+  const died = (brokerEpoch: number) => play.do('broker-died', { brokerId: 1, brokerEpoch }).result.error
+  expect(died(0)?.code).toBe(ErrorCode.StaleBrokerEpoch)
   expect(play.state()).toBe('1@0 [1,2] []')
   expect(died(play.epochOf(1))).toBeNull()
   expect(play.state()).toBe('2@1 [2] []')
-  expect(play.register(1, { incarnationId: uuid(7) }).refusal).toBeNull()
+  expect(play.register(1, { incarnationId: uuid(7) }).error).toBeNull()
 })
 
 test('a broker that is unregistered leads nothing, and is gone', () => {
   const play = new ClusterPlay().join(1, 2).topic(1, [1, 2])
-  expect(play.do('unregister-broker', { brokerId: 1 }).answer.refusal).toBeNull()
+  expect(play.do('unregister-broker', { brokerId: 1 }).result.error).toBeNull()
   expect(play.state()).toBe('2@1 [2] []')
-  expect(play.do('unregister-broker', { brokerId: 1 }).answer.refusal?.error).toBe(ErrorCode.BrokerIdNotRegistered)
+  expect(play.do('unregister-broker', { brokerId: 1 }).result.error?.code).toBe(ErrorCode.BrokerIdNotRegistered)
 })
 
 test('a new controller finishes what the last one began with many partitions', () => {

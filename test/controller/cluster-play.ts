@@ -70,7 +70,7 @@ export class ClusterPlay {
   do<Type extends CommandType>(type: Type, command: CommandOf<Type>): Decision<ResultOf<Type>> {
     const outcome = this.controller.execute(type, command, this.nowMs)
     this.commit(outcome.records)
-    while (this.controller.isUnfinished) this.commit(this.controller.goOn())
+    while (this.controller.isUnfinished) this.commit(this.controller.nextPart())
     return outcome
   }
 
@@ -81,7 +81,7 @@ export class ClusterPlay {
     for (;;) {
       this.nowMs = Math.min(endMs, Math.max(this.nowMs, this.controller.nextDeadlineMs()))
       const records = [...this.controller.expire(this.nowMs)]
-      while (this.controller.isUnfinished) records.push(...this.controller.goOn())
+      while (this.controller.isUnfinished) records.push(...this.controller.nextPart())
       this.commit(records)
       all.push(...records)
       if (records.length === 0 && this.nowMs === endMs) return all
@@ -101,14 +101,14 @@ export class ClusterPlay {
       logDirs: [uuid(5000 + brokerId)],
       previousBrokerEpoch: -1,
       ...change,
-    }).answer
+    }).result
   }
 
   /** Returns the heartbeat's response as text. */
   beat(brokerId: number, change: Partial<BrokerHeartbeatRequest> = {}): string {
-    const { answer } = this.do('heartbeat', { ...this.heartbeatOf(brokerId), ...change })
-    if (answer.refusal !== null) return `error ${answer.refusal.error}`
-    return answer.shouldShutDown ? 'end' : answer.isFenced ? 'fenced' : 'serve'
+    const { result } = this.do('heartbeat', { ...this.heartbeatOf(brokerId), ...change })
+    if (result.error !== null) return `error ${result.error.code}`
+    return result.shouldShutDown ? 'end' : result.isFenced ? 'fenced' : 'serve'
   }
 
   heartbeatOf(brokerId: number): BrokerHeartbeatRequest {
@@ -175,7 +175,7 @@ export class ClusterPlay {
   }
 
   /** The leader sends AlterPartition with this ISR, and everything else unchanged. */
-  askForIsr(isr: readonly number[], change: Partial<RequestPartition> & { from?: number } = {}): ErrorCode {
+  alterIsr(isr: readonly number[], change: Partial<RequestPartition> & { from?: number } = {}): ErrorCode {
     const { leader, leaderEpoch, partitionEpoch, leaderRecoveryState } = this.partition()
     const { from = leader, ...rest } = change
     const newIsrWithEpochs = isr.map((brokerId) => ({ brokerId, brokerEpoch: this.epochOf(brokerId) }))
@@ -187,12 +187,12 @@ export class ClusterPlay {
       partitionEpoch,
       leaderRecoveryState,
     }
-    const { answer } = this.do('alter-partition', {
+    const { result } = this.do('alter-partition', {
       brokerId: from,
       brokerEpoch: this.epochOf(from),
       topics: [{ topicId: uuid(1), partitions: [{ ...partition, ...rest }] }],
     })
-    if (answer.refusal !== null) return answer.refusal.error
-    return answer.topics[0]!.partitions[0]!.errorCode as ErrorCode
+    if (result.error !== null) return result.error.code
+    return result.topics[0]!.partitions[0]!.errorCode as ErrorCode
   }
 }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { CommandOf, CommandType, NewTopic, ResultOf } from '../../src/controller/commands.ts'
 import { Controller } from '../../src/controller/controller.ts'
-import { featuresRefusal, METADATA_VERSION, servedFeatures } from '../../src/controller/features.ts'
+import { METADATA_VERSION, servedFeatures, validateFeatureLevels } from '../../src/controller/features.ts'
 import type { ControllerSettings, Decision } from '../../src/controller/state.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { imageRecords } from '../../src/metadata/image-records.ts'
@@ -29,15 +29,15 @@ class Play {
   }
 
   do<Type extends CommandType>(type: Type, command: CommandOf<Type>): Decision<ResultOf<Type>> {
-    const { records: first, answer } = this.controller.execute(type, command, 0)
+    const { records: first, result } = this.controller.execute(type, command, 0)
     const records = [...first]
-    while (this.controller.isUnfinished) records.push(...this.controller.goOn())
+    while (this.controller.isUnfinished) records.push(...this.controller.nextPart())
     this.log.push(...records)
-    return { records, answer }
+    return { records, result }
   }
 
   broker(brokerId: number, incarnation = 1, rack: string | null = null): number {
-    const { answer } = this.do('register-broker', {
+    const { result } = this.do('register-broker', {
       brokerId,
       incarnationId: uuid(brokerId * 1000 + incarnation),
       endPoints: [{ name: 'PLAINTEXT', host: 'localhost', port: 9092, securityProtocol: 0 }],
@@ -45,21 +45,21 @@ class Play {
       rack,
       logDirs: [uuid(5000 + brokerId)],
     })
-    if (answer.refusal !== null) throw new Error(answer.refusal.message)
+    if (result.error !== null) throw new Error(result.error.message)
     this.do('renew-leaderships', { brokerId })
-    this.do('unfence-broker', { brokerId, brokerEpoch: answer.brokerEpoch })
-    return answer.brokerEpoch
+    this.do('unfence-broker', { brokerId, brokerEpoch: result.brokerEpoch })
+    return result.brokerEpoch
   }
 
   create(topics: Partial<NewTopic>[], validateOnly = false): string[] {
-    const { answer } = this.do('create-topics', {
+    const { result } = this.do('create-topics', {
       topics: topics.map((topic, index) => newTopic({ topicId: uuid(this.log.length + index), ...topic })),
       validateOnly,
     })
-    return answer.map((each) =>
-      each.refusal === null
+    return result.map((each) =>
+      each.error === null
         ? `${each.name} ${each.partitionCount}x${each.replicationFactor}`
-        : `${each.name} ${errorName(each.refusal.error)} ${each.refusal.message}`,
+        : `${each.name} ${errorName(each.error.code)} ${each.error.message}`,
     )
   }
 
@@ -101,15 +101,11 @@ test("a broker's epoch is its registration's offset; it is fenced until it says 
     rack: null,
     logDirs: [],
   }
-  expect(play.do('register-broker', registration).answer).toEqual({ refusal: null, brokerEpoch: 2 })
+  expect(play.do('register-broker', registration).result).toEqual({ error: null, brokerEpoch: 2 })
   expect(play.controller.image.brokers.isAlive(1)).toBe(false)
-  expect(play.do('register-broker', registration)).toEqual({ records: [], answer: { refusal: null, brokerEpoch: 2 } })
-  expect(play.do('unfence-broker', { brokerId: 1, brokerEpoch: 0 }).answer.refusal?.error).toBe(
-    ErrorCode.StaleBrokerEpoch,
-  )
-  expect(play.do('unfence-broker', { brokerId: 2, brokerEpoch: 0 }).answer.refusal?.error).toBe(
-    ErrorCode.StaleBrokerEpoch,
-  )
+  expect(play.do('register-broker', registration)).toEqual({ records: [], result: { error: null, brokerEpoch: 2 } })
+  expect(play.do('unfence-broker', { brokerId: 1, brokerEpoch: 0 }).result.error?.code).toBe(ErrorCode.StaleBrokerEpoch)
+  expect(play.do('unfence-broker', { brokerId: 2, brokerEpoch: 0 }).result.error?.code).toBe(ErrorCode.StaleBrokerEpoch)
   expect(play.do('unfence-broker', { brokerId: 1, brokerEpoch: 2 }).records).toHaveLength(1)
   expect(play.controller.image.brokers.isAlive(1)).toBe(true)
   expect(play.do('unfence-broker', { brokerId: 1, brokerEpoch: 2 }).records).toEqual([])
@@ -122,14 +118,14 @@ test('of several log directories a new partition has the one with the fewest', (
   const directoriesOf = (name: string) =>
     play.controller.image.topics.byName(name)!.partitions.map(({ directories }) => directories[0])
   play.create([{ name: 'before', partitionCount: 2 }])
-  expect(play.do('change-log-dirs', change).answer.refusal).toBe(null)
+  expect(play.do('change-log-dirs', change).result.error).toBe(null)
   play.create([{ name: 'after', partitionCount: 5 }])
   expect(directoriesOf('after')).toEqual([5002, 5003, 5002, 5003, 5001].map(uuid))
   play.do('delete-topics', { topics: [{ name: 'before', topicId: null }] })
   play.do('change-log-dirs', { ...change, logDirs: change.logDirs.slice(0, 2) })
   play.create([{ name: 'last', partitionCount: 2 }])
   expect(directoriesOf('last')).toEqual([5001, 5001].map(uuid))
-  expect(play.do('change-log-dirs', { ...change, brokerEpoch: brokerEpoch + 1 }).answer.refusal?.error).toBe(
+  expect(play.do('change-log-dirs', { ...change, brokerEpoch: brokerEpoch + 1 }).result.error?.code).toBe(
     ErrorCode.StaleBrokerEpoch,
   )
 })
@@ -320,7 +316,7 @@ test('a topic is deleted by name or by id, and can be made again', () => {
     { name: 'b.b', topicId: uuid(2) },
     { name: 'c', topicId: uuid(3) },
   ])
-  const { answer } = play.do('delete-topics', {
+  const { result } = play.do('delete-topics', {
     topics: [
       { name: 'a', topicId: null },
       { name: null, topicId: uuid(2) },
@@ -330,7 +326,7 @@ test('a topic is deleted by name or by id, and can be made again', () => {
       { name: null, topicId: null },
     ],
   })
-  expect(answer.map((each) => [each.name, each.topicId, each.refusal && errorName(each.refusal.error)])).toEqual([
+  expect(result.map((each) => [each.name, each.topicId, each.error && errorName(each.error.code)])).toEqual([
     ['a', uuid(1), null],
     ['b.b', uuid(2), null],
     ['nope', null, 'UNKNOWN_TOPIC_OR_PARTITION'],
@@ -352,15 +348,15 @@ test.each([
     ['a Duplicate topic name.', `a ${suppliedTwice}`],
   ],
   ['that is not there', [{ name: 'nope' }, { name: 'nope' }], ['nope Duplicate topic name.']],
-])('a topic that one request deletes more than once, %s, stays, and the others go', (_, references, answers) => {
+])('a topic that one request deletes more than once, %s, stays, and the others go', (_, references, results) => {
   const play = new Play()
   play.broker(1)
   play.create([{ name: 'a', topicId: uuid(1) }, { name: 'other' }])
   const topics = [...references, { name: 'other' }].map((each) => ({ name: null, topicId: null, ...each }))
-  const { answer } = play.do('delete-topics', { topics })
-  expect(
-    answer.flatMap(({ name, topicId, refusal }) => (refusal ? `${name ?? topicId} ${refusal.message}` : [])),
-  ).toEqual(answers)
+  const { result } = play.do('delete-topics', { topics })
+  expect(result.flatMap(({ name, topicId, error }) => (error ? `${name ?? topicId} ${error.message}` : []))).toEqual(
+    results,
+  )
   expect([...play.controller.image.topics.all()].map(({ name }) => name)).toEqual(['a'])
 })
 
@@ -368,8 +364,8 @@ test('deletion can be switched off', () => {
   const play = new Play({ deleteTopicEnable: false })
   play.broker(1)
   play.create([{ name: 'a' }])
-  const { answer, records } = play.do('delete-topics', { topics: [{ name: 'a', topicId: null }] })
-  expect([answer[0]!.refusal?.error, records]).toEqual([ErrorCode.TopicDeletionDisabled, []])
+  const { result, records } = play.do('delete-topics', { topics: [{ name: 'a', topicId: null }] })
+  expect([result[0]!.error?.code, records]).toEqual([ErrorCode.TopicDeletionDisabled, []])
 })
 
 test('a topic only grows, and by the replicas it has', () => {
@@ -380,7 +376,7 @@ test('a topic only grows, and by the replicas it has', () => {
   const grow = (topics: CommandOf<'create-partitions'>['topics'], validateOnly = false) =>
     play
       .do('create-partitions', { topics, validateOnly })
-      .answer.map(({ name, refusal }) => [name, refusal && `${errorName(refusal.error)} ${refusal.message}`])
+      .result.map(({ name, error }) => [name, error && `${errorName(error.code)} ${error.message}`])
   expect(grow([{ name: 'a', count: 4, assignments: null }], true)).toEqual([['a', null]])
   expect(play.replicas('a')).toHaveLength(2)
   expect(
@@ -408,14 +404,14 @@ test('a topic only grows, and by the replicas it has', () => {
 test('producer ids come in blocks that never overlap, also over a restart', () => {
   const play = new Play()
   const brokerEpoch = play.broker(1)
-  const allocate = (from: Play) => from.do('allocate-producer-ids', { brokerId: 1, brokerEpoch }).answer
+  const allocate = (from: Play) => from.do('allocate-producer-ids', { brokerId: 1, brokerEpoch }).result
   expect([allocate(play), allocate(play)]).toEqual([
-    { refusal: null, first: 0, count: 1000 },
-    { refusal: null, first: 1000, count: 1000 },
+    { error: null, first: 0, count: 1000 },
+    { error: null, first: 1000, count: 1000 },
   ])
   expect(allocate(new Play({}, play.log, 2))).toMatchObject({ first: 2000 })
   const stale = play.do('allocate-producer-ids', { brokerId: 1, brokerEpoch: brokerEpoch + 1 })
-  expect(stale).toMatchObject({ records: [], answer: { refusal: { error: ErrorCode.StaleBrokerEpoch } } })
+  expect(stale).toMatchObject({ records: [], result: { error: { code: ErrorCode.StaleBrokerEpoch } } })
 })
 
 test('a broker that comes back leads again, in a new leader epoch', () => {
@@ -466,9 +462,9 @@ test('a feature moves only within what this node supports', () => {
   play.do('bootstrap', {})
   const set = (name: string, level: number) =>
     play.do('update-features', { updates: [{ name, level, direction: 'upgrade' }], validateOnly: false, voterIds: [] })
-  expect(set('metadata.version', METADATA_VERSION).answer.refusal).toBeNull()
-  expect(set('metadata.version', 31).answer.refusal?.error).toBe(ErrorCode.InvalidUpdateVersion)
-  expect(set('unheard.of', 1).answer.refusal?.error).toBe(ErrorCode.InvalidUpdateVersion)
+  expect(set('metadata.version', METADATA_VERSION).result.error).toBeNull()
+  expect(set('metadata.version', 31).result.error?.code).toBe(ErrorCode.InvalidUpdateVersion)
+  expect(set('unheard.of', 1).result.error?.code).toBe(ErrorCode.InvalidUpdateVersion)
 })
 
 test('a replica that Kafka left in the ELR, with an empty ISR, leads again and joins the ISR', () => {
@@ -490,10 +486,10 @@ test("levels of Kafka's own features are kept as far as they are known, and not 
     ['transaction.version', 2],
     ['group.version', 1],
   ])
-  expect(featuresRefusal(features)).toBeNull()
+  expect(validateFeatureLevels(features)).toBeNull()
   expect(servedFeatures(features)).toEqual([
     ['metadata.version', 30],
     ['transaction.version', 2],
   ])
-  expect(featuresRefusal(new Map([['group.version', 2]]))).toMatch('requires group.version=2')
+  expect(validateFeatureLevels(new Map([['group.version', 2]]))).toMatch('requires group.version=2')
 })

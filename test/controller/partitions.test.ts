@@ -17,9 +17,9 @@ function stop(play: ClusterPlay, ...brokerIds: number[]): void {
 describe('a leader that sends AlterPartition', () => {
   test('gets it without a new leader epoch, whether it shrinks or grows', () => {
     const play = threeOf()
-    expect(play.askForIsr([1, 2])).toBe(ErrorCode.None)
+    expect(play.alterIsr([1, 2])).toBe(ErrorCode.None)
     expect([play.state(), play.partition().partitionEpoch]).toEqual(['1@0 [1,2] []', 1])
-    expect(play.askForIsr([1, 2, 3])).toBe(ErrorCode.None)
+    expect(play.alterIsr([1, 2, 3])).toBe(ErrorCode.None)
     expect([play.state(), play.partition().partitionEpoch]).toEqual(['1@0 [1,2,3] []', 2])
   })
 
@@ -36,29 +36,29 @@ describe('a leader that sends AlterPartition', () => {
     ['an unknown partition', [1], { partitionIndex: 7 }, 'UNKNOWN_TOPIC_OR_PARTITION'],
   ])('is refused for %s, and nothing changes', (_, isr, change, expected) => {
     const play = threeOf().join(4)
-    expect(errorName(play.askForIsr(isr, change))).toBe(expected)
+    expect(errorName(play.alterIsr(isr, change))).toBe(expected)
     expect(play.state()).toBe('1@0 [1,2,3] []')
   })
 
   test('cannot add a replica that is fenced, is shutting down, or has restarted since', () => {
     const play = threeOf()
-    play.askForIsr([1])
+    play.alterIsr([1])
     play.beat(2, { wantFence: true })
-    expect(play.askForIsr([1, 2])).toBe(ErrorCode.IneligibleReplica)
+    expect(play.alterIsr([1, 2])).toBe(ErrorCode.IneligibleReplica)
     play.beat(2)
     const old = [1, 2].map((brokerId) => ({ brokerId, brokerEpoch: brokerId === 2 ? 0 : play.epochOf(1) }))
-    expect(play.askForIsr([1, 2], { newIsrWithEpochs: old })).toBe(ErrorCode.IneligibleReplica)
+    expect(play.alterIsr([1, 2], { newIsrWithEpochs: old })).toBe(ErrorCode.IneligibleReplica)
     const anyEpoch = [1, 2].map((brokerId) => ({ brokerId, brokerEpoch: -1 }))
-    expect(play.askForIsr([1, 2], { newIsrWithEpochs: anyEpoch })).toBe(ErrorCode.None)
+    expect(play.alterIsr([1, 2], { newIsrWithEpochs: anyEpoch })).toBe(ErrorCode.None)
     play.topic(2, [3, 1])
     play.beat(3, { wantShutDown: true })
-    expect(play.askForIsr([1, 2, 3])).toBe(ErrorCode.IneligibleReplica)
+    expect(play.alterIsr([1, 2, 3])).toBe(ErrorCode.IneligibleReplica)
   })
 
   test('with a stale broker epoch is rejected as a whole', () => {
     const play = threeOf()
-    const { answer } = play.do('alter-partition', { brokerId: 1, brokerEpoch: 0, topics: [] })
-    expect(answer.refusal?.error).toBe(ErrorCode.StaleBrokerEpoch)
+    const { result } = play.do('alter-partition', { brokerId: 1, brokerEpoch: 0, topics: [] })
+    expect(result.error?.code).toBe(ErrorCode.StaleBrokerEpoch)
   })
 })
 
@@ -84,8 +84,8 @@ describe('without eligible leader replicas', () => {
     play.beat(1)
     expect([play.state(), play.partition().leaderRecoveryState]).toEqual(['1@4 [1] []', 1])
     play.beat(2)
-    expect(play.askForIsr([1, 2])).toBe(ErrorCode.InvalidRequest)
-    expect(play.askForIsr([1, 2], { leaderRecoveryState: 0 })).toBe(ErrorCode.None)
+    expect(play.alterIsr([1, 2])).toBe(ErrorCode.InvalidRequest)
+    expect(play.alterIsr([1, 2], { leaderRecoveryState: 0 })).toBe(ErrorCode.None)
     expect([play.state(), play.partition().leaderRecoveryState]).toEqual(['1@4 [1,2] []', 0])
   })
 
@@ -112,7 +112,7 @@ describe('with eligible leader replicas', () => {
     expect(play.state()).toBe('-1@3 [] [2,3]')
     play.beat(2)
     expect([play.state(), play.partition().leaderRecoveryState]).toEqual(['2@4 [2] [3]', 0])
-    play.askForIsr([2, 1])
+    play.alterIsr([2, 1])
     expect(play.state()).toBe('2@4 [2,1] []')
   })
 
@@ -131,26 +131,26 @@ describe('with eligible leader replicas', () => {
     const play = threeOf(elr)
     stop(play, 1, 2, 3)
     const updates = [{ name: 'eligible.leader.replicas.version', level: 0, direction: 'safe-downgrade' as const }]
-    expect(play.do('update-features', { updates, validateOnly: false, voterIds: [] }).answer.refusal).toBeNull()
+    expect(play.do('update-features', { updates, validateOnly: false, voterIds: [] }).result.error).toBeNull()
     play.beat(2)
     expect(play.state()).toBe('2@4 [2] []')
   })
 
   test('a replica that was reassigned away is no longer eligible', () => {
     const play = new ClusterPlay(elr).join(1, 2, 3).topic(1, [1, 2])
-    play.askForIsr([1])
+    play.alterIsr([1])
     expect(play.state()).toBe('1@0 [1] [2]')
     move(play, [1, 3])
-    expect(play.askForIsr([1, 3])).toBe(ErrorCode.None)
+    expect(play.alterIsr([1, 3])).toBe(ErrorCode.None)
     expect(play.state()).toBe('1@1 [1,3] []')
-    play.askForIsr([1])
+    play.alterIsr([1])
     move(play, [1])
     expect([play.partition().replicas, play.state()]).toEqual([[1], '1@2 [1] []'])
   })
 
   test('a change of min.insync.replicas clears the ELR', () => {
     const play = threeOf(elr)
-    play.askForIsr([1])
+    play.alterIsr([1])
     expect(play.state()).toBe('1@0 [1] [2,3]')
     const changes = [{ name: 'min.insync.replicas', operation: 'set', value: '1' } as const]
     play.do('alter-topic-configs', { topics: [{ name: 't1', changes }], isWhole: false, validateOnly: false })
@@ -169,7 +169,7 @@ describe('with eligible leader replicas', () => {
 
   test('a replica that begins anew in another directory is eligible no more', () => {
     const play = threeOf({ ...elr, sessionTimeoutMs: 0 })
-    play.askForIsr([1])
+    play.alterIsr([1])
     play.register(2, { incarnationId: uuid(7), logDirs: [uuid(8)], previousBrokerEpoch: play.epochOf(2) })
     expect(play.state()).toBe('1@0 [1] [2,3]')
     const directories = [{ id: uuid(8), topics: [{ topicId: uuid(1), partitions: [{ partitionIndex: 0 }] }] }]
@@ -191,9 +191,9 @@ describe('with eligible leader replicas', () => {
 
 function move(play: ClusterPlay, replicas: number[] | null, allowReplicationFactorChange = true): string {
   const topics = [{ name: 't1', partitions: [{ partition: 0, replicas }] }]
-  const { answer } = play.do('alter-reassignments', { topics, allowReplicationFactorChange })
-  const { refusal } = answer[0]!.partitions[0]!
-  return refusal === null ? 'done' : errorName(refusal.error)
+  const { result } = play.do('alter-reassignments', { topics, allowReplicationFactorChange })
+  const { error } = result[0]!.partitions[0]!
+  return error === null ? 'done' : errorName(error.code)
 }
 
 describe('a reassignment', () => {
@@ -206,8 +206,8 @@ describe('a reassignment', () => {
       [3, 4],
       [1, 2],
     ])
-    expect(play.askForIsr([1, 2, 3])).toBe(ErrorCode.None)
-    expect(play.askForIsr([1, 2, 3, 4])).toBe(ErrorCode.NewLeaderElected)
+    expect(play.alterIsr([1, 2, 3])).toBe(ErrorCode.None)
+    expect(play.alterIsr([1, 2, 3, 4])).toBe(ErrorCode.NewLeaderElected)
     expect([play.partition().replicas, play.state()]).toEqual([[3, 4], '3@1 [3,4] []'])
     expect(play.partition().directories).toEqual([uuid(5003), uuid(5004)])
   })
@@ -229,7 +229,7 @@ describe('a reassignment', () => {
     move(play, [3])
     move(play, [3, 1, 2])
     expect(play.partition()).toMatchObject({ replicas: [3, 1, 2], addingReplicas: [3], removingReplicas: [] })
-    play.askForIsr([1, 2, 3])
+    play.alterIsr([1, 2, 3])
     expect(play.partition()).toMatchObject({ replicas: [3, 1, 2], addingReplicas: [], isr: [1, 2, 3] })
   })
 
@@ -246,9 +246,9 @@ describe('a reassignment', () => {
 
 describe('elections', () => {
   const elect = (play: ClusterPlay, election: 'preferred' | 'unclean') => {
-    const { answer } = play.do('elect-leaders', { election, partitions: [{ topic: 't1', partitions: [0] }] })
-    const { refusal } = answer[0]!.partitions[0]!
-    return refusal === null ? play.state() : errorName(refusal.error)
+    const { result } = play.do('elect-leaders', { election, partitions: [{ topic: 't1', partitions: [0] }] })
+    const { error } = result[0]!.partitions[0]!
+    return error === null ? play.state() : errorName(error.code)
   }
 
   test('bring the preferred leader back when it is in sync', () => {
@@ -257,7 +257,7 @@ describe('elections', () => {
     stop(play, 1)
     play.beat(1)
     expect(elect(play, 'preferred')).toBe('PREFERRED_LEADER_NOT_AVAILABLE')
-    play.askForIsr([2, 3, 1])
+    play.alterIsr([2, 3, 1])
     expect(elect(play, 'preferred')).toBe('1@2 [2,3,1] []')
   })
 
@@ -274,7 +274,7 @@ describe('elections', () => {
     const play = threeOf({ balanceIntervalMs: 5000 })
     stop(play, 1)
     play.beat(1)
-    play.askForIsr([2, 3, 1])
+    play.alterIsr([2, 3, 1])
     play.pass(4999)
     expect(play.state()).toBe('2@1 [2,3,1] []')
     play.pass(1)
@@ -299,8 +299,8 @@ test('AssignReplicasToDirs moves a replica off a failed directory', () => {
 describe('features', () => {
   const update = (play: ClusterPlay, name: string, level: number, change = {}) => {
     const updates = [{ name, level, direction: 'upgrade' as const, ...change }]
-    const { records, answer } = play.do('update-features', { updates, validateOnly: false, voterIds: [100] })
-    return answer.refusal?.message.replace(/^.*feature [^ ]+\. /, '') ?? records.length
+    const { records, result } = play.do('update-features', { updates, validateOnly: false, voterIds: [100] })
+    return result.error?.message.replace(/^.*feature [^ ]+\. /, '') ?? records.length
   }
 
   test('are upgraded as far as every broker and controller supports', () => {
@@ -344,8 +344,8 @@ describe('features', () => {
     const { configs } = play.controller.image
     expect([configs.of(4, '')?.get('min.insync.replicas'), configs.of(4, '1')]).toEqual(['2', undefined])
     const brokers = [{ name: '', changes: [{ name: 'min.insync.replicas', operation: 'delete', value: '' } as const] }]
-    const { answer } = play.do('alter-broker-configs', { brokers, isWhole: false, validateOnly: false })
-    expect(answer[0]!.refusal?.error).toBe(ErrorCode.InvalidConfig)
+    const { result } = play.do('alter-broker-configs', { brokers, isWhole: false, validateOnly: false })
+    expect(result[0]!.error?.code).toBe(ErrorCode.InvalidConfig)
   })
 })
 

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, expect, test, vi } from 'vitest'
-import { CallingPeer } from '../../src/engine/calling-peer.ts'
+import { CallerChannels } from '../../src/engine/caller-channels.ts'
 import { Engine } from '../../src/engine/engine.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'millrace-tail-'))
@@ -16,7 +16,7 @@ test('a tail sends one watch, and is notified when records come', async () => {
   try {
     const log = await engine.topic('events')
     await log.appendMany(0, [{ value: 'before' }])
-    const watch = vi.spyOn(CallingPeer.prototype, 'watch')
+    const watch = vi.spyOn(CallerChannels.prototype, 'watch')
     const next = log.tail(0).next()
     for (let i = 0; i < 100; i++) await log.offsets(0)
     expect(watch).toHaveBeenCalledTimes(1)

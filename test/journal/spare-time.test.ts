@@ -36,13 +36,13 @@ test('a wait during which nothing arrived is refunded, once', () => {
   sleep(spareTime, 0.1)
   for (let i = 0; i < 3; i++) {
     wait(spareTime, 0.3)
-    spareTime.giveBack()
+    spareTime.refundWait()
     expect(spareTime.isAvailable).toBe(true)
   }
   wait(spareTime, 0.3)
   expect(spareTime.isAvailable).toBe(false)
-  spareTime.giveBack()
-  spareTime.giveBack()
+  spareTime.refundWait()
+  spareTime.refundWait()
   wait(spareTime, 0.3)
   expect(spareTime.isAvailable).toBe(false)
 })

@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import type { ClientApi } from '../../src/client/apis.ts'
-import { answerReader, Frames, requestFrame, type WriteBody } from '../../src/client/frames.ts'
+import { Frames, requestFrame, responseReader, type WriteBody } from '../../src/client/frames.ts'
 import { type FetchBounds, fetchRequest, produceRequest } from '../../src/client/record-requests.ts'
 import { ZERO_UUID } from '../../src/model/uuid.ts'
 import {
@@ -102,7 +102,7 @@ export class Client {
   #onFrame(frame: Buffer): void {
     const { apiKey, version, correlationId, resolve, reject } = this.#inFlight.shift()!
     try {
-      resolve(answerReader(frame, apiKey, version, correlationId))
+      resolve(responseReader(frame, apiKey, version, correlationId))
     } catch (error) {
       reject(error as Error)
     }

@@ -4,7 +4,7 @@ import { Segment } from '../../src/log/segment/segment.ts'
 import { SegmentFiles } from '../../src/log/segment/segment-files.ts'
 import { createDescriptorHoldsMemory, DescriptorHolds } from '../../src/memory/descriptor-holds.ts'
 import { clearOtherTopic, LogDirectories } from '../../src/storage/disk/log-directories.ts'
-import { removeDoomed } from '../../src/storage/disk/renamed-directories.ts'
+import { removeDeletedDirectories } from '../../src/storage/disk/renamed-directories.ts'
 import { settleStrays } from '../../src/storage/disk/stray-directories.ts'
 import { FakeDisk, type FakeFile } from '../raft/fake-disk.ts'
 
@@ -236,7 +236,7 @@ describe('directories', () => {
     await disk.open('data/u-7.abc-delete/00000000000000000000.log', 'write')
     await clearOtherTopic(disk, identityOf(0))
     expect(disk.names.size).toBe(3)
-    await removeDoomed(disk, 'data')
+    await removeDeletedDirectories(disk, 'data')
     expect(await disk.list('data')).toEqual(['t-0'])
     // Only metadata knows whether it was deleted.
     await clearOtherTopic(disk, identityOf(1))

@@ -153,7 +153,7 @@ describe('a scan of a log', () => {
     )
     const lengths = async (bytesMax: number) => {
       const found: number[] = []
-      for await (const run of scan.runs(log as unknown as PartitionLog, bytesMax)) found.push(run.length)
+      for await (const run of scan.batches(log as unknown as PartitionLog, bytesMax)) found.push(run.length)
       return found
     }
     return { log, files, scan, lengths }
@@ -184,7 +184,7 @@ describe('a scan of a log', () => {
     const small = batch([['a', 'b']])
     const { log, files, scan } = await logOf([small, small], [small, small, small])
     const lengths: number[] = []
-    for await (const run of scan.runs(log as unknown as PartitionLog, 1)) {
+    for await (const run of scan.batches(log as unknown as PartitionLog, 1)) {
       lengths.push(run.length)
       if (lengths.length > 1) continue
       // The deletion happens during the next read.
@@ -209,7 +209,7 @@ describe('a scan of a log', () => {
       new DescriptorHolds(createDescriptorHoldsMemory(1, 4)),
       new FileChanges(),
     )
-    for await (const run of scan.runs(log as unknown as PartitionLog, 1000)) expect(run.length).toBe(small.length)
+    for await (const run of scan.batches(log as unknown as PartitionLog, 1000)) expect(run.length).toBe(small.length)
     expect(log.drainedOffset).toBe(2)
     expect(await lengths(1000)).toEqual([small.length])
   })

@@ -1,7 +1,7 @@
 // Transaction markers: which are valid to write, and which end a transaction when they are read.
 import { expect, test } from 'vitest'
 import { ProducerState } from '../../src/log/producers/producer-state.ts'
-import { markerBatch, markerRefusal, readMarker } from '../../src/log/producers/transaction-marker.ts'
+import { markerBatch, readMarker, validateMarker } from '../../src/log/producers/transaction-marker.ts'
 import { Transactions } from '../../src/log/producers/transactions.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { RecordBatchBuilder } from '../../src/wire/record-batch-builder.ts'
@@ -29,7 +29,7 @@ test.each([
 ])('a marker is written with %s', (_, script, transactionVersion, epochs, rejected) => {
   const known = knownAfter(script)
   const found = epochs.map((producerEpoch) =>
-    markerRefusal(known, {
+    validateMarker(known, {
       producerId: 1,
       producerEpoch,
       coordinatorEpoch: 3,
@@ -43,7 +43,7 @@ test.each([
 test('a marker is written for a producer without a transaction, but not with an epoch before that of its records', () => {
   const known = knownAfter('r')
   const errorOf = (producerId: number, producerEpoch: number) =>
-    markerRefusal(known, {
+    validateMarker(known, {
       producerId,
       producerEpoch,
       coordinatorEpoch: 0,
@@ -56,7 +56,13 @@ test('a marker is written for a producer without a transaction, but not with an 
 test('a coordinator is fenced by a newer one, and an impossible coordinator epoch is rejected', () => {
   const known = knownAfter('p1 p1+ p2')
   const errorOf = (producerId: number, coordinatorEpoch: number, coordinatorEpochMax: number) =>
-    markerRefusal(known, { producerId, producerEpoch: 0, coordinatorEpoch, coordinatorEpochMax, transactionVersion: 0 })
+    validateMarker(known, {
+      producerId,
+      producerEpoch: 0,
+      coordinatorEpoch,
+      coordinatorEpochMax,
+      transactionVersion: 0,
+    })
   expect([2, 3, 4].map((epoch) => errorOf(1, epoch, 3))).toEqual([TransactionCoordinatorFenced, None, InvalidRequest])
   expect([2, 3, 4].map((epoch) => errorOf(2, epoch, 3))).toEqual([None, None, InvalidRequest])
   // Apache Kafka has accepted an epoch that the metadata does not know. Both its tool, with that epoch, and real coordinators can write

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { imageRecords } from '../../src/metadata/image-records.ts'
-import { takeSnapshot } from '../../src/metadata/snapshot-difference.ts'
+import { loadSnapshot } from '../../src/metadata/snapshot-difference.ts'
 import type { MetadataRecord } from '../../src/wire/generated/metadata-records.ts'
 import type { AnyMetadataRecord } from '../../src/wire/metadata-record.ts'
 import { brokerRecord, configRecord, partitionRecord, topicRecord } from './records.ts'
@@ -84,7 +84,7 @@ test('a snapshot takes the place of everything, and listeners hear only what it 
     configsChanged: (_, name) => heard.push(`configs ${name}`),
     batchApplied: (offset) => heard.push(`offset ${offset}`),
   })
-  const [batch] = takeSnapshot(image, snapshotOf(90, 3, structuredClone(snapshot)))
+  const [batch] = loadSnapshot(image, snapshotOf(90, 3, structuredClone(snapshot)))
   other.apply(structuredClone(batch!))
   const sorted = (each: MetadataImage) => [...imageRecords(each)].map((record) => JSON.stringify(record)).sort()
   expect(sorted(image)).toEqual(sorted(imageOf(snapshot)))
@@ -111,7 +111,7 @@ test('a snapshot takes the place of everything, and listeners hear only what it 
 test('a snapshot of what is there already changes nothing', () => {
   const image = imageOf(before)
   const records = [...imageRecords(image)]
-  expect([...takeSnapshot(image, snapshotOf(11, 1, records))]).toEqual([{ offset: 11, epoch: 1, records: [] }])
+  expect([...loadSnapshot(image, snapshotOf(11, 1, records))]).toEqual([{ offset: 11, epoch: 1, records: [] }])
   expect([...imageRecords(image)]).toEqual(records)
 })
 
@@ -122,7 +122,7 @@ test('a transaction that a snapshot interrupts is forgotten', () => {
     epoch: 1,
     records: [{ type: 'BeginTransactionRecord', name: null }, topicRecord('half', 9)],
   })
-  expect([...takeSnapshot(image, snapshotOf(20, 1, snapshot))]).toHaveLength(1)
+  expect([...loadSnapshot(image, snapshotOf(20, 1, snapshot))]).toHaveLength(1)
   expect([image.inTransaction, image.topics.byName('half'), image.topics.byName('new')?.partitions.length]).toEqual([
     false,
     undefined,
@@ -136,7 +136,7 @@ test('a snapshot with many differences is taken in parts, on all threads alike',
   other.begin(structuredClone(image.copy()))
   const many = [...snapshot, topicRecord('many', 20), ...Array.from({ length: 1250 }, (_, i) => partitionRecord(20, i))]
   const versions: number[][] = []
-  for (const batch of takeSnapshot(image, snapshotOf(90, 3, many))) {
+  for (const batch of loadSnapshot(image, snapshotOf(90, 3, many))) {
     other.apply(structuredClone(batch))
     versions.push([image.version, other.version, other.offset])
   }
@@ -148,7 +148,7 @@ test('a snapshot with many differences is taken in parts, on all threads alike',
   expect(other.topics.byName('many')?.partitions).toHaveLength(1250)
 
   const more = [...many, ...Array.from({ length: 5000 }, (_, i) => partitionRecord(20, 1250 + i))]
-  expect([...takeSnapshot(image, snapshotOf(91, 3, more))].length).toBeGreaterThan(10)
-  const [compared, last] = takeSnapshot(image, snapshotOf(92, 3, more))
+  expect([...loadSnapshot(image, snapshotOf(91, 3, more))].length).toBeGreaterThan(10)
+  const [compared, last] = loadSnapshot(image, snapshotOf(92, 3, more))
   expect([compared!.isPart, compared!.records, last!.records]).toEqual([true, [], []])
 })

@@ -23,10 +23,10 @@ test('the count of dropped lines is logged once the second is over, even if no l
   const { lines, log } = limited(1)
   log.write('warn', () => ({}), 'first')
   log.write('warn', () => ({}), 'second')
-  log.tellLeftOut(999)
+  log.logLeftOut(999)
   expect(lines).toHaveLength(1)
-  log.tellLeftOut(1000)
-  log.tellLeftOut(2000)
+  log.logLeftOut(1000)
+  log.logLeftOut(2000)
   expect(lines).toMatchObject([{ msg: 'first' }, { leftOut: 1 }])
 })
 
@@ -44,7 +44,7 @@ test('a flood of info lines about new clients hides no warning', () => {
   for (let i = 0; i < 5; i++) log.write('info', () => ({}), 'a client begins')
   log.write('warn', () => ({}), 'a bad frame')
   clock.nowMs = 1000
-  log.tellLeftOut(1000)
+  log.logLeftOut(1000)
   const logged = lines.map(({ level, msg, leftOut }) => [level, leftOut ?? msg])
   expect(logged).toEqual([
     ['info', 'a client begins'],

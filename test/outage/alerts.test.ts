@@ -24,7 +24,7 @@ function quorumOf(image: MetadataImage, described: object, uncleanCount = 0) {
 }
 
 function healthyNode(described = {}): Promise<string> {
-  const state = { ...STATE, heldPartitions: [], refusedMarkers: [] }
+  const state = { ...STATE, heldPartitions: [], rejectedMarkers: [] }
   const shards = [shardWith({ state: async () => state })]
   return stage({ shards, quorum: quorumOf(new MetadataImage(), described) }).metrics.text()
 }
@@ -49,7 +49,7 @@ function faultyNode(): Promise<string> {
     partitionOffsets: async () => ({ offsets: [], lags: [{ ...at, replica: 2, records: 7, ms: 11_000 }], leftOut: 0 }),
   })
   const { metrics, counters } = stage({
-    ...{ image, shards: [shard, late], inSyncMinOf: () => 2, quorum: quorumOf(image, { isVoter: false }, 1) },
+    ...{ image, shards: [shard, late], minIsrOf: () => 2, quorum: quorumOf(image, { isVoter: false }, 1) },
     logDirectories: [{ path: '/second', failure: new Error('EIO') }],
   })
   counters.set(COUNTER.damagedSegments, 1)

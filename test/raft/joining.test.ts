@@ -24,7 +24,7 @@ function follower(voters: readonly Voter[], joinsByItself = true) {
     ...{ times: QUORUM_TIMES, joinsByItself, chance: () => 0.5 },
   })
   let nowMs = 0
-  let asked = ''
+  let pending = ''
   const sent: QuorumEffect[] = []
   const step = (event: QuorumEvent) => {
     const effects: QuorumEffect[] = []
@@ -34,10 +34,10 @@ function follower(voters: readonly Voter[], joinsByItself = true) {
       const { request } = effect
       sent.push(effect)
       if (request.type === 'change-voters')
-        asked += `${request.change} ${request.voter.directoryId === self.directoryId}`
+        pending += `${request.change} ${request.voter.directoryId === self.directoryId}`
     }
   }
-  const standing = { error: ErrorCode.None, epoch: 1, leaderId: 2, leaderEndpoints: leader.endpoints }
+  const base = { error: ErrorCode.None, epoch: 1, leaderId: 2, leaderEndpoints: leader.endpoints }
   let news: readonly Voter[] | null | undefined
   const takeNews = (): readonly LogBatch[] => {
     if (news === undefined) return []
@@ -46,22 +46,22 @@ function follower(voters: readonly Voter[], joinsByItself = true) {
     news = undefined
     return [batch]
   }
-  const answer = () => {
+  const response = () => {
     for (const effect of sent.splice(0)) {
       if (effect.type !== 'send') continue
       const { ticket, to, request } = effect
       const nothing = { diverging: null, snapshot: null, recordsFrom: -1 }
-      const answer: QuorumResponse =
+      const response: QuorumResponse =
         request.type === 'fetch'
           ? {
               type: 'fetch',
-              ...standing,
+              ...base,
               highWatermark: machine.endOffset,
               batches: to.id === machine.leaderId ? takeNews() : [],
               ...nothing,
             }
-          : { type: 'change-voters', ...standing, message: null }
-      step({ type: 'answer', from: to.id, ticket, answer, isDead: false })
+          : { type: 'change-voters', ...base, message: null }
+      step({ type: 'response', from: to.id, ticket, response, isDead: false })
     }
     step({ type: 'synced', endOffset: machine.endOffset })
   }
@@ -70,13 +70,13 @@ function follower(voters: readonly Voter[], joinsByItself = true) {
     /** The next fetches bring a record, which may name the voters, and then nothing. */
     fetch(voters: readonly Voter[] | null = null): string {
       news = voters
-      while (news !== undefined) answer()
-      asked = ''
+      while (news !== undefined) response()
+      pending = ''
       for (let i = 0; i < 6; i++) {
         nowMs += QUORUM_TIMES.fetchTimeoutMs / 2
-        answer()
+        response()
       }
-      return asked
+      return pending
     },
   }
 }

@@ -4,7 +4,7 @@ import type { MetadataBatch } from '../../src/metadata/image.ts'
 import { QuorumDriver } from '../../src/raft/quorum-driver.ts'
 import { ControlEncoder } from '../../src/raft/store/control-batches.ts'
 import { LogDirectoryError } from '../../src/raft/store/log-directory.ts'
-import { DamagedLogError } from '../../src/raft/store/log-scan.ts'
+import { CorruptLogError } from '../../src/raft/store/log-scan.ts'
 import type { MetadataRecord } from '../../src/wire/generated/metadata-records.ts'
 import { writeSnapshotFooterRecord, writeVotersRecord } from '../../src/wire/generated/raft-records.ts'
 import { ControlType } from '../../src/wire/record-batch.ts'
@@ -93,8 +93,8 @@ test('commands that come while an fsync is in flight share the next one', async 
     open = resolve
   })
   const appended = ['a', 'b', 'c', 'd'].map((name) => append(topics(name)))
-  const answered: number[] = []
-  for (const [index, each] of appended.entries()) each.then(() => answered.push(index))
+  const acknowledged: number[] = []
+  for (const [index, each] of appended.entries()) each.then(() => acknowledged.push(index))
   open()
   await Promise.all(appended)
   expect(disk.syncs - syncs).toBe(2)
@@ -102,7 +102,7 @@ test('commands that come while an fsync is in flight share the next one', async 
     [1, 1],
     [4, 3],
   ])
-  expect(answered).toEqual([0, 1, 2, 3])
+  expect(acknowledged).toEqual([0, 1, 2, 3])
 })
 
 test('an append of nothing waits for those before it', async () => {
@@ -196,7 +196,7 @@ test('corruption before the last batch is an error that names file and position,
       () => null,
       (error: unknown) => error,
     )
-    expect(failure, `byte ${at}`).toBeInstanceOf(DamagedLogError)
+    expect(failure, `byte ${at}`).toBeInstanceOf(CorruptLogError)
     expect(failure).toMatchObject({ file: LOG, position: starts[1] })
     expect(disk.bytesOf(LOG)).toEqual(damaged)
   }

@@ -66,10 +66,10 @@ function lineOf(effect: QuorumEffect): string {
       const isPreVote = request.type === 'vote' && request.isPreVote
       return `ask ${effect.to.id}: ${isPreVote ? 'pre-' : ''}${request.type}`
     }
-    case 'answer': {
-      const { answer } = effect
-      const granted = answer.type === 'vote' && answer.isGranted ? ', granted' : ''
-      return `answer ${effect.ticket}: ${answer.type}, error ${answer.error}${granted}`
+    case 'response': {
+      const { response } = effect
+      const granted = response.type === 'vote' && response.isGranted ? ', granted' : ''
+      return `answer ${effect.ticket}: ${response.type}, error ${response.error}${granted}`
     }
     case 'commit':
     case 'truncate':
@@ -112,11 +112,11 @@ const fetch = (request: Partial<FetchRequest>): QuorumEvent => ({
   },
 })
 const granted = (from: number, ticket: number, epoch: number): QuorumEvent => ({
-  type: 'answer',
+  type: 'response',
   from,
   ticket,
   isDead: false,
-  answer: {
+  response: {
     type: 'vote',
     error: ErrorCode.None,
     epoch,
@@ -226,7 +226,7 @@ test('candidates wait for random times, not equally long (KAFKA-18345)', () => {
     expect(machine.role).toBe('candidate')
     // Their requests time out after that.
     for (const from of [2, 3])
-      machine.step({ type: 'answer', from, ticket: from + 2, answer: null, isDead: false }, 2500, [])
+      machine.step({ type: 'response', from, ticket: from + 2, response: null, isDead: false }, 2500, [])
     machine.step({ type: 'time' }, 3700, [])
     return machine.role
   })
@@ -244,7 +244,7 @@ test("voters start elections one after the other when the leader's process is go
     const begins = { type: 'begin-epoch', epoch: 1, leaderId: 3, leaderEndpoints: [], voter: null } as const
     machine.step({ type: 'request', ticket: 1, request: begins }, 0, effects)
     const [fetched] = effects.filter((effect) => effect.type === 'send')
-    machine.step({ type: 'answer', from: 3, ticket: fetched!.ticket, answer: null, isDead: true }, 0, [])
+    machine.step({ type: 'response', from: 3, ticket: fetched!.ticket, response: null, isDead: true }, 0, [])
     return [TIMES.deadLeaderMs / 2, TIMES.deadLeaderMs * 1.5].map((nowMs) => {
       machine.step({ type: 'time' }, nowMs, [])
       return machine.role
@@ -273,7 +273,7 @@ test('a truncation restores the earlier voters, and a snapshot brings its own (K
   log.append({ ...batch, baseOffset: 1, endOffset: 2, voters })
   log.truncateTo(1)
   expect(log.voters).toEqual(voters.slice(0, 2))
-  log.restartFrom({ endOffset: 9, epoch: 1 }, voters.slice(1))
+  log.truncateFully({ endOffset: 9, epoch: 1 }, voters.slice(1))
   expect([log.voters, log.endOffset]).toEqual([voters.slice(1), 9])
 })
 

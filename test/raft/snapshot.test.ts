@@ -45,7 +45,7 @@ async function create(plane: ControlPlane, incarnation: number, name: string): P
     logDirs: [],
   }
   const registered = await plane.submit('register-broker', registration)
-  if (registered.refusal !== null) throw new Error(registered.refusal.message)
+  if (registered.error !== null) throw new Error(registered.error.message)
   await plane.submit('renew-leaderships', { brokerId: 1 })
   await plane.submit('unfence-broker', { brokerId: 1, brokerEpoch: registered.brokerEpoch })
   const topic: NewTopic = {
@@ -56,8 +56,8 @@ async function create(plane: ControlPlane, incarnation: number, name: string): P
     assignments: [],
     configs: [{ name: 'retention.ms', value: '1000' }],
   }
-  const [answer] = await plane.submit('create-topics', { topics: [topic], validateOnly: false })
-  if (answer!.refusal !== null) throw new Error(answer!.refusal.message)
+  const [response] = await plane.submit('create-topics', { topics: [topic], validateOnly: false })
+  if (response!.error !== null) throw new Error(response!.error.message)
 }
 
 const files = async (disk: FakeDisk) =>

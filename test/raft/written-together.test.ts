@@ -1,6 +1,6 @@
 // Batches that came in one fetch are written and synced at once. A power cut may tear any of them, and nothing before them.
 import { expect, test } from 'vitest'
-import { DamagedLogError } from '../../src/raft/store/log-scan.ts'
+import { CorruptLogError } from '../../src/raft/store/log-scan.ts'
 import { LogWriter } from '../../src/raft/store/log-writer.ts'
 import { MetadataLog } from '../../src/raft/store/metadata-log.ts'
 import { RecordBatchBuilder } from '../../src/wire/record-batch-builder.ts'
@@ -88,6 +88,6 @@ test('corruption in a batch before those that were written together last is an e
     const bytes = disk.bytesOf(LOG).slice()
     bytes[batch(0).length + 100]! ^= 1
     disk.setBytes(LOG, bytes)
-    await expect(open(disk), `${groups}`).rejects.toThrow(DamagedLogError)
+    await expect(open(disk), `${groups}`).rejects.toThrow(CorruptLogError)
   }
 })

@@ -84,7 +84,7 @@ class Play {
     partitionEpoch = change.partitionEpoch + 1,
   ) {
     const { leaderEpoch } = change
-    this.node.shards[0]!.isrChanges.onAnswers([{ change, error, leaderEpoch, partitionEpoch, isr }])
+    this.node.shards[0]!.isrChanges.onResponses([{ change, error, leaderEpoch, partitionEpoch, isr }])
   }
 }
 

@@ -8,7 +8,7 @@ import { LogProgress } from '../../src/log/log-progress.ts'
 import type { PartitionLog } from '../../src/log/partition-log.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import type { IsrAnswer, IsrChange } from '../../src/replication/isr-tracker.ts'
+import type { IsrChange, IsrChangeResponse } from '../../src/replication/isr-tracker.ts'
 import type { PartitionFetch } from '../../src/shard/cross-shard/partition-fetch.ts'
 import { IsrChanges } from '../../src/shard/replica/isr-changes.ts'
 import { countReplica } from '../../src/shard/replica/replica-fetches.ts'
@@ -63,7 +63,7 @@ class History {
   #partitionEpoch = 0
   /** The messages in flight to the leader. Each queue is delivered in order. */
   readonly #metadata: (() => void)[] = []
-  readonly #responses: IsrAnswer[] = []
+  readonly #responses: IsrChangeResponse[] = []
   readonly #fetches: { readonly replicaId: number; readonly replicaEpoch: number; readonly fetchOffset: number }[] = []
   #proposal: IsrChange | null = null
   joins = 0
@@ -207,7 +207,7 @@ class History {
 
   #respond(): void {
     const response = this.#responses.shift()
-    if (response !== undefined) this.#isr.onAnswers([response])
+    if (response !== undefined) this.#isr.onResponses([response])
   }
 }
 

@@ -33,7 +33,7 @@ function stage() {
     nowMs: () => 0,
     wake: () => undefined,
   })
-  return { broker, requests, users, respond: () => users[0]!.onAnswer(users[0]!.reader, 0) }
+  return { broker, requests, users, respond: () => users[0]!.onResponse(users[0]!.reader, 0) }
 }
 
 test('a request to this broker opens no connection and does not time out', async () => {

@@ -18,7 +18,7 @@ describe('an os topic', () => {
     expect([await world.sent('a', 1), await world.sent('b', -1), await world.sent('c', 1)]).toEqual([0, 1, 2])
     expect(world.offsets).toEqual([0, 3, 3])
     expect(world.log.writtenOffset).toBe(3)
-    expect(world.journalGroups).toBe(0)
+    expect(world.journalWrites).toBe(0)
     expect([world.log.tail!.count, arenas[0]!.heldBytes()]).toEqual([0, heldBefore])
     expect(world.values()).toEqual(['a', 'b', 'c'])
   })
@@ -207,10 +207,10 @@ describe('durability is changed', () => {
     expect(world.log.isDirect).toBe(false)
     await world.until(() => world.log.isDirect)
     await world.node.settle(Promise.all(answers))
-    const groups = world.journalGroups
+    const groups = world.journalWrites
     const durable = world.log.durableOffset
     await world.sent('d', -1)
-    expect([world.journalGroups, world.log.durableOffset, world.log.highWatermark]).toEqual([groups, durable, 4])
+    expect([world.journalWrites, world.log.durableOffset, world.log.highWatermark]).toEqual([groups, durable, 4])
     await world.restart()
     expect(world.values()).toEqual(['a', 'b', 'c', 'd'])
     expect([world.log.isDirect, world.offsets]).toEqual([true, [4, 4, 4]])
@@ -227,9 +227,9 @@ describe('durability is changed', () => {
     expect(world.log.durableOffset).toBeGreaterThanOrEqual(world.log.highWatermark)
     await world.node.settle(Promise.all(answers))
     await world.until(() => !world.log.isDirect)
-    const groups = world.journalGroups
+    const groups = world.journalWrites
     await world.sent('f', -1)
-    expect([world.journalGroups, ...world.offsets]).toEqual([groups + 1, 6, 6, 6])
+    expect([world.journalWrites, ...world.offsets]).toEqual([groups + 1, 6, 6, 6])
     await world.restart()
     expect(world.values()).toEqual(['a', 'b', 'c', 'd', 'e', 'f'])
     expect(world.log.isDirect).toBe(false)
@@ -265,12 +265,12 @@ describe('a durable topic of which each sync carries much', () => {
 
   test('is written once: acks=1 is answered then, acks=all and readers wait for the sync', async () => {
     const world = await streaming()
-    const groups = world.journalGroups
+    const groups = world.journalWrites
     const end = world.log.endOffset
     await world.sent('a', 1)
     expect([world.log.writtenOffset, ...world.offsets]).toEqual([end + 1, end, end, end + 1])
     await world.sent('b', -1)
-    expect([world.journalGroups, ...world.offsets]).toEqual([groups, end + 2, end + 2, end + 2])
+    expect([world.journalWrites, ...world.offsets]).toEqual([groups, end + 2, end + 2, end + 2])
     const values = world.values()
     await world.restart()
     expect([world.log.isDirect, ...world.offsets]).toEqual([false, end + 2, end + 2, end + 2])
@@ -280,9 +280,9 @@ describe('a durable topic of which each sync carries much', () => {
   test('goes by way of the journal again when they carry little', async () => {
     const world = await streaming()
     while (world.log.isDirect) await world.sent('little', -1)
-    const groups = world.journalGroups
+    const groups = world.journalWrites
     await world.sent('more', -1)
-    expect(world.journalGroups).toBe(groups + 1)
+    expect(world.journalWrites).toBe(groups + 1)
     const { endOffset } = world.log
     await world.restart()
     expect(world.log.endOffset).toBe(endOffset)
@@ -290,9 +290,9 @@ describe('a durable topic of which each sync carries much', () => {
 
   test('what was synced and is damaged stops the start; what a power cut has torn is cut', async () => {
     const world = await streaming()
-    const groups = world.journalGroups
+    const groups = world.journalWrites
     // Until the journal knows of all but the last.
-    while (world.journalGroups === groups) await world.sent(LONG, -1)
+    while (world.journalWrites === groups) await world.sent(LONG, -1)
     const { endOffset } = world.log
     const { length } = world.node.disk.bytesOf(FIRST_SEGMENT)
     await world.sent('torn', 1)
@@ -362,9 +362,9 @@ describe('a durable topic with batches that are too long for the journal', () =>
     disk.fault = null
     await world.node.settle(Promise.all(answers))
     await world.until(() => !world.log.isDirect)
-    const groups = world.journalGroups
+    const groups = world.journalWrites
     await world.sent('last', -1)
-    expect(world.journalGroups).toBe(groups + 1)
+    expect(world.journalWrites).toBe(groups + 1)
     await world.start(world.node.disk.afterPowerCut(() => 0))
     expect(lengths(world)).toEqual([5, 4, LONG.length, 4])
   })

@@ -2,8 +2,8 @@
 import { readdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { MESSAGE_WORDS } from '../../src/ring/descriptor.ts'
-import { FetchAnswer } from '../../src/shard/cross-shard/messages/fetch.ts'
-import { GroupAnswer, GroupMessage } from '../../src/shard/cross-shard/messages/group.ts'
+import { FetchResponseMessage } from '../../src/shard/cross-shard/messages/fetch.ts'
+import { CoordinatorMessage, CoordinatorResponseMessage } from '../../src/shard/cross-shard/messages/group.ts'
 import { metadataVersionOf } from '../../src/shard/cross-shard/messages/message.ts'
 import { ProduceMessage } from '../../src/shard/cross-shard/messages/produce.ts'
 import { Random } from '../kit/random.ts'
@@ -19,7 +19,7 @@ const modules = await Promise.all(
 )
 const classes = modules.flat().filter(([, value]) => typeof value === 'function' && value.prototype?.read)
 /** Their offsets are positions in an arena. */
-const IN_ARENA: unknown[] = [ProduceMessage, GroupMessage, GroupAnswer]
+const IN_ARENA: unknown[] = [ProduceMessage, CoordinatorMessage, CoordinatorResponseMessage]
 
 test.each(classes)('%s reads what it wrote, and leaves its neighbours alone', (_, Message) => {
   const random = new Random(20261220)
@@ -30,7 +30,8 @@ test.each(classes)('%s reads what it wrote, and leaves its neighbours alone', (_
       const isLong =
         /offset|timestamp|timeMs|highWatermark/i.test(field) && !/table/.test(field) && !IN_ARENA.includes(Message)
       const number = random.below(4) === 0 ? -1 : random.below(2 ** 31) * (isLong ? 2 ** 21 : 1)
-      if (Message === FetchAnswer && field === 'changeCount') Object.assign(sent, { [field]: random.below(2 ** 24) })
+      if (Message === FetchResponseMessage && field === 'changeCount')
+        Object.assign(sent, { [field]: random.below(2 ** 24) })
       else Object.assign(sent, { [field]: typeof value === 'boolean' ? random.below(2) === 0 : number })
     }
     const words = new Int32Array(3 * MESSAGE_WORDS).fill(77)

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { createRingMemory } from '../../src/ring/descriptor.ts'
 import { createSleepMemory, SleepFlags } from '../../src/ring/sleep.ts'
-import { type Asker, ShardChannels } from '../../src/shard/cross-shard/shard-channels.ts'
+import { type Requester, ShardChannels } from '../../src/shard/cross-shard/shard-channels.ts'
 import { seededRandom } from '../kit/random.ts'
 
 const CREDITS = 4
@@ -21,7 +21,7 @@ function pair() {
     const writers = thread === 0 ? [null, rings[0]!] : [rings[1]!, null]
     const readers = thread === 0 ? [null, rings[1]!] : [rings[0]!, null]
     const made: ShardChannels = new ShardChannels({
-      own: thread,
+      thread,
       writers,
       readers,
       credits: CREDITS,
@@ -51,17 +51,17 @@ function request(
   channels: ShardChannels,
   to: number,
   value: number,
-  onAnswer: Asker['onAnswer'] = () => undefined,
+  onResponse: Requester['onResponse'] = () => undefined,
 ): void {
-  channels.ask(to, message(REQUEST, channels.issueTicket({ onAnswer }), value))
+  channels.request(to, message(REQUEST, channels.issueTicket({ onResponse }), value))
 }
 
 function send(channels: ShardChannels, to: number, value: number): void {
-  channels.tell(to, message(UNCREDITED, 0, value))
+  channels.send(to, message(UNCREDITED, 0, value))
 }
 
 function respond(channels: ShardChannels, to: number, ticket: number, value: number): void {
-  channels.answer(to, message(RESPONSE, ticket, value))
+  channels.respond(to, message(RESPONSE, ticket, value))
 }
 
 describe('requests', () => {

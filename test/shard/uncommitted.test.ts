@@ -237,13 +237,13 @@ describe('the metadata says', () => {
     expect([told, log.durableOffset]).toEqual([[], 2])
     change({ leader: 2 })
     await answer
-    const refusal = ErrorCode.NotLeaderOrFollower
-    expect(told.toSorted()).toEqual(['fetch goes on', `group committed: ${refusal}`, `produced: ${refusal}`])
+    const error = ErrorCode.NotLeaderOrFollower
+    expect(told.toSorted()).toEqual(['fetch goes on', `group committed: ${error}`, `produced: ${error}`])
     part.leave()
     expect(log.partition.checkLeaderEpoch(-1)).toBe(ErrorCode.NotLeaderOrFollower)
     // A batch that arrived before the metadata is rejected too.
     const late = await node.settle(node.append(0, 'replicated', 0, BATCH))
-    expect([late.error, log.endOffset]).toEqual([refusal, 2])
+    expect([late.error, log.endOffset]).toEqual([error, 2])
     // The other one never had it; later this replica leads again.
     change({ leader: 1 })
     log.partition.onReplicaFetched(2, 1)

@@ -48,7 +48,7 @@ export class World {
     return this.node.logOf(this.#topic, 0)
   }
 
-  get journalGroups(): number {
+  get journalWrites(): number {
     return this.node.shards[0]!.counters.get(COUNTER.journalGroups)
   }
 

@@ -1,7 +1,7 @@
 // Connections of simulated quorums. What they carry is encoded, and decoded on the other side, as on a socket.
 import type { ClientApi } from '../../src/client/apis.ts'
 import { ConnectionError } from '../../src/client/connection.ts'
-import type { PeerClient } from '../../src/raft/connections-driver.ts'
+import type { QuorumClient } from '../../src/raft/connections-driver.ts'
 import type { Cluster } from '../../src/raft/messages/quorum-api.ts'
 import { servedQuorumApis } from '../../src/raft/messages/quorum-apis.ts'
 import type { QuorumDriver } from '../../src/raft/quorum-driver.ts'
@@ -16,11 +16,11 @@ export interface QuorumPlace {
   readonly run: number
   readonly listens: boolean
   /** Null while it starts. */
-  readonly driver: Pick<QuorumDriver, 'ask'> | null
+  readonly driver: Pick<QuorumDriver, 'handle'> | null
   sleep(ms: number): Promise<void>
 }
 
-export interface PeerWay<Place extends QuorumPlace> {
+export interface Link<Place extends QuorumPlace> {
   readonly cluster: Cluster
   readonly from: Place
   readonly to: Place
@@ -30,20 +30,20 @@ export interface PeerWay<Place extends QuorumPlace> {
   cross(from: Place, to: Place, timeoutMs: number): Promise<void>
 }
 
-export async function connectPeer<Place extends QuorumPlace>(way: PeerWay<Place>): Promise<PeerClient> {
+export async function connectNode<Place extends QuorumPlace>(way: Link<Place>): Promise<QuorumClient> {
   const { from, to, timeoutMs } = way
   const { run } = to
   await way.cross(from, to, timeoutMs)
   if (to.run !== run || !to.listens) throw new ConnectionError('nobody listens there', true)
-  return new SimulatedPeer(way)
+  return new SimulatedEndpoint(way)
 }
 
-class SimulatedPeer<Place extends QuorumPlace> implements PeerClient {
-  readonly #way: PeerWay<Place>
+class SimulatedEndpoint<Place extends QuorumPlace> implements QuorumClient {
+  readonly #way: Link<Place>
   readonly #toRun: number
   #isClosed = false
 
-  constructor(way: PeerWay<Place>) {
+  constructor(way: Link<Place>) {
     this.#way = way
     this.#toRun = way.to.run
   }
@@ -85,8 +85,8 @@ class SimulatedPeer<Place extends QuorumPlace> implements PeerClient {
     const served = servedQuorumApis.get(api.key)!
     const received = served.readRequest(readerOf(bytes), version, cluster)
     const response = new Writer()
-    if (typeof received === 'number') served.writeRefusal(response, version, received)
-    else served.writeAnswer(response, version, await to.driver.ask(received))
+    if (typeof received === 'number') served.writeError(response, version, received)
+    else served.writeResponse(response, version, await to.driver.handle(received))
     const responseBytes = response.written().slice()
     await this.#way.cross(to, from, timeoutMs)
     if (this.#isClosed) throw new ConnectionError('the connection was closed')

@@ -1,7 +1,7 @@
 // The shards of one node without sockets or threads: real shards on a fake disk, ticked by hand. So the power can be
 // cut at every write, and what is recovered can be compared with what was acknowledged.
 import type { ProduceCall } from '../../src/api/00-produce.ts'
-import type { DeletionAnswer } from '../../src/api/define-api.ts'
+import type { DeletionResult } from '../../src/api/define-api.ts'
 import { openGate } from '../../src/api/gate.ts'
 import { movePartition } from '../../src/broker/threads/partition-mover.ts'
 import { cleanLog } from '../../src/cleaner/clean-log.ts'
@@ -264,7 +264,7 @@ export class SmallNode {
       errors: new ErrorCounts(shared.errors, shardIndex),
       limits: connectionLimits(settings),
       clientId: `broker-${place.nodeId}`,
-      answerMsMax: settings['replica.socket.timeout.ms'],
+      requestTimeoutMs: settings['replica.socket.timeout.ms'],
       log: clientLog,
       onEnded: () => undefined,
       onFatal: (error) => {
@@ -432,7 +432,7 @@ export class SmallNode {
   }
 
   /** Deletes the records before `offset`, as if the request had arrived on shard `via`. */
-  deleteBefore(via: number, topic: string, partition: number, offset: number): Promise<DeletionAnswer> {
+  deleteBefore(via: number, topic: string, partition: number, offset: number): Promise<DeletionResult> {
     const shard = this.shards[via]!
     return shard.deletions.deleteBefore(shard.routes.topicByName(topic)!.partitions[partition]!, offset, 30_000)
   }

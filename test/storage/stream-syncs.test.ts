@@ -8,7 +8,7 @@ import { StreamSyncs, type StreamSyncsOptions } from '../../src/storage/write/st
 const BOUNDS = {
   pausedBytesMax: 200,
   unsyncedBytesMax: 1000,
-  untoldBytesMax: 500,
+  unrecordedBytesMax: 500,
 }
 
 /** A log with one byte for each record, on a disk whose fsyncs complete when the test says so. */

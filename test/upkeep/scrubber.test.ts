@@ -64,7 +64,7 @@ test('corruption in a sealed segment is found, and nothing is truncated', async 
     await scrub(node)
     expect(counted(node, COUNTER.damagedSegments), `${position}`).toBe(1)
     const log = node.logOf('t', 0)
-    const [range] = log.segments[0]!.damages!
+    const [range] = log.segments[0]!.corruptRanges!
     expect(range!.from <= position && position < range!.to).toBe(true)
     expect([log.logStartOffset, log.endOffset, log.segments.length]).toEqual([0, COUNT, 2])
     expect(Buffer.compare(node.disk.bytesOf(SEGMENT), corrupt)).toBe(0)

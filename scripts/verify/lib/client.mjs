@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { answerReader, Frames, requestFrame as frameOf } from '../../../dist/client/frames.js'
+import { Frames, requestFrame as frameOf, responseReader } from '../../../dist/client/frames.js'
 import { fetchRequest, produceRequest } from '../../../dist/client/record-requests.js'
 import { EARLIEST } from '../../../dist/model/offset-marks.js'
 import { loadNative } from '../../../dist/native/load.js'
@@ -102,7 +102,7 @@ export class Client {
 
   #onFrame(frame) {
     const { apiKey, version, correlationId, resolve } = this.#waiting.shift()
-    resolve(answerReader(frame, apiKey, version, correlationId))
+    resolve(responseReader(frame, apiKey, version, correlationId))
   }
 
   #end() {

@@ -158,7 +158,7 @@ export async function measureController(table: Table): Promise<void> {
   }
 }
 
-function succeeded<Result extends { refusal: { message: string | null } | null }>(result: Result) {
-  if (result.refusal !== null) throw new Error(`${result.refusal.message}`)
-  return result as Extract<Result, { refusal: null }>
+function succeeded<Result extends { error: { message: string | null } | null }>(result: Result) {
+  if (result.error !== null) throw new Error(`${result.error.message}`)
+  return result as Extract<Result, { error: null }>
 }

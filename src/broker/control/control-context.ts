@@ -10,7 +10,7 @@ import { type Allocate, ProducerIdPool } from '../../controller/producer-id-pool
 import type { Env } from '../../lib/env.ts'
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import { randomUuid } from '../../model/uuid.ts'
-import type { ChangeVotersAnswer } from '../../raft/machine/quorum-messages.ts'
+import type { ChangeVotersResponse } from '../../raft/machine/quorum-messages.ts'
 import { NotLeaderError } from '../../raft/proposals.ts'
 import type { DataDirectories } from '../directories/data-directories.ts'
 import { internalTopics } from '../internal-topics.ts'
@@ -51,7 +51,7 @@ export function controlContext(options: ControlContextOptions): SharedContext {
     internalTopics: internalTopics(settings, () => plane.image.brokers.count),
     quorum: () => plane.quorum.describe(),
     quorumName: { clusterId, listenerName: settings['controller.listener.names'][0] ?? '' },
-    changeVoters: async (request) => errorIn((await plane.quorum.ask(request)) as ChangeVotersAnswer),
+    changeVoters: async (request) => errorIn((await plane.quorum.handle(request)) as ChangeVotersResponse),
     nameVoters: async (isTrial) => errorIn(await plane.quorum.nameVoters(isTrial)),
     activeProducers: async (partitions: readonly PartitionName[]) =>
       shards === null ? partitions.map(() => []) : shards.activeProducers(partitions),
@@ -66,7 +66,7 @@ export function controlContext(options: ControlContextOptions): SharedContext {
 }
 
 /** Throws if another controller is active. */
-function errorIn({ error, message }: ChangeVotersAnswer): ApiError | null {
+function errorIn({ error, message }: ChangeVotersResponse): ApiError | null {
   if (error === ErrorCode.NotLeaderOrFollower) throw new NotLeaderError('this node is not the active controller')
-  return error === ErrorCode.None ? null : { error, message: message ?? errorName(error) }
+  return error === ErrorCode.None ? null : { code: error, message: message ?? errorName(error) }
 }

@@ -20,12 +20,12 @@ import type { Env } from '../../lib/env.ts'
 import { nextTurn } from '../../lib/timers.ts'
 import { type MetadataBatch, MetadataImage } from '../../metadata/image.ts'
 import type { JudgedSettings } from '../../metadata/protections.ts'
-import { type MetadataSnapshot, takeSnapshot } from '../../metadata/snapshot-difference.ts'
+import { loadSnapshot, type MetadataSnapshot } from '../../metadata/snapshot-difference.ts'
 import { NO_BROKER } from '../../model/ids.ts'
 import type { Uuid } from '../../model/uuid.ts'
 import { Alarm } from '../../raft/alarm-driver.ts'
 import type { ClusterPlace } from '../../raft/cluster-place.ts'
-import type { ConnectToPeer } from '../../raft/connections-driver.ts'
+import type { ConnectToNode } from '../../raft/connections-driver.ts'
 import type { QuorumTimes } from '../../raft/machine/quorum-node.ts'
 import { NotLeaderError } from '../../raft/proposals.ts'
 import { QuorumDriver, type QuorumLeader } from '../../raft/quorum-driver.ts'
@@ -56,7 +56,7 @@ export interface ControlPlaneOptions {
   /** Null for a single node, which is its own quorum. */
   readonly cluster?: ClusterPlace | null
   /** If omitted, the quorum connects over sockets. */
-  readonly connect?: ConnectToPeer
+  readonly connect?: ConnectToNode
   readonly times?: QuorumTimes
   readonly segmentBytesMax?: number
   readonly snapshotLogBytes?: number
@@ -252,7 +252,7 @@ export class ControlPlane {
 
   /** Passes the difference between image and snapshot to the other threads. While clients are served, it passes one part for each turn. */
   #takeSnapshot(snapshot: MetadataSnapshot): Promise<void> | undefined {
-    const batches = takeSnapshot(this.image, snapshot)
+    const batches = loadSnapshot(this.image, snapshot)
     const applyInTurns = async () => {
       for (const batch of batches) {
         // The last part brings the kept records, which are in no batch.
@@ -306,7 +306,7 @@ export class ControlPlane {
 
   async #execute<Type extends CommandType>(term: Term, type: Type, command: CommandOf<Type>): Promise<ResultOf<Type>> {
     const { controller, epoch } = term
-    const { records, answer } = controller.execute(type, command, this.#options.env.clock.nowMs())
+    const { records, result } = controller.execute(type, command, this.#options.env.clock.nowMs())
     // This also waits if there are no records, because the result may depend on records that are not committed yet.
     const committed = this.quorum.append(epoch, records)
     if (controller.isUnfinished) {
@@ -316,7 +316,7 @@ export class ControlPlane {
       this.#expire()
       await committed
     }
-    return answer
+    return result
   }
 
   /** Resolves when the last command is decided, or the term has ended. */
@@ -327,7 +327,7 @@ export class ControlPlane {
         while (controller.isUnfinished && this.#term === term) {
           await nextTurn()
           // If the term has ended, the caller learns that from its final append.
-          this.quorum.append(epoch, controller.goOn()).catch(() => undefined)
+          this.quorum.append(epoch, controller.nextPart()).catch(() => undefined)
         }
       } finally {
         term.deciding = null
@@ -346,7 +346,7 @@ export class ControlPlane {
     const nowMs = this.#options.env.clock.nowMs()
     // A controller that has stalled must not fence healthy brokers for it.
     const lateMs = nowMs - this.#dueMs
-    if (lateMs > STALL_MS) controller.sessions.prolong(lateMs, nowMs)
+    if (lateMs > STALL_MS) controller.sessions.extend(lateMs, nowMs)
     this.#dueMs = Number.POSITIVE_INFINITY
     const records = controller.expire(nowMs)
     // If this term ends first, the next controller sets its own deadlines.

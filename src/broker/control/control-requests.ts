@@ -49,7 +49,7 @@ export class ControlRequests {
   }
 
   /** `apis` is the table of the request's listener. Never rejects. */
-  async answer(apis: ApiTable, request: BareRequest): Promise<BareResponse> {
+  async serve(apis: ApiTable, request: BareRequest): Promise<BareResponse> {
     const { counters, log } = this.#options
     const { apiKey, apiVersion, body } = request
     counters.add(COUNTER.controlRequestBytes, body.length)
@@ -101,7 +101,7 @@ export class ControlRequests {
     const isForController = apis.kind === 'broker' && forwarding !== null && isForwarded(apiKey)
     const rejection = isForController ? (api.rejectForwarding?.(decoded, shared) ?? null) : null
     if (isForController && rejection === null) {
-      const responseBody = await forwarding.answer(request)
+      const responseBody = await forwarding.forward(request)
       // The state of the quorum is not in the metadata.
       if (apiKey !== describeQuorumApi.key) await this.#catchUp(forwarding)
       return responseBody

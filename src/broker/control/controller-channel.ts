@@ -2,7 +2,7 @@
 //
 // Owner: the control thread. A request is retried after NOT_CONTROLLER, and when its connection closes. So it may be executed
 // twice, as with Apache Kafka's brokers.
-import { type BareRequest, unwrapAnswer, wrapRequest } from '../../api/envelope.ts'
+import { type BareRequest, unwrapResponse, wrapRequest } from '../../api/envelope.ts'
 import type { ClientApi } from '../../client/apis.ts'
 import type { Client } from '../../client/client.ts'
 import { ConnectionError } from '../../client/connection.ts'
@@ -25,9 +25,9 @@ export interface ControllerChannelOptions {
   readonly connect: NodeConnector['connect']
   readonly nodeId: number
   /** How long one attempt waits for its response. */
-  readonly answerMs: number
+  readonly requestTimeoutMs: number
   /** How long a request is retried. With 0 there is one attempt. */
-  readonly triesMs: number
+  readonly retryTimeoutMs: number
 }
 
 export class ControllerChannel {
@@ -57,7 +57,7 @@ export class ControllerChannel {
     const wrapped = wrapRequest(request)
     const { errorCode, responseData } = await this.#send((client) => client.request(envelopeApi, wrapped))
     if (responseData === null) throw new Error(`the controller rejects the forwarded request: ${errorName(errorCode)}`)
-    return unwrapAnswer(responseData, request.apiKey, request.apiVersion)
+    return unwrapResponse(responseData, request.apiKey, request.apiVersion)
   }
 
   /** Rejects the requests in flight. */
@@ -67,8 +67,8 @@ export class ControllerChannel {
   }
 
   async #send<Response extends { errorCode: number }>(send: (client: Client) => Promise<Response>): Promise<Response> {
-    const { clock, triesMs } = this.#options
-    const deadlineMs = clock.nowMs() + triesMs
+    const { clock, retryTimeoutMs } = this.#options
+    const deadlineMs = clock.nowMs() + retryTimeoutMs
     for (;;) {
       const connecting = this.#connect()
       let reason = 'none is known'
@@ -88,10 +88,10 @@ export class ControllerChannel {
 
   /** Returns the connection to the active controller, or null if none is known. */
   #connect(): Promise<Client> | null {
-    const { controller, connect, nodeId, answerMs } = this.#options
+    const { controller, connect, nodeId, requestTimeoutMs } = this.#options
     const { address } = controller
     if (address === null || this.#isClosed) return null
-    this.#client ??= connect(address, `${nodeId}`, answerMs)
+    this.#client ??= connect(address, `${nodeId}`, requestTimeoutMs)
     return this.#client
   }
 

@@ -21,7 +21,7 @@ export interface ControllerServices {
   readonly apis: ApiTable
   readonly gate: Gate
   /** The quorum's driver. */
-  readonly quorum: { ask(request: QuorumRequest): Promise<QuorumResponse> }
+  readonly quorum: { handle(request: QuorumRequest): Promise<QuorumResponse> }
   features(): Features
   handle(request: BareRequest): Promise<BareResponse>
 }
@@ -64,7 +64,7 @@ async function serveQuorum(
   const { messages } = api
   const decoded = messages.readRequest(reader, version, cluster)
   const request = gate.authorize(caller, api) ? decoded : ErrorCode.ClusterAuthorizationFailed
-  if (typeof request === 'number') return (writer) => messages.writeRefusal(writer, version, request)
-  const response = await quorum.ask(request)
-  return (writer) => messages.writeAnswer(writer, version, response)
+  if (typeof request === 'number') return (writer) => messages.writeError(writer, version, request)
+  const response = await quorum.handle(request)
+  return (writer) => messages.writeResponse(writer, version, response)
 }

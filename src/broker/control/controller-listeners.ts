@@ -102,8 +102,8 @@ export class ControllerListeners {
       controller: this.#active,
       connect: connector.connect,
       nodeId: settings['node.id'],
-      answerMs: REGISTRATION_MS_MAX,
-      triesMs: REGISTRATION_MS_MAX,
+      requestTimeoutMs: REGISTRATION_MS_MAX,
+      retryTimeoutMs: REGISTRATION_MS_MAX,
     })
   }
 
@@ -111,7 +111,7 @@ export class ControllerListeners {
     const { leaderId } = leader
     this.#active.set(leader)
     if (leaderId === NO_BROKER) return
-    if (leaderId === this.#options.settings['node.id']) this.#deadBrokers.takeOffice(this.#lastLeaderId)
+    if (leaderId === this.#options.settings['node.id']) this.#deadBrokers.onActivated(this.#lastLeaderId)
     this.#lastLeaderId = leaderId
   }
 
@@ -127,7 +127,7 @@ export class ControllerListeners {
       clusterId: metadata.clusterId,
       servers: settings.cluster!.isSoleController
         ? []
-        : settings.cluster!.bootstrap.filter((each) => !connector.isOwn(each)),
+        : settings.cluster!.bootstrap.filter((each) => !connector.isLocal(each)),
       voters: () => plane.quorum.describe().voters,
       connect: connector.connect,
       onProblem,
@@ -174,7 +174,7 @@ export class ControllerListeners {
       const bound = { name, host, port: opened.port }
       this.bound.push(bound)
       const [advertised] = advertisedOf(settings, [bound])
-      connector.addOwn(advertised!, { host: isWildcard(address) ? '127.0.0.1' : address, port: opened.port })
+      connector.addLocal(advertised!, { host: isWildcard(address) ? '127.0.0.1' : address, port: opened.port })
     }
   }
 
@@ -183,12 +183,12 @@ export class ControllerListeners {
     const { perAddressMax, overrides } = await addressLimits(settings, async (host) => (await lookup(host)).address)
     return ControllerPort.listen(address, {
       cluster: { clusterId: metadata.clusterId, listenerName },
-      quorum: { ask: async (request) => (await this.#serving).plane.quorum.ask(request) },
+      quorum: { handle: async (request) => (await this.#serving).plane.quorum.handle(request) },
       apis: controllerApis,
       gate: openGate,
       features: () => this.#features(),
       clients: this.#deadBrokers,
-      handle: async (request) => (await this.#serving).requests.answer(controllerApis, request),
+      handle: async (request) => (await this.#serving).requests.serve(controllerApis, request),
       onProblem,
       requestBytesMax: settings['socket.request.max.bytes'],
       connectionsMax: CONNECTIONS_MAX,

@@ -69,7 +69,7 @@ export class DeadBrokers {
    * Called when this node becomes the active controller. Its predecessor may have lost the leadership by dying, so it is probed
    * first. Other brokers may have died in the meantime.
    */
-  async takeOffice(predecessor: number): Promise<void> {
+  async onActivated(predecessor: number): Promise<void> {
     const { clock, plane } = this.#options
     // The control plane accepts commands from the next turn on.
     await nextTurn()

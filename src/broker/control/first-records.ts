@@ -1,5 +1,5 @@
 // Reads the bootstrap records that `millrace format`, or Apache Kafka's `kafka-storage`, left in a directory.
-import { featuresRefusal } from '../../controller/features.ts'
+import { validateFeatureLevels } from '../../controller/features.ts'
 import type { Crc32c } from '../../lib/crc32c.ts'
 import type { Disk } from '../../lib/env.ts'
 import { readBootstrapCheckpoint } from '../../raft/store/bootstrap-checkpoint.ts'
@@ -16,7 +16,7 @@ export async function firstRecords(
     record.type === 'FeatureLevelRecord' ? [[record.name, record.featureLevel] as const] : [],
   )
   // The features are validated before they enter the log, where they would stay.
-  const problem = featuresRefusal(new Map(levels))
+  const problem = validateFeatureLevels(new Map(levels))
   if (problem !== null) throw new Error(problem)
   return records
 }

@@ -37,7 +37,7 @@ export class Forwarding {
   }
 
   /** Resolves to the body of the response. Rejects if no controller accepts the request. */
-  answer(request: BareRequest): Promise<Uint8Array> {
+  forward(request: BareRequest): Promise<Uint8Array> {
     return this.#options.channel.forward(request)
   }
 
@@ -58,7 +58,7 @@ export class Forwarding {
     createTopics.write(writer, apiVersion, { topics, timeoutMs: CREATION_MS_MAX, validateOnly: false })
     const errors = new Map<string, ErrorCode>()
     try {
-      const body = await this.answer({ apiKey: createTopics.key, apiVersion, caller, body: writer.written() })
+      const body = await this.forward({ apiKey: createTopics.key, apiVersion, caller, body: writer.written() })
       const reader = new Reader()
       const view = new DataView(body.buffer, body.byteOffset, body.length)
       reader.reset(body, view, 0, body.length, RESPONSE_BYTES_MAX)
@@ -84,8 +84,8 @@ export class Forwarding {
     })
     const response = await Promise.race([allocated, clock.sleep(PRODUCER_IDS_MS_MAX).then(() => null)])
     const error = (response === null ? ErrorCode.CoordinatorNotAvailable : response.errorCode) as ErrorCode
-    if (response === null || error !== ErrorCode.None) return { refusal: { error, message: errorName(error) } }
-    return { refusal: null, first: response.producerIdStart, count: response.producerIdLen }
+    if (response === null || error !== ErrorCode.None) return { error: { code: error, message: errorName(error) } }
+    return { error: null, first: response.producerIdStart, count: response.producerIdLen }
   }
 
   #newTopic(name: string) {

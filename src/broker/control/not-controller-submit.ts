@@ -22,7 +22,7 @@ export function notControllerSubmit(submit: Submit): Submit {
       return await submit(type, command)
     } catch (error) {
       if (!(error instanceof NotLeaderError) || !NODE_COMMANDS.has(type)) throw error
-      return { refusal: { error: ErrorCode.NotController, message: error.message } } as ResultOf<typeof type>
+      return { error: { code: ErrorCode.NotController, message: error.message } } as ResultOf<typeof type>
     }
   }
 }

@@ -12,7 +12,7 @@ import { formatAddress } from '../../config/listeners.ts'
 import type { Clock } from '../../lib/env.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { METADATA_PARTITION, METADATA_TOPIC } from '../../model/ids.ts'
-import type { ConnectToPeer } from '../../raft/connections-driver.ts'
+import type { ConnectToNode } from '../../raft/connections-driver.ts'
 import { HOW_TO_REJOIN } from '../../raft/first-controller.ts'
 import { isSameReplica, type ReplicaKey } from '../../raft/machine/replicas.ts'
 
@@ -28,7 +28,7 @@ export interface RivalQuorumsOptions {
   /** The bootstrap servers, without those that are known to be this node. */
   readonly servers: readonly Address[]
   readonly voters: () => readonly ReplicaKey[]
-  readonly connect: ConnectToPeer
+  readonly connect: ConnectToNode
   /** Receives a warning for the node's log. It may be called often. */
   readonly onProblem: (message: string) => void
   readonly onFatal: (error: Error) => void

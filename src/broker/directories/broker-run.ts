@@ -68,7 +68,7 @@ export class BrokerRun {
   }
 
   /** Called after the image has applied each batch. This run's registration may arrive at any time until `begin`. */
-  look(image: MetadataImage, records: readonly AnyMetadataRecord[] = []): void {
+  onMetadata(image: MetadataImage, records: readonly AnyMetadataRecord[] = []): void {
     const registered = image.brokers.get(this.#directories.metadata.nodeId)?.incarnationId
     if (registered !== undefined && registered !== this.incarnationId) this.#predecessor = registered
     this.#record?.onMetadata(image, records)

@@ -31,7 +31,7 @@ import {
   type PartitionOffset,
   partitionOffsetsOf,
 } from '../../storage/disk/offset-checkpoint.ts'
-import { removeDoomed } from '../../storage/disk/renamed-directories.ts'
+import { removeDeletedDirectories } from '../../storage/disk/renamed-directories.ts'
 import type { ShardDirectories } from '../../storage/disk/shard-directory.ts'
 import {
   announceToLastRun,
@@ -111,7 +111,7 @@ export class DataDirectories {
           await makeLogDirectory(env.disk, path)
           unlock.push(await lockDirectory(path, lockFile))
           const identity = await openLogDirectory(env, path, nodeId, clusterId)
-          await removeDoomed(env.disk, path)
+          await removeDeletedDirectories(env.disk, path)
           await syncLastRun(env.disk, path)
           all.push({ path, identity, isNew, failure: null, logStarts: null, cleanOffsets: null })
         } catch (error) {

@@ -11,9 +11,9 @@ import type { Uuid } from '../../model/uuid.ts'
 import type { Log } from '../../observe/log.ts'
 import { removeDirectory } from '../../storage/disk/renamed-directories.ts'
 import {
-  beginDay,
   bytesIn,
   listStrays,
+  markComplete,
   STRAYS_KEPT_MS,
   type StrayDirectory,
   settleStrays,
@@ -91,7 +91,7 @@ export class Strays {
         if (stray.sinceMs !== null) kept.push(stray)
         else if (deletedTopics.has(stray.topicId)) await removeDirectory(env.disk, stray.path, stray.topicId)
         else {
-          kept.push(await beginDay(env.disk, stray, env.clock.wallMs(), (count) => env.random.bytes(count)))
+          kept.push(await markComplete(env.disk, stray, env.clock.wallMs(), (count) => env.random.bytes(count)))
           this.#foundInThisRun.add(kept.at(-1)!.path)
         }
       }

@@ -37,7 +37,7 @@ export interface BrokerMetricsOptions {
   readonly listenerNames: readonly string[]
   readonly logDirectories: readonly LogDirectory[]
   /** Returns the topic's min.insync.replicas. */
-  readonly inSyncMinOf: (topic: string) => number
+  readonly minIsrOf: (topic: string) => number
   /** The limit on the committed offsets whose lag is shown. */
   readonly groupLagsMax: number
   /** The limit on the partitions whose offsets are shown. */
@@ -147,7 +147,7 @@ export class BrokerMetrics {
       this.#collect((shard) => shard.groupLags()),
       this.#collect((shard) => shard.partitionOffsets()),
     ])
-    const { image, inSyncMinOf } = this.#options
+    const { image, minIsrOf } = this.#options
     const quorum = this.#options.quorum?.()
     return [
       ...this.#counted(),
@@ -155,7 +155,7 @@ export class BrokerMetrics {
       this.#errors(),
       ...this.#gauges(states),
       this.#directories(),
-      ...partitionMetrics(image, inSyncMinOf, quorum?.isLeaderHeard ?? true),
+      ...partitionMetrics(image, minIsrOf, quorum?.isLeaderHeard ?? true),
       ...(quorum?.families ?? []),
       ...this.#partitionOffsets(offsets.filter((each) => each !== null)),
       ...this.#groups(lags.filter((each) => each !== null)),
@@ -326,7 +326,7 @@ export class BrokerMetrics {
         'transaction_marker_refused',
         '1 for each transaction marker that a partition rejects. The transactional id is blocked until an operator ends the transaction in that partition.',
         up.flatMap(({ state }) =>
-          state.refusedMarkers.map(({ transactionalId, at, error }) => ({
+          state.rejectedMarkers.map(({ transactionalId, at, error }) => ({
             labels: { transactional_id: transactionalId, ...at, error: errorName(error) },
             value: 1,
           })),

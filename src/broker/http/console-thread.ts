@@ -8,7 +8,7 @@ import type { Endpoint } from '../../config/listeners.ts'
 import { ThreadCalls } from '../../lib/thread-calls.ts'
 import { threadFlags } from '../../lib/thread-flags.ts'
 import { clearTimeout, setTimeout } from '../../lib/timers.ts'
-import type { Console, ConsoleAnswer, ConsoleRequest } from '../../observe/http.ts'
+import type { Console, ConsoleRequest, ConsoleResponse } from '../../observe/http.ts'
 import { consoleWorker } from '../thread-programs.ts'
 
 const IDLE_MS = 60_000
@@ -47,7 +47,7 @@ export class ConsoleThread implements Console {
     this.#node = node
   }
 
-  async respond(request: ConsoleRequest): Promise<ConsoleAnswer> {
+  async respond(request: ConsoleRequest): Promise<ConsoleResponse> {
     if (this.#isClosed) throw new Error('the console is closed')
     this.#running ??= this.#start()
     const running = this.#running

@@ -55,7 +55,7 @@ export async function openMetricsPort(options: MetricsPortOptions): Promise<Http
     arenaBytes: settings['millrace.arena.bytes'],
     listenerNames,
     logDirectories: directories.all,
-    inSyncMinOf: (topic) => topicSettings(configs.ofTopic(topic), defaults).minInSyncReplicas,
+    minIsrOf: (topic) => topicSettings(configs.ofTopic(topic), defaults).minInSyncReplicas,
     failure,
     ...(settings.cluster !== null && {
       quorum: () => quorumMetrics(plane, settings['process.roles'].includes('controller')),

@@ -6,7 +6,7 @@ import type { Clock } from '../../lib/env.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import type { Log } from '../../observe/log.ts'
-import { type IsrAnswer, type IsrChange, verdictOf } from '../../replication/isr-tracker.ts'
+import { type IsrChange, type IsrChangeResponse, verdictOf } from '../../replication/isr-tracker.ts'
 import { alterPartitionApi, type RequestTopic, type ResponseTopic } from '../../wire/generated/56-alter-partition.ts'
 import { type ControllerChannel, NoControllerError } from '../control/controller-channel.ts'
 
@@ -19,13 +19,13 @@ const CHANGES_PER_REQUEST_MAX = 5000
 const NAMED_MAX = 10
 
 /** The shard that has requested a change. */
-export interface IsrAsker {
-  onIsrAltered(results: readonly IsrAnswer[]): void
+export interface IsrRequester {
+  onIsrAltered(results: readonly IsrChangeResponse[]): void
 }
 
 interface Pending {
   readonly change: IsrChange
-  readonly requester: IsrAsker
+  readonly requester: IsrRequester
 }
 
 export interface AlterPartitionManagerOptions {
@@ -48,7 +48,7 @@ export class AlterPartitionManager {
     this.#options = options
   }
 
-  ask(changes: readonly IsrChange[], requester: IsrAsker): void {
+  submit(changes: readonly IsrChange[], requester: IsrRequester): void {
     for (const change of changes) this.#pending.set(keyOf(change.topicId, change.partition), { change, requester })
     if (!this.#isInFlight) this.#run()
   }
@@ -102,7 +102,7 @@ export class AlterPartitionManager {
         partitions.map((partition) => [keyOf(topicId, partition.partitionIndex), partition]),
       ),
     )
-    const results = new Map<IsrAsker, IsrAnswer[]>()
+    const results = new Map<IsrRequester, IsrChangeResponse[]>()
     let areAllDecided = true
     for (const each of pending) {
       const { change, requester } = each
@@ -124,7 +124,7 @@ export class AlterPartitionManager {
     return areAllDecided
   }
 
-  #logChanges(altered: readonly IsrAnswer[]): void {
+  #logChanges(altered: readonly IsrChangeResponse[]): void {
     if (altered.length === 0) return
     const { image, log } = this.#options
     const inSync = altered.slice(0, NAMED_MAX).map(({ change: { topicId, partition }, isr }) => {

@@ -21,7 +21,7 @@ import { groupFeaturesAdvice, inheritedFeatures } from '../group-features.ts'
 import { internalTopics } from '../internal-topics.ts'
 import type { NodeConnector } from '../node-connector.ts'
 import type { Registration } from '../registration.ts'
-import { AlterPartitionManager, type IsrAsker } from './alter-partition-manager.ts'
+import { AlterPartitionManager, type IsrRequester } from './alter-partition-manager.ts'
 import { setClusterMinIsr } from './cluster-min-isr.ts'
 import { LifecycleDriver } from './lifecycle-driver.ts'
 import type { Membership } from './membership.ts'
@@ -65,8 +65,8 @@ export class ClusterMembership implements Membership {
       controller: this.#controller,
       connect: options.connect,
       nodeId: settings['node.id'],
-      answerMs: FORWARD_MS_MAX,
-      triesMs: FORWARD_MS_MAX,
+      requestTimeoutMs: FORWARD_MS_MAX,
+      retryTimeoutMs: FORWARD_MS_MAX,
     })
     this.forwarding = new Forwarding({
       clock: env.clock,
@@ -148,8 +148,8 @@ export class ClusterMembership implements Membership {
     this.#lifecycle?.onApplied(offset)
   }
 
-  alterIsr(changes: readonly IsrChange[], shard: IsrAsker): void {
-    this.#alterPartitions?.ask(changes, shard)
+  alterIsr(changes: readonly IsrChange[], shard: IsrRequester): void {
+    this.#alterPartitions?.submit(changes, shard)
   }
 
   onDirectoryLost(lost: Uuid): void {

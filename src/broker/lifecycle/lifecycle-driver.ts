@@ -61,8 +61,8 @@ export class LifecycleDriver {
       connect,
       nodeId: settings['node.id'],
       // A controller that died silently must not make the session time out.
-      answerMs: Math.floor(sessionMs / 2),
-      triesMs: 0,
+      requestTimeoutMs: Math.floor(sessionMs / 2),
+      retryTimeoutMs: 0,
     })
     const times = {
       sessionMs,

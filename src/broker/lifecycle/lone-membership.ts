@@ -43,11 +43,11 @@ export class LoneMembership implements Membership {
     const { brokerId, incarnationId, listeners, features, rack, logDirs } = this.#registration()
     const command = { brokerId, incarnationId, endPoints: listeners, features, rack, logDirs }
     const registered = await this.#submit('register-broker', command)
-    if (registered.refusal !== null) throw new Error(registered.refusal.message)
+    if (registered.error !== null) throw new Error(registered.error.message)
     const { brokerEpoch } = registered
     this.#brokerEpoch = brokerEpoch
     const unfenced = await this.#submit('unfence-broker', { brokerId, brokerEpoch })
-    if (unfenced.refusal !== null) throw new Error(unfenced.refusal.message)
+    if (unfenced.error !== null) throw new Error(unfenced.error.message)
   }
 
   async leave(): Promise<void> {}

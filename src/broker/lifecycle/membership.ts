@@ -6,7 +6,7 @@ import type { IsrChange } from '../../replication/isr-tracker.ts'
 import type { ControlPlane } from '../control/control-plane.ts'
 import type { Forwarding } from '../control/forwarding.ts'
 import type { DataDirectories } from '../directories/data-directories.ts'
-import type { IsrAsker } from './alter-partition-manager.ts'
+import type { IsrRequester } from './alter-partition-manager.ts'
 
 /** `join`, `prepare`, `serve` and `leave` are called in this order. */
 export interface Membership {
@@ -28,7 +28,7 @@ export interface Membership {
   /** Every thread has the metadata up to and including `offset`. */
   onApplied(offset: number): void
   /** Requests ISR changes for partitions that `shard` leads. The shard gets the response, unless newer metadata arrives first. */
-  alterIsr(changes: readonly IsrChange[], shard: IsrAsker): void
+  alterIsr(changes: readonly IsrChange[], shard: IsrRequester): void
   /** The log directory `lost` has failed. `left` are the directories that are still online. */
   onDirectoryLost(lost: Uuid, left: readonly Uuid[]): void
   /** The disk has run out of space for records, or has space again. */

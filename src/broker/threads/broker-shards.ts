@@ -111,7 +111,7 @@ export class BrokerShards {
     for (const [shard, { unknownPartitions: _, ...report }] of reports.entries()) {
       log.info({ shard, ...report }, 'recovered')
     }
-    for (const path of new Set(reports.flatMap(({ damagedPaths }) => damagedPaths))) {
+    for (const path of new Set(reports.flatMap(({ corruptPaths }) => corruptPaths))) {
       log.warn({ path }, 'a checkpoint was corrupt on disk: its copy was intact, and nothing is lost')
     }
     await this.#recoverStrays(run, reports)
@@ -224,10 +224,7 @@ export class BrokerShards {
   }
 
   /** Saves the journaled records of partitions that the metadata lacks, unless it records their deletion. */
-  async #recoverStrays(
-    { plane, directories, requireKnownBroker }: RunStart,
-    reports: RecoveryReport[],
-  ): Promise<void> {
+  async #recoverStrays({ plane, directories, requireKnownBroker }: RunStart, reports: RecoveryReport[]): Promise<void> {
     const strays = new Map<string, UnknownPartition>()
     for (const each of reports.flatMap(({ unknownPartitions }) => unknownPartitions)) {
       if (!plane.deletedTopics.has(each.topicId)) strays.set(`${each.topicId}:${each.partition}`, each)
@@ -269,7 +266,7 @@ export class BrokerShards {
       const directory = directories.ofShard(shardIndex)
       const onDirectoryLost = (error: Error) => directories.lose(directory, error)
       const shard: ShardHandle = new ShardHandle(thread, {
-        handleRequest: (request) => whenApplied(requests.answer(brokerApis, request)),
+        handleRequest: (request) => whenApplied(requests.serve(brokerApis, request)),
         createTopics: (names, caller) => whenApplied(requests.createTopics(names, caller)),
         takeProducerId: () => requests.takeProducerId(),
         storeLogStarts: (changes) => directory.logStarts!.store(changes).catch(onDirectoryLost),

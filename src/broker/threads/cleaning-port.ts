@@ -3,11 +3,11 @@
 import { MessageChannel, type MessagePort } from 'node:worker_threads'
 import type { CleanerApi, LogOwnerApi } from '../../cleaner/cleaning-job.ts'
 import { ThreadCalls } from '../../lib/thread-calls.ts'
-import type { CleaningGuide } from '../../upkeep/cleaning.ts'
+import type { CleaningHooks } from '../../upkeep/cleaning.ts'
 
 /** `start` sends the cleaner's end of the port on its way, and settles when the pass is over. */
 export async function cleanOnOtherThread<Report>(
-  { swapIn, signal }: CleaningGuide,
+  { swapIn, signal }: CleaningHooks,
   start: (port: MessagePort) => Promise<Report>,
 ): Promise<Report> {
   const { port1, port2 } = new MessageChannel()

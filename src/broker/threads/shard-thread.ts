@@ -78,7 +78,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false)
     limits: connectionLimits(settings),
     isRingWanted: settings['millrace.io.uring.enable'],
     clientId: `broker-${data.nodeId}-shard-${shardIndex}`,
-    answerMsMax: settings['replica.socket.timeout.ms'],
+    requestTimeoutMs: settings['replica.socket.timeout.ms'],
     log: clientLog,
     ...(shared.shards > 1 && { openCountOf }),
     onEnded: (addressSlot) => ends.add(addressSlot),
@@ -153,7 +153,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false)
         control.notify.onApplied(shard.image.offset)
         wake(shardIndex)
       },
-      onIsrAltered: (responses) => shard.isrChanges.onAnswers(responses),
+      onIsrAltered: (responses) => shard.isrChanges.onResponses(responses),
       loseDirectory: () => shard.loseDirectory(),
 
       state: () => loop.state(),

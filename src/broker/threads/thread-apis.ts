@@ -13,7 +13,7 @@ import type { ImageCopy } from '../../metadata/image.ts'
 import type { Uuid } from '../../model/uuid.ts'
 import type { ControlThreadRequests } from '../../net/cold-requests.ts'
 import type { PackedMetadata } from '../../raft/packed-metadata.ts'
-import type { IsrAnswer, IsrChange } from '../../replication/isr-tracker.ts'
+import type { IsrChange, IsrChangeResponse } from '../../replication/isr-tracker.ts'
 import type { ClosedLogs } from '../../shard/reports/closed-logs.ts'
 import type { GroupLags } from '../../shard/reports/group-lags.ts'
 import type { PartitionLoad } from '../../shard/reports/partition-loads.ts'
@@ -63,7 +63,7 @@ export interface ShardApi {
   // Events.
   applyMetadata(batch: PackedMetadata): void
   /** Delivers the controller's responses to `ControlApi.alterIsr`. */
-  onIsrAltered(responses: readonly IsrAnswer[]): void
+  onIsrAltered(responses: readonly IsrChangeResponse[]): void
   /** Another thread found that the shard's log directory has failed. */
   loseDirectory(): void
 

@@ -255,7 +255,7 @@ class DirectoryCheck {
     const isSegment = (path: string) => path.endsWith('.log')
     const name = (path: string) => path.slice(directory.length + 1)
     const truncations = this.#disk
-      .cutsIn(directory)
+      .truncationsIn(directory)
       .filter(({ path }) => isSegment(path))
       .map(({ path, from, to }) => `${name(path)}: the next start truncates ${from - to} bytes from byte ${to} on`)
     const removed = this.#disk.removedIn(directory).filter(isSegment)

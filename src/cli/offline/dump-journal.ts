@@ -17,9 +17,9 @@ import {
   ENTRY_APPEND_SPARSE,
   ENTRY_LEADER_EPOCH,
   ENTRY_LOG_START,
-  ENTRY_RESTART,
   ENTRY_SYNCED,
   ENTRY_TRUNCATE,
+  ENTRY_TRUNCATE_FULLY,
   isBatchEntry,
 } from '../../log/entry-kinds.ts'
 import { uuidFromBytes } from '../../model/uuid.ts'
@@ -34,7 +34,7 @@ const KINDS: Readonly<Record<number, string>> = {
   [ENTRY_SYNCED]: 'synced',
   [ENTRY_APPEND_SPARSE]: 'append sparse',
   [ENTRY_LEADER_EPOCH]: 'leader epoch',
-  [ENTRY_RESTART]: 'restart',
+  [ENTRY_TRUNCATE_FULLY]: 'restart',
 }
 
 /**

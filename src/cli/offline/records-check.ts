@@ -22,7 +22,7 @@ export function faultOfRecords(batch: Uint8Array): string | null {
   const isStamped = (batchAttributes(header, 0) & LOG_APPEND_TIME) !== 0
   try {
     const isOpen = batchCompression(header, 0) === Codec.None
-    const latest = latestTimestamp(isOpen ? batch : decompressedBatch(batch, LIMITS.openedBatchBytesMax))
+    const latest = latestTimestamp(isOpen ? batch : decompressedBatch(batch, LIMITS.decompressedBatchBytesMax))
     if (latest === null) return 'its record offsets do not match its header'
     // Retention and time look-ups use the header. A batch that compaction has emptied keeps its timestamp.
     if (isStamped || batchRecordCount(header, 0) === 0 || latest === batchMaxTimestamp(header, 0)) return null

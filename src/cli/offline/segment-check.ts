@@ -94,9 +94,9 @@ class Batches {
     const visitor: BatchVisitor = {
       mayFollow: (view, at) => {
         const isTooLong = batchBytes(view, at) > LONGEST_BATCH_BYTES
-        const refusal = isTooLong ? 'a batch is longer than any valid one' : this.#order.refusal(view, at)
-        if (refusal !== null) fault = refusal
-        return refusal === null
+        const error = isTooLong ? 'a batch is longer than any valid one' : this.#order.validate(view, at)
+        if (error !== null) fault = error
+        return error === null
       },
       onBatch: (bytes, view, at) => {
         const baseOffset = batchBaseOffset(view, at)

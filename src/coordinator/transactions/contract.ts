@@ -66,13 +66,13 @@ export interface TransactionMachineOptions {
   /** Returns the partition of __consumer_offsets that a group belongs to. */
   readonly offsetsPartitionOf: (groupId: string) => number
   /** Reports a rejected marker to the operator. */
-  readonly onMarkerRejected?: (rejected: RefusedMarker) => void
+  readonly onMarkerRejected?: (rejected: RejectedMarker) => void
   /** Returns the time that ids expire by. The default is the wall clock, which may jump. */
   readonly trustedMs?: () => number
 }
 
 /** A marker that the partition's leader rejects with a fencing error. The id is blocked until the transaction is ended there. */
-export interface RefusedMarker {
+export interface RejectedMarker {
   readonly transactionalId: string
   readonly at: TopicPartition
   readonly error: ErrorCode

@@ -7,7 +7,7 @@
 import { assert } from '../../lib/assert.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { Timer } from '../turn.ts'
-import type { RefusedMarker, TopicPartition, TransactionMachineOptions, TransactionTurn } from './contract.ts'
+import type { RejectedMarker, TopicPartition, TransactionMachineOptions, TransactionTurn } from './contract.ts'
 import { flattened } from './partitions.ts'
 import { completed, Status } from './transaction-state.ts'
 import type { TransactionalIds } from './transactional-ids.ts'
@@ -85,7 +85,7 @@ export class Markers {
     return left && Array.from(left, ([topic, partitions]) => ({ topic, partitions: [...partitions.keys()] }))
   }
 
-  forEachRejected(visit: (rejected: RefusedMarker) => void): void {
+  forEachRejected(visit: (rejected: RejectedMarker) => void): void {
     for (const { id, left } of this.#byId.values())
       for (const [topic, partitions] of left)
         for (const [partition, error] of partitions)

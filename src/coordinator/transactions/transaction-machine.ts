@@ -20,7 +20,7 @@ import type { CoordinatorMachine, RequestEvent } from '../contract.ts'
 import { Handlers } from '../handlers.ts'
 import { Turn } from '../turn.ts'
 import { AddPartitions } from './add-partitions.ts'
-import type { RefusedMarker, TransactionEffects, TransactionEvent, TransactionMachineOptions } from './contract.ts'
+import type { RejectedMarker, TransactionEffects, TransactionEvent, TransactionMachineOptions } from './contract.ts'
 import { Descriptions } from './descriptions.ts'
 import { EndTxn } from './end-txn.ts'
 import { Endings } from './endings.ts'
@@ -107,7 +107,7 @@ export class TransactionMachine implements CoordinatorMachine<TransactionEvent, 
   }
 
   /** Visits the rejected markers, whose ids are blocked until an operator acts. */
-  forEachRejectedMarker(visit: (rejected: RefusedMarker) => void): void {
+  forEachRejectedMarker(visit: (rejected: RejectedMarker) => void): void {
     this.#markers.forEachRejected(visit)
   }
 

@@ -35,7 +35,7 @@ export function readMarker(bytes: Uint8Array, view: DataView, at: number): Trans
 }
 
 /** A marker as WriteTxnMarkers requests it. */
-export interface AskedMarker {
+export interface RequestedMarker {
   readonly producerId: number
   readonly producerEpoch: number
   readonly coordinatorEpoch: number
@@ -60,9 +60,9 @@ export function lastEpochOf({ producers, transactions }: KnownProducers, produce
 }
 
 /** Returns the error that rejects the marker, or ErrorCode.None. A marker without an open transaction is valid: it may be a retry. */
-export function markerRefusal(
+export function validateMarker(
   known: KnownProducers,
-  { producerId, producerEpoch, coordinatorEpoch, transactionVersion, coordinatorEpochMax }: AskedMarker,
+  { producerId, producerEpoch, coordinatorEpoch, transactionVersion, coordinatorEpochMax }: RequestedMarker,
 ): ErrorCode {
   const { transactions } = known
   const lastCoordinatorEpoch = transactions?.producer(producerId)?.coordinatorEpoch ?? -1

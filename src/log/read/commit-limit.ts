@@ -73,6 +73,6 @@ export function positionOf({ writes }: PartitionLog, segment: Segment, offset: n
 }
 
 /** Whether a follower serves this ListOffsets request of a replica too: to show an operator its lag, or to fsync for a coordinator. */
-export function isAnyReplicas(timestamp: number, isolation: FetchIsolation): boolean {
+export function isServedByFollowers(timestamp: number, isolation: FetchIsolation): boolean {
   return (timestamp === LOG_END_TIMESTAMP || timestamp === REPLICA_SYNCED) && isolation === LOG_END
 }

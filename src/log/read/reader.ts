@@ -72,7 +72,7 @@ export class LogReader {
     const segment = log.segmentOf(offset)
     const offsets = segment.offsetIndex
     // A file may be open while its index is only on disk.
-    if (offsets === null || segment.damages !== null) return false
+    if (offsets === null || segment.corruptRanges !== null) return false
     const file = this.#files.fileOf(segment)
     const position = positionOf(log, segment, offset)
     const limit = limitOf(log, kind)
@@ -164,7 +164,7 @@ export class LogReader {
     for await (const header of batchHeaders(file, start, segment.drainedBytes, LOCATE_BYTES)) {
       if (header.lastOffset >= offset) return header
     }
-    if (segment.damages !== null) throw new CorruptSegmentError(segment.path)
+    if (segment.corruptRanges !== null) throw new CorruptSegmentError(segment.path)
     return null
   }
 }
@@ -203,7 +203,7 @@ function endBeforeCorruption(
   end: number,
 ): number {
   const firstEnd = first.position + first.length
-  for (const { from, to } of segment.damages ?? []) {
+  for (const { from, to } of segment.corruptRanges ?? []) {
     if (to <= first.position || from >= end) continue
     if (from < firstEnd) throw new CorruptSegmentError(segment.path)
     return Math.max(firstEnd, offsets.floorBoundary(from))

@@ -184,7 +184,12 @@ export class TimeLookup {
   }
 
   async #findInBatch(log: PartitionLog, batch: Uint8Array, timestamp: number): Promise<TimedOffset | null> {
-    const search = { batch, timestamp, from: log.logStartOffset, decompressedBytesMax: LIMITS.openedBatchBytesMax }
+    const search = {
+      batch,
+      timestamp,
+      from: log.logStartOffset,
+      decompressedBytesMax: LIMITS.decompressedBatchBytesMax,
+    }
     if (!isSearchLong(search)) return findRecord(search)
     try {
       return await this.#search(search)

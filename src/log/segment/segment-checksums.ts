@@ -12,7 +12,7 @@
 import type { Crc32c } from '../../lib/crc32c.ts'
 import type { Disk } from '../../lib/env.ts'
 import { getInt64Little, setInt64Little } from '../../lib/int64.ts'
-import { type Damage, type Segment, segmentPath } from './segment.ts'
+import { type CorruptRange, type Segment, segmentPath } from './segment.ts'
 
 const MAGIC = 0x4d55534d
 const VERSION = 1
@@ -112,8 +112,8 @@ export class BlockSums {
 }
 
 /** Returns the ranges of blocks whose checksums differ from the expected ones. */
-export function differences(expected: SegmentChecksums, blocks: Uint32Array): Damage[] {
-  const ranges: Damage[] = []
+export function differences(expected: SegmentChecksums, blocks: Uint32Array): CorruptRange[] {
+  const ranges: CorruptRange[] = []
   for (const [i, block] of blocks.entries()) {
     if (block === expected.blocks[i]) continue
     const from = i * BLOCK_BYTES

@@ -23,7 +23,7 @@ export interface BatchMeasures {
 }
 
 /** A corrupt range of a segment file. */
-export interface Damage {
+export interface CorruptRange {
   readonly from: number
   readonly to: number
 }
@@ -64,7 +64,7 @@ export class Segment {
   /** The time at which the file was last read and found intact; 0 if unknown. See upkeep/scrubber.ts. */
   checkedMs = 0
   /** The corrupt ranges of the file, which no fetch returns. Null if none are known. */
-  damages: readonly Damage[] | null = null
+  corruptRanges: readonly CorruptRange[] | null = null
   /** Whether the file's name survives a power cut: the directory was fsynced after the file was created. */
   isNameDurable: boolean
   /** For a segment that replaces others, this resolves when its file has its final name. Null after that, and for all others. */

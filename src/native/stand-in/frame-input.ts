@@ -53,7 +53,7 @@ export class FrameInput {
   /** The number of complete frames, which tells one partial frame from the next. */
   frames = 0
   /** Set after 'bad-length'. */
-  refusedLength = 0
+  rejectedLength = 0
   /** Whether frames may have the full length. */
   isTrusted = false
 
@@ -146,7 +146,7 @@ export class FrameInput {
       length = view.getInt32(at)
       if (length < frameBytesMin || length > frameBytesMax) {
         window.advance(at)
-        this.refusedLength = length
+        this.rejectedLength = length
         return 'bad-length'
       }
       if (end - at - prefixBytes < length) break

@@ -263,7 +263,7 @@ export class StandInReactor implements Reactor {
       this.#ready.delete(connection)
       socket.read(0)
     }
-    if (received === 'bad-length') this.#shut(connection, CLOSED_BAD_FRAME_LENGTH, input.refusedLength)
+    if (received === 'bad-length') this.#shut(connection, CLOSED_BAD_FRAME_LENGTH, input.rejectedLength)
     if (received === 'waiting' && !input.needsAssignment) this.#waiting.add(connection)
   }
 

@@ -5,10 +5,10 @@
 // requests real votes.
 import { ErrorCode } from '../../model/error-codes.ts'
 import { NO_BROKER } from '../../model/ids.ts'
-import type { VoteAnswer, VoteRequest } from './quorum-messages.ts'
+import type { VoteRequest, VoteResponse } from './quorum-messages.ts'
 import type { QuorumNode } from './quorum-node.ts'
 import { isSameReplica, majorityOf } from './replicas.ts'
-import type { Role, Standing } from './roles.ts'
+import type { Candidacy, Role } from './roles.ts'
 
 export type Outcome = 'elected' | 'lost' | 'open'
 
@@ -20,12 +20,12 @@ export class Elections {
   }
 
   /** Starts a pre-vote in the current epoch. */
-  prospect(): Standing {
+  prospect(): Candidacy {
     return this.#stand('prospective')
   }
 
   /** Bumps the epoch, and votes for this node. */
-  candidate(): Standing {
+  candidate(): Candidacy {
     const node = this.#node
     const { id: votedId, directoryId: votedDirectoryId } = node.self
     node.leaderEndpoints = []
@@ -34,28 +34,28 @@ export class Elections {
   }
 
   /** Sends Vote to the voters that have not responded yet. */
-  run(role: Standing): Outcome {
+  run(role: Candidacy): Outcome {
     const { self, log, epoch, otherVoters, nowMs } = this.#node
     const majority = majorityOf(log.voters.length)
     if (role.granting.size >= majority) return 'elected'
     // A rejected candidate waits out its timeout. Otherwise two candidates could split the vote for ever.
-    const isHopeless = role.type === 'prospective' && role.refusing.size > log.voters.length - majority
+    const isHopeless = role.type === 'prospective' && role.rejecting.size > log.voters.length - majority
     if (isHopeless || nowMs >= role.deadlineMs) return 'lost'
     const { lastEpoch, endOffset } = log
     const isPreVote = role.type === 'prospective'
     for (const voter of otherVoters) {
-      if (role.granting.has(voter.id) || role.refusing.has(voter.id)) continue
+      if (role.granting.has(voter.id) || role.rejecting.has(voter.id)) continue
       this.#node.send(voter, { type: 'vote', epoch, candidate: self, voter, lastEpoch, endOffset, isPreVote })
     }
     return 'open'
   }
 
-  onAnswer(role: Role, from: number, { error, isGranted }: VoteAnswer): void {
+  onResponse(role: Role, from: number, { error, isGranted }: VoteResponse): void {
     if (role.type !== 'prospective' && role.type !== 'candidate') return
     // A voter too old for pre-vote counts as granting it, and is then asked for its real vote.
     const isPreVoteUnsupported = role.type === 'prospective' && error === ErrorCode.UnsupportedVersion
     if (isGranted || isPreVoteUnsupported) role.granting.add(from)
-    else if (error === ErrorCode.None) role.refusing.add(from)
+    else if (error === ErrorCode.None) role.rejecting.add(from)
   }
 
   /** Decides a vote. The request has this node's epoch. */
@@ -70,10 +70,10 @@ export class Elections {
     return isUpToDate && leaderId === NO_BROKER
   }
 
-  #stand(type: Standing['type']): Standing {
+  #stand(type: Candidacy['type']): Candidacy {
     const node = this.#node
     // Responses to earlier requests say nothing about this election.
     node.requests.forget()
-    return { type, deadlineMs: node.electionDeadlineMs(), granting: new Set([node.self.id]), refusing: new Set() }
+    return { type, deadlineMs: node.electionDeadlineMs(), granting: new Set([node.self.id]), rejecting: new Set() }
   }
 }

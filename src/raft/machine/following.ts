@@ -2,9 +2,9 @@
 import { ErrorCode } from '../../model/error-codes.ts'
 import type {
   ChangeVotersRequest,
-  FetchAnswer,
   FetchRequest,
-  FetchSnapshotAnswer,
+  FetchResponse,
+  FetchSnapshotResponse,
   LogBatch,
 } from './quorum-messages.ts'
 import type { QuorumNode } from './quorum-node.ts'
@@ -17,7 +17,7 @@ const SNAPSHOT_PIECE_BYTES_MAX = 1 << 20
 export class Following {
   readonly #node: QuorumNode
   /** The driver is replacing the log with a snapshot. */
-  #isTakingSnapshot = false
+  #isLoadingSnapshot = false
   /** A voter that an operator has removed does not join again by itself until it is restarted. */
   #hadVote = false
 
@@ -42,17 +42,17 @@ export class Following {
   run(role: Follower): void {
     const node = this.#node
     const { snapshot } = role
-    if (this.#isTakingSnapshot || node.isWriting) return
+    if (this.#isLoadingSnapshot || node.isWriting) return
     const leader = { id: node.leaderId, endpoints: node.leaderEndpoints }
     // The leader does not respond. Another node may know a new one.
-    if (node.requests.isPausing(leader.id, node.nowMs)) {
-      this.askAnybody()
+    if (node.requests.isBackingOff(leader.id, node.nowMs)) {
+      this.fetchFromAny()
       return
     }
     const change = role.hasFetched && node.nowMs >= role.updateAtMs ? this.#neededChange(role) : null
     if (change !== null) {
       role.updateAtMs = node.nowMs + node.options.times.fetchTimeoutMs
-      node.send(leader, { type: 'change-voters', ...change, epoch: node.epoch, isAnsweredAtOnce: true })
+      node.send(leader, { type: 'change-voters', ...change, epoch: node.epoch, respondsAtOnce: true })
     }
     if (snapshot === null) {
       node.send(leader, this.#request())
@@ -64,39 +64,39 @@ export class Following {
   }
 
   /** Sends a fetch to any node, since every response names the leader. */
-  askAnybody(): void {
+  fetchFromAny(): void {
     const node = this.#node
-    if (this.#isTakingSnapshot || node.isWriting) return
+    if (this.#isLoadingSnapshot || node.isWriting) return
     const { requests, nowMs, options, otherVoters } = node
-    const peers = [...otherVoters, ...options.bootstrap]
-    const free = peers.filter(({ id }) => requests.isFree(id, nowMs))
-    const isAsking = peers.some(({ id }) => !requests.isFree(id, nowMs) && !requests.isPausing(id, nowMs))
-    if (free.length > 0 && !isAsking) node.send(free[Math.floor(options.chance() * free.length)]!, this.#request())
+    const destinations = [...otherVoters, ...options.bootstrap]
+    const free = destinations.filter(({ id }) => requests.isFree(id, nowMs))
+    const isFetching = destinations.some(({ id }) => !requests.isFree(id, nowMs) && !requests.isBackingOff(id, nowMs))
+    if (free.length > 0 && !isFetching) node.send(free[Math.floor(options.chance() * free.length)]!, this.#request())
   }
 
-  onFetched(role: Follower, answer: FetchAnswer): void {
+  onFetched(role: Follower, response: FetchResponse): void {
     role.deadlineMs = this.#node.silenceDeadlineMs()
     role.hasFetched = true
     // The request's offset showed that, and the leader remembers it.
     role.hasAll = role.highWatermark > 0 && this.#node.log.endOffset >= role.highWatermark
-    if (answer.diverging !== null) {
-      this.#truncate(answer.diverging.epoch, answer.diverging.endOffset)
+    if (response.diverging !== null) {
+      this.#truncate(response.diverging.epoch, response.diverging.endOffset)
       return
     }
-    if (answer.snapshot !== null) {
-      this.#beginSnapshot(role, answer.snapshot)
+    if (response.snapshot !== null) {
+      this.#beginSnapshot(role, response.snapshot)
       return
     }
     // The voter set has changed, so this node may need another change for itself.
-    if (answer.batches.some(({ voters }) => voters !== null)) role.updateAtMs = 0
-    const rejected = answer.batches.findIndex((batch) => !this.#append(batch))
+    if (response.batches.some(({ voters }) => voters !== null)) role.updateAtMs = 0
+    const rejected = response.batches.findIndex((batch) => !this.#append(batch))
     // An immediate retry would get the same batches.
-    if (rejected === 0) this.#node.requests.pause(this.#node.leaderId, this.#node.nowMs)
-    role.highWatermark = answer.highWatermark
+    if (rejected === 0) this.#node.requests.backOff(this.#node.leaderId, this.#node.nowMs)
+    role.highWatermark = response.highWatermark
     this.advance(role)
   }
 
-  onSnapshotFetched(role: Follower, { id, position, size, bytes }: FetchSnapshotAnswer): void {
+  onSnapshotFetched(role: Follower, { id, position, size, bytes }: FetchSnapshotResponse): void {
     role.deadlineMs = this.#node.silenceDeadlineMs()
     const { snapshot } = role
     // The leader has a newer snapshot meanwhile, or none. The next fetch finds that out.
@@ -114,20 +114,20 @@ export class Following {
     snapshot.position += bytes.length
     if (snapshot.position < size) return
     role.snapshot = null
-    this.#isTakingSnapshot = true
-    effects.push({ type: 'take-snapshot', id: snapshot.id })
+    this.#isLoadingSnapshot = true
+    effects.push({ type: 'load-snapshot', id: snapshot.id })
   }
 
-  onSnapshotTaken(id: SnapshotId, voters: readonly Voter[] | null): void {
+  onSnapshotLoaded(id: SnapshotId, voters: readonly Voter[] | null): void {
     const node = this.#node
-    this.#isTakingSnapshot = false
-    node.log.restartFrom(id, voters)
+    this.#isLoadingSnapshot = false
+    node.log.truncateFully(id, voters)
     node.syncedEnd = id.endOffset
     node.committedTo = Math.max(node.committedTo, id.endOffset)
   }
 
-  onSnapshotRefused(): void {
-    this.#isTakingSnapshot = false
+  onSnapshotRejected(): void {
+    this.#isLoadingSnapshot = false
   }
 
   /** Commits the records that a majority has, once they are on this disk too. */

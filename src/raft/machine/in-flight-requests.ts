@@ -29,7 +29,7 @@ export class InFlightRequests {
   }
 
   /** Says whether the node's last request failed within the backoff. */
-  isPausing(id: number, nowMs: number): boolean {
+  isBackingOff(id: number, nowMs: number): boolean {
     const row = this.#rows.get(id)
     return row !== undefined && row.ticket === 0 && nowMs < row.retryAtMs
   }
@@ -51,7 +51,7 @@ export class InFlightRequests {
   }
 
   /** Starts a backoff, because the node's last response was of no use. */
-  pause(id: number, nowMs: number): void {
+  backOff(id: number, nowMs: number): void {
     const row = this.#rows.get(id)
     if (row !== undefined) this.#fail(row, nowMs)
   }

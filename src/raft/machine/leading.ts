@@ -42,11 +42,11 @@ export class Leading {
     const { self, options, epoch, nowMs, log, otherVoters } = node
     const isRemoved = !node.isVoter && log.votersOffset < node.committedTo
     if (isRemoved || term.hasLostQuorum(log.voters, nowMs)) return false
-    for (const voter of term.takeVoiceless(otherVoters, nowMs)) {
+    for (const voter of term.votersNeedingBeginEpoch(otherVoters, nowMs)) {
       const { endpoints: leaderEndpoints } = options
       node.send(voter, { type: 'begin-epoch', epoch, leaderId: self.id, leaderEndpoints, voter })
     }
-    this.answerWaiting(term)
+    this.completeFetches(term)
     return true
   }
 
@@ -56,7 +56,7 @@ export class Leading {
     const batch = { epoch, baseOffset, endOffset: baseOffset + recordCount, voters: null, content }
     log.append(batch)
     effects.push({ type: 'append', batch })
-    this.answerWaiting(term)
+    this.completeFetches(term)
   }
 
   onFetch({ term }: Leader, ticket: number, request: FetchRequest): void {
@@ -64,35 +64,35 @@ export class Leading {
     const { log, nowMs, options } = node
     const { offset, lastEpoch, epoch, replica } = request
     if (offset < 0 || lastEpoch < 0 || lastEpoch > epoch) {
-      this.refuse(ticket, ErrorCode.InvalidRequest)
+      this.rejectFetch(ticket, ErrorCode.InvalidRequest)
       return
     }
     if (log.continuationOf(offset, lastEpoch).type !== 'records') {
       term.heard(replica, nowMs)
-      this.#answer(term, ticket, request)
+      this.#respond(term, ticket, request)
       return
     }
     term.fetched(replica, offset, log.endOffset, nowMs)
     this.advance(term)
     const hasNews = offset < log.endOffset || request.highWatermark < this.#highWatermark(term)
-    if (hasNews || request.waitMs <= 0) this.#answer(term, ticket, request)
+    if (hasNews || request.waitMs <= 0) this.#respond(term, ticket, request)
     else term.wait(ticket, request, node.committedTo, options.times.fetchWaitMsMax, nowMs)
   }
 
   onFetchSnapshot({ term }: Leader, ticket: number, request: FetchSnapshotRequest): void {
     const { nowMs, effects } = this.#node
     term.heard(request.replica, nowMs)
-    effects.push({ type: 'answer-snapshot', ticket, request, standing: this.#node.standing() })
+    effects.push({ type: 'respond-with-snapshot', ticket, request, base: this.#node.responseBase() })
   }
 
   onChangeVoters({ term }: Leader, ticket: number, request: ChangeVotersRequest): void {
     this.#changes.onRequest(term, ticket, request)
-    this.answerWaiting(term)
+    this.completeFetches(term)
   }
 
   onNameVoters({ term }: Leader, ticket: number, isTrial: boolean): void {
     this.#changes.onNameVoters(term, ticket, isTrial)
-    this.answerWaiting(term)
+    this.completeFetches(term)
   }
 
   /** Advances the high watermark after a replica, perhaps this one, has more on its disk. */
@@ -102,25 +102,25 @@ export class Leading {
     if (!term.proves(end)) return
     this.#node.commit(end)
     this.#changes.onCommitted()
-    this.answerWaiting(term)
+    this.completeFetches(term)
   }
 
-  answerWaiting(term: Term): void {
+  completeFetches(term: Term): void {
     const { log, committedTo, nowMs } = this.#node
-    for (const { ticket, request } of term.takeAnswerable(log.endOffset, committedTo, nowMs)) {
-      this.#answer(term, ticket, request)
+    for (const { ticket, request } of term.takeReady(log.endOffset, committedTo, nowMs)) {
+      this.#respond(term, ticket, request)
     }
   }
 
   /** Ends the term. Waiting requests get NOT_LEADER_OR_FOLLOWER. */
   end({ term }: Leader): void {
-    for (const { ticket } of term.takeAll()) this.refuse(ticket, ErrorCode.NotLeaderOrFollower)
+    for (const { ticket } of term.takeAll()) this.rejectFetch(ticket, ErrorCode.NotLeaderOrFollower)
     this.#changes.onTermEnded()
   }
 
-  refuse(ticket: number, error: ErrorCode): void {
+  rejectFetch(ticket: number, error: ErrorCode): void {
     const nothing = { highWatermark: -1, diverging: null, snapshot: null, batches: [], recordsFrom: -1 }
-    this.#node.reply(ticket, { type: 'fetch', ...this.#node.standing(error), ...nothing })
+    this.#node.reply(ticket, { type: 'fetch', ...this.#node.responseBase(error), ...nothing })
   }
 
   /** Returns null if the quorum is static, or if a record already names the voters with this node's current address. */
@@ -134,13 +134,13 @@ export class Leading {
     return log.voters.map((voter) => (voter === local ? { ...self, endpoints } : voter))
   }
 
-  #answer(term: Term, ticket: number, { offset, lastEpoch }: FetchRequest): void {
+  #respond(term: Term, ticket: number, { offset, lastEpoch }: FetchRequest): void {
     const node = this.#node
     const { log } = node
     const next = log.continuationOf(offset, lastEpoch)
     node.reply(ticket, {
       type: 'fetch',
-      ...node.standing(),
+      ...node.responseBase(),
       highWatermark: this.#highWatermark(term),
       diverging: next.type === 'diverging' ? next.end : null,
       snapshot: next.type === 'snapshot' ? next.id : null,

@@ -106,7 +106,7 @@ export class LogOutline {
   }
 
   /** Truncates fully: the snapshot has replaced the whole log. */
-  restartFrom(id: SnapshotId, voters: readonly Voter[] | null): void {
+  truncateFully(id: SnapshotId, voters: readonly Voter[] | null): void {
     this.#epochs.truncateFrom(0)
     this.snapshot = id
     this.startOffset = id.endOffset

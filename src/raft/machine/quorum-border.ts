@@ -4,8 +4,8 @@
 // sent. Only `append` completes in the background: the driver writes and fsyncs in order, and then sends `synced`.
 
 import type { Uuid } from '../../model/uuid.ts'
-import type { FetchSnapshotRequest, LogBatch, QuorumRequest, QuorumResponse, Standing } from './quorum-messages.ts'
-import type { Endpoint, Peer, ReplicaKey, Voter } from './replicas.ts'
+import type { FetchSnapshotRequest, LogBatch, QuorumRequest, QuorumResponse, ResponseBase } from './quorum-messages.ts'
+import type { Destination, Endpoint, ReplicaKey, Voter } from './replicas.ts'
 import type { SnapshotId } from './snapshot-id.ts'
 
 /** This state must survive a restart. It is Kafka's `quorum-state`. */
@@ -24,10 +24,10 @@ export type QuorumEvent =
   | { readonly type: 'request'; readonly ticket: number; readonly request: QuorumRequest }
   /** The response to a `send`; null if none came. `isDead` means that the connection was refused. */
   | {
-      readonly type: 'answer'
+      readonly type: 'response'
       readonly from: number
       readonly ticket: number
-      readonly answer: QuorumResponse | null
+      readonly response: QuorumResponse | null
       readonly isDead: boolean
     }
   /** An operator upgrades to a dynamic quorum. `isTrial` only validates. The response is that of a voter change. */
@@ -39,22 +39,22 @@ export type QuorumEvent =
   /** This node made a snapshot of committed records. The log now begins at `startOffset`. */
   | { readonly type: 'snapshot-made'; readonly id: SnapshotId; readonly startOffset: number }
   /** The leader's snapshot has replaced the log. `voters` are those that it names. */
-  | { readonly type: 'snapshot-taken'; readonly id: SnapshotId; readonly voters: readonly Voter[] | null }
+  | { readonly type: 'snapshot-loaded'; readonly id: SnapshotId; readonly voters: readonly Voter[] | null }
   /** The leader's snapshot was incomplete, so it is fetched again. */
-  | { readonly type: 'snapshot-refused' }
+  | { readonly type: 'snapshot-rejected' }
   /** The node is stopping. A leader resigns first. */
   | { readonly type: 'resign' }
 
 export type QuorumEffect =
   | { readonly type: 'persist'; readonly state: ElectionState }
-  | { readonly type: 'send'; readonly to: Peer; readonly ticket: number; readonly request: QuorumRequest }
-  | { readonly type: 'answer'; readonly ticket: number; readonly answer: QuorumResponse }
+  | { readonly type: 'send'; readonly to: Destination; readonly ticket: number; readonly request: QuorumRequest }
+  | { readonly type: 'response'; readonly ticket: number; readonly response: QuorumResponse }
   /** The driver responds with a piece of the snapshot's file, if it still has the file. */
   | {
-      readonly type: 'answer-snapshot'
+      readonly type: 'respond-with-snapshot'
       readonly ticket: number
       readonly request: FetchSnapshotRequest
-      readonly standing: Standing
+      readonly base: ResponseBase
     }
   | { readonly type: 'append'; readonly batch: LogBatch }
   /** The first batch of the epoch. It also names the voters, in `named`, if no record does or if they are outdated. */
@@ -79,8 +79,8 @@ export type QuorumEffect =
   | { readonly type: 'truncate'; readonly to: number }
   | { readonly type: 'begin-snapshot'; readonly id: SnapshotId }
   | { readonly type: 'write-snapshot'; readonly position: number; readonly bytes: Uint8Array }
-  /** The snapshot is complete. `snapshot-taken` follows. */
-  | { readonly type: 'take-snapshot'; readonly id: SnapshotId }
+  /** The snapshot is complete. `snapshot-loaded` follows. */
+  | { readonly type: 'load-snapshot'; readonly id: SnapshotId }
   /** Everything before `to` is committed. */
   | { readonly type: 'commit'; readonly to: number }
   /** The leader has changed, or is unknown. If this node led before, its uncommitted records may be lost. */

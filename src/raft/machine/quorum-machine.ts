@@ -23,7 +23,7 @@ import type {
   BeginEpochRequest,
   ChangeVotersRequest,
   EndEpochRequest,
-  FetchSnapshotAnswer,
+  FetchSnapshotResponse,
   QuorumRequest,
   QuorumResponse,
   VoteRequest,
@@ -113,10 +113,10 @@ export class QuorumMachine {
       case 'request':
         this.#onRequest(event.ticket, event.request)
         break
-      case 'answer':
+      case 'response':
         // A node that returned an error would return it again, so an error starts a backoff too.
-        if (!this.#node.requests.end(event.from, event.ticket, event.answer?.error === ErrorCode.None, nowMs)) break
-        if (event.answer !== null) this.#onAnswer(event.from, event.answer)
+        if (!this.#node.requests.end(event.from, event.ticket, event.response?.error === ErrorCode.None, nowMs)) break
+        if (event.response !== null) this.#onResponse(event.from, event.response)
         else if (event.isDead) this.#onDead(event.from)
         break
       case 'name-voters':
@@ -135,11 +135,11 @@ export class QuorumMachine {
       case 'snapshot-made':
         this.#node.log.noteSnapshot(event.id, event.startOffset)
         break
-      case 'snapshot-taken':
-        this.#following.onSnapshotTaken(event.id, event.voters)
+      case 'snapshot-loaded':
+        this.#following.onSnapshotLoaded(event.id, event.voters)
         break
-      case 'snapshot-refused':
-        this.#following.onSnapshotRefused()
+      case 'snapshot-rejected':
+        this.#following.onSnapshotRejected()
         break
       case 'resign':
         this.#node.isStopping = true
@@ -182,7 +182,7 @@ export class QuorumMachine {
     switch (role.type) {
       case 'unattached':
         if (isOnlyVoter) this.#role = this.#elections.candidate()
-        else if (nowMs < role.deadlineMs || isStopping) this.#following.askAnybody()
+        else if (nowMs < role.deadlineMs || isStopping) this.#following.fetchFromAny()
         else this.#role = isVoter ? this.#elections.prospect() : this.#unattached()
         break
       case 'prospective':
@@ -207,7 +207,7 @@ export class QuorumMachine {
       case 'resigned':
         // In a new epoch this node no longer names itself as the leader.
         if (nowMs >= role.deadlineMs) this.#detach(this.epoch + 1)
-        else this.#sendEndEpoch(role.preferred, role.told)
+        else this.#sendEndEpoch(role.preferred, role.notified)
         break
     }
   }
@@ -224,7 +224,7 @@ export class QuorumMachine {
   }
 
   #resigned(preferred: readonly ReplicaKey[]): Role {
-    return { type: 'resigned', deadlineMs: this.#node.electionDeadlineMs(), preferred, told: new Set() }
+    return { type: 'resigned', deadlineMs: this.#node.electionDeadlineMs(), preferred, notified: new Set() }
   }
 
   #resign(): void {
@@ -236,11 +236,11 @@ export class QuorumMachine {
     this.#node.announce()
   }
 
-  #sendEndEpoch(preferred: readonly ReplicaKey[], told: ReadonlySet<number>): void {
+  #sendEndEpoch(preferred: readonly ReplicaKey[], notified: ReadonlySet<number>): void {
     const { self, epoch, options, otherVoters } = this.#node
     const { endpoints: leaderEndpoints } = options
     for (const voter of otherVoters) {
-      if (told.has(voter.id)) continue
+      if (notified.has(voter.id)) continue
       this.#node.send(voter, { type: 'end-epoch', epoch, leaderId: self.id, leaderEndpoints, preferred })
     }
   }
@@ -289,7 +289,7 @@ export class QuorumMachine {
       case 'fetch': {
         const error = this.#leaderError(request.epoch)
         if (role.type === 'leader' && error === ErrorCode.None) this.#leading.onFetch(role, ticket, request)
-        else this.#leading.refuse(ticket, error)
+        else this.#leading.rejectFetch(ticket, error)
         return
       }
       case 'fetch-snapshot': {
@@ -315,14 +315,14 @@ export class QuorumMachine {
 
   #rejectVoterChange(ticket: number, error: ErrorCode): void {
     const message = 'This node does not lead the quorum.'
-    this.#node.reply(ticket, { type: 'change-voters', ...this.#node.standing(error), message })
+    this.#node.reply(ticket, { type: 'change-voters', ...this.#node.responseBase(error), message })
   }
 
   #onVote(ticket: number, request: VoteRequest): void {
     const node = this.#node
     const { epoch, lastEpoch, endOffset, isPreVote, candidate, voter } = request
     const respond = (error: ErrorCode, isGranted = false) =>
-      node.reply(ticket, { type: 'vote', ...node.standing(error), isGranted })
+      node.reply(ticket, { type: 'vote', ...node.responseBase(error), isGranted })
     const isPossible = endOffset >= 0 && lastEpoch >= 0 && (isPreVote ? lastEpoch <= epoch : lastEpoch < epoch)
     if (!isPossible || candidate.id < 0) {
       respond(ErrorCode.InvalidRequest)
@@ -350,7 +350,7 @@ export class QuorumMachine {
   #onEpoch(ticket: number, request: BeginEpochRequest | EndEpochRequest): void {
     const node = this.#node
     const { type, epoch, leaderId, leaderEndpoints } = request
-    const respond = (error: ErrorCode) => node.reply(ticket, { type, ...node.standing(error) })
+    const respond = (error: ErrorCode) => node.reply(ticket, { type, ...node.responseBase(error) })
     if (leaderId < 0) {
       respond(ErrorCode.InvalidRequest)
       return
@@ -384,14 +384,14 @@ export class QuorumMachine {
     return this.#role.type === 'leader' ? ErrorCode.None : ErrorCode.NotLeaderOrFollower
   }
 
-  #rejectSnapshotFetch(ticket: number, error: ErrorCode, id: FetchSnapshotAnswer['id']): void {
+  #rejectSnapshotFetch(ticket: number, error: ErrorCode, id: FetchSnapshotResponse['id']): void {
     const nothing = { size: 0, position: 0, bytes: new Uint8Array() }
-    this.#node.reply(ticket, { type: 'fetch-snapshot', ...this.#node.standing(error), id, ...nothing })
+    this.#node.reply(ticket, { type: 'fetch-snapshot', ...this.#node.responseBase(error), id, ...nothing })
   }
 
   // ---- Responses of other nodes
 
-  #onAnswer(from: number, response: QuorumResponse): void {
+  #onResponse(from: number, response: QuorumResponse): void {
     const { error, epoch, leaderId, leaderEndpoints } = response
     // The response belongs to a request of an earlier epoch.
     if (epoch < this.epoch || error === ErrorCode.UnknownLeaderEpoch) return
@@ -399,7 +399,7 @@ export class QuorumMachine {
     const role = this.#role
     switch (response.type) {
       case 'vote':
-        this.#elections.onAnswer(role, from, response)
+        this.#elections.onResponse(role, from, response)
         return
       case 'begin-epoch':
         return
@@ -407,7 +407,7 @@ export class QuorumMachine {
         if (role.type === 'follower' && from === this.leaderId) this.#following.onIntroduced(role, error)
         return
       case 'end-epoch':
-        if (role.type === 'resigned' && error === ErrorCode.None) role.told.add(from)
+        if (role.type === 'resigned' && error === ErrorCode.None) role.notified.add(from)
         return
       case 'fetch':
         if (role.type === 'follower' && from === this.leaderId && error === ErrorCode.None) {

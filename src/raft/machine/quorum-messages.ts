@@ -72,7 +72,7 @@ export interface ChangeVotersRequest {
   readonly epoch?: number
   readonly voter: Voter
   /** If this is false, the response waits until the change is committed. */
-  readonly isAnsweredAtOnce: boolean
+  readonly respondsAtOnce: boolean
 }
 
 export type QuorumRequest =
@@ -84,7 +84,7 @@ export type QuorumRequest =
   | ChangeVotersRequest
 
 /** Every response carries an error code, and what its sender knows of the leader. */
-export interface Standing {
+export interface ResponseBase {
   readonly error: ErrorCode
   readonly epoch: number
   /** The id is NO_BROKER while the leader is unknown. */
@@ -103,16 +103,16 @@ export interface LogBatch {
   readonly content: unknown
 }
 
-export interface VoteAnswer extends Standing {
+export interface VoteResponse extends ResponseBase {
   readonly type: 'vote'
   readonly isGranted: boolean
 }
 
-export interface EpochAnswer extends Standing {
+export interface EpochResponse extends ResponseBase {
   readonly type: 'begin-epoch' | 'end-epoch'
 }
 
-export interface FetchAnswer extends Standing {
+export interface FetchResponse extends ResponseBase {
   readonly type: 'fetch'
   /** The offset is -1 while the leader does not know it. */
   readonly highWatermark: number
@@ -125,7 +125,7 @@ export interface FetchAnswer extends Standing {
   readonly recordsFrom: number
 }
 
-export interface FetchSnapshotAnswer extends Standing {
+export interface FetchSnapshotResponse extends ResponseBase {
   readonly type: 'fetch-snapshot'
   readonly id: SnapshotId
   readonly size: number
@@ -133,10 +133,10 @@ export interface FetchSnapshotAnswer extends Standing {
   readonly bytes: Uint8Array
 }
 
-export interface ChangeVotersAnswer extends Standing {
+export interface ChangeVotersResponse extends ResponseBase {
   readonly type: 'change-voters'
   /** The error message. */
   readonly message: string | null
 }
 
-export type QuorumResponse = VoteAnswer | EpochAnswer | FetchAnswer | FetchSnapshotAnswer | ChangeVotersAnswer
+export type QuorumResponse = VoteResponse | EpochResponse | FetchResponse | FetchSnapshotResponse | ChangeVotersResponse

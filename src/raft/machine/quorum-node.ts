@@ -9,8 +9,8 @@ import { ZERO_UUID } from '../../model/uuid.ts'
 import { InFlightRequests, type RequestTimes } from './in-flight-requests.ts'
 import type { LogOutline } from './log-outline.ts'
 import type { ElectionState, QuorumEffect } from './quorum-border.ts'
-import type { QuorumRequest, QuorumResponse, Standing } from './quorum-messages.ts'
-import { type Endpoint, isSameReplica, type Peer, type ReplicaKey, type Voter } from './replicas.ts'
+import type { QuorumRequest, QuorumResponse, ResponseBase } from './quorum-messages.ts'
+import { type Destination, type Endpoint, isSameReplica, type ReplicaKey, type Voter } from './replicas.ts'
 
 /** The followers' fetch timeouts have a jitter of this fraction. */
 const SILENCE_SPREAD = 0.1
@@ -36,7 +36,7 @@ export interface QuorumOptions {
   /** The stored election state; null on a new node. */
   readonly persisted: ElectionState | null
   /** The servers that are asked for the leader, besides the voters. */
-  readonly bootstrap: readonly Peer[]
+  readonly bootstrap: readonly Destination[]
   readonly times: QuorumTimes
   /** A node that is no voter asks the leader to add it (`controller.quorum.auto.join.enable`). */
   readonly joinsByItself?: boolean
@@ -127,16 +127,16 @@ export class QuorumNode {
   }
 
   /** Does nothing while a request to that node is in flight or backing off. */
-  send(to: Peer, request: QuorumRequest): void {
+  send(to: Destination, request: QuorumRequest): void {
     if (!this.requests.isFree(to.id, this.nowMs)) return
     this.effects.push({ type: 'send', to, ticket: this.requests.begin(to.id, this.nowMs), request })
   }
 
-  reply(ticket: number, answer: QuorumResponse): void {
-    this.effects.push({ type: 'answer', ticket, answer })
+  reply(ticket: number, response: QuorumResponse): void {
+    this.effects.push({ type: 'response', ticket, response })
   }
 
-  standing(error: ErrorCode = ErrorCode.None): Standing {
+  responseBase(error: ErrorCode = ErrorCode.None): ResponseBase {
     return { error, epoch: this.epoch, leaderId: this.leaderId, leaderEndpoints: this.leaderEndpoints }
   }
 

@@ -25,7 +25,7 @@ export interface KraftVersions {
 
 export const STATIC_VOTERS = 0
 export const DYNAMIC_VOTERS = 1
-export const OWN_KRAFT_VERSIONS: KraftVersions = { min: STATIC_VOTERS, max: DYNAMIC_VOTERS }
+export const SUPPORTED_KRAFT_VERSIONS: KraftVersions = { min: STATIC_VOTERS, max: DYNAMIC_VOTERS }
 
 export interface Voter extends ReplicaKey {
   readonly endpoints: readonly Endpoint[]
@@ -33,20 +33,20 @@ export interface Voter extends ReplicaKey {
   readonly kraftVersions?: KraftVersions
 }
 
-export function supportsKraftVersion({ kraftVersions = OWN_KRAFT_VERSIONS }: Voter, level: number): boolean {
+export function supportsKraftVersion({ kraftVersions = SUPPORTED_KRAFT_VERSIONS }: Voter, level: number): boolean {
   return level >= kraftVersions.min && level <= kraftVersions.max
 }
 
 /** Returns the voter with these versions, which are left out if they equal this node's. */
 export function withKraftVersions({ id, directoryId, endpoints }: Voter, { min, max }: KraftVersions): Voter {
-  const isSameAsLocal = min === OWN_KRAFT_VERSIONS.min && max === OWN_KRAFT_VERSIONS.max
+  const isSameAsLocal = min === SUPPORTED_KRAFT_VERSIONS.min && max === SUPPORTED_KRAFT_VERSIONS.max
   return { id, directoryId, endpoints, ...(isSameAsLocal ? {} : { kraftVersions: { min, max } }) }
 }
 
 /**
  * The target of a request: a voter, or a bootstrap server whose node is not known yet. The latter has an id below -1.
  */
-export interface Peer {
+export interface Destination {
   readonly id: number
   readonly endpoints: readonly Endpoint[]
 }

@@ -11,11 +11,11 @@ export interface Unattached {
 }
 
 /** A `prospective` holds a pre-vote, which binds nobody. A `candidate` requests real votes. */
-export interface Standing {
+export interface Candidacy {
   readonly type: 'prospective' | 'candidate'
   readonly deadlineMs: number
   readonly granting: Set<number>
-  readonly refusing: Set<number>
+  readonly rejecting: Set<number>
 }
 
 export interface Follower {
@@ -48,7 +48,7 @@ export interface Resigned {
   readonly type: 'resigned'
   readonly deadlineMs: number
   readonly preferred: readonly ReplicaKey[]
-  readonly told: Set<number>
+  readonly notified: Set<number>
 }
 
-export type Role = Unattached | Standing | Follower | Leader | Resigned
+export type Role = Unattached | Candidacy | Follower | Leader | Resigned

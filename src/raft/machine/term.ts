@@ -43,7 +43,7 @@ export class Term {
   readonly #replicas = new Map<number, ReplicaProgress>()
   readonly #startedAtMs: number
   /** The time of the last BeginQuorumEpoch to each voter. */
-  readonly #toldAtMs = new Map<number, number>()
+  readonly #notifiedAtMs = new Map<number, number>()
   #waiting: WaitingFetch[] = []
 
   constructor({ self, epochStart, fetchTimeoutMs, nowMs }: TermOptions) {
@@ -98,13 +98,13 @@ export class Term {
   }
 
   /** Returns the voters that may not know the leader, and notes that they are told now. */
-  takeVoiceless(voters: readonly Voter[], nowMs: number): Voter[] {
+  votersNeedingBeginEpoch(voters: readonly Voter[], nowMs: number): Voter[] {
     const intervalMs = this.#fetchTimeoutMs * BEGIN_EPOCH_FETCH_TIMEOUTS
     const isDue = (atMs: number | undefined) => atMs === undefined || atMs + intervalMs <= nowMs
     const silent = voters.filter(
-      ({ id }) => isDue(this.#replicas.get(id)?.fetchedAtMs) && isDue(this.#toldAtMs.get(id)),
+      ({ id }) => isDue(this.#replicas.get(id)?.fetchedAtMs) && isDue(this.#notifiedAtMs.get(id)),
     )
-    for (const { id } of silent) this.#toldAtMs.set(id, nowMs)
+    for (const { id } of silent) this.#notifiedAtMs.set(id, nowMs)
     return silent
   }
 
@@ -113,7 +113,7 @@ export class Term {
   }
 
   /** Removes and returns the fetches that have new records or a new high watermark, or whose wait is over. */
-  takeAnswerable(logEnd: number, highWatermark: number, nowMs: number): WaitingFetch[] {
+  takeReady(logEnd: number, highWatermark: number, nowMs: number): WaitingFetch[] {
     const isReady = ({ request, deadlineMs, seen }: WaitingFetch) =>
       request.offset < logEnd || seen < highWatermark || deadlineMs <= nowMs
     const ready = this.#waiting.filter(isReady)
@@ -143,7 +143,7 @@ export class Term {
     for (const { deadlineMs } of this.#waiting) next = Math.min(next, deadlineMs)
     for (const { id } of voters) {
       if (id === this.#self.id) continue
-      const heardAtMs = Math.max(this.#replicas.get(id)?.fetchedAtMs ?? 0, this.#toldAtMs.get(id) ?? 0)
+      const heardAtMs = Math.max(this.#replicas.get(id)?.fetchedAtMs ?? 0, this.#notifiedAtMs.get(id) ?? 0)
       next = Math.min(next, heardAtMs + intervalMs)
     }
     return next

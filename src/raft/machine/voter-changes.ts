@@ -44,7 +44,7 @@ export class VoterChanges {
       return
     }
     const offset = this.#append(voters, false)
-    if (request.isAnsweredAtOnce) this.#respond(ticket, ErrorCode.None, null)
+    if (request.respondsAtOnce) this.#respond(ticket, ErrorCode.None, null)
     else this.#pending = { ticket, offset }
   }
 
@@ -141,7 +141,7 @@ export class VoterChanges {
   }
 
   #respond(ticket: number, error: ErrorCode, message: string | null): void {
-    this.#node.reply(ticket, { type: 'change-voters', ...this.#node.standing(error), message })
+    this.#node.reply(ticket, { type: 'change-voters', ...this.#node.responseBase(error), message })
   }
 }
 

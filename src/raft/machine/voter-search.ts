@@ -6,45 +6,52 @@
 import { ErrorCode } from '../../model/error-codes.ts'
 import { ZERO_UUID } from '../../model/uuid.ts'
 import type { QuorumRequest, QuorumResponse } from './quorum-messages.ts'
-import { type Endpoint, isSameEndpoint, isSameReplica, type Peer, type ReplicaKey, type Voter } from './replicas.ts'
+import {
+  type Destination,
+  type Endpoint,
+  isSameEndpoint,
+  isSameReplica,
+  type ReplicaKey,
+  type Voter,
+} from './replicas.ts'
 
 export class VoterSearch {
   readonly #self: ReplicaKey
   readonly #endpoints: readonly Endpoint[]
-  readonly #bootstrap: readonly Peer[]
+  readonly #bootstrap: readonly Destination[]
   /** For each voter that is being searched for, the bootstrap server that is tried now. */
-  readonly #tried = new Map<number, Peer>()
+  readonly #tried = new Map<number, Destination>()
 
   /** `endpoints` are where this node listens now. */
-  constructor(self: ReplicaKey, endpoints: readonly Endpoint[], bootstrap: readonly Peer[]) {
+  constructor(self: ReplicaKey, endpoints: readonly Endpoint[], bootstrap: readonly Destination[]) {
     this.#self = self
     this.#endpoints = endpoints
     this.#bootstrap = bootstrap.filter((server) => !sharesEndpoint(server, endpoints))
   }
 
   /** Returns where a request for `peer` is sent. */
-  targetOf(peer: Peer, request: QuorumRequest): Peer {
-    return namesItsVoter(request) ? (this.#tried.get(peer.id) ?? peer) : peer
+  targetOf(destination: Destination, request: QuorumRequest): Destination {
+    return namesItsVoter(request) ? (this.#tried.get(destination.id) ?? destination) : destination
   }
 
   /** The response is null if none came. After the last bootstrap server, the address in the log is tried again. */
-  onAnswer(
-    peer: Peer,
-    target: Peer,
+  onResponse(
+    destination: Destination,
+    target: Destination,
     request: QuorumRequest,
-    answer: QuorumResponse | null,
+    response: QuorumResponse | null,
     voters: readonly Voter[],
   ): void {
-    const isFound = answer !== null && answer.error !== ErrorCode.InvalidVoterKey
-    if (isFound || !namesItsVoter(request) || target.id !== this.targetOf(peer, request).id) return
+    const isFound = response !== null && response.error !== ErrorCode.InvalidVoterKey
+    if (isFound || !namesItsVoter(request) || target.id !== this.targetOf(destination, request).id) return
     const candidates = this.#candidates(voters)
     const next = candidates[candidates.indexOf(target) + 1]
-    if (next === undefined) this.#tried.delete(peer.id)
-    else this.#tried.set(peer.id, next)
+    if (next === undefined) this.#tried.delete(destination.id)
+    else this.#tried.set(destination.id, next)
   }
 
   /** An address that the log gives another voter is taken to be still that voter's, unless this node itself has moved. */
-  #candidates(voters: readonly Voter[]): readonly Peer[] {
+  #candidates(voters: readonly Voter[]): readonly Destination[] {
     const hasMoved = voters.some((voter) => isSameReplica(voter, this.#self) && !sharesEndpoint(voter, this.#endpoints))
     return this.#bootstrap.filter(
       ({ endpoints }) => hasMoved || !voters.some((voter) => sharesEndpoint(voter, endpoints)),
@@ -57,6 +64,6 @@ function namesItsVoter(request: QuorumRequest): boolean {
   return request.voter !== null && request.voter.directoryId !== ZERO_UUID
 }
 
-function sharesEndpoint(peer: Peer, endpoints: readonly Endpoint[]): boolean {
-  return peer.endpoints.some((one) => endpoints.some((other) => isSameEndpoint(one, other)))
+function sharesEndpoint(destination: Destination, endpoints: readonly Endpoint[]): boolean {
+  return destination.endpoints.some((one) => endpoints.some((other) => isSameEndpoint(one, other)))
 }

@@ -1,40 +1,41 @@
-// Requests that change the voters: AddRaftVoter, RemoveRaftVoter, and UpdateRaftVoter for one that listens elsewhere.
+// Encodes the requests that change the voters: AddRaftVoter, RemoveRaftVoter, and UpdateRaftVoter for a new address
+// (KIP-853).
 import { ErrorCode } from '../../model/error-codes.ts'
 import { NO_BROKER, NO_EPOCH } from '../../model/ids.ts'
 import { type Uuid, ZERO_UUID } from '../../model/uuid.ts'
 import { type AddRaftVoterRequest, addRaftVoterCodec } from '../../wire/generated/80-add-raft-voter.ts'
 import { type RemoveRaftVoterRequest, removeRaftVoterCodec } from '../../wire/generated/81-remove-raft-voter.ts'
 import { updateRaftVoterCodec } from '../../wire/generated/82-update-raft-voter.ts'
-import type { ChangeVotersAnswer, ChangeVotersRequest } from '../machine/quorum-messages.ts'
-import { type Endpoint, OWN_KRAFT_VERSIONS, withKraftVersions } from '../machine/replicas.ts'
-import { type Cluster, isOfCluster, type QuorumApi, refusalOf } from './quorum-api.ts'
+import type { ChangeVotersRequest, ChangeVotersResponse } from '../machine/quorum-messages.ts'
+import { type Endpoint, SUPPORTED_KRAFT_VERSIONS, withKraftVersions } from '../machine/replicas.ts'
+import { type Cluster, isOfCluster, type QuorumApi, validateClusterId } from './quorum-api.ts'
 
-type ChangeVotersApi = QuorumApi<ChangeVotersRequest, ChangeVotersAnswer>
+type ChangeVotersApi = QuorumApi<ChangeVotersRequest, ChangeVotersResponse>
 
-/** A voter that comes by itself need not wait for the commit: it finds itself in the log. */
+/** A voter that joins by itself need not wait for the commit, since it finds itself in the log. */
 const VOTER_TIMEOUT_MS = 2000
 
 export const addVoter: ChangeVotersApi = {
   api: addRaftVoterCodec,
 
-  writeRequest: (writer, version, { voter, isAnsweredAtOnce }, { clusterId }) =>
+  writeRequest: (writer, version, { voter, respondsAtOnce }, { clusterId }) =>
     addRaftVoterCodec.writeRequest(writer, version, {
       clusterId,
       timeoutMs: VOTER_TIMEOUT_MS,
       voterId: voter.id,
       voterDirectoryId: voter.directoryId,
       listeners: [...voter.endpoints],
-      ackWhenCommitted: !isAnsweredAtOnce,
+      ackWhenCommitted: !respondsAtOnce,
     }),
 
-  readAnswer: (reader, version) => answerOf(addRaftVoterCodec.readResponse(reader, version)),
+  readResponse: (reader, version) => responseOf(addRaftVoterCodec.readResponse(reader, version)),
 
   readRequest: (reader, version, cluster) => voterToAdd(addRaftVoterCodec.readRequest(reader, version), cluster),
 
-  writeAnswer: (writer, version, { error: errorCode, message: errorMessage }) =>
+  writeResponse: (writer, version, { error: errorCode, message: errorMessage }) =>
     addRaftVoterCodec.writeResponse(writer, version, { errorCode, errorMessage }),
 
-  writeRefusal: (writer, version, errorCode) =>
+  writeError: (writer, version, errorCode) =>
     addRaftVoterCodec.writeResponse(writer, version, { errorCode, errorMessage: null }),
 }
 
@@ -48,14 +49,14 @@ export const removeVoter: ChangeVotersApi = {
       voterDirectoryId: voter.directoryId,
     }),
 
-  readAnswer: (reader, version) => answerOf(removeRaftVoterCodec.readResponse(reader, version)),
+  readResponse: (reader, version) => responseOf(removeRaftVoterCodec.readResponse(reader, version)),
 
   readRequest: (reader, version, cluster) => voterToRemove(removeRaftVoterCodec.readRequest(reader, version), cluster),
 
-  writeAnswer: (writer, version, { error: errorCode, message: errorMessage }) =>
+  writeResponse: (writer, version, { error: errorCode, message: errorMessage }) =>
     removeRaftVoterCodec.writeResponse(writer, version, { errorCode, errorMessage }),
 
-  writeRefusal: (writer, version, errorCode) =>
+  writeError: (writer, version, errorCode) =>
     removeRaftVoterCodec.writeResponse(writer, version, { errorCode, errorMessage: null }),
 }
 
@@ -70,8 +71,8 @@ export const updateVoter: ChangeVotersApi = {
       voterDirectoryId: voter.directoryId,
       listeners: [...voter.endpoints],
       kRaftVersionFeature: {
-        minSupportedVersion: OWN_KRAFT_VERSIONS.min,
-        maxSupportedVersion: OWN_KRAFT_VERSIONS.max,
+        minSupportedVersion: SUPPORTED_KRAFT_VERSIONS.min,
+        maxSupportedVersion: SUPPORTED_KRAFT_VERSIONS.max,
       },
     })
   },
@@ -85,18 +86,18 @@ export const updateVoter: ChangeVotersApi = {
     return { ...request, epoch, voter: withKraftVersions(request.voter, { min, max }) }
   },
 
-  writeAnswer(writer, version, { error: errorCode, leaderId, epoch: leaderEpoch, leaderEndpoints }) {
+  writeResponse(writer, version, { error: errorCode, leaderId, epoch: leaderEpoch, leaderEndpoints }) {
     const { host = '', port = 0 } = leaderEndpoints[0] ?? {}
     const currentLeader = { leaderId, leaderEpoch, host, port }
     updateRaftVoterCodec.writeResponse(writer, version, { errorCode, currentLeader })
   },
 
-  writeRefusal(writer, version, errorCode) {
+  writeError(writer, version, errorCode) {
     const currentLeader = { leaderId: -1, leaderEpoch: -1, host: '', port: 0 }
     updateRaftVoterCodec.writeResponse(writer, version, { errorCode, currentLeader })
   },
 
-  readAnswer(reader, version, { listenerName: name }) {
+  readResponse(reader, version, { listenerName: name }) {
     const { errorCode, currentLeader } = updateRaftVoterCodec.readResponse(reader, version)
     const { leaderId, leaderEpoch: epoch, host, port } = currentLeader
     const leaderEndpoints = host === '' ? [] : [{ name, host, port }]
@@ -104,8 +105,14 @@ export const updateVoter: ChangeVotersApi = {
   },
 }
 
-/** It does not say who leads. */
-function answerOf({ errorCode, errorMessage }: { errorCode: number; errorMessage: string | null }): ChangeVotersAnswer {
+/** This response does not name the leader. */
+function responseOf({
+  errorCode,
+  errorMessage,
+}: {
+  errorCode: number
+  errorMessage: string | null
+}): ChangeVotersResponse {
   const nobody = { epoch: NO_EPOCH, leaderId: NO_BROKER, leaderEndpoints: [] }
   return { type: 'change-voters', error: errorCode as ErrorCode, ...nobody, message: errorMessage }
 }
@@ -130,11 +137,11 @@ function requestOf(
   id: number,
   directoryId: Uuid,
   endpoints: readonly Endpoint[],
-  isAnsweredAtOnce: boolean,
+  respondsAtOnce: boolean,
   cluster: Cluster,
 ): ChangeVotersRequest | ErrorCode {
-  if (!isOfCluster(clusterId, cluster)) return refusalOf(clusterId, cluster)
+  if (!isOfCluster(clusterId, cluster)) return validateClusterId(clusterId, cluster)
   const isReachable = change === 'remove' || endpoints.some(({ name }) => name === cluster.listenerName)
   if (id < 0 || directoryId === ZERO_UUID || !isReachable) return ErrorCode.InvalidRequest
-  return { type: 'change-voters', change, voter: { id, directoryId, endpoints }, isAnsweredAtOnce }
+  return { type: 'change-voters', change, voter: { id, directoryId, endpoints }, respondsAtOnce }
 }

@@ -5,7 +5,7 @@ import { ZERO_UUID } from '../../model/uuid.ts'
 import { beginQuorumEpochCodec, readBeginQuorumEpochResponse } from '../../wire/generated/53-begin-quorum-epoch.ts'
 import { endQuorumEpochCodec, readEndQuorumEpochResponse } from '../../wire/generated/54-end-quorum-epoch.ts'
 import type { Reader } from '../../wire/reader.ts'
-import type { BeginEpochRequest, EndEpochRequest, EpochAnswer } from '../machine/quorum-messages.ts'
+import type { BeginEpochRequest, EndEpochRequest, EpochResponse } from '../machine/quorum-messages.ts'
 import {
   type Cluster,
   endpointsIn,
@@ -14,12 +14,12 @@ import {
   metadataTopic,
   nodeEndpointsOf,
   type QuorumApi,
-  refusalOf,
+  validateClusterId,
 } from './quorum-api.ts'
 
-type ReadAnswer = typeof readBeginQuorumEpochResponse
+type ReadResponse = typeof readBeginQuorumEpochResponse
 
-export const beginEpoch: QuorumApi<BeginEpochRequest, EpochAnswer> = {
+export const beginEpoch: QuorumApi<BeginEpochRequest, EpochResponse> = {
   api: beginQuorumEpochCodec,
 
   writeRequest(writer, version, { epoch: leaderEpoch, leaderId, leaderEndpoints, voter }, { clusterId }) {
@@ -35,22 +35,23 @@ export const beginEpoch: QuorumApi<BeginEpochRequest, EpochAnswer> = {
   readRequest(reader, version, cluster) {
     const { clusterId, voterId, topics, leaderEndpoints } = beginQuorumEpochCodec.readRequest(reader, version)
     const partition = metadataPartition(topics)
-    if (partition === undefined || !isOfCluster(clusterId, cluster)) return refusalOf(clusterId, cluster)
+    if (partition === undefined || !isOfCluster(clusterId, cluster)) return validateClusterId(clusterId, cluster)
     const { leaderEpoch: epoch, leaderId, voterDirectoryId: directoryId } = partition
     const voter = voterId < 0 ? null : { id: voterId, directoryId }
     return { type: 'begin-epoch', epoch, leaderId, leaderEndpoints, voter }
   },
 
-  writeAnswer: (writer, version, answer) => beginQuorumEpochCodec.writeResponse(writer, version, answerBody(answer)),
+  writeResponse: (writer, version, response) =>
+    beginQuorumEpochCodec.writeResponse(writer, version, responseBody(response)),
 
-  writeRefusal: (writer, version, errorCode) =>
+  writeError: (writer, version, errorCode) =>
     beginQuorumEpochCodec.writeResponse(writer, version, { errorCode, topics: [], nodeEndpoints: [] }),
 
-  readAnswer: (reader, version, cluster) =>
-    readEpochAnswer('begin-epoch', readBeginQuorumEpochResponse, reader, version, cluster),
+  readResponse: (reader, version, cluster) =>
+    readEpochResponse('begin-epoch', readBeginQuorumEpochResponse, reader, version, cluster),
 }
 
-export const endEpoch: QuorumApi<EndEpochRequest, EpochAnswer> = {
+export const endEpoch: QuorumApi<EndEpochRequest, EpochResponse> = {
   api: endQuorumEpochCodec,
 
   writeRequest(writer, version, { epoch: leaderEpoch, leaderId, leaderEndpoints, preferred }, { clusterId }) {
@@ -73,7 +74,7 @@ export const endEpoch: QuorumApi<EndEpochRequest, EpochAnswer> = {
   readRequest(reader, version, cluster) {
     const { clusterId, topics, leaderEndpoints } = endQuorumEpochCodec.readRequest(reader, version)
     const partition = metadataPartition(topics)
-    if (partition === undefined || !isOfCluster(clusterId, cluster)) return refusalOf(clusterId, cluster)
+    if (partition === undefined || !isOfCluster(clusterId, cluster)) return validateClusterId(clusterId, cluster)
     const { leaderEpoch: epoch, leaderId, preferredSuccessors, preferredCandidates } = partition
     const preferred = [
       ...preferredSuccessors.map((id) => ({ id, directoryId: ZERO_UUID })),
@@ -82,31 +83,32 @@ export const endEpoch: QuorumApi<EndEpochRequest, EpochAnswer> = {
     return { type: 'end-epoch', epoch, leaderId, leaderEndpoints, preferred }
   },
 
-  writeAnswer: (writer, version, answer) => endQuorumEpochCodec.writeResponse(writer, version, answerBody(answer)),
+  writeResponse: (writer, version, response) =>
+    endQuorumEpochCodec.writeResponse(writer, version, responseBody(response)),
 
-  writeRefusal: (writer, version, errorCode) =>
+  writeError: (writer, version, errorCode) =>
     endQuorumEpochCodec.writeResponse(writer, version, { errorCode, topics: [], nodeEndpoints: [] }),
 
-  readAnswer: (reader, version, cluster) =>
-    readEpochAnswer('end-epoch', readEndQuorumEpochResponse, reader, version, cluster),
+  readResponse: (reader, version, cluster) =>
+    readEpochResponse('end-epoch', readEndQuorumEpochResponse, reader, version, cluster),
 }
 
-function answerBody(answer: EpochAnswer) {
-  const { error: errorCode, epoch: leaderEpoch, leaderId } = answer
+function responseBody(response: EpochResponse) {
+  const { error: errorCode, epoch: leaderEpoch, leaderId } = response
   return {
     errorCode: ErrorCode.None,
     topics: metadataTopic({ partitionIndex: METADATA_PARTITION, errorCode, leaderId, leaderEpoch }),
-    nodeEndpoints: nodeEndpointsOf(answer),
+    nodeEndpoints: nodeEndpointsOf(response),
   }
 }
 
-function readEpochAnswer(
-  type: EpochAnswer['type'],
-  read: ReadAnswer,
+function readEpochResponse(
+  type: EpochResponse['type'],
+  read: ReadResponse,
   reader: Reader,
   version: number,
   cluster: Cluster,
-): EpochAnswer {
+): EpochResponse {
   const { errorCode, topics, nodeEndpoints } = read(reader, version)
   const partition = metadataPartition(topics)
   const leaderId = partition?.leaderId ?? NO_BROKER

@@ -2,12 +2,12 @@
 import { ErrorCode } from '../../model/error-codes.ts'
 import { METADATA_PARTITION, METADATA_TOPIC, NO_BROKER } from '../../model/ids.ts'
 import { fetchSnapshotCodec } from '../../wire/generated/59-fetch-snapshot.ts'
-import type { FetchSnapshotAnswer, FetchSnapshotRequest } from '../machine/quorum-messages.ts'
-import { endpointsIn, isOfCluster, nodeEndpointsOf, type QuorumApi, refusalOf } from './quorum-api.ts'
+import type { FetchSnapshotRequest, FetchSnapshotResponse } from '../machine/quorum-messages.ts'
+import { endpointsIn, isOfCluster, nodeEndpointsOf, type QuorumApi, validateClusterId } from './quorum-api.ts'
 
 const NONE = { endOffset: -1, epoch: -1 }
 
-export const fetchSnapshot: QuorumApi<FetchSnapshotRequest, FetchSnapshotAnswer> = {
+export const fetchSnapshot: QuorumApi<FetchSnapshotRequest, FetchSnapshotResponse> = {
   api: fetchSnapshotCodec,
 
   writeRequest(writer, version, { epoch, replica, id, position, bytesMax }, { clusterId }) {
@@ -30,7 +30,7 @@ export const fetchSnapshot: QuorumApi<FetchSnapshotRequest, FetchSnapshotAnswer>
     const { clusterId, replicaId, maxBytes, topics } = fetchSnapshotCodec.readRequest(reader, version)
     const partition = topics.length === 1 && topics[0]!.name === METADATA_TOPIC ? topics[0]!.partitions[0] : undefined
     if (partition?.partition !== METADATA_PARTITION || !isOfCluster(clusterId, cluster)) {
-      return refusalOf(clusterId, cluster)
+      return validateClusterId(clusterId, cluster)
     }
     return {
       type: 'fetch-snapshot',
@@ -42,8 +42,8 @@ export const fetchSnapshot: QuorumApi<FetchSnapshotRequest, FetchSnapshotAnswer>
     }
   },
 
-  writeAnswer(writer, version, answer) {
-    const { error, id, size, position, bytes, leaderId, epoch } = answer
+  writeResponse(writer, version, response) {
+    const { error, id, size, position, bytes, leaderId, epoch } = response
     const partition = {
       index: METADATA_PARTITION,
       errorCode: error,
@@ -56,14 +56,14 @@ export const fetchSnapshot: QuorumApi<FetchSnapshotRequest, FetchSnapshotAnswer>
     fetchSnapshotCodec.writeResponse(writer, version, {
       errorCode: ErrorCode.None,
       topics: [{ name: METADATA_TOPIC, partitions: [partition] }],
-      nodeEndpoints: nodeEndpointsOf(answer),
+      nodeEndpoints: nodeEndpointsOf(response),
     })
   },
 
-  writeRefusal: (writer, version, errorCode) =>
+  writeError: (writer, version, errorCode) =>
     fetchSnapshotCodec.writeResponse(writer, version, { errorCode, topics: [], nodeEndpoints: [] }),
 
-  readAnswer(reader, version, cluster) {
+  readResponse(reader, version, cluster) {
     const { errorCode, topics, nodeEndpoints } = fetchSnapshotCodec.readResponse(reader, version)
     const partition = topics[0]?.partitions[0]
     const leaderId = partition?.currentLeader.leaderId ?? NO_BROKER

@@ -1,30 +1,33 @@
 // Fetch of the metadata log: v15 replica state   v17 replica directory   v18 the follower's high watermark
 //
-// Records travel as they lie in the log. Who reads an answer gets their bytes; record-batches.ts says what is in them.
+// Records travel as they lie in the log. The reader of a response gets their bytes, and record-batches.ts splits them.
 import { ErrorCode } from '../../model/error-codes.ts'
 import { METADATA_PARTITION, METADATA_TOPIC, NO_BROKER } from '../../model/ids.ts'
 import { METADATA_TOPIC_ID } from '../../model/uuid.ts'
 import {
   FetchRequest as FetchBody,
-  FetchResponse,
+  FetchResponse as FetchResponseBody,
   fetchApi,
   readFetchRequest,
   readFetchResponse,
   writeFetchRequest,
   writeFetchResponse,
 } from '../../wire/generated/01-fetch.ts'
-import type { FetchAnswer, FetchRequest } from '../machine/quorum-messages.ts'
-import { endpointsIn, isOfCluster, nodeEndpointsOf, type QuorumApi, refusalOf } from './quorum-api.ts'
+import type { FetchRequest, FetchResponse } from '../machine/quorum-messages.ts'
+import { endpointsIn, isOfCluster, nodeEndpointsOf, type QuorumApi, validateClusterId } from './quorum-api.ts'
 
-/** The answer as it comes: its records are not looked at yet. */
-export interface FetchedRecords extends FetchAnswer {
+/** A fetch response as it arrives, before its records are validated. */
+export interface FetchedRecords extends FetchResponse {
   readonly records: Uint8Array
 }
 
 const TOPIC_IDS_FROM = 13
-/** An answer's records may not be longer, since both control threads copy them in one turn. But a leader sends the first batch whole. */
+/**
+ * A response has at most this many bytes of records, since both control threads copy them in one turn. The first batch
+ * is always whole.
+ */
 export const FETCH_BYTES_MAX = 1 << 20
-/** A follower that does not say it says this. */
+/** This is the field's default, for a follower that does not send its high watermark. */
 const HIGH_WATERMARK_MISSING = Number.MAX_SAFE_INTEGER
 
 export const fetch: QuorumApi<FetchRequest, FetchedRecords> = {
@@ -55,7 +58,7 @@ export const fetch: QuorumApi<FetchRequest, FetchedRecords> = {
     const topic = body.topics.count === 1 ? body.topics.at(0) : undefined
     const isMetadata = version < TOPIC_IDS_FROM ? topic?.topic === METADATA_TOPIC : topic?.topicId === METADATA_TOPIC_ID
     if (!isMetadata || topic!.partitions.count !== 1 || !isOfCluster(body.clusterId, cluster)) {
-      return refusalOf(body.clusterId, cluster)
+      return validateClusterId(body.clusterId, cluster)
     }
     const partition = topic!.partitions.at(0)
     return {
@@ -70,32 +73,32 @@ export const fetch: QuorumApi<FetchRequest, FetchedRecords> = {
     }
   },
 
-  writeAnswer(writer, version, answer) {
-    const body = new FetchResponse()
+  writeResponse(writer, version, response) {
+    const body = new FetchResponseBody()
     const topic = body.responses.add()
     topic.topic = METADATA_TOPIC
     topic.topicId = METADATA_TOPIC_ID
     const partition = topic.partitions.add()
     partition.partitionIndex = METADATA_PARTITION
-    partition.errorCode = answer.error
-    partition.highWatermark = answer.highWatermark
-    partition.currentLeader.leaderId = answer.leaderId
-    partition.currentLeader.leaderEpoch = answer.epoch
-    if (answer.diverging !== null) Object.assign(partition.divergingEpoch, answer.diverging)
-    if (answer.snapshot !== null) Object.assign(partition.snapshotId, answer.snapshot)
-    partition.records = answer.records
-    for (const node of nodeEndpointsOf(answer)) Object.assign(body.nodeEndpoints.add(), node)
+    partition.errorCode = response.error
+    partition.highWatermark = response.highWatermark
+    partition.currentLeader.leaderId = response.leaderId
+    partition.currentLeader.leaderEpoch = response.epoch
+    if (response.diverging !== null) Object.assign(partition.divergingEpoch, response.diverging)
+    if (response.snapshot !== null) Object.assign(partition.snapshotId, response.snapshot)
+    partition.records = response.records
+    for (const node of nodeEndpointsOf(response)) Object.assign(body.nodeEndpoints.add(), node)
     writeFetchResponse(writer, version, body)
   },
 
-  writeRefusal(writer, version, error) {
-    const body = new FetchResponse()
+  writeError(writer, version, error) {
+    const body = new FetchResponseBody()
     body.errorCode = error
     writeFetchResponse(writer, version, body)
   },
 
-  readAnswer(reader, version, cluster) {
-    const body = readFetchResponse(reader, version, new FetchResponse())
+  readResponse(reader, version, cluster) {
+    const body = readFetchResponse(reader, version, new FetchResponseBody())
     const topic = body.responses.count === 1 ? body.responses.at(0) : undefined
     const partition = topic?.partitions.count === 1 ? topic.partitions.at(0) : undefined
     const leaderId = partition?.currentLeader.leaderId ?? NO_BROKER

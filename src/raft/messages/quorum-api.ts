@@ -1,36 +1,37 @@
-// How a request of the quorum and its answer look on the wire, in each version that Kafka has. One file a kind.
+// Defines how a quorum request and its response are encoded, in each version that Kafka has. Each kind of request has
+// its own file.
 import { ErrorCode } from '../../model/error-codes.ts'
 import { METADATA_PARTITION, METADATA_TOPIC, NO_BROKER } from '../../model/ids.ts'
 import type { Api } from '../../wire/generated/apis.ts'
 import type { Reader } from '../../wire/reader.ts'
 import type { Writer } from '../../wire/writer.ts'
-import type { QuorumRequest, QuorumResponse, Standing } from '../machine/quorum-messages.ts'
+import type { QuorumRequest, QuorumResponse, ResponseBase } from '../machine/quorum-messages.ts'
 import type { Endpoint } from '../machine/replicas.ts'
 
-/** Messages say this beside what the machine needs. */
+/** Messages carry these fields besides those that the machine needs. */
 export interface Cluster {
   readonly clusterId: string
-  /** The name of the listener that controllers speak on. */
+  /** The name of the controllers' listener. */
   readonly listenerName: string
 }
 
-/** The leader's side. */
-export interface ServedQuorumApi<Request extends QuorumRequest, Answer extends QuorumResponse> {
+/** The server's side of the API. */
+export interface ServedQuorumApi<Request extends QuorumRequest, Response extends QuorumResponse> {
   readonly api: Api
   /** Returns an error code if the request is about another cluster or partition. */
   readRequest(reader: Reader, version: number, cluster: Cluster): Request | ErrorCode
-  writeAnswer(writer: Writer, version: number, answer: Answer): void
-  /** The answer to a request that did not reach the machine. */
-  writeRefusal(writer: Writer, version: number, error: ErrorCode): void
+  writeResponse(writer: Writer, version: number, response: Response): void
+  /** Writes the response to a request that did not reach the machine. */
+  writeError(writer: Writer, version: number, error: ErrorCode): void
 }
 
-export interface QuorumApi<Request extends QuorumRequest, Answer extends QuorumResponse>
-  extends ServedQuorumApi<Request, Answer> {
+export interface QuorumApi<Request extends QuorumRequest, Response extends QuorumResponse>
+  extends ServedQuorumApi<Request, Response> {
   writeRequest(writer: Writer, version: number, request: Request, cluster: Cluster): void
-  readAnswer(reader: Reader, version: number, cluster: Cluster): Answer
+  readResponse(reader: Reader, version: number, cluster: Cluster): Response
 }
 
-/** The quorum has one partition. Requests and answers name it, each in its own shape. */
+/** The quorum has one partition. Requests and responses name it, each in its own shape. */
 export const metadataTopic = <Partition>(partition: Partition): { topicName: string; partitions: Partition[] }[] => [
   { topicName: METADATA_TOPIC, partitions: [partition] },
 ]
@@ -42,8 +43,8 @@ export function metadataPartition<Partition extends { partitionIndex: number }>(
   return topic?.partitions.find(({ partitionIndex }) => partitionIndex === METADATA_PARTITION)
 }
 
-/** Why a request is refused that names this cluster, or a partition. An old version, or a tool, may leave the cluster out. */
-export function refusalOf(clusterId: string | null, cluster: Cluster): ErrorCode {
+/** Validates the cluster id and the partition of a request. An old version, or a tool, may leave the cluster id out. */
+export function validateClusterId(clusterId: string | null, cluster: Cluster): ErrorCode {
   return clusterId === null || clusterId === cluster.clusterId
     ? ErrorCode.InvalidRequest
     : ErrorCode.InconsistentClusterId
@@ -58,8 +59,8 @@ interface NodeEndpoint {
   port: number
 }
 
-/** Answers name one address of the leader: that of the listener they come from. */
-export function nodeEndpointsOf({ leaderId, leaderEndpoints }: Standing): NodeEndpoint[] {
+/** A response names one address of the leader: that of the listener on which it is sent. */
+export function nodeEndpointsOf({ leaderId, leaderEndpoints }: ResponseBase): NodeEndpoint[] {
   const endpoint = leaderEndpoints[0]
   return leaderId === NO_BROKER || endpoint === undefined
     ? []

@@ -1,4 +1,5 @@
-// The quorum's requests by what carries them: for those that this node sends, and for those that it answers.
+// Finds the API for a quorum request: by its type for those that this node sends, and by its key for those that it
+// serves.
 import type { QuorumRequest, QuorumResponse } from '../machine/quorum-messages.ts'
 import { addVoter, removeVoter, updateVoter } from './change-voters.ts'
 import { beginEpoch, endEpoch } from './epochs.ts'
@@ -7,7 +8,7 @@ import { fetchSnapshot } from './fetch-snapshot.ts'
 import type { QuorumApi, ServedQuorumApi } from './quorum-api.ts'
 import { vote } from './vote.ts'
 
-/** A table's entry speaks of one kind of request only: the type of the request says which. */
+/** Each entry handles only one kind of request, which the request's type selects. */
 type AnyQuorumApi = QuorumApi<QuorumRequest, QuorumResponse>
 type AnyServedApi = ServedQuorumApi<QuorumRequest, QuorumResponse>
 
@@ -28,7 +29,7 @@ export function sentApiOf(request: QuorumRequest): AnyQuorumApi {
   return sentApis[request.type === 'change-voters' ? request.change : request.type]
 }
 
-/** By API key. */
+/** The served APIs by key. */
 export const servedQuorumApis: ReadonlyMap<number, AnyServedApi> = /* @__PURE__ */ new Map(
   /* @__PURE__ */ [fetch, vote, beginEpoch, endEpoch, fetchSnapshot, addVoter, removeVoter, updateVoter].map(
     (served) => [served.api.key, served as unknown as AnyServedApi],

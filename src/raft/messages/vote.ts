@@ -3,7 +3,7 @@ import { ErrorCode } from '../../model/error-codes.ts'
 import { METADATA_PARTITION, NO_BROKER } from '../../model/ids.ts'
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { voteCodec } from '../../wire/generated/52-vote.ts'
-import type { VoteAnswer, VoteRequest } from '../machine/quorum-messages.ts'
+import type { VoteRequest, VoteResponse } from '../machine/quorum-messages.ts'
 import {
   endpointsIn,
   isOfCluster,
@@ -11,10 +11,10 @@ import {
   metadataTopic,
   nodeEndpointsOf,
   type QuorumApi,
-  refusalOf,
+  validateClusterId,
 } from './quorum-api.ts'
 
-export const vote: QuorumApi<VoteRequest, VoteAnswer> = {
+export const vote: QuorumApi<VoteRequest, VoteResponse> = {
   api: voteCodec,
 
   writeRequest(writer, version, { epoch, candidate, voter, lastEpoch, endOffset, isPreVote }, { clusterId }) {
@@ -37,7 +37,7 @@ export const vote: QuorumApi<VoteRequest, VoteAnswer> = {
   readRequest(reader, version, cluster) {
     const { clusterId, voterId, topics } = voteCodec.readRequest(reader, version)
     const partition = metadataPartition(topics)
-    if (partition === undefined || !isOfCluster(clusterId, cluster)) return refusalOf(clusterId, cluster)
+    if (partition === undefined || !isOfCluster(clusterId, cluster)) return validateClusterId(clusterId, cluster)
     return {
       type: 'vote',
       epoch: partition.replicaEpoch,
@@ -49,8 +49,8 @@ export const vote: QuorumApi<VoteRequest, VoteAnswer> = {
     }
   },
 
-  writeAnswer(writer, version, answer) {
-    const { error, epoch, leaderId, isGranted } = answer
+  writeResponse(writer, version, response) {
+    const { error, epoch, leaderId, isGranted } = response
     voteCodec.writeResponse(writer, version, {
       errorCode: ErrorCode.None,
       topics: metadataTopic({
@@ -60,14 +60,14 @@ export const vote: QuorumApi<VoteRequest, VoteAnswer> = {
         leaderEpoch: epoch,
         voteGranted: isGranted,
       }),
-      nodeEndpoints: nodeEndpointsOf(answer),
+      nodeEndpoints: nodeEndpointsOf(response),
     })
   },
 
-  writeRefusal: (writer, version, errorCode) =>
+  writeError: (writer, version, errorCode) =>
     voteCodec.writeResponse(writer, version, { errorCode, topics: [], nodeEndpoints: [] }),
 
-  readAnswer(reader, version, cluster) {
+  readResponse(reader, version, cluster) {
     const { errorCode, topics, nodeEndpoints } = voteCodec.readResponse(reader, version)
     const partition = metadataPartition(topics)
     const leaderId = partition?.leaderId ?? NO_BROKER

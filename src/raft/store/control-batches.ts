@@ -14,8 +14,8 @@ import { RecordBatchBuilder } from '../../wire/record-batch-builder.ts'
 import { Writer } from '../../wire/writer.ts'
 import {
   DYNAMIC_VOTERS,
-  OWN_KRAFT_VERSIONS,
   type ReplicaKey,
+  SUPPORTED_KRAFT_VERSIONS,
   type Voter,
   withKraftVersions,
 } from '../machine/replicas.ts'
@@ -94,7 +94,7 @@ export class ControlEncoder {
   #addVoterSet(start: BatchStart, voters: readonly Voter[]): void {
     const record = {
       version: 0,
-      voters: voters.map(({ id, directoryId, endpoints, kraftVersions: { min, max } = OWN_KRAFT_VERSIONS }) => ({
+      voters: voters.map(({ id, directoryId, endpoints, kraftVersions: { min, max } = SUPPORTED_KRAFT_VERSIONS }) => ({
         voterId: id,
         voterDirectoryId: directoryId,
         endpoints: [...endpoints],

@@ -49,7 +49,7 @@ export class FetchedSnapshot {
     const path = join(this.#directory, snapshotName(id))
     await this.#disk.rename(path + FETCHED, path + TAKING)
     await this.#disk.syncDirectory(this.#directory)
-    await log.restartAt(id.endOffset, id.epoch)
+    await log.truncateFullyAt(id.endOffset, id.epoch)
     await this.#disk.rename(path + TAKING, path)
     await this.#disk.syncDirectory(this.#directory)
     await removeSnapshotsBefore(this.#disk, this.#directory, id.endOffset)

@@ -28,8 +28,8 @@ const SECTOR_BYTES = 512
 const BASE_OFFSET_BYTES = 8
 
 /** The log differs from what was written. The error names file and position, and is never repaired by truncation. */
-export class DamagedLogError extends Error {
-  override name = 'DamagedLogError'
+export class CorruptLogError extends Error {
+  override name = 'CorruptLogError'
   readonly file: string
   readonly position: number
 
@@ -70,7 +70,7 @@ export async function scanSegment(file: DiskFile, state: ScanState, crc32c: Crc3
     const offset = batchBaseOffset(window.view, start)
     if (offset !== state.nextOffset && spansSectors(position, BASE_OFFSET_BYTES)) break
     const contradiction = contradictionOf(window.view, start, state)
-    if (contradiction !== null) throw new DamagedLogError(file.path, position, contradiction)
+    if (contradiction !== null) throw new CorruptLogError(file.path, position, contradiction)
     onBatch(window.bytes, window.view, start)
     state.nextOffset = batchLastOffset(window.view, start) + 1
     state.lastEpoch = batchLeaderEpoch(window.view, start)

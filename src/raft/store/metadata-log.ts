@@ -16,7 +16,7 @@ import { METADATA_TOPIC_ID } from '../../model/uuid.ts'
 import { LeaderEpochs } from '../../replication/leader-epochs.ts'
 import { batchBytes, batchLastOffset, batchLeaderEpoch } from '../../wire/record-batch.ts'
 import { BatchPositions } from './batch-positions.ts'
-import { DamagedLogError, findLaterBatch, type OnBatch, type ScanState, scanSegment } from './log-scan.ts'
+import { CorruptLogError, findLaterBatch, type OnBatch, type ScanState, scanSegment } from './log-scan.ts'
 import { type OffsetRange, WrittenTogether } from './written-together.ts'
 
 const SEGMENT_NAME = /^\d{20}\.log$/
@@ -178,7 +178,7 @@ export class MetadataLog {
   }
 
   /** Truncates fully, after a durable snapshot has replaced the log. The log continues at `offset`. */
-  async restartAt(offset: number, epoch: number): Promise<void> {
+  async truncateFullyAt(offset: number, epoch: number): Promise<void> {
     await this.closeFile(this.file)
     this.file = null
     for (const { baseOffset } of this.segments.splice(0)) {
@@ -233,7 +233,7 @@ export class MetadataLog {
       if (index === 0 && base <= this.replayFrom) this.position.nextOffset = base
       if (base !== this.endOffset) {
         const what = index === 0 ? 'and no snapshot that reaches it' : 'the segment before it is missing'
-        throw new DamagedLogError(path, 0, `its offset does not follow ${this.endOffset}: ${what}`)
+        throw new CorruptLogError(path, 0, `its offset does not follow ${this.endOffset}: ${what}`)
       }
       await this.file?.close()
       this.file = await this.disk.open(path, 'write')
@@ -243,7 +243,7 @@ export class MetadataLog {
     }
     if (this.file === null) await this.roll()
     if (this.endOffset < this.replayFrom) {
-      throw new DamagedLogError(
+      throw new CorruptLogError(
         this.directory,
         0,
         `the log ends at ${this.endOffset}, the snapshot at ${this.replayFrom}`,
@@ -260,7 +260,7 @@ export class MetadataLog {
       const later = isLast ? await findLaterBatch(file, byteLength + 1, offsetMin, this.crc32c) : byteLength
       if (later >= 0) {
         const what = `a batch at offset ${endOffset} was written whole, as more was written after it`
-        throw new DamagedLogError(file.path, byteLength, what)
+        throw new CorruptLogError(file.path, byteLength, what)
       }
       await file.truncate(byteLength)
     }

@@ -9,13 +9,13 @@ import { ErrorCode } from '../../model/error-codes.ts'
 import { DecodeError } from '../../wire/errors.ts'
 import { Handover } from '../handover.ts'
 import type { ElectionState, QuorumEffect } from '../machine/quorum-border.ts'
-import type { FetchSnapshotAnswer, LogBatch } from '../machine/quorum-messages.ts'
+import type { FetchSnapshotResponse, LogBatch } from '../machine/quorum-messages.ts'
 import type { Voter } from '../machine/replicas.ts'
 import type { SnapshotId } from '../machine/snapshot-id.ts'
 import { FETCH_BYTES_MAX } from '../messages/fetch.ts'
 import { ControlEncoder } from './control-batches.ts'
 import { FetchedSnapshot } from './fetched-snapshot.ts'
-import { DamagedLogError } from './log-scan.ts'
+import { CorruptLogError } from './log-scan.ts'
 import { LogWriter, type LogWriterEvents } from './log-writer.ts'
 import type { MetadataLog } from './metadata-log.ts'
 import { writeQuorumState } from './quorum-state.ts'
@@ -36,7 +36,7 @@ export interface QuorumStoreOptions extends LogWriterEvents {
 
 export interface TakenSnapshot {
   /** The reason why the snapshot was not loaded, or null. */
-  readonly refusal: string | null
+  readonly failure: string | null
   /** The voters that the snapshot names; null in a static quorum. */
   readonly voters: readonly Voter[] | null
 }
@@ -125,12 +125,12 @@ export class QuorumStore {
 
   // ---- Snapshots
 
-  async readSnapshot({ request, standing }: Effect<'answer-snapshot'>): Promise<FetchSnapshotAnswer> {
+  async readSnapshot({ request, base }: Effect<'respond-with-snapshot'>): Promise<FetchSnapshotResponse> {
     const { id, position, bytesMax } = request
     const piece = await this.#served.read(id, position, bytesMax)
-    const answer = { type: 'fetch-snapshot', ...standing, id, position } as const
-    if (typeof piece === 'number') return { ...answer, error: piece, size: 0, bytes: new Uint8Array() }
-    return { ...answer, error: ErrorCode.None, ...piece }
+    const response = { type: 'fetch-snapshot', ...base, id, position } as const
+    if (typeof piece === 'number') return { ...response, error: piece, size: 0, bytes: new Uint8Array() }
+    return { ...response, error: ErrorCode.None, ...piece }
   }
 
   beginSnapshot(id: SnapshotId): Promise<void> {
@@ -149,8 +149,8 @@ export class QuorumStore {
     try {
       snapshot = await this.#fetched.load(id, this.#options.crc32c, this.#decoder)
     } catch (error) {
-      if (error instanceof DamagedLogError || error instanceof DecodeError) {
-        return { refusal: error.message, voters: null }
+      if (error instanceof CorruptLogError || error instanceof DecodeError) {
+        return { failure: error.message, voters: null }
       }
       throw error
     }
@@ -158,7 +158,7 @@ export class QuorumStore {
     this.writer.syncedEnd = id.endOffset
     this.#handover.restartAt(id.endOffset)
     await this.#options.onSnapshot(snapshot)
-    return { refusal: null, voters: this.#decoder.voterSets.at(-1)?.voters ?? null }
+    return { failure: null, voters: this.#decoder.voterSets.at(-1)?.voters ?? null }
   }
 
   async close(): Promise<void> {

@@ -13,7 +13,7 @@ import { batchBytes } from '../../wire/record-batch.ts'
 import type { Voter } from '../machine/replicas.ts'
 import type { SnapshotId } from '../machine/snapshot-id.ts'
 import { type BatchStart, ControlEncoder } from './control-batches.ts'
-import { DamagedLogError, scanSegment } from './log-scan.ts'
+import { CorruptLogError, scanSegment } from './log-scan.ts'
 import { MetadataDecoder, MetadataEncoder } from './record-codec.ts'
 
 const NAME = /^(\d{20})-(\d{10})\.checkpoint$/
@@ -40,7 +40,7 @@ function snapshotId(name: string): SnapshotId | null {
 
 /**
  * Hands the records over in order, a batch at a time, with the batch's bytes. The bytes are valid only during the call.
- * Throws a DamagedLogError if the snapshot is incomplete. `decoder` learns the voters.
+ * Throws a CorruptLogError if the snapshot is incomplete. `decoder` learns the voters.
  */
 export async function readSnapshot(
   disk: Disk,
@@ -59,7 +59,7 @@ export async function readSnapshot(
       const { records } = decoder.decode(bytes, view, at)
       if (records.length > 0) onRecords(records, bytes.subarray(at, at + batchBytes(view, at)))
     })
-    if (end < (await file.size()) || !isComplete) throw new DamagedLogError(file.path, end, 'a snapshot ends early')
+    if (end < (await file.size()) || !isComplete) throw new CorruptLogError(file.path, end, 'a snapshot ends early')
   } finally {
     await file.close()
   }

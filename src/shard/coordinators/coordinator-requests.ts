@@ -31,9 +31,9 @@ import { describeTransactionsCodec } from '../../wire/generated/65-describe-tran
 import { listTransactionsCodec } from '../../wire/generated/66-list-transactions.ts'
 import { Reader } from '../../wire/reader.ts'
 import { Writer } from '../../wire/writer.ts'
-import { GroupAnswer, GroupGone, GroupMessage } from '../cross-shard/messages/group.ts'
+import { CoordinatorCancel, CoordinatorMessage, CoordinatorResponseMessage } from '../cross-shard/messages/group.ts'
 import { ticketOf } from '../cross-shard/messages/message.ts'
-import type { Asker, ShardChannels } from '../cross-shard/shard-channels.ts'
+import type { Requester as RingRequester, ShardChannels } from '../cross-shard/shard-channels.ts'
 import { INTERNAL_CALLER } from '../inter-broker/local-broker.ts'
 import type { AnyCoordinator, Requester } from './coordinator.ts'
 import type { Coordinators } from './coordinators.ts'
@@ -82,7 +82,7 @@ export interface CoordinatorRequestsOptions {
 
 export class CoordinatorRequests {
   readonly #options: CoordinatorRequestsOptions
-  readonly #message = new GroupMessage()
+  readonly #message = new CoordinatorMessage()
   readonly #writer = new Writer()
   readonly #reader = new Reader()
   /** The requests in flight from other shards, by thread and ticket. */
@@ -180,21 +180,25 @@ export class CoordinatorRequests {
     message.length = this.#writer.mark
     message.apiKey = codec.key
     message.apiVersion = apiVersion
-    channels.tell(route.shard, message)
+    channels.send(route.shard, message)
     wake()
     return () => {
       forwarded.cancel()
-      channels.tell(route.shard, Object.assign(new GroupGone(), { ticket, metadataVersion: metadataVersion() }))
+      channels.send(route.shard, Object.assign(new CoordinatorCancel(), { ticket, metadataVersion: metadataVersion() }))
       wake()
     }
   }
 
   /** Decodes the response that another shard lends, and ends the loan. */
-  readResponse(thread: number, { offset, length }: GroupAnswer, { codec, apiVersion }: ForwardedRequest): unknown {
+  readResponse(
+    thread: number,
+    { offset, length }: CoordinatorResponseMessage,
+    { codec, apiVersion }: ForwardedRequest,
+  ): unknown {
     return this.#read(thread, offset, length, (reader) => codec.readResponse(reader, apiVersion))
   }
 
-  onPeerRequest(thread: number, words: Int32Array, at: number): void {
+  onShardRequest(thread: number, words: Int32Array, at: number): void {
     const { ticket, handle, offset, length, apiKey, apiVersion } = this.#message.read(words, at)
     const codec = codecs.get(apiKey)!
     const { caller, request } = this.#read(thread, offset, length, (reader) => ({
@@ -219,7 +223,7 @@ export class CoordinatorRequests {
     if (!hasResponded) this.#received.set(key, { coordinator, token })
   }
 
-  onPeerGone(thread: number, words: Int32Array, at: number): void {
+  onShardGone(thread: number, words: Int32Array, at: number): void {
     const ticket = ticketOf(words, at)
     const key = receivedKey(thread, ticket)
     const received = this.#received.get(key)
@@ -231,7 +235,7 @@ export class CoordinatorRequests {
 
   #respondToShard(thread: number, ticket: number, error: ErrorCode, offset: number, length: number): void {
     const { channels, wake } = this.#options
-    channels.tell(thread, Object.assign(new GroupAnswer(), { ticket, error, offset, length }))
+    channels.send(thread, Object.assign(new CoordinatorResponseMessage(), { ticket, error, offset, length }))
     wake()
   }
 
@@ -257,7 +261,7 @@ export class CoordinatorRequests {
 }
 
 /** A request in flight to another shard. */
-class ForwardedRequest implements Asker {
+class ForwardedRequest implements RingRequester {
   readonly #owner: CoordinatorRequests
   /** Null once cancelled. */
   #requester: Requester | null
@@ -277,8 +281,8 @@ class ForwardedRequest implements Asker {
     this.#requester = null
   }
 
-  onAnswer(words: Int32Array, at: number): void {
-    const reply = new GroupAnswer().read(words, at)
+  onResponse(words: Int32Array, at: number): void {
+    const reply = new CoordinatorResponseMessage().read(words, at)
     const response = reply.offset < 0 ? null : this.#owner.readResponse(this.#thread, reply, this)
     this.#requester?.onResponse(response, reply.error as ErrorCode)
   }

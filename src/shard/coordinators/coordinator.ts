@@ -4,7 +4,7 @@
 // States: loading → ready, or failed if the log cannot be read → closed, when another node leads the partition or it is deleted.
 // Invariant: the machine learns the outcomes of its appends in their order, and never within a step.
 
-import { errorOfRecords } from '../../api/record-errors.ts'
+import { errorOnWire } from '../../api/record-errors.ts'
 import type {
   CoordinatorEffects,
   CoordinatorEvent,
@@ -214,7 +214,7 @@ export abstract class Coordinator<Event, Effects> implements CoordinatorEffects,
     // Tickets are numbered without a gap.
     const appending = this.#appending[ticket - this.#appending[0]!.ticket]
     assert(appending?.ticket === ticket, 'an append settles once')
-    appending.error = errorOfRecords(error)
+    appending.error = errorOnWire(error)
     if (this.hasAppended || this.#isClosed) return
     this.hasAppended = true
     this.host.onAppendsDone(this)

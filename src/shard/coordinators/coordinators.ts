@@ -210,7 +210,7 @@ export class Coordinators implements CoordinatorHost, ImageListener {
   /** A coordinator must not serve before the load, or it would tell its groups that they have no committed offsets. */
   async #load(kind: CoordinatorKind, coordinator: AnyCoordinator, partition: PartitionLog): Promise<void> {
     // A truncation to the last leader's end may be pending, and some records may not be on disk yet.
-    await partition.whole()
+    await partition.whenStable()
     await partition.durable(partition.endOffset)
     await this.#loads.run(() => this.#read(kind, coordinator, partition))
   }
@@ -222,7 +222,7 @@ export class Coordinators implements CoordinatorHost, ImageListener {
     const bytesMax = Math.min(kind.loadBytesMax, REPLAYED_BYTES_MAX)
     const records = new LogRecords(crc32c, partition.logStartOffset, coordinator)
     try {
-      for await (const run of scan.runs(partition, bytesMax)) {
+      for await (const run of scan.batches(partition, bytesMax)) {
         if (coordinator.isClosed) return
         records.add(run)
       }

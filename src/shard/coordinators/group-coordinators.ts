@@ -92,7 +92,7 @@ export class GroupCoordinators implements CoordinatorKind {
   }
 
   run(nowMs: number): void {
-    if (this.#log.hasLeftOut) this.#log.tellLeftOut(nowMs)
+    if (this.#log.hasLeftOut) this.#log.logLeftOut(nowMs)
   }
 }
 

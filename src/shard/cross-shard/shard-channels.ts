@@ -11,14 +11,14 @@ import { RingWriter } from '../../ring/writer.ts'
 import { type Message, ticketOf } from './messages/message.ts'
 
 /** The receiver of the response to a ticket. */
-export interface Asker {
+export interface Requester {
   /** The words of the response begin at `words[at]`, and are valid only during this call. */
-  onAnswer(words: Int32Array, at: number): void
+  onResponse(words: Int32Array, at: number): void
 }
 
 export interface ShardChannelsOptions {
   /** This thread's number. */
-  own: number
+  thread: number
   /** The rings from this thread to thread i, and from thread i to this one. Null at this thread's own number. */
   writers: readonly (SharedArrayBuffer | null)[]
   readers: readonly (SharedArrayBuffer | null)[]
@@ -44,7 +44,7 @@ export class ShardChannels {
   #addressedCount = 0
   readonly #roomMin: number
   /** The requesters by ticket. Tickets are reused. */
-  readonly #requesters: (Asker | null)[] = []
+  readonly #requesters: (Requester | null)[] = []
   readonly #freeTickets: number[] = []
 
   constructor(options: ShardChannelsOptions) {
@@ -64,14 +64,14 @@ export class ShardChannels {
   }
 
   /** Returns a ticket whose response goes to `requester`. */
-  issueTicket(requester: Asker): number {
+  issueTicket(requester: Requester): number {
     const ticket = this.#freeTickets.pop() ?? this.#requesters.length
     this.#requesters[ticket] = requester
     return ticket
   }
 
   /** Sends a request to a thread, now or when there is a credit. */
-  ask(thread: number, request: Message): void {
+  request(thread: number, request: Message): void {
     if (this.#credits[thread]! > 0 && this.#stalled[thread]!.length === 0) {
       this.#credits[thread]!--
       this.#write(thread, request)
@@ -79,7 +79,7 @@ export class ShardChannels {
   }
 
   /** Sends a message without a credit, now or when there is room. Such messages keep their order. */
-  tell(thread: number, message: Message): void {
+  send(thread: number, message: Message): void {
     if (this.#unsent[thread]!.length === 0 && this.#hasRoom(thread)) this.#write(thread, message)
     else {
       this.#address(thread)
@@ -88,7 +88,7 @@ export class ShardChannels {
   }
 
   /** Sends the response to a request that spent a credit, so its slot is free. */
-  answer(thread: number, response: Message): void {
+  respond(thread: number, response: Message): void {
     this.#write(thread, response)
   }
 
@@ -97,27 +97,27 @@ export class ShardChannels {
     const stalled = this.#stalled[thread]!.shift()
     if (stalled === undefined) this.#credits[thread]!++
     else this.#put(thread, stalled)
-    this.deliverTold(words, at)
+    this.deliverUncredited(words, at)
   }
 
   /** Delivers the response to a message that spent no credit. */
-  deliverTold(words: Int32Array, at: number): void {
+  deliverUncredited(words: Int32Array, at: number): void {
     const ticket = ticketOf(words, at)
     const requester = this.#requesters[ticket]!
     this.#requesters[ticket] = null
     this.#freeTickets.push(ticket)
-    requester.onAnswer(words, at)
+    requester.onResponse(words, at)
   }
 
   /** Handles the messages that have arrived. */
   poll(): void {
-    if (!this.#options.sleep.takeNews(this.#options.own)) return
+    if (!this.#options.sleep.takeNews(this.#options.thread)) return
     for (let thread = 0; thread < this.#readers.length; thread++) this.#readers[thread]?.poll()
   }
 
   /** Whether `poll` may have something to do. */
   hasMessages(): boolean {
-    return this.#options.sleep.hasNews(this.#options.own)
+    return this.#options.sleep.hasNews(this.#options.thread)
   }
 
   /** Whether `publish` has something to do. */

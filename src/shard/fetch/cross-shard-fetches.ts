@@ -7,9 +7,9 @@ import type { PartitionLog } from '../../log/partition-log.ts'
 import { watchersOf } from '../../log/read/commit-limit.ts'
 import type { SliceTables } from '../../memory/slices.ts'
 import type { Routes } from '../../storage/routes.ts'
-import { FetchAnswer, FetchMessage } from '../cross-shard/messages/fetch.ts'
+import { FetchMessage, FetchResponseMessage } from '../cross-shard/messages/fetch.ts'
 import { ticketOf } from '../cross-shard/messages/message.ts'
-import { WatchAnswer, WatchMessage } from '../cross-shard/messages/watch.ts'
+import { WatchMessage, WatchResponseMessage } from '../cross-shard/messages/watch.ts'
 import type { ShardChannels } from '../cross-shard/shard-channels.ts'
 import { hasMoved, type PartitionReads, takeOffsets, takeTable } from './partition-reads.ts'
 
@@ -24,9 +24,9 @@ export interface CrossShardFetchesOptions {
 export class CrossShardFetches {
   readonly #options: CrossShardFetchesOptions
   readonly #fetch = new FetchMessage()
-  readonly #fetchResult = new FetchAnswer()
+  readonly #fetchResult = new FetchResponseMessage()
   readonly #watch = new WatchMessage()
-  readonly #watchResult = new WatchAnswer()
+  readonly #watchResult = new WatchResponseMessage()
   /** Watches by (thread, ticket). */
   readonly #guests = new Map<number, GuestWatch>()
   readonly #guestPool: Pool<GuestWatch> = new Pool(() => new GuestWatch(this))
@@ -43,7 +43,7 @@ export class CrossShardFetches {
     result.clear()
     if (reads.read(log, request, request.bytesMax, result)) {
       result.ticket = request.ticket
-      channels.answer(thread, result)
+      channels.respond(thread, result)
     } else this.#readFile(thread, log!, { ...request })
   }
 
@@ -87,7 +87,7 @@ export class CrossShardFetches {
       result.clear()
       fill()
       result.ticket = ticket
-      channels.answer(thread, result)
+      channels.respond(thread, result)
     }
     const onTable = (tables: SliceTables) =>
       respondWith(() => {
@@ -110,7 +110,7 @@ export class CrossShardFetches {
 
   #completeWatch(thread: number, ticket: number): void {
     this.#watchResult.ticket = ticket
-    this.#options.channels.tell(thread, this.#watchResult)
+    this.#options.channels.send(thread, this.#watchResult)
   }
 }
 

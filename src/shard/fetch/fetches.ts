@@ -20,9 +20,9 @@ import type { TopicImage } from '../../metadata/topics.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { COUNTER, type Counters, type TotalCounters } from '../../observe/counters.ts'
 import type { Routes } from '../../storage/routes.ts'
-import { FetchAnswer, FetchMessage } from '../cross-shard/messages/fetch.ts'
+import { FetchMessage, FetchResponseMessage } from '../cross-shard/messages/fetch.ts'
 import { WatchCancel, WatchMessage } from '../cross-shard/messages/watch.ts'
-import type { Asker, ShardChannels } from '../cross-shard/shard-channels.ts'
+import type { Requester, ShardChannels } from '../cross-shard/shard-channels.ts'
 import { hasMoved, type PartitionReads, takeTable } from './partition-reads.ts'
 
 export interface FetchesOptions {
@@ -60,7 +60,7 @@ export class Fetches implements FetchContext, ImageListener {
   readonly selectsByRack: boolean
   readonly metadataWaitMsMax: number
   readonly #fetch = new FetchMessage()
-  readonly #fetchResult = new FetchAnswer()
+  readonly #fetchResult = new FetchResponseMessage()
   readonly #watch = new WatchMessage()
   readonly #cancel = new WatchCancel()
   readonly #deadlines = new Deadlines<FetchCall>()
@@ -149,7 +149,7 @@ export class Fetches implements FetchContext, ImageListener {
     request.replicaId = part.replicaId
     request.replicaEpoch = part.replicaEpoch
     request.replicaLogStartOffset = part.replicaLogStartOffset
-    channels.ask(route.shard, request)
+    channels.request(route.shard, request)
   }
 
   watch(watcher: PartitionWatcher): void {
@@ -176,14 +176,14 @@ export class Fetches implements FetchContext, ImageListener {
     request.isolation = isolation
     request.mustLead = mustLead
     request.fetchOffset = fetchOffset
-    channels.tell(route.shard, request)
+    channels.send(route.shard, request)
   }
 
   cancelWatch({ ticket, shard }: CrossShardWatch): void {
     const { channels, metadataVersion } = this.#options
     this.#cancel.ticket = ticket
     this.#cancel.metadataVersion = metadataVersion()
-    channels.tell(shard, this.#cancel)
+    channels.send(shard, this.#cancel)
   }
 
   appendedBatches(): number {
@@ -283,7 +283,7 @@ export class Fetches implements FetchContext, ImageListener {
     const { moved, shard: shardNow } = part.route!
     if (part.error !== ErrorCode.NotLeaderOrFollower || (moved === null && shardNow === shard)) part.call.onRead(part)
     else {
-      part.clearAnswer()
+      part.clearResult()
       // If the partition is deleted by then, the read returns that error.
       ;(moved ?? Promise.resolve()).then(() => this.read(part, bytesMax))
     }
@@ -294,7 +294,7 @@ export class Fetches implements FetchContext, ImageListener {
     reads
       .readFile(log, part.fetchOffset, bytesMax, part.isolation, part.replicaId, (tables) => takeTable(part, tables))
       .catch((failure: Error) => {
-        part.refuse(reads.errorOf(failure))
+        part.fail(reads.errorOf(failure))
       })
       .then(() => {
         part.call.onRead(part)
@@ -304,7 +304,7 @@ export class Fetches implements FetchContext, ImageListener {
 }
 
 /** A read in flight on another shard. */
-class CrossShardRead implements Asker {
+class CrossShardRead implements Requester {
   readonly #owner: Fetches
   part: FetchPart | null = null
   bytesMax = 0
@@ -314,13 +314,13 @@ class CrossShardRead implements Asker {
     this.#owner = owner
   }
 
-  onAnswer(words: Int32Array, at: number): void {
+  onResponse(words: Int32Array, at: number): void {
     this.#owner.onReadResult(this, words, at)
   }
 }
 
 /** A watch on another shard. It gets exactly one result, even if it was cancelled. */
-class CrossShardWatch implements Asker, RemoteWatch {
+class CrossShardWatch implements Requester, RemoteWatch {
   readonly #owner: Fetches
   /** Null once cancelled. */
   watcher: PartitionWatcher | null = null
@@ -331,7 +331,7 @@ class CrossShardWatch implements Asker, RemoteWatch {
     this.#owner = owner
   }
 
-  onAnswer(): void {
+  onResponse(): void {
     this.#owner.onWatchResult(this)
   }
 

@@ -1,14 +1,14 @@
 // Serves ListOffsets and OffsetForLeaderEpoch on the shard that owns the partition. They are off the hot path, so they use promises.
 //
 // Owner: the shard.
-import type { EpochEndAnswer, OffsetAnswer, PartitionQueries } from '../../api/define-api.ts'
+import type { EpochEndResult, OffsetResult, PartitionQueries } from '../../api/define-api.ts'
 import type { Clock } from '../../lib/env.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import {
   type FetchIsolation,
   HIGH_WATERMARK,
-  isAnyReplicas,
   isHighWatermarkStale,
+  isServedByFollowers,
   LOG_END,
   limitOf,
 } from '../../log/read/commit-limit.ts'
@@ -30,8 +30,8 @@ import {
   timestampOfLossAge,
 } from '../../model/offset-marks.ts'
 import type { PartitionRoute, Routes } from '../../storage/routes.ts'
-import { EpochEndMessage, EpochEndAnswer as EpochEndReply } from '../cross-shard/messages/epoch-end.ts'
-import { ListOffsetsAnswer, ListOffsetsMessage } from '../cross-shard/messages/list-offsets.ts'
+import { EpochEndMessage, EpochEndResponseMessage as EpochEndReply } from '../cross-shard/messages/epoch-end.ts'
+import { ListOffsetsMessage, ListOffsetsResponseMessage } from '../cross-shard/messages/list-offsets.ts'
 import type { ShardChannels } from '../cross-shard/shard-channels.ts'
 import type { CommitWaits } from './commit-waits.ts'
 
@@ -69,7 +69,7 @@ export class Queries implements PartitionQueries {
     timestamp: number,
     currentLeaderEpoch: number,
     isolation: FetchIsolation = HIGH_WATERMARK,
-  ): Promise<OffsetAnswer> {
+  ): Promise<OffsetResult> {
     if (route.moved !== null) {
       return route.moved.then(() => this.offsetFor(route, timestamp, currentLeaderEpoch, isolation))
     }
@@ -80,8 +80,8 @@ export class Queries implements PartitionQueries {
     return new Promise((resolve) => {
       const request = new ListOffsetsMessage()
       request.ticket = channels.issueTicket({
-        onAnswer: (words, at) => {
-          const { error, offset, timestamp, leaderEpoch } = new ListOffsetsAnswer().read(words, at)
+        onResponse: (words, at) => {
+          const { error, offset, timestamp, leaderEpoch } = new ListOffsetsResponseMessage().read(words, at)
           resolve({ error: error as ErrorCode, offset, timestamp, leaderEpoch })
         },
       })
@@ -90,12 +90,12 @@ export class Queries implements PartitionQueries {
       request.timestamp = timestamp
       request.currentLeaderEpoch = currentLeaderEpoch
       request.isolation = isolation
-      channels.ask(route.shard, request)
+      channels.request(route.shard, request)
       wake()
     })
   }
 
-  epochEnd(route: PartitionRoute, leaderEpoch: number, currentLeaderEpoch: number): Promise<EpochEndAnswer> {
+  epochEnd(route: PartitionRoute, leaderEpoch: number, currentLeaderEpoch: number): Promise<EpochEndResult> {
     if (route.moved !== null) return route.moved.then(() => this.epochEnd(route, leaderEpoch, currentLeaderEpoch))
     const { shardIndex, routes, channels, metadataVersion, wake } = this.#options
     if (route.shard === shardIndex) {
@@ -104,7 +104,7 @@ export class Queries implements PartitionQueries {
     return new Promise((resolve) => {
       const request = new EpochEndMessage()
       request.ticket = channels.issueTicket({
-        onAnswer: (words, at) => {
+        onResponse: (words, at) => {
           const { error, leaderEpoch, endOffset } = new EpochEndReply().read(words, at)
           resolve({ error: error as ErrorCode, leaderEpoch, endOffset })
         },
@@ -113,27 +113,27 @@ export class Queries implements PartitionQueries {
       request.metadataVersion = metadataVersion()
       request.leaderEpoch = leaderEpoch
       request.currentLeaderEpoch = currentLeaderEpoch
-      channels.ask(route.shard, request)
+      channels.request(route.shard, request)
       wake()
     })
   }
 
-  onPeerListOffsets(thread: number, words: Int32Array, at: number): void {
+  onShardListOffsets(thread: number, words: Int32Array, at: number): void {
     const { routes, channels, wake } = this.#options
     const { ticket, handle, ...request } = new ListOffsetsMessage().read(words, at)
     const { timestamp, currentLeaderEpoch, isolation } = request
     const log = routes.logOf(routes.byHandle(handle))
     this.#offsetHere(log, timestamp, currentLeaderEpoch, isolation).then((result) => {
-      channels.answer(thread, Object.assign(new ListOffsetsAnswer(), result, { ticket }))
+      channels.respond(thread, Object.assign(new ListOffsetsResponseMessage(), result, { ticket }))
       wake()
     })
   }
 
-  onPeerEpochEnd(thread: number, words: Int32Array, at: number): void {
+  onShardEpochEnd(thread: number, words: Int32Array, at: number): void {
     const { routes, channels } = this.#options
     const { ticket, handle, leaderEpoch, currentLeaderEpoch } = new EpochEndMessage().read(words, at)
     const result = epochEndOf(routes.logOf(routes.byHandle(handle)), leaderEpoch, currentLeaderEpoch)
-    channels.answer(thread, Object.assign(new EpochEndReply(), result, { ticket }))
+    channels.respond(thread, Object.assign(new EpochEndReply(), result, { ticket }))
   }
 
   async #offsetHere(
@@ -141,9 +141,9 @@ export class Queries implements PartitionQueries {
     timestamp: number,
     currentLeaderEpoch: number,
     isolation: FetchIsolation,
-  ): Promise<OffsetAnswer> {
+  ): Promise<OffsetResult> {
     const error = checkEpoch(log, currentLeaderEpoch)
-    const isServedAsFollower = error === ErrorCode.NotLeaderOrFollower && isAnyReplicas(timestamp, isolation)
+    const isServedAsFollower = error === ErrorCode.NotLeaderOrFollower && isServedByFollowers(timestamp, isolation)
     if (log === null || (error !== ErrorCode.None && !isServedAsFollower)) {
       return { error, offset: -1, timestamp: -1, leaderEpoch: -1 }
     }
@@ -167,7 +167,7 @@ export class Queries implements PartitionQueries {
     }
   }
 
-  async #syncReplica(log: PartitionLog): Promise<OffsetAnswer> {
+  async #syncReplica(log: PartitionLog): Promise<OffsetResult> {
     // Storage reports a disk that fails. Otherwise the log is being truncated or closed, and the coordinator retries.
     const isSynced = await this.#options.sync(log).then(
       () => !log.isClosed,
@@ -236,7 +236,7 @@ export class Queries implements PartitionQueries {
  * The current epoch ends at the log end, for consumers too. A new leader's high watermark may be behind what they have read, and they would
  * take that for a truncation.
  */
-function epochEndOf(log: PartitionLog | null, leaderEpoch: number, currentLeaderEpoch: number): EpochEndAnswer {
+function epochEndOf(log: PartitionLog | null, leaderEpoch: number, currentLeaderEpoch: number): EpochEndResult {
   const error = checkEpoch(log, currentLeaderEpoch)
   if (log === null || error !== ErrorCode.None) return { error, leaderEpoch: -1, endOffset: -1 }
   // The current epoch has begun, even if it has no records.

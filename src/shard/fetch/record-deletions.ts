@@ -2,12 +2,12 @@
 //
 // Owner: the shard. upkeep/log-starts.ts advances the log start offset. A request to another shard holds no credit, because it waits for a
 // disk.
-import type { DeletionAnswer } from '../../api/define-api.ts'
+import type { DeletionResult } from '../../api/define-api.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { PartitionRoute, Routes } from '../../storage/routes.ts'
 import type { LogStarts } from '../../upkeep/log-starts.ts'
-import { DeleteRecordsAnswer, DeleteRecordsMessage } from '../cross-shard/messages/delete-records.ts'
+import { DeleteRecordsMessage, DeleteRecordsResponseMessage } from '../cross-shard/messages/delete-records.ts'
 import type { ShardChannels } from '../cross-shard/shard-channels.ts'
 import type { LowWatermarkWaits } from '../replica/low-watermark-waits.ts'
 import type { CommitWaits } from './commit-waits.ts'
@@ -35,7 +35,7 @@ export class RecordDeletions {
   }
 
   /** `offset` is -1 for the high watermark. `timeoutMs` limits the wait for other replicas. The promise never rejects. */
-  deleteBefore(route: PartitionRoute, offset: number, timeoutMs: number): Promise<DeletionAnswer> {
+  deleteBefore(route: PartitionRoute, offset: number, timeoutMs: number): Promise<DeletionResult> {
     const { shardIndex, routes, channels, metadataVersion, wake } = this.#options
     // No message between shards can carry a larger offset, and no log reaches one.
     if (!Number.isSafeInteger(offset)) return Promise.resolve(failed(ErrorCode.OffsetOutOfRange))
@@ -44,8 +44,8 @@ export class RecordDeletions {
     return new Promise((resolve) => {
       const request = new DeleteRecordsMessage()
       request.ticket = channels.issueTicket({
-        onAnswer: (words, at) => {
-          const { error, logStartOffset } = new DeleteRecordsAnswer().read(words, at)
+        onResponse: (words, at) => {
+          const { error, logStartOffset } = new DeleteRecordsResponseMessage().read(words, at)
           resolve({ error: error as ErrorCode, logStartOffset })
         },
       })
@@ -53,21 +53,21 @@ export class RecordDeletions {
       request.metadataVersion = metadataVersion()
       request.offset = offset
       request.timeoutMs = timeoutMs
-      channels.tell(route.shard, request)
+      channels.send(route.shard, request)
       wake()
     })
   }
 
-  onPeerRequest(thread: number, words: Int32Array, at: number): void {
+  onShardRequest(thread: number, words: Int32Array, at: number): void {
     const { routes, channels, wake } = this.#options
     const { ticket, handle, offset, timeoutMs } = new DeleteRecordsMessage().read(words, at)
     this.#deleteHere(routes.logOf(routes.byHandle(handle)), offset, timeoutMs).then((result) => {
-      channels.tell(thread, Object.assign(new DeleteRecordsAnswer(), result, { ticket }))
+      channels.send(thread, Object.assign(new DeleteRecordsResponseMessage(), result, { ticket }))
       wake()
     })
   }
 
-  async #deleteHere(log: PartitionLog | null, offset: number, timeoutMs: number): Promise<DeletionAnswer> {
+  async #deleteHere(log: PartitionLog | null, offset: number, timeoutMs: number): Promise<DeletionResult> {
     if (log === null) return failed(ErrorCode.UnknownTopicOrPartition)
     if (log.isClosed) return failed(log.closedError)
     if (!log.config.cleanupPolicy.delete) return failed(ErrorCode.PolicyViolation)
@@ -78,7 +78,7 @@ export class RecordDeletions {
     try {
       while (target > log.logStartOffset && !log.isClosed) {
         // The log may be moving to another shard.
-        await log.whole()
+        await log.whenStable()
         await this.#options.starts.advance([{ log, offset: target }])
       }
     } catch (error) {
@@ -90,6 +90,6 @@ export class RecordDeletions {
   }
 }
 
-function failed(error: ErrorCode): DeletionAnswer {
+function failed(error: ErrorCode): DeletionResult {
   return { error, logStartOffset: -1 }
 }

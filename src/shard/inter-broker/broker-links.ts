@@ -14,12 +14,12 @@ export interface LinkUser {
    * Receives the response to the oldest request in flight, with `reader` at its body. The bytes are in `block` of the shard's arena, which
    * is held until this returns. A DecodeError closes the connection.
    */
-  onAnswer(reader: Reader, block: number): void
+  onResponse(reader: Reader, block: number): void
   /** The connection has closed, and its requests in flight get no response. The link reconnects, and `onReady` follows. */
   onLost(): void
 }
 
-export interface SpokenApi {
+export interface ApiVersionRange {
   readonly key: number
   readonly minVersion: number
   readonly maxVersion: number
@@ -29,7 +29,7 @@ export interface SpokenApi {
 export interface BrokerLink {
   readonly isReady: boolean
   /** Returns the highest version that both sides support, or -1. Requires `isReady`. */
-  versionOf(api: SpokenApi): number
+  versionOf(api: ApiVersionRange): number
   /** Sends a request in this tick. Returns false if there is no room, and the caller retries in a later tick. Requires `isReady`. */
   send(apiKey: number, apiVersion: number, writeBody: (writer: Writer) => void): boolean
   /** Closes the link permanently. Its user gets no more events. */

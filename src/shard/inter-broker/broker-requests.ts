@@ -6,13 +6,13 @@ import type { Clock } from '../../lib/env.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { Codec } from '../../wire/codec.ts'
 import { Reader } from '../../wire/reader.ts'
-import type { BrokerLink, BrokerLinks, LinkUser, SpokenApi } from './broker-links.ts'
+import type { ApiVersionRange, BrokerLink, BrokerLinks, LinkUser } from './broker-links.ts'
 import type { LocalBroker } from './local-broker.ts'
 
 const TIMEOUT_MS = 10_000
 
 /** A request is sent in the highest of these versions that the broker supports. A response must not refer to the reader's bytes. */
-export type RequestCodec<Request, Response> = SpokenApi &
+export type RequestCodec<Request, Response> = ApiVersionRange &
   Pick<Codec<Request, Response>, 'writeRequest' | 'readResponse'>
 
 export function inVersion<Request, Response>(
@@ -175,7 +175,7 @@ class RemoteBroker implements LinkUser {
     this.#wake()
   }
 
-  onAnswer(reader: Reader): void {
+  onResponse(reader: Reader): void {
     const { codec, version, resolve } = this.pending[0]!
     resolve(codec.readResponse(reader, version))
     this.pending.shift()

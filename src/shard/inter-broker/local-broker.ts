@@ -17,7 +17,7 @@ import {
   type WriteTxnMarkersResponse,
   writeTxnMarkersApi,
 } from '../../wire/generated/27-write-txn-markers.ts'
-import type { SpokenApi } from './broker-links.ts'
+import type { ApiVersionRange } from './broker-links.ts'
 
 /** The shard itself. The empty listener name tells a coordinator that no connection waits behind the request. */
 export const INTERNAL_CALLER: Caller = { principal: ANONYMOUS, clientId: 'millrace', clientHost: '', listenerName: '' }
@@ -43,7 +43,7 @@ export class LocalBroker {
   }
 
   /** Handles the request in its highest version. Resolves to null for an API that is not served in process. */
-  async handle<Response>({ key, maxVersion: apiVersion }: SpokenApi, request: unknown): Promise<Response | null> {
+  async handle<Response>({ key, maxVersion: apiVersion }: ApiVersionRange, request: unknown): Promise<Response | null> {
     const { nodeId, image, routes, queries, awaitMetadata, coordinators, writeMarkers } = this.#options
     if (key === writeTxnMarkersApi.key) return writeMarkers(request as WriteTxnMarkersRequest) as Response
     const groups = coordinators(OFFSETS_TOPIC, apiVersion)

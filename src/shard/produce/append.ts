@@ -6,7 +6,7 @@
 import type { AppendWaiter } from '../../log/batch.ts'
 import type { AwaitsOffset } from '../../log/commit-queue.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
-import type { AskedMarker } from '../../log/producers/transaction-marker.ts'
+import type { RequestedMarker } from '../../log/producers/transaction-marker.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { DecompressedBatch } from './recompress.ts'
 
@@ -32,7 +32,7 @@ export interface VerificationGuard {
 
 /** The role of an internal batch in a transaction: its marker, or records that belong to it. */
 export interface InternalTransaction {
-  readonly marker?: AskedMarker
+  readonly marker?: RequestedMarker
   /** Null if the transaction was already open in the partition. */
   readonly verification?: VerificationGuard | null
 }
@@ -60,7 +60,7 @@ export class Append implements AppendWaiter, AwaitsOffset {
   /** Whether the broker built the batch itself. Then it is not validated. */
   isInternal = false
   /** Set if the batch is a transaction marker. */
-  marker: AskedMarker | null = null
+  marker: RequestedMarker | null = null
   /** The summary of the records from `Recompressions`. Null if they were not decompressed there. */
   decompressed: DecompressedBatch | null = null
   /** Null if the append came from another shard. */

@@ -5,7 +5,7 @@
 // arrival. A batch that is slow to decompress first goes through `Decompressions`, and one whose topic has another codec through
 // `Recompressions`. Later batches of the same log wait behind it.
 
-import { isOfRecords, RECORDS_UNTIMELY, RECORDS_WITHOUT_KEY } from '../../api/record-errors.ts'
+import { isRecordError, RECORDS_WITH_INVALID_TIMESTAMP, RECORDS_WITHOUT_KEY } from '../../api/record-errors.ts'
 import { LIMITS } from '../../config/limits.ts'
 import type { TopicSettings } from '../../config/topic-configs.ts'
 import type { Journal } from '../../journal/journal.ts'
@@ -14,7 +14,7 @@ import { Pool } from '../../lib/pool.ts'
 import type { Batch } from '../../log/batch.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { SEQUENCE_DUPLICATE, SEQUENCE_OK } from '../../log/producers/producer-state.ts'
-import { lastEpochOf, markerRefusal } from '../../log/producers/transaction-marker.ts'
+import { lastEpochOf, validateMarker } from '../../log/producers/transaction-marker.ts'
 import type { ArenaView } from '../../memory/arena.ts'
 import { Codec } from '../../model/codec.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
@@ -113,7 +113,7 @@ export class Appends {
     this.#options = options
     this.#validator = options.native.createBatchValidator(
       options.arenas.map(({ bytes }) => bytes),
-      LIMITS.openedHereBytesMax,
+      LIMITS.decompressedInlineBytesMax,
     )
   }
 
@@ -200,8 +200,8 @@ export class Appends {
   /** Releases the batch's block, unless another shard still has to read the records to name the invalid ones. */
   reject(append: Append, error: number): void {
     const { arena, block } = append
-    const isStillHeld = append.call === null && isOfRecords(error)
-    if (error === RECORDS_UNTIMELY) append.appendTimeMs = this.wallMs
+    const isStillHeld = append.call === null && isRecordError(error)
+    if (error === RECORDS_WITH_INVALID_TIMESTAMP) append.appendTimeMs = this.wallMs
     this.complete(append, error)
     if (!isStillHeld) this.#options.arenas[arena]!.release(block)
   }
@@ -241,7 +241,7 @@ export class Appends {
     if (error !== ErrorCode.None) return error
     const recordCount = rows[at + BATCH_RECORD_COUNT]!
     let verdict = SEQUENCE_OK
-    if (marker !== null) verdict = markerRefusal(log, marker)
+    if (marker !== null) verdict = validateMarker(log, marker)
     else if (append.isInternal)
       verdict = producerEpoch < lastEpochOf(log, producerId) ? ErrorCode.InvalidProducerEpoch : SEQUENCE_OK
     else verdict = log.checkSequence(producerId, producerEpoch, baseSequence, recordCount, isTransactional)
@@ -279,7 +279,7 @@ export class Appends {
     }
     stampOffset(arena, batch)
     if ((attributes & TRANSACTIONAL) !== 0) {
-      log.followTransaction(arena.bytes, arena.view, batch.offset)
+      log.trackTransaction(arena.bytes, arena.view, batch.offset)
       if (marker === null) verifications.onAppended(log, producerId, producerEpoch)
       else verifications.onMarker(log, producerId, producerEpoch)
     }
@@ -324,7 +324,7 @@ export class Appends {
 
   #validateRecords({ config }: PartitionLog, rows: Int32Array, at: number): number {
     if ((rows[at + BATCH_FLAGS]! & BATCH_HAS_NULL_KEY) !== 0 && config.cleanupPolicy.compact) return RECORDS_WITHOUT_KEY
-    return this.#hasValidTimestamps(config, rows, at) ? ErrorCode.None : RECORDS_UNTIMELY
+    return this.#hasValidTimestamps(config, rows, at) ? ErrorCode.None : RECORDS_WITH_INVALID_TIMESTAMP
   }
 
   /** Decides when the append completes: at once (acks=0), after the write (acks=1), or at the high watermark (acks=all). */

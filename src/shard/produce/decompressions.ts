@@ -104,7 +104,7 @@ export class Decompressions {
     const { results, rows } = this
     const tables = { progress: this.#progress, results, rows }
     const bytes = arenas.map((arena) => arena.bytes)
-    return native.createBatchOpener(bytes, tables, doorbell, LIMITS.openedBatchBytesMax)
+    return native.createBatchOpener(bytes, tables, doorbell, LIMITS.decompressedBatchBytesMax)
   }
 }
 

@@ -3,7 +3,7 @@
 //
 // Owner: the shard. Whoever hands over a batch holds its block. That hold ends in `Appends`, or with the result from another shard.
 import type { ProduceCall, ProduceContext } from '../../api/00-produce.ts'
-import { isOfRecords } from '../../api/record-errors.ts'
+import { isRecordError } from '../../api/record-errors.ts'
 import { LIMITS } from '../../config/limits.ts'
 import type { TopicSettings } from '../../config/topic-configs.ts'
 import { Pool } from '../../lib/pool.ts'
@@ -21,8 +21,8 @@ import type { Storage } from '../../storage/storage.ts'
 import { produceApi } from '../../wire/generated/00-produce.ts'
 import { Reader } from '../../wire/reader.ts'
 import type { Background } from '../background.ts'
-import { ProduceAnswer, ProduceMessage } from '../cross-shard/messages/produce.ts'
-import type { Asker, ShardChannels } from '../cross-shard/shard-channels.ts'
+import { ProduceMessage, ProduceResponseMessage } from '../cross-shard/messages/produce.ts'
+import type { Requester, ShardChannels } from '../cross-shard/shard-channels.ts'
 import type { MovingPartition } from '../moving-partition.ts'
 import type { Append, AppendCaller, InternalTransaction } from './append.ts'
 import { Appends } from './appends.ts'
@@ -73,7 +73,7 @@ export class Produces implements ProduceContext {
   readonly #verifications: TransactionVerifications
   readonly #reader = new Reader()
   readonly #request = new ProduceMessage()
-  readonly #result = new ProduceAnswer()
+  readonly #result = new ProduceResponseMessage()
   readonly #forwarded: Pool<ForwardedProduce> = new Pool(
     () => new ForwardedProduce(this.arena, this.#forwarded, this.#result),
   )
@@ -253,7 +253,7 @@ export class Produces implements ProduceContext {
     this.#options.wake()
   }
 
-  onPeerProduce(thread: number, words: Int32Array, at: number): void {
+  onShardProduce(thread: number, words: Int32Array, at: number): void {
     const request = this.#request.read(words, at)
     const append = this.#appends.take()
     append.fromShard = thread
@@ -301,7 +301,7 @@ export class Produces implements ProduceContext {
     const forwarded = this.#forwarded.take()
     forwarded.call = call
     forwarded.route = route
-    route.appendsAsked++
+    route.appendsInFlight++
     forwarded.resultIndex = resultIndex
     const request = this.#request
     request.ticket = channels.issueTicket(forwarded)
@@ -315,7 +315,7 @@ export class Produces implements ProduceContext {
     request.timeoutMs = call.timeoutMs
     request.apiVersion = call.apiVersion
     request.transactionalIdOffset = call.transactionalId === null ? -1 : call.bodyOffset
-    channels.ask(route.shard, request)
+    channels.request(route.shard, request)
   }
 
   #respondToShard(append: Append, error: number): void {
@@ -325,34 +325,34 @@ export class Produces implements ProduceContext {
     result.baseOffset = append.baseOffset
     result.appendTimeMs = append.appendTimeMs
     result.logStartOffset = append.log === null ? -1 : append.log.logStartOffset
-    this.#options.channels.answer(append.fromShard, result)
+    this.#options.channels.respond(append.fromShard, result)
   }
 }
 
 /** One partition's batch in flight to another shard. */
-class ForwardedProduce implements Asker {
+class ForwardedProduce implements Requester {
   readonly #arena: Arena
   readonly #pool: Pool<ForwardedProduce>
-  readonly #result: ProduceAnswer
+  readonly #result: ProduceResponseMessage
   call: ProduceCall | null = null
   route: PartitionRoute | null = null
   resultIndex = 0
 
-  constructor(arena: Arena, pool: Pool<ForwardedProduce>, result: ProduceAnswer) {
+  constructor(arena: Arena, pool: Pool<ForwardedProduce>, result: ProduceResponseMessage) {
     this.#arena = arena
     this.#pool = pool
     this.#result = result
   }
 
-  onAnswer(words: Int32Array, at: number): void {
+  onResponse(words: Int32Array, at: number): void {
     const { resultIndex, call } = this
     const { error, baseOffset, appendTimeMs, logStartOffset } = this.#result.read(words, at)
     const { block } = call!
-    this.route!.appendsAsked--
+    this.route!.appendsInFlight--
     this.call = null
     this.route = null
     this.#pool.give(this)
     call!.onAppended(resultIndex, error, baseOffset, appendTimeMs, logStartOffset)
-    if (isOfRecords(error)) this.#arena.release(block)
+    if (isRecordError(error)) this.#arena.release(block)
   }
 }

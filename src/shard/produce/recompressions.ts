@@ -83,7 +83,7 @@ export class Recompressions {
 
   /** Starts jobs. Runs once a tick, after that tick's batches have been added. */
   begin(): void {
-    while (this.#jobs < LIMITS.recodingJobsMax && this.#ready.length > 0) this.#beginJob(this.#ready.shift()!)
+    while (this.#jobs < LIMITS.recompressionJobsMax && this.#ready.length > 0) this.#beginJob(this.#ready.shift()!)
   }
 
   /** Returns the batches to append now, in order and before any others. Runs once a tick, and reuses the array. */
@@ -95,10 +95,10 @@ export class Recompressions {
 
   #beginJob(log: PartitionLog): void {
     const { arenas, recompress, onFailure, wake } = this.#options
-    const appends = this.#queues.get(log)!.slice(0, LIMITS.recodingBatchesMax)
+    const appends = this.#queues.get(log)!.slice(0, LIMITS.recompressionBatchesMax)
     const batches = appends.map(({ arena, offset, length }) => arenas[arena]!.bytes.subarray(offset, offset + length))
     this.#jobs++
-    recompress({ rules: rulesOf(log), batches, resultBytesMax: LIMITS.recodedBytesMax })
+    recompress({ rules: rulesOf(log), batches, resultBytesMax: LIMITS.recompressedBytesMax })
       .catch((error) => {
         onFailure(error)
         return appends.map(() => ErrorCode.UnknownServerError)
@@ -166,7 +166,7 @@ function rulesOf({ config }: PartitionLog): RecompressionRules {
   const { codec, compressionLevel, checksRecords, maxMessageBytes } = config
   // A batch that is kept uncompressed must not be longer than the topic allows.
   const openedBytesMax = Math.min(
-    LIMITS.openedBatchBytesMax,
+    LIMITS.decompressedBatchBytesMax,
     codec === Codec.None ? maxMessageBytes : Number.POSITIVE_INFINITY,
   )
   return { codec, level: compressionLevel, checksRecords, openedBytesMax }

@@ -282,7 +282,7 @@ export class TransactionVerifications {
   #markIdle(verification: TransactionVerification): void {
     this.#idle.add(verification)
     const [oldest] = this.#idle
-    if (this.#idle.size > LIMITS.transactionChecksRestingMax) this.#drop(oldest!)
+    if (this.#idle.size > LIMITS.idleVerificationsMax) this.#drop(oldest!)
   }
 }
 

@@ -134,7 +134,7 @@ export class FollowerAppends {
     batch.baseOffset = baseOffset
     batch.nextOffset = baseOffset + offsets
     log.appendAsIs(batch, recordCount, leaderEpoch)
-    if (batchIsTransactional(arena.view, batch.offset)) log.followTransaction(arena.bytes, arena.view, batch.offset)
+    if (batchIsTransactional(arena.view, batch.offset)) log.trackTransaction(arena.bytes, arena.view, batch.offset)
     if (batchProducerId(arena.view, batch.offset) >= 0) {
       countProducer(log.trackProducers(), arena.view, batch.offset, wallMs())
     }

@@ -7,8 +7,8 @@ import { GrowthWatcher } from '../../log/growth-watchers.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import {
-  type IsrAnswer,
   type IsrChange,
+  type IsrChangeResponse,
   type IsrContext,
   type IsrTracker,
   type ProposedMember,
@@ -30,7 +30,7 @@ export interface IsrChangesOptions {
   routes: Routes
   /** replica.lag.time.max.ms */
   lagMsMax: number
-  /** Sends the changes to the controller. `onAnswers` gets the responses, unless newer metadata comes first. */
+  /** Sends the changes to the controller. `onResponses` gets the responses, unless newer metadata comes first. */
   alterIsr: (changes: readonly IsrChange[]) => void
   /** Schedules a tick. */
   wake: () => void
@@ -78,7 +78,7 @@ export class IsrChanges implements IsrContext {
     else if (this.#haveBrokersChanged()) this.#decideAll()
   }
 
-  onAnswers(responses: readonly IsrAnswer[]): void {
+  onResponses(responses: readonly IsrChangeResponse[]): void {
     for (const response of responses) {
       const { topicId, partition, leaderEpoch, partitionEpoch } = response.change
       const log = this.#options.routes.topicById(topicId)?.partitions[partition]?.log ?? null
@@ -133,7 +133,11 @@ export class IsrChanges implements IsrContext {
     }
   }
 
-  #onResponse(log: PartitionLog, tracker: IsrTracker, { error, leaderEpoch, partitionEpoch, isr }: IsrAnswer): void {
+  #onResponse(
+    log: PartitionLog,
+    tracker: IsrTracker,
+    { error, leaderEpoch, partitionEpoch, isr }: IsrChangeResponse,
+  ): void {
     const verdict = verdictOf(error)
     // Metadata will soon bring a new leader epoch, or the state that has overtaken the proposal.
     if (verdict === 'unknown' || (verdict === 'altered' && leaderEpoch !== log.partition.leaderEpoch)) return

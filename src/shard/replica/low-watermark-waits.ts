@@ -2,7 +2,7 @@
 // could bring them back as the next leader. Replicas on brokers that are down are not waited for.
 //
 // Owner: the shard. A follower sends its log start offset with each fetch. That is used only while a request waits.
-import type { DeletionAnswer } from '../../api/define-api.ts'
+import type { DeletionResult } from '../../api/define-api.ts'
 import { Deadlines, type Timed } from '../../lib/deadlines.ts'
 import type { Clock } from '../../lib/env.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
@@ -29,7 +29,7 @@ export class LowWatermarkWaits {
   }
 
   /** Resolves to the low watermark once no live replica has a record before `offset`, or to an error. */
-  deleted(log: PartitionLog, offset: number, timeoutMs: number): Promise<DeletionAnswer> {
+  deleted(log: PartitionLog, offset: number, timeoutMs: number): Promise<DeletionResult> {
     const { clock, wake } = this.#options
     const replicas = this.#othersAlive(log)
     if (replicas.length === 0) return Promise.resolve({ error: ErrorCode.None, logStartOffset: log.logStartOffset })
@@ -96,12 +96,12 @@ class DeletionWait implements Timed {
   readonly offset: number
   /** Replicas that may still have records before the offset. */
   readonly missing: Set<number>
-  readonly resolve: (result: DeletionAnswer) => void
+  readonly resolve: (result: DeletionResult) => void
   lowWatermark = Number.POSITIVE_INFINITY
   deadlineMs = 0
   heapIndex = -1
 
-  constructor(log: PartitionLog, offset: number, missing: Set<number>, resolve: (result: DeletionAnswer) => void) {
+  constructor(log: PartitionLog, offset: number, missing: Set<number>, resolve: (result: DeletionResult) => void) {
     this.log = log
     this.offset = offset
     this.missing = missing

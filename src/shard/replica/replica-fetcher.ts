@@ -181,7 +181,7 @@ export class ReplicaFetcher implements LinkUser {
     this.#leaderEndOffsets = []
   }
 
-  onAnswer(reader: Reader, block: number): void {
+  onResponse(reader: Reader, block: number): void {
     const kind = this.#inFlight
     this.#inFlight = 'none'
     if (kind === 'records') this.#onFetchResponse(reader, block)

@@ -1,5 +1,5 @@
 // The current state of a shard, for metrics and the health check. net/frame-loop.ts fills it in.
-import type { RefusedMarker } from '../../coordinator/transactions/contract.ts'
+import type { RejectedMarker } from '../../coordinator/transactions/contract.ts'
 import type { CleaningState } from '../../upkeep/cleaning.ts'
 import type { HeldState } from '../../upkeep/retention-holds.ts'
 import type { HeldPartition } from '../transactions/hanging-transactions.ts'
@@ -17,7 +17,7 @@ export interface ShardState {
   isDiskFull: boolean
   cleaning: CleaningState
   /** The transaction markers that a partition rejects. A long list is truncated. */
-  refusedMarkers: readonly RefusedMarker[]
+  rejectedMarkers: readonly RejectedMarker[]
   /** The partitions where a long or hanging transaction blocks read_committed consumers. A long list is truncated. */
   heldPartitions: readonly HeldPartition[]
 }

@@ -14,7 +14,7 @@ import type { WriteTxnMarkersRequest, WriteTxnMarkersResponse } from '../../wire
 import type { RecordBatchBuilder } from '../../wire/record-batch-builder.ts'
 import type { CoordinatorHost } from '../coordinators/coordinator.ts'
 import type { GroupCoordinator } from '../coordinators/group-coordinator.ts'
-import { WriteMarkerAnswer, WriteMarkerMessage } from '../cross-shard/messages/write-marker.ts'
+import { WriteMarkerMessage, WriteMarkerResponseMessage } from '../cross-shard/messages/write-marker.ts'
 import type { ShardChannels } from '../cross-shard/shard-channels.ts'
 import { isFencingError } from './marker-requests.ts'
 
@@ -56,14 +56,14 @@ export class MarkerWrites {
     return new Promise((resolve) => {
       const request = Object.assign(new WriteMarkerMessage(), marker)
       request.ticket = channels.issueTicket({
-        onAnswer: (words, at) => {
-          const { error, isOpen } = new WriteMarkerAnswer().read(words, at)
+        onResponse: (words, at) => {
+          const { error, isOpen } = new WriteMarkerResponseMessage().read(words, at)
           resolve({ error: error as ErrorCode, isOpen })
         },
       })
       request.handle = route.handle
       request.metadataVersion = metadataVersion()
-      channels.tell(route.shard, request)
+      channels.send(route.shard, request)
       wake()
     })
   }
@@ -93,12 +93,12 @@ export class MarkerWrites {
     return { markers: results }
   }
 
-  onPeerRequest(thread: number, words: Int32Array, at: number): void {
+  onShardRequest(thread: number, words: Int32Array, at: number): void {
     const { routes, channels, wake } = this.#options
     const request = new WriteMarkerMessage().read(words, at)
     const { ticket } = request
     this.#writeHere(routes.byHandle(request.handle), request).then((result) => {
-      channels.tell(thread, Object.assign(new WriteMarkerAnswer(), result, { ticket }))
+      channels.send(thread, Object.assign(new WriteMarkerResponseMessage(), result, { ticket }))
       wake()
     })
   }

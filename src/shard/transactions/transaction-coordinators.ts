@@ -3,7 +3,7 @@
 // Owner: the shard.
 import type { Settings } from '../../config/settings.ts'
 import { CoordinatorMemory } from '../../coordinator/memory.ts'
-import type { RefusedMarker } from '../../coordinator/transactions/contract.ts'
+import type { RejectedMarker } from '../../coordinator/transactions/contract.ts'
 import { TransactionMachine } from '../../coordinator/transactions/transaction-machine.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { coordinatorPartition } from '../../model/coordinator-partition.ts'
@@ -51,8 +51,8 @@ export class TransactionCoordinators implements CoordinatorKind {
   }
 
   /** Returns at most `countMax` markers that partitions reject with a fencing error. */
-  rejectedMarkers(countMax: number): RefusedMarker[] {
-    const rejected: RefusedMarker[] = []
+  rejectedMarkers(countMax: number): RejectedMarker[] {
+    const rejected: RejectedMarker[] = []
     for (const machine of this.#machines.values()) {
       machine.forEachRejectedMarker((marker) => {
         if (rejected.length < countMax) rejected.push(marker)
@@ -91,7 +91,7 @@ export class TransactionCoordinators implements CoordinatorKind {
     this.#machines.delete(coordinator)
   }
 
-  #logRejected({ transactionalId, at, error }: RefusedMarker): void {
+  #logRejected({ transactionalId, at, error }: RejectedMarker): void {
     this.#options.log.error(
       { transactionalId, partition: `${at.topic}-${at.partition}`, error: errorName(error) },
       'a partition rejects a transaction marker: the transactional id is blocked until `millrace transaction abort` ends the transaction there',

@@ -12,7 +12,7 @@ export const STRAY = '-stray'
 const NAME_BYTES_MAX = 255
 
 /** Removes the directories that an earlier run renamed for deletion. Runs at startup, before any log is opened. */
-export async function removeDoomed(disk: Disk, root: string): Promise<void> {
+export async function removeDeletedDirectories(disk: Disk, root: string): Promise<void> {
   for (const name of await disk.list(root)) {
     if (/-\d+\.[0-9A-Za-z]+-delete$/.test(name)) await disk.remove(`${root}/${name}`)
   }

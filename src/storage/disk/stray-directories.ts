@@ -119,7 +119,7 @@ export async function listStrays(disk: Disk, root: string): Promise<StrayDirecto
 }
 
 /** Marks a stray as complete, which starts its day of retention. */
-export async function beginDay(
+export async function markComplete(
   disk: Disk,
   stray: StrayDirectory,
   wallMs: number,

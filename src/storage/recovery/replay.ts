@@ -21,8 +21,8 @@ import type { Disk } from '../../lib/env.ts'
 import {
   ENTRY_APPEND,
   ENTRY_APPEND_SPARSE,
-  ENTRY_RESTART,
   ENTRY_TRUNCATE,
+  ENTRY_TRUNCATE_FULLY,
   isBatchEntry,
 } from '../../log/entry-kinds.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
@@ -128,7 +128,7 @@ export class Replay {
       const { topicIdWords, partition, kind, baseOffset } = entry
       const topicId = uuidFromWords(topicIdWords)
       const pending = truncations.get(topicId, partition)
-      if (kind === ENTRY_TRUNCATE || kind === ENTRY_RESTART) pending!.pass()
+      if (kind === ENTRY_TRUNCATE || kind === ENTRY_TRUNCATE_FULLY) pending!.pass()
       if (!isBatchEntry(kind) || pending?.isTruncated(baseOffset)) return
       const route = sleepers?.routeOf(topicId, partition)
       if (route && this.#takeAsleep(sleepers!.logs, route, entry, offset)) return

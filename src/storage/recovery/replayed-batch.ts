@@ -45,7 +45,7 @@ export function appendReplayed(target: ReplayTarget, log: PartitionLog, offset: 
   log.appendAsIs(batch, batchRecordCount(view, offset), batchLeaderEpoch(view, offset))
   log.advanceDurable(batch.nextOffset)
   log.commit()
-  if (batchIsTransactional(view, offset)) log.followTransaction(arena.bytes, view, offset)
+  if (batchIsTransactional(view, offset)) log.trackTransaction(arena.bytes, view, offset)
   if (batchProducerId(view, offset) >= 0) countProducer(log.trackProducers(), view, offset, nowMs)
   drainer.onAppended(batch)
   return batch

@@ -77,7 +77,7 @@ export interface RecoveryReport {
   /** That checkpoint's slot; -1 if there was none. */
   lastSlot: number
   /** Checkpoint files that are corrupt although they were fsynced. Their twins had the same rows. */
-  damagedPaths: readonly string[]
+  corruptPaths: readonly string[]
   /** Partitions that journals and checkpoints know, and metadata does not. */
   unknownPartitions: readonly UnknownPartition[]
 }
@@ -90,13 +90,13 @@ export const NOTHING_RECOVERED: RecoveryReport = {
   batchesAhead: 0,
   lastGeneration: 0,
   lastSlot: -1,
-  damagedPaths: [],
+  corruptPaths: [],
   unknownPartitions: [],
 }
 
 export async function recoverShard(options: ShardRecoveryOptions): Promise<RecoveryReport> {
   const { disk, directory, native, manager, sleeping } = options
-  const isLocal: IsWanted = (topicId, partition) => manager.isOwn(topicId, partition)
+  const isLocal: IsWanted = (topicId, partition) => manager.isLocal(topicId, partition)
   const sleepOn: TakeBare = (topicId, partition, batches) => {
     const route = manager.sleeperOf(topicId, partition)
     return route !== null && sleeping.add(route, batches)
@@ -107,7 +107,7 @@ export async function recoverShard(options: ShardRecoveryOptions): Promise<Recov
   const replay = new Replay({ ...options, makeRoom })
   const journalEntries = await replay.collectEntries(checkpoints)
   const rows = rowsOf(checkpoints)
-  const localRoutes = manager.ownRoutes()
+  const localRoutes = manager.localRoutes()
   const onDisk = await routesOnDisk(options, localRoutes, rows, starts, journalEntries)
   for (const route of onDisk.keys()) if (sleeping.has(route)) addRow(checkpoints[0]!, rows, sleeping.giveUp(route))
   await openLogs(options, onDisk, checkpoints.length === 0, rows, starts, journalEntries)
@@ -138,7 +138,7 @@ export async function recoverShard(options: ShardRecoveryOptions): Promise<Recov
     batchesAhead: replay.batchesAhead,
     lastGeneration: local?.generation ?? 0,
     lastSlot: local?.slot ?? -1,
-    damagedPaths: checkpoints.flatMap(({ corruptPath }) => corruptPath ?? []),
+    corruptPaths: checkpoints.flatMap(({ corruptPath }) => corruptPath ?? []),
     unknownPartitions: manager.takeUnknown(),
   }
 }

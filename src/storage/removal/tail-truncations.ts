@@ -42,7 +42,7 @@ export async function truncateTail(
     const isInFiles = log.drainedOffset > baseOffset || active.hasStoredBeyond(position, baseOffset)
     if (log.isClosed || drainer.isWriting(log) || isInFiles) return
     isDone = true
-    drainer.onTruncated(log, log.cutTail(baseOffset, position, times))
+    drainer.onTruncated(log, log.truncateTail(baseOffset, position, times))
   })
   return isDone
 }

@@ -16,7 +16,7 @@
 
 import type { Crc32c } from '../../lib/crc32c.ts'
 import type { Disk, DiskFile } from '../../lib/env.ts'
-import { ENTRY_LOG_START, ENTRY_RESTART, ENTRY_TRUNCATE } from '../../log/entry-kinds.ts'
+import { ENTRY_LOG_START, ENTRY_TRUNCATE, ENTRY_TRUNCATE_FULLY } from '../../log/entry-kinds.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { NONE_ABORTED } from '../../log/producers/aborted-transactions.ts'
 import type { ProducerState } from '../../log/producers/producer-state.ts'
@@ -114,8 +114,8 @@ export class Truncations {
   async #truncateFully(log: PartitionLog, offset: number): Promise<void> {
     const { disk, drainer, files, entries } = this.#options
     let gone: Segment[] = []
-    await entries.write(log, ENTRY_RESTART, offset, () => {
-      if (!log.isClosed) gone = log.restartAt(offset)
+    await entries.write(log, ENTRY_TRUNCATE_FULLY, offset, () => {
+      if (!log.isClosed) gone = log.truncateFullyAt(offset)
     })
     if (gone.length === 0) return
     for (const segment of gone) {

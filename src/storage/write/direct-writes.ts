@@ -21,7 +21,7 @@ import type { Batch } from '../../log/batch.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { Segment } from '../../log/segment/segment.ts'
 import type { SegmentFiles } from '../../log/segment/segment-files.ts'
-import { SLICES_A_WRITE } from '../../log/tail.ts'
+import { SLICES_PER_WRITE } from '../../log/tail.ts'
 import type { DescriptorHolds } from '../../memory/descriptor-holds.ts'
 import { DISK_HERE, DISK_SYNC, SLICE_WORDS } from '../../native/contract.ts'
 import { HISTOGRAM, type Histograms, type TickClock } from '../../observe/histograms.ts'
@@ -70,7 +70,7 @@ export class DirectWrites {
   #ready = new List<PartitionLog>()
   #beginning = new List<PartitionLog>()
   readonly #pool: Pool<DirectWrite> = new Pool(() => new DirectWrite(this))
-  readonly #slices = new Int32Array(SLICES_A_WRITE * SLICE_WORDS)
+  readonly #slices = new Int32Array(SLICES_PER_WRITE * SLICE_WORDS)
   /** How many writes this tick has begun. */
   #beganCount = 0
   /** The number of logs whose writes are busy. */
@@ -121,7 +121,7 @@ export class DirectWrites {
   onRow(log: PartitionLog, isWalked: boolean): void {
     if (log.isClosed) return
     // With a row from before a truncation, recovery truncates again, and takes the later batches from the journal.
-    const hasTruncation = log.isTruncating || log.checkpoint.isBeforeCut
+    const hasTruncation = log.isTruncating || log.checkpoint.isBeforeTruncation
     if (log.isDirect && !log.wantsDirect) this.#leave(log)
     else if (
       !log.isDirect &&
@@ -141,7 +141,7 @@ export class DirectWrites {
 
   /** Called for a sparse batch. The log accepts it once its row says that offsets may be missing. */
   onSparse(log: PartitionLog): void {
-    log.beSparse()
+    log.markSparse()
     this.#options.onCheckpointDue()
   }
 

@@ -23,7 +23,7 @@ import type { LoadedIndexes } from '../../log/segment/loaded-indexes.ts'
 import { storeSegmentSnapshot } from '../../log/segment/producer-snapshot.ts'
 import { SEGMENT_GAP_MAX, type Segment } from '../../log/segment/segment.ts'
 import type { SegmentFiles } from '../../log/segment/segment-files.ts'
-import { SLICES_A_WRITE } from '../../log/tail.ts'
+import { SLICES_PER_WRITE } from '../../log/tail.ts'
 import type { ArenaView } from '../../memory/arena.ts'
 import type { DescriptorHolds } from '../../memory/descriptor-holds.ts'
 import { DISK_UNHURRIED, SLICE_WORDS } from '../../native/contract.ts'
@@ -68,7 +68,7 @@ export class Drainer {
   /** The error of the first failed write. Nothing is drained after it. */
   #failure: Error | null = null
   #isRelieving = false
-  readonly #slices = new Int32Array(SLICES_A_WRITE * SLICE_WORDS)
+  readonly #slices = new Int32Array(SLICES_PER_WRITE * SLICE_WORDS)
   bytesInMemory = 0
   /** The bytes appended since startup, as leader and as follower. */
   appendedBytes = 0

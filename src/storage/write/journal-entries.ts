@@ -5,8 +5,8 @@ import type { JournalEntry } from '../../journal/write-format.ts'
 import {
   ENTRY_LEADER_EPOCH,
   ENTRY_LOG_START,
-  ENTRY_RESTART,
   ENTRY_SYNCED,
+  ENTRY_TRUNCATE_FULLY,
   isBatchEntry,
 } from '../../log/entry-kinds.ts'
 import { PartitionMap, type ReadonlyPartitionMap } from '../../model/partition-map.ts'
@@ -74,7 +74,7 @@ export class EntryCollector {
     if (isBatchEntry(kind)) return
     const entries = this.#of(uuidFromWords(topicIdWords), partition)
     if (kind === ENTRY_LOG_START) entries.logStartOffset = Math.max(entries.logStartOffset, baseOffset)
-    else if (kind === ENTRY_RESTART) {
+    else if (kind === ENTRY_TRUNCATE_FULLY) {
       entries.logStartOffset = baseOffset
       entries.syncedOffset = 0
       entries.leaderEpoch = null

@@ -52,7 +52,7 @@ export class JournalProgress implements JournalListener {
     histograms.observe(HISTOGRAM.append, batch.acceptedAt, this.#writeStartedAt)
     histograms.observe(HISTOGRAM.sync, this.#writeStartedAt, tick.micros)
     log.advanceDurable(batch.nextOffset)
-    log.writes.addGroupBytes(batch.length)
+    log.writes.addJournalBytes(batch.length)
     if (this.#touched.count === 0 || this.#touched.at(this.#touched.count - 1) !== log) this.#touched.push(log)
   }
 
@@ -63,9 +63,9 @@ export class JournalProgress implements JournalListener {
       log.commit()
       drainer.onDurable(log)
       // A log that appears more than once is counted the first time.
-      const { groupBytes } = log.writes
-      if (groupBytes > 0 && !log.isDirect) bypass.onSynced(log, groupBytes)
-      log.writes.clearGroupBytes()
+      const { journalBytes } = log.writes
+      if (journalBytes > 0 && !log.isDirect) bypass.onSynced(log, journalBytes)
+      log.writes.clearJournalBytes()
     }
     this.#touched.clear()
     histograms.observe(HISTOGRAM.journalSync, this.#writeStartedAt, tick.micros)

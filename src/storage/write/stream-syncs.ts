@@ -80,7 +80,7 @@ export class StreamSyncs {
    * the write alone.
    */
   canJoin(log: PartitionLog): boolean {
-    return log.writes.syncedEnd === null && log.waits.areForSync && this.#streams.get(log)?.syncing == null
+    return log.writes.syncedEnd === null && log.waits.awaitOnlyFsync && this.#streams.get(log)?.syncing == null
   }
 
   /** Called when `bytes` were written and fsynced together, and nothing else of the log needs an fsync. */
@@ -198,7 +198,7 @@ export class StreamSyncs {
     const { log } = stream
     bypass.onSynced(log, bytes)
     stream.unrecordedBytes += bytes
-    if (stream.unrecordedBytes < bounds.untoldBytesMax) return
+    if (stream.unrecordedBytes < bounds.unrecordedBytesMax) return
     stream.unrecordedBytes = 0
     // Nothing waits for this entry, and the next one comes soon.
     entries.write(log, ENTRY_SYNCED, offset, () => undefined).catch(onFailure)

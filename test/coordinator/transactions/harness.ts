@@ -3,7 +3,7 @@
 import type { CoordinatorRecord, Marker } from '../../../src/coordinator/contract.ts'
 import { CoordinatorMemory } from '../../../src/coordinator/memory.ts'
 import type {
-  RefusedMarker,
+  RejectedMarker,
   TopicPartition,
   TransactionEffects,
   TransactionEvent,
@@ -56,7 +56,7 @@ export class Bench {
   readonly synced: (readonly TopicPartition[])[] = []
   /** The `sinceMs` of the last `sync`. */
   syncedSinceMs = -1
-  readonly rejected: RefusedMarker[] = []
+  readonly rejected: RejectedMarker[] = []
   memory!: CoordinatorMemory
   readonly #settings: Partial<TransactionSettings>
   readonly #bytesMax: number

@@ -25,7 +25,7 @@ import type { IsrChange } from '../../../src/replication/isr-tracker.ts'
 import type { Shard } from '../../../src/shard/shard.ts'
 import { removeCleanShutdown, writeCleanShutdown } from '../../../src/storage/checkpoint/clean-shutdown.ts'
 import { LogStartCheckpoint } from '../../../src/storage/disk/log-start-checkpoint.ts'
-import { removeDoomed } from '../../../src/storage/disk/renamed-directories.ts'
+import { removeDeletedDirectories } from '../../../src/storage/disk/renamed-directories.ts'
 import { announceToLastRun, readLastRun, writeRunRecord } from '../../../src/storage/recovery/last-run.ts'
 import { uuid } from '../../metadata/records.ts'
 import { FakeDisk } from '../../raft/fake-disk.ts'
@@ -305,7 +305,7 @@ class BrokerProcess {
     if (this.#hasEnded) return
     await removeCleanShutdown(disk, DIRECTORY)
     await this.#keeper.begin(image)
-    await removeDoomed(disk, DIRECTORY)
+    await removeDeletedDirectories(disk, DIRECTORY)
     await syncLastRun(disk, DIRECTORY)
     await this.#openNode(disk, image)
     if (this.#hasEnded) return
@@ -412,8 +412,8 @@ class BrokerProcess {
       case 'register':
         this.#request('register-broker', this.#registration!).then((response) => {
           if (response === null) return this.#step({ type: 'no-response' })
-          const error = response.refusal?.error ?? ErrorCode.None
-          const brokerEpoch = response.refusal === null ? response.brokerEpoch : -1
+          const error = response.error?.code ?? ErrorCode.None
+          const brokerEpoch = response.error === null ? response.brokerEpoch : -1
           this.#step({ type: 'registered', error, brokerEpoch })
         })
         break
@@ -428,10 +428,10 @@ class BrokerProcess {
         this.#request('heartbeat', request).then((response) => {
           if (response === null) return this.#step({ type: 'no-response' })
           const { isFenced, shouldShutDown } =
-            response.refusal === null ? response : { isFenced: true, shouldShutDown: false }
+            response.error === null ? response : { isFenced: true, shouldShutDown: false }
           this.#step({
             type: 'heartbeat-response',
-            error: response.refusal?.error ?? ErrorCode.None,
+            error: response.error?.code ?? ErrorCode.None,
             isFenced,
             shouldShutDown,
           })
@@ -453,9 +453,9 @@ class BrokerProcess {
   }
 
   #alterIsr(changes: readonly IsrChange[], shard: Shard): void {
-    this.#changes?.ask(changes, {
+    this.#changes?.submit(changes, {
       onIsrAltered: (responses) => {
-        if (!this.#hasEnded) shard.isrChanges.onAnswers(responses)
+        if (!this.#hasEnded) shard.isrChanges.onResponses(responses)
       },
     })
   }
@@ -463,9 +463,9 @@ class BrokerProcess {
   async #alterPartition(request: never): Promise<unknown> {
     const response = await this.#request('alter-partition', request)
     if (response === null) throw new Error('the controller does not respond')
-    return response.refusal === null
+    return response.error === null
       ? { errorCode: ErrorCode.None, topics: response.topics }
-      : { errorCode: response.refusal.error, topics: [] }
+      : { errorCode: response.error.code, topics: [] }
   }
 
   /** Resolves to null on a timeout. The request may have been executed all the same. */

@@ -2,7 +2,7 @@
 // clients do, and record the responses that they get.
 import type { ClientApi } from '../../../src/client/apis.ts'
 import { fetch, offsetCommit, offsetFetch, produce } from '../../../src/client/apis.ts'
-import { answerReader, Frames, requestFrame } from '../../../src/client/frames.ts'
+import { Frames, requestFrame, responseReader } from '../../../src/client/frames.ts'
 import { fetchRequest, produceRequest } from '../../../src/client/record-requests.ts'
 import { ErrorCode, errorName } from '../../../src/model/error-codes.ts'
 import type { Reader } from '../../../src/wire/reader.ts'
@@ -38,7 +38,7 @@ class ClientConnection implements End {
   onBytes(bytes: Buffer): void {
     this.#frames.take(bytes, (frame) => {
       const { apiKey, apiVersion, correlationId, onResponse } = this.waiting.shift()!
-      onResponse(answerReader(frame, apiKey, apiVersion, correlationId))
+      onResponse(responseReader(frame, apiKey, apiVersion, correlationId))
     })
   }
 

@@ -10,7 +10,7 @@ import { formatDirectories } from '../../../src/raft/store/format-directories.ts
 import type { MetadataRecord } from '../../../src/wire/generated/metadata-records.ts'
 import { uuid } from '../../metadata/records.ts'
 import type { FakeDisk } from '../../raft/fake-disk.ts'
-import { connectPeer } from '../quorum-peers.ts'
+import { connectNode } from '../quorum-peers.ts'
 import type { SimulatedBroker } from './broker.ts'
 import type { World } from './world.ts'
 
@@ -105,7 +105,7 @@ export function startPlane(
     snapshotLogBytes,
     connect: ({ port }, _clientId, timeoutMs) => {
       const to = world.brokers[port - 1]!
-      return connectPeer({ cluster: CLUSTER, from: broker, to, timeoutMs, cross: (...way) => cross(world, ...way) })
+      return connectNode({ cluster: CLUSTER, from: broker, to, timeoutMs, cross: (...way) => cross(world, ...way) })
     },
   })
 }

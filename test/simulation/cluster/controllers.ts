@@ -56,8 +56,8 @@ export class Controllers {
 
   async makeTopics(topics: readonly NewTopic[]): Promise<boolean> {
     const made = await this.submit('create-topics', { topics, validateOnly: false })
-    for (const { name, refusal } of made ?? []) {
-      if (refusal !== null) this.#fail(new Error(`${name}: ${refusal.message}`))
+    for (const { name, error } of made ?? []) {
+      if (error !== null) this.#fail(new Error(`${name}: ${error.message}`))
     }
     return made !== null
   }

@@ -191,7 +191,7 @@ export class SimulatedReactor implements Reactor {
     if (connection.isReported || isPaused) return
     while (inbox.readableLength > 0) {
       const received = input.receive(inbox)
-      if (received === 'bad-length') this.#shut(connection, CLOSED_BAD_FRAME_LENGTH, input.refusedLength)
+      if (received === 'bad-length') this.#shut(connection, CLOSED_BAD_FRAME_LENGTH, input.rejectedLength)
       if (received !== 'bytes') return
     }
     if (ending === 'closed') this.#end(connection)

@@ -1,8 +1,8 @@
 // The network between simulated nodes delays and loses messages, and has partitions.
 import type { Address } from '../../../src/client/connection.ts'
 import { ConnectionError } from '../../../src/client/connection.ts'
-import type { PeerClient } from '../../../src/raft/connections-driver.ts'
-import { connectPeer } from '../quorum-peers.ts'
+import type { QuorumClient } from '../../../src/raft/connections-driver.ts'
+import { connectNode } from '../quorum-peers.ts'
 import type { SimulatedNode } from './node.ts'
 import type { World } from './world.ts'
 
@@ -44,9 +44,9 @@ export class SimulatedNetwork {
     })
   }
 
-  connect(from: SimulatedNode, { port }: Address, timeoutMs: number): Promise<PeerClient> {
+  connect(from: SimulatedNode, { port }: Address, timeoutMs: number): Promise<QuorumClient> {
     const cross = this.#cross.bind(this)
-    return connectPeer({ cluster: CLUSTER, from, to: this.#world.nodes[port - 1]!, timeoutMs, cross })
+    return connectNode({ cluster: CLUSTER, from, to: this.#world.nodes[port - 1]!, timeoutMs, cross })
   }
 
   /** Resolves when the bytes have arrived. If they are lost, the sender hears nothing until its timeout. */

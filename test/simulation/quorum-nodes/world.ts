@@ -237,7 +237,7 @@ export class World {
     const change = voters.some(({ id }) => id === voter.id) ? 'remove' : 'add'
     // Two voters are no use: both must live.
     if (change === 'remove' && voters.length <= 2) return
-    leader.driver!.ask({ type: 'change-voters', change, voter, isAnsweredAtOnce: false }).catch(() => undefined)
+    leader.driver!.handle({ type: 'change-voters', change, voter, respondsAtOnce: false }).catch(() => undefined)
   }
 
   async #playNext(ms: number): Promise<boolean> {
@@ -255,17 +255,17 @@ export class World {
   async #rest(): Promise<void> {
     const deadlineMs = CHAOS_MS + HEALING_MS
     await this.#playUntil(CHAOS_MS + 5000)
-    let isAsked = false
+    let isPending = false
     const isAtRest = () =>
-      isAsked && this.nodes.every(({ place }) => place === this.#history.length) && this.#lastIsThere()
+      isPending && this.nodes.every(({ place }) => place === this.#history.length) && this.#lastIsThere()
     while (!isAtRest()) {
       const leader = this.nodes.find(({ leads }) => leads)
-      if (!isAsked && leader !== undefined) {
-        isAsked = true
+      if (!isPending && leader !== undefined) {
+        isPending = true
         leader.append(['last'])?.then(
           () => this.#acknowledged.add('last'),
           () => {
-            isAsked = false
+            isPending = false
           },
         )
         // A quorum of one needs no time for it.

@@ -6,7 +6,7 @@ import { Following } from '../../../src/raft/machine/following.ts'
 import { Leading } from '../../../src/raft/machine/leading.ts'
 import { LogOutline } from '../../../src/raft/machine/log-outline.ts'
 import type { ElectionState } from '../../../src/raft/machine/quorum-border.ts'
-import type { ChangeVotersRequest, FetchAnswer, VoteRequest } from '../../../src/raft/machine/quorum-messages.ts'
+import type { ChangeVotersRequest, FetchResponse, VoteRequest } from '../../../src/raft/machine/quorum-messages.ts'
 import { QuorumNode } from '../../../src/raft/machine/quorum-node.ts'
 import { majorityEnd, type Voter } from '../../../src/raft/machine/replicas.ts'
 import type { Follower, Role } from '../../../src/raft/machine/roles.ts'
@@ -235,11 +235,11 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
         Following.prototype,
         'onFetched',
         (original: Following['onFetched']) =>
-          function (this: Following, role: Follower, answer: FetchAnswer) {
-            const { diverging } = answer
-            const asked =
-              diverging === null ? answer : { ...answer, diverging: null, highWatermark: diverging.endOffset + 1 }
-            original.call(this, role, asked)
+          function (this: Following, role: Follower, response: FetchResponse) {
+            const { diverging } = response
+            const pending =
+              diverging === null ? response : { ...response, diverging: null, highWatermark: diverging.endOffset + 1 }
+            original.call(this, role, pending)
           },
       ),
   },

@@ -2,7 +2,12 @@
 import { LogOutline, type LogState } from '../../../src/raft/machine/log-outline.ts'
 import type { ElectionState, QuorumEffect, QuorumEvent } from '../../../src/raft/machine/quorum-border.ts'
 import { QuorumMachine } from '../../../src/raft/machine/quorum-machine.ts'
-import type { FetchAnswer, LogBatch, QuorumRequest, QuorumResponse } from '../../../src/raft/machine/quorum-messages.ts'
+import type {
+  FetchResponse,
+  LogBatch,
+  QuorumRequest,
+  QuorumResponse,
+} from '../../../src/raft/machine/quorum-messages.ts'
 import type { Voter } from '../../../src/raft/machine/replicas.ts'
 import type { SnapshotId } from '../../../src/raft/machine/snapshot-id.ts'
 import { type Surroundings, TIMES } from './surroundings.ts'
@@ -206,10 +211,10 @@ export class FakeNode {
       case 'send':
         this.#world.send(this, effect.to.id, effect.ticket, effect.request)
         break
-      case 'answer':
-        this.#world.answer(this, effect.ticket, this.#withRecords(effect.answer))
+      case 'response':
+        this.#world.response(this, effect.ticket, this.#withRecords(effect.response))
         break
-      case 'answer-snapshot':
+      case 'respond-with-snapshot':
         this.#answerSnapshot(effect.ticket, effect.request)
         break
       case 'append':
@@ -230,7 +235,7 @@ export class FakeNode {
         this.#append({ epoch, baseOffset, endOffset, voters, content })
         break
       }
-      case 'take-snapshot':
+      case 'load-snapshot':
         this.later(this.#world.diskMs(), () => this.#takeSnapshot(effect.id))
         break
       case 'commit':
@@ -283,19 +288,19 @@ export class FakeNode {
     this.disk.batches = []
     this.disk.syncedCount = 0
     this.applied = [...snapshot.contents]
-    this.#world.onSnapshotTaken(this, snapshot)
-    this.step({ type: 'snapshot-taken', id, voters: snapshot.voters })
+    this.#world.onSnapshotLoaded(this, snapshot)
+    this.step({ type: 'snapshot-loaded', id, voters: snapshot.voters })
   }
 
   #answerSnapshot(ticket: number, request: QuorumRequest): void {
     if (request.type !== 'fetch-snapshot') return
     const machine = this.machine!
-    const standing = { error: 0, epoch: machine.epoch, leaderId: machine.leaderId, leaderEndpoints: [] }
+    const base = { error: 0, epoch: machine.epoch, leaderId: machine.leaderId, leaderEndpoints: [] }
     // Three pieces.
     const { id, position } = request
-    this.#world.answer(this, ticket, {
+    this.#world.response(this, ticket, {
       type: 'fetch-snapshot',
-      ...standing,
+      ...base,
       id,
       size: 3,
       position,
@@ -303,13 +308,13 @@ export class FakeNode {
     } as QuorumResponse)
   }
 
-  #withRecords(answer: QuorumResponse): QuorumResponse {
-    if (answer.type !== 'fetch' || answer.recordsFrom < 0) return answer
+  #withRecords(response: QuorumResponse): QuorumResponse {
+    if (response.type !== 'fetch' || response.recordsFrom < 0) return response
     const all = this.disk.batches
     let first = all.length
-    while (first > 0 && all[first - 1]!.endOffset > answer.recordsFrom) first--
+    while (first > 0 && all[first - 1]!.endOffset > response.recordsFrom) first--
     const batches = all.slice(first, first + this.#world.batchesAtOnce)
-    return { ...answer, batches } as FetchAnswer
+    return { ...response, batches } as FetchResponse
   }
 
   #apply(to: number): void {

@@ -8,7 +8,7 @@ import type { FakeNode } from './fake-node.ts'
 export const REPEATED_MS_MAX = 5000
 const REPEATED = 0.02
 
-interface Asked {
+interface Pending {
   readonly from: FakeNode
   readonly fromRun: number
   readonly to: FakeNode
@@ -25,7 +25,7 @@ export class Mail {
   readonly #delayMsMax: number
   /** Pairs that cannot speak: `from * 100 + to`. */
   #severed = new Set<number>()
-  readonly #asked = new Map<number, Asked>()
+  readonly #asked = new Map<number, Pending>()
   #lastTicket = 0
   #isHealed = false
 
@@ -66,7 +66,7 @@ export class Mail {
       if (to.machine === null) {
         this.#agenda.after(this.#delayMs(), () => {
           const isDead = !this.#isLost(to, from)
-          if (fromRun === from.run) from.step({ type: 'answer', from: toId, ticket, answer: null, isDead })
+          if (fromRun === from.run) from.step({ type: 'response', from: toId, ticket, response: null, isDead })
         })
         return
       }
@@ -79,14 +79,14 @@ export class Mail {
     if (isRepeated) this.#agenda.after(this.#chance() * REPEATED_MS_MAX, deliver)
   }
 
-  answer(by: FakeNode, ticket: number, answer: QuorumResponse): void {
-    const asked = this.#asked.get(ticket)
-    if (asked === undefined) return
+  response(by: FakeNode, ticket: number, response: QuorumResponse): void {
+    const pending = this.#asked.get(ticket)
+    if (pending === undefined) return
     this.#asked.delete(ticket)
-    if (asked.toRun !== by.run || this.#isLost(by, asked.from)) return
+    if (pending.toRun !== by.run || this.#isLost(by, pending.from)) return
     this.#agenda.after(this.#delayMs(), () => {
-      const event = { type: 'answer', from: by.id, ticket: asked.ticket, answer, isDead: false } as const
-      if (asked.fromRun === asked.from.run) asked.from.step(event)
+      const event = { type: 'response', from: by.id, ticket: pending.ticket, response, isDead: false } as const
+      if (pending.fromRun === pending.from.run) pending.from.step(event)
     })
   }
 

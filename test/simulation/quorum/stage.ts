@@ -29,7 +29,7 @@ import { Waking } from './waking.ts'
 const MESSAGE_MS = 1
 const DISK_MS = 1
 
-interface Asked {
+interface Pending {
   readonly from: FakeNode
   readonly fromRun: number
   readonly ticket: number
@@ -45,7 +45,7 @@ export class Stage implements Surroundings {
   readonly #cutOff = new Set<number>()
   #impatient = 0
   #diskMs = DISK_MS
-  readonly #asked = new Map<number, Asked>()
+  readonly #asked = new Map<number, Pending>()
   #lastTicket = 0
   #lines: string[] = []
 
@@ -123,7 +123,7 @@ export class Stage implements Surroundings {
       case 'remove':
         for (const each of this.#leaders()) {
           const voter = verb === 'add' ? node.voter : each.voters.find(({ id }) => id === node.id)!
-          const request = { type: 'change-voters', change: verb, voter, isAnsweredAtOnce: false } as const
+          const request = { type: 'change-voters', change: verb, voter, respondsAtOnce: false } as const
           each.step({ type: 'request', ticket: 0, request })
         }
         break
@@ -197,7 +197,7 @@ export class Stage implements Surroundings {
     this.after(MESSAGE_MS, () => {
       if (this.#isCut(from, to)) return
       if (to.machine === null) {
-        if (fromRun === from.run) from.step({ type: 'answer', from: toId, ticket, answer: null, isDead: true })
+        if (fromRun === from.run) from.step({ type: 'response', from: toId, ticket, response: null, isDead: true })
         return
       }
       const own = ++this.#lastTicket
@@ -206,13 +206,13 @@ export class Stage implements Surroundings {
     })
   }
 
-  answer(by: FakeNode, ticket: number, answer: QuorumResponse): void {
-    const asked = this.#asked.get(ticket)
-    if (asked === undefined) return
+  response(by: FakeNode, ticket: number, response: QuorumResponse): void {
+    const pending = this.#asked.get(ticket)
+    if (pending === undefined) return
     this.#asked.delete(ticket)
     this.after(MESSAGE_MS, () => {
-      if (this.#isCut(by, asked.from) || asked.fromRun !== asked.from.run) return
-      asked.from.step({ type: 'answer', from: by.id, ticket: asked.ticket, answer, isDead: false })
+      if (this.#isCut(by, pending.from) || pending.fromRun !== pending.from.run) return
+      pending.from.step({ type: 'response', from: by.id, ticket: pending.ticket, response, isDead: false })
     })
   }
 
@@ -227,7 +227,7 @@ export class Stage implements Surroundings {
 
   onCommitted(): void {}
 
-  onSnapshotTaken(): void {}
+  onSnapshotLoaded(): void {}
 
   check(holds: boolean, invariant: string): void {
     if (!holds) throw new Error(invariant)
@@ -248,7 +248,7 @@ function recordOf(epoch: number, offset: number): LogBatch {
 }
 
 /** Null if it is of no interest: fetches, and what every node does at every step. */
-function deedOf(node: FakeNode, effect: QuorumEffect, asked: ReadonlyMap<number, Asked>): string | null {
+function deedOf(node: FakeNode, effect: QuorumEffect, pending: ReadonlyMap<number, Pending>): string | null {
   switch (effect.type) {
     case 'persist': {
       const { leaderEpoch, votedId, leaderId } = effect.state
@@ -259,12 +259,12 @@ function deedOf(node: FakeNode, effect: QuorumEffect, asked: ReadonlyMap<number,
       if (request.type !== 'vote' || !request.isPreVote) return null
       return `asks ${to.id} if it would be elected: its log ends at ${request.endOffset} in epoch ${request.lastEpoch}`
     }
-    case 'answer': {
-      const { answer, ticket } = effect
-      if (answer.type === 'change-voters')
-        return answer.error === 0 ? 'says that it is done' : `refuses: ${answer.message}`
-      if (answer.type !== 'vote' || answer.isGranted) return null
-      return `says no to ${asked.get(ticket)!.from.id}`
+    case 'response': {
+      const { response, ticket } = effect
+      if (response.type === 'change-voters')
+        return response.error === 0 ? 'says that it is done' : `refuses: ${response.message}`
+      if (response.type !== 'vote' || response.isGranted) return null
+      return `says no to ${pending.get(ticket)!.from.id}`
     }
     case 'append-leader-change':
       return `leads in epoch ${effect.epoch}`
@@ -274,7 +274,7 @@ function deedOf(node: FakeNode, effect: QuorumEffect, asked: ReadonlyMap<number,
       return `writes ${effect.batch.baseOffset} of epoch ${effect.batch.epoch}`
     case 'truncate':
       return `cuts its log at ${effect.to}`
-    case 'take-snapshot':
+    case 'load-snapshot':
       return `takes the snapshot of everything before ${effect.id.endOffset}`
     case 'commit':
       return `knows that ${effect.to} records are committed`

@@ -29,10 +29,10 @@ export interface Surroundings {
   /** The node is stepped at `atMs`, unless it is before. */
   wakeAt(node: FakeNode, atMs: number): void
   send(from: FakeNode, toId: number, ticket: number, request: QuorumRequest): void
-  answer(by: FakeNode, ticket: number, answer: QuorumResponse): void
+  response(by: FakeNode, ticket: number, response: QuorumResponse): void
   snapshotOf(id: SnapshotId): Snapshot
   onEffect(node: FakeNode, effect: QuorumEffect): void
   onCommitted(node: FakeNode): void
-  onSnapshotTaken(node: FakeNode, snapshot: Snapshot): void
+  onSnapshotLoaded(node: FakeNode, snapshot: Snapshot): void
   check(holds: boolean, invariant: string): void
 }

@@ -68,7 +68,7 @@ export class Truth {
     if (node.machine!.role === 'leader') this.#checkSafe(node)
   }
 
-  onSnapshotTaken({ id }: FakeNode, { contents }: Snapshot): void {
+  onSnapshotLoaded({ id }: FakeNode, { contents }: Snapshot): void {
     const { committed } = this
     const wrong = contents.findIndex((content, offset) => content !== committed[offset])
     this.#check(wrong < 0, `the snapshot that node ${id} takes has what was committed at ${wrong}`)

@@ -25,7 +25,7 @@ const FRAGILE = new Set<QuorumEffect['type']>([
   'append-leader-change',
   'append-voters',
   'truncate',
-  'take-snapshot',
+  'load-snapshot',
 ])
 
 export interface Outcome {
@@ -134,8 +134,8 @@ export class World implements Surroundings {
     this.#mail.send(from, toId, ticket, request)
   }
 
-  answer(by: FakeNode, ticket: number, answer: QuorumResponse): void {
-    this.#mail.answer(by, ticket, answer)
+  response(by: FakeNode, ticket: number, response: QuorumResponse): void {
+    this.#mail.response(by, ticket, response)
   }
 
   snapshotOf({ endOffset, epoch }: SnapshotId): Snapshot {
@@ -162,9 +162,9 @@ export class World implements Surroundings {
     this.#truth.onCommitted(node)
   }
 
-  onSnapshotTaken(node: FakeNode, snapshot: Snapshot): void {
+  onSnapshotLoaded(node: FakeNode, snapshot: Snapshot): void {
     this.outcome.snapshotsTaken++
-    this.#truth.onSnapshotTaken(node, snapshot)
+    this.#truth.onSnapshotLoaded(node, snapshot)
   }
 
   // ---- Faults
@@ -270,7 +270,7 @@ export class World implements Surroundings {
   }
 
   #askForChange(leader: FakeNode, change: 'add' | 'remove', voter: Voter): void {
-    const request = { type: 'change-voters', change, voter, isAnsweredAtOnce: false } as const
+    const request = { type: 'change-voters', change, voter, respondsAtOnce: false } as const
     leader.step({ type: 'request', ticket: -1, request })
   }
 

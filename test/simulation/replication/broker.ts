@@ -3,7 +3,7 @@
 import { type ControllerChannel, NoControllerError } from '../../../src/broker/control/controller-channel.ts'
 import { BrokerRun } from '../../../src/broker/directories/broker-run.ts'
 import type { DataDirectories } from '../../../src/broker/directories/data-directories.ts'
-import { AlterPartitionManager, type IsrAsker } from '../../../src/broker/lifecycle/alter-partition-manager.ts'
+import { AlterPartitionManager, type IsrRequester } from '../../../src/broker/lifecycle/alter-partition-manager.ts'
 import {
   BrokerLifecycle,
   type LifecycleEffect,
@@ -147,7 +147,7 @@ export class Broker implements ShardHost {
     this.#image.begin(this.#world.controllers.image.copy())
     const process = this.#newProcess()
     this.#process = process
-    process.look(this.#image)
+    process.onMetadata(this.#image)
     const { run } = this
     process.announce().then(() => {
       if (run === this.run) this.later(0, () => this.#step({ type: 'applied', offset: this.#image.offset }))
@@ -314,7 +314,7 @@ export class Broker implements ShardHost {
   #apply(batch: MetadataBatch): void {
     if (this.shard === null) this.#image.apply(batch)
     else this.shard.applyMetadata(batch)
-    this.#process!.look(this.image, batch.records)
+    this.#process!.onMetadata(this.image, batch.records)
     if (batch.records.some(takesPromises)) this.settle()
     this.#step({ type: 'applied', offset: batch.offset })
   }
@@ -339,8 +339,8 @@ export class Broker implements ShardHost {
         this.#send<LifecycleEvent>(
           (respond) =>
             controllers.submit('register-broker', registration, (result) => {
-              const brokerEpoch = result.refusal === null ? result.brokerEpoch : NO_EPOCH
-              respond({ type: 'registered', error: result.refusal?.error ?? ErrorCode.None, brokerEpoch })
+              const brokerEpoch = result.error === null ? result.brokerEpoch : NO_EPOCH
+              respond({ type: 'registered', error: result.error?.code ?? ErrorCode.None, brokerEpoch })
             }),
           (event) => this.#step(event),
           () => this.#step({ type: 'no-response' }),
@@ -358,11 +358,11 @@ export class Broker implements ShardHost {
         this.#send<LifecycleEvent>(
           (respond) =>
             controllers.submit('heartbeat', heartbeat, (result) => {
-              if (result.refusal === null) respond({ type: 'heartbeat-response', error: ErrorCode.None, ...result })
+              if (result.error === null) respond({ type: 'heartbeat-response', ...result, error: ErrorCode.None })
               else
                 respond({
                   type: 'heartbeat-response',
-                  error: result.refusal.error,
+                  error: result.error.code,
                   isFenced: true,
                   shouldShutDown: false,
                 })
@@ -497,8 +497,8 @@ export class Broker implements ShardHost {
       this.#send<unknown>(
         (respond) =>
           controllers.submit('alter-partition', request, (result) => {
-            if (result.refusal === null) respond({ errorCode: ErrorCode.None, topics: result.topics })
-            else respond({ errorCode: result.refusal.error, topics: [] })
+            if (result.error === null) respond({ errorCode: ErrorCode.None, topics: result.topics })
+            else respond({ errorCode: result.error.code, topics: [] })
           }),
         (response) => {
           resolve(response)
@@ -516,13 +516,13 @@ export class Broker implements ShardHost {
 
   alterIsr(changes: readonly IsrChange[]): void {
     const { run } = this
-    const sender: IsrAsker = {
+    const sender: IsrRequester = {
       onIsrAltered: (responses) => {
         if (run === this.run) this.later(0, () => this.shard!.onIsrAltered(responses))
       },
     }
     this.later(0, () => {
-      this.#changes!.ask(changes, sender)
+      this.#changes!.submit(changes, sender)
       this.#world.settle()
     })
   }

@@ -54,18 +54,18 @@ export class Controllers {
   submit<Type extends CommandType>(
     type: Type,
     command: CommandOf<Type>,
-    onAnswer: (answer: ResultOf<Type>) => void,
+    onResult: (result: ResultOf<Type>) => void,
   ): void {
     const controller = this.#active
     if (controller === null) return
-    const { records, answer } = controller.execute(type, command, this.#host.nowMs)
+    const { records, result } = controller.execute(type, command, this.#host.nowMs)
     this.#commit(controller, records)
-    this.#inOrder(() => onAnswer(answer))
+    this.#inOrder(() => onResult(result))
     this.#planExpiry(controller)
   }
 
   #commit(controller: Controller, first: readonly AnyMetadataRecord[]): void {
-    for (let records = first; ; records = controller.goOn()) {
+    for (let records = first; ; records = controller.nextPart()) {
       if (records.length > 0) {
         const batch = { offset: controller.nextOffset - 1, epoch: this.#term, records }
         this.#committedAtMs = Math.max(this.#committedAtMs, this.#host.nowMs + this.#host.chance() * COMMIT_MS_MAX)

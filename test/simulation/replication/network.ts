@@ -1,5 +1,5 @@
 // The network of the simulation: it delays messages, loses them with their connection, and separates nodes.
-import type { BrokerLink, LinkUser, SpokenApi } from '../../../src/shard/inter-broker/broker-links.ts'
+import type { ApiVersionRange, BrokerLink, LinkUser } from '../../../src/shard/inter-broker/broker-links.ts'
 import type { Writer } from '../../../src/wire/writer.ts'
 import type { Broker } from './broker.ts'
 import type { Climate } from './climate.ts'
@@ -161,7 +161,7 @@ class Link implements BrokerLink {
     this.#open()
   }
 
-  versionOf({ maxVersion }: SpokenApi): number {
+  versionOf({ maxVersion }: ApiVersionRange): number {
     return maxVersion
   }
 
@@ -189,7 +189,7 @@ class Link implements BrokerLink {
             return
           }
           this.#user.reader.reset(arena.bytes, arena.view, response.offset, response.end, DECODED_BYTES_MAX)
-          this.#user.onAnswer(this.#user.reader, 0)
+          this.#user.onResponse(this.#user.reader, 0)
         })
       },
       () => this.#from.enter(fail),

@@ -280,8 +280,8 @@ export class Shard {
     this.#fetches.onMetadataApplied()
   }
 
-  onIsrAltered(...results: Parameters<IsrChanges['onAnswers']>): void {
-    this.#isr.onAnswers(...results)
+  onIsrAltered(...results: Parameters<IsrChanges['onResponses']>): void {
+    this.#isr.onResponses(...results)
   }
 
   tick(action: () => void): void {
@@ -388,7 +388,7 @@ export class Shard {
   #recover(): void {
     for (const [key, file] of this.#host.disk) {
       const route = this.manager
-        .ownRoutes()
+        .localRoutes()
         .find(({ topic, partition }) => key === `${topic.image.topicId}-${partition}`)
       if (route === undefined) {
         this.#host.disk.delete(key)
@@ -409,7 +409,7 @@ export class Shard {
       this.#opened(log)
     }
     this.manager.beginEpochs()
-    this.#followers.open(this.manager.ownRoutes())
+    this.#followers.open(this.manager.localRoutes())
   }
 
   #opened(log: PartitionLog | null): PartitionLog | null {

@@ -184,7 +184,7 @@ export class Storage {
   }
 
   #truncateFully(log: PartitionLog, offset: number): void {
-    log.restartAt(offset)
+    log.truncateFullyAt(offset)
     this.fileOf(log).restartAt(offset)
   }
 

@@ -229,7 +229,7 @@ export class World implements Surroundings, ClientsHost, ControllersHost {
     }))
     this.controllers.submit('create-topics', { topics, validateOnly: false }, (results) => {
       for (const [i, created] of results.entries()) {
-        this.check(created.refusal === null, () => `a topic is made: ${created.refusal?.message}`)
+        this.check(created.error === null, () => `a topic is made: ${created.error?.message}`)
         const plan = this.climate.topics[i]!
         for (let number = 0; number < plan.partitionCount; number++) {
           this.truth.add(uuid(i + 1), `${created.name}-${number}`, number, plan)

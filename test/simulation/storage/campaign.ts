@@ -6,7 +6,7 @@
 import { JournalFiles, syncLastRun } from '../../../src/journal/files.ts'
 import { PatientDisk } from '../../../src/lib/patient-disk.ts'
 import { LogStartCheckpoint } from '../../../src/storage/disk/log-start-checkpoint.ts'
-import { removeDirectory, removeDoomed } from '../../../src/storage/disk/renamed-directories.ts'
+import { removeDeletedDirectories, removeDirectory } from '../../../src/storage/disk/renamed-directories.ts'
 import { listStrays, settleStrays } from '../../../src/storage/disk/stray-directories.ts'
 import { seededRandom } from '../../kit/random.ts'
 import { FakeDisk, fakeEnv } from '../../raft/fake-disk.ts'
@@ -262,7 +262,7 @@ export class Campaign {
   async #start(disk: FakeDisk, history: History, random: () => number): Promise<SmallNode> {
     const { topics } = history
     const runEpoch = history.beginRun()
-    await removeDoomed(disk, DIRECTORY)
+    await removeDeletedDirectories(disk, DIRECTORY)
     await syncLastRun(disk, DIRECTORY)
     await settleStrays(disk, DIRECTORY, {
       has: (name, partition) => topics.find((topic) => topic.name === name)?.partitions[partition] !== undefined,

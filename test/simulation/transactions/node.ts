@@ -200,7 +200,7 @@ export class Node {
       storage,
       hasFollowers: false,
       directory: { isLost: false },
-      verificationRequests: verificationRequests,
+      verificationRequests,
     } as unknown as ProducesOptions)
     this.#followerAppends = new FollowerAppends({
       ...common,

@@ -36,7 +36,7 @@ export function surveyControllers(cluster: Cluster, brokerIds: readonly number[]
 
   const survey = async (broker: Client): Promise<Controllers> => {
     let first = await quorumFrom(broker)
-    const reassigning = await broker.request(listPartitionReassignmentsApi, { timeoutMs: timeoutMs, topics: null })
+    const reassigning = await broker.request(listPartitionReassignmentsApi, { timeoutMs, topics: null })
     throwIfError(reassigning.errorCode, reassigning.errorMessage)
     let quorum = quorumOf(first, first)
     while (!isSettled(quorum) && realClock.nowMs() < endMs) {

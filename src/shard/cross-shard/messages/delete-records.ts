@@ -33,7 +33,7 @@ export class DeleteRecordsMessage implements Request {
 }
 
 /** Carries the new log start offset. */
-export class DeleteRecordsAnswer implements Message {
+export class DeleteRecordsResponseMessage implements Message {
   ticket = 0
   error = 0
   logStartOffset = 0

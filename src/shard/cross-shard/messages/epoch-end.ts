@@ -30,7 +30,7 @@ export class EpochEndMessage implements Request {
 }
 
 /** An unknown epoch or offset is -1. */
-export class EpochEndAnswer implements Message {
+export class EpochEndResponseMessage implements Message {
   ticket = 0
   error = 0
   leaderEpoch = 0

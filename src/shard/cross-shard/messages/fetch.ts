@@ -77,7 +77,7 @@ const IS_THROTTLED = 16
 const FLAG_BITS = 8
 
 /** The slice table lies in the arena of the responding shard, followed by the aborted transactions. */
-export class FetchAnswer implements Message, PartitionData {
+export class FetchResponseMessage implements Message, PartitionData {
   ticket = 0
   error = 0
   highWatermark = 0

@@ -5,7 +5,7 @@ import { COORDINATOR_CANCEL, COORDINATOR_REQUEST, COORDINATOR_RESPONSE } from '.
 import type { Message, Request } from './message.ts'
 
 /** The bytes hold the caller, followed by the request in the client's version. */
-export class GroupMessage implements Request {
+export class CoordinatorMessage implements Request {
   ticket = 0
   handle = 0
   metadataVersion = 0
@@ -38,7 +38,7 @@ export class GroupMessage implements Request {
 }
 
 /** `offset` is -1 if there is no response body. */
-export class GroupAnswer implements Message {
+export class CoordinatorResponseMessage implements Message {
   ticket = 0
   error = 0
   offset = 0
@@ -62,7 +62,7 @@ export class GroupAnswer implements Message {
 }
 
 /** The client of a request has disconnected. It has no effect if the response is already sent. */
-export class GroupGone implements Message {
+export class CoordinatorCancel implements Message {
   ticket = 0
   metadataVersion = 0
 

@@ -36,7 +36,7 @@ export class ListOffsetsMessage implements Request {
 }
 
 /** An unknown offset, timestamp or epoch is -1. */
-export class ListOffsetsAnswer implements Message {
+export class ListOffsetsResponseMessage implements Message {
   ticket = 0
   error = 0
   offset = 0

@@ -51,7 +51,7 @@ export class ProduceMessage implements Request {
 }
 
 /** A response with a record error (api/record-errors.ts) returns the hold on the block to the requester. */
-export class ProduceAnswer implements Message {
+export class ProduceResponseMessage implements Message {
   ticket = 0
   error = 0
   baseOffset = 0

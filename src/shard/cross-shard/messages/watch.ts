@@ -1,7 +1,7 @@
 // A caught-up fetch waits for new records in a partition of another shard. That may take long, so the request spends no credit.
 import { fromWords, highWord, lowWord } from '../../../lib/int64.ts'
 import { HIGH_WATERMARK } from '../../../log/read/commit-limit.ts'
-import { CANCEL, WATCH, WATCH_ANSWER } from './kinds.ts'
+import { CANCEL, WATCH, WATCH_RESPONSE } from './kinds.ts'
 import type { Message, Request } from './message.ts'
 
 /**
@@ -47,11 +47,11 @@ export class WatchMessage implements Request {
 }
 
 /** Every request gets one response, even a cancelled one. */
-export class WatchAnswer implements Message {
+export class WatchResponseMessage implements Message {
   ticket = 0
 
   write(words: Int32Array, at: number): void {
-    words[at] = WATCH_ANSWER
+    words[at] = WATCH_RESPONSE
     words[at + 1] = this.ticket
   }
 

@@ -39,7 +39,7 @@ export class WriteMarkerMessage implements Request {
   }
 }
 
-export class WriteMarkerAnswer implements Message {
+export class WriteMarkerResponseMessage implements Message {
   ticket = 0
   error = 0
   isOpen = false

@@ -6,7 +6,7 @@ import { NAME_REFRESH_MS, type ResolveName } from '../native/contract.ts'
 
 const BACKOFF_MS_MAX = 30_000
 
-export class MoveWatch {
+export class AddressWatch {
   /** When the next check is due. */
   dueMs: number
   readonly #resolveName: ResolveName

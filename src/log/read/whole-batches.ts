@@ -6,7 +6,7 @@ import { BATCH_HEADER_BYTES, batchBytes } from '../../wire/record-batch.ts'
  * Reads the batches between `position`, where one begins, and `end` that fit `buffer`. A first batch that is longer than `buffer` gets an
  * array of its own. Rejects if there is no batch.
  */
-export async function readBatchRun(
+export async function readWholeBatches(
   file: DiskFile,
   position: number,
   end: number,

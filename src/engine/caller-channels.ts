@@ -19,7 +19,7 @@ import {
   WINDOW_WORDS,
 } from '../native/contract.ts'
 import { SleepFlags } from '../ring/sleep.ts'
-import { WATCH_ANSWER } from '../shard/cross-shard/messages/kinds.ts'
+import { WATCH_RESPONSE } from '../shard/cross-shard/messages/kinds.ts'
 import type { Message, Request } from '../shard/cross-shard/messages/message.ts'
 import { relieve } from '../shard/cross-shard/messages/relieve.ts'
 import { WatchCancel, WatchMessage } from '../shard/cross-shard/messages/watch.ts'
@@ -31,7 +31,7 @@ const GATHERED_BYTES = 512 << 10
 /** This is the minimum for a reactor without sockets. */
 const EVENT_ROWS = 128
 
-export interface CallingPeerOptions {
+export interface CallerChannelsOptions {
   native: Native
   shared: SharedMemory
   /** Returns the version of the newest metadata applied on this thread. */
@@ -46,7 +46,7 @@ interface ReadableMessage {
   read(words: Int32Array, at: number): this
 }
 
-export class CallingPeer {
+export class CallerChannels {
   /** The calling thread's number, which follows those of the shards. */
   readonly own: number
   readonly arena: Arena
@@ -54,7 +54,7 @@ export class CallingPeer {
   readonly holds: DescriptorHolds
   readonly channels: ShardChannels
   readonly #pieces: Pieces
-  readonly #options: CallingPeerOptions
+  readonly #options: CallerChannelsOptions
   readonly #doorbells: Int32Array
   readonly #sleep: SleepFlags
   readonly #reactor: Reactor
@@ -64,7 +64,7 @@ export class CallingPeer {
   #isPublishing = false
   #failure: Error | null = null
 
-  constructor(options: CallingPeerOptions) {
+  constructor(options: CallerChannelsOptions) {
     this.#options = options
     const { native, shared } = options
     this.own = shared.shards
@@ -76,14 +76,14 @@ export class CallingPeer {
     this.#sleep = new SleepFlags(shared.sleep)
     this.#reactor = native.createReactor(tablesWithoutSockets(this.arenas, this.own, this.arena), () => this.#tick())
     this.channels = new ShardChannels({
-      own: this.own,
+      thread: this.own,
       writers: shared.rings[this.own]!,
       readers: shared.rings.map((ringsFrom) => ringsFrom[this.own]!),
       credits: shared.ringCredits,
       sleep: this.#sleep,
       wake: (thread) => native.ringDoorbell(Atomics.load(this.#doorbells, thread) - 1),
       onMessage: (thread, words, at) => {
-        if (words[at] === WATCH_ANSWER) this.channels.deliverTold(words, at)
+        if (words[at] === WATCH_RESPONSE) this.channels.deliverUncredited(words, at)
         else this.channels.deliver(thread, words, at)
       },
     })
@@ -105,7 +105,7 @@ export class CallingPeer {
    * Queues a request, and handles pending responses. The request leaves at `publish`, or once GATHERED_BYTES are lent.
    */
   send(shard: number, request: Message): void {
-    this.channels.ask(shard, request)
+    this.channels.request(shard, request)
     this.channels.poll()
     if (this.#gatheredBytes >= GATHERED_BYTES) this.publish()
   }
@@ -127,13 +127,13 @@ export class CallingPeer {
   }
 
   /** Sends a request about a partition, and reads the response into the given message. */
-  request<Answer extends ReadableMessage>(shard: number, request: Request, answer: Answer): Promise<Answer> {
+  request<Response extends ReadableMessage>(shard: number, request: Request, response: Response): Promise<Response> {
     return new Promise((resolve, reject) => {
       if (this.#failure !== null) throw this.#failure
-      const onAnswer = (words: Int32Array, at: number) => resolve(answer.read(words, at))
-      request.ticket = this.#ticket(onAnswer, reject)
+      const onResponse = (words: Int32Array, at: number) => resolve(response.read(words, at))
+      request.ticket = this.#ticket(onResponse, reject)
       request.metadataVersion = this.#options.metadataVersion()
-      this.channels.ask(shard, request)
+      this.channels.request(shard, request)
       this.publish()
     })
   }
@@ -149,22 +149,22 @@ export class CallingPeer {
     let isOver = false
     const changed = new Promise<void>((resolve, reject) => {
       if (this.#failure !== null) throw this.#failure
-      const onAnswer = () => {
+      const onResponse = () => {
         isOver = true
         resolve()
       }
       const request = new WatchMessage()
-      cancelled.ticket = request.ticket = this.#ticket(onAnswer, reject)
+      cancelled.ticket = request.ticket = this.#ticket(onResponse, reject)
       request.handle = handle
       request.metadataVersion = metadataVersion()
       request.highWatermark = request.fetchOffset = highWatermark
-      channels.tell(shard, request)
+      channels.send(shard, request)
       this.publish()
     })
     const cancel = () => {
       if (isOver || this.#failure !== null) return
       cancelled.metadataVersion = metadataVersion()
-      channels.tell(shard, cancelled)
+      channels.send(shard, cancelled)
       this.publish()
     }
     return { changed, cancel }
@@ -172,7 +172,7 @@ export class CallingPeer {
 
   /** Has the shards drain what they hold of the arena. */
   relieve(): void {
-    for (let shard = 0; shard < this.own; shard++) this.channels.tell(shard, relieve)
+    for (let shard = 0; shard < this.own; shard++) this.channels.send(shard, relieve)
     this.publish()
   }
 
@@ -208,12 +208,12 @@ export class CallingPeer {
     }
   }
 
-  #ticket(onAnswer: (words: Int32Array, at: number) => void, reject: (reason: Error) => void): number {
+  #ticket(onResponse: (words: Int32Array, at: number) => void, reject: (reason: Error) => void): number {
     this.#waiting.add(reject)
     return this.channels.issueTicket({
-      onAnswer: (words, at) => {
+      onResponse: (words, at) => {
         this.#waiting.delete(reject)
-        onAnswer(words, at)
+        onResponse(words, at)
       },
     })
   }
