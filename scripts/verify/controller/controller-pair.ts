@@ -172,8 +172,8 @@ export class ControllerPair {
     }
     const theirs = await this.#kafka.place(60, factor)
     const ours = automaticAssignment(this.controller, 0, 60, factor)
-    if (theirs === null && 'error' in ours) return
-    if (theirs === null || 'error' in ours) throw new Difference(`placement: ${theirs} and ${JSON.stringify(ours)}`)
+    if (theirs === null && 'code' in ours) return
+    if (theirs === null || 'code' in ours) throw new Difference(`placement: ${theirs} and ${JSON.stringify(ours)}`)
     const [kinds, found] = [new Set(theirs.map(kindOf)), new Set(ours.map(kindOf))]
     if (![...found].every((kind) => kinds.has(kind)))
       throw new Difference(`placement\n    theirs ${[...kinds]}\n    ours   ${[...found]}`)
@@ -184,8 +184,8 @@ export class ControllerPair {
     const submit: ControlContext['submit'] = async (type, command) => {
       const decision = this.controller.execute(type, command, this.#nowMs)
       records.push(...decision.records)
-      while (this.controller.isUnfinished) records.push(...this.controller.goOn())
-      return decision.answer
+      while (this.controller.isUnfinished) records.push(...this.controller.nextPart())
+      return decision.result
     }
     const used: Partial<ControlContext> = {
       apiVersion,
