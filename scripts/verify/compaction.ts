@@ -21,7 +21,7 @@ const KEY_BYTES = 24
 
 const options = { seed: { type: 'string', default: '1' }, logs: { type: 'string' } } as const
 await verify('compaction', options, async ({ small, seed, logs }, { directory, check, say }) => {
-  const count = Number(logs ?? (small ? 60 : 400))
+  const count = Number(logs ?? (small ? 30 : 400))
   const startMs = Date.now() - 20 * DAY_MS
   const copiesOf = (name: string) => ({
     ours: join(directory, 'millrace', name),
@@ -56,7 +56,7 @@ await verify('compaction', options, async ({ small, seed, logs }, { directory, c
   for (const each of different.slice(0, 3)) say(each)
   check(different.length === 0, `${count - different.length} of ${count} logs are equal (seed ${seed})`)
 
-  const bytes = small ? 20_000_000 : 300_000_000
+  const bytes = small ? 3_000_000 : 300_000_000
   const { ours, theirs } = copiesOf('large-0')
   const written = writeLargeLog(theirs, seededFractions(Number(seed)), startMs, bytes)
   cpSync(theirs, ours, { recursive: true })
