@@ -35,7 +35,7 @@ export function addConfigCommands(parent: Command, terminal: Terminal): void {
     .argument('<name=value...>', 'the configs to set', collectConfig)
     .action((configs: NamedValue[], options: ResourceOptions) => {
       checkResource(set, options)
-      const text = `${options.topic ?? options.broker}: set ${configs.map(({ name, value }) => `${name}=${value}`).join(', ')}`
+      const text = `${nameOf(options)}: set ${configs.map(({ name, value }) => `${name}=${value}`).join(', ')}`
       return runRemote(options, terminal, async (client) =>
         resultOf(await setConfigs(client, options, configs), () => text),
       )
@@ -44,11 +44,16 @@ export function addConfigCommands(parent: Command, terminal: Terminal): void {
     .argument('<names...>')
     .action((names: string[], options: ResourceOptions) => {
       checkResource(remove, options)
-      const text = `${options.topic ?? options.broker}: deleted ${names.join(', ')}`
+      const text = `${nameOf(options)}: deleted ${names.join(', ')}`
       return runRemote(options, terminal, async (client) =>
         resultOf(await deleteConfigs(client, options, names), () => text),
       )
     })
+}
+
+/** The empty id stands for the defaults of all brokers, as in Kafka. */
+function nameOf({ topic, broker }: ResourceOptions): string {
+  return topic ?? (broker || 'all brokers')
 }
 
 function ofResource(command: Command): Command {
