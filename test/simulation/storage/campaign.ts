@@ -282,7 +282,16 @@ export class Campaign {
     const shards = SHARD_COUNTS[random() % SHARD_COUNTS.length]!
     const overrides = ['log.retention.check.interval.ms=40', 'log.initial.task.delay.ms=20', CLEANER_BACKOFF]
     const Node = this.#seed % 4 < 2 ? GrowingNode : SmallNode
-    const node = new Node(disk, shards, runEpoch, this.#journalBytes, metadata, starts, overrides, ARENA_BYTES)
+    const node = new Node(
+      disk,
+      shards,
+      history.epochOnDisk(),
+      this.#journalBytes,
+      metadata,
+      starts,
+      overrides,
+      ARENA_BYTES,
+    )
     node.isDiskQuick = runEpoch % 2 === 0
     await node.start()
     // Strays are removed as the control thread would, since metadata has the deletion of each.

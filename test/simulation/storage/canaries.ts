@@ -162,7 +162,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'stale-journal-writes-replayed': {
     points: 500,
-    install: () => replaceMethod(History.prototype, 'beginRun', () => () => 1),
+    install: () => replaceMethod(History.prototype, 'epochOnDisk', () => () => 1),
   },
   'journal-file-freed-early': {
     points: 4000,

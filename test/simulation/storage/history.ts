@@ -310,6 +310,11 @@ export class History {
   /** Whether the power was cut since the last check. Then only what was promised to survive that must be there. */
   isPowerCut = false
 
+  /** Returns the epoch that the node writes into its journals and checkpoints in this run. */
+  epochOnDisk(): number {
+    return this.runs
+  }
+
   /** The number of the run that begins now. */
   beginRun(): number {
     const before = this.runs++
