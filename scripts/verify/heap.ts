@@ -41,7 +41,9 @@ const LOADS = [
 await verify('heap', { sites: { type: 'boolean' } }, async ({ small, sites }, { directory, check, say }) => {
   for (const shards of small ? [1] : [1, 3]) {
     for (const [i, full] of LOADS.entries()) {
-      const load = { ...full, frames: full.frames * (small ? 0.25 : sites ? 0.2 : 1) }
+      // The tightest bound needs the full size: after a shorter warm-up the allocation for each frame is still falling.
+      const share = sites ? 0.2 : small && full.bytesMax > OBJECT_BYTES ? 0.25 : 1
+      const load = { ...full, frames: full.frames * share }
       const name = `${shards} shards, ${load.name}`
       const options = { directory: join(directory, `${shards}-${i}`), shards }
       if (sites) {
