@@ -63,11 +63,11 @@ function sourcePages(files: Files): [path: string, text: string][] {
   return [...files].filter(([path]) => /^src\/([\w-]+\/)*README\.md$/.test(path))
 }
 
-/** `file.ts:name` in the pages of the source, the path from src/; `native/file.cc` from the root of the project. */
+/** Checks each `file.ts:name` in the pages of the source. A path starts at src/, or else at the root of the project. */
 export function deadReferences(files: Files): string[] {
   return sourcePages(files).flatMap(([page, text]) =>
     [...text.matchAll(/`([\w./-]+\.(?:ts|cc|h))(?::(\w+))?`/g)].flatMap(([reference, path, name]) => {
-      const source = files.get(path!.endsWith('.ts') ? `src/${path}` : path!)
+      const source = files.get(`src/${path}`) ?? files.get(path!)
       if (source === undefined) return [`${page} speaks of ${reference}, but there is no such file`]
       if (name !== undefined && !new RegExp(`\\b${name}\\b`).test(source)) {
         return [`${page} speaks of ${reference}, but there is no ${name} in it`]
