@@ -34,7 +34,7 @@ async function follow({ directory, check, say }: Report) {
   const theirs = plan.dataOf(1)
   // Frequent no-op records soon bring a snapshot.
   const busy = { 'metadata.max.idle.interval.ms': 10 }
-  let kafka = launchKafka(plan, 1, busy)
+  let kafka = await startKafka(plan, 1, busy)
   const first = await startObserver(2)
   await waitFor('200 records', () => first.endOffset > 200)
   await first.close()
@@ -42,7 +42,7 @@ async function follow({ directory, check, say }: Report) {
   check(isPartOf(plan.dataOf(2), theirs), 'it has the same log, byte for byte')
 
   await kafka.stop()
-  kafka = launchKafka(plan, 1, { ...busy, 'metadata.log.max.record.bytes.between.snapshots': 5000 })
+  kafka = await startKafka(plan, 1, { ...busy, 'metadata.log.max.record.bytes.between.snapshots': 5000 })
   const isSnapshot = (name: string) => name.endsWith('.checkpoint') && !name.startsWith('0'.repeat(20))
   await waitFor("a snapshot of Kafka's", () => readdirSync(join(theirs, METADATA)).some(isSnapshot))
   const second = await startObserver(3)
@@ -90,12 +90,13 @@ async function follow({ directory, check, say }: Report) {
 async function vote({ directory, check, say }: Report) {
   const plan = await planControllers(directory, [1, 2, MILLRACE])
   const bytesOf = (id: number) => logOf(plan.dataOf(id)).bytes.length
-  const launched: KafkaProcess[] = []
-  const kafka = new Map<number, KafkaProcess>()
-  const start = (id: number) => {
-    if (!kafka.get(id)?.isRunning) launched.push(kafka.set(id, launchKafka(plan, id)).get(id)!)
+  const launched: { id: number; node: KafkaProcess }[] = []
+  const start = async (id: number) => {
+    if (launched.some((each) => each.id === id && each.node.isRunning)) return
+    launched.push({ id, node: await startKafka(plan, id) })
   }
-  for (const id of [1, 2]) start(id)
+  const killKafka = () => Promise.all(launched.map(({ node }) => node.kill()))
+  await Promise.all([1, 2].map(start))
   // The first leader writes the bootstrap records, and that is to be one of Kafka's.
   await waitFor('the bootstrap records', () => bytesOf(1) > 500 && bytesOf(2) > 500)
   await plan.start(MILLRACE)
@@ -110,10 +111,9 @@ async function vote({ directory, check, say }: Report) {
   // Kafka's controller wins if it has a record that millrace's lacks, so this may take several rounds.
   for (let round = 0; round < 5 && quorum.leaderId !== MILLRACE; round++) {
     const [leader, other] = quorum.leaderId === 1 ? [1, 2] : [2, 1]
-    start(other)
     await waitFor('millrace has caught up', () => bytesOf(MILLRACE) >= bytesOf(leader))
-    await Promise.all([...kafka.values()].map((node) => node.kill()))
-    start(other)
+    await killKafka()
+    await start(other)
     await untilQuorum('another leader', () => quorum.leaderId > 0 && quorum.leaderId !== leader)
     say(`both of Kafka's controllers were killed, and node ${other} is back: node ${quorum.leaderId} leads`)
   }
@@ -121,7 +121,7 @@ async function vote({ directory, check, say }: Report) {
 
   const { highWatermark } = quorum
   // The registration of a starting controller is a new record.
-  for (const id of [1, 2]) start(id)
+  await Promise.all([1, 2].map(start))
   await untilQuorum('all voters have a new record', () => {
     const ends = new Set(quorum.currentVoters.map(({ logEndOffset }) => logEndOffset))
     return ends.size === 1 && Math.min(...ends) > highWatermark
@@ -150,10 +150,10 @@ async function vote({ directory, check, say }: Report) {
   check(areSame, 'all three logs are the same, byte for byte')
   // A controller that registers just before the new leader is active gets NOT_CONTROLLER, and logs that.
   const errors = launched.flatMap(
-    ({ output, log }) => `${output}${log}`.match(/ERROR.*\n(?!.*NotControllerException)/g) ?? [],
+    ({ node: { output, log } }) => `${output}${log}`.match(/ERROR.*\n(?!.*NotControllerException)/g) ?? [],
   )
   check(errors.length === 0, `Kafka's controllers log no error ${errors[0] ?? ''}`)
-  await Promise.all(launched.map((node) => node.kill()))
+  await killKafka()
 }
 
 /** Formats the nodes, and starts none. */
@@ -164,8 +164,8 @@ async function planControllers(directory: string, ids: readonly number[]): Promi
   return plan
 }
 
-function launchKafka(plan: Cluster, id: number, settings: NodeSettings = {}): KafkaProcess {
-  return new KafkaProcess({ directory: plan.dataOf(id), settings: { ...plan.settingsOf(id), ...settings } })
+function startKafka(plan: Cluster, id: number, settings: NodeSettings = {}): Promise<KafkaProcess> {
+  return new KafkaProcess({ directory: plan.dataOf(id), settings: { ...plan.settingsOf(id), ...settings } }).ready()
 }
 
 /** Returns all segments of the metadata log, concatenated. */
