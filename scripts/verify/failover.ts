@@ -193,6 +193,7 @@ await verify('failover', options, async ({ small, seed, ...flags }, report) => {
         for (const disk of disks) await disk.unmount().then(() => disk.mount())
         await Promise.all(cluster.ids.map((id) => cluster.start(id)))
         await world.recover()
+        await world.quorum()
         unclean += world.logLines(/leader that may lack acknowledged records.*orders-/).length
         await world.electPreferredLeaders()
       }

@@ -63,10 +63,10 @@ export class ClientHistory {
     return count
   }
 
-  /** `finals` has all records of each partition, in order. Returns a line for each anomaly, up to a hundred. */
-  anomalies(finals: ReadonlyMap<string, readonly Entry[]>): string[] {
+  /** `finals` has all records of each partition, in order. Returns a line for each anomaly, up to `limit`. */
+  anomalies(finals: ReadonlyMap<string, readonly Entry[]>, limit = ANOMALIES_MAX): string[] {
     const found: string[] = []
-    const report: Report = (line) => found.length < ANOMALIES_MAX && found.push(line)
+    const report: Report = (line) => found.length < limit && found.push(line)
     for (const [partition, sent] of this.#sent) this.#checkSent(partition, sent, finals.get(partition) ?? [], report)
     for (const [partition, readers] of this.#read) {
       const final = finals.get(partition) ?? []

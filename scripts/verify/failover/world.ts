@@ -176,7 +176,9 @@ export class World {
     errors.push(...this.producers.flatMap(({ unexpectedErrors }) => unexpectedErrors))
     check(errors.length === 0, `clients got ${errors.length} unexpected errors${listed(errors)}`)
     for (const { name, isLossy, history } of this.#topics) {
-      const all = history.anomalies(await recordsOf(this.cluster, this.cluster.running[0]!, name))
+      const records = await recordsOf(this.cluster, this.cluster.running[0]!, name)
+      // With a limit, permitted losses could hide other anomalies.
+      const all = history.anomalies(records, Number.POSITIVE_INFINITY)
       const anomalies = isLossy ? all.filter((line) => !line.includes('and is lost')) : all
       if (isLossy) say(`${name} has lost ${all.length - anomalies.length} records, as its settings allow`)
       const claim = `${history.acknowledgedCount} records, none ${isLossy ? '' : 'lost, '}duplicated or reordered`
