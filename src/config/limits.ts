@@ -165,7 +165,7 @@ type LimitedSetting =
 /** Asserts that the constants fit each other. Returns the problems of settings that don't fit them. */
 export function assertLimits(settings: Readonly<Record<LimitedSetting, number>>): string[] {
   assert((LIMITS.ringSlots & (LIMITS.ringSlots - 1)) === 0, 'ring slots are a power of two')
-  assert(LIMITS.ringCreditShare >= 4, 'requests, answers and cancels of both sides fit a ring')
+  assert(LIMITS.ringCreditShare >= 4, 'requests, responses and cancels of both sides fit a ring')
   assert(LIMITS.firstFrameBytesMax < LIMITS.arenaBlockBytes, 'a first frame fits a block')
   assert(LIMITS.journalFilesFree < LIMITS.journalFiles, 'a journal file is written while others are free')
   assert(

@@ -10,6 +10,6 @@ export interface Caller {
   readonly clientId: string
   /** As Kafka shows it: "/127.0.0.1". */
   readonly clientHost: string
-  /** The listener that the client is connected to. An answer names the addresses of the same listener. */
+  /** The listener that the client is connected to. A response names the addresses of the same listener. */
   readonly listenerName: string
 }

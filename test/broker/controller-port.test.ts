@@ -29,7 +29,7 @@ const request: VoteRequest = {
 let port: ControllerPort
 const problems: string[] = []
 /** The quorum requests that wait for a response. */
-const asked: { request: QuorumRequest; answer: (isGranted: boolean) => void }[] = []
+const pending: { request: QuorumRequest; respond: (isGranted: boolean) => void }[] = []
 const sockets: Socket[] = []
 
 async function listen(options: Partial<ControllerPortOptions> = {}): Promise<{ host: string; port: number }> {
@@ -40,8 +40,8 @@ async function listen(options: Partial<ControllerPortOptions> = {}): Promise<{ h
       quorum: {
         handle: (request) =>
           new Promise<QuorumResponse>((resolve) => {
-            const standing = { error: ErrorCode.None, epoch: 4, leaderId: -1, leaderEndpoints: [] }
-            asked.push({ request, answer: (isGranted) => resolve({ type: 'vote', ...standing, isGranted }) })
+            const base = { error: ErrorCode.None, epoch: 4, leaderId: -1, leaderEndpoints: [] }
+            pending.push({ request, respond: (isGranted) => resolve({ type: 'vote', ...base, isGranted }) })
           }),
       },
       apis: controllerApis,
@@ -70,12 +70,12 @@ afterEach(async () => {
   for (const socket of sockets.splice(0)) socket.destroy()
   await port.close()
   problems.length = 0
-  asked.length = 0
+  pending.length = 0
 })
 
 /** Resolves when a request has arrived. */
 async function arrived(count: number): Promise<void> {
-  while (asked.length < count) await new Promise(setImmediate)
+  while (pending.length < count) await new Promise(setImmediate)
 }
 
 function dial(address: { host: string; port: number }): Socket {
@@ -89,8 +89,8 @@ const closed = (socket: Socket) => new Promise((resolve) => socket.once('close',
 
 const voteApi = {
   ...vote.api,
-  write: (writer: Parameters<typeof vote.writeRequest>[0], version: number, asked: VoteRequest) =>
-    vote.writeRequest(writer, version, asked, cluster),
+  write: (writer: Parameters<typeof vote.writeRequest>[0], version: number, pending: VoteRequest) =>
+    vote.writeRequest(writer, version, pending, cluster),
   read: (reader: Parameters<typeof vote.readResponse>[0], version: number) =>
     vote.readResponse(reader, version, cluster),
 }
@@ -115,15 +115,15 @@ test('ApiVersions lists the APIs of the quorum and of the handlers', async () =>
 test('responses come in request order, whichever is ready first', async () => {
   const client = await Client.connect(await listen())
   const order: boolean[] = []
-  const answers = [true, false, true].map(() =>
+  const responses = [true, false, true].map(() =>
     client.request(voteApi, request).then(({ isGranted }) => order.push(isGranted)),
   )
   await arrived(3)
-  expect(asked[0]!.request).toEqual(request)
-  asked[2]!.answer(true)
-  asked[1]!.answer(false)
-  asked[0]!.answer(true)
-  await Promise.all(answers)
+  expect(pending[0]!.request).toEqual(request)
+  pending[2]!.respond(true)
+  pending[1]!.respond(false)
+  pending[0]!.respond(true)
+  await Promise.all(responses)
   expect(order).toEqual([true, false, true])
   client.close()
 })
@@ -132,11 +132,11 @@ test('a request from another cluster is rejected before it reaches the quorum', 
   const client = await Client.connect(await listen())
   const other = {
     ...voteApi,
-    write: (writer: Parameters<typeof vote.writeRequest>[0], version: number, asked: VoteRequest) =>
-      vote.writeRequest(writer, version, asked, { ...cluster, clusterId: 'another' }),
+    write: (writer: Parameters<typeof vote.writeRequest>[0], version: number, pending: VoteRequest) =>
+      vote.writeRequest(writer, version, pending, { ...cluster, clusterId: 'another' }),
   }
   expect((await client.request(other, request)).error).toBe(ErrorCode.InconsistentClusterId)
-  expect(asked).toEqual([])
+  expect(pending).toEqual([])
   client.close()
 })
 
@@ -175,11 +175,11 @@ test.each<[string, string, QuorumRequest]>([
   const send = () =>
     connection.request(key, maxVersion, (writer) => messages.writeRequest(writer, maxVersion, sent, cluster))
   expect(messages.readResponse(await send(), maxVersion, cluster).error).toBe(ErrorCode.ClusterAuthorizationFailed)
-  expect([authorizer.asked, asked]).toEqual([[`${operation} Cluster kafka-cluster`], []])
+  expect([authorizer.pending, pending]).toEqual([[`${operation} Cluster kafka-cluster`], []])
   allowed.add('node-2')
   const waiting = send()
   await arrived(1)
-  expect(asked[0]!.request.type).toBe(sent.type)
+  expect(pending[0]!.request.type).toBe(sent.type)
   connection.close()
   await expect(waiting).rejects.toThrow()
 })
@@ -229,20 +229,20 @@ test('an address with a limit of 0 is rejected', async () => {
 test('reading pauses while too many bytes are in flight, and then resumes', async () => {
   const address = await listen({ bytesInFlightMax: 3000 })
   const client = await Client.connect(address)
-  const answers: Promise<unknown>[] = []
+  const responses: Promise<unknown>[] = []
   // Each takes 1 KiB at least.
   for (const count of [1, 2, 3]) {
-    answers.push(client.request(voteApi, request))
+    responses.push(client.request(voteApi, request))
     await arrived(count)
   }
-  answers.push(client.request(voteApi, request))
+  responses.push(client.request(voteApi, request))
   // Meanwhile another client's first request is still served.
   const other = await Client.connect(address)
   other.close()
-  expect(asked).toHaveLength(3)
-  for (const { answer } of asked) answer(true)
+  expect(pending).toHaveLength(3)
+  for (const { respond } of pending) respond(true)
   await arrived(4)
-  asked[3]!.answer(true)
-  await Promise.all(answers)
+  pending[3]!.respond(true)
+  await Promise.all(responses)
   client.close()
 })

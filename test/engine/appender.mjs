@@ -1,9 +1,9 @@
-// A process that appends until it is killed: its values say where they belong, and its lines what it was answered.
+// A process that appends until it is killed: its values say where they belong, and its lines what was acknowledged.
 //
 //   node appender.mjs DIRECTORY os|durable|together
 //
 //   os        each partition's record at offset n is `n`; a line for each flush: how far each partition is flushed
-//   durable   records with values of their own; a line for each answer: partition, offset, value
+//   durable   records with values of their own; a line for each acknowledgement: partition, offset, value
 //   together  the same, but many are awaited at a time, between others that are not
 import { writeSync } from 'node:fs'
 

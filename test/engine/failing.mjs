@@ -25,11 +25,11 @@ const appending = (async () => {
       Array.from({ length: 100 }, () => ({ value })),
     )
 })()
-const answers = [await nameOf(appending), (await failed).name, await tail]
+const rejections = [await nameOf(appending), (await failed).name, await tail]
 try {
   log.append(0, { value })
 } catch (error) {
-  answers.push(error.name)
+  rejections.push(error.name)
 }
 const calls = [
   () => log.flush(),
@@ -40,9 +40,9 @@ const calls = [
   () => engine.deleteTopic('events'),
   () => engine.ready(),
 ]
-for (const call of calls) answers.push(await nameOf(call()))
+for (const call of calls) rejections.push(await nameOf(call()))
 await engine.close()
-process.stdout.write(JSON.stringify({ errors, answers }))
+process.stdout.write(JSON.stringify({ errors, rejections }))
 
 async function nameOf(promise) {
   return promise.then(

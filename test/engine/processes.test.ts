@@ -60,14 +60,14 @@ async function readPartitions(): Promise<string[][]> {
 }
 
 test('os: kill -9 loses nothing that a flush has acknowledged', async () => {
-  for (let life = 0; life < LIVES; life++) {
-    const lines = await killedAfter(3 + life * 7, 'os')
+  for (let run = 0; run < LIVES; run++) {
+    const lines = await killedAfter(3 + run * 7, 'os')
     const found = await readPartitions()
     const flushed = lines.at(-1)!.split(' ').map(Number)
     for (const [partition, values] of found.entries()) {
       expect(values.length).toBeGreaterThanOrEqual(flushed[partition]!)
       values.forEach((value, offset) => {
-        if (value !== `${offset}`) expect.fail(`life ${life}: ${value} at offset ${offset} of partition ${partition}`)
+        if (value !== `${offset}`) expect.fail(`life ${run}: ${value} at offset ${offset} of partition ${partition}`)
       })
     }
   }
@@ -76,12 +76,12 @@ test('os: kill -9 loses nothing that a flush has acknowledged', async () => {
 test.each([
   ['one at a time by each of many', 'durable'],
   ['many at a time', 'together'],
-])('durable: kill -9 loses nothing that appendDurable has answered, %s', async (_, mode) => {
-  const answered: string[] = []
-  for (let life = 0; life < LIVES; life++) {
-    answered.push(...(await killedAfter(50 + life * 211, mode)))
+])('durable: kill -9 loses nothing that appendDurable has acknowledged, %s', async (_, mode) => {
+  const acknowledged: string[] = []
+  for (let run = 0; run < LIVES; run++) {
+    acknowledged.push(...(await killedAfter(50 + run * 211, mode)))
     const found = await readPartitions()
-    for (const line of answered) {
+    for (const line of acknowledged) {
       const [partition, offset, value] = line.split(' ')
       expect(found[Number(partition)]![Number(offset)]).toBe(value)
     }
@@ -92,10 +92,10 @@ test('a directory that fails is one error, every call rejects, and the host live
   // In blocks of 512 bytes: the journal's files fit, a segment does not.
   const limited = `ulimit -f 16384 && exec "${process.execPath}" "${script('failing.mjs')}" "${directory}"`
   const { stdout } = await promisify(execFile)('sh', ['-c', limited])
-  const { errors, answers } = JSON.parse(stdout)
+  const { errors, rejections } = JSON.parse(stdout)
   expect(errors).toBe(1)
-  expect(answers).toEqual(Array(answers.length).fill('LogDirectoryError'))
-  expect(answers).toHaveLength(11)
+  expect(rejections).toEqual(Array(rejections.length).fill('LogDirectoryError'))
+  expect(rejections).toHaveLength(11)
   const [records] = await readPartitions()
   expect(records!.length).toBeGreaterThan(500)
 })

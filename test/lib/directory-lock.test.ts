@@ -62,9 +62,9 @@ test('two whose inodes are one apart above 2^53 are two', async () => {
   for (const [index, path] of paths.entries()) {
     mkdirSync(path)
     const ino = 2n ** 53n + BigInt(index)
-    const answer = async (_: unknown, options?: { bigint?: boolean }) =>
+    const fakeStat = async (_: unknown, options?: { bigint?: boolean }) =>
       (options?.bigint ? { dev: 1n, ino } : { dev: 1, ino: Number(ino) }) as Stats
-    vi.mocked(stat).mockImplementationOnce(answer as typeof stat)
+    vi.mocked(stat).mockImplementationOnce(fakeStat as typeof stat)
   }
   const unlocks = await Promise.all(paths.map((path) => lockDirectory(path, lockFile)))
   for (const unlock of unlocks) unlock()

@@ -69,7 +69,7 @@ function lineOf(effect: QuorumEffect): string {
     case 'response': {
       const { response } = effect
       const granted = response.type === 'vote' && response.isGranted ? ', granted' : ''
-      return `answer ${effect.ticket}: ${response.type}, error ${response.error}${granted}`
+      return `response ${effect.ticket}: ${response.type}, error ${response.error}${granted}`
     }
     case 'commit':
     case 'truncate':
@@ -166,7 +166,7 @@ test('one of three holds a pre-vote, then a vote, then leads', () => {
     'ask 3: begin-epoch',
   ])
   expect(step({ type: 'synced', endOffset: 1 }, 1503)).toEqual([])
-  expect(step(fetch({ offset: 1, lastEpoch: 1 }), 1504)).toEqual(['commit to 1', 'answer 7: fetch, error 0'])
+  expect(step(fetch({ offset: 1, lastEpoch: 1 }), 1504)).toEqual(['commit to 1', 'response 7: fetch, error 0'])
 })
 
 test('a vote is on disk before its response, and no other candidate gets one in that epoch', () => {
@@ -176,19 +176,19 @@ test('a vote is on disk before its response, and no other candidate gets one in 
     'persist epoch 1, leader -1, vote -1',
     'leader -1 in epoch 1',
     'persist epoch 1, leader -1, vote 2',
-    'answer 1: vote, error 0, granted',
+    'response 1: vote, error 0, granted',
     'ask 3: fetch',
   ])
-  expect(step(vote({ candidate: voters[2]! }))).toEqual(['answer 1: vote, error 0'])
-  expect(step(vote({}))).toEqual(['answer 1: vote, error 0, granted'])
-  expect(step(vote({ epoch: 0 }))).toEqual([`answer 1: vote, error ${ErrorCode.InvalidRequest}`])
+  expect(step(vote({ candidate: voters[2]! }))).toEqual(['response 1: vote, error 0'])
+  expect(step(vote({}))).toEqual(['response 1: vote, error 0, granted'])
+  expect(step(vote({ epoch: 0 }))).toEqual([`response 1: vote, error ${ErrorCode.InvalidRequest}`])
 })
 
 test('a candidate whose log is shorter gets no vote', () => {
   const { start, step } = node(3, { endOffset: 10, epochs: [[3, 0]] })
   start()
-  expect(step(vote({ epoch: 4, lastEpoch: 3, endOffset: 9 })).at(-2)).toBe('answer 1: vote, error 0')
-  expect(step(vote({ epoch: 4, lastEpoch: 3, endOffset: 10 })).at(-1)).toBe('answer 1: vote, error 0, granted')
+  expect(step(vote({ epoch: 4, lastEpoch: 3, endOffset: 9 })).at(-2)).toBe('response 1: vote, error 0')
+  expect(step(vote({ epoch: 4, lastEpoch: 3, endOffset: 10 })).at(-1)).toBe('response 1: vote, error 0, granted')
 })
 
 test('a node that led when it stopped does not lead in that epoch again', () => {
@@ -210,7 +210,7 @@ test('records of an earlier epoch are committed with the first of the new one, n
   step(granted(2, 2, 1), 2501)
   expect(step(granted(3, 5, 2), 2502)).toContain('append leader change at 10')
   step({ type: 'synced', endOffset: 11 }, 2503)
-  expect(step(fetch({ epoch: 2, offset: 10, lastEpoch: 1 }), 2504)).toEqual(['answer 7: fetch, error 0'])
+  expect(step(fetch({ epoch: 2, offset: 10, lastEpoch: 1 }), 2504)).toEqual(['response 7: fetch, error 0'])
   expect(step(fetch({ epoch: 2, offset: 11, lastEpoch: 2 }), 2505)).toContain('commit to 11')
 })
 

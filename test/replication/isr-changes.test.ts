@@ -51,8 +51,8 @@ class Play {
   async write(acks = 1): Promise<{ readonly error: () => number | null }> {
     let error: number | null = null
     const end = this.log.endOffset + 1
-    this.node.append(0, 't', 0, batchOf(['x']), acks, 10 * LAG_MS).then((answer) => {
-      error = answer.error
+    this.node.append(0, 't', 0, batchOf(['x']), acks, 10 * LAG_MS).then((result) => {
+      error = result.error
     })
     while (this.log.durableOffset < end) await this.node.tick()
     await this.node.tick()

@@ -1,4 +1,4 @@
-// Topics with millrace.durability=os, on a shard whose disk does a step a tick: when they are answered, what they leave on
+// Topics with millrace.durability=os, on a shard whose disk does a step a tick: when they are acknowledged, what they leave on
 // the disk, and how they become durable and back.
 import { beforeEach, describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
@@ -11,7 +11,7 @@ const OS = { 'millrace.durability': 'os' }
 const FIRST_SEGMENT = 'data/t-0/00000000000000000000.log'
 
 describe('an os topic', () => {
-  test('is answered when its segment is written: no journal, no sync, nothing left in memory', async () => {
+  test('is acknowledged when its segment is written: no journal, no fsync, nothing left in memory', async () => {
     const world = await new World(OS).start()
     const { arenas } = world.node
     const heldBefore = arenas[0]!.heldBytes()
@@ -23,7 +23,7 @@ describe('an os topic', () => {
     expect(world.values()).toEqual(['a', 'b', 'c'])
   })
 
-  test('gathers while a write is under way', async () => {
+  test('gathers while a write is in flight', async () => {
     const world = await new World(OS).start()
     await world.sent('first')
     const one = world.send('a')
@@ -35,7 +35,7 @@ describe('an os topic', () => {
     expect((await Promise.all([one, ...rest])).map(({ error }) => error)).toEqual([0, 0, 0, 0])
   })
 
-  test('of a disk that is quick, answers in the tick in which the batch came', async () => {
+  test('on a fast disk, responds in the tick in which the batch came', async () => {
     const world = await new World(OS).start()
     await world.sent('first')
     world.node.isDiskQuick = true
@@ -46,29 +46,29 @@ describe('an os topic', () => {
     expect(world.values()).toEqual(['first', 'a'])
   })
 
-  test('of a disk that is quick, asks for a tick for what is left', async () => {
+  test('on a fast disk, requests another tick for what is left', async () => {
     const world = await new World({ ...OS, 'segment.bytes': '200' }).start()
     await world.sent('first')
     world.node.isDiskQuick = true
-    const answers = ['a', 'b'].map((value) => world.send(value))
+    const results = ['a', 'b'].map((value) => world.send(value))
     const { wakeCount } = world.node
     await world.node.tick()
     // The last one begins a segment, whose file is another write.
     expect([world.log.highWatermark, world.log.endOffset]).toEqual([2, 3])
     expect(world.node.wakeCount).toBeGreaterThan(wakeCount)
-    await world.node.settle(Promise.all(answers))
+    await world.node.settle(Promise.all(results))
     expect(world.values()).toEqual(['first', 'a', 'b'])
   })
 
   test('goes on in the next segment', async () => {
     const world = await new World({ ...OS, 'segment.bytes': '200' }).start()
-    const answers = Array.from({ length: 9 }, (_, i) => world.send(`${i}`))
-    await world.node.settle(Promise.all(answers))
+    const results = Array.from({ length: 9 }, (_, i) => world.send(`${i}`))
+    await world.node.settle(Promise.all(results))
     expect(world.log.segments.length).toBeGreaterThan(3)
     expect(world.values()).toEqual(['0', '1', '2', '3', '4', '5', '6', '7', '8'])
   })
 
-  test('is made durable by flush.messages: before the answer', async () => {
+  test('is made durable by flush.messages: before the response', async () => {
     const world = await new World({ ...OS, 'flush.messages': '1' }).start()
     for (const [i, acks] of [1, -1].entries()) {
       await world.sent('v', acks)
@@ -101,7 +101,7 @@ describe('an os topic', () => {
     await world.until(() => world.log.durableOffset === 3)
   })
 
-  test('is synced and checkpointed in time: a start looks at nothing from before', async () => {
+  test('is fsynced and checkpointed in time, so that a start scans nothing older', async () => {
     const world = await new World(OS).start()
     await world.sent('a')
     await world.sent('b')
@@ -116,16 +116,16 @@ describe('an os topic', () => {
     expect(await world.sent('d')).toBe(3)
   })
 
-  test('goes with what was under way when it is deleted', async () => {
+  test('goes with what was in flight when it is deleted', async () => {
     const world = await new World(OS).start()
     const heldBefore = world.node.arenas[0]!.heldBytes()
     await world.sent('a')
-    const answers = [world.send('b'), world.send('c', -1)]
+    const results = [world.send('b'), world.send('c', -1)]
     await world.node.tick()
-    answers.push(world.send('d'))
+    results.push(world.send('d'))
     world.apply({ type: 'RemoveTopicRecord', topicId: uuid(1) })
     const gone = ErrorCode.UnknownTopicOrPartition
-    const errors = (await world.node.settle(Promise.all(answers))).map(({ error }) => error)
+    const errors = (await world.node.settle(Promise.all(results))).map(({ error }) => error)
     expect(errors).toEqual([gone, gone, gone])
     const { disk, arenas } = world.node
     await world.until(() => ![...disk.names.keys()].some((path) => path.startsWith('data/t-0')))
@@ -203,10 +203,10 @@ describe('durability is changed', () => {
     const world = await new World({}).start()
     await world.sent('a', -1)
     world.configure('millrace.durability', 'os')
-    const answers = [world.send('b', -1), world.send('c', 1)]
+    const results = [world.send('b', -1), world.send('c', 1)]
     expect(world.log.isDirect).toBe(false)
     await world.until(() => world.log.isDirect)
-    await world.node.settle(Promise.all(answers))
+    await world.node.settle(Promise.all(results))
     const groups = world.journalWrites
     const durable = world.log.durableOffset
     await world.sent('d', -1)
@@ -216,16 +216,16 @@ describe('durability is changed', () => {
     expect([world.log.isDirect, world.offsets]).toEqual([true, [4, 4, 4]])
   })
 
-  test('to durable: synced before the next answer, then journaled', async () => {
+  test('to durable: fsynced before the next response, then journaled', async () => {
     const world = await new World(OS).start()
     await world.sent('a')
     await world.sent('b')
     expect(world.offsets).toEqual([0, 2, 2])
     world.configure('millrace.durability', 'durable')
-    const answers = [world.send('c', -1), world.send('d', 1), world.send('e', -1)]
+    const results = [world.send('c', -1), world.send('d', 1), world.send('e', -1)]
     await world.until(() => world.log.highWatermark > 2)
     expect(world.log.durableOffset).toBeGreaterThanOrEqual(world.log.highWatermark)
-    await world.node.settle(Promise.all(answers))
+    await world.node.settle(Promise.all(results))
     await world.until(() => !world.log.isDirect)
     const groups = world.journalWrites
     await world.sent('f', -1)
@@ -248,7 +248,7 @@ describe('durability is changed', () => {
   })
 })
 
-describe('a durable topic of which each sync carries much', () => {
+describe('a durable topic with many bytes for each fsync', () => {
   const LONG = 'x'.repeat(100_000)
   beforeEach(() => forceBypass(16 << 10))
 
@@ -263,7 +263,7 @@ describe('a durable topic of which each sync carries much', () => {
     return world
   }
 
-  test('is written once: acks=1 is answered then, acks=all and readers wait for the sync', async () => {
+  test('is written once: acks=1 is acknowledged then, acks=all and readers wait for the fsync', async () => {
     const world = await streaming()
     const groups = world.journalWrites
     const end = world.log.endOffset
@@ -277,7 +277,7 @@ describe('a durable topic of which each sync carries much', () => {
     expect(world.values()).toEqual(values)
   })
 
-  test('goes by way of the journal again when they carry little', async () => {
+  test('uses the journal again when its fsyncs cover few bytes', async () => {
     const world = await streaming()
     while (world.log.isDirect) await world.sent('little', -1)
     const groups = world.journalWrites
@@ -288,7 +288,7 @@ describe('a durable topic of which each sync carries much', () => {
     expect(world.log.endOffset).toBe(endOffset)
   })
 
-  test('what was synced and is damaged stops the start; what a power cut has torn is cut', async () => {
+  test('corrupt fsynced data stops the start; a tail torn by a power cut is truncated', async () => {
     const world = await streaming()
     const groups = world.journalWrites
     // Until the journal knows of all but the last.
@@ -307,7 +307,7 @@ describe('a durable topic of which each sync carries much', () => {
     await expect(startWithDamageAt(length - 1.5 * LONG.length)).rejects.toThrow(`synced up to ${endOffset - 1}`)
   })
 
-  test('is cut, and what comes after that is kept', async () => {
+  test('is truncated, and later appends are kept', async () => {
     const world = await streaming()
     await world.sent('a', -1)
     const { endOffset } = world.log
@@ -336,7 +336,7 @@ describe('a durable topic with batches that are too long for the journal', () =>
     expect(lengths(world)).toEqual([LONG.length, 5, LONG.length])
   })
 
-  test('that takes them since a moment ago has clients try again', async () => {
+  test('that has only just allowed them returns a retriable error', async () => {
     const world = await new World({}).start()
     await world.sent('short', -1)
     expect((await world.node.settle(world.send(LONG, -1))).error).toBe(ErrorCode.MessageTooLarge)
@@ -346,7 +346,7 @@ describe('a durable topic with batches that are too long for the journal', () =>
     expect(await world.sent(LONG, -1)).toBe(1)
   })
 
-  test('that takes them no more writes what it has of them, and goes by way of the journal then', async () => {
+  test('that no longer allows them writes those that it has, and then uses the journal', async () => {
     const world = await new World({ [SIZE]: '4000000' }).start()
     await world.sent('short', -1)
     await world.node.pass(CHECKPOINT_MS)
@@ -354,13 +354,13 @@ describe('a durable topic with batches that are too long for the journal', () =>
     // A write takes its time.
     const { disk } = world.node
     disk.fault = (operation, path) => (operation === 'write' && path === FIRST_SEGMENT ? 'ENOSPC' : null)
-    const answers = [world.send('slow', -1)]
+    const results = [world.send('slow', -1)]
     await world.node.tick()
-    answers.push(world.send(LONG, -1))
+    results.push(world.send(LONG, -1))
     await world.node.tick()
     world.configure(SIZE, '1000000')
     disk.fault = null
-    await world.node.settle(Promise.all(answers))
+    await world.node.settle(Promise.all(results))
     await world.until(() => !world.log.isDirect)
     const groups = world.journalWrites
     await world.sent('last', -1)
@@ -373,7 +373,7 @@ describe('a durable topic with batches that are too long for the journal', () =>
 describe('the default of the broker', () => {
   const overrides = ['millrace.durability=os', 'log.flush.interval.messages=2']
 
-  test('counts for topics that do not say, with that of syncs', async () => {
+  test('applies to topics without their own config, and so does the flush default', async () => {
     const world = await new World({}, { overrides }).start()
     await world.sent('a')
     expect([world.log.isDirect, ...world.offsets]).toEqual([true, 0, 1, 1])
@@ -383,7 +383,7 @@ describe('the default of the broker', () => {
     expect(durable.log.isDirect).toBe(false)
   })
 
-  test('but not for topics that the cluster keeps for itself', async () => {
+  test('does not apply to internal topics', async () => {
     const topic = '__consumer_offsets'
     expect((await new World(OS, { topic, overrides }).start()).log.isDirect).toBe(false)
   })

@@ -1,4 +1,4 @@
-// A disk that runs full under a shard: what is refused, what goes on, and that nothing is needed but room.
+// Tests a shard whose disk runs full: what is rejected, what continues, and that free space is all it needs to recover.
 import { beforeEach, expect, test } from 'vitest'
 import { DiskError } from '../../src/lib/env.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
@@ -29,8 +29,8 @@ beforeEach(async () => {
 
 /** The error codes of an append to each topic. */
 async function append(): Promise<number[]> {
-  const answers = ['journaled', 'direct'].map((topic) => node.append(0, topic, 0, batchOf(['v'])))
-  return (await node.settle(Promise.all(answers))).map(({ error }) => error)
+  const results = ['journaled', 'direct'].map((topic) => node.append(0, topic, 0, batchOf(['v'])))
+  return (await node.settle(Promise.all(results))).map(({ error }) => error)
 }
 
 async function look(): Promise<void> {
@@ -38,7 +38,7 @@ async function look(): Promise<void> {
   await node.tick()
 }
 
-test('records are refused while only what is kept is free, and taken again after that', async () => {
+test('records are rejected while only the reserve is free, and accepted again afterwards', async () => {
   const taken = [ErrorCode.None, ErrorCode.None]
   const refused = [ErrorCode.KafkaStorageError, ErrorCode.KafkaStorageError]
   node.disk.bytesFree = RESERVE_BYTES
@@ -52,7 +52,7 @@ test('records are refused while only what is kept is free, and taken again after
   await look()
   expect(await append()).toEqual(refused)
   expect(node.shards[0]!.reports.isDiskFull).toBe(true)
-  // What frees room goes on.
+  // Work that frees space continues.
   expect((await node.settle(node.deleteBefore(0, 'journaled', 0, 1))).error).toBe(ErrorCode.None)
   expect(node.logOf('journaled', 0).logStartOffset).toBe(1)
   node.disk.bytesFree = RESERVE_BYTES
@@ -65,21 +65,21 @@ test('records are refused while only what is kept is free, and taken again after
 test('a failed disk acknowledges nothing more', async () => {
   // Its queue says EIO then.
   for (const file of node.disk.files) file.isClosed ||= file.path.includes('.journal-')
-  let answers = 0
+  let results = 0
   const send = () => {
     for (const topic of ['journaled', 'direct']) {
-      node.append(0, topic, 0, batchOf(['lost'])).then(() => answers++)
+      node.append(0, topic, 0, batchOf(['lost'])).then(() => results++)
     }
   }
   send()
   await expect(node.settle(new Promise(() => undefined))).rejects.toThrow(DiskError)
   node.failure = null
-  const answersBefore = answers
+  const resultsBefore = results
   send()
   for (let ticks = 0; ticks < 20; ticks++) await node.tick()
   expect(node.logOf('journaled', 0).highWatermark).toBe(0)
-  expect(answers).toBe(answersBefore)
-  // Nor is the failure told twice.
+  expect(results).toBe(resultsBefore)
+  // The failure is reported only once.
   expect(node.failure).toBe(null)
 })
 

@@ -43,8 +43,8 @@ async function start(disk = new FakeDisk(), run = 1): Promise<void> {
 
 /** Appends so many batches of one record, within one tick. */
 async function append(topic: string, count: number): Promise<void> {
-  const answers = Array.from({ length: count }, () => node.append(0, topic, 0, BATCH, 1))
-  for (const { error } of await node.settle(Promise.all(answers))) expect(error).toBe(ErrorCode.None)
+  const results = Array.from({ length: count }, () => node.append(0, topic, 0, BATCH, 1))
+  for (const { error } of await node.settle(Promise.all(results))) expect(error).toBe(ErrorCode.None)
 }
 
 /** Appends as a coordinator does. */
@@ -217,18 +217,18 @@ describe('the metadata says', () => {
 
   test('that the other replica has left: what is here is committed', async () => {
     await start()
-    const answer = node.append(0, 'replicated', 0, BATCH)
+    const result = node.append(0, 'replicated', 0, BATCH)
     for (let i = 0; i < 10; i++) await node.tick()
     expect(node.logOf('replicated', 0)).toMatchObject({ durableOffset: 1, highWatermark: 0 })
     change({ isr: [1] })
-    expect(await answer).toEqual({ error: ErrorCode.None, baseOffset: 0 })
+    expect(await result).toEqual({ error: ErrorCode.None, baseOffset: 0 })
   })
 
   test('that another replica leads: waiting requests get NOT_LEADER_OR_FOLLOWER at once, and nothing more is appended', async () => {
     await start()
     const log = node.logOf('replicated', 0)
     const told: string[] = []
-    const answer = node.append(0, 'replicated', 0, BATCH).then(({ error }) => told.push(`produced: ${error}`))
+    const result = node.append(0, 'replicated', 0, BATCH).then(({ error }) => told.push(`produced: ${error}`))
     for (let i = 0; i < 10; i++) await node.tick()
     appendInternal('replicated', (error) => told.push(`group committed: ${error}`))
     for (let i = 0; i < 10; i++) await node.tick()
@@ -236,7 +236,7 @@ describe('the metadata says', () => {
     log.waits.consumers.add(part)
     expect([told, log.durableOffset]).toEqual([[], 2])
     change({ leader: 2 })
-    await answer
+    await result
     const error = ErrorCode.NotLeaderOrFollower
     expect(told.toSorted()).toEqual(['fetch goes on', `group committed: ${error}`, `produced: ${error}`])
     part.leave()

@@ -150,7 +150,7 @@ class DirectoryCheck {
     await this.#reportStrays()
   }
 
-  /** An exception counts as damage. `action` resolves to the detail of an intact log, or to null if it has reported by itself. */
+  /** An exception counts as corruption. `action` resolves to the detail of an intact log, or to null if it has reported by itself. */
   async #attempt(log: string, action: () => Promise<string | null>): Promise<boolean> {
     try {
       const detail = await action()

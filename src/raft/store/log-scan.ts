@@ -34,7 +34,7 @@ export class CorruptLogError extends Error {
   readonly position: number
 
   constructor(file: string, position: number, what: string) {
-    super(`${file} is damaged at position ${position}: ${what}`)
+    super(`${file} is corrupt at position ${position}: ${what}`)
     this.file = file
     this.position = position
   }

@@ -54,6 +54,6 @@ export class SimulatedNetwork {
     const { isHealed } = this.#world
     const isLost = this.#severed.has(`${from.id} ${to.id}`) || (!isHealed && this.#world.chance() < this.#loss)
     await to.sleep(isLost ? timeoutMs : isHealed ? 0.5 : this.#world.chance() * this.#delayMs)
-    if (isLost) throw new ConnectionError('no answer in time')
+    if (isLost) throw new ConnectionError('no response in time')
   }
 }

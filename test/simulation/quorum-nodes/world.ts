@@ -280,7 +280,7 @@ export class World {
       throw this.#violation
     }
     const kept = new Set(this.#history.flatMap(({ text }) => namesOf(text)))
-    for (const name of this.#acknowledged) this.check(kept.has(name), `${name}, which was answered, is there`)
+    for (const name of this.#acknowledged) this.check(kept.has(name), `${name}, which was acknowledged, is there`)
   }
 
   #lastIsThere(): boolean {

@@ -182,7 +182,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
           },
       ),
   },
-  'a leader that resigns leaves fetches without an answer (KAFKA-10677)': {
+  'a leader that resigns leaves fetches without a response (KAFKA-10677)': {
     install: () => replaceMethod(Term.prototype, 'takeAll', () => () => []),
   },
   'voters that stand wait equally long (KAFKA-18345)': {

@@ -91,7 +91,7 @@ export class Truth {
     for (const { id, applied } of this.#nodes) {
       this.#check(applied.length === this.committed.length, `node ${id} has caught up: ${applied.length}`)
       const lost = this.#acknowledged.find(({ offset, content }) => applied[offset] !== content)
-      this.#check(lost === undefined, `node ${id} has ${lost?.content}, which was answered`)
+      this.#check(lost === undefined, `node ${id} has ${lost?.content}, which was acknowledged`)
     }
   }
 

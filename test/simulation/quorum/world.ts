@@ -183,7 +183,7 @@ export class World implements Surroundings {
     }
     const look = () => {
       const silent = this.#mail.silentFor(TIMES.fetchWaitMsMax + LATE_MS)
-      this.check(silent === null, `node ${silent?.id} answers everybody who asks`)
+      this.check(silent === null, `node ${silent?.id} responds to every request`)
       this.#truth.checkLeaders(this.nowMs, LATE_MS + (loss > 0 ? REPEATED_MS_MAX : 0))
       this.after(LOOK_MS, look)
     }
